@@ -24,7 +24,7 @@ import (
 	"golem/state"
 )
 
-// Help shows a flag without the library's note that it may be repeated, and only where it has a meaning.
+// init makes --help omit the global flags that a command ignores, and the library's marker on repeatable flags.
 func init() {
 	cli.HelpPrinter = help.Print
 	describe, repeated := cli.FlagStringer, pattern.Of(` \[ --[^\]]* \]`)
@@ -63,8 +63,8 @@ func completionCommand() *command.Spec {
 	}
 }
 
-// completeCommand is what the shells' scripts call with the words so far. It prints the completions of the last word,
-// each with a tab and a description, and nothing for a file's name.
+// completeCommand defines the hidden command that the completion scripts call with the words typed so far. It prints
+// each completion of the last word with a tab and a description. For a file name it prints nothing.
 func (a *app) completeCommand() *command.Spec {
 	return &command.Spec{
 		Name: "complete", Hidden: true, SkipFlagParsing: true, NoHost: true,
@@ -73,7 +73,7 @@ func (a *app) completeCommand() *command.Spec {
 			if len(words) > 0 && words[0] == "--" {
 				words = words[1:]
 			}
-			// Flags of this very command are those of a wrapper or an alias.
+			// A wrapper script or an alias may have put these flags before "complete".
 			given := map[string]string{"root": env.Global.Root, "state": env.Global.State}
 			for _, offer := range help.Complete(a.root, given, words, readJournal) {
 				if _, err := fmt.Fprintf(a.ui.Stdout, "%s\t%s\n", offer.Word, offer.Description); err != nil {
@@ -85,7 +85,7 @@ func (a *app) completeCommand() *command.Spec {
 	}
 }
 
-// manualCommand writes the manual's pages from the text of --help. Packages are built with it.
+// manualCommand defines the hidden command that generates man pages from the help texts, for packaging.
 func (a *app) manualCommand() *command.Spec {
 	return &command.Spec{
 		Name: "manual", Hidden: true, Usage: "write golem's manual pages", ArgsUsage: "DIR",
@@ -153,9 +153,9 @@ func schemaCommand() *command.Spec {
 	}
 }
 
-// showHelp is golem help COMMAND, which is golem COMMAND --help.
+// showHelp runs golem help COMMAND as golem COMMAND --help.
 func (a *app) showHelp(words []string) error {
-	root := a.newRoot("") // anew: the one that runs has taken in its arguments
+	root := a.newRoot("") // the running root has already parsed its arguments
 	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "help" })
 	at := root
 	for _, word := range words {
@@ -168,7 +168,7 @@ func (a *app) showHelp(words []string) error {
 	return root.Run(context.Background(), slices.Concat([]string{root.Name}, words, []string{"--help"}))
 }
 
-// readJournal opens the journal that a command line's --root and --state name.
+// readJournal opens the journal for shell completion, given the values of --root and --state.
 func readJournal(root, journal string) (*state.Reader, error) {
 	env := &command.Env{Global: command.GlobalOptions{Root: root, State: cmp.Or(journal, os.Getenv("GOLEM_STATE"))}}
 	if err := env.OpenHost(); err != nil {

@@ -55,15 +55,16 @@ import (
 	"golem/reconcilers"
 )
 
-// Main runs golem with its arguments and streams. Its result is the exit code.
+// Main runs golem with the given arguments and streams, and returns the exit code. built is the version that the linker
+// set, or "dev".
 func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	if code, handled := reconcilers.Inside(args); handled {
 		return code
 	}
 	version = builtVersion(built)
-	log.SetOutput(io.Discard) // net/http notes there what golem tells itself
+	log.SetOutput(io.Discard) // net/http would log errors that golem reports itself
 	stopSignals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		stopSignals = append(stopSignals, syscall.SIGHUP)
 	}
 	if err := os.Setenv("PATH", withSystemDirs(os.Getenv("PATH"))); err != nil {
@@ -74,18 +75,18 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	defer stop()
 	go func() {
 		<-ctx.Done()
-		// A second signal ends golem at once; the journal is always whole. But a terminal that closes hangs up twice.
+		// A second signal kills golem, which the journal survives. SIGHUP is exempt: a closing terminal sends it twice.
 		signal.Ignore(syscall.SIGHUP)
 		stop()
 	}()
-	// A reader of our output that goes away must not kill a run half way. Programs would inherit an ignored signal,
-	// and their pipelines would not end.
+	// A closed output pipe must not kill a run halfway. SIGPIPE is caught rather than ignored, because child processes
+	// would inherit an ignored signal and their pipelines would never end.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	a := &app{ui: &ui.UI{Stdin: stdin, Stdout: stdout, Stderr: stderr}}
 	return int(a.reportError(a.run(ctx, args)))
 }
 
-// withSystemDirs adds the usual directories to a search path. That of cron has neither useradd nor what dpkg needs.
+// withSystemDirs appends the standard directories to a PATH. cron's PATH lacks useradd and dpkg's helpers.
 func withSystemDirs(path string) string {
 	dirs := strings.FieldsFunc(path, func(r rune) bool { return r == ':' })
 	for _, dir := range []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"} {
@@ -107,7 +108,7 @@ type app struct {
 	runOverride command.RunFunc
 }
 
-// run runs a command line.
+// run parses a command line and runs its command.
 func (a *app) run(ctx context.Context, args []string) error {
 	first := min(1, len(args))
 	root := a.newRoot(peekCommandName(args[first:]))
@@ -116,7 +117,7 @@ func (a *app) run(ctx context.Context, args []string) error {
 	return cmp.Or(err, a.helpErr)
 }
 
-// reportError prints an error with its hint, and turns it into an exit code.
+// reportError prints err, if there is anything to print, and returns its exit code.
 func (a *app) reportError(err error) command.ExitCode {
 	if err == nil {
 		return command.ExitOK
@@ -133,9 +134,7 @@ func (a *app) reportError(err error) command.ExitCode {
 	return code
 }
 
-// newRoot is golem with its commands, or with only the one of that name, if there is one: to make all of them takes as
-// long
-// as a short command does.
+// newRoot builds the root command. If only names a command, the other commands are left out.
 func (a *app) newRoot(only string) *cli.Command {
 	root := &cli.Command{
 		Name: "golem", Usage: "configure this host from a file, and undo it exactly",

@@ -17,7 +17,8 @@ import (
 	"golem/scrolls"
 )
 
-// serveCommand is what --on starts on a host. It runs the ordinary commands there, each with a fleet.Job.
+// serveCommand defines the hidden command that --on starts on each host over ssh. It runs ordinary commands there on
+// behalf of the controller, the machine where the user typed --on.
 func serveCommand() *command.Spec {
 	return &command.Spec{
 		Name: "far-end", Hidden: true, Usage: "answer a golem with --on; that starts it by ssh",
@@ -27,7 +28,7 @@ func serveCommand() *command.Spec {
 			if err != nil {
 				return fmt.Errorf("find golem itself: %w", err)
 			}
-			if !fleet.IsStored(program) { // it cleans up its directory
+			if !fleet.IsStored(program) { // Serve deletes files in the program's directory
 				return env.Usagef("only golem --on starts this")
 			}
 			return fleet.Serve(ctx, env.UI.Stdin, env.UI.Stdout, version, filepath.Dir(program), server{env.UI.Stderr})
@@ -35,7 +36,7 @@ func serveCommand() *command.Spec {
 	}
 }
 
-// A server is the command line for fleet.Serve.
+// A server runs command lines for fleet.Serve.
 type server struct{ stderr *os.File }
 
 // Look implements fleet.Golem. It opens the host and journal that args name, and calls do instead of the command.
@@ -72,8 +73,8 @@ func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
 	}
 }
 
-// runNested runs a command line within the far end. It hides the values of ctx, where the library would find a parent
-// command.
+// runNested runs a command line inside the serve command. It keeps ctx's cancellation but drops its values, in which
+// the cli library would find a parent command.
 func (a *app) runNested(ctx context.Context, args []string) error {
 	own, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -84,7 +85,7 @@ func (a *app) runNested(ctx context.Context, args []string) error {
 	return a.run(own, append([]string{"golem"}, args...))
 }
 
-// encodeError are what print would show of an error.
+// encodeError converts err into redacted faults, for the controller to print.
 func (a *app) encodeError(err error) (all []fleet.Fault) {
 	if joined := ui.SplitJoined(err); len(joined) > 0 {
 		for _, one := range joined {

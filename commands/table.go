@@ -137,7 +137,7 @@ func checkForgottenSudo(env *command.Env) error {
 	return nil
 }
 
-// listSubcommands is the action of a command that has none but its subcommands': it lists them.
+// listSubcommands is the action of a command that only groups others, like golem state.
 func listSubcommands(_ context.Context, c *cli.Command) error {
 	if c.Args().Present() {
 		return unknownCommandError(c, c.Args().First())

@@ -15,7 +15,7 @@ import (
 	"golem/scrolls"
 )
 
-// handleUsageErrors makes a usage error one line, in this command and all beneath it.
+// handleUsageErrors makes c and its subcommands return a one-line usage error instead of printing their help.
 func (a *app) handleUsageErrors(c *cli.Command) {
 	c.OnUsageError = func(_ context.Context, c *cli.Command, err error, _ bool) error {
 		return cmp.Or(checkCommandExists(c.Root(), a.args), rewordFlagError(c, err))
@@ -33,7 +33,7 @@ func (a *app) handleUsageErrors(c *cli.Command) {
 	}
 }
 
-// foreignCommandHints has commands of other tools, mostly terraform's, and what golem has for them.
+// foreignCommandHints maps commands of other tools, mostly terraform's, to golem's equivalent.
 func foreignCommandHints() map[string]string {
 	return map[string]string{
 		"golem init":         "golem needs no init: golem plan is the first step",
@@ -64,7 +64,7 @@ func foreignCommandHints() map[string]string {
 	}
 }
 
-// foreignFlagHints has flags of other tools, and what golem has for them.
+// foreignFlagHints maps flags of other tools to golem's equivalent.
 func foreignFlagHints() map[string]string {
 	return map[string]string{
 		"refresh":             "use --no-observe to compare with the journal only",
@@ -86,7 +86,7 @@ func foreignFlagHints() map[string]string {
 	}
 }
 
-// unknownCommandError is the error for a command that golem does not have.
+// unknownCommandError reports that c has no such subcommand, and suggests an alternative.
 func unknownCommandError(c *cli.Command, name string) error {
 	err := command.Usagef(c, "there is no command %q", name)
 	if hint := foreignCommandHints()[c.FullName()+" "+name]; hint != "" {
@@ -104,9 +104,8 @@ func unknownCommandError(c *cli.Command, name string) error {
 	return err
 }
 
-// checkCommandExists is the error for a command that golem does not have, if it stands before any flag that is unknown,
-// too.
-// The library looks at flags first.
+// checkCommandExists returns an error if an unknown command precedes the first unknown flag. The cli library would
+// report the flag, because it parses flags first.
 func checkCommandExists(root *cli.Command, args []string) error {
 	if at, word := help.FirstUnknown(root, args); at != nil {
 		return unknownCommandError(at, word)
@@ -114,7 +113,8 @@ func checkCommandExists(root *cli.Command, args []string) error {
 	return nil
 }
 
-// rewordFlagError tells in golem's words what the library finds wrong with a flag.
+// rewordFlagError turns a parse error of the cli library into a usage error. The library has no error types, so the
+// flag's name and value have to be cut out of its message.
 func rewordFlagError(c *cli.Command, parseErr error) error {
 	text := parseErr.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
@@ -144,7 +144,7 @@ func rewordFlagError(c *cli.Command, parseErr error) error {
 			why = "write a duration, like 30s or 5m"
 		case strings.HasPrefix(why, "strconv.ParseInt: "):
 			why = "write a whole number"
-		case why == "parse error": // of a flag that is there or not
+		case why == "parse error": // a boolean flag
 			return command.Usagef(c, "--%s takes no value", name)
 		}
 		return command.Usagef(c, "--%s %s: %s", name, strings.Trim(value, `"`), why)
@@ -155,7 +155,7 @@ func rewordFlagError(c *cli.Command, parseErr error) error {
 	return command.Usagef(c, "%s", text)
 }
 
-// moveFlagsAfterCommand puts the flags of a command behind it, where they stand before it: golem --target nginx plan.
+// moveFlagsAfterCommand lets users write a command's flags before its name, as in golem --target nginx plan.
 func moveFlagsAfterCommand(root *cli.Command, args []string) []string {
 	var common, own []string
 	rest := args
@@ -166,7 +166,7 @@ func moveFlagsAfterCommand(root *cli.Command, args []string) []string {
 			flag, to = findFlag(root, name, true), &own
 		}
 		if flag == nil {
-			return args // it is told as a mistake
+			return args // the parser reports the unknown flag
 		}
 		n := min(flagArgCount(flag, hasValue), len(rest))
 		*to, rest = append(*to, rest[:n]...), rest[n:]
@@ -181,7 +181,7 @@ func moveFlagsAfterCommand(root *cli.Command, args []string) []string {
 	return slices.Concat(common, rest[:words], own, rest[words:])
 }
 
-// findFlag finds a flag of a command by its name, or one of any command beneath it; nil for none.
+// findFlag returns c's flag with the given name, or nil. If recursive is set, it also searches the subcommands.
 func findFlag(c *cli.Command, name string, recursive bool) cli.Flag {
 	if i := slices.IndexFunc(c.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }); i >= 0 {
 		return c.Flags[i]
@@ -196,7 +196,7 @@ func findFlag(c *cli.Command, name string, recursive bool) cli.Flag {
 	return nil
 }
 
-// flagArgCount is how many words a flag takes of a command line. valued says that the first one has a "=".
+// flagArgCount returns how many arguments a flag occupies. hasValue means that it is written as --name=value.
 func flagArgCount(flag cli.Flag, hasValue bool) int {
 	if !hasValue && flag.(cli.DocGenerationFlag).TakesValue() {
 		return 2
@@ -204,8 +204,8 @@ func flagArgCount(flag cli.Flag, hasValue bool) int {
 	return 1
 }
 
-// peekCommandName is the command that a command line begins with, behind flags that all commands have, if it needs no
-// other; "" for none.
+// peekCommandName returns the first argument after the global flags, so that only this command has to be built. It
+// returns "" if all commands are needed.
 func peekCommandName(args []string) string {
 	var common cli.Command
 	for len(args) > 0 && strings.HasPrefix(args[0], "--") {
@@ -219,7 +219,7 @@ func peekCommandName(args []string) string {
 		}
 		args = args[min(flagArgCount(flag, valued), len(args)):]
 	}
-	if len(args) == 0 || args[0] == "complete" { // which offers the others
+	if len(args) == 0 || args[0] == "complete" { // completion lists the other commands
 		return ""
 	}
 	return args[0]

@@ -30,6 +30,7 @@ type options struct {
 	excludes, includes []string
 }
 
+// Command defines golem adopt.
 func Command() *command.Spec {
 	var opts options
 	return &command.Spec{
@@ -53,7 +54,7 @@ func Command() *command.Spec {
 	}
 }
 
-// run prints the glyphs for what is named, and records them unless --print-only is given.
+// run prints a glyph for each named object, and records the glyphs as managed unless --print-only is given.
 func (opts *options) run(ctx context.Context, env *command.Env) error {
 	record := !opts.printOnly
 	kind := env.Args.First()
@@ -115,7 +116,7 @@ func (opts *options) runRemote(ctx context.Context, env *command.Env) error {
 	}))
 }
 
-// recordGlyphs takes the glyphs of a text into the lineage that --name names.
+// recordGlyphs records the glyphs in text as managed by the scroll that --name names.
 func recordGlyphs(ctx context.Context, env *command.Env, text string) error {
 	adopted, err := scrolls.LoadText(text, scrolls.Options{Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(env.Host), Name: env.Global.Name})
 	if err != nil {

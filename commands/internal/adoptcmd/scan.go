@@ -21,8 +21,8 @@ import (
 	"golem/state"
 )
 
-// scanHost proposes a scroll for what differs from the host's packages. It leaves out what golem manages already, and
-// what a plan would change.
+// scanHost proposes a scroll for everything that differs from the host's packages. It omits objects that golem already
+// manages, and glyphs that would change the host if applied.
 func (opts *options) scanHost(ctx context.Context, env *command.Env) error {
 	scope, err := adopt.NewScope(opts.excludes, opts.includes)
 	if err != nil {
@@ -65,8 +65,8 @@ func (opts *options) scanHost(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// chooseScrollName returns the name of the scanned scroll. Applying it under the name of another scroll would undo that
-// one.
+// chooseScrollName returns an unused name for the scanned scroll. Applying it under the name of another scroll would
+// undo that scroll.
 func chooseScrollName(env *command.Env, applied []state.Applied) (string, error) {
 	isTaken := func(name string) bool {
 		return slices.ContainsFunc(applied, func(a state.Applied) bool { return a.Lineage == name })
@@ -84,9 +84,8 @@ func chooseScrollName(env *command.Env, applied []state.Applied) (string, error)
 	return name, nil
 }
 
-// findMismatches returns those of some glyphs that a plan refuses or would change, each with the reason. A refusal does
-// not say its key, so
-// it halves the glyphs until one is left.
+// findMismatches returns, with reasons, the keys that a plan rejects or would change. A rejection does not name its
+// key, so the keys are bisected to find it.
 func findMismatches(ctx context.Context, env *command.Env, draft *adopt.Draft, keys []scrolls.Key) (map[scrolls.Key]string, error) {
 	bad, err := planDraft(ctx, env, draft.Only(keys))
 	refusal, isRefused := errors.AsType[*scrolls.Diagnostics](err)
@@ -107,7 +106,7 @@ func findMismatches(ctx context.Context, env *command.Env, draft *adopt.Draft, k
 	return bad, nil
 }
 
-// planDraft plans a draft on the host without a journal. It returns the keys that the plan would change, and how.
+// planDraft plans a draft against the host with an empty journal. It returns the keys that would change, with reasons.
 func planDraft(ctx context.Context, env *command.Env, draft *adopt.Draft) (map[scrolls.Key]string, error) {
 	files, err := draft.Files()
 	if err != nil {
@@ -140,7 +139,7 @@ func planDraft(ctx context.Context, env *command.Env, draft *adopt.Draft) (map[s
 	return bad, nil
 }
 
-// sanitizeName makes a lineage's name of a host's.
+// sanitizeName turns a hostname into a valid scroll name.
 func sanitizeName(host string) string {
 	name := strings.Map(func(r rune) rune {
 		if r < 0x80 && (unicode.In(r, unicode.Letter, unicode.Digit) || strings.ContainsRune("._-", r)) {

@@ -18,8 +18,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// scanResult is the result of adopt --scan --out. The far end of --on prints it as JSON, for the other machine to
-// write.
+// A scanResult is the output of adopt --scan --out. Under --on the host sends it to the controller as JSON.
 type scanResult struct {
 	Files    []adopt.File `json:"files"`
 	Leaves   []string     `json:"leaves"`
@@ -27,7 +26,7 @@ type scanResult struct {
 	Suspects []string     `json:"suspects,omitempty"`
 }
 
-// checkOutDir refuses a directory in which the scan would overwrite something, or become a part of another scroll.
+// checkOutDir rejects an --out directory in which the scan would overwrite a file or become part of another scroll.
 func (opts *options) checkOutDir(env *command.Env) error {
 	dir := opts.out.Value
 	switch {
@@ -60,7 +59,7 @@ func ignoresSecrets(dir string) bool {
 	return err == nil && slices.Contains(strings.Fields(string(text)), adopt.SecretsFile)
 }
 
-// writeScan writes the files of a scan, and says what they hold and lack.
+// writeScan writes a scan's files to --out, and prints a summary that includes the things left out.
 func (opts *options) writeScan(env *command.Env, result scanResult) error {
 	if env.Job != nil {
 		return json.NewEncoder(env.UI.Stdout).Encode(result)
@@ -100,9 +99,8 @@ func (opts *options) writeScan(env *command.Env, result scanResult) error {
 	return nil
 }
 
-// writeScanFiles creates files in a directory: all of them, or none. They are closed to other users, and so is a
-// directory that it
-// creates, because the scroll has texts like crontabs, which they cannot read on the host.
+// writeScanFiles creates all of the files in dir, or none. The files, and dir if it is new, are private to the user,
+// because a scan includes texts like crontabs that other users cannot read on the host.
 func writeScanFiles(dir string, files []adopt.File) (err error) {
 	var made []string
 	defer func() {
@@ -117,7 +115,7 @@ func writeScanFiles(dir string, files []adopt.File) (err error) {
 			return fmt.Errorf("%s is outside of the directory", host.Quoted(f.Name))
 		}
 		file, mode := filepath.Join(dir, f.Name), fs.FileMode(0o600)
-		if f.Name == adopt.IgnoreFile { // it holds for everybody who runs git there
+		if f.Name == adopt.IgnoreFile { // git must be able to read it for every user
 			mode = 0o644
 		}
 		if err := makeDirs(filepath.Dir(file), filepath.Clean(dir), &made); err != nil {
@@ -136,7 +134,7 @@ func writeScanFiles(dir string, files []adopt.File) (err error) {
 	return nil
 }
 
-// makeDirs creates a directory and its missing parents, and appends them to made. Of those, closed gets the mode 0700.
+// makeDirs creates dir and its missing parents, and appends them to made. privateDir, if created, gets mode 0700.
 func makeDirs(dir, privateDir string, made *[]string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err

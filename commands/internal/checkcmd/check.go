@@ -26,6 +26,7 @@ import (
 // options holds the flags of golem check.
 type options struct{ host bool }
 
+// Command defines golem check.
 func Command() *command.Spec {
 	var opts options
 	return &command.Spec{
@@ -44,10 +45,10 @@ func Command() *command.Spec {
 const (
 	Passed  = "passed"
 	Failed  = "failed"
-	Skipped = "skipped" // it needs a live host, or golem could not make it
+	Skipped = "skipped" // the check needs a running host, or could not be run
 )
 
-// A Result is one check, as golem check prints it. A built-in check has no Name and no Leaf.
+// A Result is the outcome of one check. Name is the scroll's name. Built-in checks have no Name and no Leaf.
 type Result struct {
 	Name    string `json:"name"`
 	Leaf    string `json:"leaf"`
@@ -84,7 +85,7 @@ func (opts *options) run(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// runBuiltInChecks makes the built-in checks, except those that the host's policy or a scroll's ignores.
+// runBuiltInChecks runs the host's built-in checks, except those that a policy ignores.
 func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, applied []*scrolls.Scroll) (results []Result, err error) {
 	if !env.Host.Booted {
 		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
@@ -106,7 +107,7 @@ func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, appl
 	return results, ctx.Err()
 }
 
-// ignoredChecks returns the ignore_checks of the host and of some scrolls.
+// ignoredChecks returns the ignore_checks patterns of the host and of the given scrolls.
 func ignoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error) {
 	policies, err := env.HostPolicies()
 	if err != nil {
@@ -124,7 +125,7 @@ func ignoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error
 // A FailedUnit is a failed systemd unit. Scroll names the scroll that manages it, if any.
 type FailedUnit struct{ Name, Cause, Scroll string }
 
-// FailedUnits gives each failed unit to its scroll, or else to the host.
+// FailedUnits returns the failed units that no policy ignores. It may return units together with an error.
 func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, applied []*scrolls.Scroll) (units []FailedUnit, err error) {
 	ignored, policyErr := ignoredChecks(env, applied)
 	failed, err := checks.FailedUnits(ctx, w, ignored)
@@ -139,7 +140,7 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 	return units, cmp.Or(err, policyErr, ownersErr)
 }
 
-// RunChecks tries each check of a scroll once, until ctx ends.
+// RunChecks runs each check of a scroll once. It stops early if ctx is cancelled.
 func RunChecks(ctx context.Context, env *command.Env, w *port.World, scroll *scrolls.Scroll) (results []Result) {
 	for _, leaf := range scroll.Leaves {
 		w.Timeout = cmp.Or(leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
@@ -165,7 +166,7 @@ func runCheck(ctx context.Context, env *command.Env, w *port.World, g *scrolls.G
 	return r
 }
 
-// scrollsToCheck returns the scroll of the command line, or else the checks that the journal has for each scroll.
+// scrollsToCheck returns the scroll named on the command line, or else the applied scrolls with their recorded checks.
 func (opts *options) scrollsToCheck(ctx context.Context, env *command.Env) (all []*scrolls.Scroll, err error) {
 	var named *scrolls.Scroll
 	name := env.Global.Name
@@ -207,7 +208,7 @@ func printResults(out *plan.Printer, results []Result) error {
 	count, folded := map[string]int{}, map[string]int{}
 	for _, r := range results {
 		isBuiltIn := r.Name == ""
-		if isBuiltIn && r.Outcome == Skipped { // its sentence follows the table
+		if isBuiltIn && r.Outcome == Skipped { // explained below the table
 			continue
 		}
 		count[r.Outcome]++
@@ -226,7 +227,7 @@ func printResults(out *plan.Printer, results []Result) error {
 	for _, r := range results {
 		if r.Cause != "" {
 			err = errors.Join(err, out.Printf("\n"))
-			for line := range strings.SplitSeq(cmp.Or(r.Leaf, r.Check)+": "+r.Cause, "\n") { // a unit's log follows its failure
+			for line := range strings.SplitSeq(cmp.Or(r.Leaf, r.Check)+": "+r.Cause, "\n") { // a cause may include a unit's log
 				err = errors.Join(err, out.Say("%s", plan.Printable(line)))
 			}
 		}

@@ -25,7 +25,7 @@ import (
 	"golem/state"
 )
 
-// Now tells the time that history goes by. A test moves it.
+// Now returns the time that is recorded in the history. Tests replace it.
 var Now = time.Now
 
 // An Env is the environment of one running command.
@@ -88,7 +88,7 @@ func (env *Env) WithHost(do func() error) (err error) {
 	return do()
 }
 
-// OpenHost is open without a command.
+// OpenHost sets Host and JournalPath according to --root and --state. Commands use WithHost instead.
 func (env *Env) OpenHost() (err error) {
 	if runtime.GOOS != "linux" {
 		return port.WithHint("this command needs a Linux host, and this machine is none", "name one with --on HOST")
@@ -108,13 +108,13 @@ func (env *Env) OpenHost() (err error) {
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
 		for _, suffix := range state.Suffixes(env.JournalPath) {
-			env.Host.OwnFiles = append(env.Host.OwnFiles, "/"+rel+suffix) // which no glyph may declare
+			env.Host.OwnFiles = append(env.Host.OwnFiles, "/"+rel+suffix) // no glyph may declare these
 		}
 	}
 	return nil
 }
 
-// resolveJournalPath returns where the journal lies: where --state says, or else in the usual place.
+// resolveJournalPath returns the path given by --state, or else the default for the root and the user.
 func resolveJournalPath(given, root string) (string, error) {
 	const name = "golem/planroom.db"
 	switch {
@@ -135,7 +135,7 @@ func resolveJournalPath(given, root string) (string, error) {
 	return filepath.Join(home, ".local/state", name), nil
 }
 
-// SettingsPath returns the path of the host's own policy.
+// SettingsPath returns the path of the host's golem.hcl.
 func (env *Env) SettingsPath() string { return filepath.Join(env.Host.Root, "etc/golem/golem.hcl") }
 
 // HostSettings reads the settings in the host's golem.hcl.
@@ -148,7 +148,7 @@ func (env *Env) HostPolicies() (map[string]scrolls.Policy, error) {
 	return scrolls.HostPolicy(env.SettingsPath(), facts.Of(env.Host))
 }
 
-// JournalOptions are those that the journal is opened with.
+// JournalOptions returns the options for opening this host's journal.
 func (env *Env) JournalOptions() state.Options {
 	root := "/"
 	if !env.Host.Booted {
@@ -157,6 +157,7 @@ func (env *Env) JournalOptions() state.Options {
 	return state.Options{Machine: facts.MachineID(env.Host), Root: root, LockTimeout: env.Global.LockTimeout.Value, KnownKinds: KindNames(), Now: Now}
 }
 
+// KindNames returns the names of all glyph kinds.
 func KindNames() []string {
 	names := make([]string, 0, len(reconcilers.All))
 	for _, k := range reconcilers.All {
@@ -165,16 +166,17 @@ func KindNames() []string {
 	return names
 }
 
+// OpenReader opens the journal for reading. It takes no lock, and a missing journal reads as empty.
 func (env *Env) OpenReader() (*state.Reader, error) {
 	return state.Read(env.JournalPath, env.JournalOptions())
 }
 
-// OpenForeignReader is read, but the journal may belong to another host or root.
+// OpenForeignReader is like OpenReader, but accepts a journal that belongs to another host or root.
 func (env *Env) OpenForeignReader() (*state.Reader, error) {
 	return state.Read(env.JournalPath, state.Options{KnownKinds: KindNames()})
 }
 
-// WithReader opens the journal for reading while do runs.
+// WithReader calls do with the journal open for reading.
 func (env *Env) WithReader(do func(*state.Reader) error) error {
 	r, err := env.OpenReader()
 	if err != nil {
@@ -183,7 +185,7 @@ func (env *Env) WithReader(do func(*state.Reader) error) error {
 	return errors.Join(do(r), r.Close())
 }
 
-// Snapshot returns what the journal holds now; an empty one if there is none.
+// Snapshot returns the journal's current state, which is empty if there is no journal.
 func (env *Env) Snapshot() (snap *state.Snapshot, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
 		snap, err = r.Snapshot()
@@ -192,7 +194,7 @@ func (env *Env) Snapshot() (snap *state.Snapshot, err error) {
 	return snap, err
 }
 
-// Outline is snapshot without the glyphs.
+// Outline is like Snapshot, but does not load the glyphs.
 func (env *Env) Outline() (snap *state.Snapshot, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
 		snap, err = r.Outline()
@@ -201,6 +203,7 @@ func (env *Env) Outline() (snap *state.Snapshot, err error) {
 	return snap, err
 }
 
+// ReadRow returns one value of the journal's meta table, or "" if it is not set.
 func (env *Env) ReadRow(row state.Row) (value string, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
 		value, err = row.Text(r)
@@ -209,11 +212,12 @@ func (env *Env) ReadRow(row state.Row) (value string, err error) {
 	return value, err
 }
 
-// OpenJournal opens the journal for a run. It waits for another run to end as long as --lock-timeout says.
+// OpenJournal locks the journal and opens it for writing, creating it if needed. It waits up to --lock-timeout.
 func (env *Env) OpenJournal(ctx context.Context) (*state.Journal, error) {
 	return env.OpenJournalWithin(ctx, env.Global.LockTimeout.Value)
 }
 
+// OpenJournalWithin is like OpenJournal, with an explicit lock timeout.
 func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*state.Journal, error) {
 	env.Host.Scratch = env.JournalPath + state.ScratchSuffix
 	o := env.JournalOptions()
@@ -221,7 +225,7 @@ func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*sta
 	return state.Open(env.JournalPath, o)
 }
 
-// NewRun tells the journal who runs golem, and what for.
+// NewRun returns the journal's record of who runs which command. scroll may be nil.
 func (env *Env) NewRun(command string, scroll *scrolls.Scroll) state.Run {
 	r := state.Run{
 		Command: command, UID: os.Getuid(), SudoUser: host.LoginUser(), Version: env.Version,
@@ -236,7 +240,7 @@ func (env *Env) NewRun(command string, scroll *scrolls.Scroll) state.Run {
 	return r
 }
 
-// UserOf names who started a run.
+// UserOf returns the name of the user who started a run.
 func (env *Env) UserOf(r state.Run) string {
 	switch name := cmp.Or(r.Origin.By, r.SudoUser); {
 	case name != "":
@@ -246,7 +250,8 @@ func (env *Env) UserOf(r state.Run) string {
 	case env.Host.Booted:
 		return env.Host.UserName(r.UID)
 	}
-	return fmt.Sprint("uid ", r.UID) // a file tree has other users
+	return fmt.Sprint("uid ", r.UID) // under --root, the tree's user names are not this machine's
 }
 
+// CurrentPause returns the pause that golem pause has set on the host, or nil.
 func (env *Env) CurrentPause() *plan.Pause { return status.ReadPause(env.JournalPath, env.Host, Now()) }

@@ -17,7 +17,7 @@ import (
 	"golem/state"
 )
 
-// An ExitCode is a result that is told by the exit code alone.
+// An ExitCode is golem's exit status. Returned as an error, it ends golem without a message.
 type ExitCode int
 
 // The exit codes, as docs/commands.md lists them.
@@ -33,7 +33,7 @@ const (
 
 func (e ExitCode) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
-// ExitCodeOf is the exit code of an error.
+// ExitCodeOf returns the exit code for an error that is not an ExitCode itself.
 func ExitCodeOf(err error) ExitCode {
 	switch {
 	case errors.As(err, new(*apply.TouchedError)):
@@ -56,7 +56,7 @@ func (e *UsageError) Error() string { return e.Message }
 // Hint points to the command's help.
 func (e *UsageError) Hint() string { return e.Command + " --help lists what there is" }
 
-// Usagef is the error for a command line that a command does not understand.
+// Usagef returns a UsageError for c.
 func Usagef(c *cli.Command, format string, args ...any) *UsageError {
 	name := c.FullName()
 	message := fmt.Sprintf(format, args...)
@@ -76,10 +76,10 @@ func (e PausedError) Error() string {
 	return "nothing was changed, because " + plan.Printable(e.Sentence())
 }
 
-// Hint returns the next step.
+// Hint says how to get past the pause.
 func (PausedError) Hint() string { return `golem resume ends the pause; a typed "yes" passes it once` }
 
-// DidYouMean is a hint: the known word that is most like the given one, if any is, and then more.
+// DidYouMean prefixes hint with the known word that is closest to the given one, if any is close.
 func DidYouMean(given string, known []string, hint string) string {
 	if like := scrolls.Likeliest(given, known); like != "" {
 		return fmt.Sprintf("did you mean %s? %s", like, hint)
@@ -87,7 +87,7 @@ func DidYouMean(given string, known []string, hint string) string {
 	return hint
 }
 
-// CheckLineageExists refuses a --name that the journal does not have.
+// CheckLineageExists returns an error if name is set and the journal has no scroll of that name.
 func CheckLineageExists(verb, name string, snap *state.Snapshot) error {
 	if name == "" || snap.Lineages[name] != nil {
 		return nil
@@ -95,7 +95,7 @@ func CheckLineageExists(verb, name string, snap *state.Snapshot) error {
 	return unknownLineageError(fmt.Sprintf("%s: there is no scroll named %q here", verb, name), name, snap)
 }
 
-// NeverAppliedError is the error for a lineage that a command needs, and that the journal does not have.
+// NeverAppliedError reports that a command needs a scroll that was never applied on this host.
 func NeverAppliedError(command, name string, snap *state.Snapshot) error {
 	return unknownLineageError(fmt.Sprintf("%s: nothing was ever applied under the name %q here", command, name), name, snap)
 }

@@ -24,7 +24,7 @@ type GlobalOptions struct {
 	Parallel              int
 }
 
-// GlobalFlags are understood by every command.
+// GlobalFlags returns the flags that every command accepts.
 func GlobalFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "state", Usage: "use the journal `FILE`", Sources: cli.EnvVars("GOLEM_STATE")},
@@ -52,7 +52,7 @@ func readGlobalOptions(c *cli.Command) GlobalOptions {
 	}
 }
 
-// CheckGlobalFlags is open for a command that works on other hosts. Its session has neither a host nor a journal.
+// CheckGlobalFlags rejects empty global flags and conflicting output flags.
 func CheckGlobalFlags(env *Env) error {
 	c := env.parsed
 	if env.UI.Brief && env.UI.Verbose {
@@ -137,11 +137,11 @@ var (
 	})
 )
 
-// NoInventory is the value of --inventory for a run that is meant to have none.
+// NoInventory is the value of --inventory that turns the inventory off.
 const NoInventory = "none"
 
-// RemoteCommand is this command line as a host gets it. It passes on every flag that does not stay here, so that none
-// is lost.
+// RemoteCommand returns the command line that --on sends to each host. It forwards every given flag except
+// controllerFlags, so a new flag works with --on by default.
 func (env *Env) RemoteCommand() fleet.Command {
 	c := fleet.Command{
 		Words: strings.Fields(env.parsed.FullName())[1:], Name: env.Global.Name, Quiet: env.UI.Quiet,
@@ -177,7 +177,7 @@ func (env *Env) RemoteCommand() fleet.Command {
 	return c
 }
 
-// HostFlagsText returns the flags that say where the command works, for a command line that golem suggests.
+// HostFlagsText returns --on and the AccessFlags as shell text, for a command line that golem suggests.
 func (env *Env) HostFlagsText() string {
 	var words []string
 	for _, on := range env.Global.On {
@@ -186,7 +186,7 @@ func (env *Env) HostFlagsText() string {
 	return host.CommandText(append(words, env.AccessFlags()...))
 }
 
-// AccessFlags are those of naming beside --on.
+// AccessFlags returns the given flags, other than --on, that a later command needs to reach the same journals.
 func (env *Env) AccessFlags() (words []string) {
 	for _, name := range []string{"inventory", "state", "root"} {
 		if env.parsed.IsSet(name) {

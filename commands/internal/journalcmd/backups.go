@@ -31,7 +31,7 @@ type backupsOptions struct {
 	all  bool   // delete
 }
 
-// BackupsCommand is golem backups. Under its released name, golem kept, it is hidden.
+// BackupsCommand defines golem backups under the given name. Its older name, kept, still works but is hidden.
 func BackupsCommand(name string) *command.Spec {
 	var opts backupsOptions
 	return &command.Spec{
@@ -92,13 +92,13 @@ func findBackup(r *state.Reader, text string) (*state.Kept, error) {
 	return k, err
 }
 
-// A deleteResult says what became of backups that somebody deleted.
+// A deleteResult is the output of golem backups delete.
 type deleteResult struct {
 	*state.Pruned
-	InHistory int `json:"in_history"` // whose bytes a rollback may still need
+	InHistory int `json:"in_history"` // deleted backups whose content the history keeps for a rollback
 }
 
-// runDelete deletes the backups that are named, or all.
+// runDelete deletes the named backups or, with --all, every backup.
 func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) error {
 	if env.Args.Present() == opts.all {
 		return env.Usagef("it needs IDs, or --all; golem backups list shows them")
@@ -176,7 +176,7 @@ func (opts *backupsOptions) showBackup(env *command.Env, r *state.Reader) error 
 	return errors.Join(err, src.Close())
 }
 
-// diffBackup compares a backup with what is at its path now.
+// diffBackup prints the difference between a backup and the current content of its path.
 func diffBackup(env *command.Env, r *state.Reader, k *state.Kept, row plan.KeptRow) error {
 	snap, err := r.Snapshot()
 	if err != nil {
@@ -201,6 +201,7 @@ func diffBackup(env *command.Env, r *state.Reader, k *state.Kept, row plan.KeptR
 	})
 }
 
+// restoreBackup writes a backup to the host. A database dump is loaded into its server, unless --to asks for the file.
 func (opts *backupsOptions) restoreBackup(ctx context.Context, env *command.Env) error {
 	r, err := env.OpenReader()
 	if err != nil {

@@ -24,6 +24,7 @@ import (
 
 const historyHint = "golem history lists the revisions there are"
 
+// HistoryCommand defines golem history.
 func HistoryCommand() *command.Spec {
 	return &command.Spec{
 		Name: "history", Usage: "list what was applied, as revisions", Flags: []cli.Flag{command.JSONFlag()},
@@ -82,6 +83,7 @@ func printReboots(out *plan.Printer, all []apply.Reboot) error {
 // showOptions holds the flags of golem show.
 type showOptions struct{ against command.Optional[string] }
 
+// ShowCommand defines golem show.
 func ShowCommand() *command.Spec {
 	var opts showOptions
 	return &command.Spec{
@@ -109,7 +111,7 @@ func showRemote(ctx context.Context, env *command.Env) error {
 	return remote.RunSavedPlan(ctx, f, env.Args.First(), f.Pass)
 }
 
-// run shows a revision, compared with another, or a saved plan.
+// run prints a saved plan, or a revision compared with another.
 func (opts *showOptions) run(_ context.Context, env *command.Env) error {
 	if namesPlanFile(env.Args) {
 		return runcmd.ShowSavedPlan(env)
@@ -136,8 +138,7 @@ func (opts *showOptions) run(_ context.Context, env *command.Env) error {
 	})
 }
 
-// revisionArgs returns which revision to show, and which to compare it with: the first of two, or that of --against;
-// "" for the one before it.
+// revisionArgs returns the revision to show and the one to compare it with, as the user typed them. Either may be "".
 func (opts *showOptions) revisionArgs(env *command.Env) (id, other string, err error) {
 	args := env.Args.Slice()
 	switch {
@@ -153,9 +154,8 @@ func (opts *showOptions) revisionArgs(env *command.Env) (id, other string, err e
 	return env.Args.First(), opts.against.Value, nil
 }
 
-// revisionToCompare returns the revision that one is compared with: the one that is named, or the one before it; nil
-// for
-// none.
+// revisionToCompare returns the revision that other names or, if other is "", the one before rev. It returns nil if
+// there is none to compare with.
 func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*state.Revision, error) {
 	number := rev.Number - 1
 	if other != "" {
@@ -184,7 +184,7 @@ func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*sta
 	return was, err
 }
 
-// findRevision finds a revision by "4" or "web@4"; "" is the newest one.
+// findRevision looks up a revision written as "4" or "web@4". An empty id means the newest.
 func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) {
 	if name, number, ok := strings.Cut(id, "@"); ok {
 		lineage, id = name, number

@@ -23,6 +23,7 @@ type stateOptions struct {
 	keep  command.Optional[string] // prune
 }
 
+// StateCommand defines golem state and its subcommands. None of them changes anything that a scroll manages.
 func StateCommand() *command.Spec {
 	var opts stateOptions
 	oneKey := command.ExactArgs(1, "it needs one key; golem state list shows them")
@@ -53,7 +54,6 @@ func StateCommand() *command.Spec {
 	}
 }
 
-// maintenanceCommands are the commands that arrange the journal and leave the host as it is.
 func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 	return []*command.Spec{
 		{
@@ -151,7 +151,7 @@ func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error
 	return env.UI.PrintSentence(fmt.Sprintf("Forgotten: %s. The host is as it was; revision %d of %s says so.", subject, rev.Number, rev.Lineage))
 }
 
-// moveKey gives a key in force to another lineage.
+// moveKey hands a managed key to another scroll.
 func moveKey(ctx context.Context, env *command.Env) error {
 	var key scrolls.Key
 	to := env.Args.Get(1)
@@ -240,7 +240,7 @@ func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) er
 		return err
 	}
 	pruned, err := apply.Prune(journal, command.Now().Add(-keep), 1)
-	if err == nil { // from now on, what golem.hcl says of old history holds for this journal, too
+	if err == nil { // this also enables the retention block of golem.hcl for this journal
 		err = runcmd.MarkPruned(journal, command.Now())
 	}
 	if err = errors.Join(err, journal.Close()); err != nil {
@@ -249,8 +249,8 @@ func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) er
 	return env.UI.PrintResult("pruned", pruned, func(out *plan.Printer) error { return out.Say("%s", pruned.Sentence()) })
 }
 
-// checkAndOpenJournal opens the journal for writing if check has nothing against it. So a mistake neither makes a
-// journal nor takes its lock.
+// checkAndOpenJournal opens the journal for writing only if check accepts its state, so that a mistyped command neither
+// creates nor locks a journal.
 func checkAndOpenJournal(ctx context.Context, env *command.Env, check func(*state.Snapshot) error) (*state.Journal, error) {
 	snap, err := env.Snapshot()
 	if err == nil {
@@ -262,7 +262,8 @@ func checkAndOpenJournal(ctx context.Context, env *command.Env, check func(*stat
 	return env.OpenJournal(ctx)
 }
 
-// resolveKey returns the key in force that a text spells, with or without escapes. Any other text comes back as it is.
+// resolveKey returns the managed key that the user typed, with or without escapes. If there is no unique match, it
+// returns text unchanged.
 func resolveKey(text string, snap *state.Snapshot) scrolls.Key {
 	if _, ok := snap.InForce(scrolls.Key(text)); ok {
 		return scrolls.Key(text)
@@ -279,7 +280,7 @@ func resolveKey(text string, snap *state.Snapshot) scrolls.Key {
 	return matches[0]
 }
 
-// unknownKeyError is the error for a key that is not in force.
+// unknownKeyError reports that golem does not manage key, and suggests a similar one.
 func unknownKeyError(verb string, key scrolls.Key, snap *state.Snapshot) error {
 	var keys []string
 	for _, a := range snap.Applied {
@@ -289,7 +290,6 @@ func unknownKeyError(verb string, key scrolls.Key, snap *state.Snapshot) error {
 		command.DidYouMean(string(key), keys, "golem state list shows the keys that golem manages"))
 }
 
-// noJournalError is the error for a journal that is not there.
 func noJournalError(verb, path string) error {
 	return fmt.Errorf("%s: there is no journal at %s", verb, path)
 }

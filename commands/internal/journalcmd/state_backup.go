@@ -41,7 +41,7 @@ func prepareRestore(env *command.Env) error {
 	return nil
 }
 
-// backUpJournal copies the journal, which another golem may be writing.
+// backUpJournal copies the journal. It is safe while another golem is writing.
 func backUpJournal(_ context.Context, env *command.Env) error {
 	r, err := env.OpenForeignReader()
 	if err != nil {
@@ -62,7 +62,7 @@ func backUpJournal(_ context.Context, env *command.Env) error {
 	})
 }
 
-// restoreFromFile restores the journal from a file, or for "-" from standard input.
+// restoreFromFile restores the journal from a file, or from stdin if file is "-".
 func restoreFromFile(env *command.Env, file string, o state.Options) error {
 	if file != "-" {
 		return state.Restore(env.JournalPath, file, o)
@@ -70,7 +70,7 @@ func restoreFromFile(env *command.Env, file string, o state.Options) error {
 	return state.RestoreFrom(env.JournalPath, "standard input", env.UI.Stdin, o)
 }
 
-// restoreJournal makes a journal of a copy, where there is none.
+// restoreJournal recreates a lost journal from a backup.
 func restoreJournal(ctx context.Context, env *command.Env) error {
 	o := env.JournalOptions()
 	o.Interrupt = ctx.Done()
@@ -95,7 +95,8 @@ func restoreJournal(ctx context.Context, env *command.Env) error {
 	return env.UI.PrintSentence(text)
 }
 
-// closeUnfinishedRun settles what was under way in a copy, wherever that was made.
+// closeUnfinishedRun ends the run, if any, that was in progress when the backup was made. It returns the keys whose
+// state is unknown, and the machine that the backup belongs to.
 func closeUnfinishedRun(env *command.Env, o state.Options) (unknown []string, machine string, err error) {
 	if o.Machine, o.Root, _, err = readOwner(env); err != nil {
 		return nil, "", err
@@ -143,9 +144,8 @@ func rebindJournal(ctx context.Context, env *command.Env) error {
 	return env.UI.Printer().Say("Rebound: the journal belongs to %s from now on; it was %s.", describeOwner(o.Machine, o.Root), describeOwner(machine, root))
 }
 
-// describeOwner names the host and root that a journal belongs to.
 func describeOwner(machine, root string) string {
-	if machine == "" { // of an image that is built
+	if machine == "" { // an image that has never booted
 		return fmt.Sprintf("no machine, root %s", plan.Printable(root))
 	}
 	return fmt.Sprintf("machine %s, root %s", plan.Printable(machine), plan.Printable(root))

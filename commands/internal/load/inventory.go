@@ -17,21 +17,21 @@ import (
 	"golem/state"
 )
 
-// An InventoryError says that the inventory is at fault, and not the scroll.
+// An InventoryError marks a load error as caused by the inventory rather than the scroll.
 type InventoryError struct{ error }
 
 func (e InventoryError) Unwrap() error { return e.error }
 
-// ReadInventory returns the inventory that --inventory names, or that findInventory finds for the command; nil if there
-// is none.
+// ReadInventory returns the inventory that --inventory names, or else the one that findInventory finds. It returns nil
+// if there is none.
 func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) {
 	return l.inventoryFor(ctx, cmp.Or(l.Paths...))
 }
 
-// inventoryFor is readInventory for the scroll at a path; "" is the current directory.
+// inventoryFor is like ReadInventory for the scroll at the given path. An empty path means the current directory.
 func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.Inventory, err error) {
 	path := l.env.Global.Inventory
-	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // a far end's scroll is loaded already
+	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // a job's scroll arrives already loaded
 		return l.Inventory, nil
 	}
 	if path == "" {
@@ -45,13 +45,12 @@ func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.In
 	}
 	isNearScroll := l.env.Global.Inventory == "" && path != scrolls.InventoryFile
 	if pathErr := scrolls.CheckPath(cmp.Or(scroll, ".")); isNearScroll && pathErr != nil && !errors.Is(pathErr, scrolls.ErrNoScroll) {
-		return nil, pathErr // the file has glyphs, and only an inventory's name
+		return nil, pathErr // the file is named like an inventory, but declares glyphs
 	}
 	return nil, InventoryError{err}
 }
 
-// openInventory reads an inventory. Only a command that loads a scroll reads the saved outputs: a merge conflict in
-// them stops no rollback.
+// openInventory reads the inventory at path and, unless SkipOutputs is set, its saved outputs.
 func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
 	inventory, err := fleet.ReadInventory(ctx, path)
 	if err != nil || l.SkipOutputs {
@@ -63,15 +62,15 @@ func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inven
 	return inventory, nil
 }
 
-// findInventory returns the path of the inventory in the current directory, or else of the nearest one to a scroll; ""
-// for none.
+// findInventory returns the path of the inventory in the current directory, or else of the one nearest to the scroll.
+// It returns "" if there is none.
 func findInventory(scroll string) string {
 	dirs := []string{"."}
 	full, err := scrolls.Abs(scroll)
 	if err == nil {
 		full, err = filepath.EvalSymlinks(full)
 	}
-	if err == nil { // else the load tells what is wrong with the path
+	if err == nil { // the load reports a bad path
 		dirs = append(append(dirs, scrollDir(scroll)), dirsUpToGitRoot(scrollDir(full))...)
 	}
 	for _, dir := range dirs {
@@ -90,9 +89,8 @@ func scrollDir(scroll string) string {
 	return filepath.Dir(scroll)
 }
 
-// dirsUpToGitRoot lists a directory and, if it lies in a git repository, those above it up to the top. It does not
-// climb into a
-// directory like /tmp, where anybody could have put a repository and an inventory.
+// dirsUpToGitRoot returns dir and, inside a git repository, its parents up to the top level. It never climbs into a
+// sticky directory like /tmp, where anybody could have put a repository and an inventory.
 func dirsUpToGitRoot(dir string) []string {
 	dirs := []string{dir}
 	for {
@@ -107,7 +105,7 @@ func dirsUpToGitRoot(dir string) []string {
 	}
 }
 
-// SelectedHosts returns the hosts of --on.
+// SelectedHosts returns the hosts that --on names.
 func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
 	inventory, err := l.ReadInventory(ctx)
 	if err != nil {
@@ -116,7 +114,8 @@ func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
 	return fleet.Select(l.env.Global.On, inventory, l.env.Global.Sudo)
 }
 
-// HostsForScroll lists the inventory's hosts that name the scroll at a path, or none. With an empty path it lists all.
+// HostsForScroll returns the inventory's hosts that use the scroll at path or have no scroll assigned. With an empty
+// path it returns all hosts.
 func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Member, error) {
 	inventory, err := l.inventoryFor(ctx, path)
 	if inventory == nil {
@@ -131,8 +130,7 @@ func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Me
 	}), nil
 }
 
-// addInventory gives a scroll for this host the inventory. If that has an entry for the host, the scroll means the same
-// as with --on.
+// addInventory sets the inventory and this host's entry in o, so that a local load gives the same scroll as --on.
 func (l *Loader) addInventory(ctx context.Context, o *scrolls.Options) (err error) {
 	o.Inventory, err = l.ReadInventory(ctx)
 	name, _ := o.Facts["hostname"].(string)
@@ -140,8 +138,8 @@ func (l *Loader) addInventory(ctx context.Context, o *scrolls.Options) (err erro
 	return err
 }
 
-// localEntry returns this host's entry in the inventory: that of its hostname, or else the one that --on last applied
-// here.
+// localEntry returns this host's inventory entry: the one named like its hostname, or else the one that --on last
+// applied here. That alias is stored by hostname, so a cloned and renamed machine does not inherit it.
 func (l *Loader) localEntry(hostname string) *scrolls.Member {
 	if m := l.Inventory.Member(hostname); m != nil || l.Inventory == nil {
 		return m
@@ -153,9 +151,8 @@ func (l *Loader) localEntry(hostname string) *scrolls.Member {
 	return l.Inventory.Member(alias)
 }
 
-// LocalScroll returns the path of this host's scroll, and the options to load it with. The inventory's directory stands
-// for the
-// scroll of the host's entry, unless it is a scroll itself.
+// LocalScroll returns the path of this host's scroll and the options to load it with. If the user names the inventory's
+// directory, and that holds no scroll, the scroll of the host's entry is used.
 func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Options, err error) {
 	if path, err = l.scrollPath(); err != nil {
 		return "", o, err
@@ -168,7 +165,7 @@ func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Option
 		return path, o, nil
 	}
 	if full, err := scrolls.Abs(path); err == nil && o.Note != nil {
-		o.Note(full) // it may become a scroll
+		o.Note(full) // a scroll created there later must invalidate the plan cache
 	}
 	path, err = assignedScroll(o.Member)
 	return path, o, err
@@ -180,15 +177,14 @@ func isSameFile(a, b string) bool {
 	return err1 == nil && err2 == nil && os.SameFile(first, second)
 }
 
-// isInScrollBelowInventory reports whether golem was started in a scroll's directory, and has found the inventory above
-// it.
+// isInScrollBelowInventory reports whether the current directory is a scroll whose inventory is in a parent directory.
 func (l *Loader) isInScrollBelowInventory() bool {
 	isAbove := l.Inventory != nil && l.env.Global.Inventory == "" && l.Inventory.Path != scrolls.InventoryFile
 	return isAbove && scrolls.CheckPath(".") == nil
 }
 
-// ScrollPathFor returns the path of a host's scroll: the one that the user means, or else that of the inventory. m may
-// be nil.
+// ScrollPathFor returns the path of a host's scroll. A scroll that the user names, or whose directory the user is in,
+// wins over the one that the inventory assigns. m may be nil.
 func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 	hasNone := m == nil || len(m.Scrolls) == 0
 	if hasNone || len(l.Paths) > 0 || l.isInScrollBelowInventory() {
@@ -197,7 +193,7 @@ func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 	return assignedScroll(m)
 }
 
-// assignedScroll returns the scroll of a host that has at least one.
+// assignedScroll returns the scroll that the inventory assigns to m, or an error if it assigns several.
 func assignedScroll(m *scrolls.Member) (string, error) {
 	if len(m.Scrolls) > 1 {
 		return "", port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),

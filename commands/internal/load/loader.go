@@ -52,14 +52,13 @@ func New(env *command.Env) *Loader {
 // A DataReader reads the values of one data block from a host.
 type DataReader = func(*scrolls.Glyph) (map[string]string, error)
 
-// Load is load with the data that the scroll reads from the host.
+// Load loads the named scroll, or the one in the current directory, and reads its data blocks from the host.
 func (l *Loader) Load(ctx context.Context) (*scrolls.Scroll, error) {
 	scroll, err := l.load(ctx, l.DataReader(ctx))
-	return scroll, cmp.Or(err, l.SecretKeyErr()) // that stops the whole run, not only the leaves with secrets
+	return scroll, cmp.Or(err, l.SecretKeyErr())
 }
 
-// LoadWithoutData reads the scroll that the command names, or the one in the current directory, without a look at the
-// host.
+// LoadWithoutData is like Load, but leaves the values of data blocks unknown.
 func (l *Loader) LoadWithoutData(ctx context.Context) (*scrolls.Scroll, error) {
 	return l.load(ctx, nil)
 }
@@ -76,7 +75,7 @@ func (l *Loader) load(ctx context.Context, read DataReader) (*scrolls.Scroll, er
 	return scrolls.Load(path, o)
 }
 
-// LoadOffline loads a host's scroll without a connection. m may be nil.
+// LoadOffline loads an inventory host's scroll without connecting to the host. m may be nil.
 func (l *Loader) LoadOffline(ctx context.Context, m *scrolls.Member) (*scrolls.Scroll, error) {
 	path, err := l.ScrollPathFor(m)
 	if err != nil {
@@ -105,7 +104,7 @@ func (l *Loader) scrollPath() (string, error) {
 	return path, nil
 }
 
-// baseOptions are the options of a load that are the same for every host.
+// baseOptions returns the load options that are the same for every host.
 func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
 	return scrolls.Options{
 		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Environ: os.Environ(),
@@ -115,7 +114,7 @@ func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
 	}
 }
 
-// LocalOptions are those that a scroll is loaded with for this host.
+// LocalOptions returns the options for loading a scroll for this host.
 func (l *Loader) LocalOptions(ctx context.Context) scrolls.Options {
 	o := l.baseOptions(ctx)
 	o.Facts, o.HostPolicy, o.Note = facts.Of(l.env.Host), l.env.SettingsPath(), l.OnRead
@@ -125,7 +124,8 @@ func (l *Loader) LocalOptions(ctx context.Context) scrolls.Options {
 	return o
 }
 
-// appliedClones returns nothing if the journal cannot be read. A command that needs the journal reports that itself.
+// appliedClones returns the git clones that this host's scrolls were applied from. It ignores an unreadable journal,
+// which any command that needs the journal reports later.
 func (l *Loader) appliedClones() (all fleet.AppliedClones) {
 	_ = l.env.WithReader(func(r *state.Reader) (err error) {
 		all, err = fleet.ReadAppliedClones(r)
@@ -134,14 +134,14 @@ func (l *Loader) appliedClones() (all fleet.AppliedClones) {
 	return all
 }
 
-// OfflineOptions are those of a load for a host without a connection. m may be nil.
+// OfflineOptions returns the options for loading a host's scroll without connecting to the host. m may be nil.
 func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.Options {
 	o := l.baseOptions(ctx)
 	o.Facts, o.Offline, o.Inventory, o.Member = facts.Blank(), true, l.Inventory, m
 	return o
 }
 
-// RemoteOptions are those that a scroll is loaded with for another host.
+// RemoteOptions returns the options for loading a scroll for a host of --on.
 func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
 	o := l.baseOptions(ctx)
 	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, l.Inventory, h.Member
@@ -152,8 +152,8 @@ func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remot
 	return o
 }
 
-// trackSources returns an Options.Note that passes on the files that a scroll is made of. The inventory is one of them,
-// and the user's key is none: somebody else may apply the plan.
+// trackSources returns a scrolls.Options.Note that passes the source files of a saved plan to record. It adds the
+// inventory, and leaves out the user's age key, because somebody else may apply the plan.
 func (l *Loader) trackSources(record func(path string)) func(string) {
 	if l.Inventory != nil {
 		if path, err := scrolls.Abs(l.Inventory.Path); err == nil {
@@ -161,7 +161,7 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 			record(filepath.Join(filepath.Dir(path), scrolls.OutputsFile))
 		}
 	}
-	key, _ := scrolls.Abs(l.env.Global.Identity) // the load tells what is wrong with it
+	key, _ := scrolls.Abs(l.env.Global.Identity) // the load reports a bad path
 	return func(path string) {
 		if path != key {
 			record(path)
@@ -169,10 +169,10 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 	}
 }
 
-// CheckAgeKey returns an error if no host's scroll can be loaded without an age key, and none was given.
+// CheckAgeKey returns an error if the scrolls of all hosts need an age key and none was given.
 func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err error) {
 	for _, h := range slices.Backward(hosts) {
-		path, _ := l.ScrollPathFor(h.Member) // it was checked
+		path, _ := l.ScrollPathFor(h.Member) // the caller has checked this error
 		if err = scrolls.CheckKey(path, l.OfflineOptions(ctx, h.Member)); err == nil {
 			break
 		}
@@ -180,7 +180,7 @@ func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err erro
 	return err
 }
 
-// Inputs are what the scroll was loaded with.
+// Inputs returns the variables and paths needed to repeat the load of the scroll at path.
 func (l *Loader) Inputs(path string) plan.SavedInputs {
 	in := plan.SavedInputs{Path: path, Name: l.env.Global.Name, Vars: l.env.Global.Vars, Environ: os.Environ(), Piped: l.piped}
 	for _, file := range l.env.Global.VarFiles {
@@ -190,14 +190,14 @@ func (l *Loader) Inputs(path string) plan.SavedInputs {
 		in.VarFiles = append(in.VarFiles, file)
 	}
 	if l.Inventory != nil {
-		in.Inventory, _ = scrolls.Abs(l.Inventory.Path) // without it, the plan is only taken for stale
+		in.Inventory, _ = scrolls.Abs(l.Inventory.Path) // at worst, the plan is later refused as stale
 	}
 	in.Environ = slices.DeleteFunc(in.Environ, func(line string) bool { return !strings.HasPrefix(line, "GOLEM_VAR_") })
 	return in
 }
 
-// ScrollChanges tells whether the scroll has changed since the plan was made of it. A scroll that is gone does not
-// matter: the plan has all that it needs.
+// ScrollChanges reloads the scroll of a saved plan and, if it has changed, returns the reason why the plan is stale. A
+// deleted scroll is no reason, because the plan file is self-contained.
 func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string {
 	in := saved.Body.Inputs
 	if l.env.Job != nil && l.env.Job.Sources != "" && l.env.Job.Sources != in.Sources {
@@ -215,7 +215,7 @@ func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string 
 	o := l.LocalOptions(ctx)
 	o.Environ, o.VarFiles, o.Vars, o.Name = in.Environ, in.VarFiles, in.Vars, in.Name
 	o.LeftOut = saved.Body.Choice.LeavesOut
-	if planned := saved.Body.Scroll; planned != nil { // whether data moved is told apart
+	if planned := saved.Body.Scroll; planned != nil { // DataChanges compares the data
 		o.Read = planned.Recall
 	}
 	changed := fmt.Sprintf("the scroll %s has changed", plan.Printable(in.Path))
@@ -244,7 +244,7 @@ file "/etc/motd" {
   mode    = "0644"
 }`
 
-// AddHint adds to the error that there is no scroll how to get one.
+// AddHint adds advice to a load error that means that there is no scroll. It returns other errors unchanged.
 func (l *Loader) AddHint(err error) error {
 	if errors.Is(err, scrolls.ErrNoScroll) {
 		if _, statErr := os.Stat(scrolls.InventoryFile); statErr == nil && !l.env.IsRemote() && !l.env.Args.Present() {
@@ -260,7 +260,7 @@ func (l *Loader) AddHint(err error) error {
 	return err
 }
 
-// UnknownNameError is the error of a command that could not read the scroll to learn its name.
+// UnknownNameError reports that a command which needs only the scroll's name could not load the scroll.
 func UnknownNameError(verb string) error {
 	return port.WithHint(
 		verb+": golem cannot read the scroll, so it does not know its name",

@@ -14,7 +14,7 @@ import (
 	"golem/scrolls"
 )
 
-// DataReader returns the function that reads a scroll's data blocks on the host.
+// DataReader returns the function that reads data blocks on this host. Check SecretKeyErr after using it.
 func (l *Loader) DataReader(ctx context.Context) DataReader {
 	read := facts.ReadData(ctx, l.env.Host)
 	return func(g *scrolls.Glyph) (map[string]string, error) {
@@ -29,7 +29,7 @@ func (l *Loader) DataReader(ctx context.Context) DataReader {
 // blocks, it fails the whole command rather than single leaves.
 func (l *Loader) SecretKeyErr() error { return l.secretKey.Err }
 
-// DataChanges tells which data of a scroll are no longer what it was made of.
+// DataChanges reads the scroll's data blocks again, and returns a message for each whose result has changed.
 func (l *Loader) DataChanges(ctx context.Context, scroll *scrolls.Scroll) []string {
 	if scroll == nil {
 		return nil
@@ -45,8 +45,7 @@ func (l *Loader) DataChanges(ctx context.Context, scroll *scrolls.Scroll) []stri
 	return changes
 }
 
-// valuesDiffer reports whether a new answer differs from a datum's values. A missing value counts as empty, as in a
-// scroll.
+// valuesDiffer reports whether fresh differs from the values that d was loaded with. A missing value counts as empty.
 func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
 	for name, value := range fresh {
 		if d.Values[name] != value {
@@ -56,8 +55,8 @@ func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
 	return false
 }
 
-// ReportOutdatedDefaults adds a note to a report for each data block that fell to its default, and has an answer after
-// the run.
+// ReportOutdatedDefaults adds a message to the report for each data block that used its default during the run, but can
+// be read now.
 func (l *Loader) ReportOutdatedDefaults(ctx context.Context, scroll *scrolls.Scroll, report *apply.Report) {
 	if scroll == nil || !report.Ran() {
 		return
@@ -73,7 +72,6 @@ func (l *Loader) ReportOutdatedDefaults(ctx context.Context, scroll *scrolls.Scr
 	}
 }
 
-// maxPipeBytes bounds the variables that one pipe may bring.
 const maxPipeBytes = 16 << 20
 
 // IsPipe reports whether a --var-file can be read only once, or only by this process: "-", <(…) or a named pipe.
@@ -85,7 +83,7 @@ func IsPipe(name string) bool {
 	return err == nil && st.Mode()&os.ModeNamedPipe != 0
 }
 
-// readPipe returns the variables that a pipe brings, and nil for an ordinary file. It reads each pipe once.
+// readPipe returns the content of a --var-file that is a pipe, or nil for an ordinary file. It reads each pipe once.
 func (l *Loader) readPipe(name string) ([]byte, error) {
 	if text, ok := l.piped[name]; ok || !IsPipe(name) {
 		return text, nil
@@ -115,7 +113,8 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 	return text, nil
 }
 
-// BufferPipes reads what several loads need, and a pipe gives only once.
+// BufferPipes prepares for loading several scrolls. --var-file and --identity may be pipes, which can be read only
+// once.
 func (l *Loader) BufferPipes() error {
 	for _, file := range l.env.Global.VarFiles {
 		if _, err := l.readPipe(file); err != nil {

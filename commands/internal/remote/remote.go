@@ -89,8 +89,8 @@ func newScreen(u *ui.UI) fleet.Screen {
 	}
 }
 
-// reachableHosts returns the hosts of --on, without the controlling machine that an inventory of Ansible has among
-// others.
+// reachableHosts returns the hosts of --on. It skips the controller itself, which Ansible inventories often list,
+// unless no other host is selected.
 func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) ([]*fleet.Host, error) {
 	hosts, err := loader.SelectedHosts(ctx)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(h *fleet.Host) bool { return h.PassedOver })
@@ -165,7 +165,7 @@ func (s scrollSource) addHint(err error) error {
 	return s.loader.AddHint(err)
 }
 
-// notInInventoryError is the error for a host that has no scroll, because the inventory does not list it.
+// notInInventoryError reports that a host has no scroll because the inventory does not list it.
 func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	hint := "add it there, or name a scroll"
 	if h.Meant != "" {
@@ -174,7 +174,7 @@ func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	return port.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
 }
 
-// RunSavedPlan opens the plan file that the command names for a fleet, if it has a plan for each of the hosts.
+// RunSavedPlan gives f the plan file, which must hold a plan for each host, and calls run.
 func RunSavedPlan(ctx context.Context, f *fleet.Fleet, file string, run func(context.Context) (int, error)) error {
 	saved, err := fleet.OpenPlanFile(file)
 	if err != nil {
@@ -186,6 +186,6 @@ func RunSavedPlan(ctx context.Context, f *fleet.Fleet, file string, run func(con
 			return port.WithHint(fmt.Sprintf("read the plan file %s: it has no plan for %s", file, h.Name), "it has plans for "+saved.Hosts())
 		}
 	}
-	f.Saved, f.Command.Args, f.Command.Unattended = saved, nil, true // it was approved
+	f.Saved, f.Command.Args, f.Command.Unattended = saved, nil, true // a saved plan counts as approved
 	return ExitError(run(ctx))
 }

@@ -55,6 +55,7 @@ func (opts *runOptions) confirmWithinFlag() cli.Flag {
 	}
 }
 
+// ApplyCommand defines golem apply.
 func ApplyCommand() *command.Spec {
 	var opts runOptions
 	return &command.Spec{
@@ -71,6 +72,7 @@ func ApplyCommand() *command.Spec {
 	}
 }
 
+// DestroyCommand defines golem destroy.
 func DestroyCommand() *command.Spec {
 	opts := runOptions{plannerOptions: plannerOptions{destroy: true}}
 	return &command.Spec{

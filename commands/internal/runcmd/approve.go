@@ -63,7 +63,7 @@ func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
 	return a.showAndAsk(ctx, p)
 }
 
-// showAndAsk shows the plan and asks. Only "yes" is a yes.
+// showAndAsk shows the plan and asks for a "yes", unless --auto-approve was given.
 func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	if err := a.showPlan(p); err != nil || a.env.UI.InRollout() {
 		return err == nil, err
@@ -90,7 +90,8 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	return yes, err
 }
 
-// showPlan shows a plan. In a rollout, the first run shows and holds it, and the second one refuses any other.
+// showPlan prints the plan. In a rollout each host runs twice. The first run shows its plan and stops, so that the
+// controller can ask once for all hosts. The second run fails unless its plan is the same.
 func (a *approval) showPlan(p *plan.Plan) error {
 	if !a.env.UI.InRollout() {
 		return a.events.Plan(p)
@@ -114,9 +115,8 @@ func (a *approval) checkDataUnchanged(ctx context.Context) error {
 	return nil
 }
 
-// checkNoNewPause annotates a plan before it is approved. It refuses a pause that nobody saw above the question: one
-// that began while
-// the run waited for the lock, or for the answer.
+// checkNoNewPause fails if the host was paused while the run waited for the lock or for the answer. A typed "yes"
+// overrides only the pause that was shown with the plan.
 func (a *approval) checkNoNewPause(p *plan.Plan) error {
 	shown, now := p.Paused, a.opts.effectivePause(a.env)
 	if a.env.UI.InRollout() {
@@ -132,8 +132,8 @@ func (a *approval) checkNoNewPause(p *plan.Plan) error {
 	return nil
 }
 
-// checkTerminal ends a run that would have to ask, but has no terminal to do it at. The plan is shown, but no
-// journal is made, no lock taken and nothing recovered.
+// checkTerminal fails early if the run would have to ask but has no terminal. It shows the plan without creating,
+// locking or recovering the journal.
 func (a *approval) checkTerminal(ctx context.Context) error {
 	if a.opts.isUnattended() || a.env.UI.CanAsk() {
 		return nil

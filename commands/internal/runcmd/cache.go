@@ -47,9 +47,8 @@ func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	return env.Args.Len() <= 1 && !plan.IsSaved(env.Args.First())
 }
 
-// lookup returns the plan with nothing to do that an earlier apply made, if all that it was made of is as it was. Else
-// it
-// returns nil, and the host knows what that apply read of files.
+// lookup returns the cached empty plan if none of its inputs has changed, and otherwise nil. Even on a miss, it gives
+// the host the cached facts about files, so that unchanged files need not be read again.
 func (c *planCache) lookup(ctx context.Context) *plan.Plan {
 	if _, err := c.planner.loader.ReadInventory(ctx); err != nil {
 		return nil
@@ -102,7 +101,7 @@ func (c *planCache) update(ctx context.Context, scroll *scrolls.Scroll, report *
 	}
 }
 
-// minGlyphsToReplan is the number of glyphs from which a memory saves a later run more time than it takes to make.
+// minGlyphsToReplan is the scroll size from which a cache entry saves more time than the extra plan costs.
 var minGlyphsToReplan = 100
 
 // replan computes the plan that the next run would make, and caches it if it is empty (ADR 0061). It reopens the host
@@ -129,7 +128,7 @@ func (c *planCache) replan(ctx context.Context) {
 	}
 }
 
-// store saves a plan with the run's notes, if it has nothing to do.
+// store writes p and the traced inputs to the cache, if p is empty.
 func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 	text, ok := p.Nothing()
 	if !ok || !hasOnlyTracedBlocks(scroll) {
@@ -143,8 +142,8 @@ func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 	_ = c.entry.Save(file)
 }
 
-// hasOnlyTracedBlocks says whether a scroll has only blocks that are made of what was noted. A kind says that of
-// itself; a plan asks it.
+// hasOnlyTracedBlocks reports whether tracing sees all inputs of the scroll's block types. Glyphs pass here, because
+// Plan.Traced checks their kinds.
 func hasOnlyTracedBlocks(scroll *scrolls.Scroll) bool {
 	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check", "precondition"}
 	for name := range scroll.BlockTypes() {
@@ -155,9 +154,7 @@ func hasOnlyTracedBlocks(scroll *scrolls.Scroll) bool {
 	return true
 }
 
-// fileAndKey returns where a run that found nothing to do is remembered, and a key that stands for all that its plan
-// depends on
-// and that is no file.
+// fileAndKey returns the scroll's cache file, and a hash of the plan's inputs other than files.
 func (c *planCache) fileAndKey() (file string, key [32]byte, err error) {
 	scroll, err := scrolls.Abs(c.env.Args.First())
 	if err != nil {
@@ -176,7 +173,7 @@ func (c *planCache) fileAndKey() (file string, key [32]byte, err error) {
 	if err != nil {
 		return "", key, err
 	}
-	var loadedWith any // what the scroll is made of, beside files
+	var loadedWith any // the scroll's inputs that tracing does not see
 	if c.env.Job != nil {
 		loadedWith = sha256.Sum256(c.env.Job.Packed())
 	} else if c.planner.loader.Inventory != nil {

@@ -19,14 +19,14 @@ import (
 
 // This file compares the scroll's git checkout with the commit that was last applied to the host.
 
-// A historyReader is a journal that is open for reading or for a run.
+// A historyReader is a state.Reader or a state.Journal.
 type historyReader interface {
 	LastApplied(lineage string) (*state.Revision, error)
 	Names() (*state.Snapshot, error)
 }
 
-// readCheckout returns the revision that stands, which is empty if there is none, and git's answer about the goal's
-// scroll.
+// readCheckout returns the last applied revision, which is empty if there is none, and the git state of g's scroll
+// relative to that revision.
 func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g goal) (last *state.Revision, c fleet.Clone, err error) {
 	last, err = journal.LastApplied(g.lineage)
 	last = cmp.Or(last, &state.Revision{})
@@ -45,7 +45,7 @@ func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g go
 	return last, c, cmp.Or(err, ctx.Err())
 }
 
-// checkScrollName is checkName, but it accepts the same scroll in another clone.
+// checkScrollName is like checkDefaultName, but accepts the same scroll from another clone of its repository.
 func (pl *planner) checkScrollName(ctx context.Context, journal historyReader, g goal, snap *state.Snapshot) error {
 	taken := checkDefaultName(g.scroll, snap)
 	if taken == nil {
@@ -58,7 +58,8 @@ func (pl *planner) checkScrollName(ctx context.Context, journal historyReader, g
 	return taken
 }
 
-// checkDefaultName refuses a scroll without a written name if another directory's scroll has the name already.
+// checkDefaultName rejects a scroll without an explicit name if a scroll in another directory has taken its default
+// name.
 func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 	if scroll == nil || !scroll.Defaulted {
 		return nil
@@ -72,9 +73,8 @@ func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 	return nil
 }
 
-// annotate adds to a plan the pause, its commit, and warnings about earlier runs. With --ff-only, it refuses an old
-// checkout.
-// git is not asked about a plan with nothing to do, which undoes nobody's work.
+// annotate adds the host's pause, the scroll's commit and warnings about earlier runs to p. With --ff-only it rejects
+// an outdated checkout. It does not run git for an empty plan, which cannot undo anybody's work.
 func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, p *plan.Plan) error {
 	p.Paused = pl.opts.effectivePause(pl.env)
 	if p.Empty() || g.lineage == port.UpgradeLineage || g.isTry {
@@ -107,22 +107,22 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	return nil
 }
 
-// prependWarning puts a warning about the whole plan before those about its glyphs.
+// prependWarning puts a warning about the whole plan before the warnings about single glyphs.
 func prependWarning(p *plan.Plan, about, message string) {
 	p.Warnings = slices.Insert(p.Warnings, 0, plan.Warning{Key: about, Message: message})
 }
 
-// An outdatedCheckoutError says that the commit which was last applied is no ancestor of the scroll's, or that git
-// cannot tell.
+// An outdatedCheckoutError reports that the checkout lacks the last applied commit, or that git cannot determine that.
 type outdatedCheckoutError struct{ why, advice string }
 
 func (e *outdatedCheckoutError) Error() string { return "refused by --ff-only: " + e.why }
 
-// Hint returns the next step.
+// Hint says how to update the checkout.
 func (e *outdatedCheckoutError) Hint() string {
 	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
 }
 
+// checkAncestor returns nil if the checkout c contains the commit of the last revision.
 func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outdatedCheckoutError {
 	advice := "pull first"
 	if c.Shallow {
@@ -142,8 +142,8 @@ func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outda
 	return &outdatedCheckoutError{"it is not known whether this scroll has " + describeRevision(env, last) + ": " + why, advice}
 }
 
-// describeRevision names a revision's commit, person and time. All hosts of one run give the same words, so that their
-// plans stay equal.
+// describeRevision names a revision's commit, user and time. All hosts of one rollout produce the same text, so that
+// their plans still compare equal.
 func describeRevision(env *command.Env, r *state.Revision) string {
 	subject := "the version that"
 	if commit := r.Run.Checkout.Commit; commit != "" {
@@ -156,7 +156,7 @@ func describeRevision(env *command.Env, r *state.Revision) string {
 	return fmt.Sprintf("%s %s applied at %s", subject, env.UserOf(r.Run), plan.Minute(at))
 }
 
-// warnOfOtherScrolls names the scrolls that stay on a host to which the inventory gives a new one.
+// warnOfOtherScrolls adds a warning for each scroll that remains on a host after the inventory assigned it a new one.
 func warnOfOtherScrolls(journal historyReader, p *plan.Plan) error {
 	snap, err := journal.Names()
 	if err != nil {

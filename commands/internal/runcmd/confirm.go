@@ -28,7 +28,7 @@ func (opts *runOptions) checkConfirmWithin(env *command.Env) error {
 	return nil
 }
 
-// confirmSettings returns what --confirm-within asks for; nil if it was not given.
+// confirmSettings returns the automatic rollback that --confirm-within asks for, or nil without that flag.
 func (opts *runOptions) confirmSettings(env *command.Env) (*apply.Confirm, error) {
 	if !opts.confirmWithin.IsSet {
 		return nil, nil
@@ -46,6 +46,7 @@ func (opts *runOptions) confirmSettings(env *command.Env) (*apply.Confirm, error
 	return &apply.Confirm{Within: opts.confirmWithin.Value, Program: program, Args: []string{"return", "--state", env.JournalPath}}, nil
 }
 
+// ConfirmCommand defines golem confirm.
 func ConfirmCommand() *command.Spec {
 	return &command.Spec{
 		Name: "confirm", Usage: "keep the changes of a run with --confirm-within",
@@ -79,8 +80,8 @@ func confirmRun(ctx context.Context, env *command.Env) error {
 	}))
 }
 
-// AutoRollbackCommand is what the systemd units of an unconfirmed run call. It waits for the time, and takes the run
-// back if nobody has confirmed it.
+// AutoRollbackCommand defines the hidden command that the systemd units of a pending run call. It waits for the
+// deadline, and rolls the run back unless it was confirmed.
 func AutoRollbackCommand() *command.Spec {
 	return &command.Spec{
 		Name: "return", Hidden: true, Usage: "roll back an unconfirmed run; systemd runs this when the time is over",
@@ -95,7 +96,8 @@ func AutoRollbackCommand() *command.Spec {
 	}
 }
 
-// rollBackPending takes back the run that waits to be confirmed. inside says that the run's own units ask for it.
+// rollBackPending rolls back the pending run and closes the journal. fromUnit means that the caller is the run's own
+// systemd unit.
 func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journal, fromUnit bool) error {
 	o, done := quietOptions(env, journal, state.CommandReturn)
 	r, err := apply.Return(ctx, o, fromUnit)
@@ -110,25 +112,25 @@ func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journ
 	if err := env.UI.WarnIfPrintFailed(env.UI.PrintResult("returned", r, display.Sentence(r.Sentence()))); err != nil || isClean {
 		return err
 	}
-	if fromUnit { // systemd would start a failed unit again
+	if fromUnit { // exit 0, or systemd would restart the unit
 		runFailureHook(ctx, env, nil, errors.New(r.Sentence()))
 		return nil
 	}
 	return command.ExitPartial
 }
 
-// quietOptions are those of a run that prints nothing while it lasts, but that it is still at work. Call done
-// before anything else is printed.
+// quietOptions returns apply.Options that print no events except the periodic heartbeat. Call done before printing
+// anything else.
 func quietOptions(env *command.Env, journal *state.Journal, name string) (o apply.Options, done func()) {
 	events := env.UI.NewDisplay(env.UI.JSON, false)
 	return apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun(name, nil), Tell: events.Alive, Watch: events.Watch}, events.Close
 }
 
-// shortLockWait is how long an answer waits for the lock, unless --lock-timeout says.
+// shortLockWait is how long a confirmation or a reboot waits for the journal's lock by default.
 const shortLockWait = 30 * time.Second
 
-// lockPendingRun opens the journal for an answer to the run that waits now. It is an error if that run no longer
-// waits once golem has the lock: the answer is not meant for another.
+// lockPendingRun opens the journal in order to confirm or roll back the pending run. It fails if that run is no longer
+// pending once the lock is taken, so that the user's decision never hits another run.
 func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, error) {
 	was, err := readPendingRun(env)
 	if err != nil {
@@ -155,16 +157,14 @@ func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, erro
 	return nil, port.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
 }
 
-// shouldWaitForLock says whether an answer waits for the holder of the lock. That may be cron, or the run's own unit
-// that looks
-// at the time. It does not wait for a run that may still go on, whose rest could cut off whoever confirms it.
+// shouldWaitForLock reports whether to wait for the lock's holder, which may be cron or the unit that checks the
+// deadline. It is false if the holder may be the pending run itself, whose remaining changes could lock the user out.
 func shouldWaitForLock(locked *state.LockedError, unfinished *state.Dead) bool {
 	return unfinished == nil || locked.PID != 0 && locked.PID != unfinished.Run.PID
 }
 
-// readPendingRun returns the journal's outline if a run waits for an answer, and is of the scroll that --name names. It
-// neither
-// makes a journal nor takes its lock.
+// readPendingRun returns the journal's outline, or an error unless a run is pending and matches --name. It neither
+// creates nor locks the journal.
 func readPendingRun(env *command.Env) (*state.Snapshot, error) {
 	snap, err := env.Outline()
 	if err != nil {
@@ -182,7 +182,7 @@ func readPendingRun(env *command.Env) (*state.Snapshot, error) {
 	return snap, nil
 }
 
-// nothingPendingError is the error that no run waits. It says so if the last one was rolled back.
+// nothingPendingError reports that no run is pending, and mentions it if the last run was rolled back automatically.
 func nothingPendingError(env *command.Env, r *state.Reader) error {
 	all, err := r.Revisions(env.Global.Name)
 	if err != nil {

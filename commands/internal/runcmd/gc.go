@@ -21,31 +21,30 @@ const (
 	growthWhileLoading, growthAfterLoading = 80, 25
 )
 
-// A gcPace says how the heap may grow.
+// A gcPace determines how far the heap may grow between collections.
 type gcPace struct{ minGrowth, glyphs int }
 
-// growthPercent is the percent by which a heap may grow that has so many bytes in use.
+// growthPercent returns the GOGC value for a heap with inUse live bytes.
 func (p gcPace) growthPercent(inUse int64) int {
 	room := max(minHeadroom, int64(p.glyphs)*bytesPerGlyph-inUse)
 	return max(p.minGrowth, int(100*room/max(inUse, initialHeap)))
 }
 
-// currentPace is the pace of this process; nil until there is one.
+// currentPace is nil until setGCPace is called.
 var currentPace atomic.Pointer[gcPace]
 
-// setGCPace sets the pace from the next collection on. GOGC decides instead, if it is set.
+// setGCPace sets the pace, starting with the next collection. It does nothing if the user has set GOGC.
 func setGCPace(p gcPace) {
 	if os.Getenv("GOGC") == "" && currentPace.Swap(&p) == nil {
 		adjustGC([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
 	}
 }
 
-// paceGCForScroll sets the pace of a run that has its scroll.
 func paceGCForScroll(scroll *scrolls.Scroll) {
 	setGCPace(gcPace{growthAfterLoading, len(scroll.Glyphs())})
 }
 
-// adjustGC tells Go when to collect, and does that again after the next collection.
+// adjustGC sets the GC percentage from the live heap, and schedules itself to run again after the next collection.
 func adjustGC(inUse []metrics.Sample) {
 	metrics.Read(inUse)
 	debug.SetGCPercent(currentPace.Load().growthPercent(int64(inUse[0].Value.Uint64())))

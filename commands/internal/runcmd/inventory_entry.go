@@ -14,9 +14,8 @@ import (
 // A scroll may depend on its host's inventory entry, so applying it without the entry could remove a lot. The journal
 // therefore records the entry that each scroll was last applied with.
 
-// detectLostEntry makes the plan warn if a scroll has lost the inventory entry of its last apply. It refuses a local
-// run that nobody
-// watches, which would remove all that depends on the entry.
+// detectLostEntry sets scroll.LostEntry, which makes the plan warn, if the last apply had an entry and this load has
+// none.
 func detectLostEntry(env *command.Env, scroll *scrolls.Scroll) (err error) {
 	if scroll == nil || scroll.Entry != "" || env.Global.Inventory == command.NoInventory {
 		return nil
@@ -44,7 +43,7 @@ func (r *runner) checkLostEntry(scroll *scrolls.Scroll) error {
 		scroll.Name, scroll.LostEntry, why), advice+"; if the host is to have no entry, pass --inventory none")
 }
 
-// inventoryEntry returns the inventory entry of the goal's scroll; "" for none.
+// inventoryEntry returns the name of the entry that the scroll was loaded with, or "".
 func (g goal) inventoryEntry() string {
 	if scroll := g.desiredScroll(); scroll != nil {
 		return scroll.Entry
@@ -52,9 +51,8 @@ func (g goal) inventoryEntry() string {
 	return ""
 }
 
-// recordEntryAfterRun journals the entry of an apply or destroy that has ended: it may have had nothing to approve, or
-// have changed the
-// hostname. It forgets the last entry only if somebody has approved the whole scroll without one.
+// recordEntryAfterRun records the entry again after an apply or destroy, because an empty plan skips the approval and a
+// run may change the hostname. It clears the entry only if the whole scroll was deliberately applied without one.
 func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, report *apply.Report) error {
 	if report.Plan == nil || (g.command != "apply" && g.command != "destroy") {
 		return nil
@@ -71,7 +69,7 @@ func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, repor
 	return err
 }
 
-// recordEntry writes to the journal only if the entry is another than before.
+// recordEntry stores the entry for the lineage and for the hostname. It writes only values that have changed.
 func recordEntry(env *command.Env, journal *state.Journal, lineage, entry string) error {
 	rows := map[state.Row]string{state.EntryRow.Of(lineage): entry}
 	if entry != "" {

@@ -26,14 +26,13 @@ import (
 	"golem/state"
 )
 
-// A notifiedError is a failure that on_failure has heard of.
+// A notifiedError wraps a failure that has already been reported to on_failure.
 type notifiedError struct{ error }
 
 func (e notifiedError) Unwrap() error { return e.error }
 
-// notifyFailureHook runs the host's on_failure, if nobody watches this run and it did not settle. The command reads the
-// report,
-// or, if the run ended before there was one, why. After a good run, the command hears of failed units.
+// notifyFailureHook runs the on_failure command of the host's golem.hcl if the run failed while nobody was watching.
+// After a successful run, it reports the scroll's failed units instead.
 func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	hasTerminal := isatty.IsTerminal(r.env.UI.Stdout.Fd()) || isatty.IsTerminal(r.env.UI.Stdin.Fd())
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
@@ -51,6 +50,7 @@ func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	}
 }
 
+// runFailureHook runs on_failure, if the host has one, with the failure as JSON on stdin. report may be nil.
 func runFailureHook(ctx context.Context, env *command.Env, report *apply.Report, runErr error) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.OnFailure != nil {
@@ -68,21 +68,21 @@ func execHook(ctx context.Context, env *command.Env, argv []string, input []byte
 	return err
 }
 
-// failureJSON is the last line that --json prints of a run, or one of type error.
+// failureJSON returns the report as --json prints it, or an errorLine if the run ended before it had a plan.
 func failureJSON(env *command.Env, report *apply.Report, runErr error) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	at := time.Now().UTC().Format(time.RFC3339Nano)
 	if report != nil && report.Plan != nil {
-		_ = enc.Encode(display.ReportLine{Seq: 1, Time: at, Report: report.ForJSON()}) // into memory; golem's own types encode
+		_ = enc.Encode(display.ReportLine{Seq: 1, Time: at, Report: report.ForJSON()}) // cannot fail for these types
 		return b.Bytes()
 	}
 	_ = enc.Encode(newErrorLine(env, runErr))
 	return b.Bytes()
 }
 
-// An errorLine tells of a run that ended before it had a plan, or of failed units.
+// An errorLine is the JSON for a run that ended before it had a plan, or for failed units.
 type errorLine struct {
 	FormatVersion string      `json:"format_version"`
 	Type          string      `json:"type"`
@@ -102,8 +102,8 @@ func newErrorLine(env *command.Env, err error) errorLine {
 	}
 }
 
-// notifyFailedUnits runs the host's on_failure for the failed units of the scroll that was just applied.
-// A scheduled job that fails is no drift, so no run fails for it.
+// notifyFailedUnits runs on_failure for the failed units of the scroll that was just applied. A failed scheduled job is
+// not drift, so no run would ever fail because of it.
 func (r *runner) notifyFailedUnits(ctx context.Context) error {
 	if !r.opts.appliesScroll() || r.report == nil || !r.env.Host.Systemd() {
 		return nil

@@ -18,6 +18,7 @@ import (
 // pauseOptions holds the flags of golem pause.
 type pauseOptions struct{ duration command.Optional[string] }
 
+// PauseCommand defines golem pause.
 func PauseCommand() *command.Spec {
 	var opts pauseOptions
 	return &command.Spec{
@@ -29,6 +30,7 @@ func PauseCommand() *command.Spec {
 	}
 }
 
+// ResumeCommand defines golem resume.
 func ResumeCommand() *command.Spec {
 	return &command.Spec{
 		Name: "resume", Usage: "allow unattended runs again", Flags: []cli.Flag{command.JSONFlag()},
@@ -36,7 +38,7 @@ func ResumeCommand() *command.Spec {
 	}
 }
 
-// maxReasonBytes bounds a reason, which stands in every plan and in a label of the metrics.
+// maxReasonBytes limits the reason for a pause, which appears in every plan and in a metrics label.
 const maxReasonBytes = 500
 
 func (opts *pauseOptions) run(_ context.Context, env *command.Env) error {
@@ -83,8 +85,8 @@ func resume(_ context.Context, env *command.Env) error {
 	})
 }
 
-// effectivePause returns the pause, unless this run is a rollback. With --on, a destroy may be the rollback of a first
-// run.
+// effectivePause returns the pause that applies to this run, or nil. Rollbacks ignore a pause, including the destroy
+// with which --on rolls back a host's first run.
 func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 	if opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "") {
 		return nil
@@ -92,8 +94,8 @@ func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 	return env.CurrentPause()
 }
 
-// runUnlessPaused calls do, unless the run is unattended on a paused host. Such a run does not even recover, or read
-// the scroll's data.
+// runUnlessPaused calls run, unless the run is unattended and the host is paused. In that case golem does not even
+// recover an interrupted run or read the scroll's data.
 func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
 	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
 		err = command.PausedError{Pause: p}

@@ -23,6 +23,7 @@ type planOptions struct {
 	drift, try, html, markdown, detailedExitCode bool
 }
 
+// PlanCommand defines golem plan.
 func PlanCommand() *command.Spec {
 	var opts planOptions
 	return &command.Spec{
@@ -53,7 +54,7 @@ func (opts *planOptions) prepare(env *command.Env) error {
 	return opts.prepareUpgrade(env)
 }
 
-// run shows what apply would do, and saves it for --out.
+// run prints the plan and, with --out, saves it.
 func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	switch {
 	case opts.drift && opts.out.IsSet:
@@ -76,7 +77,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	// The key that seals a plan file comes first: to make one writes to the journal that the plan is of.
+	// Create the key for plan files first: doing so writes to the journal, on which the plan is based.
 	var key plan.SealKey
 	if opts.out.IsSet {
 		if key, err = ensureSealKey(ctx, env); err != nil {
@@ -93,7 +94,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err == nil {
 		err = ctx.Err()
 	}
-	if g.destroy && g.scroll != nil { // its glyphs only helped to read the journal
+	if g.destroy && g.scroll != nil { // a destroy needs the glyphs only to read the journal faster
 		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
 	if err == nil && opts.out.IsSet && len(p.Unplanned) == 0 {
@@ -113,9 +114,9 @@ func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan
 	return newPlanCache(pl).lookup(ctx)
 }
 
-// printPlan prints a plan as the flags say.
+// printPlan prints p in the chosen format, and returns the command's error or exit code.
 func (opts *planOptions) printPlan(env *command.Env, p *plan.Plan) (err error) {
-	p.Paused = opts.effectivePause(env) // also of a plan with nothing to do
+	p.Paused = opts.effectivePause(env) // an empty plan was not annotated, but shows the pause too
 	switch {
 	case env.UI.JSON:
 		err = p.JSON(env.UI.Stdout)
@@ -160,8 +161,8 @@ func (opts *planOptions) runRemote(ctx context.Context, env *command.Env) error 
 	return remote.ExitError(f.Plan(ctx))
 }
 
-// showDrift is plan --drift: what the scroll and what the host have moved since the revision in force. With
-// --name and no scroll there, only the host is looked at.
+// showDrift implements plan --drift: it prints the changes to the host and to the scroll since the current revision.
+// With --name and no scroll, it compares only the host.
 func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error {
 	if err := env.RejectFlags("--drift does not go with --%s", "destroy", "html", "markdown", "no-observe"); err != nil {
 		return err
@@ -184,8 +185,6 @@ func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error 
 	return err
 }
 
-// findDrift returns the drift of the scroll that the command names. If the scroll has nothing to do, nothing has
-// drifted.
 func (opts *planOptions) findDrift(ctx context.Context, env *command.Env) (*plan.Drift, error) {
 	pl := newPlanner(env, &opts.plannerOptions)
 	if p := opts.cachedPlan(ctx, pl); p != nil { // nothing to do means no drift
@@ -201,7 +200,7 @@ func (opts *planOptions) findDrift(ctx context.Context, env *command.Env) (*plan
 	return pl.computeDrift(ctx, g)
 }
 
-// computeDrift plans twice: to what is in force, and to the scroll.
+// computeDrift compares two plans: one towards the current revision, and one towards the scroll.
 func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error) {
 	journal, err := pl.env.OpenReader()
 	if err != nil {
@@ -255,6 +254,7 @@ type graphOptions struct {
 	format string
 }
 
+// GraphCommand defines golem graph.
 func GraphCommand() *command.Spec {
 	var opts graphOptions
 	return &command.Spec{

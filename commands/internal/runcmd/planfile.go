@@ -40,7 +40,7 @@ func ensureSealKey(ctx context.Context, env *command.Env) (key plan.SealKey, err
 	return key, journal.Do(func(tx *state.Tx) error { return state.PlanKeyRow.Store(tx, key) })
 }
 
-// savePlan writes a plan with all that applying it takes to a file.
+// savePlan writes p to a file, with everything needed to apply it.
 func (pl *planner) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) error {
 	if p.Busy != nil {
 		return port.WithHint("save the plan: another golem is running; try again when it has ended", "plan again once it has")
@@ -68,7 +68,7 @@ func (pl *planner) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey)
 	}
 	if scroll := g.desiredScroll(); scroll != nil {
 		own := *scroll
-		own.Files = nil // sources are for snippets
+		own.Files = nil // the source text is only needed for snippets in diagnostics
 		body.Scroll = &own
 	}
 	if body.Clone, err = json.Marshal(pl.clone); err != nil {
@@ -92,7 +92,7 @@ func (pl *planner) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey)
 	return plan.Save(file, head, body, key)
 }
 
-// checkSavedPlanFlags refuses what golem apply PLANFILE cannot be given.
+// checkSavedPlanFlags rejects the arguments and flags that conflict with applying a plan file.
 func checkSavedPlanFlags(env *command.Env) error {
 	if env.Args.Len() > 1 {
 		return env.Usagef("it takes one plan file, not %d", env.Args.Len())
@@ -101,7 +101,7 @@ func checkSavedPlanFlags(env *command.Env) error {
 		"target", "exclude", "no-observe", "var", "var-file", "name")
 }
 
-// applySavedPlan is golem apply PLANFILE.
+// applySavedPlan implements golem apply PLANFILE.
 func (r *runner) applySavedPlan(ctx context.Context) error {
 	if err := checkSavedPlanFlags(r.env); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (r *runner) applySavedPlan(ctx context.Context) error {
 	if len(mismatches) > 0 {
 		return &plan.StaleError{Why: append(mismatches, versionMismatch(r.env, saved)...)}
 	}
-	dir, err := os.MkdirTemp("", "golem-plan-") // 0700
+	dir, err := os.MkdirTemp("", "golem-plan-") // only the user can read it
 	if err != nil {
 		return fmt.Errorf("unpack the plan file: %w", err)
 	}
@@ -138,7 +138,8 @@ func (r *runner) applySavedPlan(ctx context.Context) error {
 	})
 }
 
-// versionMismatch tells whether another version made a plan: this one might not do the same.
+// versionMismatch returns a reason to refuse a plan that another version of golem saved, since this one might act
+// differently.
 func versionMismatch(env *command.Env, saved *plan.Saved) []string {
 	if saved.Head.Golem == env.Version {
 		return nil
@@ -146,13 +147,13 @@ func versionMismatch(env *command.Env, saved *plan.Saved) []string {
 	return []string{fmt.Sprintf("it was made by golem %s, and this is golem %s", plan.Printable(saved.Head.Golem), env.Version)}
 }
 
-// openSavedPlan reads a plan file and unseals it with the journal's key. If it was made for another host, root or
-// journal, it stays sealed, and why says so.
+// openSavedPlan reads a plan file and unseals it with the journal's key. A plan for another host, root or journal stays
+// sealed, and mismatches lists the differences.
 func openSavedPlan(env *command.Env, file string, open func(string) (*plan.Saved, error)) (saved *plan.Saved, key plan.SealKey, mismatches []string, err error) {
 	if saved, err = open(file); err != nil {
 		return nil, key, nil, cmp.Or(rejectFleetPlan(env, file), err)
 	}
-	r, err := env.OpenForeignReader() // the plan tells whose the journal is
+	r, err := env.OpenForeignReader() // a journal of another host is reported as a mismatch below
 	if err != nil {
 		return nil, key, nil, err
 	}
@@ -170,7 +171,7 @@ func openSavedPlan(env *command.Env, file string, open func(string) (*plan.Saved
 	return saved, key, mismatches, err
 }
 
-// rejectFleetPlan refuses a plan file of --on, in a command without it.
+// rejectFleetPlan returns an error if file was saved with --on, and so holds the plans of other hosts.
 func rejectFleetPlan(env *command.Env, file string) error {
 	saved, err := fleet.OpenPlanFile(file)
 	if err != nil {
@@ -184,7 +185,7 @@ func rejectFleetPlan(env *command.Env, file string) error {
 	return nil
 }
 
-// ShowSavedPlan is golem show PLANFILE.
+// ShowSavedPlan implements golem show PLANFILE.
 func ShowSavedPlan(env *command.Env) error {
 	file := env.Args.First()
 	saved, _, mismatches, err := openSavedPlan(env, file, plan.OpenSaved)

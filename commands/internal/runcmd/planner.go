@@ -48,9 +48,9 @@ func (opts *plannerOptions) excludeFlag() cli.Flag {
 	return command.StringsFlag(&opts.excludes, "exclude", "leave out `WHAT`; both flags may be repeated")
 }
 
-// choice returns the part of the scroll that the flags name.
+// choice returns the part of the scroll that --target and --exclude select, or nil for all of it.
 func (opts *plannerOptions) choice() *plan.Choice {
-	if opts.upgrade.enabled { // they name packages
+	if opts.upgrade.enabled { // for an upgrade, the flags name packages
 		return nil
 	}
 	return plan.MakeChoice(opts.targets, opts.excludes)
@@ -77,7 +77,7 @@ type goal struct {
 	expected *apply.Saved // the fresh plan must match this
 }
 
-// desiredScroll returns the scroll to bring the host to; nil for the empty one.
+// desiredScroll returns the scroll that the host should match, or nil for a destroy.
 func (g goal) desiredScroll() *scrolls.Scroll {
 	if g.destroy {
 		return nil
@@ -99,7 +99,7 @@ func newPlanner(env *command.Env, opts *plannerOptions) *planner {
 	return &planner{env: env, opts: opts, loader: loader}
 }
 
-// loadGoal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
+// loadGoal loads the scroll that the command line names, and returns the goal. A destroy with --name needs no scroll.
 func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 	if pl.opts.upgrade.enabled {
 		return pl.opts.upgradeGoal(pl.env, false)
@@ -112,7 +112,7 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 		return g, err
 	}
 	loadScroll := pl.loader.Load
-	if g.destroy { // what goes needs none
+	if g.destroy {
 		loadScroll = pl.loader.LoadWithoutData
 	}
 	setGCPace(gcPace{minGrowth: growthWhileLoading})
@@ -127,8 +127,8 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 	return g, detectLostEntry(pl.env, g.desiredScroll())
 }
 
-// checkLineage refuses a name that another directory's scroll has. It also refuses to destroy or roll back what
-// was never applied, which would only make a journal.
+// checkLineage rejects a default name that a scroll in another directory has taken. It also rejects a destroy or
+// rollback of a scroll that was never applied, which would only create an empty journal.
 func (pl *planner) checkLineage(ctx context.Context, g goal) error {
 	if g.lineage == port.UpgradeLineage && !pl.opts.upgrade.enabled {
 		return errUpgradeLineage
@@ -149,7 +149,7 @@ func (pl *planner) checkLineage(ctx context.Context, g goal) error {
 	return nil
 }
 
-// snapshotFor reads the journal for a plan to a goal.
+// snapshotFor reads the journal's state for planning g, and checks the scroll's name against it.
 func (pl *planner) snapshotFor(ctx context.Context, g goal, journal *state.Reader) (*state.Snapshot, error) {
 	if g.scroll != nil {
 		journal.Expect(g.scroll.Glyphs())
@@ -161,7 +161,7 @@ func (pl *planner) snapshotFor(ctx context.Context, g goal, journal *state.Reade
 	return snap, pl.checkScrollName(ctx, journal, g, snap)
 }
 
-// plan works out what a run would do, and writes nothing.
+// plan computes the changes that a run would make. It takes no lock and writes nothing.
 func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 	journal, err := pl.env.OpenReader()
 	if err != nil {
@@ -175,7 +175,7 @@ func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 	return pl.planFromSnapshot(ctx, g, journal, snap)
 }
 
-// planFromSnapshot is plan with a journal that was read.
+// planFromSnapshot is like plan, for a journal that has already been read.
 func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	in := plan.Input{
 		Context: ctx, Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Host: facts.Hostname(pl.env.Host), Snapshot: snap,
@@ -214,9 +214,8 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 	return p, nil
 }
 
-// planWithTrials runs the captured commands that a run would run, and plans again with what they changed. One that
-// fails is
-// told, and runs when the plan is applied: it may need what stands before it.
+// planWithTrials implements plan --try. It runs p's captured commands on a copy of the host, and plans again with their
+// changes. A failing command is only reported, because it may depend on earlier changes of the plan.
 func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*plan.Plan, error) {
 	journal, err := pl.env.OpenReader()
 	if err != nil {
@@ -229,7 +228,7 @@ func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*p
 	}
 	w := port.NewWorld(pl.env.Host, journal)
 	defer w.Close()
-	w.SetRecords(snap.Records) // they say which files are managed, and which hold a secret
+	w.SetRecords(snap.Records) // so that a trial knows which files are managed, and which hold secrets
 	w.Ledger = snap.Ledger
 	tried := false
 	for _, leaf := range p.Leaves {

@@ -28,7 +28,6 @@ type rebootOptions struct {
 	timeout time.Duration
 }
 
-// flags are all that a command needs for --reboot, if it runs through session.enact.
 func (opts *rebootOptions) flags() []cli.Flag {
 	return []cli.Flag{
 		command.BoolFlag(&opts.enabled, "reboot", "reboot if the host wants it, then run the checks"),
@@ -39,7 +38,7 @@ func (opts *rebootOptions) flags() []cli.Flag {
 	}
 }
 
-// checkRebootFlags refuses what does not go with --reboot, on this host or with --on.
+// checkRebootFlags rejects the flags that need --reboot or conflict with it.
 func (opts *runOptions) checkRebootFlags(env *command.Env) error {
 	withOn := env.IsRemote() || env.Job != nil
 	switch {
@@ -72,7 +71,8 @@ func newReboot(env *command.Env, enabled bool) (*reboot, error) {
 	return r, checks.CanReboot(env.Host)
 }
 
-// runApply is apply.Run. It has the plan say that the host will or may reboot, and journals a reboot that is due.
+// runApply calls apply.Run. Before that it prints, once, any check that failed after an earlier reboot. Afterwards it
+// records in the journal whether a reboot is due.
 func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, error) {
 	if news, err := apply.RebootNews(o.Journal); err != nil {
 		return &apply.Report{}, err
@@ -104,7 +104,7 @@ func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, 
 	return report, nil
 }
 
-// announce puts into a plan whether the host will reboot.
+// announce adds to p whether the host will reboot, unless p says so already.
 func (r *reboot) announce(p *plan.Plan) error {
 	if !r.enabled || p.Reboots != nil {
 		return nil
@@ -128,8 +128,8 @@ func (r *reboot) announce(p *plan.Plan) error {
 	return err
 }
 
-// addRebootToPlan has a plan say that the host will or may reboot, and returns why it will. wanted are the host's own
-// reasons.
+// addRebootToPlan marks p as certainly or possibly ending in a reboot, and returns the certain reasons. hostReasons are
+// those that the host had before the plan.
 func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string, error) {
 	why := slices.Concat(hostReasons, apply.RebootsFor(p))
 	if len(why) == 0 && p.Empty() {
@@ -140,7 +140,7 @@ func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string
 	return why, err
 }
 
-// approveRebootOnly has the reboot of a host approved on which nothing else is to do.
+// approveRebootOnly gets approval for a reboot when the plan is empty, in which case apply.Run has not asked.
 func (r *reboot) approveRebootOnly(ctx context.Context, o apply.Options, p *plan.Plan) error {
 	if err := r.announce(p); err != nil || p.Reboots == nil {
 		return err
@@ -158,15 +158,14 @@ func (r *reboot) approveRebootOnly(ctx context.Context, o apply.Options, p *plan
 	return err
 }
 
-// startIfDue reboots the host, after the report is printed and the journal closed. With --on, the other machine says
-// when.
+// startIfDue reboots the host if the run found a reason to. Under --on it does nothing: the controller picks the time.
 func (r *reboot) startIfDue(ctx context.Context) error {
 	if !r.enabled || r.env.Job != nil {
 		return nil
 	}
 	say := func(text string) {
 		if !r.env.UI.JSON {
-			_ = r.env.UI.WarnIfPrintFailed(r.env.UI.PrintSentence(text)) // it returns nil
+			_ = r.env.UI.WarnIfPrintFailed(r.env.UI.PrintSentence(text)) // always nil
 		}
 	}
 	if len(r.reasons) == 0 {
@@ -182,7 +181,7 @@ func (r *reboot) startIfDue(ctx context.Context) error {
 	return nil
 }
 
-// withRebooter opens the journal while do runs.
+// withRebooter locks the journal, waiting up to wait, and calls do with an apply.Rebooter.
 func withRebooter(ctx context.Context, env *command.Env, wait time.Duration, do func(*apply.Rebooter) error) error {
 	journal, err := env.OpenJournalWithin(ctx, wait)
 	if err != nil {
@@ -197,7 +196,7 @@ func withRebooter(ctx context.Context, env *command.Env, wait time.Duration, do 
 	return errors.Join(err, journal.Close())
 }
 
-// BeginRebootCommand is what golem --on calls on a host whose run is done and confirmed.
+// BeginRebootCommand defines the hidden command with which the controller reboots a host, once its run is confirmed.
 func BeginRebootCommand() *command.Spec {
 	return &command.Spec{
 		Name: "begin-reboot", Hidden: true, Usage: "reboot after a run with --reboot; golem --on runs this",
@@ -211,7 +210,7 @@ func BeginRebootCommand() *command.Spec {
 	}
 }
 
-// beginReboot begins the reboot that is due.
+// beginReboot installs the unit that runs finish-reboot, and reboots. If the reboot fails, it removes the unit.
 func beginReboot(ctx context.Context, env *command.Env) error {
 	if err := checks.CanReboot(env.Host); err != nil {
 		return err
@@ -238,7 +237,7 @@ func beginReboot(ctx context.Context, env *command.Env) error {
 	return nil
 }
 
-// FinishRebootCommand is what the unit of a reboot calls.
+// FinishRebootCommand defines the hidden command that a systemd unit runs after the reboot, to check the host.
 func FinishRebootCommand() *command.Spec {
 	return &command.Spec{
 		Name: "finish-reboot", Hidden: true, Usage: "run the checks after a reboot; systemd runs this",
@@ -250,7 +249,7 @@ func FinishRebootCommand() *command.Spec {
 			var result *apply.Reboot
 			err := withRebooter(ctx, env, time.Hour, func(r *apply.Rebooter) (err error) {
 				if result, err = r.Finish(ctx); err == nil {
-					applyRetention(env, r.Journal) // the run could not
+					applyRetention(env, r.Journal) // the run skipped this while the reboot was pending
 				}
 				return err
 			})

@@ -14,6 +14,7 @@ import (
 // recoverOptions holds the flags of golem recover.
 type recoverOptions struct{ unconfirmed bool }
 
+// RecoverCommand defines golem recover.
 func RecoverCommand() *command.Spec {
 	var opts recoverOptions
 	return &command.Spec{
@@ -26,7 +27,7 @@ func RecoverCommand() *command.Spec {
 	}
 }
 
-// run takes back what an interrupted run left. If there is nothing to do, it takes no lock.
+// run undoes the unfinished changes of an interrupted run. It takes no lock if there is nothing to do.
 func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 	if opts.unconfirmed {
 		journal, err := lockPendingRun(ctx, env)

@@ -11,10 +11,9 @@ import (
 	"golem/state"
 )
 
-// pruneInterval is how often old history is looked for.
 const pruneInterval = 24 * time.Hour
 
-// applyRetention drops the history that the host's retention block no longer keeps.
+// applyRetention prunes the history as the retention block in the host's golem.hcl asks. It only prints an error.
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {
@@ -25,7 +24,9 @@ func applyRetention(env *command.Env, journal *state.Journal) {
 	}
 }
 
-// pruneIfDue drops old history, at most once a day. A journal with its first revision is a new one.
+// pruneIfDue prunes old history at most once a day, and not while a run is unfinished. A journal that predates the
+// retention block keeps its history until the user has run golem state prune once. A journal with exactly one revision
+// counts as new.
 func pruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) error {
 	last, err := state.PrunedAtRow.Text(journal)
 	if err != nil {
@@ -55,6 +56,7 @@ func pruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) erro
 	return errors.Join(err, MarkPruned(journal, now))
 }
 
+// MarkPruned records when the history was pruned. The first call also enables automatic pruning for the journal.
 func MarkPruned(journal *state.Journal, at time.Time) error {
 	return journal.Do(func(tx *state.Tx) error { return state.PrunedAtRow.SetText(tx, at.UTC().Format(time.RFC3339)) })
 }

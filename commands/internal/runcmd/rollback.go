@@ -23,6 +23,7 @@ type rollbackOptions struct {
 	to command.Optional[string]
 }
 
+// RollbackCommand defines golem rollback.
 func RollbackCommand() *command.Spec {
 	var opts rollbackOptions
 	opts.rollback = true
@@ -73,13 +74,13 @@ func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) er
 	return remote.ExitError(f.Apply(ctx))
 }
 
-// isRevision says whether a word looks like a revision: 4, or web@4.
+// isRevision reports whether word looks like a revision, such as 4 or web@4.
 func isRevision(word string) bool {
 	_, err := strconv.Atoi(word[strings.LastIndex(word, "@")+1:])
 	return err == nil
 }
 
-// findGoal finds where a rollback goes, and of which lineage.
+// findGoal determines which scroll to roll back, and to which revision.
 func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loader *load.Loader) (goal, error) {
 	if opts.upgrade.enabled {
 		return opts.upgradeGoalAsRoot(env)

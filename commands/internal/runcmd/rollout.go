@@ -18,7 +18,6 @@ type rolloutOptions struct {
 	rollbackAll bool
 }
 
-// flags say how a run goes over many hosts.
 func (opts *rolloutOptions) flags() []cli.Flag {
 	return []cli.Flag{
 		command.OptionalFlag(&opts.batch, "batch", "with --on, apply to `N` hosts, or 25%, at a time"),

@@ -148,7 +148,8 @@ func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goa
 	return recordEntryAfterRun(r.env, journal, g, r.report)
 }
 
-// reportToJob gives the job a run's report, before that is printed. err is how the run ended.
+// reportToJob passes the report to the controller under --on. Call it before printing the report. err is the run's
+// error.
 func (r *runner) reportToJob(events *display.Run, err error) error {
 	if r.env.Job == nil {
 		return nil
@@ -161,12 +162,12 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 		r.env.Job.Document = doc.Bytes()
 	}
 	if r.env.Job.Outcome.Pending && !events.JSON {
-		r.report.Pending = nil // the other machine confirms the run, and tells how that went
+		r.report.Pending = nil // the controller confirms the run and reports the result
 	}
 	return jobErr
 }
 
-// printReport prints how a run ended.
+// printReport prints the report, and turns the run's error into the command's.
 func (r *runner) printReport(events *display.Run, err error) error {
 	if r.report.Plan == nil {
 		return err
@@ -190,7 +191,7 @@ func (r *runner) printReport(events *display.Run, err error) error {
 	return command.ExitInterrupted
 }
 
-// reportNoChanges is an apply that has nothing to do.
+// reportNoChanges ends an apply whose empty plan came from the cache.
 func (r *runner) reportNoChanges(p *plan.Plan) error {
 	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
 	defer events.Close()

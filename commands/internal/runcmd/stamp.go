@@ -17,14 +17,15 @@ import (
 	"golem/state"
 )
 
-// writeStamp notes for golem status how a run ended. failed is its error.
+// writeStamp records the run's result for golem status, in a small file beside the journal. Runs that were refused or
+// had nothing to do leave no revision, so the journal alone is not enough.
 func (r *runner) writeStamp(runErr error) {
 	if !r.affectsStatus(runErr) {
 		return
 	}
 	stamp := status.Stamp{Run: status.Run{Command: r.env.Spec.Name, Outcome: status.Unchanged}}
 	if r.opts.appliesScroll() && r.env.Job == nil {
-		stamp.Source, _ = scrolls.Abs(r.env.Args.First()) // without it, only the journal tells which scroll a path has
+		stamp.Source, _ = scrolls.Abs(r.env.Args.First()) // on error, the journal still maps paths to scrolls
 	}
 	name, err := r.identifyScroll(&stamp, runErr)
 	if runErr != nil {
@@ -32,7 +33,7 @@ func (r *runner) writeStamp(runErr error) {
 		stamp.Cause, stamp.Hint = r.describeFailure(runErr)
 	}
 	if r.report != nil && r.report.Plan != nil && stamp.Revision > r.report.Plan.Revision {
-		stamp.Outcome = "" // the revision has it
+		stamp.Outcome = "" // the new revision records the outcome
 	}
 	isFailedFirstApply := r.opts.appliesScroll() && runErr != nil && stamp.Revision == 0
 	switch {
@@ -46,14 +47,13 @@ func (r *runner) writeStamp(runErr error) {
 			err = status.RemoveStamp(r.env.JournalPath, status.NoScroll)
 		}
 	}
-	if err != nil && runErr == nil { // a failed run has told of its full disk already
+	if err != nil && runErr == nil { // a failed run has already reported the likely cause, such as a full disk
 		r.env.UI.PrintError(fmt.Errorf("note this run for golem status: %w", err))
 	}
 }
 
-// affectsStatus reports whether a run says how its scroll is. A mistake that a person saw does not, nor does a run that
-// had to
-// give way. A part with nothing to do must not hide the failure of the whole.
+// affectsStatus reports whether the run's result says something about the state of its scroll. Errors that a person saw
+// do not, nor does a locked journal. An empty run with --target must not hide a failure of the whole scroll.
 func (r *runner) affectsStatus(runErr error) bool {
 	switch {
 	case r.report != nil && r.report.Ran():
@@ -64,16 +64,15 @@ func (r *runner) affectsStatus(runErr error) bool {
 		return false
 	case errors.Is(runErr, fleet.ErrHeld), errors.As(runErr, new(*command.UsageError)):
 		return false
-	case r.env.Job != nil && errors.As(runErr, new(*outdatedCheckoutError)): // the other machine is behind, and not this host
+	case r.env.Job != nil && errors.As(runErr, new(*outdatedCheckoutError)): // the controller's fault, not this host's
 		return false
 	}
 	code := command.ExitCodeOf(runErr)
 	return r.opts.isUnattended() && (code == command.ExitFailure || code == command.ExitPartial)
 }
 
-// identifyScroll returns the name of the run's scroll, or "", and sets the stamp's revision. A scroll that does not
-// load is
-// known by its path.
+// identifyScroll returns the name of the run's scroll, or "", and sets stamp.Revision. A scroll that failed to load is
+// looked up by its path.
 func (r *runner) identifyScroll(stamp *status.Stamp, runErr error) (name string, err error) {
 	if runErr == nil && r.report != nil {
 		stamp.Revision = r.report.Revision
@@ -101,7 +100,7 @@ func (r *runner) identifyScroll(stamp *status.Stamp, runErr error) (name string,
 	return name, err
 }
 
-// describeFailure returns one line about a run's failure, and the next step.
+// describeFailure returns the cause of a failed run and a hint, each as one line.
 func (r *runner) describeFailure(runErr error) (cause, hint string) {
 	cause, hint = runErr.Error(), port.HintOf(runErr)
 	if errors.As(runErr, new(command.ExitCode)) && r.report != nil {

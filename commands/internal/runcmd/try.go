@@ -30,6 +30,7 @@ type tryOptions struct {
 	hcl  command.Optional[string]
 }
 
+// TryCommand defines golem try.
 func TryCommand() *command.Spec {
 	var opts tryOptions
 	return &command.Spec{
@@ -66,7 +67,7 @@ func (opts *tryOptions) runRemote(ctx context.Context, env *command.Env) error {
 	return remote.ExitError(f.Try(ctx))
 }
 
-// tryCommand runs a command over layers, and then applies a scroll that has just this command.
+// tryCommand wraps the user's command in a generated scroll. It applies that scroll or, with --hcl, writes it out.
 func (opts *tryOptions) tryCommand(ctx context.Context, env *command.Env, r *runner) error {
 	argv := env.Args.Slice()
 	if len(argv) == 0 {
@@ -104,14 +105,13 @@ func (opts *tryOptions) tryCommand(ctx context.Context, env *command.Env, r *run
 	return env.UI.PrintSentence("The command changed no file and no unit. There is nothing to apply.")
 }
 
-// writeScroll writes the scroll of golem try --hcl.
 func (opts *tryOptions) writeScroll(env *command.Env, text string) error {
 	return scrollcmd.WriteScroll(env, opts.hcl.Value, text, "golem wrote %s; %s shows what it would do.")
 }
 
-// checkCanTry says why a command cannot be tried here; nil if it can.
+// checkCanTry returns an error if a command cannot be tried safely here.
 func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
-	// Behind a pipe, what reads the output is not in the layer: `golem try -- curl … | sh` installs for real.
+	// The reader of a pipe runs on the real host: `golem try -- curl … | sh` would install for real.
 	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
 		return port.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
@@ -138,12 +138,12 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 	return nil
 }
 
-// quotePipeline spells a command as an argument of sh -c, with the rest of a pipe still to be written.
+// quotePipeline quotes argv for sh -c, as the start of a pipeline that the user has to complete.
 func quotePipeline(argv []string) string {
 	return "'" + strings.ReplaceAll(host.CommandText(argv), "'", `'\''`) + " | …'"
 }
 
-// attachTerminal connects a tried command to golem's terminal and streams. done undoes that.
+// attachTerminal connects the tried command to golem's terminal and streams. done closes the terminal.
 func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	session := capture.Session{Output: env.UI.Stderr, Asks: !opts.autoApprove}
 	if env.Job != nil && env.Job.Input != nil {
@@ -153,7 +153,7 @@ func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	}
 	done = func() {}
 	if isatty.IsTerminal(env.UI.Stderr.Fd()) || isatty.IsTerminal(env.UI.Stdout.Fd()) {
-		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // from cron there is none
+		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // cron jobs have no terminal
 			ui.AllowJobControl()
 			env.Host.Terminal, env.UI.Stdin, done = tty, tty, func() { tty.Close() }
 		}
@@ -162,10 +162,11 @@ func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	return done
 }
 
-// errNoChanges ends a try whose command changed nothing. It takes no name and no revision.
+// errNoChanges ends a try whose command changed nothing, so that no scroll and no revision is recorded.
 var errNoChanges = errors.New("the command changed nothing")
 
-// showAndAskTry shows the plan of golem try, and asks. A live command has not run yet, so golem asks when it has.
+// showAndAskTry is showAndAsk for golem try. With --live the command has not run yet, so the question is put off until
+// it has.
 func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error) {
 	session := capture.SessionOf(a.env.Host)
 	if session.Idle && !a.events.JSON {
@@ -174,7 +175,7 @@ func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error
 	if !a.goal.isLiveTry {
 		return a.showAndAsk(ctx, p)
 	}
-	if p.Paused != nil { // the question after the command would come too late
+	if p.Paused != nil { // on a paused host, asking after the command would be too late
 		if yes, err := a.showAndAsk(ctx, p); err != nil || !yes {
 			return false, err
 		}
@@ -187,7 +188,7 @@ func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error
 	return true, nil
 }
 
-// askToKeep shows what a live command changed, and asks whether to keep it.
+// askToKeep lists the changes that a --live command made, and asks whether to keep them.
 func (a *approval) askToKeep(ctx context.Context, summary, listing string) error {
 	if a.env.UI.JSON {
 		return nil

@@ -22,9 +22,8 @@ import (
 	"golem/state"
 )
 
-// chooseTryName returns the name of a tried command: that of --name, or one by the program that no scroll has. revision
-// is the
-// number of its next revision if golem try made that name before, and else 0.
+// chooseTryName returns the scroll name for a tried command: --name, or else an unused name based on the program. If an
+// earlier try used the name, revision is its next revision, and otherwise 0.
 func chooseTryName(env *command.Env, argv []string) (name string, revision int, err error) {
 	snap, err := env.Snapshot()
 	if err != nil {
@@ -63,8 +62,7 @@ func chooseTryName(env *command.Env, argv []string) (name string, revision int, 
 	}
 }
 
-// resolveProgram returns a command line whose program a scroll can name. A relative path is taken from the current
-// directory.
+// resolveProgram checks that argv can be written in a scroll, and makes a relative program path absolute.
 func resolveProgram(argv []string) ([]string, error) {
 	program := argv[0]
 	name, _, assigns := strings.Cut(program, "=")
@@ -117,8 +115,8 @@ func tryWorkDir(name string) (string, error) {
 	return dir, nil
 }
 
-// scrollText returns the scroll that has just one captured command. revision makes the same command a new version; 0
-// for none.
+// scrollText returns a scroll with argv as its one captured command. A revision above 0 is put into the command's
+// environment, so that the same command counts as changed and runs again.
 func (opts *tryOptions) scrollText(env *command.Env, name string, revision int, argv []string) (string, error) {
 	dir, err := tryWorkDir(opts.user)
 	if err != nil {
@@ -137,16 +135,16 @@ func (opts *tryOptions) scrollText(env *command.Env, name string, revision int, 
 	return fmt.Sprintf("name = %q\n\n%s", name, scrolls.WriteGlyph(reconcilers.KindOf("command").Kind, name, attrs)), nil
 }
 
-// tryInputsComment stands above the command in the scroll of golem try --hcl.
+// tryInputsComment precedes the command in the scroll that --hcl writes.
 const tryInputsComment = `# golem runs this command again only when this block changes. An edit of a script or playbook that it reads reruns nothing,
 # and neither does an edit of a file that it wrote. To name such inputs, add their sums to the block:
 #   env = { INPUTS = filesha256("/path/to/script") }
 `
 
-// noRetryPolicy lets a tried command run once: it may have read its input.
+// noRetryPolicy keeps a tried command from being retried, because it may have consumed its input.
 const noRetryPolicy = "policy {\n  retry {\n    max_attempts = 1\n  }\n}\n"
 
-// loadScrollText loads a scroll that is in no file.
+// loadScrollText loads a generated scroll through a temporary file.
 func loadScrollText(ctx context.Context, env *command.Env, text string) (*scrolls.Scroll, error) {
 	dir, err := os.MkdirTemp("", "golem-try-")
 	if err != nil {

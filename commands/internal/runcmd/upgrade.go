@@ -22,7 +22,6 @@ type upgradeOptions struct {
 	security, full, autoremoveKernels bool
 }
 
-// flags say which versions an upgrade takes.
 func (opts *upgradeOptions) flags() []cli.Flag {
 	return []cli.Flag{
 		command.BoolFlag(&opts.security, "security", "take only versions of the security archives"),
@@ -31,6 +30,7 @@ func (opts *upgradeOptions) flags() []cli.Flag {
 	}
 }
 
+// UpgradeCommand defines golem upgrade.
 func UpgradeCommand() *command.Spec {
 	var opts runOptions
 	opts.upgrade.enabled = true
@@ -55,7 +55,7 @@ func (opts *runOptions) runUpgrade(ctx context.Context, env *command.Env) error 
 	})
 }
 
-// prepareUpgrade refuses the flags that do not go with an upgrade, or go only with one.
+// prepareUpgrade rejects the flags that need an upgrade if there is none, and those that conflict with one if there is.
 func (opts *plannerOptions) prepareUpgrade(env *command.Env) error {
 	if !opts.upgrade.enabled {
 		return env.RejectFlags("--%s goes with --upgrade", "security", "full", "autoremove-kernels")
@@ -114,9 +114,8 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 	return g, err
 }
 
-// upgradeToRollBack returns the number of the upgrade to take back. It is 0 if that was interrupted: recovery takes it
-// back, and the one
-// before it has to stay.
+// upgradeToRollBack returns the number of the newest upgrade. It is 0 if that upgrade was interrupted: recovery undoes
+// it, and the one before must stay.
 func upgradeToRollBack(env *command.Env) (int64, error) {
 	snap, err := env.Snapshot()
 	if err != nil {
@@ -148,12 +147,11 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 		"golem history lists the upgrades; retention { upgrades = N } in "+env.SettingsPath()+" keeps more of them")
 }
 
-// errUpgradeLineage refuses a command for scrolls that names the lineage of upgrades.
+// errUpgradeLineage rejects a scroll command whose --name is the name under which upgrades are recorded.
 var errUpgradeLineage = port.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
 
-// finishWithFailedSources ends an upgrade that is done, though some sources failed: on_failure hears of them, and then
-// the host reboots as
-// usual. In a rollout the host counts as done, and the other machine exits 3.
+// finishWithFailedSources ends an upgrade that succeeded although some apt sources failed. It notifies on_failure
+// before the host reboots. Under --on the host counts as done, and the controller exits 3.
 func (r *runner) finishWithFailedSources(ctx context.Context, reboot *reboot) error {
 	r.notifyFailureHook(ctx, command.ExitPartial)
 	if err := reboot.startIfDue(ctx); err != nil || r.env.Job != nil {

@@ -21,6 +21,7 @@ import (
 // addOptions holds the flags of golem add.
 type addOptions struct{ update bool }
 
+// AddCommand defines golem add. release is golem's version number, which is recorded in each copy of a module.
 func AddCommand(release string) *command.Spec {
 	var opts addOptions
 	return &command.Spec{
@@ -65,11 +66,11 @@ func (opts *addOptions) run(env *command.Env, release string) error {
 	if err := copyModule(env, all, m, dir, release); err != nil {
 		return err
 	}
-	// The empty line also ends the last line of a scroll that has no newline there.
+	// The leading newline lets users append the block to a scroll that does not end in one.
 	return env.UI.PrintResult("module", m, func(out *plan.Printer) error { return out.Printf("\n%s", m.Block) })
 }
 
-// A listedModule is a module with the age of its copy in ./modules; "" if there is none.
+// A listedModule is one row of the module list. Copy is empty if ./modules has no copy of the module.
 type listedModule struct {
 	modules.Module
 	Copy modules.Age `json:"copy,omitempty"`
@@ -103,7 +104,7 @@ func listModules(out *plan.Printer, all []listedModule) error {
 	return out.Printf("\ngolem add NAME copies one to modules/NAME, and prints a block that uses it.\n%s", update)
 }
 
-// copyModule writes the module's files that a scroll's directory lacks, and says so on stderr.
+// copyModule copies the module's missing files into the scroll's directory, and reports that on stderr.
 func copyModule(env *command.Env, all []modules.Module, m modules.Module, scrollDir, release string) error {
 	dir := filepath.Join(scrollDir, "modules", m.Name)
 	found, err := modules.ReadCopy(all, dir, release)

@@ -14,7 +14,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// An updateResult is the result of golem add --update for one copy of a module.
+// An updateResult is the outcome of golem add --update for one copy of a module.
 type updateResult struct {
 	Name      string             `json:"name"`
 	Dir       string             `json:"dir"`
@@ -65,7 +65,7 @@ func namesInDir(dir string) (names []string, err error) {
 	return names, err
 }
 
-// updateCopy updates one directory. The result is nil if the directory is no copy of a module.
+// updateCopy updates one directory. The result is nil if the directory is not a copy of a module.
 func updateCopy(all []modules.Module, dir, release string) (*updateResult, error) {
 	result := &updateResult{Name: filepath.Base(dir), Dir: dir, Outcome: "failed", Files: []modules.Change{}, Conflicts: []modules.Conflict{}}
 	c, err := modules.ReadCopy(all, dir, release)
@@ -89,7 +89,7 @@ func updateCopy(all []modules.Module, dir, release string) (*updateResult, error
 	return result, err
 }
 
-// formatUpdates lists what became of each copy, and then the conflicts, so that they stand right above their errors.
+// formatUpdates lists the outcome for each copy. The conflicts come last, directly above the errors that they cause.
 func formatUpdates(out *plan.Printer, results []updateResult) string {
 	var list, conflicts strings.Builder
 	next := ""

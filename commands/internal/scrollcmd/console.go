@@ -16,6 +16,7 @@ import (
 	"golem/scrolls"
 )
 
+// ConsoleCommand defines golem console.
 func ConsoleCommand() *command.Spec {
 	return &command.Spec{
 		Name: "console", Usage: "try expressions with a scroll's variables and locals", ArgsUsage: "[PATH]",
@@ -49,11 +50,11 @@ func runConsoleRemote(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// openConsole answers with the names of a scroll.
+// openConsole evaluates the user's expressions in the scope of the scroll at path.
 func openConsole(ctx context.Context, env *command.Env, path string, o scrolls.Options) error {
 	console, err := scrolls.OpenConsole(path, o)
 	if errors.Is(err, scrolls.ErrNoScroll) && !env.Args.Present() {
-		console, err = scrolls.OpenConsole("", o) // facts and functions are there without one
+		console, err = scrolls.OpenConsole("", o) // facts and functions work without a scroll
 	}
 	if err != nil {
 		return err
@@ -61,8 +62,8 @@ func openConsole(ctx context.Context, env *command.Env, path string, o scrolls.O
 	return evalLoop(ctx, env, console)
 }
 
-// evalLoop evaluates what it reads, line by line. An expression goes on until its brackets are closed. After a
-// mistake it goes on, but exits 1 unless a person types.
+// evalLoop reads expressions and prints their values. An expression continues until its brackets are closed. An error
+// does not stop the loop, but makes golem exit 1 unless the session is interactive.
 func evalLoop(ctx context.Context, env *command.Env, console *scrolls.Console) error {
 	interactive := isatty.IsTerminal(env.UI.Stdin.Fd()) && isatty.IsTerminal(env.UI.Stdout.Fd())
 	next := env.UI.LineReader(interactive)

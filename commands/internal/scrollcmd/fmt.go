@@ -24,6 +24,7 @@ import (
 // fmtOptions holds the flags of golem fmt.
 type fmtOptions struct{ check, diff, recursive bool }
 
+// FmtCommand defines golem fmt.
 func FmtCommand() *command.Spec {
 	var opts fmtOptions
 	return &command.Spec{
@@ -50,7 +51,7 @@ func (opts *fmtOptions) run(_ context.Context, env *command.Env) error {
 		return err
 	}
 	changed := false
-	for _, file := range files { // a mistake in one does not keep the others from being laid out
+	for _, file := range files { // an error in one file does not stop the others
 		differs, fileErr := opts.formatFile(env, file)
 		err = errors.Join(err, fileErr)
 		changed = changed || differs
@@ -84,7 +85,7 @@ func (opts *fmtOptions) formatStdin(env *command.Env) error {
 	return err
 }
 
-// scrollFiles lists the .hcl files that paths name. Of a directory it takes those directly in it, or also those below.
+// scrollFiles expands paths to a list of files, replacing each directory by its .hcl files.
 func scrollFiles(paths []string, recursive bool) ([]string, error) {
 	var files []string
 	for _, path := range paths {
@@ -122,7 +123,7 @@ func hclFilesIn(dir string, recursive bool) ([]string, error) {
 		if entry.Name() == scrolls.InventoryFile {
 			files = append(files, path)
 		} else if recursive && entry.IsDir() && !strings.HasPrefix(entry.Name(), ".") {
-			files = slices.DeleteFunc(files, func(file string) bool { return file == path }) // its name ends in .hcl
+			files = slices.DeleteFunc(files, func(file string) bool { return file == path }) // a directory named *.hcl
 			below, err := hclFilesIn(path, true)
 			if err != nil && !errors.Is(err, scrolls.ErrNoScroll) {
 				return nil, err
@@ -154,8 +155,7 @@ func printDiff(env *command.Env, name string, src, formatted []byte) error {
 	return env.UI.Printer().Printf("%s", udiff.Unified(name, name+" (formatted)", string(src), string(formatted)))
 }
 
-// replaceFile writes a formatted scroll in one step, and keeps its mode and owner. If the path is a link, it writes the
-// file that it leads to.
+// replaceFile atomically replaces a file's content, and keeps its mode and owner. It follows symbolic links.
 func replaceFile(file string, data []byte) error {
 	file, err := filepath.EvalSymlinks(file)
 	if err != nil {

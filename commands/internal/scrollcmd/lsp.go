@@ -15,6 +15,7 @@ import (
 	"golem/scrolls"
 )
 
+// LSPCommand defines golem lsp.
 func LSPCommand() *command.Spec {
 	return &command.Spec{
 		Name: "lsp", Usage: "answer an editor: completion, descriptions, and what is wrong",
@@ -43,7 +44,8 @@ func serveEditor(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// loadForEditor loads a scroll for the first host of the inventory that has it, or else for this machine.
+// loadForEditor loads a scroll for the first inventory host that uses it, or else for this machine. texts holds the
+// editor's unsaved files.
 func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts map[string]string) error {
 	if filepath.Base(scroll) == scrolls.InventoryFile {
 		_, err := fleet.ReadInventory(ctx, scroll)

@@ -24,6 +24,7 @@ import (
 	"golem/state"
 )
 
+// NewCommand defines golem new.
 func NewCommand() *command.Spec {
 	return &command.Spec{
 		Name: "new", Usage: "write a first scroll for this host", ArgsUsage: "[DIR]",
@@ -32,10 +33,10 @@ func NewCommand() *command.Spec {
 	}
 }
 
-// newScroll writes a small scroll to start from, into a directory that has none.
+// newScroll writes a starter scroll into a directory that has no scroll.
 func newScroll(_ context.Context, env *command.Env) (err error) {
 	dir, name := "", env.Global.Name
-	if env.Job == nil { // else the other machine has the directory
+	if env.Job == nil { // under --on, the directory is on the controller
 		if dir, name, err = targetDirAndName(env); err != nil {
 			return err
 		}
@@ -64,8 +65,8 @@ func newScrollRemote(ctx context.Context, env *command.Env) error {
 	return remote.ExitError(f.Fetch(ctx, func(text string) error { return writeStarter(env, dir, text) }))
 }
 
-// targetDirAndName returns the directory of a new scroll, and the name that --name or the directory gives it; "" for
-// none.
+// targetDirAndName returns the directory for the new scroll, and its name from --name or the directory argument. The
+// name is "" if neither was given.
 func targetDirAndName(env *command.Env) (dir, name string, err error) {
 	dir = cmp.Or(env.Args.First(), ".")
 	switch {
@@ -98,8 +99,8 @@ func writeStarter(env *command.Env, dir, text string) error {
 	return WriteScroll(env, dir, text, "golem wrote %s. Edit it; %s shows what it would change.")
 }
 
-// WriteScroll writes main.hcl into a directory, and says so in a sentence with places for the file and the command that
-// plans it. The far end of --on prints the text instead, for the other machine to write.
+// WriteScroll creates dir/main.hcl and prints format, filled in with the file and the command that plans it. Under --on
+// the host prints text instead, for the controller to write.
 func WriteScroll(env *command.Env, dir, text, format string) error {
 	if env.Job != nil {
 		_, err := env.UI.Stdout.WriteString(text)
@@ -112,7 +113,7 @@ func WriteScroll(env *command.Env, dir, text, format string) error {
 	return env.UI.PrintSentence(fmt.Sprintf(format, file, PlanCommandLine(env, dir)))
 }
 
-// PlanCommandLine returns the command that plans the scroll in a directory.
+// PlanCommandLine returns the command line that plans the scroll in dir, for use in messages.
 func PlanCommandLine(env *command.Env, dir string) string {
 	line := "golem plan"
 	if env.IsRemote() {
@@ -124,8 +125,8 @@ func PlanCommandLine(env *command.Env, dir string) string {
 	return plan.Printable(line)
 }
 
-// chooseName returns the name of a new scroll: the given one, or the host's. Another scroll of that name would be
-// replaced by it.
+// chooseName returns name, or the hostname if name is "". It rejects the name of an applied scroll, which the new one
+// would replace.
 func chooseName(env *command.Env, name string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(env.Host))
 	const choose = "--name NAME gives the new scroll another name"
@@ -142,7 +143,7 @@ func chooseName(env *command.Env, name string) (string, error) {
 	return name, nil
 }
 
-// createFile writes a file that is not there yet, and its directory.
+// createFile writes a new file, creating its directory if needed. It never overwrites a file.
 func createFile(file, text string) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return fmt.Errorf("create directory: %w", err)
@@ -158,8 +159,8 @@ func createFile(file, text string) error {
 	return nil
 }
 
-// starterScroll is the text of a new scroll. It works as it stands, also for a user who may write only at home; what is
-// commented out works on this host, too.
+// starterScroll returns the text of a new scroll. It applies as is, even without root, and its commented-out examples
+// suit this host.
 func starterScroll(env *command.Env, name string) (string, error) {
 	path := "/etc/motd"
 	if env.Host.Booted && os.Geteuid() != 0 {
@@ -194,7 +195,7 @@ scroll "base" {
 	return string(indented), err
 }
 
-// exampleGlyphs are glyphs that this host can have.
+// exampleGlyphs returns example blocks that work on this host.
 func exampleGlyphs(env *command.Env) []string {
 	all := []string{"line \"db\" {\n  path = \"/etc/hosts\"\n  line = \"10.0.0.5 db.internal\"\n}"}
 	if port.ReadSmall(env.Host, "/etc/debian_version") != "" {

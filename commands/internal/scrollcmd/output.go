@@ -33,6 +33,7 @@ type outputOptions struct {
 	raw, save bool
 }
 
+// OutputCommand defines golem output.
 func OutputCommand() *command.Spec {
 	var opts outputOptions
 	return &command.Spec{
@@ -71,7 +72,6 @@ func (opts *outputOptions) newLoader(env *command.Env) *load.Loader {
 	return loader
 }
 
-// run is golem output for this host.
 func (opts *outputOptions) run(ctx context.Context, env *command.Env) error {
 	if err := opts.checkFlags(env); err != nil {
 		return err
@@ -122,7 +122,7 @@ func readOutputs(env *command.Env, path string, o scrolls.Options, read load.Dat
 		"it declares "+cmp.Or(port.AndList(known), "no output")+"; --scroll PATH names another scroll")
 }
 
-// An outputJSON is one of the outputs of --json.
+// An outputJSON is one output as --json prints it.
 type outputJSON struct {
 	Sensitive bool `json:"sensitive"`
 	Value     any  `json:"value"` // null if it is hidden
@@ -180,7 +180,7 @@ func (opts *outputOptions) writeValue(env *command.Env, w io.Writer, o scrolls.O
 
 func printableLines(text string) string { return strings.Join(plan.Lines(text, 0), "\n") }
 
-// runRemote is golem output with --on.
+// runRemote prints the outputs of each host of --on and, with --save, stores them beside the inventory.
 func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) error {
 	loader := opts.newLoader(env)
 	f, err := remote.NewFleet(ctx, env, loader, remote.WholeScroll)
@@ -195,7 +195,7 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 	var mu sync.Mutex
 	byHost := map[string][]scrolls.Output{}
 	code, err := fleet.Gather(ctx, f, func(h *fleet.Host, r fleet.Remote) ([]scrolls.Output, error) {
-		path, _ := loader.ScrollPathFor(h.Member) // fleetLoader has checked it
+		path, _ := loader.ScrollPathFor(h.Member) // NewFleet has ruled this error out
 		return readOutputs(env, path, loader.RemoteOptions(ctx, h, r), r.ReadData)
 	}, func(w io.Writer, h *fleet.Host, outputs []scrolls.Output) error {
 		if opts.save {
@@ -211,7 +211,7 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 	return remote.ExitError(code, err)
 }
 
-// saveOutputs merges some hosts' outputs into the inventory's file. It leaves the file alone if they are in it already.
+// saveOutputs merges the hosts' outputs into the inventory's outputs file. It does not rewrite an unchanged file.
 func (opts *outputOptions) saveOutputs(env *command.Env, inventory *scrolls.Inventory, byHost map[string][]scrolls.Output) error {
 	saved, err := inventory.ReadOutputs()
 	if err != nil {
@@ -250,9 +250,8 @@ func (opts *outputOptions) saveOutputs(env *command.Env, inventory *scrolls.Inve
 	return env.UI.WarnIfPrintFailed(env.UI.Printer().Say(result, plan.Printable(path)))
 }
 
-// mergeOutputs returns a host's new entry. An output that is not known keeps its saved value, and a secret one loses
-// it.
-// isPartial says that the host may have further outputs, which stay.
+// mergeOutputs returns a host's new saved outputs. An unknown output keeps its saved value, and a secret one is
+// removed. If isPartial is set, saved outputs that were not read this time are kept.
 func mergeOutputs(saved map[string]json.RawMessage, outputs []scrolls.Output, isPartial bool) map[string]json.RawMessage {
 	entry := map[string]json.RawMessage{}
 	if isPartial {

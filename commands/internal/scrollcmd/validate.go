@@ -17,6 +17,7 @@ import (
 	"golem/state"
 )
 
+// ValidateCommand defines golem validate.
 func ValidateCommand() *command.Spec {
 	return &command.Spec{
 		Name: "validate", Usage: "check a scroll for mistakes, without planning it", ArgsUsage: "[PATH]",
@@ -47,7 +48,7 @@ func validate(ctx context.Context, env *command.Env) error {
 	return env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
 }
 
-// summarizeScroll counts a scroll's glyphs. open says what is not known of some.
+// summarizeScroll counts a scroll's glyphs for a message. unknown describes the values that some glyphs still lack.
 func summarizeScroll(scroll *scrolls.Scroll, unknown string) string {
 	all := plan.Count(len(scroll.Glyphs())+scroll.Open, "glyph", "glyphs")
 	if scroll.Open > 0 {
@@ -56,7 +57,7 @@ func summarizeScroll(scroll *scrolls.Scroll, unknown string) string {
 	return all + " in " + plan.Count(len(scroll.Leaves), "leaf", "leaves")
 }
 
-// A validationJSON is whether a scroll is valid, and each mistake with its place, as JSON.
+// A validationJSON is the output of golem validate --json for one scroll.
 type validationJSON struct {
 	FormatVersion string         `json:"format_version,omitempty"`
 	Host          string         `json:"host,omitempty"`
@@ -67,7 +68,7 @@ type validationJSON struct {
 	Diagnostics   []scrolls.Told `json:"diagnostics"`
 }
 
-// warningsOf returns the doubts about a valid scroll; nil for none.
+// warningsOf returns the warnings about a valid scroll, or nil.
 func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagnostics {
 	var problems []scrolls.PlacedProblem
 	for _, d := range plan.Doubts(scroll, applied) {
@@ -79,7 +80,7 @@ func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagno
 	return scroll.Warn(problems...)
 }
 
-// localWarnings is warningsOf with the keys that this host's other scrolls manage.
+// localWarnings is like warningsOf, but takes the keys that this host's other scrolls manage into account.
 func (v *validator) localWarnings(scroll *scrolls.Scroll) *scrolls.Diagnostics {
 	warnings := warningsOf(scroll, nil)
 	if warnings == nil || v.env.Host == nil {
@@ -105,7 +106,7 @@ func newValidationJSON(scroll *scrolls.Scroll, warnings *scrolls.Diagnostics, er
 	return v
 }
 
-// errorSummary is the summary of an error that has no place in a file.
+// errorSummary returns the diagnostic summary for an error that has no source position.
 func errorSummary(err error) string {
 	if errors.As(err, new(load.InventoryError)) {
 		return "Inventory cannot be read"
@@ -135,14 +136,14 @@ func (v *validator) printResult(scroll *scrolls.Scroll, err error) error {
 	return v.env.UI.Printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), summarizeScroll(scroll, "data that only a plan reads"))
 }
 
-// A hostResult is the result of golem validate for one host.
+// A hostResult is the outcome of validating one host's scroll.
 type hostResult struct {
 	name   string
 	scroll *scrolls.Scroll
 	err    error
 }
 
-// selectHosts returns the hosts of --on, or else those of the inventory that the named scroll may be for.
+// selectHosts returns the hosts of --on, or else the inventory's hosts that may use the named scroll.
 func (v *validator) selectHosts(ctx context.Context) ([]*fleet.Host, error) {
 	if v.env.IsRemote() {
 		return v.loader.SelectedHosts(ctx)
@@ -155,7 +156,7 @@ func (v *validator) selectHosts(ctx context.Context) ([]*fleet.Host, error) {
 	return hosts, err
 }
 
-// validateHosts checks each host's scroll, and tells each result once with all hosts that have it.
+// validateHosts checks each host's scroll, and prints each distinct result once, with the hosts that share it.
 func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) error {
 	if err := v.loader.BufferPipes(); err != nil {
 		return err
@@ -217,13 +218,13 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 	return err
 }
 
-// fleetValidationJSON is the JSON of golem validate for several hosts. Its diagnostics are those of all.
+// A fleetValidationJSON is the output of golem validate --json for several hosts. It combines their diagnostics.
 type fleetValidationJSON struct {
 	validationJSON
 	Hosts []validationJSON `json:"hosts"`
 }
 
-// maxHostNames is how many valid hosts are told by name. More are counted.
+// maxHostNames is the number of valid hosts up to which their names are printed instead of a count.
 const maxHostNames = 10
 
 func (v *validator) printHostGroup(result string, group []hostResult) error {

@@ -37,9 +37,8 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
 }
 
-// readOrCreateKey returns the journal's key. If there is none, it makes one for a command whose values reach the host:
-// an
-// apply, or a plan that is saved for one. Any other command gets a stand-in, and writes nothing.
+// readOrCreateKey returns the journal's key. A missing key is created only if the command's Spec asks for that. Other
+// commands get a random placeholder and write nothing.
 func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
@@ -61,13 +60,13 @@ func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlace
 		return nil, false, err
 	}
 	key, err = decodeKey(state.SecretKeyRow.Text(journal))
-	if err == nil && key == nil { // else another run made one meanwhile
+	if err == nil && key == nil { // another run may have created one before we got the lock
 		key, err = fresh, journal.Do(func(tx *state.Tx) error { return state.SecretKeyRow.SetText(tx, hex.EncodeToString(fresh)) })
 	}
 	return key, false, errors.Join(err, journal.Close())
 }
 
-// decodeKey reads the journal's key; nil if there is none. It takes the Meta method of a state.Reader or state.Journal.
+// decodeKey decodes the result of reading state.SecretKeyRow. It returns nil if there is no key.
 func decodeKey(text string, err error) ([]byte, error) {
 	if err != nil || text == "" {
 		return nil, err
@@ -79,16 +78,15 @@ func decodeKey(text string, err error) ([]byte, error) {
 	return key, nil
 }
 
-// A appliedSecret is a secret that a run has applied. The journal lists them, newest last, so that golem secret needs
-// no scroll.
+// An appliedSecret describes a secret that a run has used. The journal lists them, newest last, so that golem secret
+// works without the scroll.
 type appliedSecret struct {
 	facts.Secret
 	Label string `json:"label"`
 }
 
-// Record adds the secrets of a scroll, which may be nil, to the journal's list. It writes nothing if each is the newest
-// of
-// its id already.
+// Record adds the secrets of scroll, which may be nil, to the journal's list. It writes nothing if each is already the
+// newest version of its id.
 func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
 	if scroll == nil || len(scroll.Data) == 0 {
 		return nil
@@ -114,6 +112,7 @@ func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
 	return journal.Do(func(tx *state.Tx) error { return state.SecretsRow.Store(tx, all) })
 }
 
+// Command defines golem secret.
 func Command() *command.Spec {
 	return &command.Spec{
 		Name: "secret", Usage: "print a secret that a scroll generated", ArgsUsage: "[NAME]",
@@ -122,7 +121,6 @@ func Command() *command.Spec {
 	}
 }
 
-// printSecret is golem secret.
 func printSecret(env *command.Env, r *state.Reader) error {
 	if env.Args.Len() > 1 {
 		return env.Usagef("it takes one name, not %d", env.Args.Len())
@@ -159,7 +157,7 @@ func sortedIDs(all []appliedSecret) []string {
 	return slices.Compact(ids)
 }
 
-// findVersions returns the versions of the secret with an id, or else with a label.
+// findVersions returns all versions of the secret whose id, or else whose label, is name.
 func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 	ids := []string{name}
 	if !slices.Contains(sortedIDs(all), name) {
@@ -200,8 +198,8 @@ func valueInUse(r *state.Reader, versions []appliedSecret) (string, error) {
 	return versions[len(versions)-1].Value(key)
 }
 
-// usesSecret reports whether a glyph was computed from a secret. For a glyph that an older golem stored, or that uses
-// nonsensitive, only the clear text tells.
+// usesSecret reports whether a glyph was computed from a secret. It also searches the attributes, because SecretParts
+// is missing if an older golem stored the glyph or the scroll calls nonsensitive.
 func usesSecret(g *scrolls.Glyph, secret string) bool {
 	lacks := func(text string) bool { return !strings.Contains(text, secret) }
 	return slices.Contains(g.SecretParts, secret) || !scrolls.AllTexts(map[string]any(g.Attrs), lacks)

@@ -17,6 +17,7 @@ import (
 	"golem/scrolls"
 )
 
+// ReportCommand defines golem report.
 func ReportCommand() *command.Spec {
 	return &command.Spec{
 		Name: "report", Usage: "merge the reports of several hosts into one table", ArgsUsage: "FILE...",
@@ -43,9 +44,8 @@ func ReportCommand() *command.Spec {
 	}
 }
 
-// readHostRuns reads the file of a host, or of a run with --on. One that cannot be read is told like a host that was
-// not
-// reached, and the others go on.
+// readHostRuns reads the report of one host, or of a run with --on. An unreadable file is listed like an unreachable
+// host, so that the other files are still shown.
 func readHostRuns(env *command.Env, file string) []apply.HostRun {
 	data, err := readReport(env, file)
 	if file == "-" {
@@ -60,7 +60,6 @@ func readHostRuns(env *command.Env, file string) []apply.HostRun {
 	return []apply.HostRun{apply.ReadHostRun(file, bytes.NewReader(data))}
 }
 
-// maxReportBytes bounds the output of one run that is read into memory.
 const maxReportBytes = 256 << 20
 
 func readReport(env *command.Env, file string) ([]byte, error) {
@@ -80,8 +79,8 @@ func readReport(env *command.Env, file string) ([]byte, error) {
 	return data, err
 }
 
-// parseFleetReport returns the hosts in the JSON of a plan or run with --on; none for any other text. Messages may
-// stand around it.
+// parseFleetReport returns the hosts in the JSON output of --on, or nil for any other text. It skips messages before
+// and after the JSON.
 func parseFleetReport(data []byte) []apply.HostRun {
 	data, err := scrolls.Decoded(data)
 	if !bytes.HasPrefix(data, []byte("{")) {

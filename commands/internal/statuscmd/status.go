@@ -32,6 +32,7 @@ import (
 // statusOptions holds the flags of golem status.
 type statusOptions struct{ prometheus bool }
 
+// StatusCommand defines golem status.
 func StatusCommand() *command.Spec {
 	var opts statusOptions
 	return &command.Spec{
@@ -74,7 +75,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case opts.prometheus:
-		if err != nil { // monitoring must hear of a damaged journal, too
+		if err != nil { // monitoring needs metrics even if the journal is damaged
 			env.UI.PrintError(err)
 			h = &status.Host{}
 		}
@@ -91,7 +92,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// A collector fills in a host's status. Only an error of the journal ends it: any other becomes one of the problems.
+// A collector fills in a host's status. Only a journal error stops it. Any other error is listed as a problem.
 type collector struct {
 	*status.Host
 	env     *command.Env
@@ -142,6 +143,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	return c.addPending()
 }
 
+// addUnknown lists it as a problem that subject could not be determined, unless err is nil.
 func (c *collector) addUnknown(subject string, err error) {
 	if err != nil {
 		c.Add(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
@@ -167,8 +169,8 @@ func (c *collector) lastRun(name string) (run *status.Run, err error) {
 	return run, nil
 }
 
-// addScroll adds a scroll that has a revision, unless it was destroyed, or only tried. The argument has only its
-// checks.
+// addScroll adds the status of an applied scroll, of which only the name and the checks are given. It skips a scroll
+// that manages nothing after a destroy or a try.
 func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error {
 	run, err1 := c.lastRun(scroll.Name)
 	last, err2 := c.journal.LastApplied(scroll.Name)
@@ -199,7 +201,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	return nil
 }
 
-// driftOf returns the glyphs of a scroll that changed on the host; nil if that is not known.
+// driftOf returns the glyphs of a scroll that changed on the host, or nil if that cannot be determined.
 func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 	if c.Busy != nil {
 		return nil
@@ -210,7 +212,7 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 		err = p.Lacks()
 	}
 	if err != nil {
-		kind := status.Drift // the host no longer fits a scroll that it once had
+		kind := status.Drift // the scroll could be planned when it was applied, so the host has changed
 		if p != nil || errors.As(err, new(*port.UnavailableError)) {
 			kind = status.Note
 		}
@@ -255,7 +257,7 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	return err
 }
 
-// addPending adds the runs that wait for their undo or for a confirmation.
+// addPending lists the runs that still have to be undone or confirmed.
 func (c *collector) addPending() error {
 	pending, err := plan.ReadPending(c.snap.Pending)
 	if err != nil {

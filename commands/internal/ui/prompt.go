@@ -19,13 +19,13 @@ import (
 	"golem/reconcilers/port"
 )
 
-// ErrNoTerminal ends a run that has nobody to ask.
+// ErrNoTerminal ends a run that needs approval but has no terminal to ask at.
 var ErrNoTerminal = port.WithHint(
 	"not applied, nothing was changed: there is no terminal to ask for approval",
 	"use --auto-approve to apply without asking",
 )
 
-// InRollout reports whether the run is one of several hosts', whose plans are approved together on another machine.
+// InRollout reports whether this host is one of several whose plans the user approves together, under --on.
 func (u *UI) InRollout() bool { return u.Job != nil && (u.Job.Hold || u.Job.Shown != nil) }
 
 // CanAsk reports whether a person is there to approve a plan.
@@ -36,12 +36,10 @@ func (u *UI) CanAsk() bool {
 	return isatty.IsTerminal(u.Stdin.Fd())
 }
 
-// Ask asks at the terminal. Only "yes" is a yes.
+// Ask prints a question and reports whether the user typed "yes".
 func (u *UI) Ask(ctx context.Context, question string) (bool, error) {
-	// What a person typed before seeing the question does not answer it. A program that plays the terminal may have
-	// written
-	// its answer already: it reads the question from a pipe, or it ends the input before anybody could have read the
-	// question.
+	// Input typed before the question appeared must not answer it. Scripts that drive a terminal are the exception.
+	// They are recognized by reading stdout from a pipe, or by closing the input faster than a person could.
 	early, ended := "", false
 	if isatty.IsTerminal(u.Stdout.Fd()) {
 		var err error
@@ -65,8 +63,7 @@ func (u *UI) Ask(ctx context.Context, question string) (bool, error) {
 	return strings.TrimSpace(answer) == "yes", nil
 }
 
-// drainInput takes away what waits at a terminal. It returns the last line of that, and whether the input ends behind
-// it.
+// drainInput discards a terminal's pending input. It returns the last line of it, and whether EOF followed.
 func drainInput(tty int) (last string, ended bool, err error) {
 	buf := make([]byte, 4096)
 	for {
@@ -81,8 +78,8 @@ func drainInput(tty int) (last string, ended bool, err error) {
 	}
 }
 
-// readLine reads one line, or until the context ends. Nothing can end a read from a terminal, so that is left
-// behind. If r is a *bufio.Reader, the next call goes on behind the line.
+// readLine reads one line, or returns early if ctx is cancelled. A terminal read cannot be interrupted, so its
+// goroutine then leaks. To read several lines, pass the same *bufio.Reader each time.
 func readLine(ctx context.Context, r io.Reader) (string, error) {
 	type result struct {
 		line string
@@ -101,8 +98,8 @@ func readLine(ctx context.Context, r io.Reader) (string, error) {
 	}
 }
 
-// LineReader returns what reads the next line. Where a person types, the line can be edited, and the arrow keys bring
-// back earlier ones.
+// LineReader returns a function that reads the next line of stdin. If interactive is set, it shows the prompt and
+// offers line editing and history.
 func (u *UI) LineReader(interactive bool) func(ctx context.Context, prompt string) (string, error) {
 	if !interactive || os.Getenv("TERM") == "dumb" {
 		lines := bufio.NewReader(u.Stdin)
@@ -125,7 +122,7 @@ func (u *UI) LineReader(interactive bool) func(ctx context.Context, prompt strin
 	}
 }
 
-// readEditedLine reads one line. The terminal is changed only while that lasts.
+// readEditedLine reads one line with the line editor. The terminal is in raw mode only during the call.
 func (u *UI) readEditedLine(ctx context.Context, editor *term.Terminal, keys *ctrlCDetector, prompt string) (string, error) {
 	was, err := term.MakeRaw(int(u.Stdin.Fd()))
 	if err != nil {
@@ -165,9 +162,8 @@ func (u *UI) readEditedLine(ctx context.Context, editor *term.Terminal, keys *ct
 	return got.line, got.err
 }
 
-// A ctrlCDetector notes whether Ctrl-C was typed. While a line is edited that is no signal, and the editor takes it for
-// the
-// end of the input.
+// A ctrlCDetector records whether Ctrl-C was typed. In raw mode that key sends no signal, and the line editor reports
+// it as EOF.
 type ctrlCDetector struct {
 	*os.File
 	interrupted bool

@@ -31,8 +31,8 @@ type UI struct {
 	Job     *fleet.Job       // set if the output goes to another machine, which started this golem with --on
 }
 
-// PrintError writes an error to stderr: diagnostics with their snippets, anything else as one line, and a hint
-// if the user can act.
+// PrintError writes err to stderr: HCL diagnostics with their source snippets, any other error as one line followed by
+// its hint.
 func (u *UI) PrintError(err error) {
 	if all := SplitJoined(err); len(all) > 0 {
 		for _, one := range all {
@@ -57,16 +57,16 @@ func (u *UI) PrintError(err error) {
 	}
 }
 
-// Redactor returns the secrets that this invocation has met so far.
+// Redactor returns the secrets seen so far. It never returns nil.
 func (u *UI) Redactor() *scrolls.Secrets { return cmp.Or(u.Secrets, &scrolls.Secrets{}) }
 
-// OneLine returns a message as one short line, redacted.
+// OneLine redacts a message and shortens it to one line.
 func (u *UI) OneLine(message string) string {
 	line, _, _ := strings.Cut(strings.Replace(u.Redactor().RedactMessage(message), ":\n", ": ", 1), "\n")
 	return host.ShortenLine(line)
 }
 
-// Warn writes a redacted sentence to stderr behind its prefix. A terminal has it wrapped between words.
+// Warn writes prefix and the redacted text to stderr, wrapped to the terminal's width.
 func (u *UI) Warn(prefix, text string) {
 	const indent = "  "
 	var lines []string
@@ -76,20 +76,20 @@ func (u *UI) Warn(prefix, text string) {
 	fmt.Fprintln(u.Stderr, strings.Join(lines, "\n"+indent))
 }
 
-// SplitJoined lists the errors that one joins without a text of its own.
+// SplitJoined returns the errors that errors.Join combined into err, or nil if err has a message of its own.
 func SplitJoined(err error) []error {
 	if touched, ok := errors.AsType[*apply.TouchedError](err); ok && touched.Error() == err.Error() {
 		err = touched.Err
 	}
-	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // what wraps a join has a text of its own
+	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // only the outermost error counts
 	if !ok || len(joined.Unwrap()) == 0 || errors.Join(joined.Unwrap()...).Error() != err.Error() {
 		return nil
 	}
 	return joined.Unwrap()
 }
 
-// UsesColor says whether a stream gets colours: only a terminal does, and only if nobody
-// asked for none (no-color.org; CLICOLOR_FORCE as in bixense.com/clicolors).
+// UsesColor reports whether output to f is coloured. By default only a terminal is. NO_COLOR (no-color.org) and
+// CLICOLOR_FORCE (bixense.com/clicolors) override that.
 func (u *UI) UsesColor(f *os.File) bool {
 	if u.Job != nil {
 		return u.Job.Color && f == u.Stdout
@@ -103,7 +103,7 @@ func (u *UI) UsesColor(f *os.File) bool {
 	return os.Getenv("TERM") != "dumb" && isatty.IsTerminal(f.Fd())
 }
 
-// TerminalWidth returns the width of a terminal; 0 for anything else.
+// TerminalWidth returns the number of columns of f, or 0 if f is not a terminal.
 func TerminalWidth(f *os.File) int {
 	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 	if err != nil {
@@ -112,7 +112,7 @@ func TerminalWidth(f *os.File) int {
 	return int(size.Col)
 }
 
-// Printer writes text for people to stdout.
+// Printer returns a printer for human-readable text on stdout.
 func (u *UI) Printer() *plan.Printer {
 	width := TerminalWidth(u.Stdout)
 	if u.Job != nil {
@@ -124,7 +124,7 @@ func (u *UI) Printer() *plan.Printer {
 // PrintSentence writes a sentence to stdout, wrapped to the terminal's width.
 func (u *UI) PrintSentence(text string) error { return display.Sentence(text)(u.Printer()) }
 
-// PrintResult prints a value as JSON under a name, or as text for people.
+// PrintResult prints a command's result. With --json it writes value under the key name, and otherwise it calls text.
 func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error) error {
 	if u.JSON {
 		return plan.WriteJSON(u.Stdout, map[string]any{"format_version": plan.FormatVersion, name: value})
@@ -132,8 +132,8 @@ func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error)
 	return text(u.Printer())
 }
 
-// WarnIfPrintFailed takes an error of printing what was done. What was done stands, and so does its exit code.
-// So golem only warns, if somebody may still read it.
+// WarnIfPrintFailed turns an error from printing a result into a warning, and always returns nil. The host has already
+// changed by then, and the exit code must say so.
 func (u *UI) WarnIfPrintFailed(err error) error {
 	if err != nil && !errors.Is(err, unix.EPIPE) {
 		u.PrintError(fmt.Errorf("print what was done: %w", err))
@@ -141,10 +141,10 @@ func (u *UI) WarnIfPrintFailed(err error) error {
 	return nil
 }
 
-// NewDisplay returns the display of a run on stdout.
+// NewDisplay returns a display that shows a run's progress on stdout.
 func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
 	o := display.Options{Out: u.Stdout, Printer: u.Printer, Warn: func(text string) { u.Warn("golem: ", text) }, Quiet: quiet, JSON: asJSON}
-	if j := u.Job; j != nil && !j.Stream { // the other machine shows all hosts' runs together
+	if j := u.Job; j != nil && !j.Stream { // the controller shows the progress of all hosts together
 		o.Log, o.Relay, o.Warn = j.LogLine, j.Watch, func(string) {}
 	}
 	return display.New(o)
