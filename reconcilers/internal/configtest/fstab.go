@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/internal/rootfs"
 )
 
@@ -13,14 +14,12 @@ import (
 // would create and to lines with nofail, and it only warns of a missing device.
 func fstabFault(root rootfs.Root, out host.Output) string {
 	isNeeded := map[string]bool{}
-	for line := range strings.Lines(root.Read(host.Fstab)) {
-		if fields := append(strings.Fields(line), "defaults"); len(fields) > 3 && !strings.HasPrefix(fields[0], "#") {
-			isNeeded[fields[1]] = !slices.ContainsFunc(strings.Split(fields[3], ","), func(option string) bool {
-				return option == "nofail" || option == "noauto" || option == "x-systemd.automount"
-			})
-			if option := unknownOption(root, fields[2], fields[3]); option != "" && isNeeded[fields[1]] {
-				return fmt.Sprintf("%s: %s has no option %q", fields[1], fields[2], option)
-			}
+	for _, entry := range mountinfo.ParseFstab(root.Read(host.Fstab)) {
+		isNeeded[entry.Target] = !slices.ContainsFunc(strings.Split(entry.Options, ","), func(option string) bool {
+			return option == "nofail" || option == "noauto" || option == "x-systemd.automount"
+		})
+		if option := unknownOption(root, entry.Type, entry.Options); option != "" && isNeeded[entry.Target] {
+			return fmt.Sprintf("%s: %s has no option %q", entry.Target, entry.Type, option)
 		}
 	}
 	faults := []string{"required source", "unreachable source: /dev/", "unsupported source tag", "does not match with on-disk"}

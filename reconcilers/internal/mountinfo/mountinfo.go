@@ -1,4 +1,4 @@
-// Package mountinfo parses the kernel's table of mounts (proc_pid_mountinfo(5)).
+// Package mountinfo parses the kernel's table of mounts (proc_pid_mountinfo(5)), and /etc/fstab.
 package mountinfo
 
 import (

@@ -84,12 +84,8 @@ func answers(h *host.Host, link string) bool {
 // awaitsMount reports whether the target of a move is empty, and was a mount point or lies at one of /etc/fstab without a disk.
 func awaitsMount(w *port.World, m state.MovedDir) bool {
 	lacksDisk := m.Mount && m.To == m.From
-	for line := range strings.Lines(port.ReadSmall(w.Host, host.Fstab)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 || strings.HasPrefix(fields[0], "#") {
-			continue
-		}
-		if point := strings.TrimRight(mountinfo.Unescape(fields[1]), "/"); point != "" && within(m.To, point) {
+	for _, entry := range mountinfo.ParseFstab(port.ReadSmall(w.Host, host.Fstab)) {
+		if point := strings.TrimRight(entry.Target, "/"); point != "" && within(m.To, point) {
 			n, err := w.Host.Glance(w.Dirs, point)
 			lacksDisk = lacksDisk || (err == nil && !n.Mount)
 		}

@@ -26,11 +26,11 @@ func ClosedMounts(w *port.World) map[string]string {
 			all[at] = notMounted
 		}
 	}
-	for _, fields := range v.fstab() {
-		if !path.IsAbs(fields[1]) || strings.HasSuffix(fields[2], "tmpfs") {
+	for _, entry := range v.fstab() {
+		if !path.IsAbs(entry.Target) || strings.HasSuffix(entry.Type, "tmpfs") {
 			continue
 		}
-		if _, at := v.resolve(fields[1]); at != "/" && v.disks.types[at] == "" {
+		if _, at := v.resolve(entry.Target); at != "/" && v.disks.types[at] == "" {
 			all[at] = notMounted
 		}
 	}

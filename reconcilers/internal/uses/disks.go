@@ -104,12 +104,12 @@ func (v *view) unmounted() (all []Use) {
 	if v.w.Host.Root != "/" || len(v.disks.types) == 0 {
 		return nil
 	}
-	for _, fields := range v.fstab() {
-		isDisk := slices.Contains(diskTypes, fields[2]) || (fields[2] == "auto" && !strings.Contains(fields[3], "noauto"))
+	for _, entry := range v.fstab() {
+		isDisk := slices.Contains(diskTypes, entry.Type) || (entry.Type == "auto" && !strings.Contains(entry.Options, "noauto"))
 		if !isDisk {
 			continue
 		}
-		_, at := v.resolve(fields[1])
+		_, at := v.resolve(entry.Target)
 		if kind := v.disks.types[at]; at != "/" && (kind == "" || kind == "autofs") {
 			all = append(all, unknown(at, "the disk is not mounted"))
 		}
@@ -117,14 +117,11 @@ func (v *view) unmounted() (all []Use) {
 	return all
 }
 
-// fstab returns the source, target, type and options of each line of /etc/fstab.
-func (v *view) fstab() (all [][4]string) {
-	for line := range settings(v.read(host.Fstab)) {
-		if f := append(strings.Fields(line), ""); len(f) > 3 {
-			all = append(all, [4]string{mountinfo.Unescape(f[0]), mountinfo.Unescape(f[1]), f[2], f[3]})
-		}
-	}
-	return all
+// fstab returns the entries of /etc/fstab, except incomplete ones and SMB shares.
+func (v *view) fstab() []mountinfo.FstabEntry {
+	return slices.DeleteFunc(mountinfo.ParseFstab(v.read(host.Fstab)), func(entry mountinfo.FstabEntry) bool {
+		return entry.Type == "" || strings.HasPrefix(entry.Source, "//")
+	})
 }
 
 // lstat tells directories and links from other files, as the host has them now. A path that golem cannot or must not look at is absent.

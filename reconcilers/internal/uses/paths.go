@@ -199,13 +199,13 @@ func (f *finder) inConfiguration(at string) {
 }
 
 func (f *finder) inFstab() {
-	for _, fields := range f.fstab() {
-		source, target := fields[0], fields[1]
+	for _, entry := range f.fstab() {
+		source, target := entry.Source, entry.Target
 		if f.w.Record(port.MountSort, target) != nil && f.w.Declares(port.MountSort, target) == nil {
 			continue // the line goes with its glyph
 		}
 		u := Use{Way: Named, Who: "the line for " + host.Quoted(target) + " in " + host.Fstab, File: host.Fstab}
-		for _, name := range []string{source, path.Dir(target), "/sbin/mount." + fields[2]} {
+		for _, name := range []string{source, path.Dir(target), "/sbin/mount." + entry.Type} {
 			f.note(u, "needs", name)
 		}
 	}

@@ -120,14 +120,13 @@ func RivalFstabRow(content []byte, a scrolls.Attrs) string {
 }
 
 func fstabRows(content []byte, target string, swap bool) (rows []string) {
-	for line := range bytes.Lines(content) {
-		text := strings.TrimRight(string(line), "\r\n")
-		f := strings.Fields(text)
-		if len(f) < 3 || strings.HasPrefix(f[0], "#") || swap != (f[2] == "swap") {
-			continue
+	for _, entry := range mountinfo.ParseFstab(string(content)) {
+		place := entry.Target
+		if swap {
+			place = entry.Source
 		}
-		if at := map[bool]int{true: 0, false: 1}[swap]; samePlace(f[at], fstabField(target)) {
-			rows = append(rows, text)
+		if entry.Type != "" && swap == (entry.Type == "swap") && samePlace(fstabField(place), fstabField(target)) {
+			rows = append(rows, entry.Line)
 		}
 	}
 	return rows
