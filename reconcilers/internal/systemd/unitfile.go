@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/unitfiles"
 	"golem/reconcilers/port"
 )
 
@@ -71,17 +72,9 @@ func CommandLine(argv []string) string {
 func NamesIn(w *port.World, unit, section string, keys ...string) []string {
 	var names []string
 	for _, text := range textsOf(w, unit) {
-		inside := false
-		for _, line := range strings.Split(text, "\n") {
-			line = strings.TrimSpace(line)
-			key, value, _ := strings.Cut(line, "=")
-			switch {
-			case strings.HasPrefix(line, "["):
-				inside = line == "["+section+"]"
-			case inside && slices.Contains(keys, strings.TrimSpace(key)):
-				for _, word := range strings.Fields(value) {
-					names = append(names, expand(word, unit))
-				}
+		for s := range unitfiles.Parse(text) {
+			if s.Section == section && slices.Contains(keys, s.Key) {
+				names = append(names, strings.Fields(unitfiles.Expand(s.Value, unit))...)
 			}
 		}
 	}
@@ -114,15 +107,4 @@ func textsOf(w *port.World, unit string) []string {
 		}
 	}
 	return all
-}
-
-// expand replaces the specifiers that an [Install] section may have.
-func expand(word, unit string) string {
-	if !strings.Contains(word, "%") {
-		return word
-	}
-	prefix, instance, suffix, _ := splitName(unit)
-	last := prefix[strings.LastIndexByte(prefix, '-')+1:]
-	return strings.NewReplacer("%%", "%", "%n", unit, "%N", strings.TrimSuffix(unit, "."+suffix),
-		"%p", prefix, "%i", instance, "%j", last).Replace(word)
 }
