@@ -66,12 +66,13 @@ func (l *lookup) startFault(ctx context.Context, u *unitfiles.Unit) (string, err
 			}
 		}
 	}
-	createsFiles := u.Values("StateDirectory", "RuntimeDirectory", "CacheDirectory") != nil
-	for _, key := range []string{"EnvironmentFile", "WorkingDirectory"} {
-		p := u.Value(key)
-		isNeeded := path.IsAbs(p) && isLiteral(p) && !createsFiles && !host.Beneath(p, "/run")
-		if isNeeded && l.root.Lacks(p) {
-			return fmt.Sprintf("its %s %s does not exist", key, host.Quoted(p)), nil
+	needed := map[string][]string{"EnvironmentFile": u.Values("EnvironmentFile"), "WorkingDirectory": {u.Value("WorkingDirectory")}}
+	for _, key := range slices.Sorted(maps.Keys(needed)) {
+		for _, p := range needed[key] {
+			isRequired := path.IsAbs(p) && isLiteral(p) // an optional path begins with "-"
+			if isRequired && l.root.Lacks(p) && !isCreatedAtStart(u, path.Clean(p)) {
+				return fmt.Sprintf("its %s %s does not exist", key, host.Quoted(p)), nil
+			}
 		}
 	}
 	users, groups := []string{u.Value("User")}, []string{u.Value("Group")}
@@ -83,6 +84,25 @@ func (l *lookup) startFault(ctx context.Context, u *unitfiles.Unit) (string, err
 		return "its " + missing + " does not exist", nil
 	}
 	return "", err
+}
+
+// createdDirs has the settings by which systemd creates a service's directories outside /run, and their parents (systemd.exec(5)).
+var createdDirs = map[string]string{"StateDirectory": "/var/lib", "CacheDirectory": "/var/cache", "LogsDirectory": "/var/log"}
+
+// isCreatedAtStart reports whether a path lies in /run, or at, above or in a directory that systemd creates for a service.
+func isCreatedAtStart(u *unitfiles.Unit, p string) bool {
+	for key, parent := range createdDirs {
+		for _, word := range u.Words(key) {
+			for name := range strings.SplitSeq(word, ":") { // a directory, and a link to it
+				dir := path.Join(parent, name)
+				if p == dir || host.Beneath(p, dir) || host.Beneath(dir, p) {
+					return true
+				}
+			}
+		}
+	}
+	isConfigDir := slices.Contains(u.Words("ConfigurationDirectory"), strings.TrimPrefix(p, "/etc/"))
+	return isConfigDir || host.Beneath(p, "/run") || host.Beneath(p, "/var/run")
 }
 
 // A lookup finds programs and accounts for the probes of one look, each only once.
