@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -17,6 +18,7 @@ import (
 
 const (
 	pamDir      = "/etc/pam.d"
+	sshdProgram = "/usr/sbin/sshd"
 	sudoProgram = "/usr/bin/sudo"
 )
 
@@ -26,13 +28,13 @@ func (l *lookup) loginProbes(s Scope) (all []probe) {
 		return nil
 	}
 	seen := map[string]bool{}
-	add := func(item string, fault func() string, reads ...string) {
+	add := func(item string, fault func(context.Context) string, reads ...string) {
 		if !seen[item] {
 			seen[item] = true
 			all = append(all, probe{
 				check: "logins", item: item, countsIfNew: true,
 				isAffected: func() bool { return s.touches(append(reads, item, l.root.Real(item))...) },
-				run:        func(context.Context) (string, error) { return fault(), nil },
+				run:        func(ctx context.Context) (string, error) { return fault(ctx), nil },
 			})
 		}
 	}
@@ -41,21 +43,21 @@ func (l *lookup) loginProbes(s Scope) (all []probe) {
 		if shell == "" || slices.Contains([]string{"nologin", "false", "null", "nonexistent"}, path.Base(shell)) {
 			continue
 		}
-		add(shell, func() string {
+		add(shell, func(context.Context) string {
 			if fault := l.programFault(shell); fault != "" {
 				return user + "'s shell " + fault
 			}
 			return ""
 		}, "/etc/passwd")
 		keys := path.Join(home, ".ssh/authorized_keys")
-		add(keys, func() string { return l.keysFault(keys, passwd.Number(line, 2), passwd.Number(line, 3)) })
+		add(keys, func(ctx context.Context) string { return l.keysFault(ctx, keys, user, passwd.Number(line, 2)) }, "/etc/passwd", "/etc/group", "/etc/ssh")
 	}
 	for _, entry := range l.root.List(pamDir) {
 		if file := path.Join(pamDir, entry.Name()); loginService().MatchString(entry.Name()) {
-			add(file, func() string { return l.pamFault(file, 0) }, pamDir, "/usr/lib", "/lib")
+			add(file, func(context.Context) string { return l.pamFault(file, 0) }, pamDir, "/usr/lib", "/lib")
 		}
 	}
-	add(sudoProgram, func() string {
+	add(sudoProgram, func(context.Context) string {
 		var st unix.Stat_t
 		if unix.Stat(l.root.Path(sudoProgram), &st) == nil && (st.Uid != 0 || st.Mode&unix.S_ISUID == 0) {
 			return sudoProgram + " must be owned by uid 0 and have the setuid bit set"
@@ -65,12 +67,9 @@ func (l *lookup) loginProbes(s Scope) (all []probe) {
 	return all
 }
 
-// laxSshd matches the settings with which the modes of ~/.ssh/authorized_keys may not matter.
-var laxSshd = pattern.Of(`(?im)^\s*(StrictModes\s+no|AuthorizedKeysFile\s+(/|none))`)
-
-// keysFault says why sshd would ignore a user's authorized_keys. Debian's sshd lets the user's own group write.
-func (l *lookup) keysFault(keys string, uid, gid int) string {
-	if _, err := os.Stat(l.root.Path(keys)); err != nil || l.root.Lacks("/usr/sbin/sshd") {
+// keysFault says why sshd would ignore a user's authorized_keys. sshd itself tests the modes only during a login.
+func (l *lookup) keysFault(ctx context.Context, keys, user string, uid int) string {
+	if _, err := os.Stat(l.root.Path(keys)); err != nil || l.root.Lacks(sshdProgram) {
 		return ""
 	}
 	for _, p := range []string{keys, path.Dir(keys), path.Dir(path.Dir(keys))} {
@@ -79,17 +78,44 @@ func (l *lookup) keysFault(keys string, uid, gid int) string {
 			continue
 		}
 		isForeign := st.Uid != 0 && int(st.Uid) != uid
-		isOpen := st.Mode&0o002 != 0 || (st.Mode&0o020 != 0 && int(st.Gid) != gid)
-		if (isForeign || isOpen) && l.isSshdStrict() {
+		isOpen := st.Mode&0o002 != 0 || (st.Mode&0o020 != 0 && !l.isOnlyMember(user, uid, int(st.Gid)))
+		if (isForeign || isOpen) && l.isSshdStrict(ctx, user) {
 			return fmt.Sprintf("sshd ignores %s: bad ownership or modes for %s", host.Quoted(keys), host.Quoted(p))
 		}
 	}
 	return ""
 }
 
-func (l *lookup) isSshdStrict() bool {
-	files := append(l.root.Glob("/etc/ssh/sshd_config.d/*.conf"), "/etc/ssh/sshd_config")
-	return !slices.ContainsFunc(files, func(file string) bool { return laxSshd().MatchString(l.root.Read(file)) })
+// isOnlyMember reports whether a group has one user and no other. Debian's sshd lets only such a group write to the user's keys.
+func (l *lookup) isOnlyMember(user string, uid, gid int) bool {
+	var members []string
+	for line := range strings.SplitSeq(l.root.Read("/etc/group"), "\n") {
+		if line != "" && passwd.Number(line, 2) == gid {
+			members = append(members, passwd.Members(line)...)
+		}
+	}
+	for line := range strings.SplitSeq(l.root.Read("/etc/passwd"), "\n") {
+		if line == "" || passwd.Number(line, 3) != gid {
+			continue
+		}
+		if passwd.Number(line, 2) != uid {
+			return false
+		}
+		members = append(members, user)
+	}
+	return slices.Equal(slices.Compact(members), []string{user})
+}
+
+var defaultKeysFile = pattern.Of(`(?m)^authorizedkeysfile .*\.ssh/authorized_keys\b`)
+
+// isSshdStrict asks sshd whether it reads a user's ~/.ssh/authorized_keys, and tests its modes. sshd answers only root, and
+// only while its directory in /run exists. If root gets no answer, sshd's defaults apply.
+func (l *lookup) isSshdStrict(ctx context.Context, user string) bool {
+	out, err := l.host.Run(ctx, 10*time.Second, sshdProgram, "-T", "-C", "user="+user)
+	if err != nil {
+		return l.host.UID == 0
+	}
+	return strings.Contains(string(out.Stdout), "\nstrictmodes yes") && defaultKeysFile().Match(out.Stdout)
 }
 
 var (
