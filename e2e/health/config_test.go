@@ -23,6 +23,8 @@ func TestTheServersOwnTests(t *testing.T) {
 		machine.Rule{Name: "CheckHostWorksOverSSH", Test: testOn},
 		machine.Rule{Name: "HTTPChecksMayDifferInTheirHeadersAlone", Test: testHeaders},
 		machine.Rule{Name: "FaultsThatOnlyAStartOrALoginWouldShowAreFound", Test: testLateFaults},
+		machine.Rule{Name: "SudoersFailsForExactlyTheOwnersAndModesThatSudoRefuses", Test: testSudoersModes},
+		machine.Rule{Name: "OnlyAGroupWithNoOtherMemberMayWriteAUsersKeys", Test: testGroupWritableKeys},
 		machine.Rule{Name: "CheckHostFindsEachFaultInTheProgramsWords", Test: testEachFault},
 	)
 }

@@ -17,6 +17,7 @@ import (
 // A row describes one program's test. Lists are separated by blanks. $1 and $2 stand for the stars of each.
 type row struct {
 	name    string
+	part    string // distinguishes two tests by one program
 	each    string // a pattern with one match for each instance; "" if the program has one configuration
 	command string
 	stdin   string
@@ -41,8 +42,9 @@ var table = []row{
 		name: "sshd", command: "/usr/sbin/sshd -t", unit: "ssh.service", options: "-f -o -h", reads: "/etc/ssh /etc/default/ssh",
 		harmless: []string{"Missing privilege separation directory"}, // the last thing that sshd tests; its unit creates the directory
 	},
-	// With a file's name, visudo does not insist on mode 0440, which sudo does not need.
+	// With a file's name, visudo tests only the syntax. Without one, it also tests owners and modes.
 	{name: "sudo", command: "/usr/sbin/visudo -c -f /etc/sudoers", reads: "/etc/sudoers /etc/sudoers.d /etc/sudo.conf"},
+	{name: "sudo", part: "modes", command: "/usr/sbin/visudo -c", reads: "/etc/sudoers /etc/sudoers.d", judge: sudoersFault, anyExit: true},
 	{
 		name: "nginx", command: "/usr/sbin/nginx -t -q", unit: "nginx.service", options: "-c -p -g", reads: "/etc/nginx",
 		creates: "/run/nginx.pid /var/log/nginx/access.log /var/log/nginx/error.log /var/cache/nginx/* " +

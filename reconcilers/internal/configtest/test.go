@@ -31,7 +31,7 @@ type Test struct {
 }
 
 // ID tells a test from the others of its Check.
-func (t Test) ID() string { return t.command[0] + " " + t.Unit }
+func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.part }
 
 // A memory is what this package knows of a host for as long as golem runs.
 type memory struct {
