@@ -46,6 +46,8 @@ type Systemd struct {
 	Deaf []string
 	// Drops says of verbs how many callers lose their connection before one is heard.
 	Drops map[string]int
+	// BootTime, if set, dates the links in /run/systemd/units. Without it there are none, for tests that compare whole trees.
+	BootTime time.Time
 
 	held *memory // where there is no file
 }
@@ -99,7 +101,13 @@ func (s *Systemd) Write(path, text string) error {
 func (s *Systemd) Run(argv ...string) (Answer, bool) {
 	switch filepath.Base(argv[0]) {
 	case "systemctl":
-		return s.with(func(m *memory) Answer { return s.systemctl(m, argv[1:]) }), true
+		return s.with(func(m *memory) Answer {
+			answer := s.systemctl(m, argv[1:])
+			if err := s.writeInvocationLinks(m); err != nil {
+				return Answer{Err: err.Error(), Code: 1}
+			}
+			return answer
+		}), true
 	case "journalctl":
 		return s.with(func(m *memory) Answer { return m.journal(argv[1:]) }), true
 	}
@@ -236,6 +244,7 @@ func (s *Systemd) ended(m *memory, name string, l *life) {
 		return
 	}
 	well := strings.HasPrefix(u.one("Service", "ExecStart"), "/fake/ends")
+	m.logExit(name, well)
 	l.Code, l.Status, l.Result = 1, 0, "success"
 	l.Active, l.Sub = "inactive", "dead"
 	if !well {
@@ -266,6 +275,9 @@ func (m *memory) journal(args []string) Answer {
 	for i, arg := range args {
 		if arg == "-u" || arg == "--unit" {
 			name = args[i+1]
+		}
+		if strings.HasPrefix(arg, exitLogPrefix) {
+			name = arg
 		}
 		if n, ok := strings.CutPrefix(arg, "--unit="); ok {
 			name = n

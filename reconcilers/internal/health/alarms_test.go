@@ -59,6 +59,7 @@ func TestNoWordOfAFileWithSecretsIsQuoted(t *testing.T) {
 		protect(h)
 		h.serve("web", "/fake/dies", "EnvironmentFile=-"+file)
 		before := h.look(anything)
+		h.ctl("restart web.service")
 		h.write("/etc/ssh/fault", file+": line 1: Bad configuration option: SEKRET\n")
 		h.wants(before, upgrade, "config:sshd "+file+":1: error; the file may hold secrets, so see: /usr/sbin/sshd -t",
 			"unit:web.service it failed (result exit-code, exit status 1); see journalctl")

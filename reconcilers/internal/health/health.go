@@ -1,7 +1,8 @@
 // Package health says what works on a live host, and whether the host is worse than at an earlier look.
 //
-// units.go takes the first look at units, and units_worse.go the later ones. All other checks are probes (probes.go): start.go
-// has those of services, system.go those of dpkg and the CA bundle, logins.go its own, and package configtest the programs' own tests.
+// units.go takes the first look at units, and units_worse.go the later ones. restarts.go separates crashes from clean exits.
+// All other checks are probes (probes.go): start.go has those of services, system.go those of dpkg and the CA bundle,
+// logins.go its own, and package configtest the programs' own tests.
 //
 // A look never fails: it says what it could not see. It waits only for a unit that has just been started, or that is not well.
 // The deep tests are in e2e/health.

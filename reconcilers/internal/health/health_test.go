@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,10 +27,13 @@ type testHost struct {
 	w      *port.World
 	calls  []string
 	waited time.Duration
+	// afterList, if set, runs between `systemctl list-units` and the reading of its answer.
+	afterList func()
 }
 
 func newHost(t *testing.T) *testHost {
-	h := &testHost{T: t, Systemd: &fake.Systemd{Root: t.TempDir()}}
+	// With a boot in the future, every service has only just started, however slowly the test runs.
+	h := &testHost{T: t, Systemd: &fake.Systemd{Root: t.TempDir(), BootTime: time.Now().Add(time.Hour)}}
 	opened, err := host.OpenHost(h.Root)
 	h.must(errors.Join(err, h.Boot()))
 	var one sync.Mutex
@@ -42,6 +46,9 @@ func newHost(t *testing.T) *testHost {
 			return fake.Answer{Err: string(fault), Code: min(len(fault), 255)}, true, nil
 		}
 		a, found := h.Systemd.Run(c.Argv...)
+		if h.afterList != nil && slices.Contains(c.Argv, "list-units") {
+			h.afterList()
+		}
 		return a, found, nil
 	})
 	opened.UID = 0
@@ -217,6 +224,7 @@ func TestAnIdleServiceOfASocketDoesNotCount(t *testing.T) {
 	h.ctl("enable web.socket", "start web.socket")
 	h.serve("web", "/fake/ends")
 	before := h.look(anything)
+	h.Sleep(time.Second)
 	h.wants(before, upgrade)
 	h.ctl("stop web.socket")
 	h.wants(before, upgrade, "unit:web.service", "unit:web.socket")
@@ -229,7 +237,9 @@ func TestAServiceThatWasCrashingAllAlongDoesNotCount(t *testing.T) {
 	if h.Active("web.service") != "active" {
 		t.Fatal("the service is not between two crashes")
 	}
-	h.wants(h.look(anything), upgrade)
+	before := h.look(anything)
+	h.Sleep(time.Minute)
+	h.wants(before, upgrade)
 }
 
 func TestAScheduledJobDoesNotCount(t *testing.T) {
@@ -237,14 +247,18 @@ func TestAScheduledJobDoesNotCount(t *testing.T) {
 	h.write(unitDir+"job.timer", "[Timer]\nOnCalendar=daily\n")
 	h.ctl("start job.timer")
 	h.serve("job", "/fake/dies")
-	h.wants(h.look(anything), upgrade)
+	before := h.look(anything)
+	h.Sleep(time.Minute)
+	h.wants(before, upgrade)
 }
 
 func TestTheLogOfAProcessWithAnUnknownGlyphIsNotQuoted(t *testing.T) {
 	h := newHost(t)
 	h.write(systemd.Dir+"/web.service", "# Made by golem\n[Service]\nExecStart=/fake/dies\n[Install]\nWantedBy=multi-user.target\n")
 	h.ctl("enable web.service", "start web.service")
-	h.wants(h.look(anything), upgrade, "unit:web.service it failed (result exit-code, exit status 1); see journalctl")
+	before := h.look(anything)
+	h.ctl("restart web.service")
+	h.wants(before, upgrade, "unit:web.service it failed (result exit-code, exit status 1); see journalctl")
 }
 
 func TestServicesAndLoginsNeedTheirFilesAndAccounts(t *testing.T) {

@@ -35,6 +35,8 @@ type Unit struct {
 	Aliases    []string `json:"aliases,omitempty"`
 	Needs      []string `json:"needs,omitempty"`   // it stops when one of these units stops
 	Follows    []string `json:"follows,omitempty"` // it is meant to be stopped or disabled with these units
+	// Recycles reports that the service had just exited cleanly and started again. More clean exits are no failure then.
+	Recycles bool `json:"recycles,omitempty"`
 }
 
 // A state is a line of `systemctl list-units`.
@@ -74,7 +76,7 @@ func readView(ctx context.Context, h *host.Host) (*view, error) {
 		}
 		id := fields[0]
 		v.states[id] = state{fields[1], fields[2], fields[3]}
-		// systemd makes this link anew at each start.
+		// systemd creates this link at each start, and deletes it at each exit.
 		if link, err := os.Lstat(v.root.Path("/run/systemd/units/invocation:" + id)); err == nil && path.Ext(id) == ".service" {
 			v.started[id] = link.ModTime().UnixNano()
 		}
@@ -114,7 +116,7 @@ func (v *view) enabledIn(id string) (by string) {
 
 // activeUnits returns the value of Health.Units.
 func (v *view) activeUnits(ctx context.Context, h *host.Host, s Scope) (map[string]Unit, error) {
-	crashing, err := v.crashing(ctx, h, s)
+	crashing, recycling, err := v.findRestarting(ctx, h, s)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +130,7 @@ func (v *view) activeUnits(ctx context.Context, h *host.Host, s Scope) (map[stri
 		if f := v.files.Unit(id); f.File != "" && !slices.Contains(crashing, id) {
 			all[id] = Unit{
 				Boots: v.boot[id] != nil, EnabledIn: v.enabledIn(id), HasProcess: v.hasProcess(id), Broken: v.states[id].isBroken(),
-				Started: v.started[id], File: cmp.Or(f.Value("SourcePath"), f.File), Aliases: f.Aliases,
+				Started: v.started[id], File: cmp.Or(f.Value("SourcePath"), f.File), Aliases: f.Aliases, Recycles: slices.Contains(recycling, id),
 				Needs: v.ids(f.Words("Requires", "Requisite", "BindsTo")), Follows: append(v.ids(f.Words("PartOf")), enabledWith[id]...),
 			}
 		}
@@ -149,38 +151,9 @@ func (v *view) ids(names []string) []string {
 	return names
 }
 
-// crashing returns the services that are active only between two crashes. Such a service is always among the youngest that have
-// Restart=, so systemd is asked only about those.
-func (v *view) crashing(ctx context.Context, h *host.Host, s Scope) (ids []string, err error) {
-	const recently = 5 * time.Minute
-	ages := map[string]time.Duration{}
-	for id := range v.states {
-		switch {
-		case !v.hasProcess(id) || cmp.Or(v.files.Unit(id).Value("Restart"), "no") == "no":
-		case v.started[id] == 0: // it has ended since systemd listed it
-			ages[id] = 0
-		case v.age(id) < recently:
-			ages[id] = v.age(id)
-		}
-	}
-	young := slices.SortedFunc(maps.Keys(ages), func(a, b string) int { return cmp.Compare(ages[a], ages[b]) })
-	most := 4 // each costs two milliseconds
-	if s.All {
-		most = 32
-	}
-	units, err := systemd.ShowActivity(ctx, h, young[:min(len(young), most)])
-	for _, u := range units {
-		hasJustCrashed := u.Restarts > 0 && ages[u.Name] < provenAfter
-		if hasJustCrashed || u.Restarts > mostRestarts || !u.Running() {
-			ids = append(ids, u.Name)
-		}
-	}
-	return ids, err
-}
-
 // checkUnits is the part of Check for unit:NAME.
 func (v *view) checkUnits(ctx context.Context, w *port.World, s Scope) (passed []string, failed []Failure, err error) {
-	suspects, err := v.crashing(ctx, w.Host, s)
+	suspects, _, err := v.findRestarting(ctx, w.Host, s)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -191,7 +164,7 @@ func (v *view) checkUnits(ctx context.Context, w *port.World, s Scope) (passed [
 	}
 	units, err := systemd.ShowActivity(ctx, w.Host, slices.DeleteFunc(slices.Clone(suspects), func(id string) bool { return s.ignores("unit:" + id) }))
 	for _, u := range units {
-		if u.Running() && u.Restarts > mostRestarts {
+		if u.Running() && countRecentCrashes(ctx, w.Host, u) > mostRestarts {
 			failed = append(failed, v.unitFailure(ctx, w, u.ID, systemd.WhyDown(u, mostRestarts)))
 		} else if u.Active == "failed" || (u.Loops() && u.Result != "success") {
 			failed = append(failed, v.unitFailure(ctx, w, u.ID, systemd.WhyDown(u, u.Restarts)))

@@ -95,7 +95,7 @@ func (c *comparison) judgeAll(ctx context.Context, waited time.Duration) (verdic
 	}
 	units, err := systemd.ShowActivity(ctx, c.w.Host, suspects)
 	for i, u := range units {
-		verdicts = append(verdicts, c.judge(olds[i], u, waited))
+		verdicts = append(verdicts, c.judge(ctx, olds[i], u, waited))
 	}
 	return verdicts, err
 }
@@ -164,9 +164,10 @@ func (c *comparison) isRetired(id string) bool {
 	return !c.CleanStopCounts && c.states[id].active == "failed" && c.isDisabled(id)
 }
 
-// isRestarted reports whether a service has started since the first look.
+// isRestarted reports whether a service has started since the first look. A service that has lost its start time has exited
+// since systemd listed it, which counts, too.
 func (c *comparison) isRestarted(id string) bool {
-	if c.started[id] == 0 {
+	if c.started[id] == 0 && c.before.Units[id].Started == 0 {
 		return c.CleanStopCounts || slices.Contains(c.Restarted, id)
 	}
 	return c.started[id] != c.before.Units[id].Started
@@ -239,7 +240,7 @@ func (c *comparison) judgeActive(old, id string) verdict {
 }
 
 // judge judges a unit that is down, or has just been started. u is old, or its successor.
-func (c *comparison) judge(old string, u *systemd.Unit, waited time.Duration) verdict {
+func (c *comparison) judge(ctx context.Context, old string, u *systemd.Unit, waited time.Duration) verdict {
 	id := u.Name
 	lost := c.lostNeed(old, map[string]bool{})
 	if c.isRetired(id) {
@@ -256,9 +257,16 @@ func (c *comparison) judge(old string, u *systemd.Unit, waited time.Duration) ve
 	upTime, age := min(c.w.UpTime, atOnce), c.age(id) // the engine has watched the units that it restarted
 	if c.CleanStopCounts {
 		upTime = c.w.UpTime
-		if c.started[id] == 0 {
-			age = 0
-		}
+	}
+	was := c.before.Units[old]
+	if c.started[id] == 0 && (was.Started != 0 || c.CleanStopCounts) {
+		age = 0 // the service was down a moment ago
+	}
+	if was.Recycles && isRecyclingCleanly(ctx, c.w.Host, u) {
+		delete(c.watches, id)
+		v := c.judgeActive(old, id)
+		v.left = max(0, upTime-max(age, waited))
+		return v
 	}
 	if c.watches[id] == nil {
 		c.watches[id] = newWatch(u, waited, age)
