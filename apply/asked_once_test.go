@@ -7,17 +7,17 @@ import (
 	"testing"
 
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // questionsOf lists the commands that a run starts which finds nothing to do.
-func questionsOf(h *TempHost, t *testing.T, s *scrolls.Scroll) []string {
+func questionsOf(h *applytest.TempHost, t *testing.T, s *scrolls.Scroll) []string {
 	t.Helper()
 	h.MustApply(t, s)
 	all, report := h.CommandsOf(t, s)
 	if !report.Plan.Empty() {
-		t.Fatalf("there is something to do:\n%s", PlanText(t, report.Plan))
+		t.Fatalf("there is something to do:\n%s", applytest.PlanText(t, report.Plan))
 	}
 	return all
 }
@@ -30,21 +30,21 @@ func TestWhatIsThereIsAskedForInOneQuestion(t *testing.T) {
 		var names []string
 		for i := range n {
 			names = append(names, fmt.Sprint("tool", i))
-			archive = append(archive, Pkg(names[i], "1.0"))
+			archive = append(archive, applytest.Pkg(names[i], "1.0"))
 		}
-		return questionsOf(AptHost(t, archive).TempHost, t, WantsOf(names...))
+		return questionsOf(applytest.AptHost(t, archive).TempHost, t, applytest.WantsOf(names...))
 	}
 	units := func(t *testing.T, n int) []string {
-		h := NewUnitHost(t)
+		h := applytest.NewUnitHost(t)
 		var glyphs []*scrolls.Glyph
 		for i := range n {
 			name := fmt.Sprintf("tool%d.service", i)
-			if err := h.Write(LibUnits+name, UnitFiles["docker.service"]); err != nil {
+			if err := h.Write(applytest.LibUnits+name, applytest.UnitFiles["docker.service"]); err != nil {
 				t.Fatal(err)
 			}
-			glyphs = append(glyphs, Glyph("service", scrolls.Attrs{"unit": name, "state": "running", "enabled": true}))
+			glyphs = append(glyphs, applytest.Glyph("service", scrolls.Attrs{"unit": name, "state": "running", "enabled": true}))
 		}
-		return questionsOf(h.TempHost, t, ScrollOf(LeafOf("units", glyphs...)))
+		return questionsOf(h.TempHost, t, applytest.ScrollOf(applytest.LeafOf("units", glyphs...)))
 	}
 	for program, asks := range map[string]func(*testing.T, int) []string{"dpkg-query": packages, "systemctl": units} {
 		t.Run(program, func(t *testing.T) {

@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 func TestAFailureHasTheFirstErrorAndTheLastIfItDiffers(t *testing.T) {
 	const first = "ALTER TABLE\n[%d] ERROR: duplicate key value"
 	for later, differs := range map[string]bool{"BEGIN\n[%d] ERROR: column does not exist": true, first: false} {
-		h := NewProgramHost(t)
+		h := applytest.NewProgramHost(t)
 		attempts, arrange := 0, h.Arrange
 		h.Arrange = func(own *host.Host) {
 			arrange(own)
@@ -30,13 +30,13 @@ func TestAFailureHasTheFirstErrorAndTheLastIfItDiffers(t *testing.T) {
 				return host.Output{}, &host.CommandError{Argv: c.Argv, Code: 1, Message: fmt.Sprintf(said, attempts), Err: errors.New("exit status 1")}
 			}
 		}
-		r, err := h.Apply(ScrollOf(LeafOf("a", Command("migrate", "run", "migrate", "undo", "true"))), "run")
+		r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("a", applytest.Command("migrate", "run", "migrate", "undo", "true"))), "run")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, text := range []string{ReportText(t, r), Failures(r)[0].Message} {
+		for _, text := range []string{applytest.ReportText(t, r), applytest.Failures(r)[0].Message} {
 			text = strings.Join(strings.Fields(text), " ")
-			Says(t, text, "[1] ERROR: duplicate key value")
+			applytest.Says(t, text, "[1] ERROR: duplicate key value")
 			if strings.Contains(text, "at the last attempt") != differs || strings.Contains(text, "[5] ERROR") != differs {
 				t.Errorf("the last error differs: %v, but the report is:\n%s", differs, text)
 			}

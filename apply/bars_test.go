@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -14,7 +14,7 @@ import (
 // pull applies a scroll as the timer does, and compares the outcomes of its leaves.
 func (h *shopHost) pull(s *scrolls.Scroll, outcomes string, changes ...func(*apply.Options)) *apply.Report {
 	h.t.Helper()
-	o := apply.Options{Scroll: s, Lineage: "run", Unattended: true, NoRepeat: true, Run: state.Run{Command: "apply", Digest: Describe(s)}}
+	o := apply.Options{Scroll: s, Lineage: "run", Unattended: true, NoRepeat: true, Run: state.Run{Command: "apply", Digest: applytest.Describe(s)}}
 	for _, change := range changes {
 		change(&o)
 	}
@@ -22,8 +22,8 @@ func (h *shopHost) pull(s *scrolls.Scroll, outcomes string, changes ...func(*app
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	if OutcomesOf(r) != outcomes {
-		h.t.Fatalf("got %s, want %s:\n%s", OutcomesOf(r), outcomes, ReportText(h.t, r))
+	if applytest.OutcomesOf(r) != outcomes {
+		h.t.Fatalf("got %s, want %s:\n%s", applytest.OutcomesOf(r), outcomes, applytest.ReportText(h.t, r))
 	}
 	return r
 }
@@ -45,7 +45,7 @@ func TestNoRepeatLeavesOutARolledBackLeafForSixHours(t *testing.T) {
 	h.pull(shopWithApp("old"), "db settled, app settled")
 	h.pull(shopWithApp("bad"), tried)
 	r := h.pull(shopWithApp("bad"), leftOut, withClockOffBy(5*time.Hour))
-	Says(t, ReportText(t, r), "left out by --no-repeat", "run@2", "authentication", "--again")
+	applytest.Says(t, applytest.ReportText(t, r), "left out by --no-repeat", "run@2", "authentication", "--again")
 	if !r.Partial() || r.Revision != 2 {
 		t.Errorf("the barred run ended as %s, with revision %d", r.Outcome, r.Revision)
 	}
@@ -65,7 +65,7 @@ func TestNoRepeatAppliesTheLeavesThatDoNotNeedTheBarredOne(t *testing.T) {
 	h := newShopHost(t)
 	h.pull(shopWithApp("old"), "db settled, app settled")
 	h.pull(shopWithApp("bad"), "db settled, app rolled_back")
-	proxy := LeafOf("proxy", FileGlyph("/etc/proxy", "new"))
+	proxy := applytest.LeafOf("proxy", applytest.FileGlyph("/etc/proxy", "new"))
 	proxy.Needs = []string{"app"}
 	s := shopWithApp("bad", motdLeaf(), proxy)
 	h.pull(s, "db settled, motd settled, app skipped, proxy skipped")
@@ -79,7 +79,7 @@ func TestNoRepeatTriesALeafThatFailedBeforeItChangedAnything(t *testing.T) {
 	h := newShopHost(t)
 	h.WriteFile(t, "/etc/db", "one")
 	h.WriteFile(t, "/etc/app", "other")
-	refused := LeafOf("conf", Glyph("file", scrolls.Attrs{"path": "/etc/conf", "content": "x", "validate": []any{"site", "%s"}}))
+	refused := applytest.LeafOf("conf", applytest.Glyph("file", scrolls.Attrs{"path": "/etc/conf", "content": "x", "validate": []any{"site", "%s"}}))
 	refused.Policy.Retry.MaxAttempts = 1
 	for range 2 {
 		h.pull(onWorse("", motdLeaf(), refused), "motd settled, conf rolled_back")
@@ -90,14 +90,16 @@ func TestNoRepeatLeavesOutARunThatMadeTheHostWorse(t *testing.T) {
 	h := newShopHost(t)
 	s := onWorse("rollback", noShell(), motdLeaf())
 	h.pull(s, "shell rolled_back, motd rolled_back")
-	Says(t, ReportText(t, h.pull(s, "motd skipped, shell skipped")), "logins")
+	applytest.Says(t, applytest.ReportText(t, h.pull(s, "motd skipped, shell skipped")), "logins")
 	h.pull(onWorse("rollback", motdLeaf()), "motd settled")
 }
 
 func TestNoRepeatDoesNotBringBackWhatAPersonRolledBack(t *testing.T) {
 	const done = "motd settled, app settled"
 	h := newShopHost(t)
-	version := func(v string) *scrolls.Scroll { return ScrollOf(motdLeaf(), LeafOf("app", FileGlyph("/etc/app", v))) }
+	version := func(v string) *scrolls.Scroll {
+		return applytest.ScrollOf(motdLeaf(), applytest.LeafOf("app", applytest.FileGlyph("/etc/app", v)))
+	}
 	h.pull(version("one"), done)
 	h.pull(version("two"), done)
 	if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
@@ -123,7 +125,7 @@ func TestACommitAboutAnotherLeafDoesNotBringARollbackBack(t *testing.T) {
 	const done, leftOut = "motd settled, db settled, app settled", "motd settled, app skipped, db skipped"
 	h := newShopHost(t)
 	version := func(motd, db, app string) *scrolls.Scroll {
-		return ScrollOf(LeafOf("motd", FileGlyph("/etc/motd", motd)), LeafOf("db", FileGlyph("/etc/db", db)), LeafOf("app", FileGlyph("/etc/app", app)))
+		return applytest.ScrollOf(applytest.LeafOf("motd", applytest.FileGlyph("/etc/motd", motd)), applytest.LeafOf("db", applytest.FileGlyph("/etc/db", db)), applytest.LeafOf("app", applytest.FileGlyph("/etc/app", app)))
 	}
 	rollBack := func() {
 		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
@@ -148,7 +150,7 @@ func TestACommitAboutAnotherLeafDoesNotBringARollbackBack(t *testing.T) {
 }
 
 func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
-	h, s := newShopHost(t), ScrollOf(motdLeaf())
+	h, s := newShopHost(t), applytest.ScrollOf(motdLeaf())
 	if _, err := h.Unconfirmed(s, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -17,20 +17,20 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A checked is a host with one leaf of one file and one check.
 type checked struct {
-	h      *TempHost
+	h      *applytest.TempHost
 	policy scrolls.Policy
 	events []apply.Event
 	told   func(apply.Event) // called with each as it comes
 }
 
 func newChecked(t *testing.T) *checked {
-	c := &checked{h: HostWith(t, map[string]string{"/etc/a": "old"}), policy: scrolls.BuiltinPolicy}
+	c := &checked{h: applytest.HostWith(t, map[string]string{"/etc/a": "old"}), policy: scrolls.BuiltinPolicy}
 	c.policy.Retry.MaxAttempts = 3
 	return c
 }
@@ -38,13 +38,13 @@ func newChecked(t *testing.T) *checked {
 func (c *checked) run(t *testing.T, ctx context.Context, content string, check *scrolls.Glyph) (*apply.Report, error) {
 	t.Helper()
 	c.events = nil
-	leaf := LeafOf("a", FileGlyph("/etc/a", content))
+	leaf := applytest.LeafOf("a", applytest.FileGlyph("/etc/a", content))
 	leaf.Policy, leaf.Checks = c.policy, []*scrolls.Glyph{check}
 	c.h.Arrange = func(h *host.Host) {
 		h.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	}
 	return c.h.ApplyAs(ctx, apply.Options{
-		Scroll: ScrollOf(leaf), Lineage: "run",
+		Scroll: applytest.ScrollOf(leaf), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			c.events = append(c.events, ev)
 			if c.told != nil {
@@ -65,9 +65,9 @@ func (c *checked) must(t *testing.T, content string, check *scrolls.Glyph) *appl
 
 func TestACheckThatFailsIsTheLeafsFailure(t *testing.T) {
 	c := newChecked(t)
-	report := c.must(t, "new", CommandCheck("false"))
+	report := c.must(t, "new", applytest.CommandCheck("false"))
 	if report.Outcome != apply.RolledBack || report.Leaves[0].Attempts != 3 {
-		t.Errorf("%s after %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, Failures(report))
+		t.Errorf("%s after %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, applytest.Failures(report))
 	}
 	if got := c.h.ReadFile(t, "/etc/a"); got != "old" {
 		t.Errorf("/etc/a is %q", got)
@@ -75,7 +75,7 @@ func TestACheckThatFailsIsTheLeafsFailure(t *testing.T) {
 	if due := c.h.Snapshot(t).Due; len(due) > 0 {
 		t.Errorf("due after a rollback: %+v", due)
 	}
-	if said := fmt.Sprint(Failures(report)); !strings.Contains(said, "check command: ") {
+	if said := fmt.Sprint(applytest.Failures(report)); !strings.Contains(said, "check command: ") {
 		t.Errorf("it says %q", said)
 	}
 }
@@ -84,7 +84,7 @@ func TestAKeptLeafsCheckStaysDueUntilItHolds(t *testing.T) {
 	c := newChecked(t)
 	c.policy.OnExhaust = "keep"
 	ok := t.TempDir() + "/ok"
-	check := CommandCheck("test", "-e", ok)
+	check := applytest.CommandCheck("test", "-e", ok)
 	if report := c.must(t, "new", check); report.Leaves[0].Outcome != apply.Kept || c.h.ReadFile(t, "/etc/a") != "new" {
 		t.Fatalf("%s, /etc/a is %q", report.Leaves[0].Outcome, c.h.ReadFile(t, "/etc/a"))
 	}
@@ -145,7 +145,7 @@ func TestAnInterruptInACheckTakesTheLeafBack(t *testing.T) {
 			cancel()
 		}
 	}
-	_, err := c.run(t, ctx, "new", CommandCheck("sleep", "9"))
+	_, err := c.run(t, ctx, "new", applytest.CommandCheck("sleep", "9"))
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("error: %v", err)
 	}

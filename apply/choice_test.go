@@ -13,27 +13,27 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // applyOnly applies what of a scroll some patterns name.
-func applyOnly(h *TempHost, s *scrolls.Scroll, lineage string, targets ...string) (*apply.Report, error) {
+func applyOnly(h *applytest.TempHost, s *scrolls.Scroll, lineage string, targets ...string) (*apply.Report, error) {
 	return h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: plan.MakeChoice(targets, nil)}, nil)
 }
 
 // mustApplyOnly is applyOnly where nothing is in the way.
-func mustApplyOnly(h *TempHost, t Tester, s *scrolls.Scroll, targets ...string) *apply.Report {
+func mustApplyOnly(h *applytest.TempHost, t applytest.Tester, s *scrolls.Scroll, targets ...string) *apply.Report {
 	report, err := applyOnly(h, s, "run", targets...)
 	if err != nil || report.Partial() {
-		t.Fatalf("apply --target %q: %v %+v", targets, err, Failures(report))
+		t.Fatalf("apply --target %q: %v %+v", targets, err, applytest.Failures(report))
 	}
 	return report
 }
 
 // declaredKeys lists what the newest revision of a lineage declares: leaves and keys in order.
-func declaredKeys(h *TempHost, t Tester, lineage string) []string {
+func declaredKeys(h *applytest.TempHost, t applytest.Tester, lineage string) []string {
 	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)
@@ -55,19 +55,19 @@ func declaredKeys(h *TempHost, t Tester, lineage string) []string {
 }
 
 func TestATargetLeavesAllElseAsItIs(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/a": "found a", "/etc/b": "found b", "/etc/gone": "found"})
+	h := applytest.HostWith(t, map[string]string{"/etc/a": "found a", "/etc/b": "found b", "/etc/gone": "found"})
 	found := h.Fingerprint(t, true)
-	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a1")), LeafOf("two", FileGlyph("/etc/b", "b1"), FileGlyph("/etc/gone", "g1"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/a", "a1")), applytest.LeafOf("two", applytest.FileGlyph("/etc/b", "b1"), applytest.FileGlyph("/etc/gone", "g1"))))
 	h.WriteFile(t, "/etc/b", "edited by hand")
 	next := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a2")), LeafOf("two", FileGlyph("/etc/b", "b2"), FileGlyph("/etc/new", "n2")))
+		return applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/a", "a2")), applytest.LeafOf("two", applytest.FileGlyph("/etc/b", "b2"), applytest.FileGlyph("/etc/new", "n2")))
 	}
 	report := mustApplyOnly(h, t, next(), "one")
 	if h.ReadFile(t, "/etc/a") != "a2" || h.ReadFile(t, "/etc/b") != "edited by hand" || h.ReadFile(t, "/etc/gone") != "g1" {
 		t.Errorf("a %q, b %q, gone %q", h.ReadFile(t, "/etc/a"), h.ReadFile(t, "/etc/b"), h.ReadFile(t, "/etc/gone"))
 	}
 	if len(report.Leaves) != 1 || report.Leaves[0].Leaf != "one" {
-		t.Errorf("it reports %s", OutcomesOf(report))
+		t.Errorf("it reports %s", applytest.OutcomesOf(report))
 	}
 	want := []plan.LeftKey{
 		{Leaf: "two", Key: "file:/etc/b", InForce: true}, {Leaf: "two", Key: "file:/etc/new"}, {Leaf: "two", Key: "file:/etc/gone", InForce: true},
@@ -75,8 +75,8 @@ func TestATargetLeavesAllElseAsItIs(t *testing.T) {
 	if !slices.Equal(report.LeftOut.Glyphs, want) {
 		t.Errorf("left out: %+v", report.LeftOut.Glyphs)
 	}
-	Says(t, ReportText(t, report), "Left out: 3 glyphs stay as they are: two.\n")
-	Says(t, PlanText(t, report.Plan), "Left out: 3 glyphs stay as they are: two.\n")
+	applytest.Says(t, applytest.ReportText(t, report), "Left out: 3 glyphs stay as they are: two.\n")
+	applytest.Says(t, applytest.PlanText(t, report.Plan), "Left out: 3 glyphs stay as they are: two.\n")
 	wantDeclared := []string{
 		"one file:/etc/a map[content:a2 path:/etc/a]", "one has 0 checks",
 		"two file:/etc/b map[content:b1 path:/etc/b]", "two file:/etc/gone map[content:g1 path:/etc/gone]", "two has 0 checks",
@@ -90,7 +90,7 @@ func TestATargetLeavesAllElseAsItIs(t *testing.T) {
 	}
 	h.MustApply(t, nil)
 	h.WriteFile(t, "/etc/b", "found b")
-	if diff := Compare(timeless(found), timeless(h.Fingerprint(t, true))); diff != "" {
+	if diff := applytest.Compare(timeless(found), timeless(h.Fingerprint(t, true))); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 	h.CheckJournal(t)
@@ -103,15 +103,15 @@ func timeless(prints map[string]string) map[string]string {
 }
 
 func TestAnExcludeIsAllButThat(t *testing.T) {
-	h := HostWith(t, nil)
+	h := applytest.HostWith(t, nil)
 	s := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("net/dns", FileGlyph("/etc/a", "a")), LeafOf("net/ntp", FileGlyph("/etc/b", "b")), LeafOf("web", FileGlyph("/etc/c", "c")))
+		return applytest.ScrollOf(applytest.LeafOf("net/dns", applytest.FileGlyph("/etc/a", "a")), applytest.LeafOf("net/ntp", applytest.FileGlyph("/etc/b", "b")), applytest.LeafOf("web", applytest.FileGlyph("/etc/c", "c")))
 	}
 	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s(), Lineage: "run", Choice: plan.MakeChoice([]string{"net", "web"}, []string{"net/n*"})}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := OutcomesOf(report); got != "net/dns settled, web settled" {
+	if got := applytest.OutcomesOf(report); got != "net/dns settled, web settled" {
 		t.Errorf("it reports %s", got)
 	}
 	_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Choice: plan.MakeChoice(nil, []string{"net/dns"})}, nil)
@@ -125,8 +125,10 @@ func TestAnExcludeIsAllButThat(t *testing.T) {
 
 // What a choice names in vain is a mistake, and touches nothing.
 func TestAChoiceOfNothingIsRefused(t *testing.T) {
-	h := HostWith(t, nil)
-	s := func() *scrolls.Scroll { return ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a"))) }
+	h := applytest.HostWith(t, nil)
+	s := func() *scrolls.Scroll {
+		return applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/a", "a")))
+	}
 	for _, way := range []struct {
 		targets, excludes []string
 	}{
@@ -153,12 +155,14 @@ func TestAChoiceOfNothingIsRefused(t *testing.T) {
 // keeps its place.
 func TestALayerThatIsLeftOutStandsAtItsOwnVersion(t *testing.T) {
 	line := func(match, text string) *scrolls.Glyph {
-		return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": match, "line": text})
+		return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": match, "line": text})
 	}
-	h := HostWith(t, map[string]string{"/etc/hosts": "localhost\n"})
+	h := applytest.HostWith(t, map[string]string{"/etc/hosts": "localhost\n"})
 	found := h.Fingerprint(t, true)
-	h.MustApply(t, ScrollOf(LeafOf("a", line("^A", "A1")), LeafOf("b", line("^B", "B1"))))
-	next := func() *scrolls.Scroll { return ScrollOf(LeafOf("a", line("^A", "A2")), LeafOf("b", line("^B", "B2"))) }
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", line("^A", "A1")), applytest.LeafOf("b", line("^B", "B1"))))
+	next := func() *scrolls.Scroll {
+		return applytest.ScrollOf(applytest.LeafOf("a", line("^A", "A2")), applytest.LeafOf("b", line("^B", "B2")))
+	}
 	mustApplyOnly(h, t, next(), "a")
 	if got := h.ReadFile(t, "/etc/hosts"); got != "localhost\nA2\nB1\n" {
 		t.Errorf("after a: %q", got)
@@ -168,33 +172,35 @@ func TestALayerThatIsLeftOutStandsAtItsOwnVersion(t *testing.T) {
 		t.Errorf("after b: %q", got)
 	}
 	if report := h.MustApply(t, next()); !report.Plan.Empty() {
-		t.Errorf("after both there is still something to do: %s", Changes(report))
+		t.Errorf("after both there is still something to do: %s", applytest.Changes(report))
 	}
 	// A new first layer goes beneath the one that is left out, as the scroll has it.
 	more := func() *scrolls.Scroll {
 		s := next()
-		s.Leaves = slices.Insert(s.Leaves, 0, LeafOf("first", line("^F", "F")))
+		s.Leaves = slices.Insert(s.Leaves, 0, applytest.LeafOf("first", line("^F", "F")))
 		return s
 	}
 	mustApplyOnly(h, t, more(), "first")
 	if report := h.MustApply(t, more()); !report.Plan.Empty() {
-		t.Errorf("after the first there is still something to do: %s", Changes(report))
+		t.Errorf("after the first there is still something to do: %s", applytest.Changes(report))
 	}
 	mustApplyOnly(h, t, nil, "a", "first")
 	if got := h.ReadFile(t, "/etc/hosts"); got != "localhost\nB2\n" {
 		t.Errorf("without a: %q", got)
 	}
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 }
 
 // A base that would push out one that is left out is refused: that one was not to go.
 func TestABaseThatWouldPushOutWhatIsLeftOutIsRefused(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/target": "t"})
-	h.MustApply(t, ScrollOf(LeafOf("a", Glyph("link", scrolls.Attrs{"path": "/etc/x", "target": "/etc/target"}))))
-	next := func() *scrolls.Scroll { return ScrollOf(LeafOf("a", FileGlyph("/etc/x", "x"))) }
+	h := applytest.HostWith(t, map[string]string{"/etc/target": "t"})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.Glyph("link", scrolls.Attrs{"path": "/etc/x", "target": "/etc/target"}))))
+	next := func() *scrolls.Scroll {
+		return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/x", "x")))
+	}
 	_, err := applyOnly(h, next(), "run", "file:/etc/x")
 	if d := new(scrolls.Diagnostics); !errors.As(err, &d) {
 		t.Fatalf("it is not refused: %v", err)
@@ -211,14 +217,14 @@ func TestABaseThatWouldPushOutWhatIsLeftOutIsRefused(t *testing.T) {
 // A trigger and a check of what is left out become due, and stay so for the run that takes
 // them in.
 func TestWhatIsDueOfWhatIsLeftOutStaysDue(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.WriteFile(t, "/etc/web.conf", "found")
-	ok := CommandCheck("test", "-e", "/")
+	ok := applytest.CommandCheck("test", "-e", "/")
 	scroll := func(text string) *scrolls.Scroll {
-		conf, units := LeafOf("conf", FileGlyph("/etc/web.conf", text)), LeafOf("units", Service("web.service", "state", "running", "reload_on", []any{"file:/etc/web.conf"}))
+		conf, units := applytest.LeafOf("conf", applytest.FileGlyph("/etc/web.conf", text)), applytest.LeafOf("units", applytest.Service("web.service", "state", "running", "reload_on", []any{"file:/etc/web.conf"}))
 		units.Checks = []*scrolls.Glyph{ok}
 		conf.Checks = []*scrolls.Glyph{ok}
-		return ScrollOf(conf, units)
+		return applytest.ScrollOf(conf, units)
 	}
 	h.MustApply(t, scroll("one"))
 	report := mustApplyOnly(h.TempHost, t, scroll("two"), "conf")
@@ -228,7 +234,7 @@ func TestWhatIsDueOfWhatIsLeftOutStaysDue(t *testing.T) {
 	if want := []string{"service:web.service reload"}; !slices.Equal(report.LeftOut.Due, want) {
 		t.Errorf("told as due: %q", report.LeftOut.Due)
 	}
-	Says(t, ReportText(t, report), "Still pending, for a run that includes it: service:web.service reload.\n")
+	applytest.Says(t, applytest.ReportText(t, report), "Still pending, for a run that includes it: service:web.service reload.\n")
 	// Another run that leaves it out leaves it due.
 	mustApplyOnly(h.TempHost, t, scroll("three"), "file:/etc/web.conf")
 	if n := len(h.Snapshot(t).Due); n != 1 {
@@ -243,11 +249,11 @@ func TestWhatIsDueOfWhatIsLeftOutStaysDue(t *testing.T) {
 // A leaf of which something is left out is not checked yet, and keeps the checks that it
 // had; with the last of it applied it is.
 func TestALeafIsCheckedOnceItIsWhole(t *testing.T) {
-	h := HostWith(t, nil)
+	h := applytest.HostWith(t, nil)
 	scroll := func() *scrolls.Scroll {
-		leaf := LeafOf("a", FileGlyph("/etc/a", "a"), FileGlyph("/etc/b", "b"))
-		leaf.Checks = []*scrolls.Glyph{CommandCheck("test", "-e", h.RootDir+"/etc/b")}
-		return ScrollOf(leaf)
+		leaf := applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "a"), applytest.FileGlyph("/etc/b", "b"))
+		leaf.Checks = []*scrolls.Glyph{applytest.CommandCheck("test", "-e", h.RootDir+"/etc/b")}
+		return applytest.ScrollOf(leaf)
 	}
 	report := mustApplyOnly(h, t, scroll(), "file:/etc/a")
 	if len(report.Plan.Checks) != 0 || len(report.LeftOut.Due) != 1 || len(h.Snapshot(t).Due) != 1 {
@@ -276,15 +282,17 @@ func TestAChoiceKeepsWhatMovedTogether(t *testing.T) {
 		{nil, []string{"command:new"}, false},
 		{nil, []string{"b"}, true},
 	} {
-		h := NewProgramHost(t)
-		run := func(label string) *scrolls.Glyph { return Command(label, "run", "put /x one", "undo", "take /x") }
-		h.MustApply(t, ScrollOf(LeafOf("a", run("old")), LeafOf("b", FileGlyph("/etc/b", "b"))))
+		h := applytest.NewProgramHost(t)
+		run := func(label string) *scrolls.Glyph {
+			return applytest.Command(label, "run", "put /x one", "undo", "take /x")
+		}
+		h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", run("old")), applytest.LeafOf("b", applytest.FileGlyph("/etc/b", "b"))))
 		next := run("new")
 		next.MovedFrom = run("old").Key
-		s := ScrollOf(LeafOf("a", next), LeafOf("b", FileGlyph("/etc/b", "b2")))
+		s := applytest.ScrollOf(applytest.LeafOf("a", next), applytest.LeafOf("b", applytest.FileGlyph("/etc/b", "b2")))
 		report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Choice: plan.MakeChoice(way.targets, way.excludes)}, nil)
 		if err != nil || report.Partial() {
-			t.Fatalf("%+v: %v %v", way, err, Failures(report))
+			t.Fatalf("%+v: %v %v", way, err, applytest.Failures(report))
 		}
 		var keys []string
 		for _, a := range h.Snapshot(t).Applied {
@@ -297,7 +305,7 @@ func TestAChoiceKeepsWhatMovedTogether(t *testing.T) {
 }
 
 // appliedOf is what is in force and what is on record, without the steps that did it.
-func appliedOf(h *TempHost, t Tester) (map[scrolls.Key]string, map[string]string) {
+func appliedOf(h *applytest.TempHost, t applytest.Tester) (map[scrolls.Key]string, map[string]string) {
 	snap := h.Snapshot(t)
 	keys, records := map[scrolls.Key]string{}, map[string]string{}
 	for _, a := range snap.Applied {
@@ -317,23 +325,23 @@ func appliedOf(h *TempHost, t Tester) (map[scrolls.Key]string, map[string]string
 // choose everything end where one run ends, but for what is in each other's way; nothing
 // that is not chosen changes in the journal; and destroy gives the host back.
 func TestLawTargetedRuns(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		one, many := TwinsOf(t, DrawTree(t))
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		one, many := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer one.Remove()
 		defer many.Remove()
 		found := many.Fingerprint(t, true)
-		first := DrawScroll(t, "law", Everything)
+		first := applytest.DrawScroll(t, "law", applytest.Everything)
 		if one.RunChecked(t, first, "law") || many.RunChecked(t, first, "law") {
 			return
 		}
-		next := DrawScroll(t, "law", Everything)
+		next := applytest.DrawScroll(t, "law", applytest.Everything)
 		runInParts(many, t, next)
 		if one.RunChecked(t, next, "law") || many.RunChecked(t, next, "law") {
 			// What is in the way of the one may be out of the other's.
 			one.RunChecked(t, nil, "law")
 			many.RunChecked(t, nil, "law")
 		}
-		if diff := Compare(one.Fingerprint(t, false), many.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(one.Fingerprint(t, false), many.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("in parts it ends elsewhere:\n%s", diff)
 		}
 		keys, records := appliedOf(one, t)
@@ -342,7 +350,7 @@ func TestLawTargetedRuns(t *testing.T) {
 			t.Fatalf("the journals differ:\n%v\n%v\n%v\n%v", keys, manyKeys, records, manyRecords)
 		}
 		many.RunChecked(t, nil, "law")
-		if diff := Compare(found, many.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, many.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		many.CheckJournal(t)
@@ -350,15 +358,15 @@ func TestLawTargetedRuns(t *testing.T) {
 }
 
 // runInParts applies a scroll in random parts. What is refused must change nothing.
-func runInParts(h *TempHost, t *rapid.T, s *scrolls.Scroll) {
+func runInParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) {
 	for _, part := range drawParts(h, t, s, "law") {
 		before := h.Fingerprint(t, true)
 		report := applyPart(h, t, s, "law", part)
 		if report != nil && report.Partial() {
-			t.Fatalf("apply %q: %+v", part, Failures(report))
+			t.Fatalf("apply %q: %+v", part, applytest.Failures(report))
 		}
 		if report == nil {
-			if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused part changed the host:\n%s", diff)
 			}
 		}
@@ -383,7 +391,7 @@ func escaped(keys []string) []string {
 
 // leftAlone fails if the journal has something else of a key than before, or it goes or
 // comes, though it was not chosen.
-func leftAlone(h *TempHost, t *rapid.T, was *state.Snapshot, part []string) {
+func leftAlone(h *applytest.TempHost, t *rapid.T, was *state.Snapshot, part []string) {
 	is := map[scrolls.Key]state.Applied{}
 	for _, a := range h.Snapshot(t).Applied {
 		is[a.Key] = a

@@ -14,12 +14,12 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
-func confirmRun(h *UnitHost, fault func(op, path string) error) error {
+func confirmRun(h *applytest.UnitHost, fault func(op, path string) error) error {
 	return h.On(fault, func(o apply.Options) error {
 		_, err := apply.ConfirmRun(context.Background(), o)
 		return err
@@ -27,7 +27,7 @@ func confirmRun(h *UnitHost, fault func(op, path string) error) error {
 }
 
 // isArmed lists what stands ready to take a run back.
-func isArmed(h *UnitHost) []string {
+func isArmed(h *applytest.UnitHost) []string {
 	var all []string
 	for _, pattern := range []string{"root/etc/systemd/system/*golem-return-*", "root/etc/systemd/system/*/*golem-return-*", "journal/*.golem*"} {
 		found, err := filepath.Glob(filepath.Join(h.Dir, pattern))
@@ -40,14 +40,14 @@ func isArmed(h *UnitHost) []string {
 }
 
 func TestReturnGoesBackByTheStepsInverses(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "web.service")
-	h.Declare(Service("filter.service", "state", "running"))
+	h.Declare(applytest.Service("filter.service", "state", "running"))
 	was := h.Print()
-	s := ScrollOf(LeafOf("units", Service("filter.service", "state", "running"), Service("web", "state", "stopped"), Service("plain.service", "state", "running", "masked", false)))
+	s := applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("filter.service", "state", "running"), applytest.Service("web", "state", "stopped"), applytest.Service("plain.service", "state", "running", "masked", false)))
 	r, err := h.Unconfirmed(s, nil)
 	if err != nil || r.Partial() || r.Pending == nil || r.Pending.Revision != 2 {
-		t.Fatalf("%v %+v %+v", err, Failures(r), r.Pending)
+		t.Fatalf("%v %+v %+v", err, applytest.Failures(r), r.Pending)
 	}
 	if len(isArmed(h)) != 4 {
 		t.Errorf("what stands ready is %q", isArmed(h))
@@ -84,8 +84,8 @@ func TestReturnGoesBackByTheStepsInverses(t *testing.T) {
 }
 
 func TestPendingRefusesEveryOtherChange(t *testing.T) {
-	h := NewUnitHost(t)
-	s := ScrollOf(LeafOf("units", Service("plain.service", "state", "running")))
+	h := applytest.NewUnitHost(t)
+	s := applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("plain.service", "state", "running")))
 	if _, err := h.Unconfirmed(s, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestPendingRefusesEveryOtherChange(t *testing.T) {
 	if r, err := h.Apply(s, "run"); err != nil || !r.Plan.Empty() {
 		t.Errorf("a run that changes nothing: %v", err)
 	}
-	other := ScrollOf(LeafOf("units", Service("web.service", "state", "running")))
+	other := applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("web.service", "state", "running")))
 	for name, run := range map[string]func() error{
 		"apply":        func() error { _, err := h.Apply(other, "run"); return err },
 		"a lineage":    func() error { _, err := h.Apply(other, "other"); return err },
@@ -121,7 +121,7 @@ func TestPendingRefusesEveryOtherChange(t *testing.T) {
 	}
 }
 
-func forgetPending(h *UnitHost, key scrolls.Key) error {
+func forgetPending(h *applytest.UnitHost, key scrolls.Key) error {
 	return h.On(nil, func(o apply.Options) error {
 		_, err := apply.Forget(context.Background(), o, key, false)
 		return err
@@ -130,7 +130,7 @@ func forgetPending(h *UnitHost, key scrolls.Key) error {
 
 // The wait counts from the run's end, on a clock that nobody sets.
 func TestWaitCountsFromTheRunsEnd(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	var up time.Duration
 	arrange := h.Arrange
 	h.Arrange = func(host *host.Host) {
@@ -138,7 +138,7 @@ func TestWaitCountsFromTheRunsEnd(t *testing.T) {
 		host.Clock = func() time.Duration { return up }
 		host.Sleep = func(_ context.Context, d time.Duration) error { up += d; return nil }
 	}
-	if _, err := h.Unconfirmed(ScrollOf(LeafOf("units", Service("plain.service", "enabled", false, "state", "running"))), func(string, string) error {
+	if _, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("plain.service", "enabled", false, "state", "running"))), func(string, string) error {
 		up += time.Second // every change takes its time
 		return nil
 	}); err != nil {
@@ -165,15 +165,15 @@ func TestWaitCountsFromTheRunsEnd(t *testing.T) {
 // TestLawReturn: whatever an unconfirmed run did, taking it back leaves the host as the
 // run found it, units that it stopped running, and the keys in force those before it.
 func TestLawReturn(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := LawUnitHost(t, DrawFound(t))
-		first := DrawUnitScroll(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
+		first := applytest.DrawUnitScroll(t)
 		if !h.RunChecked(t, first, map[string]bool{}) {
 			t.Skip("refused")
 		}
 		was := h.Print()
-		second := DrawUnitScroll(t)
-		t.Logf("unconfirmed %s", Describe(second))
+		second := applytest.DrawUnitScroll(t)
+		t.Logf("unconfirmed %s", applytest.Describe(second))
 		r, err := h.Unconfirmed(second, nil)
 		var wrong *scrolls.Diagnostics
 		if errors.As(err, &wrong) {
@@ -191,7 +191,7 @@ func TestLawReturn(t *testing.T) {
 		if back, err := h.TakenBack(nil); err != nil || back == nil && !r.Partial() { // a run whose only changes failed is back already
 			t.Fatalf("take back: %+v %v", back, err)
 		}
-		SameBut(t, was, h.Print(), nil)
+		applytest.SameBut(t, was, h.Print(), nil)
 		h.InForce(t, first, "run")
 		if len(isArmed(h)) != 0 {
 			t.Fatalf("afterwards there still is %q", isArmed(h))
@@ -201,13 +201,13 @@ func TestLawReturn(t *testing.T) {
 }
 
 func TestAReturnStartsASocketWhoseServiceRunsMasked(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "web.socket")
 	h.Ctl("start", "web.service")
 	h.Ctl("mask", "web.service")
 	was := h.Print()
-	if r, err := h.Unconfirmed(ScrollOf(LeafOf("one", Service("web.socket", "state", "stopped"))), nil); err != nil || r.Partial() {
-		t.Fatalf("%v %+v", err, Failures(r))
+	if r, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("one", applytest.Service("web.socket", "state", "stopped"))), nil); err != nil || r.Partial() {
+		t.Fatalf("%v %+v", err, applytest.Failures(r))
 	}
 	if back, err := h.TakenBack(nil); err != nil || back == nil {
 		t.Fatalf("%+v %v", back, err)
@@ -217,20 +217,20 @@ func TestAReturnStartsASocketWhoseServiceRunsMasked(t *testing.T) {
 
 // The first step on the file changes only the journal. The second one has to know the file's time all the same.
 func TestAFileThatTwoStepsShareComesBackWithItsTime(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	line := func(attrs scrolls.Attrs) *scrolls.Glyph {
 		attrs["path"] = "/etc/list"
-		return Glyph("line", attrs)
+		return applytest.Glyph("line", attrs)
 	}
-	h.MustApply(t, ScrollOf(LeafOf("b", line(scrolls.Attrs{"line": "one"})), LeafOf("a", line(scrolls.Attrs{"line": "two", "ensure": "absent"}))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("b", line(scrolls.Attrs{"line": "one"})), applytest.LeafOf("a", line(scrolls.Attrs{"line": "two", "ensure": "absent"}))))
 	was := h.Fingerprint(t, true)
-	if _, err := h.Unconfirmed(ScrollOf(LeafOf("b", FileGlyph("/etc/other", "x"))), nil); err != nil {
+	if _, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("b", applytest.FileGlyph("/etc/other", "x"))), nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := h.TakenBack(nil); err != nil {
 		t.Fatal(err)
 	}
-	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the run shows after it was taken back:\n%s", diff)
 	}
 }
@@ -238,15 +238,15 @@ func TestAFileThatTwoStepsShareComesBackWithItsTime(t *testing.T) {
 // TestLawReturnOfPaths is the same over files, lines, links and directories, to the last
 // byte and time.
 func TestLawReturnOfPaths(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewUnitHost(t)
-		if err := DrawTree(t).Build(h.RootDir); err != nil {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.NewUnitHost(t)
+		if err := applytest.DrawTree(t).Build(h.RootDir); err != nil {
 			t.Fatal(err)
 		}
-		first, second := DrawScroll(t, "law", Everything), DrawScroll(t, "law", Everything)
+		first, second := applytest.DrawScroll(t, "law", applytest.Everything), applytest.DrawScroll(t, "law", applytest.Everything)
 		h.TempHost.RunChecked(t, first, "run")
 		was := h.Fingerprint(t, true)
-		t.Logf("unconfirmed %s", Describe(second))
+		t.Logf("unconfirmed %s", applytest.Describe(second))
 		r, err := h.Unconfirmed(second, nil)
 		var wrong *scrolls.Diagnostics
 		if errors.As(err, &wrong) || err == nil && r.Plan.Empty() {
@@ -258,7 +258,7 @@ func TestLawReturnOfPaths(t *testing.T) {
 		if _, err := h.TakenBack(nil); err != nil {
 			t.Fatal(err)
 		}
-		if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("the run shows after it was taken back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -270,13 +270,13 @@ func TestLawReturnOfPaths(t *testing.T) {
 // ready to take it back; the next call comes to the same end; and nothing stays behind.
 func TestUnconfirmedRunCrashesAnywhere(t *testing.T) {
 	t.Parallel()
-	scroll := ScrollOf(LeafOf("one", Service("web", "state", "stopped"), FileGlyph("/etc/a", "new")), LeafOf("two", Service("plain.service", "state", "running", "masked", false)))
+	scroll := applytest.ScrollOf(applytest.LeafOf("one", applytest.Service("web", "state", "stopped"), applytest.FileGlyph("/etc/a", "new")), applytest.LeafOf("two", applytest.Service("plain.service", "state", "running", "masked", false)))
 	for _, act := range []string{"apply", "confirm", "return"} {
 		t.Run(act, func(t *testing.T) {
 			t.Parallel()
 			// dieAt lets golem die at its n-th call, and says how many there were.
 			dieAt := func(n int) int {
-				h := NewUnitHost(t)
+				h := applytest.NewUnitHost(t)
 				h.WriteFile(t, "/etc/a", "old")
 				h.Ctl("start", "web.service")
 				was := printAll(h, t)
@@ -319,7 +319,7 @@ func TestUnconfirmedRunCrashesAnywhere(t *testing.T) {
 				h.CheckJournal(t)
 				return n
 			}
-			for _, n := range SomeOf(t, dieAt(math.MaxInt), 8) {
+			for _, n := range applytest.SomeOf(t, dieAt(math.MaxInt), 8) {
 				if calls := dieAt(n); calls < n {
 					t.Fatalf("there is no call %d to die at", n)
 				}
@@ -329,7 +329,7 @@ func TestUnconfirmedRunCrashesAnywhere(t *testing.T) {
 }
 
 // printAll is a host's files and units, but for what takes a run back.
-func printAll(h *UnitHost, t Tester) []string {
+func printAll(h *applytest.UnitHost, t applytest.Tester) []string {
 	var all []string
 	for name, is := range h.Fingerprint(t, false) {
 		if !strings.Contains(name, "golem-return-") && !strings.HasSuffix(name, "multi-user.target.wants") {
@@ -367,19 +367,19 @@ func (d *dying) fault(op, path string) error {
 // An overdue run is taken back by the next one, whose scroll is another: it is the first
 // one's that must not come back by itself.
 func TestTheScrollThatTakesAnOverdueRunBackIsNotRefused(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	var up time.Duration
 	arrange := h.Arrange
 	h.Arrange = func(host *host.Host) {
 		arrange(host)
 		host.Clock = func() time.Duration { return up }
 	}
-	if _, err := h.Unconfirmed(ScrollOf(LeafOf("units", Service("plain.service", "state", "running"))), nil); err != nil {
+	if _, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("plain.service", "state", "running"))), nil); err != nil {
 		t.Fatal(err)
 	}
 	was := isArmed(h)
 	up = 2 * time.Hour
-	o := h.UnconfirmedOptions(ScrollOf(LeafOf("units", Service("web.service", "state", "running"))))
+	o := h.UnconfirmedOptions(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("web.service", "state", "running"))))
 	o.Confirm, o.Unattended = nil, true
 	if r, err := h.ApplyAs(context.Background(), o, nil); err != nil || r.Partial() {
 		t.Fatalf("the next scroll: %v", err)
@@ -392,9 +392,9 @@ func TestTheScrollThatTakesAnOverdueRunBackIsNotRefused(t *testing.T) {
 }
 
 func TestAReturnHasAUnitReadItsRestoredFiles(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	site := func(text string) *scrolls.Scroll {
-		return ScrollOf(LeafOf("site", FileGlyph("/a", text), Service("web.service", "state", "running", "reload_on", []any{"file:/a"})))
+		return applytest.ScrollOf(applytest.LeafOf("site", applytest.FileGlyph("/a", text), applytest.Service("web.service", "state", "running", "reload_on", []any{"file:/a"})))
 	}
 	h.MustApply(t, site("good"))
 	if _, err := h.Unconfirmed(site("locks everybody out"), nil); err != nil {
@@ -416,9 +416,9 @@ func TestAReturnHasAUnitReadItsRestoredFiles(t *testing.T) {
 }
 
 func TestHistoryCountsWhatAReturnChanged(t *testing.T) {
-	h := NewUnitHost(t)
-	h.Declare(FileGlyph("/etc/a", "old"), FileGlyph("/etc/gone", "old"))
-	if _, err := h.Unconfirmed(ScrollOf(LeafOf("units", FileGlyph("/etc/a", "new"), FileGlyph("/etc/b", "new"), FileGlyph("/etc/c", "new"))), nil); err != nil {
+	h := applytest.NewUnitHost(t)
+	h.Declare(applytest.FileGlyph("/etc/a", "old"), applytest.FileGlyph("/etc/gone", "old"))
+	if _, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("units", applytest.FileGlyph("/etc/a", "new"), applytest.FileGlyph("/etc/b", "new"), applytest.FileGlyph("/etc/c", "new"))), nil); err != nil {
 		t.Fatal(err)
 	}
 	back, err := h.TakenBack(nil)

@@ -10,12 +10,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestMain(m *testing.M) {
-	Main(m, func(_ *TempHost, act string) *scrolls.Scroll { return crashScroll(act) })
+	applytest.Main(m, func(_ *applytest.TempHost, act string) *scrolls.Scroll { return crashScroll(act) })
 }
 
 // crashTree is a host with one of everything that golem gives back.
@@ -55,23 +55,23 @@ func crashScroll(act string) *scrolls.Scroll {
 		for i := 0; i+1 < len(more); i += 2 {
 			attrs[more[i]] = more[i+1]
 		}
-		return Glyph("file", attrs)
+		return applytest.Glyph("file", attrs)
 	}
 	line := func(path, text string) *scrolls.Glyph {
-		return Glyph("line", scrolls.Attrs{"path": path, "line": text})
+		return applytest.Glyph("line", scrolls.Attrs{"path": path, "line": text})
 	}
 	edit := func(kind, path string, more ...any) *scrolls.Glyph {
 		attrs := scrolls.Attrs{"path": path, "validate": []any{"test", "-s", "%s"}}
 		for i := 0; i+1 < len(more); i += 2 {
 			attrs[more[i].(string)] = more[i+1]
 		}
-		return Glyph(kind, attrs)
+		return applytest.Glyph(kind, attrs)
 	}
 	link := func(path, target string) *scrolls.Glyph {
-		return Glyph("link", scrolls.Attrs{"path": path, "target": target})
+		return applytest.Glyph("link", scrolls.Attrs{"path": path, "target": target})
 	}
 	dir := func(path, mode string) *scrolls.Glyph {
-		return Glyph("directory", scrolls.Attrs{"path": path, "mode": mode})
+		return applytest.Glyph("directory", scrolls.Attrs{"path": path, "mode": mode})
 	}
 	s := &scrolls.Scroll{Name: "crash", Dir: "/crash", Policies: map[string]scrolls.Policy{}}
 	leaf := func(name string, glyphs ...*scrolls.Glyph) {
@@ -109,8 +109,8 @@ var acts = []struct {
 }
 
 // stage makes a host that stands right before an act.
-func stage(t Tester, before []string) (h *TempHost, found map[string]string) {
-	h = NewTempHost(t)
+func stage(t applytest.Tester, before []string) (h *applytest.TempHost, found map[string]string) {
+	h = applytest.NewTempHost(t)
 	if err := crashTree(h.RootDir); err != nil {
 		t.Fatal(err)
 	}
@@ -118,10 +118,10 @@ func stage(t Tester, before []string) (h *TempHost, found map[string]string) {
 	for _, act := range before {
 		report, err := h.Apply(crashScroll(act), "crash")
 		if err != nil || report.Partial() {
-			t.Fatalf("stage %s: %v %+v", act, err, Failures(report))
+			t.Fatalf("stage %s: %v %+v", act, err, applytest.Failures(report))
 		}
 		if act == "one" { // a stranger's edit, for a repair
-			if err := os.WriteFile(h.RootDir+"/etc/drift", []byte(StrangersEdit), 0o644); err != nil {
+			if err := os.WriteFile(h.RootDir+"/etc/drift", []byte(applytest.StrangersEdit), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -131,12 +131,12 @@ func stage(t Tester, before []string) (h *TempHost, found map[string]string) {
 
 // mustSettle fails unless the act, run again, comes to its end, and destroy then gives
 // the host back.
-func mustSettle(h *TempHost, t Tester, act string, want, found map[string]string) {
+func mustSettle(h *applytest.TempHost, t applytest.Tester, act string, want, found map[string]string) {
 	report, err := h.Apply(crashScroll(act), "crash")
 	if err != nil || report.Partial() {
-		t.Fatalf("the next run does not settle: %v %+v", err, Failures(report))
+		t.Fatalf("the next run does not settle: %v %+v", err, applytest.Failures(report))
 	}
-	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("the next run leaves another host:\n%s", diff)
 	}
 	if report, err = h.Apply(crashScroll(act), "crash"); err != nil || !report.Plan.Empty() {
@@ -144,21 +144,21 @@ func mustSettle(h *TempHost, t Tester, act string, want, found map[string]string
 	}
 	h.NoTemps(t)
 	if report, err = h.Apply(nil, "crash"); err != nil || report.Partial() {
-		t.Fatalf("destroy: %v %+v", err, Failures(report))
+		t.Fatalf("destroy: %v %+v", err, applytest.Failures(report))
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("destroy does not give the host back:\n%s", diff)
 	}
 	h.NoTemps(t)
 	h.CheckJournal(t)
-	if act != "one" && !slices.Contains(h.Backups(t), StrangersEdit) {
-		t.Fatalf("%q is neither on the host nor kept", StrangersEdit)
+	if act != "one" && !slices.Contains(h.Backups(t), applytest.StrangersEdit) {
+		t.Fatalf("%q is neither on the host nor kept", applytest.StrangersEdit)
 	}
 }
 
 // settledHost is the host after an act that nothing disturbed, times aside, and how many
 // changes that took.
-func settledHost(t Tester, before []string, act string) (want map[string]string, calls int) {
+func settledHost(t applytest.Tester, before []string, act string) (want map[string]string, calls int) {
 	h, _ := stage(t, before)
 	defer h.Remove()
 	calls = h.CallsOf(t, crashScroll(act), nil)
@@ -176,7 +176,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 			if calls < 19 {
 				t.Fatalf("only %d changes were counted", calls)
 			}
-			for _, n := range SomeOf(t, calls, 20) {
+			for _, n := range applytest.SomeOf(t, calls, 20) {
 				h, found := stage(t, a.before)
 				h.MustDie(t, a.act, n)
 				mustSettle(h, t, a.act, want, found)
@@ -198,8 +198,8 @@ func TestCrashInRecovery(t *testing.T) {
 			if again := crashTwice(t, a.before, a.act, most, 34, want); again < 20 {
 				t.Fatalf("killed at %d, the recovery could be killed at %d of its calls only", most, again)
 			}
-			for _, n := range SomeOf(t, calls, 100) {
-				crashTwice(t, a.before, a.act, n, HowMuch(60, 1), want) // the first kill is sharded, so the second is not
+			for _, n := range applytest.SomeOf(t, calls, 100) {
+				crashTwice(t, a.before, a.act, n, applytest.HowMuch(60, 1), want) // the first kill is sharded, so the second is not
 			}
 		})
 	}
@@ -212,7 +212,7 @@ func crashTwice(t *testing.T, before []string, act string, n, every int, want ma
 	h.MustDie(t, act, n)
 	calls := h.CallsOf(t, crashScroll(act), nil)
 	h.Remove()
-	for _, m := range SomeOf(t, calls, every) {
+	for _, m := range applytest.SomeOf(t, calls, every) {
 		h, found := stage(t, before)
 		h.MustDie(t, act, n)
 		h.MustDie(t, act, m)

@@ -8,21 +8,21 @@ import (
 	"testing"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A dutied is a host of leaves with checks, each under its own policy.
 type dutied struct {
-	h      *TempHost
+	h      *applytest.TempHost
 	leaves []*scrolls.Leaf
 }
 
 // leaf adds a leaf to the next runs' scroll; the file that it is of may be nil.
 func (d *dutied) leaf(path, onExhaust string, file *scrolls.Glyph, checks ...*scrolls.Glyph) {
-	leaf := LeafOf(path)
+	leaf := applytest.LeafOf(path)
 	if file != nil {
-		leaf = LeafOf(path, file)
+		leaf = applytest.LeafOf(path, file)
 	}
 	leaf.Policy, leaf.Checks = scrolls.BuiltinPolicy, checks
 	leaf.Policy.OnExhaust, leaf.Policy.Retry.MaxAttempts = onExhaust, 1
@@ -35,7 +35,7 @@ func (d *dutied) run(t *testing.T, interruptAt int) *apply.Report {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	report, err := d.h.ApplyAs(ctx, apply.Options{
-		Scroll: ScrollOf(d.leaves...), Lineage: "run",
+		Scroll: applytest.ScrollOf(d.leaves...), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			if ev.Type == "checking" {
 				if interruptAt--; interruptAt == 0 {
@@ -78,9 +78,9 @@ func plans(t *testing.T, report *apply.Report, want ...string) {
 // A check that an earlier run left due is due until it has run, whatever becomes of a run
 // that comes between.
 func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
-	fails := CommandCheck("false")
-	d := &dutied{h: HostWith(t, nil)}
-	d.leaf("a", "keep", FileGlyph("/etc/a", "x"), fails)
+	fails := applytest.CommandCheck("false")
+	d := &dutied{h: applytest.HostWith(t, nil)}
+	d.leaf("a", "keep", applytest.FileGlyph("/etc/a", "x"), fails)
 	d.run(t, 0)
 	d.due(t, "a false")
 	for _, way := range []struct {
@@ -93,11 +93,11 @@ func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
 		{"with a change of its own", "rollback", 0, "y"},
 		{"with a change of its own, interrupted", "keep", 1, "y"},
 	} {
-		d.leaf("a", way.onExhaust, FileGlyph("/etc/a", way.content), fails)
+		d.leaf("a", way.onExhaust, applytest.FileGlyph("/etc/a", way.content), fails)
 		report := d.run(t, way.interruptAt)
 		plans(t, report, "a")
 		if d.h.ReadFile(t, "/etc/a") != "x" || report.Outcome != apply.RolledBack {
-			t.Errorf("%s: %s, /etc/a is %q", way.name, OutcomesOf(report), d.h.ReadFile(t, "/etc/a"))
+			t.Errorf("%s: %s, /etc/a is %q", way.name, applytest.OutcomesOf(report), d.h.ReadFile(t, "/etc/a"))
 		}
 		d.due(t, "a false")
 	}
@@ -105,41 +105,41 @@ func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
 
 // A check that held of what was then taken back has not run of what stands.
 func TestACheckThatHeldOfWhatIsTakenBackIsDueAgain(t *testing.T) {
-	d := &dutied{h: HostWith(t, nil)}
-	first, second := CommandCheck("test", "-e", d.h.Dir+"/ok"), CommandCheck("false")
-	d.leaf("a", "keep", FileGlyph("/etc/a", "x"), first, second)
+	d := &dutied{h: applytest.HostWith(t, nil)}
+	first, second := applytest.CommandCheck("test", "-e", d.h.Dir+"/ok"), applytest.CommandCheck("false")
+	d.leaf("a", "keep", applytest.FileGlyph("/etc/a", "x"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false", "a ok")
 	if err := writeFile(d.h.Dir + "/ok"); err != nil {
 		t.Fatal(err)
 	}
-	d.leaf("a", "rollback", FileGlyph("/etc/a", "y"), first, second)
+	d.leaf("a", "rollback", applytest.FileGlyph("/etc/a", "y"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false", "a ok")
 	// Where nothing was changed, it holds of what stands.
-	d.leaf("a", "rollback", FileGlyph("/etc/a", "x"), first, second)
+	d.leaf("a", "rollback", applytest.FileGlyph("/etc/a", "x"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false")
 }
 
 func TestTheSameCheckOfTwoLeavesIsTwo(t *testing.T) {
-	d := &dutied{h: HostWith(t, nil)}
-	flag := CommandCheck("test", "-e", d.h.Dir+"/flag")
+	d := &dutied{h: applytest.HostWith(t, nil)}
+	flag := applytest.CommandCheck("test", "-e", d.h.Dir+"/flag")
 	declare := func() {
-		d.leaf("o/a", "rollback", FileGlyph("/etc/a", "x"), flag)
-		d.leaf("o/b", "keep", FileGlyph("/etc/b", "x"), flag)
-		d.leaf("z", "keep", FileGlyph("/etc/z", "x"), flag)
+		d.leaf("o/a", "rollback", applytest.FileGlyph("/etc/a", "x"), flag)
+		d.leaf("o/b", "keep", applytest.FileGlyph("/etc/b", "x"), flag)
+		d.leaf("z", "keep", applytest.FileGlyph("/etc/z", "x"), flag)
 	}
 	declare()
-	if report := d.run(t, 0); OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
-		t.Error(OutcomesOf(report))
+	if report := d.run(t, 0); applytest.OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
+		t.Error(applytest.OutcomesOf(report))
 	}
 	d.due(t, "o/b flag", "z flag")
 	declare()
 	report := d.run(t, 0)
 	plans(t, report, "o/a", "o/b", "z")
-	if OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
-		t.Error(OutcomesOf(report))
+	if applytest.OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
+		t.Error(applytest.OutcomesOf(report))
 	}
 	d.due(t, "o/b flag", "z flag")
 	if err := writeFile(d.h.Dir + "/flag"); err != nil {
@@ -148,8 +148,8 @@ func TestTheSameCheckOfTwoLeavesIsTwo(t *testing.T) {
 	declare()
 	report = d.run(t, 0)
 	plans(t, report, "o/a", "o/b", "z")
-	if OutcomesOf(report) != "o/a settled, o/b settled, z settled" {
-		t.Error(OutcomesOf(report))
+	if applytest.OutcomesOf(report) != "o/a settled, o/b settled, z settled" {
+		t.Error(applytest.OutcomesOf(report))
 	}
 	d.due(t)
 }
@@ -162,18 +162,22 @@ func TestACheckLeftDueFollowsItsLeaf(t *testing.T) {
 		plans []string
 		due   []string
 	}{
-		{"renamed", func(d *dutied) { d.leaf("b", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false")) }, []string{"b"}, []string{"b false"}},
-		{"renamed and no longer holding anything", func(d *dutied) { d.leaf("b", "keep", nil, CommandCheck("false")) }, []string{"b"}, []string{"b false"}},
-		{"another check", func(d *dutied) { d.leaf("a", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false", "x")) }, []string{"a"}, []string{"a x"}},
+		{"renamed", func(d *dutied) {
+			d.leaf("b", "keep", applytest.FileGlyph("/etc/a", "x"), applytest.CommandCheck("false"))
+		}, []string{"b"}, []string{"b false"}},
+		{"renamed and no longer holding anything", func(d *dutied) { d.leaf("b", "keep", nil, applytest.CommandCheck("false")) }, []string{"b"}, []string{"b false"}},
+		{"another check", func(d *dutied) {
+			d.leaf("a", "keep", applytest.FileGlyph("/etc/a", "x"), applytest.CommandCheck("false", "x"))
+		}, []string{"a"}, []string{"a x"}},
 		{"its glyph and check moved", func(d *dutied) {
-			d.leaf("a", "keep", FileGlyph("/etc/b", "x"), CommandCheck("true"))
-			d.leaf("b", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false"))
+			d.leaf("a", "keep", applytest.FileGlyph("/etc/b", "x"), applytest.CommandCheck("true"))
+			d.leaf("b", "keep", applytest.FileGlyph("/etc/a", "x"), applytest.CommandCheck("false"))
 		}, []string{"a", "b"}, []string{"b false"}},
-		{"no check any more", func(d *dutied) { d.leaf("a", "keep", FileGlyph("/etc/a", "x")) }, nil, []string{"a false"}},
+		{"no check any more", func(d *dutied) { d.leaf("a", "keep", applytest.FileGlyph("/etc/a", "x")) }, nil, []string{"a false"}},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			d := &dutied{h: HostWith(t, nil)}
-			d.leaf("a", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false"))
+			d := &dutied{h: applytest.HostWith(t, nil)}
+			d.leaf("a", "keep", applytest.FileGlyph("/etc/a", "x"), applytest.CommandCheck("false"))
 			d.run(t, 0)
 			for range 2 { // the journal's own account of it moves, too
 				way.later(d)
@@ -199,12 +203,12 @@ func TestChecksAfterATriggerStayDue(t *testing.T) {
 		h.Ctl("start", "web.service")
 		web := func(onExhaust string) *scrolls.Leaf {
 			leaf := leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.OnExhaust, p.Retry.MaxAttempts = onExhaust, 1 }),
-				LeafOf("web", Service("web.service", "reload_on", []any{"file:/etc/f"})))
-			leaf.Checks = []*scrolls.Glyph{CommandCheck("probe")}
+				applytest.LeafOf("web", applytest.Service("web.service", "reload_on", []any{"file:/etc/f"})))
+			leaf.Checks = []*scrolls.Glyph{applytest.CommandCheck("probe")}
 			return leaf
 		}
 		order := func(onExhaust string) []*scrolls.Leaf {
-			conf := leafUnder(steadyPolicy(nil), LeafOf("conf", FileGlyph("/etc/f", "x")))
+			conf := leafUnder(steadyPolicy(nil), applytest.LeafOf("conf", applytest.FileGlyph("/etc/f", "x")))
 			if late {
 				return []*scrolls.Leaf{web(onExhaust), conf}
 			}
@@ -243,9 +247,9 @@ func TestATriggerThatCannotBeFiredAgainStaysDue(t *testing.T) {
 		return nil
 	}
 	if report := h.run(t, watchedLeaf(policy, "bad")); report.Outcome != apply.RolledBack || reloads != 2 {
-		t.Fatalf("%s, %d reloads: %v", OutcomesOf(report), reloads, Failures(report))
+		t.Fatalf("%s, %d reloads: %v", applytest.OutcomesOf(report), reloads, applytest.Failures(report))
 	}
 	if report := h.run(t, watchedLeaf(policy, "good")); report.Outcome != apply.Settled || reloads != 3 {
-		t.Errorf("the next run is %s, and there are %d reloads", OutcomesOf(report), reloads)
+		t.Errorf("the next run is %s, and there are %d reloads", applytest.OutcomesOf(report), reloads)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // faults are what a system call may come back with.
@@ -27,8 +27,8 @@ func TestFailureAtEveryCall(t *testing.T) {
 			t.Parallel()
 			want, calls := settledHost(t, a.before, a.act)
 			alone := map[string]bool{} // leaves that failed while a sibling settled
-			for _, n := range SomeOf(t, calls, 16) {
-				for k := range HowMuch(1, len(faults)) {
+			for _, n := range applytest.SomeOf(t, calls, 16) {
+				for k := range applytest.HowMuch(1, len(faults)) {
 					failAt(t, a.before, a.act, n, faults[(n+k)%len(faults)], want, alone)
 				}
 			}
@@ -67,7 +67,7 @@ func failAt(t *testing.T, before []string, act string, n int, fault error, want 
 	}
 	at := fmt.Sprintf("%v at call %d, %s", fault, n, where)
 	now := h.Fingerprint(t, false)
-	said := fmt.Sprintf("%v %+v", err, Failures(report))
+	said := fmt.Sprintf("%v %+v", err, applytest.Failures(report))
 	if (err != nil || report.Partial()) && !errors.Is(err, fault) && !strings.Contains(said, fault.Error()) {
 		t.Fatalf("%s: golem does not tell it: %s", at, said)
 	}
@@ -76,7 +76,7 @@ func failAt(t *testing.T, before []string, act string, n int, fault error, want 
 	case errors.As(err, &touched):
 		oldOrNew(t, at, was, want, now)
 	case err != nil:
-		if diff := Compare(wasTimed, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(wasTimed, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("%s: golem says that nothing was touched (%v):\n%s", at, err, diff)
 		}
 	default:
@@ -124,8 +124,8 @@ func inWave(p string) bool { return p == "/srv/own" || p == "/new" || p == "/new
 
 // leafByLeaf fails unless each path is what its leaf's outcome says: new where it
 // settled, and what it was where it did not.
-func leafByLeaf(h *TempHost, t *testing.T, at string, report *apply.Report, was, want map[string]string) {
-	ended, now := Outcomes(report), h.Fingerprint(t, false)
+func leafByLeaf(h *applytest.TempHost, t *testing.T, at string, report *apply.Report, was, want map[string]string) {
+	ended, now := applytest.Outcomes(report), h.Fingerprint(t, false)
 	all := map[string]bool{}
 	for _, prints := range []map[string]string{was, want, now} {
 		for p := range prints {
@@ -149,8 +149,8 @@ func leafByLeaf(h *TempHost, t *testing.T, at string, report *apply.Report, was,
 
 // exactlyBack fails unless a leaf that did not settle is what it was to the last time
 // stamp.
-func exactlyBack(h *TempHost, t *testing.T, at string, report *apply.Report, was map[string]string) {
-	ended := Outcomes(report)
+func exactlyBack(h *applytest.TempHost, t *testing.T, at string, report *apply.Report, was map[string]string) {
+	ended := applytest.Outcomes(report)
 	for p, text := range h.Fingerprint(t, true) {
 		if leaf := leafPaths(p); leaf != "" && ended[leaf] != apply.Settled && ended[leaf] != "" && text != was[p] {
 			t.Fatalf("%s: leaf %s is %s, but %q\nis  %s\nwas %s", at, leaf, ended[leaf], p, text, was[p])
@@ -160,7 +160,7 @@ func exactlyBack(h *TempHost, t *testing.T, at string, report *apply.Report, was
 
 // noteAlone notes the leaves that failed while a sibling settled.
 func noteAlone(report *apply.Report, alone map[string]bool) {
-	ended := Outcomes(report)
+	ended := applytest.Outcomes(report)
 	for leaf, outcome := range ended {
 		for sibling, other := range ended {
 			if leaf != sibling && outcome == apply.RolledBack && other == apply.Settled {
@@ -182,7 +182,7 @@ func TestFailureOfTheWayBack(t *testing.T) {
 			undisturbed, _ := stage(t, a.before)
 			all := undisturbed.CallsOf(t, crashScroll(a.act), ofHost)
 			undisturbed.Remove()
-			for _, n := range SomeOf(t, all, 16) {
+			for _, n := range applytest.SomeOf(t, all, 16) {
 				h, found := stage(t, a.before)
 				calls, failed := 0, false
 				report, err := h.ApplyWith(crashScroll(a.act), "crash", func(op, _ string) error {

@@ -7,20 +7,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestAJournalTooFullForABackupStopsOnlyThatLeafAndSaysSoOnce(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/keep": "keep"})
+	h := applytest.HostWith(t, map[string]string{"/etc/keep": "keep"})
 	leaves := func(full, other []*scrolls.Glyph) *scrolls.Scroll {
-		return ScrollOf(LeafOf("full", append(full, FileGlyph("/etc/one", "1"))...), LeafOf("other", other...))
+		return applytest.ScrollOf(applytest.LeafOf("full", append(full, applytest.FileGlyph("/etc/one", "1"))...), applytest.LeafOf("other", other...))
 	}
-	h.MustApply(t, leaves([]*scrolls.Glyph{FileGlyph("/etc/a", "a"), FileGlyph("/etc/b", "b")}, []*scrolls.Glyph{FileGlyph("/etc/c", "c")}))
+	h.MustApply(t, leaves([]*scrolls.Glyph{applytest.FileGlyph("/etc/a", "a"), applytest.FileGlyph("/etc/b", "b")}, []*scrolls.Glyph{applytest.FileGlyph("/etc/c", "c")}))
 	large := strings.Repeat("by hand\n", 10_000) // too large for the database itself
 	h.WriteFile(t, "/etc/a", large)
 	h.WriteFile(t, "/etc/b", large+"more\n")
-	without := leaves(nil, []*scrolls.Glyph{FileGlyph("/etc/c", "changed")})
+	without := leaves(nil, []*scrolls.Glyph{applytest.FileGlyph("/etc/c", "changed")})
 
 	report, err := h.ApplyWith(without, "run", func(op, _ string) error {
 		if op == "journal blob write" {
@@ -31,10 +31,10 @@ func TestAJournalTooFullForABackupStopsOnlyThatLeafAndSaysSoOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ended := Outcomes(report); ended["full"] != apply.RolledBack || ended["other"] != apply.Settled {
+	if ended := applytest.Outcomes(report); ended["full"] != apply.RolledBack || ended["other"] != apply.Settled {
 		t.Errorf("the leaves ended as %v", ended)
 	}
-	text := strings.Join(strings.Fields(ReportText(t, report)), " ")
+	text := strings.Join(strings.Fields(applytest.ReportText(t, report)), " ")
 	if strings.Count(text, "no space left on its file system") != 1 {
 		t.Errorf("the report does not say once that the disk is full:\n%s", text)
 	}

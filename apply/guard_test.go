@@ -13,20 +13,20 @@ import (
 	"golem/e2e/steady"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A shopHost runs web.service. Its program "site" succeeds while /etc/db and /etc/app have the same password, and its
 // program "crash" makes web.service fail once.
 type shopHost struct {
-	*UnitHost
+	*applytest.UnitHost
 	t     *testing.T
 	calls []string
 }
 
 func newShopHost(t *testing.T) *shopHost {
-	h := &shopHost{UnitHost: NewUnitHost(t), t: t}
+	h := &shopHost{UnitHost: applytest.NewUnitHost(t), t: t}
 	h.WriteFile(t, "/etc/passwd", "root:x:0:0::/root:/bin/sh\n")
 	h.WriteFile(t, "/etc/pam.d/login", "# empty\n")
 	h.WriteFile(t, "/bin/sh", "sh")
@@ -46,10 +46,10 @@ func newShopHost(t *testing.T) *shopHost {
 			h.calls = append(h.calls, c.Argv[0])
 			switch {
 			case c.Argv[0] == "crash":
-				h.WriteFile(t, LibUnits+"web.service", UnitFiles["fail.service"])
+				h.WriteFile(t, applytest.LibUnits+"web.service", applytest.UnitFiles["fail.service"])
 				h.Ctl("daemon-reload")
 				h.Run("systemctl", "restart", "web.service")
-				h.WriteFile(t, LibUnits+"web.service", UnitFiles["web.service"])
+				h.WriteFile(t, applytest.LibUnits+"web.service", applytest.UnitFiles["web.service"])
 				h.Ctl("daemon-reload")
 			case c.Argv[0] != "site":
 				return exec(ctx, c)
@@ -72,8 +72,8 @@ func (h *shopHost) run(s *scrolls.Scroll, outcomes string, worse ...string) *app
 		h.t.Fatal(err)
 	}
 	isAsWanted := slices.EqualFunc(r.Worse, worse, func(f checks.Failure, want string) bool { return f.Check == want })
-	if OutcomesOf(r) != outcomes || !isAsWanted {
-		h.t.Fatalf("got %s and %v, want %s and %v:\n%s", OutcomesOf(r), r.Worse, outcomes, worse, ReportText(h.t, r))
+	if applytest.OutcomesOf(r) != outcomes || !isAsWanted {
+		h.t.Fatalf("got %s and %v, want %s and %v:\n%s", applytest.OutcomesOf(r), r.Worse, outcomes, worse, applytest.ReportText(h.t, r))
 	}
 	if len(worse) > 0 && (!r.Partial() || !r.HostRun().IsDamaged()) {
 		h.t.Fatal("a worse host counts as done")
@@ -83,7 +83,7 @@ func (h *shopHost) run(s *scrolls.Scroll, outcomes string, worse ...string) *app
 }
 
 func onWorse(value string, leaves ...*scrolls.Leaf) *scrolls.Scroll {
-	s, policy := ScrollOf(leaves...), scrolls.BuiltinPolicy
+	s, policy := applytest.ScrollOf(leaves...), scrolls.BuiltinPolicy
 	policy.OnWorse = value
 	s.Policies[""] = policy
 	for _, leaf := range leaves {
@@ -93,19 +93,21 @@ func onWorse(value string, leaves ...*scrolls.Leaf) *scrolls.Scroll {
 }
 
 func noShell() *scrolls.Leaf {
-	return LeafOf("shell", Glyph("file", scrolls.Attrs{"path": "/bin/sh", "ensure": "absent"}))
+	return applytest.LeafOf("shell", applytest.Glyph("file", scrolls.Attrs{"path": "/bin/sh", "ensure": "absent"}))
 }
 
-func motdLeaf() *scrolls.Leaf { return LeafOf("motd", FileGlyph("/etc/motd", "hi\n")) }
+func motdLeaf() *scrolls.Leaf {
+	return applytest.LeafOf("motd", applytest.FileGlyph("/etc/motd", "hi\n"))
+}
 
 // shop gives the database and the application a password. more are further glyphs of the application.
 func shop(policy, password string, more ...*scrolls.Glyph) *scrolls.Scroll {
-	app := LeafOf("app", append([]*scrolls.Glyph{FileGlyph("/etc/app", password)}, more...)...)
-	app.Checks, app.Policy.Retry.MaxAttempts = []*scrolls.Glyph{CommandCheck("site")}, 1
-	return onWorse(policy, LeafOf("db", FileGlyph("/etc/db", password)), app)
+	app := applytest.LeafOf("app", append([]*scrolls.Glyph{applytest.FileGlyph("/etc/app", password)}, more...)...)
+	app.Checks, app.Policy.Retry.MaxAttempts = []*scrolls.Glyph{applytest.CommandCheck("site")}, 1
+	return onWorse(policy, applytest.LeafOf("db", applytest.FileGlyph("/etc/db", password)), app)
 }
 
-func brokenRelease() *scrolls.Glyph { return Service("fail.service", "state", "running") }
+func brokenRelease() *scrolls.Glyph { return applytest.Service("fail.service", "state", "running") }
 
 const siteCheck = "scroll run, leaf app: check command"
 
@@ -113,7 +115,7 @@ func TestALeafThatMadeAllChangesFailsForABuiltInCheck(t *testing.T) {
 	h := newShopHost(t)
 	h.run(onWorse("", motdLeaf()), "motd settled")
 	r := h.run(onWorse("", noShell(), motdLeaf()), "shell rolled_back, motd settled")
-	Says(t, ReportText(t, r), "logins: ", "ignore_checks")
+	applytest.Says(t, applytest.ReportText(t, r), "logins: ", "ignore_checks")
 	h.Content(t, "/bin/sh", "sh")
 
 	kept := noShell()
@@ -125,12 +127,12 @@ func TestWithoutOnWorseRollbackNoLeafIsRolledBackForAnother(t *testing.T) {
 	for _, policy := range []string{"", "report"} {
 		h := newShopHost(t)
 		r := h.run(onWorse(policy, noShell(), motdLeaf()), "shell settled, motd settled", "logins")
-		Says(t, "^"+ReportText(t, r), "^The host is worse", "shell and motd stay", "golem destroy --name run")
+		applytest.Says(t, "^"+applytest.ReportText(t, r), "^The host is worse", "shell and motd stay", "golem destroy --name run")
 
 		h = newShopHost(t)
 		h.run(shop(policy, "old"), "db settled, app settled")
 		r = h.run(shop(policy, "new", brokenRelease()), "db settled, app rolled_back", siteCheck)
-		Says(t, ReportText(t, r), "password authentication failed", "golem rollback --name run --to 1")
+		applytest.Says(t, applytest.ReportText(t, r), "password authentication failed", "golem rollback --name run --to 1")
 		h.Content(t, "/etc/db", "new")
 	}
 }
@@ -139,17 +141,17 @@ func TestARunThatBreaksAnotherLeafsCheckIsNotDone(t *testing.T) {
 	h := newShopHost(t)
 	s := shop("", "old")
 	h.run(s, "db settled, app settled")
-	s.Leaves[0] = LeafOf("db", FileGlyph("/etc/db", "new"))
+	s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
 	h.run(s, "db settled, app settled", siteCheck)
 }
 
 func TestACheckThatChangesOrLeavesTheScrollDoesNotCount(t *testing.T) {
-	changed := CommandCheck("site")
+	changed := applytest.CommandCheck("site")
 	changed.Attrs["timeout"] = "9s"
 	for _, now := range [][]*scrolls.Glyph{nil, {changed}} {
 		h, s := newShopHost(t), shop("", "old")
 		h.run(s, "db settled, app settled")
-		s.Leaves[0], s.Leaves[1].Checks = LeafOf("db", FileGlyph("/etc/db", "new")), now
+		s.Leaves[0], s.Leaves[1].Checks = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new")), now
 		h.run(s, "db settled, app settled")
 	}
 }
@@ -165,10 +167,10 @@ func TestTheOldCheckOfARolledBackLeafCounts(t *testing.T) {
 func TestNoRollbackIsAdvisedForARepair(t *testing.T) {
 	h, s := newShopHost(t), shop("", "old")
 	h.run(s, "db settled, app settled")
-	s.Leaves[0] = LeafOf("db", FileGlyph("/etc/db", "new"))
+	s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
 	h.run(s, "db settled, app settled", siteCheck)
 	h.WriteFile(t, "/etc/db", "old")
-	text := ReportText(t, h.run(s, "db settled, app settled", siteCheck))
+	text := applytest.ReportText(t, h.run(s, "db settled, app settled", siteCheck))
 	if strings.Contains(text, "golem rollback") || !strings.Contains(text, "undoes no repair") {
 		t.Error(text)
 	}
@@ -177,7 +179,7 @@ func TestNoRollbackIsAdvisedForARepair(t *testing.T) {
 func TestWhatFailedBeforeNeverFailsARun(t *testing.T) {
 	h, s := newShopHost(t), shop("rollback", "old")
 	h.run(s, "db settled, app settled")
-	s.Leaves[0] = LeafOf("db", FileGlyph("/etc/db", "new"))
+	s.Leaves[0] = applytest.LeafOf("db", applytest.FileGlyph("/etc/db", "new"))
 	h.run(onWorse("ignore", append(s.Leaves, noShell())...), "db settled, app settled, shell settled")
 	h.run(onWorse("rollback", append(s.Leaves, noShell(), motdLeaf())...), "db settled, app settled, shell settled, motd settled")
 }
@@ -186,8 +188,8 @@ func TestAnIgnoredCheckAndAnAnnouncedStopDoNotCount(t *testing.T) {
 	s := onWorse("", noShell())
 	s.Policies[""] = scrolls.Policy{IgnoreChecks: "log*"}
 	newShopHost(t).run(s, "shell settled")
-	newShopHost(t).run(onWorse("", LeafOf("web", Service("web", "enabled", false))), "web settled")
-	if r := newShopHost(t).run(onWorse("", LeafOf("web", Service("web", "state", "stopped"))), "web settled"); strings.Contains(strings.Join(r.Notes, ""), "web") {
+	newShopHost(t).run(onWorse("", applytest.LeafOf("web", applytest.Service("web", "enabled", false))), "web settled")
+	if r := newShopHost(t).run(onWorse("", applytest.LeafOf("web", applytest.Service("web", "state", "stopped"))), "web settled"); strings.Contains(strings.Join(r.Notes, ""), "web") {
 		t.Errorf("the stop is news: %q", r.Notes)
 	}
 }
@@ -196,7 +198,7 @@ func TestAProcessThatIsDeclaredDisabledIsNoLoss(t *testing.T) {
 	steady.NeedRoot(t, "own a unit file")
 	h := newShopHost(t)
 	for _, enabled := range []bool{true, false} {
-		h.MustApply(t, onWorse("", LeafOf("job", Glyph("process", scrolls.Attrs{"name": "job", "command": []any{"/bin/sh"}, "enabled": enabled}))))
+		h.MustApply(t, onWorse("", applytest.LeafOf("job", applytest.Glyph("process", scrolls.Attrs{"name": "job", "command": []any{"/bin/sh"}, "enabled": enabled}))))
 	}
 }
 
@@ -212,7 +214,7 @@ func TestARunWithNothingToDoDoesNotLookAtTheHost(t *testing.T) {
 
 func TestADestroyOnlyReportsAWorseHost(t *testing.T) {
 	h := newShopHost(t)
-	h.run(onWorse("rollback", LeafOf("zsh", Glyph("file", scrolls.Attrs{"path": "/bin/zsh", "content": "z", "mode": "0755"}))), "zsh settled")
+	h.run(onWorse("rollback", applytest.LeafOf("zsh", applytest.Glyph("file", scrolls.Attrs{"path": "/bin/zsh", "content": "z", "mode": "0755"}))), "zsh settled")
 	h.WriteFile(t, "/etc/passwd", "root:x:0:0::/root:/bin/zsh\n")
 	h.run(nil, "zsh settled, (last wave) settled", "logins")
 }
@@ -220,8 +222,8 @@ func TestADestroyOnlyReportsAWorseHost(t *testing.T) {
 func TestAUnitThatFailedIsStartedAfterARollback(t *testing.T) {
 	for _, policy := range []string{"", "rollback"} {
 		h := newShopHost(t)
-		r := h.run(onWorse(policy, LeafOf("job", Command("job", "run", "crash"))), "job rolled_back")
-		Says(t, ReportText(t, r), "unit:web.service", "Started again after the rollback: web.service", "has no undo")
+		r := h.run(onWorse(policy, applytest.LeafOf("job", applytest.Command("job", "run", "crash"))), "job rolled_back")
+		applytest.Says(t, applytest.ReportText(t, r), "unit:web.service", "Started again after the rollback: web.service", "has no undo")
 		h.Is("web.service", "active")
 	}
 }
@@ -238,19 +240,19 @@ func TestOnWorseRollbackUndoesTheWholeRunEachTime(t *testing.T) {
 		if err != nil || r.Outcome != apply.RolledBack || r.HostRun().IsDamaged() {
 			t.Fatalf("%v %+v", err, r.HostRun())
 		}
-		Says(t, ReportText(t, r), "so golem undid it", siteCheck)
+		applytest.Says(t, applytest.ReportText(t, r), "so golem undid it", siteCheck)
 		h.Content(t, "/etc/db", "old")
 	}
 	if r := h.run(shop("rollback", "old"), "db settled, app settled"); !r.Plan.Empty() {
-		t.Errorf("the journal is not as before:\n%s", PlanText(t, r.Plan))
+		t.Errorf("the journal is not as before:\n%s", applytest.PlanText(t, r.Plan))
 	}
 }
 
 func TestTheRollbackOfARunNamesTheLoginsThatAreOpenAgain(t *testing.T) {
 	h := newShopHost(t)
 	h.WriteFile(t, "/root/.ssh/authorized_keys", "leaver\n")
-	r := h.run(onWorse("rollback", LeafOf("keys", FileGlyph("/root/.ssh/authorized_keys", "admin\n")), noShell()), "keys rolled_back, shell rolled_back")
-	Says(t, strings.Join(r.Notes, " "), "open again as before the run: file:/root/.ssh/authorized_keys")
+	r := h.run(onWorse("rollback", applytest.LeafOf("keys", applytest.FileGlyph("/root/.ssh/authorized_keys", "admin\n")), noShell()), "keys rolled_back, shell rolled_back")
+	applytest.Says(t, strings.Join(r.Notes, " "), "open again as before the run: file:/root/.ssh/authorized_keys")
 }
 
 func TestAFailedRollbackOfARunIsNotWholeAndBlocksNoOtherRun(t *testing.T) {
@@ -265,9 +267,9 @@ func TestAFailedRollbackOfARunIsNotWholeAndBlocksNoOtherRun(t *testing.T) {
 	if err != nil || r.UndoComplete {
 		t.Fatalf("%v, undo_complete is %t", err, r.UndoComplete)
 	}
-	Says(t, ReportText(t, r), "not undone", "Not rolled back")
+	applytest.Says(t, applytest.ReportText(t, r), "not undone", "Not rolled back")
 	h.Content(t, "/bin/sh", "sh")
-	if r, err := h.ApplyWith(ScrollOf(LeafOf("mend", FileGlyph("/etc/mend", "x"))), "other", isStuck); err != nil || r.Partial() {
+	if r, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("mend", applytest.FileGlyph("/etc/mend", "x"))), "other", isStuck); err != nil || r.Partial() {
 		t.Fatalf("another scroll: %v", err)
 	}
 	h.run(onWorse("rollback"), "")
@@ -284,14 +286,14 @@ func TestANewPasswordBesideABrokenReleaseLeavesTheSiteWorkingAfterAKillAtAnyStep
 		func() {
 			defer func() {
 				why := recover()
-				if _, died = why.(Death); why != nil && !died {
+				if _, died = why.(applytest.Death); why != nil && !died {
 					panic(why)
 				}
 			}()
 			_, err = h.ApplyWith(bad, "run", func(op, _ string) error {
 				left--
 				if left == 0 {
-					panic(Death{At: op})
+					panic(applytest.Death{At: op})
 				}
 				return nil
 			})
@@ -312,12 +314,12 @@ func TestAReturnDoesNotCountACommandWithoutAnUndo(t *testing.T) {
 	h := newShopHost(t)
 	h.WriteFile(t, "/etc/db", "password")
 	h.WriteFile(t, "/etc/app", "password")
-	if _, err := h.Unconfirmed(ScrollOf(motdLeaf(), LeafOf("job", Command("job", "run", "site"))), nil); err != nil {
+	if _, err := h.Unconfirmed(applytest.ScrollOf(motdLeaf(), applytest.LeafOf("job", applytest.Command("job", "run", "site"))), nil); err != nil {
 		t.Fatal(err)
 	}
 	back, err := h.TakenBack(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, back.Sentence(), "1 of its glyphs is as it was", "Not undone: command:job")
+	applytest.Says(t, back.Sentence(), "1 of its glyphs is as it was", "Not undone: command:job")
 }

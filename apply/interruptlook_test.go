@@ -8,7 +8,7 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -18,14 +18,14 @@ import (
 func TestAnInterruptAtAnyLookIsCommitted(t *testing.T) {
 	interrupted := 0
 	for n := 1; ; n++ {
-		h := NewPkgHost(t)
+		h := applytest.NewPkgHost(t)
 		h.Machine.Archive = []*fake.Package{
 			{Name: "p0", Version: "1.0", Arch: "all"}, {Name: "p1", Version: "1.0", Arch: "all", Depends: "p0"},
 		}
 		if err := h.Machine.Save(); err != nil {
 			t.Fatal(err)
 		}
-		scroll := ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "p1"})))
+		scroll := applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("apt", scrolls.Attrs{"name": "p1"})))
 		if report, err := h.Apply(scroll, "web"); err != nil || report.Partial() {
 			t.Fatal(err, report)
 		}

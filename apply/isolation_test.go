@@ -9,7 +9,7 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -27,7 +27,7 @@ func failsAt(path string, err error) func(op, at string) error {
 // brings it, and has not to be approved anew for that.
 func TestASiblingBringsWhatAFailedLeafWasToBring(t *testing.T) {
 	for _, onExhaust := range []string{"rollback", "keep"} {
-		h := NewPkgHost(t)
+		h := applytest.NewPkgHost(t)
 		t.Cleanup(h.Remove)
 		for _, name := range []string{"a1", "b1"} {
 			h.Machine.Archive = append(h.Machine.Archive, &fake.Package{Name: name, Version: "1.0", Arch: "all", Depends: "both"})
@@ -36,15 +36,15 @@ func TestASiblingBringsWhatAFailedLeafWasToBring(t *testing.T) {
 		if err := h.Machine.Save(); err != nil {
 			t.Fatal(err)
 		}
-		apt := func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name}) }
+		apt := func(name string) *scrolls.Glyph { return applytest.Glyph("apt", scrolls.Attrs{"name": name}) }
 		s := func() *scrolls.Scroll {
-			first := LeafOf("first", FileGlyph("/etc/f", "x"), apt("a1"))
+			first := applytest.LeafOf("first", applytest.FileGlyph("/etc/f", "x"), apt("a1"))
 			first.Policy.OnExhaust = onExhaust
-			return ScrollOf(first, LeafOf("second", apt("b1")))
+			return applytest.ScrollOf(first, applytest.LeafOf("second", apt("b1")))
 		}
 		report, err := h.ApplyWith(s(), "run", failsAt("/etc/f", unix.ENOSPC))
 		if err != nil || report.Leaves[0].Outcome == apply.Settled || report.Leaves[1].Outcome != apply.Settled {
-			t.Fatalf("%v %s: %+v", err, report.Outcome, Failures(report))
+			t.Fatalf("%v %s: %+v", err, report.Outcome, applytest.Failures(report))
 		}
 		if p := h.Machine.Packages["both"]; p == nil || !p.Auto || h.Machine.Packages["a1"] != nil {
 			t.Errorf("on the host are %v", h.Machine.Packages)
@@ -60,16 +60,16 @@ func TestASiblingBringsWhatAFailedLeafWasToBring(t *testing.T) {
 // The first leaf fails before it comes to the file that both have lines in. The second
 // then sees the file as it was, not as the plan had it after the first.
 func TestASiblingSeesTheFileAFailedLeafDidNotComeTo(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/shared": "found\n", "/etc/d/in": "found"})
+	h := applytest.HostWith(t, map[string]string{"/etc/shared": "found\n", "/etc/d/in": "found"})
 	s := func() *scrolls.Scroll {
-		return ScrollOf(
-			LeafOf("first", FileGlyph("/etc/d/in", "x"), Glyph("directory", scrolls.Attrs{"path": "/etc/d", "mode": "0700"}), // a batch of its own
-				LineGlyph("/etc/shared", "one")),
-			LeafOf("second", LineGlyph("/etc/shared", "two")))
+		return applytest.ScrollOf(
+			applytest.LeafOf("first", applytest.FileGlyph("/etc/d/in", "x"), applytest.Glyph("directory", scrolls.Attrs{"path": "/etc/d", "mode": "0700"}), // a batch of its own
+				applytest.LineGlyph("/etc/shared", "one")),
+			applytest.LeafOf("second", applytest.LineGlyph("/etc/shared", "two")))
 	}
 	report, err := h.ApplyWith(s(), "run", failsAt("/etc/d/in", unix.ENOSPC))
 	if err != nil || report.Leaves[0].Outcome != apply.RolledBack || report.Leaves[1].Outcome != apply.Settled {
-		t.Fatalf("%v %s: %+v", err, report.Outcome, Failures(report))
+		t.Fatalf("%v %s: %+v", err, report.Outcome, applytest.Failures(report))
 	}
 	if got := h.ReadFile(t, "/etc/shared"); got != "found\ntwo\n" {
 		t.Errorf("the file is %q", got)
@@ -84,10 +84,10 @@ func TestASiblingSeesTheFileAFailedLeafDidNotComeTo(t *testing.T) {
 // What a leaf did to a shared file cannot be taken back: until it is, no other leaf puts
 // anything into it that the way back would then take along.
 func TestAFileThatWaitsToBeTakenBackIsNotTouched(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/shared": "found\n", "/etc/dir/x": ""})
+	h := applytest.HostWith(t, map[string]string{"/etc/shared": "found\n", "/etc/dir/x": ""})
 	s := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("first", LineGlyph("/etc/shared", "one"), Glyph("directory", scrolls.Attrs{"path": "/etc/dir", "mode": "0711"})),
-			LeafOf("second", LineGlyph("/etc/shared", "two")), LeafOf("third", FileGlyph("/etc/third", "x")))
+		return applytest.ScrollOf(applytest.LeafOf("first", applytest.LineGlyph("/etc/shared", "one"), applytest.Glyph("directory", scrolls.Attrs{"path": "/etc/dir", "mode": "0711"})),
+			applytest.LeafOf("second", applytest.LineGlyph("/etc/shared", "two")), applytest.LeafOf("third", applytest.FileGlyph("/etc/third", "x")))
 	}
 	failed := false
 	report, err := h.ApplyWith(s(), "run", func(op, at string) error {
@@ -98,7 +98,7 @@ func TestAFileThatWaitsToBeTakenBackIsNotTouched(t *testing.T) {
 		return nil
 	})
 	if err != nil || !report.Partial() || report.Leaves[1].Outcome != apply.RolledBack || report.Leaves[2].Outcome != apply.Settled {
-		t.Fatalf("%v: %+v", err, Failures(report))
+		t.Fatalf("%v: %+v", err, applytest.Failures(report))
 	}
 	if why := report.Leaves[1].Failures[0].Message; !strings.Contains(why, "what first did to it could not be undone") {
 		t.Errorf("it says %q", why)
@@ -119,10 +119,10 @@ func TestAFileThatWaitsToBeTakenBackIsNotTouched(t *testing.T) {
 // A directory that a step made, and that could not be taken back before a sibling put a
 // file into it, still goes with the last that needs it.
 func TestADirectoryOfALeafThatWasTakenBackLateGoesInTheEnd(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/dir/x": ""})
+	h := applytest.HostWith(t, map[string]string{"/etc/dir/x": ""})
 	s := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("first", FileGlyph("/new/one", "x"), Glyph("directory", scrolls.Attrs{"path": "/etc/dir", "mode": "0711"})),
-			LeafOf("second", FileGlyph("/new/two", "x")))
+		return applytest.ScrollOf(applytest.LeafOf("first", applytest.FileGlyph("/new/one", "x"), applytest.Glyph("directory", scrolls.Attrs{"path": "/etc/dir", "mode": "0711"})),
+			applytest.LeafOf("second", applytest.FileGlyph("/new/two", "x")))
 	}
 	failed := false
 	report, err := h.ApplyWith(s(), "run", func(op, at string) error {
@@ -133,9 +133,9 @@ func TestADirectoryOfALeafThatWasTakenBackLateGoesInTheEnd(t *testing.T) {
 		return nil
 	})
 	if err != nil || !report.Partial() || report.Leaves[1].Outcome != apply.Settled {
-		t.Fatalf("%v: %+v", err, Failures(report))
+		t.Fatalf("%v: %+v", err, applytest.Failures(report))
 	}
-	second := ScrollOf(LeafOf("second", FileGlyph("/new/two", "x")))
+	second := applytest.ScrollOf(applytest.LeafOf("second", applytest.FileGlyph("/new/two", "x")))
 	if report = h.MustApply(t, second); report.Recovered == nil {
 		t.Error("nothing was recovered")
 	}
@@ -148,11 +148,11 @@ func TestADirectoryOfALeafThatWasTakenBackLateGoesInTheEnd(t *testing.T) {
 // Under keep, the glyphs before the one that failed are enacted once more on their own. If
 // one of them fails then, those before it stand all the same.
 func TestKeptIsWhatComesBeforeASecondFailureToo(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/a": "old", "/etc/b": "old", "/etc/c": "old"})
-	leaf := LeafOf("abc", FileGlyph("/etc/a", "new"), FileGlyph("/etc/b", "new"), FileGlyph("/etc/c", "new"))
+	h := applytest.HostWith(t, map[string]string{"/etc/a": "old", "/etc/b": "old", "/etc/c": "old"})
+	leaf := applytest.LeafOf("abc", applytest.FileGlyph("/etc/a", "new"), applytest.FileGlyph("/etc/b", "new"), applytest.FileGlyph("/etc/c", "new"))
 	leaf.Policy.OnExhaust = "keep"
 	renames := 0
-	report, err := h.ApplyWith(ScrollOf(leaf), "run", func(op, at string) error {
+	report, err := h.ApplyWith(applytest.ScrollOf(leaf), "run", func(op, at string) error {
 		if op != "rename" {
 			return nil
 		}
@@ -165,7 +165,7 @@ func TestKeptIsWhatComesBeforeASecondFailureToo(t *testing.T) {
 		return nil
 	})
 	if err != nil || report.Leaves[0].Outcome != apply.Kept || renames < 3 {
-		t.Fatalf("%v %s, %d renames: %+v", err, report.Outcome, renames, Failures(report))
+		t.Fatalf("%v %s, %d renames: %+v", err, report.Outcome, renames, applytest.Failures(report))
 	}
 	if a, b, c := h.ReadFile(t, "/etc/a"), h.ReadFile(t, "/etc/b"), h.ReadFile(t, "/etc/c"); a != "new" || b != "old" || c != "old" {
 		t.Errorf("kept are %q, %q and %q", a, b, c)
@@ -177,9 +177,9 @@ func TestKeptIsWhatComesBeforeASecondFailureToo(t *testing.T) {
 
 // TestALeafThatFailsKeepsTheDirectoryThatItWasToLose: the directory's turn is in a part of its own, before the first leaf.
 func TestALeafThatFailsKeepsTheDirectoryThatItWasToLose(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/other": ""})
-	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a")), LeafOf("two", Glyph("directory", scrolls.Attrs{"path": "/etc/d"}))))
-	r, err := h.ApplyWith(ScrollOf(LeafOf("one"), LeafOf("two", FileGlyph("/etc/b", "b"))), "run", func(_, path string) error {
+	h := applytest.HostWith(t, map[string]string{"/etc/other": ""})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/a", "a")), applytest.LeafOf("two", applytest.Glyph("directory", scrolls.Attrs{"path": "/etc/d"}))))
+	r, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("one"), applytest.LeafOf("two", applytest.FileGlyph("/etc/b", "b"))), "run", func(_, path string) error {
 		if path == "/etc/b" {
 			return unix.ENOSPC
 		}

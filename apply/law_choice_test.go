@@ -11,12 +11,12 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // drawParts cuts a scroll's keys, and those in force, into parts in any order.
-func drawParts(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string) [][]string {
+func drawParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll, lineage string) [][]string {
 	var names []string
 	if s != nil {
 		for _, g := range s.Glyphs() {
@@ -41,7 +41,7 @@ func drawParts(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string) [][]s
 }
 
 // applyPart applies a part of a scroll. It is nil for one that is refused.
-func applyPart(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string, part []string) *apply.Report {
+func applyPart(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll, lineage string, part []string) *apply.Report {
 	was := h.Snapshot(t)
 	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: &plan.Choice{Targets: escaped(part)}}, nil)
 	t.Logf("only %q: %v", part, err)
@@ -49,7 +49,7 @@ func applyPart(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string, part 
 		return nil
 	}
 	if err != nil {
-		t.Fatalf("apply %q: %v %v", part, err, Failures(report))
+		t.Fatalf("apply %q: %v %v", part, err, applytest.Failures(report))
 	}
 	leftAlone(h, t, was, part)
 	return report
@@ -57,11 +57,11 @@ func applyPart(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string, part 
 
 // TestLawUnitsInParts: units are given back whatever was chosen on the way.
 func TestLawUnitsInParts(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := LawUnitHost(t, DrawFound(t))
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		found, stopped := h.Print(), map[string]bool{}
-		h.RunChecked(t, DrawUnitScroll(t), stopped)
-		for _, s := range []*scrolls.Scroll{DrawUnitScroll(t), nil} {
+		h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
+		for _, s := range []*scrolls.Scroll{applytest.DrawUnitScroll(t), nil} {
 			for _, part := range drawParts(h.TempHost, t, s, "run") {
 				r := applyPart(h.TempHost, t, s, "run", part)
 				if r == nil {
@@ -78,15 +78,15 @@ func TestLawUnitsInParts(t *testing.T) {
 			}
 		}
 		h.RunChecked(t, nil, stopped)
-		SameBut(t, found, h.Print(), stopped)
+		applytest.SameBut(t, found, h.Print(), stopped)
 		h.CheckJournal(t)
 	})
 }
 
 func TestAUnitThatAPartOfTheScrollPulledInStopsAgain(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	found := h.Print()
-	s := ScrollOf(LeafOf("one", Service("docker.service", "state", "stopped"), Service("needs.service", "state", "running")))
+	s := applytest.ScrollOf(applytest.LeafOf("one", applytest.Service("docker.service", "state", "stopped"), applytest.Service("needs.service", "state", "running")))
 	for _, key := range []string{"service:docker.service", "service:needs.service"} {
 		if _, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Choice: &plan.Choice{Targets: []string{key}}}, nil); err != nil {
 			t.Fatal(err)
@@ -99,8 +99,8 @@ func TestAUnitThatAPartOfTheScrollPulledInStopsAgain(t *testing.T) {
 
 // TestLawPackagesInParts: packages are given back whatever was chosen on the way.
 func TestLawPackagesInParts(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := NewPkgHost(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.NewPkgHost(t)
 		defer h.Remove()
 		h.DrawPackages(t, false)
 		found := h.Print(t)
@@ -108,19 +108,19 @@ func TestLawPackagesInParts(t *testing.T) {
 		for _, p := range h.Machine.Archive {
 			t.Logf("archive: %+v", *p)
 		}
-		h.RunChecked(t, h.DrawPackageScroll(t, "law", Everything), "law")
-		for _, s := range []*scrolls.Scroll{h.DrawPackageScroll(t, "law", Everything), nil} {
+		h.RunChecked(t, h.DrawPackageScroll(t, "law", applytest.Everything), "law")
+		for _, s := range []*scrolls.Scroll{h.DrawPackageScroll(t, "law", applytest.Everything), nil} {
 			for _, part := range drawParts(h.TempHost, t, s, "law") {
 				if r := applyPart(h.TempHost, t, s, "law", part); r != nil {
 					if r.Partial() {
-						t.Fatalf("%q: %v\n%s", part, Failures(r), h.Told(r))
+						t.Fatalf("%q: %v\n%s", part, applytest.Failures(r), h.Told(r))
 					}
 					h.Note(r)
 				}
 			}
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)

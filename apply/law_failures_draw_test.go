@@ -13,7 +13,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -166,7 +166,7 @@ func policyText(knobs map[string]string, retry string) string {
 }
 
 // load writes the scroll in the language, and the host's policy, and reads them.
-func (w *wish) load(t Tester, dir string) *scrolls.Scroll {
+func (w *wish) load(t applytest.Tester, dir string) *scrolls.Scroll {
 	host := filepath.Join(dir, "golem.hcl")
 	text := "name = \"law\"\n" + policyText(w.knobs[""], "") + w.body("")
 	for name, text := range map[string]string{"law.hcl": text, "golem.hcl": policyText(w.knobs["host"], "jitter_fraction = 0\n")} {

@@ -20,7 +20,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -49,7 +49,7 @@ func (tr *trouble) String() string {
 // A failHost is a host with files, packages and units, all of which can be told to fail,
 // on a clock that nobody waits for.
 type failHost struct {
-	*TempHost
+	*applytest.TempHost
 	sd       *fake.Systemd
 	m        *fake.Machine
 	now      time.Time
@@ -70,8 +70,8 @@ type failHost struct {
 }
 
 // newFailHost makes a host: what of each leaf is there already is a matter of bits.
-func newFailHost(t Tester, paths []string, found int) *failHost {
-	h := &failHost{TempHost: NewTempHost(t), now: time.Unix(1_700_000_000, 0), read: map[string]string{}}
+func newFailHost(t applytest.Tester, paths []string, found int) *failHost {
+	h := &failHost{TempHost: applytest.NewTempHost(t), now: time.Unix(1_700_000_000, 0), read: map[string]string{}}
 	h.sd, h.m = &fake.Systemd{Root: h.RootDir}, fake.New(h.RootDir)
 	wants := h.RootDir + "/etc/systemd/system/multi-user.target.wants" // which no host is without
 	err := errors.Join(h.sd.Boot(), os.MkdirAll(wants, 0o755), os.Symlink("/usr/lib/systemd/system/other.service", wants+"/other.service"), os.WriteFile(h.RootDir+"/etc/hosts", []byte("127.0.0.1 localhost"), 0o644))
@@ -79,7 +79,7 @@ func newFailHost(t Tester, paths []string, found int) *failHost {
 		l := filepath.Base(path)
 		bit := func() bool { found = found*69069 + 1; return found>>16&1 == 1 }
 		err = errors.Join(err, os.Mkdir(h.RootDir+"/"+l, 0o755), os.WriteFile(h.RootDir+"/"+l+"/text", []byte("one\r\ntwo"), 0o640),
-			h.sd.Write(LibUnits+l+"-u.service", "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n"))
+			h.sd.Write(applytest.LibUnits+l+"-u.service", "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n"))
 		if bit() {
 			err = errors.Join(err, os.WriteFile(h.RootDir+"/"+l+"/f", []byte("found"), 0o4755))
 		}
@@ -361,7 +361,7 @@ func (h *failHost) told(ev apply.Event) {
 }
 
 // run applies a wish; nil is a destroy.
-func (h *failHost) run(t Tester, w *wish, s *scrolls.Scroll, troubles ...*trouble) (*apply.Report, error) {
+func (h *failHost) run(t applytest.Tester, w *wish, s *scrolls.Scroll, troubles ...*trouble) (*apply.Report, error) {
 	h.wish, h.troubles, h.leaf, h.back = w, troubles, "", ""
 	h.last, h.fatal = map[string]*trouble{}, map[string]*trouble{}
 	h.first, h.left, h.checked, h.wrong, h.events = map[string]time.Time{}, map[string]time.Time{}, map[string]int{}, nil, nil
@@ -387,16 +387,16 @@ func (h *failHost) run(t Tester, w *wish, s *scrolls.Scroll, troubles ...*troubl
 }
 
 // settle applies a wish with nothing in its way.
-func (h *failHost) settle(t Tester, w *wish, s *scrolls.Scroll) *apply.Report {
+func (h *failHost) settle(t applytest.Tester, w *wish, s *scrolls.Scroll) *apply.Report {
 	report, err := h.run(t, w, s)
 	if err != nil || report.Partial() {
-		t.Fatalf("with nothing in its way: %v %+v", err, Failures(report))
+		t.Fatalf("with nothing in its way: %v %+v", err, applytest.Failures(report))
 	}
 	return report
 }
 
 // look is the plan of a scroll that is not applied.
-func (h *failHost) look(t Tester, s *scrolls.Scroll) *plan.Plan {
+func (h *failHost) look(t applytest.Tester, s *scrolls.Scroll) *plan.Plan {
 	report, err := h.ApplyAs(context.Background(), apply.Options{
 		Scroll: s, Lineage: "law", Approve: func(*plan.Plan) (bool, error) { return false, nil },
 	}, nil)
@@ -408,7 +408,7 @@ func (h *failHost) look(t Tester, s *scrolls.Scroll) *plan.Plan {
 
 // print is the host: every path but dpkg's and apt's own, every package and every unit
 // that runs. The lines of the file that leaves share are sorted.
-func (h *failHost) print(t Tester) map[string]string {
+func (h *failHost) print(t applytest.Tester) map[string]string {
 	prints := h.Fingerprint(t, false)
 	maps.DeleteFunc(prints, func(name, _ string) bool { return strings.HasPrefix(name, "/var") || strings.HasPrefix(name, "/run") })
 	hosts, err := os.ReadFile(h.RootDir + "/etc/hosts")
@@ -436,7 +436,7 @@ func (h *failHost) print(t Tester) map[string]string {
 }
 
 // inForceNow are the keys in force, with their content and their leaf.
-func (h *failHost) inForceNow(t Tester) map[string]string {
+func (h *failHost) inForceNow(t applytest.Tester) map[string]string {
 	keys := map[string]string{}
 	for _, a := range h.Snapshot(t).Applied {
 		keys[string(a.Key)] = fmt.Sprintf("%s in %s", reconcilers.CID(a.Glyph), a.Leaf)
@@ -445,7 +445,7 @@ func (h *failHost) inForceNow(t Tester) map[string]string {
 }
 
 // lastRevision is the newest revision.
-func (h *failHost) lastRevision(t Tester) *state.Revision {
+func (h *failHost) lastRevision(t applytest.Tester) *state.Revision {
 	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions("law")

@@ -15,7 +15,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -311,7 +311,7 @@ func TestLawFailures(t *testing.T) {
 	all := func() bool {
 		return !slices.ContainsFunc(toMeet, func(what string) bool { return seen[what] == 0 })
 	}
-	TryLawUntil(t, 5, all, func(t *rapid.T) { failLaw(t, seen) })
+	applytest.TryLawUntil(t, 5, all, func(t *rapid.T) { failLaw(t, seen) })
 	if !t.Failed() && !all() && !steady.Search.Runs() { // a new seed may miss something by chance
 		t.Errorf("there is something that no draw ever saw: %v", seen)
 	}
@@ -325,16 +325,16 @@ func failLaw(t *rapid.T, seen map[string]int) {
 	was := h.print(t)
 	c := &failCase{t: t, h: h, seen: seen, first: drawWish(t, paths), second: drawWish(t, paths)}
 	c.was = c.first.load(t, h.Dir)
-	t.Logf("first: %s", Describe(c.was))
+	t.Logf("first: %s", applytest.Describe(c.was))
 	h.settle(t, c.first, c.was)
 	c.next = c.second.load(t, h.Dir)
-	t.Logf("second: %s\n%v", Describe(c.next), c.second.knobs)
+	t.Logf("second: %s\n%v", applytest.Describe(c.next), c.second.knobs)
 	c.before = h.look(t, c.next)
 	c.drawTroubles()
 
 	report, err := h.run(t, c.second, c.next, c.troubles...)
 	c.report = report
-	t.Logf("%v %s %+v", err, report.Outcome, Failures(report))
+	t.Logf("%v %s %+v", err, report.Outcome, applytest.Failures(report))
 	for _, tr := range c.troubles {
 		t.Logf("trouble: %s", tr)
 	}
@@ -365,14 +365,14 @@ func failLaw(t *rapid.T, seen map[string]int) {
 	if rapid.Bool().Draw(t, "another scroll") {
 		lastWish = drawWish(t, paths)
 		last = lastWish.load(t, h.Dir)
-		t.Logf("last: %s", Describe(last))
+		t.Logf("last: %s", applytest.Describe(last))
 	}
 	r := h.settle(t, lastWish, last)
 	if (r.Recovered != nil) != dead {
 		t.Fatalf("after %v, the next run recovered %+v", err, r.Recovered)
 	}
 	if p := h.look(t, last); !p.Empty() {
-		t.Fatalf("another run finds something to do:\n%s", PlanText(t, p))
+		t.Fatalf("another run finds something to do:\n%s", applytest.PlanText(t, p))
 	}
 	c.alone(paths, found, last, lastWish)
 	h.settle(t, nil, nil)
@@ -495,8 +495,8 @@ func (c *failCase) stood(paths []string, found int, report *apply.Report) {
 	ref.settle(t, c.first, c.was)
 	standing := c.standing(report)
 	ref.settle(t, nil, standing)
-	if diff := Compare(c.less(ref.print(t)), c.less(c.h.print(t))); diff != "" {
-		t.Fatalf("the host is not what has to stand, which is%s\n%s", Describe(standing), diff)
+	if diff := applytest.Compare(c.less(ref.print(t)), c.less(c.h.print(t))); diff != "" {
+		t.Fatalf("the host is not what has to stand, which is%s\n%s", applytest.Describe(standing), diff)
 	}
 	if want, have := ref.inForceNow(t), c.h.inForceNow(t); !c.anyStuck() && !maps.Equal(want, have) {
 		t.Fatalf("in force are\n%v, want\n%v", have, want)
@@ -581,7 +581,7 @@ func (c *failCase) stays() bool {
 	back := slices.ContainsFunc(c.troubles, func(tr *trouble) bool { return tr.back < 1000 })
 	owed := len(c.h.Snapshot(t).Owed) > 0
 	if err != nil || back != owed || back && !report.Partial() {
-		t.Fatalf("the way back fails again, %v, and is owed, %v: %v %s %+v", back, owed, err, report.Outcome, Failures(report))
+		t.Fatalf("the way back fails again, %v, and is owed, %v: %v %s %+v", back, owed, err, report.Outcome, applytest.Failures(report))
 	}
 	return owed
 }
@@ -620,7 +620,7 @@ func (h *failHost) gives(t *rapid.T, what string, want, got map[string]string) {
 			want[name], got[name] = "", ""
 		}
 	}
-	if diff := Compare(want, got); diff != "" {
+	if diff := applytest.Compare(want, got); diff != "" {
 		t.Fatalf("%s:\n%s", what, diff)
 	}
 }

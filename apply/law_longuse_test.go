@@ -19,7 +19,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -27,10 +27,10 @@ import (
 // A longHost is a host that is used for long: by two scrolls, by other people, with runs that die and disks
 // that are full.
 type longHost struct {
-	*TempHost
-	alone *TempHost // the same host without golem: only others write there
-	said  []string  // what others wrote
-	over  []string  // what others wrote over /etc/motd, which golem writes as a whole
+	*applytest.TempHost
+	alone *applytest.TempHost // the same host without golem: only others write there
+	said  []string            // what others wrote
+	over  []string            // what others wrote over /etc/motd, which golem writes as a whole
 	now   time.Time
 }
 
@@ -42,8 +42,8 @@ var longFiles = map[string]string{
 	"/etc/motd":     "found\n",
 }
 
-func newLongHost(t Tester) *longHost {
-	h := &longHost{TempHost: NewTempHost(t), alone: NewTempHost(t), now: time.Now()}
+func newLongHost(t applytest.Tester) *longHost {
+	h := &longHost{TempHost: applytest.NewTempHost(t), alone: applytest.NewTempHost(t), now: time.Now()}
 	for _, root := range []string{h.RootDir, h.alone.RootDir} {
 		err := os.MkdirAll(root+"/etc", 0o755)
 		for name, text := range longFiles {
@@ -64,33 +64,33 @@ func drawLongScroll(t *rapid.T, who int) *scrolls.Scroll {
 		for i := 0; i < len(more); i += 2 {
 			attrs[more[i].(string)] = more[i+1]
 		}
-		return Glyph("entry", attrs)
+		return applytest.Glyph("entry", attrs)
 	}
 	n := rapid.IntRange(1, 3).Draw(t, "version")
 	version := fmt.Sprint("v", n)
 	all := [2][]func() *scrolls.Glyph{
 		{
-			func() *scrolls.Glyph { return LineGlyph("/etc/hosts", "10.0.0.1 a") },
+			func() *scrolls.Glyph { return applytest.LineGlyph("/etc/hosts", "10.0.0.1 a") },
 			func() *scrolls.Glyph {
-				return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^a=", "line": "a=" + strings.Repeat("a", n)})
+				return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^a=", "line": "a=" + strings.Repeat("a", n)})
 			},
 			func() *scrolls.Glyph { return entry("/etc/app.json", "key", "n", "value", version) },
 			func() *scrolls.Glyph { return entry("/etc/app.yaml", "key", "new.deep", "value", version) },
-			func() *scrolls.Glyph { return FileGlyph("/etc/motd", version) },
-			func() *scrolls.Glyph { return LineGlyph("/etc/made", "a") },
+			func() *scrolls.Glyph { return applytest.FileGlyph("/etc/motd", version) },
+			func() *scrolls.Glyph { return applytest.LineGlyph("/etc/made", "a") },
 		},
 		{
-			func() *scrolls.Glyph { return LineGlyph("/etc/hosts", "10.0.0.2 b") },
+			func() *scrolls.Glyph { return applytest.LineGlyph("/etc/hosts", "10.0.0.2 b") },
 			func() *scrolls.Glyph {
-				return Glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": "b", "content": version + "\n"})
+				return applytest.Glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": "b", "content": version + "\n"})
 			},
 			func() *scrolls.Glyph {
-				return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^b=", "ensure": "absent"})
+				return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^b=", "ensure": "absent"})
 			},
 			func() *scrolls.Glyph { return entry("/etc/app.json", "key", "list", "member", "y") },
 			func() *scrolls.Glyph { return entry("/etc/app.yaml", "key", "list", "member", version) },
-			func() *scrolls.Glyph { return FileGlyph("/srv/made/deep/b", version) },
-			func() *scrolls.Glyph { return LineGlyph("/etc/made", "b") },
+			func() *scrolls.Glyph { return applytest.FileGlyph("/srv/made/deep/b", version) },
+			func() *scrolls.Glyph { return applytest.LineGlyph("/etc/made", "b") },
 		},
 	}
 	var leaves []*scrolls.Leaf
@@ -99,21 +99,21 @@ func drawLongScroll(t *rapid.T, who int) *scrolls.Scroll {
 			continue
 		}
 		if at := i % 2; len(leaves) <= at {
-			leaves = append(leaves, LeafOf(fmt.Sprint("leaf", i)))
+			leaves = append(leaves, applytest.LeafOf(fmt.Sprint("leaf", i)))
 		}
 		leaf := leaves[min(i%2, len(leaves)-1)]
 		g := make()
 		g.Leaf = leaf.Path
 		leaf.Glyphs = append(leaf.Glyphs, g)
 	}
-	return ScrollOf(leaves...)
+	return applytest.ScrollOf(leaves...)
 }
 
 var hisNumber = regexp.MustCompile(`"his": \d+`)
 
 // write lets somebody write to the host, and to the one without golem. What he writes over
 // /etc/motd is drift while that is golem's, so the other host does not have it.
-func (h *longHost) write(t Tester, what int) {
+func (h *longHost) write(t applytest.Tester, what int) {
 	token := fmt.Sprint("his", len(h.said)+1)
 	h.said = append(h.said, token)
 	edit := func(path string, change func(text string) string) {
@@ -193,7 +193,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 			return syscall.ENOSPC
 		case calls != d.at:
 		case d.what == "kill":
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		case d.what == "interrupt":
 			cancel()
 		case d.what == "somebody writes":
@@ -208,7 +208,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 	defer func() {
 		armed = false
 		if why := recover(); why != nil {
-			if _, ours := why.(Death); !ours {
+			if _, ours := why.(applytest.Death); !ours {
 				panic(why)
 			}
 			t.Logf("killed at call %d", calls)
@@ -231,7 +231,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 		return
 	}
 	if err != nil || report.Partial() {
-		t.Fatalf("an undisturbed run of %s: %v %+v", o.Lineage, err, Failures(report))
+		t.Fatalf("an undisturbed run of %s: %v %+v", o.Lineage, err, applytest.Failures(report))
 	}
 }
 
@@ -282,7 +282,7 @@ func (h *longHost) event(t *rapid.T) {
 // TestLawLongUse: whatever happened to a host in its life with golem, destroy gives it back with all that others
 // wrote.
 func TestLawLongUse(t *testing.T) {
-	TryLaw(t, 8, func(t *rapid.T) {
+	applytest.TryLaw(t, 8, func(t *rapid.T) {
 		for range 3 {
 			h := newLongHost(t)
 			for range rapid.IntRange(1, 7).Draw(t, "events") {
@@ -294,7 +294,7 @@ func TestLawLongUse(t *testing.T) {
 			h.NoTemps(t)
 			h.CheckJournal(t)
 			h.holdsAllOf(t)
-			if diff := Compare(h.alone.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
+			if diff := applytest.Compare(h.alone.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("it is not as without golem:\n%s\n%s", diff, h.texts())
 			}
 			h.Remove()
@@ -305,7 +305,7 @@ func TestLawLongUse(t *testing.T) {
 
 // holdsAllOf fails unless all that others wrote over /etc/motd is there or kept, but for what they wrote over
 // themselves. It then leaves the file to neither host.
-func (h *longHost) holdsAllOf(t Tester) {
+func (h *longHost) holdsAllOf(t applytest.Tester) {
 	text, err := os.ReadFile(h.RootDir + "/etc/motd")
 	if err != nil {
 		t.Fatal(err)

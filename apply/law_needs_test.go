@@ -16,7 +16,7 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -29,14 +29,14 @@ const (
 
 // A needyHost has commands that run and are undone only while what they need is there.
 type needyHost struct {
-	*PkgHost
+	*applytest.PkgHost
 	uses map[scrolls.Key]map[scrolls.Key]bool // what each command ever needed, and the other way round
 	told string                               // the reports of the runs that failed
 }
 
-func newNeedyHost(t Tester) *needyHost {
-	h := &needyHost{PkgHost: NewPkgHost(t), uses: map[scrolls.Key]map[scrolls.Key]bool{}}
-	h.Machine.Archive = []*fake.Package{Pkg("kit", "1.0", "depends part"), Pkg("part", "1.0")}
+func newNeedyHost(t applytest.Tester) *needyHost {
+	h := &needyHost{PkgHost: applytest.NewPkgHost(t), uses: map[scrolls.Key]map[scrolls.Key]bool{}}
+	h.Machine.Archive = []*fake.Package{applytest.Pkg("kit", "1.0", "depends part"), applytest.Pkg("part", "1.0")}
 	if err := os.Mkdir(h.RootDir+"/made", 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -74,10 +74,10 @@ func missesAt(path string) bool {
 func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 	var all []*scrolls.Glyph
 	needs := map[string]*scrolls.Glyph{
-		fileTool:    FileGlyph(fileTool, rapid.SampledFrom([]string{"v1", "v2"}).Draw(t, "tool")),
-		packageTool: Glyph("apt", scrolls.Attrs{"name": packageTool, "hold": rapid.Bool().Draw(t, "hold")}),
-		archiveTool: Archive("/srv/app", LawArchives[0], scrolls.Attrs{"exclude": []any{rapid.SampledFrom([]string{"conf", "lib"}).Draw(t, "exclude")}}),
-		workDir:     Glyph("directory", scrolls.Attrs{"path": workDir, "mode": rapid.SampledFrom([]string{"0755", "0700"}).Draw(t, "mode")}),
+		fileTool:    applytest.FileGlyph(fileTool, rapid.SampledFrom([]string{"v1", "v2"}).Draw(t, "tool")),
+		packageTool: applytest.Glyph("apt", scrolls.Attrs{"name": packageTool, "hold": rapid.Bool().Draw(t, "hold")}),
+		archiveTool: applytest.Archive("/srv/app", applytest.LawArchives[0], scrolls.Attrs{"exclude": []any{rapid.SampledFrom([]string{"conf", "lib"}).Draw(t, "exclude")}}),
+		workDir:     applytest.Glyph("directory", scrolls.Attrs{"path": workDir, "mode": rapid.SampledFrom([]string{"0755", "0700"}).Draw(t, "mode")}),
 	}
 	first := map[string]int{} // the first command that needs it
 	names := rapid.Permutation([]string{"a", "b", "c", "d"}).Draw(t, "commands")
@@ -88,7 +88,7 @@ func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 		if rapid.Bool().Draw(t, name+" in a directory") {
 			attrs, in = append(attrs, "dir", workDir), append(in, workDir)
 		}
-		all = append(all, Command(name, attrs...))
+		all = append(all, applytest.Command(name, attrs...))
 		for _, need := range in {
 			if _, known := first[need]; !known {
 				first[need] = i
@@ -108,14 +108,14 @@ func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 		}
 		all = slices.Insert(all, rapid.IntRange(0, last).Draw(t, "place of "+need), needs[need])
 	}
-	s := ScrollOf()
+	s := applytest.ScrollOf()
 	for _, path := range rapid.Permutation([]string{"one", "two", "three"}).Draw(t, "leaves") {
 		count := rapid.IntRange(0, len(all)).Draw(t, "glyphs of "+path)
 		if path == "three" || len(s.Leaves) == 2 {
 			count = len(all)
 		}
 		if count > 0 {
-			s.Leaves = append(s.Leaves, LeafOf(path, all[:count]...))
+			s.Leaves = append(s.Leaves, applytest.LeafOf(path, all[:count]...))
 		}
 		all = all[count:]
 	}
@@ -161,16 +161,16 @@ func (h *needyHost) part(t *rapid.T, s *scrolls.Scroll) []string {
 // fails applies a scroll one leaf of which fails somewhere.
 func (h *needyHost) fails(t *rapid.T, s *scrolls.Scroll) {
 	leaf := rapid.SampledFrom(s.Leaves).Draw(t, "fails")
-	bad := Command("bad", "run", "fail no")
+	bad := applytest.Command("bad", "run", "fail no")
 	bad.Leaf = leaf.Path
 	leaf.Glyphs = slices.Insert(slices.Clone(leaf.Glyphs), rapid.IntRange(0, len(leaf.Glyphs)).Draw(t, "at"), bad)
 	leaf.Policy.OnExhaust = rapid.SampledFrom([]string{"rollback", "keep"}).Draw(t, "policy")
-	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, Describe(s))
+	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, applytest.Describe(s))
 	r, err := h.Apply(s, "run")
 	if err != nil {
 		return
 	}
-	if h.told += ReportText(t, r); !r.Partial() {
+	if h.told += applytest.ReportText(t, r); !r.Partial() {
 		t.Fatalf("the run is %s, and a command of it fails", r.Outcome)
 	}
 }
@@ -183,7 +183,7 @@ func (h *needyHost) goesBack(t *rapid.T, to int) {
 	if err != nil {
 		t.Fatalf("roll back to %d: %v", to, err)
 	}
-	failures := Failures(r)
+	failures := applytest.Failures(r)
 	untold := slices.ContainsFunc(failures, func(f apply.Failure) bool { return !strings.Contains(h.told, string(f.Key)+" stays undone") })
 	if untold || r.Partial() && len(failures) == 0 {
 		t.Fatalf("roll back to %d: %+v", to, failures)
@@ -199,9 +199,9 @@ func (h *needyHost) troubled(t *rapid.T, s *scrolls.Scroll) {
 		}
 		return nil
 	})
-	t.Logf("call %d fails: %v %v of %s", at, err, Failures(r), Describe(s))
+	t.Logf("call %d fails: %v %v of %s", at, err, applytest.Failures(r), applytest.Describe(s))
 	if err == nil {
-		h.told += ReportText(t, r)
+		h.told += applytest.ReportText(t, r)
 	}
 }
 
@@ -209,7 +209,7 @@ func (h *needyHost) troubled(t *rapid.T, s *scrolls.Scroll) {
 // Whatever was applied, repaired, regrouped, chosen by --target, rolled back or failed before, destroy settles and gives
 // the host back.
 func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
-	TryLaw(t, 5, func(t *rapid.T) {
+	applytest.TryLaw(t, 5, func(t *rapid.T) {
 		h := newNeedyHost(t)
 		defer h.Remove()
 		found := h.Print(t)
@@ -221,10 +221,10 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 			}
 			switch does {
 			case "apply":
-				t.Logf("apply %s", Describe(s))
+				t.Logf("apply %s", applytest.Describe(s))
 				h.MustApply(t, s)
 			case "repair":
-				t.Logf("apply, and repair %s", Describe(s))
+				t.Logf("apply, and repair %s", applytest.Describe(s))
 				h.MustApply(t, s)
 				lost := rapid.SampledFrom([]string{fileTool, workDir, archiveTool, "/made/a"}).Draw(t, "lost")
 				if err := os.RemoveAll(h.RootDir + lost); err != nil {
@@ -233,9 +233,9 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 				h.MustApply(t, s)
 			case "part":
 				targets := h.part(t, s)
-				t.Logf("apply %q of %s", targets, Describe(s))
+				t.Logf("apply %q of %s", targets, applytest.Describe(s))
 				if r, err := applyOnly(h.PkgHost.TempHost, s, "run", targets...); err == nil && r.Partial() {
-					t.Fatalf("a part: %+v", Failures(r))
+					t.Fatalf("a part: %+v", applytest.Failures(r))
 				}
 			case "go back":
 				settled := slices.DeleteFunc(revisionsOf(h.PkgHost.TempHost, t, "run"), func(r *state.Revision) bool { return r.Outcome != "settled" })
@@ -250,7 +250,7 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 		}
 		t.Logf("destroy")
 		h.MustApply(t, nil)
-		if diff := Compare(found, h.Print(t)); diff != "" {
+		if diff := applytest.Compare(found, h.Print(t)); diff != "" {
 			t.Fatalf("destroy does not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -263,21 +263,21 @@ func TestWhatALeafWithoutANetworkNeedsStays(t *testing.T) {
 	h := newNeedyHost(t)
 	defer h.Remove()
 	found := h.Print(t)
-	h.MustApply(t, Leaves(of{FileGlyph(fileTool, "v1")}, of{Command("c", "run", fileTool+" put /made/c x", "undo", fileTool+" take /made/c")}))
-	h.Machine.Next, h.Machine.Unreachable = append(h.Machine.Archive, Pkg("new", "1.0")), true
+	h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph(fileTool, "v1")}, of{applytest.Command("c", "run", fileTool+" put /made/c x", "undo", fileTool+" take /made/c")}))
+	h.Machine.Next, h.Machine.Unreachable = append(h.Machine.Archive, applytest.Pkg("new", "1.0")), true
 	next := func() *scrolls.Scroll {
-		return Leaves(of{FileGlyph("/other", "x")}, of{Glyph("apt", scrolls.Attrs{"name": "new"})})
+		return applytest.Leaves(of{applytest.FileGlyph("/other", "x")}, of{applytest.Glyph("apt", scrolls.Attrs{"name": "new"})})
 	}
 	r, err := h.Apply(next(), "run")
 	if err != nil || !r.Partial() {
-		t.Fatalf("%v %s", err, ReportText(t, r))
+		t.Fatalf("%v %s", err, applytest.ReportText(t, r))
 	}
-	Says(t, ReportText(t, r), "file:/usr/reg cannot be removed yet: command:c must be undone first, and may need it")
+	applytest.Says(t, applytest.ReportText(t, r), "file:/usr/reg cannot be removed yet: command:c must be undone first, and may need it")
 	h.Content(t, "/other", "x")
 	h.Machine.Unreachable = false
 	h.MustApply(t, next())
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Print(t)); diff != "" {
+	if diff := applytest.Compare(found, h.Print(t)); diff != "" {
 		t.Errorf("destroy left another host:\n%s", diff)
 	}
 	h.CheckJournal(t)
@@ -288,13 +288,13 @@ func TestARollbackToARunOfAPartHasWhatItsCommandsNeed(t *testing.T) {
 	h := newNeedyHost(t)
 	defer h.Remove()
 	by := func(tool, name string) *scrolls.Glyph {
-		return Command(name, "run", tool+" put /made/"+name+" x", "undo", tool+" take /made/"+name)
+		return applytest.Command(name, "run", tool+" put /made/"+name+" x", "undo", tool+" take /made/"+name)
 	}
-	kit := func() *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": packageTool}) }
-	h.MustApply(t, ScrollOf(LeafOf("two", FileGlyph(fileTool, "v1"), kit(), by(fileTool, "a"))))
-	next := ScrollOf(LeafOf("one", kit()), LeafOf("two", by(packageTool, "b")))
+	kit := func() *scrolls.Glyph { return applytest.Glyph("apt", scrolls.Attrs{"name": packageTool}) }
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("two", applytest.FileGlyph(fileTool, "v1"), kit(), by(fileTool, "a"))))
+	next := applytest.ScrollOf(applytest.LeafOf("one", kit()), applytest.LeafOf("two", by(packageTool, "b")))
 	if r, err := applyOnly(h.PkgHost.TempHost, next, "run", "apt:kit", "command:b"); err != nil || r.Partial() {
-		t.Fatalf("a part: %v %+v", err, Failures(r))
+		t.Fatalf("a part: %v %+v", err, applytest.Failures(r))
 	}
 	h.MustApply(t, nil)
 	mustGoBack(h.PkgHost.TempHost, t, 2)
@@ -304,16 +304,16 @@ func TestARollbackToARunOfAPartHasWhatItsCommandsNeed(t *testing.T) {
 // A run dies after a leaf has settled, whose command needs a package that used to stand behind it.
 func TestALeafThatSettledKeepsItsOrderThoughTheRunDies(t *testing.T) {
 	type of = []*scrolls.Glyph
-	kit := Glyph("apt", scrolls.Attrs{"name": packageTool})
+	kit := applytest.Glyph("apt", scrolls.Attrs{"name": packageTool})
 	with := func(tool string) *scrolls.Glyph {
-		return Command("a", "run", tool+" put /made/a x", "undo", tool+" take /made/a")
+		return applytest.Command("a", "run", tool+" put /made/a x", "undo", tool+" take /made/a")
 	}
 	h := newNeedyHost(t)
 	defer h.Remove()
 	found := h.Print(t)
-	h.MustApply(t, Leaves(of{FileGlyph(fileTool, "v1"), with(fileTool), kit}))
+	h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph(fileTool, "v1"), with(fileTool), kit}))
 	dead := false
-	_, err := h.ApplyWith(Leaves(of{FileGlyph(fileTool, "v1"), kit, with(packageTool)}, of{FileGlyph("/other", "x")}), "run", func(_, path string) error {
+	_, err := h.ApplyWith(applytest.Leaves(of{applytest.FileGlyph(fileTool, "v1"), kit, with(packageTool)}, of{applytest.FileGlyph("/other", "x")}), "run", func(_, path string) error {
 		if dead = dead || path == "/other"; dead {
 			return unix.EIO
 		}
@@ -323,7 +323,7 @@ func TestALeafThatSettledKeepsItsOrderThoughTheRunDies(t *testing.T) {
 		t.Fatal("the run did not die")
 	}
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Print(t)); diff != "" {
+	if diff := applytest.Compare(found, h.Print(t)); diff != "" {
 		t.Errorf("destroy left another host:\n%s", diff)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -18,13 +18,13 @@ import (
 // An orderHost is a host on which the undo of each command looks whether all is there that stood before the
 // command in the scroll that was applied last.
 type orderHost struct {
-	*ProgramHost
+	*applytest.ProgramHost
 	last   []scrolls.Key // of the scroll that was applied last
 	missed []string
 }
 
 func newOrderHost(t *rapid.T) *orderHost {
-	h := &orderHost{ProgramHost: ProgramsAt(NewTempHost(t))}
+	h := &orderHost{ProgramHost: applytest.ProgramsAt(applytest.NewTempHost(t))}
 	arrange := h.Arrange
 	h.Arrange = func(host *theHost.Host) {
 		arrange(host)
@@ -62,12 +62,12 @@ func drawOrder(t *rapid.T) *scrolls.Scroll {
 	names := rapid.Permutation([]string{"a", "b", "c", "d", "e", "f"}).Draw(t, "order")
 	leaves := []*scrolls.Leaf{}
 	for _, path := range rapid.Permutation([]string{"one", "two", "three"}).Draw(t, "leaves") {
-		leaf := LeafOf(path)
+		leaf := applytest.LeafOf(path)
 		count := min(len(names), rapid.IntRange(0, 4).Draw(t, "glyphs"))
 		for _, name := range names[:count] {
-			g := Command(name, "run", "put /"+name+" x", "undo", "take /"+name)
+			g := applytest.Command(name, "run", "put /"+name+" x", "undo", "take /"+name)
 			if name < "d" {
-				g = FileGlyph("/"+name, rapid.SampledFrom([]string{"x", "y"}).Draw(t, name))
+				g = applytest.FileGlyph("/"+name, rapid.SampledFrom([]string{"x", "y"}).Draw(t, name))
 			}
 			g.Leaf = path
 			leaf.Glyphs = append(leaf.Glyphs, g)
@@ -79,13 +79,13 @@ func drawOrder(t *rapid.T) *scrolls.Scroll {
 	if len(leaves) == 0 {
 		return nil
 	}
-	return ScrollOf(leaves...)
+	return applytest.ScrollOf(leaves...)
 }
 
 // TestLawTheOrderOfUndoIsTheScrolls: after any scrolls, each glyph that goes is undone while all is still there that
 // stood before it in the last one, whatever changed since, and the plan tells that order.
 func TestLawTheOrderOfUndoIsTheScrolls(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		h := newOrderHost(t)
 		defer h.Remove()
 		for range rapid.IntRange(2, 5).Draw(t, "runs") {
@@ -98,7 +98,7 @@ func TestLawTheOrderOfUndoIsTheScrolls(t *testing.T) {
 
 // follows applies a scroll, and wants what goes to be undone in reverse of the last one's order.
 func (h *orderHost) follows(t *rapid.T, s *scrolls.Scroll) {
-	t.Logf("%s", Describe(s))
+	t.Logf("%s", applytest.Describe(s))
 	r := h.MustApply(t, s)
 	if len(h.missed) > 0 {
 		t.Fatalf("%s", strings.Join(h.missed, "\n"))

@@ -13,13 +13,13 @@ import (
 	"golem/plan/unchanged"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // openHost opens the host for one more run.
-func openHost(h *TempHost, t Tester) *host.Host {
+func openHost(h *applytest.TempHost, t applytest.Tester) *host.Host {
 	own, err := host.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func openHost(h *TempHost, t Tester) *host.Host {
 }
 
 // remember applies a scroll that is in force, and returns what tells whether a later run would remember that there was nothing to do.
-func remember(h *TempHost, t Tester, s *scrolls.Scroll) (recalls func() bool) {
+func remember(h *applytest.TempHost, t applytest.Tester, s *scrolls.Scroll) (recalls func() bool) {
 	time.Sleep(30 * time.Millisecond) // what changed just now is not remembered
 	own := openHost(h, t)
 	defer own.Close()
@@ -47,7 +47,7 @@ func remember(h *TempHost, t Tester, s *scrolls.Scroll) (recalls func() bool) {
 	}
 	text, ok := report.Plan.Nothing()
 	if !ok {
-		t.Fatalf("a plan with nothing to do cannot be remembered:\n%s", PlanText(t, report.Plan))
+		t.Fatalf("a plan with nothing to do cannot be remembered:\n%s", applytest.PlanText(t, report.Plan))
 	}
 	m.Plan = text
 	file := filepath.Join(h.Dir, "journal/planroom.db.unchanged/law")
@@ -69,7 +69,7 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 		what string
 		does func() error
 	}
-	notices := func(t *testing.T, h *TempHost, s *scrolls.Scroll, edits ...edit) {
+	notices := func(t *testing.T, h *applytest.TempHost, s *scrolls.Scroll, edits ...edit) {
 		t.Helper()
 		for _, e := range edits {
 			h.MustApply(t, s)
@@ -82,13 +82,13 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 			}
 			remembers := recalls()
 			if report := h.MustApply(t, s); remembers && !report.Plan.Empty() {
-				t.Errorf("%s: golem remembers that there is nothing to do, and there is:\n%s", e.what, PlanText(t, report.Plan))
+				t.Errorf("%s: golem remembers that there is nothing to do, and there is:\n%s", e.what, applytest.PlanText(t, report.Plan))
 			}
 		}
 	}
 	t.Run("units", func(t *testing.T) {
-		h := NewUnitHost(t)
-		s := ScrollOf(LeafOf("units", Glyph("service", scrolls.Attrs{"unit": "web.service", "state": "running", "enabled": true})))
+		h := applytest.NewUnitHost(t)
+		s := applytest.ScrollOf(applytest.LeafOf("units", applytest.Glyph("service", scrolls.Attrs{"unit": "web.service", "state": "running", "enabled": true})))
 		ctl := func(args ...string) func() error { return func() error { h.Ctl(args...); return nil } }
 		notices(t, h.TempHost, s,
 			edit{"a unit stops", ctl("stop", "web.service")},
@@ -97,10 +97,10 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 			edit{"another unit starts", ctl("start", "plain.service")})
 	})
 	t.Run("packages", func(t *testing.T) {
-		h := NewPkgHost(t)
+		h := applytest.NewPkgHost(t)
 		t.Cleanup(h.Remove)
 		h.Machine.Archive = []*fake.Package{{Name: "web", Version: "1.0", Arch: "all", Depends: "lib"}, {Name: "lib", Version: "1.0", Arch: "all"}, {Name: "other", Version: "1.0", Arch: "all"}}
-		s := ScrollOf(LeafOf("packages", Glyph("apt", scrolls.Attrs{"name": "web"})))
+		s := applytest.ScrollOf(applytest.LeafOf("packages", applytest.Glyph("apt", scrolls.Attrs{"name": "web"})))
 		run := func(argv ...string) func() error {
 			return func() error { _, err := h.Machine.Run(argv, ""); return err }
 		}
@@ -113,9 +113,9 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 		if os.Geteuid() != 0 {
 			t.Skip("only root gives files to others")
 		}
-		h := NewUserHost(t)
+		h := applytest.NewUserHost(t)
 		t.Cleanup(h.Remove)
-		s := ScrollOf(LeafOf("users", Glyph("group", scrolls.Attrs{"name": "crew"}), Glyph("user", scrolls.Attrs{"name": "ada", "shell": "/bin/sh"})))
+		s := applytest.ScrollOf(applytest.LeafOf("users", applytest.Glyph("group", scrolls.Attrs{"name": "crew"}), applytest.Glyph("user", scrolls.Attrs{"name": "ada", "shell": "/bin/sh"})))
 		run := func(argv ...string) func() error {
 			return func() error { _, _, err := h.Accounts.Run(argv...); return err }
 		}

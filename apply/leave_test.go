@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/reconcilers"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -33,10 +33,10 @@ func leave(s *scrolls.Scroll, pick func(*scrolls.Glyph) bool) *scrolls.Scroll {
 // TestLawLeave: what is left as it is when it goes stays to the last byte, and nothing of
 // it stays in the journal.
 func TestLawLeave(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := DrawHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.DrawHost(t)
 		defer h.Remove()
-		s := DrawScroll(t, "law", Everything)
+		s := applytest.DrawScroll(t, "law", applytest.Everything)
 		if h.RunChecked(t, s, "law") {
 			return
 		}
@@ -49,7 +49,7 @@ func TestLawLeave(t *testing.T) {
 		if h.RunChecked(t, nil, "law") {
 			t.Fatal("destroy was refused")
 		}
-		if diff := Compare(applied, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(applied, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("what was to be left is not as it was:\n%s", diff)
 		}
 		h.Settled(t, nil, "law")
@@ -60,22 +60,22 @@ func TestLawLeave(t *testing.T) {
 // is refused before anything is touched; and a host on which nothing that lies beneath
 // something else is left comes back where nothing was left.
 func TestLawLeaveSome(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := DrawHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.DrawHost(t)
 		defer h.Remove()
-		s := leave(DrawScroll(t, "law", Everything), func(*scrolls.Glyph) bool { return rapid.IntRange(0, 2).Draw(t, "leave") == 0 })
+		s := leave(applytest.DrawScroll(t, "law", applytest.Everything), func(*scrolls.Glyph) bool { return rapid.IntRange(0, 2).Draw(t, "leave") == 0 })
 		if h.RunChecked(t, s, "law") {
 			return
 		}
-		next, before := DrawScroll(t, "law", Everything), h.Fingerprint(t, true)
+		next, before := applytest.DrawScroll(t, "law", applytest.Everything), h.Fingerprint(t, true)
 		var under *reconcilers.LeaveError
 		switch r, err := h.Apply(next, "law"); {
 		case errors.As(err, &under):
-			if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 			}
 		case err == nil && r.Partial():
-			t.Fatalf("apply %s: %s: %+v", Describe(next), r.Outcome, Failures(r))
+			t.Fatalf("apply %s: %s: %+v", applytest.Describe(next), r.Outcome, applytest.Failures(r))
 		case err == nil:
 			h.Settled(t, next, "law")
 		}
@@ -84,12 +84,12 @@ func TestLawLeaveSome(t *testing.T) {
 }
 
 func TestAnEditThatIsToBeLeftGoesFromAFileThatStaysDeclared(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/other": ""})
-	h.MustApply(t, leave(ScrollOf(LeafOf("one", FileGlyph("/etc/f", "a\n"), LineGlyph("/etc/f", "b"))), func(g *scrolls.Glyph) bool { return g.Kind == "line" }))
-	s := ScrollOf(LeafOf("one", FileGlyph("/etc/f", "a\n")))
+	h := applytest.HostWith(t, map[string]string{"/etc/other": ""})
+	h.MustApply(t, leave(applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/f", "a\n"), applytest.LineGlyph("/etc/f", "b"))), func(g *scrolls.Glyph) bool { return g.Kind == "line" }))
+	s := applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/f", "a\n")))
 	h.MustApply(t, s)
 	h.Content(t, "/etc/f", "a\n")
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
-		t.Errorf("there is more to do: %s", Changes(r))
+		t.Errorf("there is more to do: %s", applytest.Changes(r))
 	}
 }

@@ -3,17 +3,17 @@ package apply_test
 import (
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestAMonitorFailsARunOnlyIfItPassedBefore(t *testing.T) {
 	h := newShopHost(t)
 	passwords := func(ofApp, ofDatabase string) *scrolls.Scroll {
-		app, check := LeafOf("app", FileGlyph("/etc/app", ofApp)), CommandCheck("site")
+		app, check := applytest.LeafOf("app", applytest.FileGlyph("/etc/app", ofApp)), applytest.CommandCheck("site")
 		check.Attrs["monitor"] = true
 		app.Checks, app.Policy.Retry.MaxAttempts = []*scrolls.Glyph{check}, 1
-		return onWorse("", app, LeafOf("db", FileGlyph("/etc/db", ofDatabase)))
+		return onWorse("", app, applytest.LeafOf("db", applytest.FileGlyph("/etc/db", ofDatabase)))
 	}
 	const settled = "app settled, db settled"
 	if r := h.run(passwords("a", "b"), settled); len(r.Plan.Checks) > 0 {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -12,7 +12,7 @@ import (
 // removed and installed.
 func TestMovedFromIsOneChange(t *testing.T) {
 	region := func(path, name, from string) *scrolls.Glyph {
-		g := Glyph("region", scrolls.Attrs{"path": path, "name": name, "content": "x"})
+		g := applytest.Glyph("region", scrolls.Attrs{"path": path, "name": name, "content": "x"})
 		g.MovedFrom = scrolls.Key(from)
 		return g
 	}
@@ -23,15 +23,15 @@ func TestMovedFromIsOneChange(t *testing.T) {
 		{"/etc/other", "a\n", "b\n# BEGIN golem new\nx\n# END golem new\n", "moves from /etc/hosts"},
 	} {
 		for _, leaf := range []string{"one", "two"} {
-			h := HostWith(t, map[string]string{"/etc/hosts": "a\n", "/etc/other": "b\n"})
+			h := applytest.HostWith(t, map[string]string{"/etc/hosts": "a\n", "/etc/other": "b\n"})
 			found := h.Fingerprint(t, true)
-			h.MustApply(t, ScrollOf(LeafOf("one", region("/etc/hosts", "old", ""), FileGlyph("/etc/x", ""))))
+			h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", region("/etc/hosts", "old", ""), applytest.FileGlyph("/etc/x", ""))))
 			next := func() *scrolls.Scroll {
 				moved := region(c.path, "new", "region:/etc/hosts:old")
 				if leaf == "one" {
-					return ScrollOf(LeafOf("one", moved, FileGlyph("/etc/x", "")))
+					return applytest.ScrollOf(applytest.LeafOf("one", moved, applytest.FileGlyph("/etc/x", "")))
 				}
-				return ScrollOf(LeafOf("one", FileGlyph("/etc/x", "")), LeafOf("two", moved))
+				return applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/x", "")), applytest.LeafOf("two", moved))
 			}
 			p := h.MustApply(t, next()).Plan
 			var told []string
@@ -52,7 +52,7 @@ func TestMovedFromIsOneChange(t *testing.T) {
 			}
 			h.CheckJournal(t)
 			h.MustApply(t, nil)
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("%s, leaf %s: destroy does not give the host back:\n%s", c.path, leaf, diff)
 			}
 		}
@@ -62,15 +62,15 @@ func TestMovedFromIsOneChange(t *testing.T) {
 // TestARollbackTakesARenamingBackAsOneChange: a command that only got another name is not undone and run again, and a
 // region keeps its place among other people's lines.
 func TestARollbackTakesARenamingBackAsOneChange(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/etc/hosts", "a\n")
 	named := func(name, from string) *scrolls.Scroll {
-		run := Command(name, "run", "put /x one", "undo", "take /x")
-		block := Glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": name, "content": "x"})
+		run := applytest.Command(name, "run", "put /x one", "undo", "take /x")
+		block := applytest.Glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": name, "content": "x"})
 		if from != "" {
 			run.MovedFrom, block.MovedFrom = scrolls.Key("command:"+from), scrolls.Key("region:/etc/hosts:"+from)
 		}
-		return Once(run, block)
+		return applytest.Once(run, block)
 	}
 	h.MustApply(t, named("first", ""))
 	h.Did(t, "installed", "put /x one")
@@ -83,12 +83,12 @@ func TestARollbackTakesARenamingBackAsOneChange(t *testing.T) {
 		t.Errorf("the region is not where it was:\n%s", now)
 	}
 	if r := h.MustApply(t, named("first", "")); !r.Plan.Empty() {
-		t.Errorf("the next run finds something to do:\n%s", PlanText(t, r.Plan))
+		t.Errorf("the next run finds something to do:\n%s", applytest.PlanText(t, r.Plan))
 	}
 
 	// An old name that another glyph has by now stays with that one.
 	h.MustApply(t, named("second", "first"))
-	h.MustApply(t, Once(append(named("second", "").Leaves[0].Glyphs, Command("first", "run", "put /y one", "undo", "take /y"))...))
+	h.MustApply(t, applytest.Once(append(named("second", "").Leaves[0].Glyphs, applytest.Command("first", "run", "put /y one", "undo", "take /y"))...))
 	h.Did(t, "another by the old name", "put /y one")
 	mustGoBack(h.TempHost, t, 1)
 	h.MustApply(t, nil)

@@ -10,7 +10,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -23,16 +23,16 @@ func needing(leaf *scrolls.Leaf, needs ...string) *scrolls.Leaf {
 // A leaf whose need failed is left as it is, with all that needs it in turn. The next run catches up, and so does one
 // that rolls back to it.
 func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/app": "old"})
+	h := applytest.HostWith(t, map[string]string{"/etc/app": "old"})
 	s := func(text string) *scrolls.Scroll {
-		return ScrollOf(LeafOf("code", FileGlyph("/etc/code", text)), needing(LeafOf("app", FileGlyph("/etc/app", text)), "code"),
-			needing(LeafOf("same", FileGlyph("/etc/same", "")), "code"), needing(LeafOf("jobs", FileGlyph("/etc/jobs", text)), "same"),
-			LeafOf("other", FileGlyph("/etc/other", text)))
+		return applytest.ScrollOf(applytest.LeafOf("code", applytest.FileGlyph("/etc/code", text)), needing(applytest.LeafOf("app", applytest.FileGlyph("/etc/app", text)), "code"),
+			needing(applytest.LeafOf("same", applytest.FileGlyph("/etc/same", "")), "code"), needing(applytest.LeafOf("jobs", applytest.FileGlyph("/etc/jobs", text)), "same"),
+			applytest.LeafOf("other", applytest.FileGlyph("/etc/other", text)))
 	}
 	h.MustApply(t, s("one"))
 	report, err := h.ApplyWith(s("two"), "run", failsAt("/etc/code", unix.ENOSPC))
 	if err != nil || report.Outcome != "partial" {
-		t.Fatalf("%v %s: %+v", err, report.Outcome, Failures(report))
+		t.Fatalf("%v %s: %+v", err, report.Outcome, applytest.Failures(report))
 	}
 	for leaf, want := range map[string]string{"code": "rolled_back", "app": "skipped", "same": "settled", "jobs": "skipped", "other": "settled"} {
 		r := leafOfReport(report, leaf)
@@ -54,14 +54,14 @@ func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := PlanText(t, p); !strings.Contains(text, "\napp (needs code)\n") {
+	if text := applytest.PlanText(t, p); !strings.Contains(text, "\napp (needs code)\n") {
 		t.Errorf("it plans\n%s", text)
 	}
 	h.MustApply(t, s("two"))
 	h.Content(t, "/etc/app", "two")
 	back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}
 	if report, err = h.ApplyAs(t.Context(), back, failsAt("/etc/code", unix.ENOSPC)); err != nil || leafOfReport(report, "app").Outcome != apply.Skipped {
-		t.Errorf("a rollback: %v %+v", err, Failures(report))
+		t.Errorf("a rollback: %v %+v", err, applytest.Failures(report))
 	}
 	h.Content(t, "/etc/app", "two")
 }
@@ -69,14 +69,14 @@ func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
 // What a leaf removes goes before the turn of the leaf that it needs. It comes back if that one fails, also where the
 // leaf's policy would keep it.
 func TestWhatALeafRemovedComesBackWhereItsNeedFailed(t *testing.T) {
-	h := HostWith(t, nil)
-	h.MustApply(t, ScrollOf(LeafOf("code", FileGlyph("/etc/goes", ""), FileGlyph("/etc/code", "")), LeafOf("app", FileGlyph("/etc/app", ""), FileGlyph("/etc/old", "old"))))
-	app := needing(LeafOf("app", FileGlyph("/etc/app", "")), "code")
+	h := applytest.HostWith(t, nil)
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("code", applytest.FileGlyph("/etc/goes", ""), applytest.FileGlyph("/etc/code", "")), applytest.LeafOf("app", applytest.FileGlyph("/etc/app", ""), applytest.FileGlyph("/etc/old", "old"))))
+	app := needing(applytest.LeafOf("app", applytest.FileGlyph("/etc/app", "")), "code")
 	app.Policy.OnExhaust = "keep"
-	s := ScrollOf(LeafOf("code", FileGlyph("/etc/code", "new")), app)
+	s := applytest.ScrollOf(applytest.LeafOf("code", applytest.FileGlyph("/etc/code", "new")), app)
 	report, err := h.ApplyWith(s, "run", failsAt("/etc/code", unix.ENOSPC))
 	if err != nil || leafOfReport(report, "app").Outcome != apply.RolledBack {
-		t.Fatalf("%v: %+v", err, Failures(report))
+		t.Fatalf("%v: %+v", err, applytest.Failures(report))
 	}
 	h.Content(t, "/etc/old", "old")
 	h.MustApply(t, s)
@@ -87,15 +87,15 @@ func TestWhatALeafRemovedComesBackWhereItsNeedFailed(t *testing.T) {
 
 // A leaf that cannot be planned now is left out with those that need it.
 func TestWhatNeedsALeafThatCannotBePlannedIsLeftOutToo(t *testing.T) {
-	h := AptHost(t, []*fake.Package{Pkg("there", "1.0")}, "there=1.0!")
-	h.Machine.Next = []*fake.Package{Pkg("there", "1.0"), Pkg("new", "1.0")}
+	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("there", "1.0")}, "there=1.0!")
+	h.Machine.Next = []*fake.Package{applytest.Pkg("there", "1.0"), applytest.Pkg("new", "1.0")}
 	h.Machine.Unreachable = true
 	s := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("code", Glyph("apt", scrolls.Attrs{"name": "new"})), needing(LeafOf("app", FileGlyph("/etc/app", "x")), "code"), LeafOf("files", FileGlyph("/etc/files", "x")))
+		return applytest.ScrollOf(applytest.LeafOf("code", applytest.Glyph("apt", scrolls.Attrs{"name": "new"})), needing(applytest.LeafOf("app", applytest.FileGlyph("/etc/app", "x")), "code"), applytest.LeafOf("files", applytest.FileGlyph("/etc/files", "x")))
 	}
 	report, err := h.Apply(s(), "run")
 	if err != nil || leafOfReport(report, "app").Outcome != apply.Skipped || leafOfReport(report, "files").Outcome != apply.Settled {
-		t.Fatalf("%v: %+v", err, Failures(report))
+		t.Fatalf("%v: %+v", err, applytest.Failures(report))
 	}
 	if why := leafOfReport(report, "app").Failures[0].Message; why != "it needs code, which cannot be planned now" {
 		t.Errorf("it says %q", why)

@@ -11,14 +11,14 @@ import (
 
 	"golem/apply"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // While a host starts, an image that cannot be pulled for want of a network is no failure: the run waits, and says so once. On a
 // host that runs, it is one.
 func TestAHostThatStartsMayGetItsNetworkLater(t *testing.T) {
 	for _, state := range []string{"starting", "running"} {
-		h := NewPodHost(t)
+		h := applytest.NewPodHost(t)
 		arrange, pulls := h.Arrange, 0
 		h.Arrange = func(host *theHost.Host) {
 			arrange(host)
@@ -47,12 +47,12 @@ func TestAHostThatStartsMayGetItsNetworkLater(t *testing.T) {
 				waits = append(waits, ev.Message)
 			}
 		}
-		r, err := h.ApplyAs(context.Background(), apply.Options{Scroll: ScrollOf(LeafOf("one", Container("web", "app:3"))), Lineage: "run", Tell: tell}, nil)
+		r, err := h.ApplyAs(context.Background(), apply.Options{Scroll: applytest.ScrollOf(applytest.LeafOf("one", applytest.Container("web", "app:3"))), Lineage: "run", Tell: tell}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if starts := state == "starting"; r.Partial() == starts || (len(waits) == 1) != starts {
-			t.Errorf("on a host that is %s: %v, and it said %q", state, Failures(r), waits)
+			t.Errorf("on a host that is %s: %v, and it said %q", state, applytest.Failures(r), waits)
 		}
 	}
 }

@@ -10,14 +10,14 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // unfetched applies a leaf of a file and two packages, one of which cannot be fetched until
 // golem has waited so many times; -1: for ever.
-func unfetched(t *testing.T, waits int, change func(*PkgHost)) (*PkgHost, *apply.Report, []apply.Event) {
-	h := NewPkgHost(t)
+func unfetched(t *testing.T, waits int, change func(*applytest.PkgHost)) (*applytest.PkgHost, *apply.Report, []apply.Event) {
+	h := applytest.NewPkgHost(t)
 	t.Cleanup(h.Remove)
 	h.Machine.Archive = []*fake.Package{{Name: "aa", Version: "1.0", Arch: "all"}, {Name: "bb", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/bb": "shipped\n"}}}
 	h.Machine.Unreachable = true
@@ -25,7 +25,7 @@ func unfetched(t *testing.T, waits int, change func(*PkgHost)) (*PkgHost, *apply
 		change(h)
 	}
 	h.Arrange = func(host *host.Host) {
-		RunByApt(host, h.Machine)
+		applytest.RunByApt(host, h.Machine)
 		host.Sleep = func(ctx context.Context, _ time.Duration) error {
 			if waits--; waits == 0 {
 				h.Machine.Unreachable = false
@@ -33,10 +33,10 @@ func unfetched(t *testing.T, waits int, change func(*PkgHost)) (*PkgHost, *apply
 			return ctx.Err()
 		}
 	}
-	leaf := LeafOf("a", FileGlyph("/etc/first", "first\n"), Glyph("apt", scrolls.Attrs{"name": "aa"}), Glyph("apt", scrolls.Attrs{"name": "bb"}))
+	leaf := applytest.LeafOf("a", applytest.FileGlyph("/etc/first", "first\n"), applytest.Glyph("apt", scrolls.Attrs{"name": "aa"}), applytest.Glyph("apt", scrolls.Attrs{"name": "bb"}))
 	leaf.Policy.Retry.MaxAttempts = 3
 	var events []apply.Event
-	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: ScrollOf(leaf), Lineage: "run", Tell: func(ev apply.Event) { events = append(events, ev) }}, nil)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: applytest.ScrollOf(leaf), Lineage: "run", Tell: func(ev apply.Event) { events = append(events, ev) }}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func retriesOf(events []apply.Event) (all []string) {
 func TestWhatCannotBeFetchedYetIsTriedAgain(t *testing.T) {
 	h, report, events := unfetched(t, 2, nil)
 	if report.Partial() || report.Leaves[0].Attempts != 3 {
-		t.Fatalf("%s, %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, Failures(report))
+		t.Fatalf("%s, %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, applytest.Failures(report))
 	}
 	if got := strings.Join(retriesOf(events), ", "); got != "apt:aa 1, apt:aa 2" {
 		t.Errorf("retries: %s", got)
@@ -72,7 +72,7 @@ func TestWhatCannotBeFetchedYetIsTriedAgain(t *testing.T) {
 func TestTheTriesBeforeTheIntentCount(t *testing.T) {
 	for name, waits := range map[string]int{"never fetched": -1, "fetched, and broken": 1} {
 		t.Run(name, func(t *testing.T) {
-			h, report, events := unfetched(t, waits, func(h *PkgHost) { h.Machine.Archive[0].FailsToConfigure = true })
+			h, report, events := unfetched(t, waits, func(h *applytest.PkgHost) { h.Machine.Archive[0].FailsToConfigure = true })
 			leaf := report.Leaves[0]
 			if leaf.Outcome != apply.RolledBack || leaf.Attempts != 3 || len(retriesOf(events)) != 2 {
 				t.Errorf("%s after %d attempts, told %v", leaf.Outcome, leaf.Attempts, retriesOf(events))

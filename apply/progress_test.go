@@ -12,7 +12,7 @@ import (
 
 	"golem/apply"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -21,8 +21,8 @@ import (
 // run was ever at.
 func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, at []apply.Activity) {
 	t.Helper()
-	h := HostWith(t, nil)
-	check := CommandCheck("/usr/bin/probe", "--quiet", "the-door")
+	h := applytest.HostWith(t, nil)
+	check := applytest.CommandCheck("/usr/bin/probe", "--quiet", "the-door")
 	if secret {
 		check.Secret = []string{"run"}
 	}
@@ -33,12 +33,12 @@ func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, a
 				return theHost.Output{}, nil
 			}
 		}
-		leaf := LeafOf("slow", FileGlyph("/etc/a", "a"))
+		leaf := applytest.LeafOf("slow", applytest.FileGlyph("/etc/a", "a"))
 		leaf.Checks = []*scrolls.Glyph{check}
 		check.Leaf = "slow"
 		var mu sync.Mutex
 		report, err := h.ApplyAs(context.Background(), apply.Options{
-			Scroll: ScrollOf(leaf), Lineage: "run",
+			Scroll: applytest.ScrollOf(leaf), Lineage: "run",
 			Tell: func(ev apply.Event) {
 				if ev.Type == "alive" {
 					signs = append(signs, fmt.Sprintf("%g %s %s", ev.Elapsed, ev.Leaf, ev.Message))

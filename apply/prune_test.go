@@ -16,13 +16,13 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // withJournal gives the host's journal to do.
-func withJournal(h *TempHost, t Tester, do func(*state.Journal) error) error {
+func withJournal(h *applytest.TempHost, t applytest.Tester, do func(*state.Journal) error) error {
 	j, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func withJournal(h *TempHost, t Tester, do func(*state.Journal) error) error {
 	return err
 }
 
-func mustPrune(h *TempHost, t Tester, before time.Time) *apply.Pruned {
+func mustPrune(h *applytest.TempHost, t applytest.Tester, before time.Time) *apply.Pruned {
 	var did *apply.Pruned
 	err := withJournal(h, t, func(j *state.Journal) (err error) {
 		did, err = apply.Prune(j, before, 1)
@@ -47,7 +47,7 @@ func mustPrune(h *TempHost, t Tester, before time.Time) *apply.Pruned {
 }
 
 // revisionNumbers are those of a lineage's revisions that there are.
-func revisionNumbers(h *TempHost, t Tester, lineage string) []int {
+func revisionNumbers(h *applytest.TempHost, t applytest.Tester, lineage string) []int {
 	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)
@@ -64,14 +64,14 @@ func revisionNumbers(h *TempHost, t Tester, lineage string) []int {
 // TestLawPrune: pruning changes nothing that is in force; a revision that is left can be
 // gone back to as without it; and destroy gives the host back.
 func TestLawPrune(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h, twin := TwinsOf(t, DrawTree(t))
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h, twin := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer h.Remove()
 		defer twin.Remove()
 		found := h.Fingerprint(t, true)
 		moments := []time.Time{time.Now()}
 		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
-			s := DrawScroll(t, "law", Everything)
+			s := applytest.DrawScroll(t, "law", applytest.Everything)
 			h.RunChecked(t, s, "law")
 			twin.RunChecked(t, s, "law")
 			time.Sleep(time.Millisecond)
@@ -83,7 +83,7 @@ func TestLawPrune(t *testing.T) {
 		if !reflect.DeepEqual(was.Applied, is.Applied) || !reflect.DeepEqual(was.Records, is.Records) || !reflect.DeepEqual(was.Ledger, is.Ledger) {
 			t.Fatalf("in force was\n%+v\nand is\n%+v", was.Applied, is.Applied)
 		}
-		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("pruning changed the host:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -91,12 +91,12 @@ func TestLawPrune(t *testing.T) {
 			to := rapid.SampledFrom(numbers).Draw(t, "back to")
 			backTo(h, t, to)
 			backTo(twin, t, to)
-			if diff := Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
+			if diff := applytest.Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("back to %d of %v it ends elsewhere:\n%s", to, numbers, diff)
 			}
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		mustPrune(h, t, time.Now())
@@ -108,8 +108,8 @@ func TestLawPrune(t *testing.T) {
 // stranger's edits in between, each run ends where it ends without pruning; what golem kept
 // stays kept; and undeclaring gives back the very same, in whatever order.
 func TestLawPruneBetweenRuns(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h, twin := TwinsOf(t, DrawTree(t))
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h, twin := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer h.Remove()
 		defer twin.Remove()
 		names := []string{"even", "odd"}
@@ -118,13 +118,13 @@ func TestLawPruneBetweenRuns(t *testing.T) {
 			if h.RunChecked(t, s, names[who]) != twin.RunChecked(t, s, names[who]) {
 				t.Fatalf("it is refused on one of the two alone")
 			}
-			if diff := Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
+			if diff := applytest.Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("with pruning it ends elsewhere:\n%s", diff)
 			}
 		}
 		for i := range rapid.IntRange(2, 5).Draw(t, "runs") {
 			who := rapid.IntRange(0, 1).Draw(t, "lineage")
-			both(DrawScroll(t, names[who], func(i int) bool { return i%2 == who }), who)
+			both(applytest.DrawScroll(t, names[who], func(i int) bool { return i%2 == who }), who)
 			if rapid.Bool().Draw(t, "stranger") {
 				text := []byte(fmt.Sprintf("by hand %d\n", i))
 				name := rapid.SampledFrom(filesIn(t, h)).Draw(t, "file")
@@ -154,7 +154,7 @@ func TestLawPruneBetweenRuns(t *testing.T) {
 }
 
 // filesIn are the regular files beneath a host's root; of none, one that is made.
-func filesIn(t *rapid.T, h *TempHost) []string {
+func filesIn(t *rapid.T, h *applytest.TempHost) []string {
 	var names []string
 	err := filepath.WalkDir(h.RootDir, func(path string, d os.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
@@ -178,7 +178,7 @@ func appendTo(path string, text []byte) error {
 }
 
 // backTo rolls back. What is in the way of that is in the way of any.
-func backTo(h *TempHost, t *rapid.T, to int) {
+func backTo(h *applytest.TempHost, t *rapid.T, to int) {
 	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "law", Back: &apply.Back{To: to}}, nil)
 	if err != nil && !errors.As(err, new(*scrolls.Diagnostics)) {
 		t.Fatalf("back to %d: %v", to, err)
@@ -187,13 +187,13 @@ func backTo(h *TempHost, t *rapid.T, to int) {
 
 // After pruning, what cannot be gone back to is told so, and the rest can.
 func TestRollbackKnowsWhatWasPruned(t *testing.T) {
-	h := HostWith(t, nil)
+	h := applytest.HostWith(t, nil)
 	var moments []time.Time
 	for _, text := range []string{"one", "two", "three", "four"} {
 		time.Sleep(2 * time.Millisecond)
 		moments = append(moments, time.Now())
 		time.Sleep(2 * time.Millisecond)
-		h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", text))))
+		h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", text))))
 	}
 	if did := mustPrune(h, t, moments[3]); did.Revisions != 2 {
 		t.Errorf("it dropped %+v", *did.Pruned)
@@ -216,9 +216,9 @@ func TestRollbackKnowsWhatWasPruned(t *testing.T) {
 
 // Nothing is arranged while a run is to be settled.
 func TestArrangingWaitsForWhatIsUnsettled(t *testing.T) {
-	h := HostWith(t, nil)
-	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "a"))))
-	diesIn(h, t, ScrollOf(LeafOf("x", FileGlyph("/etc/x", "x"))))
+	h := applytest.HostWith(t, nil)
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "a"))))
+	diesIn(h, t, applytest.ScrollOf(applytest.LeafOf("x", applytest.FileGlyph("/etc/x", "x"))))
 	for name, do := range map[string]func(*state.Journal) error{
 		"prune":  func(j *state.Journal) error { _, err := apply.Prune(j, time.Now(), 1); return err },
 		"rename": func(j *state.Journal) error { return apply.Rename(j, "run", "other") },
@@ -238,11 +238,11 @@ func TestArrangingWaitsForWhatIsUnsettled(t *testing.T) {
 // it made due; both say so, and each undoes its own.
 func TestAKeyMovesToAnotherLineage(t *testing.T) {
 	line := func(text string) *scrolls.Glyph {
-		return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
+		return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
 	}
-	h := HostWith(t, map[string]string{"/etc/hosts": "found\n", "/etc/a": "found a"})
+	h := applytest.HostWith(t, map[string]string{"/etc/hosts": "found\n", "/etc/a": "found a"})
 	found := h.Fingerprint(t, true)
-	h.MustApply(t, ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a"), line("one"), line("two"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("base", applytest.FileGlyph("/etc/a", "a"), line("one"), line("two"))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/hosts:one"} {
 		err := withJournal(h, t, func(j *state.Journal) error {
 			moved, err := apply.Move(apply.Options{Journal: j, Run: state.Run{Command: "state move"}}, key, "other")
@@ -259,12 +259,12 @@ func TestAKeyMovesToAnotherLineage(t *testing.T) {
 	if got := strings.Join(declaredKeys(h, t, "other"), "; "); !strings.Contains(got, "file:/etc/a") || !strings.Contains(got, "line:/etc/hosts:one") {
 		t.Errorf("other declares %s", got)
 	}
-	if report := h.MustApply(t, ScrollOf(LeafOf("base", line("two")))); !report.Plan.Empty() {
-		t.Errorf("run has something to do: %s", Changes(report))
+	if report := h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("base", line("two")))); !report.Plan.Empty() {
+		t.Errorf("run has something to do: %s", applytest.Changes(report))
 	}
-	other := ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a"), line("one")))
+	other := applytest.ScrollOf(applytest.LeafOf("base", applytest.FileGlyph("/etc/a", "a"), line("one")))
 	if report, err := h.Apply(other, "other"); err != nil || !report.Plan.Empty() {
-		t.Errorf("other has something to do: %v %s", err, Changes(report))
+		t.Errorf("other has something to do: %v %s", err, applytest.Changes(report))
 	}
 	if _, err := h.Apply(nil, "run"); err != nil || h.ReadFile(t, "/etc/hosts") != "found\none\n" || h.ReadFile(t, "/etc/a") != "a" {
 		t.Errorf("without run: %v, hosts %q", err, h.ReadFile(t, "/etc/hosts"))
@@ -272,15 +272,15 @@ func TestAKeyMovesToAnotherLineage(t *testing.T) {
 	if _, err := h.Apply(nil, "other"); err != nil {
 		t.Fatal(err)
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 }
 
 // A file and the edits on it are one lineage's: neither moves alone.
 func TestAFileAndItsEditsMoveTogetherOrNotAtAll(t *testing.T) {
-	h := HostWith(t, nil)
-	h.MustApply(t, ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a\n"), Glyph("line", scrolls.Attrs{"path": "/etc/a", "line": "one"}))))
+	h := applytest.HostWith(t, nil)
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("base", applytest.FileGlyph("/etc/a", "a\n"), applytest.Glyph("line", scrolls.Attrs{"path": "/etc/a", "line": "one"}))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/a:one"} {
 		err := withJournal(h, t, func(j *state.Journal) error {
 			_, err := apply.Move(apply.Options{Journal: j}, key, "other")
@@ -294,17 +294,17 @@ func TestAFileAndItsEditsMoveTogetherOrNotAtAll(t *testing.T) {
 
 // What a run could not undo does not keep the history from being pruned, and can still be undone after that.
 func TestPruneKeepsWhatAnOwedUndoNeeds(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/hosts": "found\n"})
+	h := applytest.HostWith(t, map[string]string{"/etc/hosts": "found\n"})
 	found := h.Fingerprint(t, true)
 	for _, text := range []string{"one", "two", "three"} {
-		h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", text), FileGlyph("/etc/hosts", text))))
+		h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", text), applytest.FileGlyph("/etc/hosts", text))))
 	}
 	stuck, _ := sticks(h, 100, unix.EPERM)
 	leaf := failsAfter("/etc/x")
-	if _, err := h.ApplyWith(ScrollOf(leaf), "other", stuck); err != nil || len(h.Snapshot(t).Owed) == 0 {
+	if _, err := h.ApplyWith(applytest.ScrollOf(leaf), "other", stuck); err != nil || len(h.Snapshot(t).Owed) == 0 {
 		t.Fatalf("nothing is owed: %v", err)
 	}
-	if _, err := h.ApplyWith(ScrollOf(LeafOf("a", FileGlyph("/etc/a", "four"))), "run", stuck); err != nil {
+	if _, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "four"))), "run", stuck); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(2 * time.Millisecond)
@@ -320,10 +320,10 @@ func TestPruneKeepsWhatAnOwedUndoNeeds(t *testing.T) {
 	}
 	for _, lineage := range []string{"other", "run"} {
 		if r, err := h.Apply(nil, lineage); err != nil || r.Partial() {
-			t.Fatalf("destroy %s: %v %v", lineage, err, Failures(r))
+			t.Fatalf("destroy %s: %v %v", lineage, err, applytest.Failures(r))
 		}
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 	if did := mustPrune(h, t, time.Now()); did.Owed != 0 {

@@ -12,7 +12,7 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
 )
@@ -61,7 +61,7 @@ var races = []struct {
 }
 
 func racedScroll(content string) *scrolls.Scroll {
-	return ScrollOf(LeafOf("a", FileGlyph(racedPath, content)))
+	return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph(racedPath, content)))
 }
 
 // TestRaceLosesNothing lets a stranger act on a path right before golem's system call,
@@ -86,7 +86,7 @@ func TestRaceLosesNothing(t *testing.T) {
 					if race.found != "" {
 						files[racedPath] = race.found
 					}
-					h := HostWith(t, files)
+					h := applytest.HostWith(t, files)
 					if race.twin {
 						if err := os.Link(h.RootDir+racedPath, h.RootDir+racedPath+".twin"); err != nil {
 							t.Fatal(err)
@@ -108,7 +108,7 @@ func TestRaceLosesNothing(t *testing.T) {
 
 // runRaced runs a scroll with a stranger who acts right before a call; the next call
 // named after, if any, then fails.
-func runRaced(h *TempHost, t *testing.T, s *scrolls.Scroll, op string, does func(string) error, after string) {
+func runRaced(h *applytest.TempHost, t *testing.T, s *scrolls.Scroll, op string, does func(string) error, after string) {
 	acted, failed := false, false
 	report, err := h.ApplyWith(s, "run", func(now, path string) error {
 		switch {
@@ -124,12 +124,12 @@ func runRaced(h *TempHost, t *testing.T, s *scrolls.Scroll, op string, does func
 		return nil
 	})
 	if !acted {
-		t.Fatalf("golem never came to %s: %v %+v", op, err, Failures(report))
+		t.Fatalf("golem never came to %s: %v %+v", op, err, applytest.Failures(report))
 	}
 }
 
 // hostHolds fails unless a text is on the host, under a name that is not golem's, or kept.
-func hostHolds(h *TempHost, t *testing.T, text string) {
+func hostHolds(h *applytest.TempHost, t *testing.T, text string) {
 	err := filepath.WalkDir(h.RootDir, func(p string, d os.DirEntry, err error) error {
 		if err != nil || strings.HasPrefix(d.Name(), ".golem-") {
 			return err
@@ -156,10 +156,10 @@ var errFound = errors.New("found")
 
 // aftermath fails unless golem can go on after a race: the next destroy settles, and
 // with nothing left behind.
-func aftermath(h *TempHost, t *testing.T, stranger string) {
+func aftermath(h *applytest.TempHost, t *testing.T, stranger string) {
 	report, err := h.Apply(nil, "run")
 	if err != nil || report.Partial() {
-		t.Fatalf("the next run does not settle: %v %+v", err, Failures(report))
+		t.Fatalf("the next run does not settle: %v %+v", err, applytest.Failures(report))
 	}
 	if stranger != "Removes" {
 		hostHolds(h, t, token)
@@ -171,31 +171,31 @@ func aftermath(h *TempHost, t *testing.T, stranger string) {
 // TestHostMovedSinceThePlan: what a stranger did between the plan and the yes is fatal
 // for its leaf, stays as he left it, and is no sibling's concern.
 func TestHostMovedSinceThePlan(t *testing.T) {
-	at := func(h *TempHost, name string) string { return h.RootDir + name }
-	replace := func(h *TempHost, name string) error {
+	at := func(h *applytest.TempHost, name string) string { return h.RootDir + name }
+	replace := func(h *applytest.TempHost, name string) error {
 		return errors.Join(os.Remove(at(h, name)), os.Symlink("his", at(h, name)))
 	}
 	for _, c := range []struct {
 		name  string
 		path  string
-		moves func(h *TempHost) error
+		moves func(h *applytest.TempHost) error
 	}{
-		{"bytes", "/etc/motd", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/motd"), []byte("his"), 0o644) }},
-		{"mode", "/etc/motd", func(h *TempHost) error { return os.Chmod(at(h, "/etc/motd"), 0o600) }},
-		{"removed", "/etc/motd", func(h *TempHost) error { return os.Remove(at(h, "/etc/motd")) }},
-		{"a link", "/etc/motd", func(h *TempHost) error { return replace(h, "/etc/motd") }},
-		{"made", "/etc/new", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/new"), []byte("his"), 0o644) }},
-		{"a file with lines", "/etc/hosts", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/hosts"), []byte("his\n"), 0o644) }},
-		{"a file to be removed", "/etc/gone", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/gone"), []byte("his"), 0o644) }},
-		{"a file to be given back", "/etc/back", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/back"), []byte("his"), 0o644) }},
+		{"bytes", "/etc/motd", func(h *applytest.TempHost) error { return os.WriteFile(at(h, "/etc/motd"), []byte("his"), 0o644) }},
+		{"mode", "/etc/motd", func(h *applytest.TempHost) error { return os.Chmod(at(h, "/etc/motd"), 0o600) }},
+		{"removed", "/etc/motd", func(h *applytest.TempHost) error { return os.Remove(at(h, "/etc/motd")) }},
+		{"a link", "/etc/motd", func(h *applytest.TempHost) error { return replace(h, "/etc/motd") }},
+		{"made", "/etc/new", func(h *applytest.TempHost) error { return os.WriteFile(at(h, "/etc/new"), []byte("his"), 0o644) }},
+		{"a file with lines", "/etc/hosts", func(h *applytest.TempHost) error { return os.WriteFile(at(h, "/etc/hosts"), []byte("his\n"), 0o644) }},
+		{"a file to be removed", "/etc/gone", func(h *applytest.TempHost) error { return os.WriteFile(at(h, "/etc/gone"), []byte("his"), 0o644) }},
+		{"a file to be given back", "/etc/back", func(h *applytest.TempHost) error { return os.WriteFile(at(h, "/etc/back"), []byte("his"), 0o644) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := HostWith(t, map[string]string{"/etc/motd": "found", "/etc/hosts": "127.0.0.1 localhost\n", "/etc/back": "found"})
-			mine := LeafOf("mine", FileGlyph("/etc/gone", "golem's"), FileGlyph("/etc/back", "golem's"))
-			h.MustApply(t, ScrollOf(mine))
+			h := applytest.HostWith(t, map[string]string{"/etc/motd": "found", "/etc/hosts": "127.0.0.1 localhost\n", "/etc/back": "found"})
+			mine := applytest.LeafOf("mine", applytest.FileGlyph("/etc/gone", "golem's"), applytest.FileGlyph("/etc/back", "golem's"))
+			h.MustApply(t, applytest.ScrollOf(mine))
 			next := func() *scrolls.Scroll {
-				return ScrollOf(LeafOf("mine", FileGlyph("/etc/motd", "one"), FileGlyph("/etc/new", "one"),
-					Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": "one"})), LeafOf("other", FileGlyph("/etc/other", "one")))
+				return applytest.ScrollOf(applytest.LeafOf("mine", applytest.FileGlyph("/etc/motd", "one"), applytest.FileGlyph("/etc/new", "one"),
+					applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": "one"})), applytest.LeafOf("other", applytest.FileGlyph("/etc/other", "one")))
 			}
 			var moved map[string]string
 			report, err := h.ApplyAs(context.Background(), apply.Options{
@@ -209,17 +209,17 @@ func TestHostMovedSinceThePlan(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ended := Outcomes(report)
+			ended := applytest.Outcomes(report)
 			if ended["mine"] != apply.RolledBack || ended["other"] != apply.Settled || !report.Partial() {
 				t.Fatalf("leaves %v, outcome %s", ended, report.Outcome)
 			}
-			said := fmt.Sprint(Failures(report))
+			said := fmt.Sprint(applytest.Failures(report))
 			if !strings.Contains(said, swap.ErrMoved.Error()) || !strings.Contains(said, c.path) {
 				t.Errorf("it is told as %s", said)
 			}
 			now := h.Fingerprint(t, true)
 			delete(now, "/etc/other")
-			if diff := Compare(moved, now); diff != "" {
+			if diff := applytest.Compare(moved, now); diff != "" {
 				t.Errorf("what he did is not as he left it:\n%s", diff)
 			}
 			h.MustApply(t, next())
@@ -232,9 +232,9 @@ func TestHostMovedSinceThePlan(t *testing.T) {
 // TestHostMovedBeforeTheOnlyLeaf: where nothing was begun, the error says that nothing
 // was touched.
 func TestHostMovedBeforeTheOnlyLeaf(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/motd": "found"})
+	h := applytest.HostWith(t, map[string]string{"/etc/motd": "found"})
 	report, err := h.ApplyAs(context.Background(), apply.Options{
-		Scroll: ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "one"))), Lineage: "run",
+		Scroll: applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/motd", "one"))), Lineage: "run",
 		Approve: func(*plan.Plan) (bool, error) { return true, os.WriteFile(h.RootDir+"/etc/motd", []byte("his"), 0o644) },
 	}, nil)
 	if err == nil || !strings.Contains(err.Error(), swap.ErrMoved.Error()) || errors.As(err, new(*apply.TouchedError)) {

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // TestAParentThatHoldsSomethingElseIsNamed: a directory that golem made for a file stays if somebody put something
 // into it. Plan and report say so, and what is in it.
 func TestAParentThatHoldsSomethingElseIsNamed(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/x": ""})
-	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/srv/d/sub/f", "x"), FileGlyph("/srv/e/f", "x"))))
+	h := applytest.HostWith(t, map[string]string{"/etc/x": ""})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/srv/d/sub/f", "x"), applytest.FileGlyph("/srv/e/f", "x"))))
 	h.WriteFile(t, "/srv/d/sub/his", "his")
 	const want = "[{/srv/d/sub left as it is: it holds his} {/srv/d left as it is: it holds sub} {/srv left as it is: it holds d}]"
 	p, _, err := h.Planned(nil, "run")
@@ -42,15 +42,15 @@ func TestAParentThatHoldsSomethingElseIsNamed(t *testing.T) {
 
 // The same holds where the leaf fails.
 func TestAParentThatAFailedLeafLeavesIsNamed(t *testing.T) {
-	h := ProgramsAt(HostWith(t, nil))
-	s := Once(FileGlyph("/srv/d/sub/f", "x"), Command("his", "run", "put /srv/d/sub/his x"), Command("bad", "run", "fail no"))
+	h := applytest.ProgramsAt(applytest.HostWith(t, nil))
+	s := applytest.Once(applytest.FileGlyph("/srv/d/sub/f", "x"), applytest.Command("his", "run", "put /srv/d/sub/his x"), applytest.Command("bad", "run", "fail no"))
 	r, err := h.Apply(s, "run")
 	if err != nil || !r.Partial() {
-		t.Fatalf("%v %s", err, ReportText(t, r))
+		t.Fatalf("%v %s", err, applytest.ReportText(t, r))
 	}
 	const want = "[{/srv/d/sub left as it is: it holds his} {/srv/d left as it is: it holds sub} {/srv left as it is: it holds d}]"
 	if got := fmt.Sprint(r.Remains); got != want {
-		t.Errorf("the report says %s\n%s", got, ReportText(t, r))
+		t.Errorf("the report says %s\n%s", got, applytest.ReportText(t, r))
 	}
 	h.CheckJournal(t)
 }

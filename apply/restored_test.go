@@ -5,25 +5,25 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // A journal that somebody restored from a backup lacks the runs since. The plan says so, until golem has run again.
 func TestARestoredJournalIsTold(t *testing.T) {
-	h := HostWith(t, nil)
+	h := applytest.HostWith(t, nil)
 	journal := h.Dir + "/journal/planroom.db"
-	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "one"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "one"))))
 	backup, err := os.ReadFile(journal)
 	if err != nil {
 		t.Fatal(err)
 	}
-	next := ScrollOf(LeafOf("a", FileGlyph("/etc/a", "two")))
+	next := applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "two")))
 	told := func() string {
 		p, _, err := h.Planned(next, "run")
 		if err != nil {
 			t.Fatal(err)
 		}
-		return PlanText(t, p)
+		return applytest.PlanText(t, p)
 	}
 	const warning = "The journal lacks golem's last 1 run"
 	if text := told(); strings.Contains(text, warning) {
@@ -36,7 +36,7 @@ func TestARestoredJournalIsTold(t *testing.T) {
 	if text := told(); !strings.Contains(text, warning) {
 		t.Errorf("with yesterday's journal:\n%s", text)
 	}
-	if text := PlanText(t, h.MustApply(t, next).Plan); !strings.Contains(text, warning) {
+	if text := applytest.PlanText(t, h.MustApply(t, next).Plan); !strings.Contains(text, warning) {
 		t.Errorf("the apply:\n%s", text)
 	}
 	if text := told(); strings.Contains(text, warning) {

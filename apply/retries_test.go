@@ -14,14 +14,14 @@ import (
 	"golem/apply"
 	"golem/plan"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A timedHost is a host with units on a clock that nobody waits for. Every change and
 // every command goes by meets, which may fail it or let time pass.
 type timedHost struct {
-	*UnitHost
+	*applytest.UnitHost
 	now   time.Time
 	slept []time.Duration
 	meets func(what string) error
@@ -29,9 +29,9 @@ type timedHost struct {
 }
 
 func newTimedHost(t *testing.T) *timedHost {
-	h := &timedHost{UnitHost: NewUnitHost(t), now: time.Unix(1_000_000, 0), meets: func(string) error { return nil }, took: map[string]time.Duration{}}
+	h := &timedHost{UnitHost: applytest.NewUnitHost(t), now: time.Unix(1_000_000, 0), meets: func(string) error { return nil }, took: map[string]time.Duration{}}
 	h.Arrange = func(host *theHost.Host) {
-		RunBySystemd(host, h.Systemd)
+		applytest.RunBySystemd(host, h.Systemd)
 		answer := host.Exec
 		host.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
 			line := strings.Join(c.Argv, " ")
@@ -56,7 +56,7 @@ func (h *timedHost) run(t *testing.T, leaves ...*scrolls.Leaf) *apply.Report {
 	t.Helper()
 	h.slept = nil
 	report, err := h.ApplyAs(context.Background(), apply.Options{
-		Scroll: ScrollOf(leaves...), Lineage: "run", Now: func() time.Time { return h.now },
+		Scroll: applytest.ScrollOf(leaves...), Lineage: "run", Now: func() time.Time { return h.now },
 	}, func(op, path string) error {
 		if op != "rename" && op != "rmdir" {
 			return nil
@@ -102,8 +102,8 @@ func toldToFail(program string) error {
 
 // watched is a leaf of a file, a unit that is told of its changes, and a check.
 func watchedLeaf(policy scrolls.Policy, content string) *scrolls.Leaf {
-	leaf := leafUnder(policy, LeafOf("watched", FileGlyph("/etc/f", content), Service("web.service", "reload_on", []any{"file:/etc/f"})))
-	leaf.Checks = []*scrolls.Glyph{CommandCheck("probe")}
+	leaf := leafUnder(policy, applytest.LeafOf("watched", applytest.FileGlyph("/etc/f", content), applytest.Service("web.service", "reload_on", []any{"file:/etc/f"})))
+	leaf.Checks = []*scrolls.Glyph{applytest.CommandCheck("probe")}
 	return leaf
 }
 
@@ -137,7 +137,7 @@ func TestDelaysGrowUpToTheLongest(t *testing.T) {
 func TestTheFirstDelayIsNoLongerThanTheLongest(t *testing.T) {
 	h := newTimedHost(t)
 	h.failing("rename /etc/f", -1, unix.EBUSY)
-	h.run(t, leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.Retry.BaseDelay, p.Retry.MaxDelay = time.Minute, time.Second }), LeafOf("a", FileGlyph("/etc/f", "x"))))
+	h.run(t, leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.Retry.BaseDelay, p.Retry.MaxDelay = time.Minute, time.Second }), applytest.LeafOf("a", applytest.FileGlyph("/etc/f", "x"))))
 	if len(h.slept) == 0 || slices.Max(h.slept) != time.Second {
 		t.Errorf("it waits %v", h.slept)
 	}
@@ -168,7 +168,7 @@ func TestJitterStaysInItsBounds(t *testing.T) {
 	h.failing("/etc/f", -1, unix.EBUSY)
 	h.run(t, leafUnder(steadyPolicy(func(p *scrolls.Policy) {
 		p.Retry.MaxAttempts, p.Retry.BaseDelay, p.Retry.BackoffMultiplier, p.Retry.JitterFraction = 300, time.Second, 1, 0.5
-	}), LeafOf("a", FileGlyph("/etc/f", "new"))))
+	}), applytest.LeafOf("a", applytest.FileGlyph("/etc/f", "new"))))
 	if len(h.slept) != 299 {
 		t.Fatalf("it waited %d times", len(h.slept))
 	}
@@ -190,7 +190,7 @@ func TestEachGlyphHasTriesOfItsOwn(t *testing.T) {
 		return nil
 	}
 	r := h.run(t, leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxAttempts = 3 }),
-		LeafOf("abc", FileGlyph("/etc/a", "new"), FileGlyph("/etc/b", "new"), FileGlyph("/etc/c", "new")))).Leaves[0]
+		applytest.LeafOf("abc", applytest.FileGlyph("/etc/a", "new"), applytest.FileGlyph("/etc/b", "new"), applytest.FileGlyph("/etc/c", "new")))).Leaves[0]
 	waits := []time.Duration{100 * time.Millisecond, 300 * time.Millisecond}
 	if want := slices.Concat(waits, waits, waits); r.Outcome != apply.Settled || r.Attempts != 3 || !slices.Equal(h.slept, want) {
 		t.Errorf("%s after %d attempts, waiting %v: %+v", r.Outcome, r.Attempts, h.slept, r.Failures)
@@ -214,8 +214,8 @@ func TestTheTimeOfALeafIsItsOwn(t *testing.T) {
 	}
 	policy := steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxElapsed = 2 * time.Minute })
 	report := h.run(t,
-		leafUnder(policy, LeafOf("a", FileGlyph("/etc/a1", "x"), Service("plain.service", "state", "running"), FileGlyph("/etc/a2", "x"))),
-		leafUnder(policy, LeafOf("b", FileGlyph("/etc/b", "x"))))
+		leafUnder(policy, applytest.LeafOf("a", applytest.FileGlyph("/etc/a1", "x"), applytest.Service("plain.service", "state", "running"), applytest.FileGlyph("/etc/a2", "x"))),
+		leafUnder(policy, applytest.LeafOf("b", applytest.FileGlyph("/etc/b", "x"))))
 	a, b := report.Leaves[0], report.Leaves[1]
 	if a.Outcome != apply.RolledBack || a.Failures[0].Key != "file:/etc/a2" || a.Attempts != 2 {
 		t.Errorf("three minutes after its first failure, of two: %s after %d attempts %+v", a.Outcome, a.Attempts, a.Failures)
@@ -240,7 +240,7 @@ func TestTimeBeforeTheFirstFailureDoesNotCount(t *testing.T) {
 		return nil
 	}
 	policy := steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxElapsed = 2 * time.Minute })
-	r := h.run(t, leafUnder(policy, LeafOf("a", Service("plain.service", "state", "running"), FileGlyph("/etc/a", "x")))).Leaves[0]
+	r := h.run(t, leafUnder(policy, applytest.LeafOf("a", applytest.Service("plain.service", "state", "running"), applytest.FileGlyph("/etc/a", "x")))).Leaves[0]
 	if r.Outcome != apply.Settled || r.Attempts != 4 {
 		t.Errorf("%s after %d attempts", r.Outcome, r.Attempts)
 	}
@@ -284,8 +284,8 @@ func TestALateTriggerIsUnderItsOwnLeafsPolicy(t *testing.T) {
 	own := steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxAttempts, p.Timeout = 2, 90*time.Second })
 	other := steadyPolicy(func(p *scrolls.Policy) { p.Timeout = 5 * time.Minute })
 	report := h.run(t,
-		leafUnder(own, LeafOf("web", Service("web.service", "reload_on", []any{"file:/etc/late"}))),
-		leafUnder(other, LeafOf("late", FileGlyph("/etc/late", "x"))))
+		leafUnder(own, applytest.LeafOf("web", applytest.Service("web.service", "reload_on", []any{"file:/etc/late"}))),
+		leafUnder(other, applytest.LeafOf("late", applytest.FileGlyph("/etc/late", "x"))))
 	web, late := report.Leaves[0], report.Leaves[1]
 	if web.Outcome != apply.Kept || web.Attempts != 2 || late.Outcome != apply.Settled {
 		t.Errorf("%s after %d attempts; the later leaf is %s", web.Outcome, web.Attempts, late.Outcome)
@@ -295,8 +295,8 @@ func TestALateTriggerIsUnderItsOwnLeafsPolicy(t *testing.T) {
 	}
 	h.meets = func(string) error { return nil }
 	if report := h.run(t,
-		leafUnder(own, LeafOf("web", Service("web.service", "reload_on", []any{"file:/etc/late"}))),
-		leafUnder(other, LeafOf("late", FileGlyph("/etc/late", "x")))); report.Outcome != apply.Settled || h.Called("reload", "web.service") != 1 {
+		leafUnder(own, applytest.LeafOf("web", applytest.Service("web.service", "reload_on", []any{"file:/etc/late"}))),
+		leafUnder(other, applytest.LeafOf("late", applytest.FileGlyph("/etc/late", "x")))); report.Outcome != apply.Settled || h.Called("reload", "web.service") != 1 {
 		t.Errorf("the next run is %s and reloads %d times", report.Outcome, h.Called("reload", "web.service"))
 	}
 }
@@ -308,7 +308,7 @@ func TestAKeptLeafsTriggerWaitsForTheNextRun(t *testing.T) {
 	h.failing("/etc/g", 1, unix.ENOSPC)
 	leaf := func() *scrolls.Leaf {
 		return leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.OnExhaust = "keep" }),
-			LeafOf("web", FileGlyph("/etc/f", "x"), Service("web.service", "state", "running", "reload_on", []any{"file:/etc/f"}), FileGlyph("/etc/g", "x")))
+			applytest.LeafOf("web", applytest.FileGlyph("/etc/f", "x"), applytest.Service("web.service", "state", "running", "reload_on", []any{"file:/etc/f"}), applytest.FileGlyph("/etc/g", "x")))
 	}
 	if r := h.run(t, leaf()).Leaves[0]; r.Outcome != apply.Kept || h.Called("reload", "web.service") != 0 {
 		t.Errorf("%s, and %d reloads", r.Outcome, h.Called("reload", "web.service"))
@@ -323,12 +323,12 @@ func TestAKeptLeafsTriggerWaitsForTheNextRun(t *testing.T) {
 func TestTheLastWaveIsUnderTheRootsPolicy(t *testing.T) {
 	for _, destroy := range []bool{false, true} {
 		h := newTimedHost(t)
-		h.run(t, leafUnder(steadyPolicy(nil), LeafOf("a", FileGlyph("/made/f", "x"))), leafUnder(steadyPolicy(nil), LeafOf("b", FileGlyph("/etc/b", "x"))))
+		h.run(t, leafUnder(steadyPolicy(nil), applytest.LeafOf("a", applytest.FileGlyph("/made/f", "x"))), leafUnder(steadyPolicy(nil), applytest.LeafOf("b", applytest.FileGlyph("/etc/b", "x"))))
 		h.failing("rmdir /made", -1, unix.EBUSY)
 		root := steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxAttempts = 2 })
 		o := apply.Options{Lineage: "run", Now: func() time.Time { return h.now }, Policies: map[string]scrolls.Policy{"": root}}
 		if !destroy {
-			o.Scroll = ScrollOf(leafUnder(steadyPolicy(nil), LeafOf("b", FileGlyph("/etc/b", "x"))))
+			o.Scroll = applytest.ScrollOf(leafUnder(steadyPolicy(nil), applytest.LeafOf("b", applytest.FileGlyph("/etc/b", "x"))))
 			o.Scroll.Policies[""] = root
 		}
 		report, err := h.ApplyAs(context.Background(), o, func(op, path string) error { return h.meets(op + " " + path) })

@@ -12,14 +12,14 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // A patienceTest is a leaf that fails some times, on a clock that nobody waits for.
 type patienceTest struct {
-	h      *TempHost
+	h      *applytest.TempHost
 	policy scrolls.Policy
 	err    error
 	fails  int // how often the change of "/etc/b" fails; -1: for ever
@@ -30,7 +30,7 @@ type patienceTest struct {
 
 func newPatienceTest(t *testing.T, err error, fails int) *patienceTest {
 	p := &patienceTest{
-		h:   HostWith(t, map[string]string{"/etc/a": "old a", "/etc/b": "old b"}),
+		h:   applytest.HostWith(t, map[string]string{"/etc/a": "old a", "/etc/b": "old b"}),
 		err: err, fails: fails, policy: scrolls.BuiltinPolicy, now: time.Unix(1_000_000, 0),
 	}
 	p.policy.Retry.JitterFraction = 0
@@ -40,9 +40,9 @@ func newPatienceTest(t *testing.T, err error, fails int) *patienceTest {
 // run applies two leaves: one whose second file fails, and its sibling.
 func (p *patienceTest) run(t *testing.T) *apply.Report {
 	t.Helper()
-	bad := LeafOf("bad", FileGlyph("/etc/a", "new a"), FileGlyph("/etc/b", "new b"), FileGlyph("/etc/c", "new c"))
+	bad := applytest.LeafOf("bad", applytest.FileGlyph("/etc/a", "new a"), applytest.FileGlyph("/etc/b", "new b"), applytest.FileGlyph("/etc/c", "new c"))
 	bad.Policy = p.policy
-	good := LeafOf("good", FileGlyph("/etc/good", "good"))
+	good := applytest.LeafOf("good", applytest.FileGlyph("/etc/good", "good"))
 	p.h.Arrange = func(h *host.Host) {
 		h.Sleep = func(_ context.Context, d time.Duration) error {
 			p.slept = append(p.slept, d)
@@ -51,7 +51,7 @@ func (p *patienceTest) run(t *testing.T) *apply.Report {
 		}
 	}
 	report, err := p.h.ApplyAs(context.Background(), apply.Options{
-		Scroll: ScrollOf(bad, good), Lineage: "run",
+		Scroll: applytest.ScrollOf(bad, good), Lineage: "run",
 		Now:  func() time.Time { return p.now },
 		Tell: func(ev apply.Event) { p.events = append(p.events, ev) },
 	}, func(op, path string) error {
@@ -71,7 +71,7 @@ func TestAGlyphThatFailsTwiceIsRetriedInPlace(t *testing.T) {
 	p := newPatienceTest(t, unix.EBUSY, 2)
 	report := p.run(t)
 	if report.Outcome != apply.Settled || report.Leaves[0].Attempts != 3 || report.Leaves[1].Attempts != 1 {
-		t.Errorf("%s after %d and %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, report.Leaves[1].Attempts, Failures(report))
+		t.Errorf("%s after %d and %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, report.Leaves[1].Attempts, applytest.Failures(report))
 	}
 	if want := []time.Duration{200 * time.Millisecond, 400 * time.Millisecond}; !slices.Equal(p.slept, want) {
 		t.Errorf("it waited %v, want %v", p.slept, want)
@@ -150,7 +150,7 @@ func TestKeepLeavesWhatIsDoneAndResurfaces(t *testing.T) {
 	for run := range 2 {
 		report := p.run(t)
 		if report.Outcome != "partial" || report.Leaves[0].Outcome != apply.Kept || len(report.Leaves[0].Failures) == 0 {
-			t.Fatalf("run %d: %s, %s %v", run, report.Outcome, report.Leaves[0].Outcome, Failures(report))
+			t.Fatalf("run %d: %s, %s %v", run, report.Outcome, report.Leaves[0].Outcome, applytest.Failures(report))
 		}
 		if a, b := p.h.ReadFile(t, "/etc/a"), p.h.ReadFile(t, "/etc/b"); a != "new a" || b != "old b" {
 			t.Errorf("run %d: kept are %q and %q", run, a, b)

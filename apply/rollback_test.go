@@ -10,21 +10,21 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // goBack rolls a lineage back; 0 is the settled revision before the current one.
-func goBack(h *TempHost, lineage string, to int) (*apply.Report, error) {
+func goBack(h *applytest.TempHost, lineage string, to int) (*apply.Report, error) {
 	return h.ApplyAs(context.Background(), apply.Options{Lineage: lineage, Back: &apply.Back{To: to}}, nil)
 }
 
 // mustGoBack rolls back, which must settle, and returns the revision it went to.
-func mustGoBack(h *TempHost, t Tester, to int) *apply.Report {
+func mustGoBack(h *applytest.TempHost, t applytest.Tester, to int) *apply.Report {
 	r, err := goBack(h, "run", to)
 	if err != nil || r.Partial() {
-		t.Fatalf("roll back to %d: %v %+v", to, err, Failures(r))
+		t.Fatalf("roll back to %d: %v %+v", to, err, applytest.Failures(r))
 	}
 	return r
 }
@@ -107,7 +107,7 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 				rev.Run.Command = "destroy"
 			case r == 'v', r == 'w':
 				rev.Run.Command, rev.Run.Target = state.CommandRollback, int(r-'v')+2
-				rev.Declared = []state.Declared{{Leaf: "web", Glyphs: []*scrolls.Glyph{FileGlyph(fmt.Sprintf("/of/%d", i+1), "")}}}
+				rev.Declared = []state.Declared{{Leaf: "web", Glyphs: []*scrolls.Glyph{applytest.FileGlyph(fmt.Sprintf("/of/%d", i+1), "")}}}
 			case r >= '1' && r <= '9':
 				rev.Run.Command, rev.Run.Target = state.CommandRollback, int(r-'0')
 				rev.Declared = h[rev.Run.Target-1].Declared
@@ -129,19 +129,19 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 }
 
 func TestRollbackLeavesTheFoundStateUntouched(t *testing.T) {
-	h := NewTempHost(t)
+	h := applytest.NewTempHost(t)
 	defer h.Remove()
 	h.WriteFile(t, "/a", "found")
 	for _, text := range []string{"v1", "v2", "v3"} {
-		h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", text)), LeafOf("two", FileGlyph("/b", text))))
+		h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", text)), applytest.LeafOf("two", applytest.FileGlyph("/b", text))))
 	}
-	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", "v4"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v4"))))
 	r := mustGoBack(h, t, 2)
-	Says(t, PlanText(t, r.Plan), "revision 4 → 5 · rolls back to revision 2", "file:/a", "file:/b")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "revision 4 → 5 · rolls back to revision 2", "file:/a", "file:/b")
 	h.Content(t, "a", "v2")
 	h.Content(t, "b", "v2")
 	if r := mustGoBack(h, t, 2); !r.Plan.Empty() {
-		t.Errorf("a second rollback to the same revision finds something to do: %s", Changes(r))
+		t.Errorf("a second rollback to the same revision finds something to do: %s", applytest.Changes(r))
 	}
 	if r := mustGoBack(h, t, 0); r.Plan.Back != 1 { // 5 went back to 2, and 3 and 4 were taken back
 		t.Errorf("then it goes back to %d", r.Plan.Back)
@@ -159,14 +159,14 @@ func TestRollbackLeavesTheFoundStateUntouched(t *testing.T) {
 // A rollback is a run like any other: it needs no scroll, only the journal, and its leaves
 // have the policy and the checks that they had.
 func TestRollbackBringsPolicyAndChecksBack(t *testing.T) {
-	h := NewTempHost(t)
+	h := applytest.NewTempHost(t)
 	defer h.Remove()
-	first := ScrollOf(LeafOf("one", FileGlyph("/a", "v1")))
+	first := applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v1")))
 	first.Leaves[0].Policy = scrolls.BuiltinPolicy
 	first.Leaves[0].Policy.OnExhaust = "keep"
 	first.Leaves[0].Policy.Retry.MaxAttempts = 7
 	h.MustApply(t, first)
-	second := ScrollOf(LeafOf("one", FileGlyph("/a", "v2")))
+	second := applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v2")))
 	second.Leaves[0].Policy = scrolls.BuiltinPolicy
 	h.MustApply(t, second)
 	r := mustGoBack(h, t, 0)
@@ -178,21 +178,21 @@ func TestRollbackBringsPolicyAndChecksBack(t *testing.T) {
 // A leaf that was rolled back is still under the rules that it had: the revision has its
 // glyphs with the checks and the policy that go with them.
 func TestARevisionHasTheRulesOfTheGlyphsInForce(t *testing.T) {
-	h := NewTempHost(t)
+	h := applytest.NewTempHost(t)
 	defer h.Remove()
-	first := ScrollOf(LeafOf("one", FileGlyph("/a", "v1")))
-	first.Leaves[0].Checks = []*scrolls.Glyph{CommandCheck("true")}
+	first := applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v1")))
+	first.Leaves[0].Checks = []*scrolls.Glyph{applytest.CommandCheck("true")}
 	h.MustApply(t, first)
-	second := ScrollOf(LeafOf("one", FileGlyph("/a", "v2")), LeafOf("two", FileGlyph("/b", "v2")))
+	second := applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v2")), applytest.LeafOf("two", applytest.FileGlyph("/b", "v2")))
 	second.Leaves[0].Policy = scrolls.BuiltinPolicy
 	second.Leaves[0].Policy.Retry.MaxAttempts = 1
 	second.Leaves[0].Policy.OnExhaust = "rollback"
 	second.Leaves[0].Policy.MaxRemoves = 7
-	second.Leaves[0].Checks = []*scrolls.Glyph{CommandCheck("false")}
+	second.Leaves[0].Checks = []*scrolls.Glyph{applytest.CommandCheck("false")}
 	if r, err := h.Apply(second, "run"); err != nil || r.Outcome != "partial" {
 		t.Fatalf("%v %+v", err, r)
 	}
-	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", "v3"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/a", "v3"))))
 	r := mustGoBack(h, t, 2)
 	if len(r.Plan.Checks) != 1 || r.Plan.Checks[0].Glyph.Attrs["run"].([]any)[0] != "true" {
 		t.Errorf("its checks are %+v", r.Plan.Checks)
@@ -207,37 +207,37 @@ func TestARevisionHasTheRulesOfTheGlyphsInForce(t *testing.T) {
 // A stop that a rollback undoes is started: the unit, and what was stopped with it; also
 // where its glyph is long gone. What somebody else stopped is left.
 func TestRollbackStartsWhatGolemStopped(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "web.socket")
 	h.Ctl("start", "web.service")
 	h.Ctl("start", "plain.service")
-	h.Declare(Service("filter.service", "enabled", true))
+	h.Declare(applytest.Service("filter.service", "enabled", true))
 	was := h.Print()
-	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"), Service("plain.service", "state", "stopped"))
+	h.Declare(applytest.Service("filter.service", "enabled", true), applytest.Service("web", "state", "stopped"), applytest.Service("plain.service", "state", "stopped"))
 	r := mustGoBack(h.TempHost, t, 1)
 	h.Same("rolled back", was)
-	Says(t, PlanText(t, r.Plan), "start    web.service", "it was running in the revision that this rolls back to", "started again")
-	Says(t, ReportText(t, r), "web.service    started")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "start    web.service", "it was running in the revision that this rolls back to", "started again")
+	applytest.Says(t, applytest.ReportText(t, r), "web.service    started")
 
-	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"))
-	h.Declare(Service("filter.service", "enabled", true)) // left stopped, and on the ledger
+	h.Declare(applytest.Service("filter.service", "enabled", true), applytest.Service("web", "state", "stopped"))
+	h.Declare(applytest.Service("filter.service", "enabled", true)) // left stopped, and on the ledger
 	h.Is("web.service", "inactive")
 	mustGoBack(h.TempHost, t, 1)
 	h.Same("rolled back from where the glyph is gone", was)
 
-	h.Declare(Service("filter.service", "enabled", true), Service("plain.service", "state", "running"))
+	h.Declare(applytest.Service("filter.service", "enabled", true), applytest.Service("plain.service", "state", "running"))
 	h.Ctl("stop", "plain.service")
 	mustGoBack(h.TempHost, t, 1)
 	h.Is("plain.service", "inactive") // golem did not stop that
 }
 
 func TestRollbackStartsOnlyTheSocketOfAnIdleService(t *testing.T) {
-	for _, glyph := range []*scrolls.Glyph{Service("filter.service", "enabled", true), Service("web", "enabled", false), Service("web.socket", "enabled", true)} {
-		h := NewUnitHost(t)
+	for _, glyph := range []*scrolls.Glyph{applytest.Service("filter.service", "enabled", true), applytest.Service("web", "enabled", false), applytest.Service("web.socket", "enabled", true)} {
+		h := applytest.NewUnitHost(t)
 		h.Ctl("start", "web.socket")
 		h.Declare(glyph)
 		was := h.Print()
-		h.Declare(Service("web", "state", "stopped"))
+		h.Declare(applytest.Service("web", "state", "stopped"))
 		h.Is("web.socket", "inactive")
 		mustGoBack(h.TempHost, t, 1)
 		h.Same("rolled back to "+string(glyph.Key), was)
@@ -247,11 +247,11 @@ func TestRollbackStartsOnlyTheSocketOfAnIdleService(t *testing.T) {
 // A unit that was left stopped before the revision stays so: the rollback does not undo
 // that stop.
 func TestRollbackStartsNothingThatWasStoppedBefore(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "web.service")
-	h.Declare(Service("web", "state", "stopped"))
-	h.Declare(Service("filter.service", "enabled", true)) // revision 2
-	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"))
+	h.Declare(applytest.Service("web", "state", "stopped"))
+	h.Declare(applytest.Service("filter.service", "enabled", true)) // revision 2
+	h.Declare(applytest.Service("filter.service", "enabled", true), applytest.Service("web", "state", "stopped"))
 	mustGoBack(h.TempHost, t, 2)
 	h.Is("web.service", "inactive")
 }
@@ -259,14 +259,14 @@ func TestRollbackStartsNothingThatWasStoppedBefore(t *testing.T) {
 // TestLawRollbackIsTheRevision: after S1 … Sn and a rollback to k the host is as Sk left
 // it, the keys in force are those of Sk, and destroy still gives the first host back.
 func TestLawRollbackIsTheRevision(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := DrawHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.DrawHost(t)
 		defer h.Remove()
 		found := h.Fingerprint(t, true)
 		var after []map[string]string
 		var declared []*scrolls.Scroll
 		for range rapid.IntRange(2, 4).Draw(t, "scrolls") {
-			s := DrawScroll(t, "law", Everything)
+			s := applytest.DrawScroll(t, "law", applytest.Everything)
 			if before := len(revisionsOf(h, t, "law")); !h.RunChecked(t, s, "law") && len(revisionsOf(h, t, "law")) > before {
 				after, declared = append(after, h.Fingerprint(t, false)), append(declared, s)
 			}
@@ -280,21 +280,21 @@ func TestLawRollbackIsTheRevision(t *testing.T) {
 			r, err := goBack(h, "law", to)
 			var refused *scrolls.Diagnostics
 			if errors.As(err, &refused) { // what the order of leaves does not allow
-				if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+				if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 					t.Fatalf("a refused rollback changed the host:\n%s", diff)
 				}
 				continue
 			}
 			if err != nil || r.Partial() {
-				t.Fatalf("roll back to %d: %v %+v", to, err, Failures(r))
+				t.Fatalf("roll back to %d: %v %+v", to, err, applytest.Failures(r))
 			}
-			if diff := Compare(after[to-1], h.Fingerprint(t, false)); diff != "" {
+			if diff := applytest.Compare(after[to-1], h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("rolled back to %d, the host is not as that left it:\n%s", to, diff)
 			}
 			h.InForce(t, declared[to-1], "law")
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -304,13 +304,13 @@ func TestLawRollbackIsTheRevision(t *testing.T) {
 // TestLawRollbackOfUnits: units run, are enabled and masked as the revision left them,
 // what golem stopped since included.
 func TestLawRollbackOfUnits(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := LawUnitHost(t, DrawFound(t))
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		stopped := map[string]bool{}
 		var after []string
 		for range rapid.IntRange(2, 3).Draw(t, "runs") {
 			n := len(revisionsOf(h.TempHost, t, "run"))
-			h.RunChecked(t, DrawUnitScroll(t), stopped)
+			h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 			if m := len(revisionsOf(h.TempHost, t, "run")); m > n {
 				for len(after) < m {
 					after = append(after, h.Print())
@@ -332,12 +332,12 @@ func TestLawRollbackOfUnits(t *testing.T) {
 		}
 		// A unit may run that golem had left stopped by then, and that has been started
 		// since: nothing is declared of it. What ran then runs.
-		SameBut(t, h.Print(), after[to-1], stopped)
+		applytest.SameBut(t, h.Print(), after[to-1], stopped)
 		h.CheckJournal(t)
 	})
 }
 
-func revisionsOf(h *TempHost, t Tester, lineage string) []*state.Revision {
+func revisionsOf(h *applytest.TempHost, t applytest.Tester, lineage string) []*state.Revision {
 	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)

@@ -11,7 +11,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -19,12 +19,12 @@ import (
 // TestRollbackIsNewestFirst: what a leaf did is taken back in reverse order, across the
 // batches it was done in, and the leaf is then what it was.
 func TestRollbackIsNewestFirst(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/one": "1", "/etc/two": "2", "/etc/three": "3", "/dir/in": "4"})
+	h := applytest.HostWith(t, map[string]string{"/etc/one": "1", "/etc/two": "2", "/etc/three": "3", "/dir/in": "4"})
 	was := h.Fingerprint(t, true)
-	s := ScrollOf(LeafOf("a",
-		FileGlyph("/etc/two", "new 2"), FileGlyph("/etc/one", "new 1"), FileGlyph("/etc/three", "new 3"),
-		FileGlyph("/dir/in", "new 4"),
-		Glyph("directory", scrolls.Attrs{"path": "/dir", "mode": "0700"}), // around what was changed: a batch of its own
+	s := applytest.ScrollOf(applytest.LeafOf("a",
+		applytest.FileGlyph("/etc/two", "new 2"), applytest.FileGlyph("/etc/one", "new 1"), applytest.FileGlyph("/etc/three", "new 3"),
+		applytest.FileGlyph("/dir/in", "new 4"),
+		applytest.Glyph("directory", scrolls.Attrs{"path": "/dir", "mode": "0700"}), // around what was changed: a batch of its own
 	))
 	var order []string
 	last, failed := false, false
@@ -46,7 +46,7 @@ func TestRollbackIsNewestFirst(t *testing.T) {
 	if !slices.Equal(order, want) {
 		t.Errorf("taken back in the order %v, want %v", order, want)
 	}
-	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the leaf is not what it was:\n%s", diff)
 	}
 	for _, g := range report.Leaves[0].Glyphs {
@@ -67,7 +67,7 @@ func TestInterruptAtEveryCall(t *testing.T) {
 			t.Parallel()
 			want, calls := settledHost(t, a.before, a.act)
 			seen := map[state.Outcome]bool{}
-			for _, n := range SomeOf(t, calls, 16) {
+			for _, n := range applytest.SomeOf(t, calls, 16) {
 				interruptAt(t, a.before, a.act, n, want, seen)
 			}
 			for _, outcome := range []state.Outcome{apply.RolledBack, apply.Skipped, apply.Settled} {
@@ -81,19 +81,19 @@ func TestInterruptAtEveryCall(t *testing.T) {
 
 // The step that golem finishes after an interrupt may be the leaf's last.
 func TestAnInterruptInALeafsLastStepTakesTheLeafBack(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/a": "old"})
+	h := applytest.HostWith(t, map[string]string{"/etc/a": "old"})
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	report, err := h.ApplyAs(ctx, apply.Options{
-		Scroll: ScrollOf(LeafOf("done", FileGlyph("/etc/b", "new")), LeafOf("last", FileGlyph("/etc/a", "new"))), Lineage: "run",
+		Scroll: applytest.ScrollOf(applytest.LeafOf("done", applytest.FileGlyph("/etc/b", "new")), applytest.LeafOf("last", applytest.FileGlyph("/etc/a", "new"))), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			if ev.Type == "enacted" && ev.Leaf == "last" {
 				cancel()
 			}
 		},
 	}, nil)
-	if !errors.Is(err, context.Canceled) || OutcomesOf(report) != "done settled, last rolled_back" {
-		t.Errorf("%v, %s", err, OutcomesOf(report))
+	if !errors.Is(err, context.Canceled) || applytest.OutcomesOf(report) != "done settled, last rolled_back" {
+		t.Errorf("%v, %s", err, applytest.OutcomesOf(report))
 	}
 	if a, b := h.ReadFile(t, "/etc/a"), h.ReadFile(t, "/etc/b"); a != "old" || b != "new" {
 		t.Errorf("/etc/a is %q, and /etc/b %q", a, b)
@@ -120,7 +120,7 @@ func interruptAt(t *testing.T, before []string, act string, n int, want map[stri
 	}
 	at := fmt.Sprintf("interrupted at call %d, %s", n, where)
 	if !errors.Is(err, context.Canceled) && (err != nil || report.Partial()) {
-		t.Fatalf("%s: %v, outcome %s: %+v", at, err, report.Outcome, Failures(report))
+		t.Fatalf("%s: %v, outcome %s: %+v", at, err, report.Outcome, applytest.Failures(report))
 	}
 	if err != nil && errors.As(err, new(*apply.TouchedError)) {
 		t.Fatalf("%s: %v is told as an error of the journal", at, err)
@@ -128,14 +128,14 @@ func interruptAt(t *testing.T, before []string, act string, n int, want map[stri
 	leafByLeaf(h, t, at, report, was, want)
 	exactlyBack(h, t, at, report, wasTimed)
 	inOrder(t, at, report)
-	for _, outcome := range Outcomes(report) {
+	for _, outcome := range applytest.Outcomes(report) {
 		seen[outcome] = true
 	}
 	snap := h.Snapshot(t)
 	if snap.Dead != nil {
 		t.Fatalf("%s: the next run has to recover", at)
 	}
-	changed := Compare(wasTimed, h.Fingerprint(t, true)) != ""
+	changed := applytest.Compare(wasTimed, h.Fingerprint(t, true)) != ""
 	if next := h.Revision(t, "crash"); changed && next != revision+1 {
 		t.Fatalf("%s: revision %d after %d, and the host was changed", at, next, revision)
 	}
@@ -167,7 +167,7 @@ func inOrder(t *testing.T, at string, report *apply.Report) {
 }
 
 // journalFiles are the journal's files with their content.
-func journalFiles(h *TempHost, t Tester) map[string]string {
+func journalFiles(h *applytest.TempHost, t applytest.Tester) map[string]string {
 	files := map[string]string{}
 	entries, err := os.ReadDir(h.Dir + "/journal")
 	if err != nil {
@@ -192,7 +192,7 @@ func TestNoopWritesNoRow(t *testing.T) {
 	h, _ := stage(t, nil)
 	defer h.Remove()
 	if report, err := h.Apply(crashScroll("one"), "crash"); err != nil || report.Partial() {
-		t.Fatalf("%v %+v", err, Failures(report))
+		t.Fatalf("%v %+v", err, applytest.Failures(report))
 	}
 	journal, tree := journalFiles(h, t), h.Fingerprint(t, true)
 	var events []apply.Event
@@ -217,7 +217,7 @@ func TestNoopWritesNoRow(t *testing.T) {
 	if now := journalFiles(h, t); fmt.Sprint(now) != fmt.Sprint(journal) {
 		t.Errorf("the journal's files are not what they were")
 	}
-	if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(tree, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host is not what it was:\n%s", diff)
 	}
 }
@@ -226,9 +226,9 @@ func TestNoopWritesNoRow(t *testing.T) {
 func manyGlyphs(from, to int) *scrolls.Scroll {
 	var glyphs []*scrolls.Glyph
 	for i := from; i < to; i++ {
-		glyphs = append(glyphs, FileGlyph(fmt.Sprintf("/srv/f%d", i), "x"))
+		glyphs = append(glyphs, applytest.FileGlyph(fmt.Sprintf("/srv/f%d", i), "x"))
 	}
-	return ScrollOf(LeafOf("many", glyphs...))
+	return applytest.ScrollOf(applytest.LeafOf("many", glyphs...))
 }
 
 // TestUnattendedRunDoesNotRemoveMany: more than half and more than twenty removes stop
@@ -255,19 +255,19 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 		{"somebody looked", 41, manyGlyphs(21, 41), true, false},
 		{"as many as allowed", 41, allow(21, manyGlyphs(21, 41)), false, false},
 		{"one more than allowed", 41, allow(20, manyGlyphs(21, 41)), false, true},
-		{"a declared empty scroll", 41, ScrollOf(), false, false},
-		{"a scroll whose fileset is empty", 41, &scrolls.Scroll{Name: "run", Policies: ScrollOf().Policies, Written: true}, false, true},
+		{"a declared empty scroll", 41, applytest.ScrollOf(), false, false},
+		{"a scroll whose fileset is empty", 41, &scrolls.Scroll{Name: "run", Policies: applytest.ScrollOf().Policies, Written: true}, false, true},
 		{"destroy", 41, nil, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := HostWith(t, nil)
+			h := applytest.HostWith(t, nil)
 			h.MustApply(t, manyGlyphs(0, c.declared))
 			tree, journal := h.Fingerprint(t, true), journalFiles(h, t)
 			report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: c.next, Lineage: "run", Unattended: !c.attended}, nil)
 			var many *apply.ManyRemovesError
 			if !c.stops {
 				if err != nil || report.Partial() {
-					t.Fatalf("%v %+v", err, Failures(report))
+					t.Fatalf("%v %+v", err, applytest.Failures(report))
 				}
 				return
 			}
@@ -277,7 +277,7 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 			if many.InForce != c.declared || !strings.Contains(many.Hint(), fmt.Sprintf("max_removes = %d", many.Removes)) {
 				t.Errorf("%+v: %v; %s", many, many, many.Hint())
 			}
-			if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(tree, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("the host was touched:\n%s", diff)
 			}
 			if fmt.Sprint(journal) != fmt.Sprint(journalFiles(h, t)) {
@@ -289,17 +289,17 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 
 // TestNotApprovedTouchesNothing: without a yes, neither host nor journal change.
 func TestNotApprovedTouchesNothing(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/motd": "found"})
-	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "one"))))
+	h := applytest.HostWith(t, map[string]string{"/etc/motd": "found"})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/motd", "one"))))
 	tree, journal := h.Fingerprint(t, true), journalFiles(h, t)
 	_, err := h.ApplyAs(context.Background(), apply.Options{
-		Scroll: ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "two"))), Lineage: "run",
+		Scroll: applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/motd", "two"))), Lineage: "run",
 		Approve: func(*plan.Plan) (bool, error) { return false, nil },
 	}, nil)
 	if !errors.Is(err, apply.ErrDeclined) || errors.As(err, new(*apply.TouchedError)) {
 		t.Fatalf("%v, want %v", err, apply.ErrDeclined)
 	}
-	if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(tree, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host was touched:\n%s", diff)
 	}
 	if fmt.Sprint(journal) != fmt.Sprint(journalFiles(h, t)) {

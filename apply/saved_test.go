@@ -12,18 +12,18 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // plannedPart makes a plan of a part of a scroll.
-func plannedPart(h *TempHost, s *scrolls.Scroll, choice *plan.Choice) (*plan.Plan, error) {
+func plannedPart(h *applytest.TempHost, s *scrolls.Scroll, choice *plan.Choice) (*plan.Plan, error) {
 	p, _, err := h.PlannedAs(plan.Input{Scroll: s, Lineage: "run", Choice: choice})
 	return p, err
 }
 
 // mustBeStale fails unless a saved plan is refused, with nothing touched.
-func mustBeStale(h *TempHost, t Tester, saved *plan.Saved, why string) {
+func mustBeStale(h *applytest.TempHost, t applytest.Tester, saved *plan.Saved, why string) {
 	before := h.Fingerprint(t, true)
 	_, err := h.ApplySaved(saved)
 	stale, ok := errors.AsType[*plan.StaleError](err)
@@ -33,7 +33,7 @@ func mustBeStale(h *TempHost, t Tester, saved *plan.Saved, why string) {
 	if len(stale.Why) == 0 {
 		t.Fatal("it does not say why")
 	}
-	if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("a stale plan changed the host:\n%s", diff)
 	}
 }
@@ -41,11 +41,11 @@ func mustBeStale(h *TempHost, t Tester, saved *plan.Saved, why string) {
 // TestLawSavedPlan: a plan that is saved, read back and applied does what applying the
 // scroll does; it is applied once; and once anything that it saw has moved it is refused.
 func TestLawSavedPlan(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		at, file := TwinsOf(t, DrawTree(t))
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		at, file := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer at.Remove()
 		defer file.Remove()
-		first, next := DrawScroll(t, "law", Everything), DrawScroll(t, "law", Everything)
+		first, next := applytest.DrawScroll(t, "law", applytest.Everything), applytest.DrawScroll(t, "law", applytest.Everything)
 		if at.RunChecked(t, first, "law") || file.RunChecked(t, first, "law") {
 			return
 		}
@@ -57,10 +57,10 @@ func TestLawSavedPlan(t *testing.T) {
 			return
 		}
 		if report, err := file.ApplySaved(saved); err != nil || report.Partial() {
-			t.Fatalf("apply the saved plan: %v %+v", err, Failures(report))
+			t.Fatalf("apply the saved plan: %v %+v", err, applytest.Failures(report))
 		}
 		at.RunChecked(t, next, "law")
-		if diff := Compare(at.Fingerprint(t, false), file.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(at.Fingerprint(t, false), file.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("a saved plan ends elsewhere:\n%s", diff)
 		}
 		keys, records := appliedOf(at, t)
@@ -79,39 +79,39 @@ func TestLawSavedPlan(t *testing.T) {
 // lineage.
 func TestASavedPlanIsStaleOnceAnythingMoved(t *testing.T) {
 	line := func(text string) *scrolls.Glyph {
-		return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
+		return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
 	}
 	for _, way := range []struct {
 		name, why string
-		move      func(t *testing.T, h *TempHost)
+		move      func(t *testing.T, h *applytest.TempHost)
 	}{
-		{"the file that is replaced", "file:/etc/a: it changed on the host", func(t *testing.T, h *TempHost) { h.WriteFile(t, "/etc/a", "by hand") }},
-		{"the mode of it", "file:/etc/a: it changed on the host", func(t *testing.T, h *TempHost) {
+		{"the file that is replaced", "file:/etc/a: it changed on the host", func(t *testing.T, h *applytest.TempHost) { h.WriteFile(t, "/etc/a", "by hand") }},
+		{"the mode of it", "file:/etc/a: it changed on the host", func(t *testing.T, h *applytest.TempHost) {
 			if err := os.Chmod(h.RootDir+"/etc/a", 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		{"one that would be left as it is", "file:/etc/same: ", func(t *testing.T, h *TempHost) { h.WriteFile(t, "/etc/same", "by hand") }},
-		{"other lines of a file that is edited", "line:/etc/hosts:mine: it changed on the host", func(t *testing.T, h *TempHost) {
+		{"one that would be left as it is", "file:/etc/same: ", func(t *testing.T, h *applytest.TempHost) { h.WriteFile(t, "/etc/same", "by hand") }},
+		{"other lines of a file that is edited", "line:/etc/hosts:mine: it changed on the host", func(t *testing.T, h *applytest.TempHost) {
 			h.WriteFile(t, "/etc/hosts", "found\nmine\nby hand\n")
 		}},
-		{"a line of another lineage", "line:/etc/hosts:mine: its record in the journal changed", func(t *testing.T, h *TempHost) {
-			if _, err := h.Apply(ScrollOf(LeafOf("b", line("theirs"))), "other"); err != nil {
+		{"a line of another lineage", "line:/etc/hosts:mine: its record in the journal changed", func(t *testing.T, h *applytest.TempHost) {
+			if _, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("b", line("theirs"))), "other"); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		{"the lineage's revision", "run is at revision 2, but the plan was made at 1", func(t *testing.T, h *TempHost) {
-			h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "one"), FileGlyph("/etc/same", "same"), line("mine"), FileGlyph("/etc/b", "b"))))
+		{"the lineage's revision", "run is at revision 2, but the plan was made at 1", func(t *testing.T, h *applytest.TempHost) {
+			h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "one"), applytest.FileGlyph("/etc/same", "same"), line("mine"), applytest.FileGlyph("/etc/b", "b"))))
 		}},
-		{"what is to be made", "file:/etc/new: it changed on the host", func(t *testing.T, h *TempHost) { h.WriteFile(t, "/etc/new", "by hand") }},
-		{"a run that died", "a run was interrupted since", func(t *testing.T, h *TempHost) {
-			diesIn(h, t, ScrollOf(LeafOf("x", FileGlyph("/etc/x", "x"))))
+		{"what is to be made", "file:/etc/new: it changed on the host", func(t *testing.T, h *applytest.TempHost) { h.WriteFile(t, "/etc/new", "by hand") }},
+		{"a run that died", "a run was interrupted since", func(t *testing.T, h *applytest.TempHost) {
+			diesIn(h, t, applytest.ScrollOf(applytest.LeafOf("x", applytest.FileGlyph("/etc/x", "x"))))
 		}},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			h := HostWith(t, map[string]string{"/etc/a": "found", "/etc/hosts": "found\n"})
-			h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "one"), FileGlyph("/etc/same", "same"), line("mine"))))
-			next := ScrollOf(LeafOf("a", FileGlyph("/etc/a", "two"), FileGlyph("/etc/same", "same"), line("mine"), FileGlyph("/etc/new", "new")))
+			h := applytest.HostWith(t, map[string]string{"/etc/a": "found", "/etc/hosts": "found\n"})
+			h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "one"), applytest.FileGlyph("/etc/same", "same"), line("mine"))))
+			next := applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/a", "two"), applytest.FileGlyph("/etc/same", "same"), line("mine"), applytest.FileGlyph("/etc/new", "new")))
 			saved, err := h.Save(t, next, "run")
 			if err != nil {
 				t.Fatal(err)
@@ -123,7 +123,7 @@ func TestASavedPlanIsStaleOnceAnythingMoved(t *testing.T) {
 }
 
 // diesIn begins a run in another lineage whose process is gone in the middle of it.
-func diesIn(h *TempHost, t *testing.T, s *scrolls.Scroll) {
+func diesIn(h *applytest.TempHost, t *testing.T, s *scrolls.Scroll) {
 	t.Helper()
 	died := errors.New("died")
 	defer func() {
@@ -146,12 +146,12 @@ func diesIn(h *TempHost, t *testing.T, s *scrolls.Scroll) {
 
 // A saved plan has no time and no boot in what it rests on: it is the same after a reboot.
 func TestAPlansPrintsOutliveAReboot(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.WriteFile(t, "/etc/web.conf", "x")
 	scroll := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("a", FileGlyph("/etc/web.conf", "y"), Service("web.service", "state", "running", "enabled", true, "reload_on", []any{"file:/etc/web.conf"})))
+		return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/web.conf", "y"), applytest.Service("web.service", "state", "running", "enabled", true, "reload_on", []any{"file:/etc/web.conf"})))
 	}
-	h.MustApply(t, ScrollOf(LeafOf("a", Service("web.service", "state", "running", "enabled", true))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.Service("web.service", "state", "running", "enabled", true))))
 	prints := func() []plan.Fingerprint {
 		p, _, err := h.Planned(scroll(), "run")
 		if err != nil {
@@ -176,22 +176,22 @@ func TestAPlansPrintsOutliveAReboot(t *testing.T) {
 // TestLawSavedPlansOfUnitsAndPackages: nothing about a unit or a package looks otherwise to
 // the run than it did to the plan.
 func TestLawSavedPlansOfUnitsAndPackages(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		units := LawUnitHost(t, DrawFound(t))
-		savedTwice(units.TempHost, t, DrawUnitScroll(t), DrawUnitScroll(t))
-		pkgs := NewPkgHost(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		units := applytest.LawUnitHost(t, applytest.DrawFound(t))
+		savedTwice(units.TempHost, t, applytest.DrawUnitScroll(t), applytest.DrawUnitScroll(t))
+		pkgs := applytest.NewPkgHost(t)
 		defer pkgs.Remove()
 		pkgs.DrawPackages(t, false)
-		savedTwice(pkgs.TempHost, t, pkgs.DrawPackageScroll(t, "run", Everything), pkgs.DrawPackageScroll(t, "run", Everything))
+		savedTwice(pkgs.TempHost, t, pkgs.DrawPackageScroll(t, "run", applytest.Everything), pkgs.DrawPackageScroll(t, "run", applytest.Everything))
 	})
 }
 
 // savedTwice applies a scroll, and then another from a saved plan, which is used up by that.
-func savedTwice(h *TempHost, t *rapid.T, first, next *scrolls.Scroll) {
+func savedTwice(h *applytest.TempHost, t *rapid.T, first, next *scrolls.Scroll) {
 	if report, err := h.Apply(first, "run"); err != nil || report.Partial() {
 		return
 	}
-	t.Logf("then %s", Describe(next))
+	t.Logf("then %s", applytest.Describe(next))
 	saved, err := h.Save(t, next, "run")
 	if err != nil {
 		return // what cannot be planned cannot be saved

@@ -14,12 +14,12 @@ import (
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/suite"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // A wholeHost is a host on which every kind finds the programs that it needs, all of them fakes.
 type wholeHost struct {
-	*TempHost
+	*applytest.TempHost
 	sd       *fake.Systemd
 	apt      *fake.Machine
 	pods     *fake.Pods
@@ -31,7 +31,7 @@ type wholeHost struct {
 
 func newWholeHost(t *testing.T) *wholeHost {
 	t.Helper()
-	l := NewTempHost(t)
+	l := applytest.NewTempHost(t)
 	t.Cleanup(l.Remove)
 	h := &wholeHost{
 		TempHost: l, sd: &fake.Systemd{Root: l.RootDir}, apt: fake.New(l.RootDir), pods: &fake.Pods{},
@@ -54,7 +54,7 @@ func newWholeHost(t *testing.T) *wholeHost {
 		"cron.service":  "[Service]\nExecStart=/fake/run\n[Install]\nWantedBy=multi-user.target\n",
 		"app.service":   "[Service]\nType=forking\nExecStart=/fake/fail\n",
 	} {
-		err = errors.Join(err, h.sd.Write(LibUnits+unit, text))
+		err = errors.Join(err, h.sd.Write(applytest.LibUnits+unit, text))
 	}
 	if err != nil {
 		t.Fatal(err)

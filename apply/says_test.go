@@ -18,7 +18,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -104,7 +104,7 @@ func (h *wholeHost) byHand(t *testing.T, lines string) {
 func (h *wholeHost) told(t *testing.T, text string) [2]string {
 	t.Helper()
 	dir := filepath.Join(h.Dir, "scroll")
-	err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(ArchiveDir())), os.WriteFile(dir+"/main.hcl", []byte(text), 0o644))
+	err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(applytest.ArchiveDir())), os.WriteFile(dir+"/main.hcl", []byte(text), 0o644))
 	if err != nil {
 		t.Fatal(err)
 	}

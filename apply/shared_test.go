@@ -13,7 +13,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -34,7 +34,7 @@ func glyphWith(kind, label, name string, attrs []any) *scrolls.Glyph {
 	for pair := range slices.Chunk(attrs, 2) {
 		a[pair[0].(string)] = pair[1]
 	}
-	return Glyph(kind, a)
+	return applytest.Glyph(kind, a)
 }
 
 // failsOnceAt is a fault that refuses the first change of a path.
@@ -49,33 +49,33 @@ func failsOnceAt(at string) func(op, path string) error {
 	}
 }
 
-func wantLeaves(t *testing.T, h *TempHost, key scrolls.Key, want ...string) {
+func wantLeaves(t *testing.T, h *applytest.TempHost, key scrolls.Key, want ...string) {
 	t.Helper()
 	if a, ok := h.Snapshot(t).InForce(key); !ok || !slices.Equal(a.Leaves(), want) {
 		t.Errorf("%s is in force: %t, as %+v; want it in %v", key, ok, a, want)
 	}
 }
 
-func rootUserHost(t *testing.T) *UserHost {
+func rootUserHost(t *testing.T) *applytest.UserHost {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	t.Cleanup(h.Remove)
 	return h
 }
 
 func TestTheNextLeafInstallsWhatARolledBackOneWasTo(t *testing.T) {
 	t.Parallel()
-	h := AptHost(t, []*fake.Package{Pkg("web", "1")})
-	s := Leaves(glyphs{aptWith("web"), FileGlyph("/a", "a")}, glyphs{aptWith("web")})
+	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("web", "1")})
+	s := applytest.Leaves(glyphs{aptWith("web"), applytest.FileGlyph("/a", "a")}, glyphs{aptWith("web")})
 	r, err := h.ApplyWith(s, "run", failsOnceAt("/a"))
-	if err != nil || !strings.HasPrefix(OutcomesOf(r), "a rolled_back, b settled") {
-		t.Fatalf("%v: %s", err, OutcomesOf(r))
+	if err != nil || !strings.HasPrefix(applytest.OutcomesOf(r), "a rolled_back, b settled") {
+		t.Fatalf("%v: %s", err, applytest.OutcomesOf(r))
 	}
 	if n := r.Plan.Summary().Install; n != 2 {
-		t.Errorf("the plan has %d installs, want the package once and the file:%s", n, Changes(r))
+		t.Errorf("the plan has %d installs, want the package once and the file:%s", n, applytest.Changes(r))
 	}
 	if got := r.Leaves[1].Glyphs; len(got) != 1 || got[0].Key != "apt:web" || got[0].Outcome != apply.Applied || !got[0].Changed {
 		t.Errorf("b reports %+v", got)
@@ -85,13 +85,13 @@ func TestTheNextLeafInstallsWhatARolledBackOneWasTo(t *testing.T) {
 
 func TestTheReportHasTheUnitThatALeafStartsInPlaceOfAFailedOne(t *testing.T) {
 	t.Parallel()
-	web := Service("web.service", "state", "running")
+	web := applytest.Service("web.service", "state", "running")
 	for want, first := range map[string]glyphs{
-		"start":                   {FileGlyph("/a", "a"), web},
-		"start, start and undone": {web, FileGlyph("/a", "a")},
+		"start":                   {applytest.FileGlyph("/a", "a"), web},
+		"start, start and undone": {web, applytest.FileGlyph("/a", "a")},
 	} {
-		h := NewUnitHost(t)
-		r, err := h.ApplyWith(Leaves(first, glyphs{web}), "run", failsOnceAt("/a"))
+		h := applytest.NewUnitHost(t)
+		r, err := h.ApplyWith(applytest.Leaves(first, glyphs{web}), "run", failsOnceAt("/a"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,19 +108,19 @@ func TestTheReportHasTheUnitThatALeafStartsInPlaceOfAFailedOne(t *testing.T) {
 
 func TestALeafThatJoinsOrLeavesOrIsRenamedChangesOnlyTheJournal(t *testing.T) {
 	t.Parallel()
-	h := HostWith(t, nil)
-	f := glyphs{FileGlyph("/f", "x")}
-	h.MustApply(t, Leaves(f))
+	h := applytest.HostWith(t, nil)
+	f := glyphs{applytest.FileGlyph("/f", "x")}
+	h.MustApply(t, applytest.Leaves(f))
 	for _, step := range []struct {
 		scroll *scrolls.Scroll
 		leaves []string
 	}{
-		{Leaves(f, f), []string{"a", "b"}},
-		{Leaves(nil, nil, f, f), []string{"c", "d"}},
-		{Leaves(nil, nil, nil, f), []string{"d"}},
+		{applytest.Leaves(f, f), []string{"a", "b"}},
+		{applytest.Leaves(nil, nil, f, f), []string{"c", "d"}},
+		{applytest.Leaves(nil, nil, nil, f), []string{"d"}},
 	} {
 		if r := h.MustApply(t, step.scroll); !r.Plan.Empty() || len(r.Plan.Updates) != 1 {
-			t.Errorf("for %v the plan has %d updates, and:%s", step.leaves, len(r.Plan.Updates), Changes(r))
+			t.Errorf("for %v the plan has %d updates, and:%s", step.leaves, len(r.Plan.Updates), applytest.Changes(r))
 		}
 		wantLeaves(t, h, "file:/f", step.leaves...)
 	}
@@ -130,58 +130,58 @@ func TestALeafThatJoinsOrLeavesOrIsRenamedChangesOnlyTheJournal(t *testing.T) {
 func TestAGroupThatMovesToALaterLeafIsNeverLeft(t *testing.T) {
 	t.Parallel()
 	h := rootUserHost(t)
-	h.MustApply(t, Leaves(glyphs{userWith("ada", "groups", []any{"sudo"}, "shell", "/bin/bash")}, glyphs{userWith("ada")}))
-	r := h.MustApply(t, Leaves(glyphs{userWith("ada")}, glyphs{userWith("ada", "groups", []any{"sudo"}, "shell", "/bin/bash")}))
+	h.MustApply(t, applytest.Leaves(glyphs{userWith("ada", "groups", []any{"sudo"}, "shell", "/bin/bash")}, glyphs{userWith("ada")}))
+	r := h.MustApply(t, applytest.Leaves(glyphs{userWith("ada")}, glyphs{userWith("ada", "groups", []any{"sudo"}, "shell", "/bin/bash")}))
 	if !r.Plan.Empty() {
-		t.Errorf("the plan has:%s", Changes(r))
+		t.Errorf("the plan has:%s", applytest.Changes(r))
 	}
 }
 
 func TestExclusiveAppliesToTheSumOfGroups(t *testing.T) {
 	t.Parallel()
 	h := rootUserHost(t)
-	h.MustApply(t, Leaves(glyphs{Glyph("group", scrolls.Attrs{"name": "stray"}), userWith("ada", "groups", []any{"sudo", "stray"})}))
+	h.MustApply(t, applytest.Leaves(glyphs{applytest.Glyph("group", scrolls.Attrs{"name": "stray"}), userWith("ada", "groups", []any{"sudo", "stray"})}))
 	if err := os.RemoveAll(h.Dir + "/journal"); err != nil {
 		t.Fatal(err)
 	}
-	s := Leaves(glyphs{userWith("ada", "groups", []any{"users"}, "exclusive", true)}, glyphs{userWith("ada", "groups", []any{"sudo"})})
-	told := Changes(h.MustApply(t, s))
-	if Says(t, told, "joins users", "leaves stray"); strings.Contains(told, "sudo") {
+	s := applytest.Leaves(glyphs{userWith("ada", "groups", []any{"users"}, "exclusive", true)}, glyphs{userWith("ada", "groups", []any{"sudo"})})
+	told := applytest.Changes(h.MustApply(t, s))
+	if applytest.Says(t, told, "joins users", "leaves stray"); strings.Contains(told, "sudo") {
 		t.Errorf("the second leaf's group is touched:%s", told)
 	}
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
-		t.Errorf("a second plan has:%s", Changes(r))
+		t.Errorf("a second plan has:%s", applytest.Changes(r))
 	}
 }
 
 func TestTheLeafThatCreatesAThingTakesWhatCannotBeChangedLater(t *testing.T) {
 	t.Parallel()
 	h := rootUserHost(t)
-	h.MustApply(t, Leaves(glyphs{userWith("ada")}, glyphs{userWith("ada", "uid", json.Number("640"), "home", "/srv/ada")}))
-	Says(t, h.ReadFile(t, "/etc/passwd"), "ada:x:640:640::/srv/ada:")
+	h.MustApply(t, applytest.Leaves(glyphs{userWith("ada")}, glyphs{userWith("ada", "uid", json.Number("640"), "home", "/srv/ada")}))
+	applytest.Says(t, h.ReadFile(t, "/etc/passwd"), "ada:x:640:640::/srv/ada:")
 }
 
 func TestALeafThatIsLeftOutHasNoSayInWhatIsThere(t *testing.T) {
 	t.Parallel()
-	h := AptHost(t, []*fake.Package{Pkg("web", "1"), Pkg("web", "2")}, "web=1!")
-	s := Leaves(glyphs{aptWith("web")}, glyphs{aptWith("web", "version", "2")})
+	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("web", "1"), applytest.Pkg("web", "2")}, "web=1!")
+	s := applytest.Leaves(glyphs{aptWith("web")}, glyphs{aptWith("web", "version", "2")})
 	r, err := h.ApplyAs(t.Context(), apply.Options{Scroll: s, Lineage: "run", Choice: plan.MakeChoice([]string{"a"}, nil)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, Changes(r), "already installed (version 1)")
-	Says(t, Changes(h.MustApply(t, s)), "version 1 → 2")
+	applytest.Says(t, applytest.Changes(r), "already installed (version 1)")
+	applytest.Says(t, applytest.Changes(h.MustApply(t, s)), "version 1 → 2")
 }
 
 func TestARepairWaitsForTheLeafThatBringsWhatItNeeds(t *testing.T) {
 	t.Parallel()
 	h := rootUserHost(t)
-	s := Leaves(glyphs{userWith("ada")}, glyphs{Glyph("group", scrolls.Attrs{"name": "crew"}), userWith("ada", "groups", []any{"crew"})})
+	s := applytest.Leaves(glyphs{userWith("ada")}, glyphs{applytest.Glyph("group", scrolls.Attrs{"name": "crew"}), userWith("ada", "groups", []any{"crew"})})
 	h.MustApply(t, s)
 	if a, _, err := h.Accounts.Run("groupdel", "crew"); err != nil || a.Code != 0 {
 		t.Fatal(err, a.Err)
 	}
-	Says(t, Changes(h.MustApply(t, s)), "repair group:crew", "repair user:ada: joins crew")
+	applytest.Says(t, applytest.Changes(h.MustApply(t, s)), "repair group:crew", "repair user:ada: joins crew")
 }
 
 func TestDataStaysIfAnyLeafLastDeclaredTheKeyWithoutPurge(t *testing.T) {
@@ -191,20 +191,20 @@ func TestDataStaysIfAnyLeafLastDeclaredTheKeyWithoutPurge(t *testing.T) {
 		scrolls []*scrolls.Scroll
 		purge   any
 	}{
-		"together":        {[]*scrolls.Scroll{Leaves(glyphs{aptWith("web")}, purges)}, nil},
-		"it goes first":   {[]*scrolls.Scroll{Leaves(glyphs{aptWith("web")}, purges), Leaves(nil, purges)}, nil},
-		"it goes last":    {[]*scrolls.Scroll{Leaves(purges, glyphs{aptWith("web")}), Leaves(nil, glyphs{aptWith("web")})}, nil},
-		"it said never":   {[]*scrolls.Scroll{Leaves(keeps, glyphs{aptWith("web")}), Leaves(nil, purges)}, "false"},
-		"all agree":       {[]*scrolls.Scroll{Leaves(purges, purges), Leaves(nil, purges)}, "true"},
-		"it agrees later": {[]*scrolls.Scroll{Leaves(keeps, keeps), Leaves(nil, keeps), Leaves(purges, purges)}, "true"},
+		"together":        {[]*scrolls.Scroll{applytest.Leaves(glyphs{aptWith("web")}, purges)}, nil},
+		"it goes first":   {[]*scrolls.Scroll{applytest.Leaves(glyphs{aptWith("web")}, purges), applytest.Leaves(nil, purges)}, nil},
+		"it goes last":    {[]*scrolls.Scroll{applytest.Leaves(purges, glyphs{aptWith("web")}), applytest.Leaves(nil, glyphs{aptWith("web")})}, nil},
+		"it said never":   {[]*scrolls.Scroll{applytest.Leaves(keeps, glyphs{aptWith("web")}), applytest.Leaves(nil, purges)}, "false"},
+		"all agree":       {[]*scrolls.Scroll{applytest.Leaves(purges, purges), applytest.Leaves(nil, purges)}, "true"},
+		"it agrees later": {[]*scrolls.Scroll{applytest.Leaves(keeps, keeps), applytest.Leaves(nil, keeps), applytest.Leaves(purges, purges)}, "true"},
 	} {
-		h := AptHost(t, []*fake.Package{Pkg("web", "1")})
+		h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("web", "1")})
 		var r *apply.Report
 		for _, s := range c.scrolls {
 			r = h.MustApply(t, s)
 		}
 		if name == "it goes first" {
-			Says(t, PlanText(t, r.Plan), "Its data stays when it goes")
+			applytest.Says(t, applytest.PlanText(t, r.Plan), "Its data stays when it goes")
 		}
 		leaves := h.MustApply(t, nil).Plan.Leaves
 		if got := leaves[len(leaves)-1].Turns[0].Drop["apt:web"].Attrs["purge"]; got != c.purge {
@@ -215,22 +215,22 @@ func TestDataStaysIfAnyLeafLastDeclaredTheKeyWithoutPurge(t *testing.T) {
 
 func TestProtectAndLeaveHoldIfAnyLeafWritesThem(t *testing.T) {
 	t.Parallel()
-	plain, protected, left := FileGlyph("/f", "x"), FileGlyph("/f", "x"), FileGlyph("/f", "x")
+	plain, protected, left := applytest.FileGlyph("/f", "x"), applytest.FileGlyph("/f", "x"), applytest.FileGlyph("/f", "x")
 	protected.Protect, left.OnUndeclare = true, "leave"
 	for _, first := range []bool{true, false} {
 		both := func(g *scrolls.Glyph) *scrolls.Scroll {
 			if first {
-				return Leaves(glyphs{g}, glyphs{plain})
+				return applytest.Leaves(glyphs{g}, glyphs{plain})
 			}
-			return Leaves(glyphs{plain}, glyphs{g})
+			return applytest.Leaves(glyphs{plain}, glyphs{g})
 		}
-		h := HostWith(t, nil)
+		h := applytest.HostWith(t, nil)
 		h.MustApply(t, both(protected))
 		if _, err := h.Apply(nil, "run"); err == nil || !strings.Contains(err.Error(), "file:/f is protected") {
 			t.Errorf("destroy says: %v", err)
 		}
-		for _, between := range []*scrolls.Scroll{nil, Leaves(glyphs{plain}), Leaves(nil, glyphs{plain})} {
-			h := HostWith(t, nil)
+		for _, between := range []*scrolls.Scroll{nil, applytest.Leaves(glyphs{plain}), applytest.Leaves(nil, glyphs{plain})} {
+			h := applytest.HostWith(t, nil)
 			h.MustApply(t, both(left))
 			if between != nil && (between.Leaves[0].Path == "b") == first { // only the other leaf stays
 				h.MustApply(t, between)
@@ -247,14 +247,14 @@ func sites(a, b string) *scrolls.Scroll {
 		if text == "" {
 			return nil
 		}
-		return glyphs{FileGlyph(path, text), Service("web.service", "state", "running", "reload_on", []any{"file:" + path}), FileGlyph(path+".last", text)}
+		return glyphs{applytest.FileGlyph(path, text), applytest.Service("web.service", "state", "running", "reload_on", []any{"file:" + path}), applytest.FileGlyph(path+".last", text)}
 	}
-	return Leaves(site("/a", a), site("/b", b))
+	return applytest.Leaves(site("/a", a), site("/b", b))
 }
 
 func TestTriggersOfASharedKeyFireInTheirOwnLeaf(t *testing.T) {
 	t.Parallel()
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.MustApply(t, sites("1", "1"))
 	reloads := func(s *scrolls.Scroll, fault func(op, path string) error) string {
 		var in []string
@@ -269,7 +269,7 @@ func TestTriggersOfASharedKeyFireInTheirOwnLeaf(t *testing.T) {
 		return strings.Join(in, " ")
 	}
 	failing := sites("3", "4")
-	failing.Leaves[1].Checks = glyphs{CommandCheck("fails")}
+	failing.Leaves[1].Checks = glyphs{applytest.CommandCheck("fails")}
 	for i, step := range []struct {
 		scroll *scrolls.Scroll
 		want   string
@@ -283,11 +283,11 @@ func TestTriggersOfASharedKeyFireInTheirOwnLeaf(t *testing.T) {
 
 func TestRecoveryFiresTheTriggersOfALeafThatWasJoining(t *testing.T) {
 	t.Parallel()
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.MustApply(t, sites("1", ""))
 	report, err := applyOrDie(h.TempHost, apply.Options{Scroll: sites("1", "1"), Lineage: "run"}, func(_, path string) error {
 		if path == "/b.last" {
-			panic(Death{At: path})
+			panic(applytest.Death{At: path})
 		}
 		return nil
 	})
@@ -303,9 +303,9 @@ func TestRecoveryFiresTheTriggersOfALeafThatWasJoining(t *testing.T) {
 func TestALeafThatCannotGoKeepsItsShare(t *testing.T) {
 	t.Parallel()
 	h := rootUserHost(t)
-	h.MustApply(t, Leaves(
+	h.MustApply(t, applytest.Leaves(
 		glyphs{userWith("ada", "groups", []any{"sudo"})},
-		glyphs{userWith("ada", "groups", []any{"users"}), FileGlyph("/b", "b")},
+		glyphs{userWith("ada", "groups", []any{"users"}), applytest.FileGlyph("/b", "b")},
 	))
 	r, err := h.ApplyWith(nil, "run", func(_, path string) error {
 		if path == "/b" {
@@ -313,8 +313,8 @@ func TestALeafThatCannotGoKeepsItsShare(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil || !strings.HasPrefix(OutcomesOf(r), "b rolled_back, a settled") {
-		t.Fatalf("%v: %s", err, OutcomesOf(r))
+	if err != nil || !strings.HasPrefix(applytest.OutcomesOf(r), "b rolled_back, a settled") {
+		t.Fatalf("%v: %s", err, applytest.OutcomesOf(r))
 	}
 	if groups := h.ReadFile(t, "/etc/group"); strings.Count(groups, ":ada\n") != 1 || strings.Contains(groups, "sudo:x:27:ada") {
 		t.Errorf("the groups are:\n%s", groups)
@@ -324,14 +324,14 @@ func TestALeafThatCannotGoKeepsItsShare(t *testing.T) {
 
 func TestASavedPlanWithSharedKeysIsApplied(t *testing.T) {
 	t.Parallel()
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.MustApply(t, sites("1", ""))
 	saved, err := h.Save(t, sites("2", "2"), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r, err := h.ApplySaved(saved); err != nil || r.Partial() {
-		t.Fatal(err, Failures(r))
+		t.Fatal(err, applytest.Failures(r))
 	}
 	wantLeaves(t, h.TempHost, "service:web.service", "a", "b")
 }
@@ -340,13 +340,13 @@ func TestASavedPlanWithSharedKeysIsApplied(t *testing.T) {
 func BenchmarkLeavesOnOneKey(b *testing.B) {
 	for _, n := range []int{100, 400} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			s := ScrollOf()
+			s := applytest.ScrollOf()
 			for i := range n {
 				path := "/site-" + strconv.Itoa(i)
-				s.Leaves = append(s.Leaves, LeafOf(path[1:], FileGlyph(path, "x"), Service("web.service", "state", "running", "reload_on", []any{"file:" + path})))
+				s.Leaves = append(s.Leaves, applytest.LeafOf(path[1:], applytest.FileGlyph(path, "x"), applytest.Service("web.service", "state", "running", "reload_on", []any{"file:" + path})))
 			}
 			for b.Loop() {
-				NewUnitHost(b).MustApply(b, s)
+				applytest.NewUnitHost(b).MustApply(b, s)
 			}
 		})
 	}

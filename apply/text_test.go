@@ -7,7 +7,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -17,25 +17,25 @@ import (
 // is kept.
 func mixedRun(t *testing.T) *apply.Report {
 	t.Helper()
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.WriteFile(t, "/etc/found", "found")
 	h.Ctl("start", "web.service")
 	idle := func() *scrolls.Leaf {
-		return LeafOf("idle", FileGlyph("/etc/idle", "idle"), FileGlyph("/etc/too", "too"))
+		return applytest.LeafOf("idle", applytest.FileGlyph("/etc/idle", "idle"), applytest.FileGlyph("/etc/too", "too"))
 	}
-	h.MustApply(t, ScrollOf(idle()))
-	failing := LeafOf("failing", FileGlyph("/etc/one", "1"), Service("web", "state", "stopped"), Service("plain", "state", "running"),
-		Service("fail", "state", "running"), FileGlyph("/etc/two", "2"))
+	h.MustApply(t, applytest.ScrollOf(idle()))
+	failing := applytest.LeafOf("failing", applytest.FileGlyph("/etc/one", "1"), applytest.Service("web", "state", "stopped"), applytest.Service("plain", "state", "running"),
+		applytest.Service("fail", "state", "running"), applytest.FileGlyph("/etc/two", "2"))
 	failing.Policy.Retry.MaxAttempts = 2
 	var many []*scrolls.Glyph
 	for _, name := range strings.Split("abcdefghijkl", "") {
-		many = append(many, FileGlyph("/etc/kept/"+name+".conf", name))
+		many = append(many, applytest.FileGlyph("/etc/kept/"+name+".conf", name))
 	}
-	kept := LeafOf("kept", append(many, Service("false", "state", "running"), FileGlyph("/etc/three", "3"))...)
+	kept := applytest.LeafOf("kept", append(many, applytest.Service("false", "state", "running"), applytest.FileGlyph("/etc/three", "3"))...)
 	kept.Policy.OnExhaust, kept.Policy.Retry.MaxAttempts = "keep", 1
-	good := LeafOf("good", FileGlyph("/etc/good", "good"), FileGlyph("/etc/found", "found"), FileGlyph("/etc/idle", "idle"))
+	good := applytest.LeafOf("good", applytest.FileGlyph("/etc/good", "good"), applytest.FileGlyph("/etc/found", "found"), applytest.FileGlyph("/etc/idle", "idle"))
 	good.Glyphs = good.Glyphs[:2]
-	r, err := h.Apply(ScrollOf(idle(), good, failing, kept), "run")
+	r, err := h.Apply(applytest.ScrollOf(idle(), good, failing, kept), "run")
 	if err != nil || r.Outcome != "partial" {
 		t.Fatalf("%v %+v", err, r)
 	}
@@ -120,17 +120,17 @@ func TestAFailureHoldsItsDiagnosticsApart(t *testing.T) {
 // The glyphs of a leaf are counted once each, and a leaf that holds none is no leaf with
 // nothing to do.
 func TestTheReportCountsEachGlyphOnce(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/so": "x"})
-	h.MustApply(t, ScrollOf(LeafOf("old", FileGlyph("/etc/a", "x"))))
-	kept := LeafOf("kept", FileGlyph("/etc/b", "x"), FileGlyph("/etc/so", "x"), FileGlyph("/etc/a", "x"))
+	h := applytest.HostWith(t, map[string]string{"/etc/so": "x"})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("old", applytest.FileGlyph("/etc/a", "x"))))
+	kept := applytest.LeafOf("kept", applytest.FileGlyph("/etc/b", "x"), applytest.FileGlyph("/etc/so", "x"), applytest.FileGlyph("/etc/a", "x"))
 	kept.Policy.OnExhaust, kept.Policy.Retry.MaxAttempts = "keep", 1
-	kept.Checks = []*scrolls.Glyph{CommandCheck("false")}
-	report, err := h.Apply(ScrollOf(kept), "run")
+	kept.Checks = []*scrolls.Glyph{applytest.CommandCheck("false")}
+	report, err := h.Apply(applytest.ScrollOf(kept), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := ReportText(t, report)
-	Says(t, text, "kept: it failed; what it had done stays: 1 created; 1 only recorded, 1 unchanged")
+	text := applytest.ReportText(t, report)
+	applytest.Says(t, text, "kept: it failed; what it had done stays: 1 created; 1 only recorded, 1 unchanged")
 	if strings.Contains(text, "other leaf") {
 		t.Errorf("it counts a leaf that is gone:\n%s", text)
 	}
@@ -201,22 +201,22 @@ func TestUnitsThatATriggerToldInVain(t *testing.T) {
 		{"check", "docker.service  reloaded, and again after units was rolled back", 2},
 		{"glyph", "docker.service  reloaded after units was rolled back, to read the old files", 1},
 	} {
-		h := NewUnitHost(t)
+		h := applytest.NewUnitHost(t)
 		h.Ctl("start", "docker.service")
-		glyphs := []*scrolls.Glyph{FileGlyph("/etc/daemon.json", "{}"), Service("docker", "reload_on", []any{"file:/etc/daemon.json"})}
+		glyphs := []*scrolls.Glyph{applytest.FileGlyph("/etc/daemon.json", "{}"), applytest.Service("docker", "reload_on", []any{"file:/etc/daemon.json"})}
 		if c.fails == "glyph" {
-			glyphs = append(glyphs, Service("fail", "state", "running"))
+			glyphs = append(glyphs, applytest.Service("fail", "state", "running"))
 		}
-		leaf := LeafOf("units", glyphs...)
+		leaf := applytest.LeafOf("units", glyphs...)
 		leaf.Policy.Retry.MaxAttempts = 1
 		if c.fails == "check" {
-			leaf.Checks = []*scrolls.Glyph{CommandCheck("false")}
+			leaf.Checks = []*scrolls.Glyph{applytest.CommandCheck("false")}
 		}
-		r, err := h.Apply(ScrollOf(leaf), "run")
+		r, err := h.Apply(applytest.ScrollOf(leaf), "run")
 		if err != nil || r.Outcome != apply.RolledBack {
 			t.Fatalf("%v %+v", err, r)
 		}
-		Says(t, ReportText(t, r), c.want)
+		applytest.Says(t, applytest.ReportText(t, r), c.want)
 		if n := h.Called("reload", "docker.service"); n != c.reloads {
 			t.Errorf("%s: %d reloads, want %d", c.fails, n, c.reloads)
 		}
@@ -230,14 +230,14 @@ func TestUnitsThatATriggerToldInVain(t *testing.T) {
 
 func TestARunWhoseOnlyChangesAreUndoneSaysRolledBack(t *testing.T) {
 	t.Parallel()
-	h := HostWith(t, map[string]string{"/etc/motd": "x"})
-	same := LeafOf("same", FileGlyph("/etc/same", "x"))
-	h.MustApply(t, ScrollOf(same))
-	r, err := h.Apply(ScrollOf(same, failsAfter("/etc/x")), "run")
+	h := applytest.HostWith(t, map[string]string{"/etc/motd": "x"})
+	same := applytest.LeafOf("same", applytest.FileGlyph("/etc/same", "x"))
+	h.MustApply(t, applytest.ScrollOf(same))
+	r, err := h.Apply(applytest.ScrollOf(same, failsAfter("/etc/x")), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, ReportText(t, r), "Rolled back in")
+	applytest.Says(t, applytest.ReportText(t, r), "Rolled back in")
 }
 
 func TestTheNotesBelowAReportFitTheTerminal(t *testing.T) {
@@ -249,7 +249,7 @@ func TestTheNotesBelowAReportFitTheTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, notes, _ := strings.Cut(b.String(), "\nNot confirmed yet:")
-	Says(t, notes, "golem confirm", "The scroll's files did not change")
+	applytest.Says(t, notes, "golem confirm", "The scroll's files did not change")
 	for line := range strings.Lines("Not confirmed yet:" + notes) {
 		if len(line)-1 > width {
 			t.Errorf("this line is wider than %d columns: %s", width, line)

@@ -8,7 +8,7 @@ import (
 	"golem/apply"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -22,11 +22,11 @@ func TestAnUnfinishedUpgradeDowngradesNoServerThatDpkgHasSetUp(t *testing.T) {
 			}
 			return nil
 		}
-		r, err := d.Enact(Upgrade())
+		r, err := d.Enact(applytest.Upgrade())
 		if err != nil || r.UndoComplete {
 			t.Fatalf("%v, undo_complete is %t", err, r.UndoComplete)
 		}
-		Says(t, ReportText(t, r), "converted", "Not rolled back")
+		applytest.Says(t, applytest.ReportText(t, r), "converted", "Not rolled back")
 		d.Fault = func(string, string) error { return nil }
 		if _, err := d.Recover(); err == nil {
 			t.Fatal("golem recover succeeds")
@@ -45,6 +45,6 @@ func TestAnUnfinishedUpgradeDowngradesNoServerThatDpkgHasSetUp(t *testing.T) {
 	if err := forgetPending(d.UnitHost, scrolls.Key(d.Snapshot(t).Owed[0].Resource)); err != nil {
 		t.Fatal(err)
 	}
-	d.MustEnact(Upgrade())
+	d.MustEnact(applytest.Upgrade())
 	d.Content(t, "/usr/bin/server", "program 7")
 }

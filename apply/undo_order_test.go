@@ -11,14 +11,14 @@ import (
 	"testing"
 
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // toolsAt gives a host the programs, and lets files be programs: `/reg put /x y` does what `put /x y` does,
 // while /reg is there.
-func toolsAt(l *TempHost) *ProgramHost {
-	h := ProgramsAt(l)
+func toolsAt(l *applytest.TempHost) *applytest.ProgramHost {
+	h := applytest.ProgramsAt(l)
 	arrange := l.Arrange
 	l.Arrange = func(host *theHost.Host) {
 		arrange(host)
@@ -38,48 +38,48 @@ func toolsAt(l *TempHost) *ProgramHost {
 
 // registered is a command that a tool of the scroll does and undoes.
 func registered() *scrolls.Glyph {
-	return Command("reg", "run", "/reg put /out x", "undo", "/reg take /out")
+	return applytest.Command("reg", "run", "/reg put /out x", "undo", "/reg take /out")
 }
 
 func TestAGlyphIsUndoneBeforeWhatStandsBeforeIt(t *testing.T) {
-	tool := func(version string) *scrolls.Glyph { return FileGlyph("/reg", version) }
-	for name, change := range map[string]func(t *testing.T, h *ProgramHost){
-		"a newer version": func(t *testing.T, h *ProgramHost) { h.MustApply(t, Once(tool("v2"), registered())) },
-		"a repair": func(t *testing.T, h *ProgramHost) {
+	tool := func(version string) *scrolls.Glyph { return applytest.FileGlyph("/reg", version) }
+	for name, change := range map[string]func(t *testing.T, h *applytest.ProgramHost){
+		"a newer version": func(t *testing.T, h *applytest.ProgramHost) { h.MustApply(t, applytest.Once(tool("v2"), registered())) },
+		"a repair": func(t *testing.T, h *applytest.ProgramHost) {
 			h.WriteFile(t, "/reg", "somebody's")
-			h.MustApply(t, Once(tool("v1"), registered()))
+			h.MustApply(t, applytest.Once(tool("v1"), registered()))
 		},
-		"a place before": func(t *testing.T, h *ProgramHost) {
-			h.MustApply(t, Once(registered(), FileGlyph("/other", "x"), tool("v1")))
-			h.MustApply(t, Once(tool("v1"), registered(), FileGlyph("/other", "x")))
+		"a place before": func(t *testing.T, h *applytest.ProgramHost) {
+			h.MustApply(t, applytest.Once(registered(), applytest.FileGlyph("/other", "x"), tool("v1")))
+			h.MustApply(t, applytest.Once(tool("v1"), registered(), applytest.FileGlyph("/other", "x")))
 		},
-		"a failure": func(t *testing.T, h *ProgramHost) {
-			r, err := h.Apply(Once(tool("v2"), registered(), Command("bad", "run", "fail no")), "run")
+		"a failure": func(t *testing.T, h *applytest.ProgramHost) {
+			r, err := h.Apply(applytest.Once(tool("v2"), registered(), applytest.Command("bad", "run", "fail no")), "run")
 			if err == nil && !r.Partial() {
 				t.Error("the leaf did not fail")
 			}
-			h.MustApply(t, Once(tool("v3"), registered()))
+			h.MustApply(t, applytest.Once(tool("v3"), registered()))
 		},
-		"a rollback": func(t *testing.T, h *ProgramHost) {
-			h.MustApply(t, Once(tool("v2"), registered()))
-			h.MustApply(t, Once(FileGlyph("/other", "x")))
+		"a rollback": func(t *testing.T, h *applytest.ProgramHost) {
+			h.MustApply(t, applytest.Once(tool("v2"), registered()))
+			h.MustApply(t, applytest.Once(applytest.FileGlyph("/other", "x")))
 			mustGoBack(h.TempHost, t, 2)
 		},
-		"half of it removed": func(t *testing.T, h *ProgramHost) {
-			h.MustApply(t, Once(FileGlyph("/other", "x"), tool("v2"), registered()))
-			h.MustApply(t, Once(FileGlyph("/other", "x")))
+		"half of it removed": func(t *testing.T, h *applytest.ProgramHost) {
+			h.MustApply(t, applytest.Once(applytest.FileGlyph("/other", "x"), tool("v2"), registered()))
+			h.MustApply(t, applytest.Once(applytest.FileGlyph("/other", "x")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := toolsAt(HostWith(t, nil))
+			h := toolsAt(applytest.HostWith(t, nil))
 			found := h.Fingerprint(t, true)
-			h.MustApply(t, Once(tool("v1"), registered()))
+			h.MustApply(t, applytest.Once(tool("v1"), registered()))
 			change(t, h)
 			r := h.MustApply(t, nil)
-			if text := PlanText(t, r.Plan); strings.Contains(text, "command:reg") && strings.Index(text, "command:reg") > strings.Index(text, "file:/reg") {
+			if text := applytest.PlanText(t, r.Plan); strings.Contains(text, "command:reg") && strings.Index(text, "command:reg") > strings.Index(text, "file:/reg") {
 				t.Errorf("the plan tells another order:\n%s", text)
 			}
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("destroy left another host:\n%s", diff)
 			}
 			h.CheckJournal(t)
@@ -91,42 +91,42 @@ func TestAGlyphIsUndoneBeforeWhatStandsBeforeIt(t *testing.T) {
 // the command stays declared.
 func TestAnOldVersionIsUndoneBeforeWhatStandsBeforeIt(t *testing.T) {
 	type of = []*scrolls.Glyph
-	next := func() *scrolls.Glyph { return Command("reg", "run", "put /out y", "undo", "take /out") }
-	tool, other, bad := FileGlyph("/reg", "v1"), FileGlyph("/other", "x"), Command("bad", "run", "fail no")
+	next := func() *scrolls.Glyph { return applytest.Command("reg", "run", "put /out y", "undo", "take /out") }
+	tool, other, bad := applytest.FileGlyph("/reg", "v1"), applytest.FileGlyph("/other", "x"), applytest.Command("bad", "run", "fail no")
 	for name, c := range map[string]struct {
 		was, next *scrolls.Scroll
 		fails     bool
 		want      string
 	}{
-		"one leaf":           {Leaves(of{tool, registered()}), Leaves(of{next()}), false, "take /out, put /out y"},
-		"two leaves":         {Leaves(of{other, tool}, of{registered()}), Leaves(of{other}, of{next()}), false, "take /out, put /out y"},
-		"a leaf that goes":   {Leaves(of{tool}, of{registered()}), Leaves(nil, of{next()}), false, "take /out, put /out y"},
-		"a leaf that fails":  {Leaves(of{tool, registered()}), Leaves(of{next(), bad}), true, "take /out, put /out y, fail no, take /out, put /out x"},
-		"nothing that goes":  {Leaves(of{tool, registered()}), Leaves(of{tool, next()}), false, "take /out, put /out y"},
-		"its tool stays":     {Leaves(of{tool, registered(), other}), Leaves(of{tool, next()}), false, "take /out, put /out y"},
-		"its undo is no run": {Leaves(of{tool, registered()}), Leaves(of{Command("reg", "run", "/reg put /out x", "undo", "take /out")}), false, ""},
+		"one leaf":           {applytest.Leaves(of{tool, registered()}), applytest.Leaves(of{next()}), false, "take /out, put /out y"},
+		"two leaves":         {applytest.Leaves(of{other, tool}, of{registered()}), applytest.Leaves(of{other}, of{next()}), false, "take /out, put /out y"},
+		"a leaf that goes":   {applytest.Leaves(of{tool}, of{registered()}), applytest.Leaves(nil, of{next()}), false, "take /out, put /out y"},
+		"a leaf that fails":  {applytest.Leaves(of{tool, registered()}), applytest.Leaves(of{next(), bad}), true, "take /out, put /out y, fail no, take /out, put /out x"},
+		"nothing that goes":  {applytest.Leaves(of{tool, registered()}), applytest.Leaves(of{tool, next()}), false, "take /out, put /out y"},
+		"its tool stays":     {applytest.Leaves(of{tool, registered(), other}), applytest.Leaves(of{tool, next()}), false, "take /out, put /out y"},
+		"its undo is no run": {applytest.Leaves(of{tool, registered()}), applytest.Leaves(of{applytest.Command("reg", "run", "/reg put /out x", "undo", "take /out")}), false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := toolsAt(HostWith(t, nil))
+			h := toolsAt(applytest.HostWith(t, nil))
 			found := h.Fingerprint(t, true)
 			h.MustApply(t, c.was)
 			was := h.Fingerprint(t, false)
 			h.Ran = nil
 			r, err := h.Apply(c.next, "run")
 			if err != nil || r.Partial() != c.fails {
-				t.Fatalf("the run is %s, %v %+v", r.Outcome, err, Failures(r))
+				t.Fatalf("the run is %s, %v %+v", r.Outcome, err, applytest.Failures(r))
 			}
 			if got := strings.Join(h.Ran, ", "); got != c.want {
 				t.Errorf("it ran %s, not %s", got, c.want)
 			}
-			if diff := Compare(was, h.Fingerprint(t, false)); c.fails && diff != "" {
+			if diff := applytest.Compare(was, h.Fingerprint(t, false)); c.fails && diff != "" {
 				t.Errorf("the failed leaf left another host:\n%s", diff)
 			}
 			if r := h.MustApply(t, c.was); r.Plan.Empty() != c.fails {
 				t.Errorf("the plan back is empty: %v", r.Plan.Empty())
 			}
 			h.MustApply(t, nil)
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("destroy left another host:\n%s", diff)
 			}
 			h.CheckJournal(t)
@@ -136,23 +136,23 @@ func TestAnOldVersionIsUndoneBeforeWhatStandsBeforeIt(t *testing.T) {
 
 func TestALeafIsUndoneBeforeTheLeavesInFrontOfIt(t *testing.T) {
 	type of = []*scrolls.Glyph
-	tool, other, more := FileGlyph("/reg", "v2"), FileGlyph("/other", "x"), FileGlyph("/more", "x")
+	tool, other, more := applytest.FileGlyph("/reg", "v2"), applytest.FileGlyph("/other", "x"), applytest.FileGlyph("/more", "x")
 	for name, c := range map[string]struct {
 		next *scrolls.Scroll
 		want string // the order of what is done
 	}{
 		"destroy":                      {nil, "b:command:reg b:file:/more a:file:/reg"},
-		"both leaves stay":             {Leaves(of{other}, of{more}), "b:command:reg a:file:/reg a:file:/other"},
-		"the first leaf goes":          {Leaves(nil, of{more}), "b:command:reg a:file:/reg"},
-		"the second leaf goes":         {Leaves(of{other}), "b:command:reg b:file:/more a:file:/reg a:file:/other"},
-		"nothing goes of the first":    {Leaves(of{tool, other}, of{more}), "a:file:/other b:command:reg"},
-		"both go, and a third one new": {Leaves(nil, nil, of{other}), "b:command:reg b:file:/more a:file:/reg c:file:/other"},
+		"both leaves stay":             {applytest.Leaves(of{other}, of{more}), "b:command:reg a:file:/reg a:file:/other"},
+		"the first leaf goes":          {applytest.Leaves(nil, of{more}), "b:command:reg a:file:/reg"},
+		"the second leaf goes":         {applytest.Leaves(of{other}), "b:command:reg b:file:/more a:file:/reg a:file:/other"},
+		"nothing goes of the first":    {applytest.Leaves(of{tool, other}, of{more}), "a:file:/other b:command:reg"},
+		"both go, and a third one new": {applytest.Leaves(nil, nil, of{other}), "b:command:reg b:file:/more a:file:/reg c:file:/other"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := toolsAt(HostWith(t, nil))
+			h := toolsAt(applytest.HostWith(t, nil))
 			found := h.Fingerprint(t, true)
-			h.MustApply(t, Leaves(of{FileGlyph("/reg", "v1")}, of{more, registered()}))
-			h.MustApply(t, Leaves(of{tool}, of{more, registered()}))
+			h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph("/reg", "v1")}, of{more, registered()}))
+			h.MustApply(t, applytest.Leaves(of{tool}, of{more, registered()}))
 			r := h.MustApply(t, c.next)
 			var did []string
 			for _, change := range r.Plan.Changes() {
@@ -162,7 +162,7 @@ func TestALeafIsUndoneBeforeTheLeavesInFrontOfIt(t *testing.T) {
 				t.Errorf("the order is %s, not %s", got, c.want)
 			}
 			h.MustApply(t, nil)
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("destroy left another host:\n%s", diff)
 			}
 			h.CheckJournal(t)
@@ -173,13 +173,13 @@ func TestALeafIsUndoneBeforeTheLeavesInFrontOfIt(t *testing.T) {
 // A leaf whose removes ran before those of another one is still one leaf: what fails in it later undoes them, too.
 func TestALeafThatIsUndoneEarlyFailsAsAWhole(t *testing.T) {
 	type of = []*scrolls.Glyph
-	gone, old := FileGlyph("/gone", "x"), FileGlyph("/sub/old", "x")
-	bad := Command("bad", "run", "fail no")
+	gone, old := applytest.FileGlyph("/gone", "x"), applytest.FileGlyph("/sub/old", "x")
+	bad := applytest.Command("bad", "run", "fail no")
 	for _, keep := range []bool{false, true} {
-		h := toolsAt(HostWith(t, nil))
+		h := toolsAt(applytest.HostWith(t, nil))
 		found := h.Fingerprint(t, true)
-		h.MustApply(t, Leaves(of{gone, FileGlyph("/stays", "x")}, of{old, Command("c", "run", "put /c x", "undo", "take /c")}))
-		next := Leaves(of{FileGlyph("/stays", "y")}, of{FileGlyph("/new", "x"), bad})
+		h.MustApply(t, applytest.Leaves(of{gone, applytest.FileGlyph("/stays", "x")}, of{old, applytest.Command("c", "run", "put /c x", "undo", "take /c")}))
+		next := applytest.Leaves(of{applytest.FileGlyph("/stays", "y")}, of{applytest.FileGlyph("/new", "x"), bad})
 		if keep {
 			next.Leaves[1].Policy.OnExhaust = "keep"
 		}
@@ -194,7 +194,7 @@ func TestALeafThatIsUndoneEarlyFailsAsAWhole(t *testing.T) {
 		}
 		h.Content(t, "/stays", "y")
 		h.MustApply(t, nil)
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Errorf("destroy left another host:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -204,15 +204,15 @@ func TestALeafThatIsUndoneEarlyFailsAsAWhole(t *testing.T) {
 func TestATriggerFiresOnlyForChangesThatStand(t *testing.T) {
 	type of = []*scrolls.Glyph
 	migrate := func() *scrolls.Glyph {
-		return Command("migrate", "run", "put /migrated x", "undo", "take /migrated", "triggered_by", "file:/release")
+		return applytest.Command("migrate", "run", "put /migrated x", "undo", "take /migrated", "triggered_by", "file:/release")
 	}
-	h := toolsAt(HostWith(t, nil))
-	h.MustApply(t, Leaves(of{FileGlyph("/release", "v1")}, of{migrate()}))
+	h := toolsAt(applytest.HostWith(t, nil))
+	h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph("/release", "v1")}, of{migrate()}))
 	h.Ran = nil
-	bad := Command("bad", "run", "fail no")
+	bad := applytest.Command("bad", "run", "fail no")
 	for _, s := range []*scrolls.Scroll{
-		Leaves(of{FileGlyph("/release", "v2"), bad}, of{migrate()}),
-		Leaves(of{migrate()}, of{FileGlyph("/release", "v2"), bad}), // here it would fire at the end
+		applytest.Leaves(of{applytest.FileGlyph("/release", "v2"), bad}, of{migrate()}),
+		applytest.Leaves(of{migrate()}, of{applytest.FileGlyph("/release", "v2"), bad}), // here it would fire at the end
 	} {
 		r, err := h.Apply(s, "run")
 		if err != nil || !r.Partial() {
@@ -220,7 +220,7 @@ func TestATriggerFiresOnlyForChangesThatStand(t *testing.T) {
 		}
 		h.Did(t, "a leaf failed", "fail no")
 	}
-	h.MustApply(t, Leaves(of{FileGlyph("/release", "v2")}, of{migrate()}))
+	h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph("/release", "v2")}, of{migrate()}))
 	h.Did(t, "it stands", "put /migrated x")
 }
 
@@ -228,12 +228,12 @@ func TestATriggerFiresOnlyForChangesThatStand(t *testing.T) {
 func TestATriggerFiresAgainForWhatIsUndoneAfterIt(t *testing.T) {
 	type of = []*scrolls.Glyph
 	reads := func() *scrolls.Glyph {
-		return Command("reads", "run", "put /read x", "undo", "take /read", "triggered_by", "file:/conf")
+		return applytest.Command("reads", "run", "put /read x", "undo", "take /read", "triggered_by", "file:/conf")
 	}
-	h := toolsAt(HostWith(t, nil))
-	h.MustApply(t, Leaves(of{reads(), FileGlyph("/gone", "x")}, of{FileGlyph("/conf", "x")}))
+	h := toolsAt(applytest.HostWith(t, nil))
+	h.MustApply(t, applytest.Leaves(of{reads(), applytest.FileGlyph("/gone", "x")}, of{applytest.FileGlyph("/conf", "x")}))
 	h.Ran = nil
-	if r, err := h.Apply(Leaves(of{reads()}, of{Command("bad", "run", "fail no")}), "run"); err != nil || !r.Partial() {
+	if r, err := h.Apply(applytest.Leaves(of{reads()}, of{applytest.Command("bad", "run", "fail no")}), "run"); err != nil || !r.Partial() {
 		t.Fatalf("the run is %s, %v", r.Outcome, err)
 	}
 	h.Did(t, "the file is gone, and is back", "put /read x", "fail no", "put /read x")
@@ -241,7 +241,7 @@ func TestATriggerFiresAgainForWhatIsUndoneAfterIt(t *testing.T) {
 
 // derivingAt gives a host a program that derives something from files: `derive PATH` writes down what those in
 // /certs hold.
-func derivingAt(l *TempHost) *ProgramHost {
+func derivingAt(l *applytest.TempHost) *applytest.ProgramHost {
 	h := toolsAt(l)
 	arrange := l.Arrange
 	l.Arrange = func(host *theHost.Host) {
@@ -267,30 +267,30 @@ func derivingAt(l *TempHost) *ProgramHost {
 func TestWhatWasDerivedFromFilesIsUndoneAfterThem(t *testing.T) {
 	type of = []*scrolls.Glyph
 	trust := func() *scrolls.Glyph {
-		return Command("trust", "run", "derive /store", "undo", "derive /store again", "triggered_by", "file:/certs/* line:/certs/a:*")
+		return applytest.Command("trust", "run", "derive /store", "undo", "derive /store again", "triggered_by", "file:/certs/* line:/certs/a:*")
 	}
-	cert, other := FileGlyph("/certs/a", "a"), FileGlyph("/certs/b", "b")
-	bad := Command("bad", "run", "fail no")
+	cert, other := applytest.FileGlyph("/certs/a", "a"), applytest.FileGlyph("/certs/b", "b")
+	bad := applytest.Command("bad", "run", "fail no")
 	for name, c := range map[string]struct {
 		was, next *scrolls.Scroll
 		fails     bool
 		want      string // certs that are derived in the end
 	}{
-		"destroy":               {Leaves(of{cert, trust()}), nil, false, ""},
-		"two leaves":            {Leaves(of{cert}, of{trust()}), nil, false, ""},
-		"two leaves that stay":  {Leaves(of{cert, FileGlyph("/1", "x")}, of{trust(), FileGlyph("/2", "x")}), Leaves(of{FileGlyph("/1", "x")}, of{FileGlyph("/2", "x")}), false, ""},
-		"some of the files go":  {Leaves(of{cert, other, trust()}), Leaves(of{other}), false, "b"},
-		"a failed leaf":         {nil, Leaves(of{cert, trust(), bad}), true, ""},
-		"a failed leaf removed": {Leaves(of{cert, trust()}), Leaves(of{bad}), true, "a"},
+		"destroy":               {applytest.Leaves(of{cert, trust()}), nil, false, ""},
+		"two leaves":            {applytest.Leaves(of{cert}, of{trust()}), nil, false, ""},
+		"two leaves that stay":  {applytest.Leaves(of{cert, applytest.FileGlyph("/1", "x")}, of{trust(), applytest.FileGlyph("/2", "x")}), applytest.Leaves(of{applytest.FileGlyph("/1", "x")}, of{applytest.FileGlyph("/2", "x")}), false, ""},
+		"some of the files go":  {applytest.Leaves(of{cert, other, trust()}), applytest.Leaves(of{other}), false, "b"},
+		"a failed leaf":         {nil, applytest.Leaves(of{cert, trust(), bad}), true, ""},
+		"a failed leaf removed": {applytest.Leaves(of{cert, trust()}), applytest.Leaves(of{bad}), true, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := derivingAt(HostWith(t, map[string]string{"/certs/none": "", "/store": ""}))
+			h := derivingAt(applytest.HostWith(t, map[string]string{"/certs/none": "", "/store": ""}))
 			if c.was != nil {
 				h.MustApply(t, c.was)
 			}
 			r, err := h.Apply(c.next, "run")
 			if err != nil || r.Partial() != c.fails {
-				t.Fatalf("the run is %s, %v %+v", r.Outcome, err, Failures(r))
+				t.Fatalf("the run is %s, %v %+v", r.Outcome, err, applytest.Failures(r))
 			}
 			if got := h.ReadFile(t, "/store"); got != c.want {
 				t.Errorf("in the end %q is derived, not %q", got, c.want)
@@ -302,22 +302,22 @@ func TestWhatWasDerivedFromFilesIsUndoneAfterThem(t *testing.T) {
 // What stood before a command whose undo fails stays, in whatever leaf: the next try may need it.
 func TestWhatAStuckUndoMayNeedStays(t *testing.T) {
 	type of = []*scrolls.Glyph
-	h := toolsAt(HostWith(t, nil))
+	h := toolsAt(applytest.HostWith(t, nil))
 	found := h.Fingerprint(t, true)
-	stuck := Command("stuck", "run", "/reg put /out x", "undo", "/reg fail no")
-	tool, other, behind := FileGlyph("/reg", "v1"), FileGlyph("/other", "x"), FileGlyph("/behind", "x")
-	h.MustApply(t, Leaves(of{tool, other}, of{stuck}, of{behind}))
-	r, err := h.Apply(Leaves(of{FileGlyph("/other", "y")}), "run")
+	stuck := applytest.Command("stuck", "run", "/reg put /out x", "undo", "/reg fail no")
+	tool, other, behind := applytest.FileGlyph("/reg", "v1"), applytest.FileGlyph("/other", "x"), applytest.FileGlyph("/behind", "x")
+	h.MustApply(t, applytest.Leaves(of{tool, other}, of{stuck}, of{behind}))
+	r, err := h.Apply(applytest.Leaves(of{applytest.FileGlyph("/other", "y")}), "run")
 	if err != nil || !r.Partial() {
 		t.Fatalf("the run is %s, %v", r.Outcome, err)
 	}
-	Says(t, ReportText(t, r), "half done    a: 1 changed, 1 to remove later", "file:/reg cannot be removed yet: command:stuck must be undone first")
+	applytest.Says(t, applytest.ReportText(t, r), "half done    a: 1 changed, 1 to remove later", "file:/reg cannot be removed yet: command:stuck must be undone first")
 	h.Content(t, "/reg", "v1")
 	h.Content(t, "/other", "y")
 	h.Content(t, "/behind", "")
-	h.MustApply(t, Leaves(of{tool, other}, of{Command("stuck", "run", "/reg put /out x", "undo", "/reg take /out")}))
+	h.MustApply(t, applytest.Leaves(of{tool, other}, of{applytest.Command("stuck", "run", "/reg put /out x", "undo", "/reg take /out")}))
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy left another host:\n%s", diff)
 	}
 	h.CheckJournal(t)
@@ -326,11 +326,11 @@ func TestWhatAStuckUndoMayNeedStays(t *testing.T) {
 // So does a directory, which would go at the end of the run.
 func TestADirectoryThatAStuckUndoNeedsStays(t *testing.T) {
 	type of = []*scrolls.Glyph
-	h := toolsAt(HostWith(t, nil))
-	work := Glyph("directory", scrolls.Attrs{"path": "/work"})
-	h.MustApply(t, Leaves(of{work}, of{Command("stuck", "run", "put /out x", "undo", "fail no", "dir", "/work")}))
+	h := toolsAt(applytest.HostWith(t, nil))
+	work := applytest.Glyph("directory", scrolls.Attrs{"path": "/work"})
+	h.MustApply(t, applytest.Leaves(of{work}, of{applytest.Command("stuck", "run", "put /out x", "undo", "fail no", "dir", "/work")}))
 	if r, err := h.Apply(nil, "run"); err != nil || !r.Partial() {
-		t.Fatalf("%v %s", err, ReportText(t, r))
+		t.Fatalf("%v %s", err, applytest.ReportText(t, r))
 	}
 	if _, err := os.Stat(h.RootDir + "/work"); err != nil {
 		t.Error(err)
@@ -341,16 +341,16 @@ func TestADirectoryThatAStuckUndoNeedsStays(t *testing.T) {
 // A leaf fails when what its commands need is gone with the leaf in front of it. What was undone of them stays undone.
 func TestWhatCannotRunAnyMoreStaysUndone(t *testing.T) {
 	type of = []*scrolls.Glyph
-	h := toolsAt(HostWith(t, nil))
+	h := toolsAt(applytest.HostWith(t, nil))
 	found := h.Fingerprint(t, true)
-	h.MustApply(t, Leaves(of{FileGlyph("/reg", "v1")}, of{registered(), FileGlyph("/behind", "x")}))
-	r, err := h.Apply(Leaves(nil, of{Command("bad", "run", "fail no")}), "run")
+	h.MustApply(t, applytest.Leaves(of{applytest.FileGlyph("/reg", "v1")}, of{registered(), applytest.FileGlyph("/behind", "x")}))
+	r, err := h.Apply(applytest.Leaves(nil, of{applytest.Command("bad", "run", "fail no")}), "run")
 	if err != nil || !r.Partial() {
 		t.Fatalf("the run is %s, %v", r.Outcome, err)
 	}
-	Says(t, ReportText(t, r), "command:reg stays undone: it can no longer run: run /reg: no such program")
+	applytest.Says(t, applytest.ReportText(t, r), "command:reg stays undone: it can no longer run: run /reg: no such program")
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy left another host:\n%s", diff)
 	}
 	h.CheckJournal(t)
@@ -358,36 +358,36 @@ func TestWhatCannotRunAnyMoreStaysUndone(t *testing.T) {
 
 // A command may stay though a tool goes that its undo names. The plan says so.
 func TestThePlanSaysWhichUndoLosesItsTool(t *testing.T) {
-	h := toolsAt(HostWith(t, nil))
-	tool := FileGlyph("/reg", "v1")
-	h.MustApply(t, Once(tool, registered(), FileGlyph("/other", "x")))
-	p, _, err := h.Planned(Once(registered()), "run")
+	h := toolsAt(applytest.HostWith(t, nil))
+	tool := applytest.FileGlyph("/reg", "v1")
+	h.MustApply(t, applytest.Once(tool, registered(), applytest.FileGlyph("/other", "x")))
+	p, _, err := h.Planned(applytest.Once(registered()), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, PlanText(t, p), "Cannot be undone\n  file:/reg  command:reg stays, and its undo needs this")
-	if text := PlanText(t, p); strings.Contains(text, "  file:/other  command:reg") {
+	applytest.Says(t, applytest.PlanText(t, p), "Cannot be undone\n  file:/reg  command:reg stays, and its undo needs this")
+	if text := applytest.PlanText(t, p); strings.Contains(text, "  file:/other  command:reg") {
 		t.Errorf("it says that of others, too:\n%s", text)
 	}
 }
 
 func TestARenamedFileCanWaitForItsOwnLeaf(t *testing.T) {
 	for early, want := range map[bool]string{true: "key rolled_back, site settled", false: "key settled, site settled"} {
-		h := HostWith(t, map[string]string{"/etc/motd": "hi"})
+		h := applytest.HostWith(t, map[string]string{"/etc/motd": "hi"})
 		run := func(name string, checks ...*scrolls.Glyph) string {
-			key := LeafOf("key", FileGlyph("/etc/"+name+".key", "key"))
+			key := applytest.LeafOf("key", applytest.FileGlyph("/etc/"+name+".key", "key"))
 			key.Checks, key.Policy.Retry.MaxAttempts = checks, 1
-			site := Glyph("file", scrolls.Attrs{"path": "/etc/" + name + ".conf", "content": "site", "remove_early": early})
-			report, err := h.Apply(ScrollOf(key, LeafOf("site", site)), "run")
+			site := applytest.Glyph("file", scrolls.Attrs{"path": "/etc/" + name + ".conf", "content": "site", "remove_early": early})
+			report, err := h.Apply(applytest.ScrollOf(key, applytest.LeafOf("site", site)), "run")
 			if err != nil {
 				t.Fatal(err)
 			}
-			leaves := strings.Split(OutcomesOf(report), ", ")
+			leaves := strings.Split(applytest.OutcomesOf(report), ", ")
 			slices.Sort(leaves)
 			return strings.Join(leaves, ", ")
 		}
 		run("old")
-		if got := run("new", CommandCheck("test", "-e", h.RootDir+"/etc/old.conf")); got != want {
+		if got := run("new", applytest.CommandCheck("test", "-e", h.RootDir+"/etc/old.conf")); got != want {
 			t.Errorf("with remove_early = %t: %s, want %s", early, got, want)
 		}
 	}

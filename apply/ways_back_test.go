@@ -14,7 +14,7 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -65,7 +65,7 @@ func TestAReturnAfterARebootTakesBackALeafsShare(t *testing.T) {
 
 // A doomedRun is a run that golem will undo, with its host.
 type doomedRun struct {
-	*UpgradeHost
+	*applytest.UpgradeHost
 	t       *testing.T
 	found   map[string]string
 	options apply.Options
@@ -79,10 +79,10 @@ type doomedRun struct {
 
 // sharingScroll has some leaves. They share a directory, and each has a file in it and a check.
 func sharingScroll(leaves ...string) *scrolls.Scroll {
-	s := ScrollOf()
+	s := applytest.ScrollOf()
 	for _, name := range leaves {
-		leaf := LeafOf(name, Glyph("directory", scrolls.Attrs{"path": "/srv/shared"}), FileGlyph("/srv/shared/"+name, name))
-		leaf.Checks, leaf.Policy.Retry.MaxAttempts = glyphs{CommandCheck("probe", name)}, 1
+		leaf := applytest.LeafOf(name, applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/shared"}), applytest.FileGlyph("/srv/shared/"+name, name))
+		leaf.Checks, leaf.Policy.Retry.MaxAttempts = glyphs{applytest.CommandCheck("probe", name)}, 1
 		s.Leaves = append(s.Leaves, leaf)
 	}
 	return s
@@ -92,7 +92,7 @@ func sharingScroll(leaves ...string) *scrolls.Scroll {
 func doomedUpgrade(t *testing.T, server string) *doomedRun {
 	t.Helper()
 	d := &doomedRun{
-		UpgradeHost: upgradableHost(t, server), t: t, options: Upgrade(), brings: "/usr/lib/library.so",
+		UpgradeHost: upgradableHost(t, server), t: t, options: applytest.Upgrade(), brings: "/usr/lib/library.so",
 		beforeUndo: func() {}, readOnly: map[string]bool{},
 	}
 	d.WriteFile(t, "/var/lib/redis/dump.rdb", "rows")
@@ -100,7 +100,7 @@ func doomedUpgrade(t *testing.T, server string) *doomedRun {
 	d.Fault = func(op, path string) error {
 		if d.isKilled {
 			d.isKilled = false
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		}
 		if d.readOnly[path] {
 			return syscall.EROFS
@@ -157,7 +157,7 @@ func (d *doomedRun) fail() undoVerdict {
 		d.t.Fatalf("no leaf failed: %s", d.said(r, err))
 	}
 	said := d.said(r, nil)
-	isRolledBack := strings.Contains(OutcomesOf(r), string(apply.RolledBack))
+	isRolledBack := strings.Contains(applytest.OutcomesOf(r), string(apply.RolledBack))
 	return undoVerdict{isRolledBack && !strings.Contains(said, `"undo_complete":false`), said, d.recover}
 }
 
@@ -195,7 +195,7 @@ func byFailedLeaf(d *doomedRun) undoVerdict {
 
 func byRecovery(d *doomedRun) undoVerdict {
 	d.onceChanged(true, func() { d.isKilled = true })
-	if !Dies(func() { d.MustEnact(d.options) }) {
+	if !applytest.Dies(func() { d.MustEnact(d.options) }) {
 		d.t.Fatal("the run was not killed during its checks")
 	}
 	d.beforeUndo()
@@ -262,7 +262,7 @@ func convertedServerStays(t *testing.T, way wayBack) {
 		d.mustBeUndone(v)
 		return
 	}
-	Says(t, v.said, "the data of redis-server in /var/lib/redis may be converted")
+	applytest.Says(t, v.said, "the data of redis-server in /var/lib/redis may be converted")
 	if v.isDone || v.again().isDone {
 		t.Errorf("golem calls the upgrade undone: %s", v.said)
 	}
@@ -298,7 +298,7 @@ func spoiledLogStopsTheUndo(spoil func(log []byte) []byte) func(*testing.T, wayB
 			t.Fatalf("the log %q was not spoiled: %v", file, err)
 		}
 		for _, attempt := range []undoVerdict{v, v.again()} {
-			Says(t, attempt.said, file)
+			applytest.Says(t, attempt.said, file)
 			if attempt.isDone || !d.stands() {
 				t.Fatalf("golem went on without the log: %s", attempt.said)
 			}

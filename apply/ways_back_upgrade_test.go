@@ -9,14 +9,14 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // An upgrade and its planned rollback, in memory.
 
 // serverPackage is one version of a server. Each version has another program, configuration and generated file, and a file of its own.
 func serverPackage(name, version string, more ...string) *fake.Package {
-	p := Pkg(name, version, more...)
+	p := applytest.Pkg(name, version, more...)
 	p.Ships = map[string]string{"/usr/bin/server": "program " + version, "/usr/share/server/" + version + "/notes": version}
 	p.Conffiles = map[string]string{"/etc/server.conf": "format " + version + "\n"}
 	p.Postinst = "echo " + version + " > /etc/server.generated\nadd-line /etc/shells /bin/server" + version + "\n"
@@ -24,11 +24,11 @@ func serverPackage(name, version string, more ...string) *fake.Package {
 }
 
 // upgradableHost has version 6 of a server. Version 7 brings one package, and removes another.
-func upgradableHost(t *testing.T, server string) *UpgradeHost {
+func upgradableHost(t *testing.T, server string) *applytest.UpgradeHost {
 	t.Helper()
-	rival, library := Pkg("rival", "1"), Pkg("library", "1")
+	rival, library := applytest.Pkg("rival", "1"), applytest.Pkg("library", "1")
 	rival.Ships, library.Ships = map[string]string{"/usr/bin/rival": "rival"}, map[string]string{"/usr/lib/library.so": "library"}
-	h := NewUpgradeHost(t, []*fake.Package{serverPackage(server, "6"), rival},
+	h := applytest.NewUpgradeHost(t, []*fake.Package{serverPackage(server, "6"), rival},
 		[]*fake.Package{serverPackage(server, "7", "depends library", "conflicts rival"), library})
 	if err := os.Chmod(h.RootDir+"/usr/bin/rival", 0o750); err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func upgradableHost(t *testing.T, server string) *UpgradeHost {
 }
 
 // mustBeClean fails unless the journal is whole, owes nothing, and keeps no log.
-func mustBeClean(t *testing.T, h *UpgradeHost) {
+func mustBeClean(t *testing.T, h *applytest.UpgradeHost) {
 	t.Helper()
 	if r, err := h.Recover(); r != nil || err != nil {
 		t.Fatalf("recovery still has work: %+v, %v", r, err)
@@ -52,21 +52,21 @@ func TestUpgradesAreRolledBackExactlyAndNewestFirst(t *testing.T) {
 	t.Parallel()
 	h := upgradableHost(t, "server")
 	at6 := h.Print()
-	Says(t, Changes(h.MustEnact(Upgrade())), "install apt:library", "remove apt:rival", "replace apt:server")
+	applytest.Says(t, applytest.Changes(h.MustEnact(applytest.Upgrade())), "install apt:library", "remove apt:rival", "replace apt:server")
 	h.Content(t, "/usr/bin/server", "program 7")
 	h.Content(t, "/usr/bin/rival", "")
-	if again := h.MustEnact(Upgrade()); !again.Plan.Empty() {
-		t.Errorf("a second upgrade finds something to do: %s", Changes(again))
+	if again := h.MustEnact(applytest.Upgrade()); !again.Plan.Empty() {
+		t.Errorf("a second upgrade finds something to do: %s", applytest.Changes(again))
 	}
 	at7 := h.Print()
 	h.Machine.Next = []*fake.Package{serverPackage("server", "8")}
-	h.MustEnact(Upgrade())
+	h.MustEnact(applytest.Upgrade())
 	h.Content(t, "/usr/bin/server", "program 8")
 
 	h.Machine.Unreachable = true
 	h.MustEnact(h.RollbackUpgrade())
 	h.Same("after the first rollback", at7)
-	Says(t, Changes(h.MustEnact(h.RollbackUpgrade())), "remove apt:library", "install apt:rival", "replace apt:server")
+	applytest.Says(t, applytest.Changes(h.MustEnact(h.RollbackUpgrade())), "remove apt:library", "install apt:rival", "replace apt:server")
 	h.Same("after the second rollback", at6)
 	mustBeClean(t, h)
 }
@@ -75,7 +75,7 @@ func TestTheRollbackOfAnUpgradeLosesNothingThatCameSince(t *testing.T) {
 	t.Parallel()
 	h := upgradableHost(t, "server")
 	h.Machine.Archive[0].Postinst += "echo empty > /var/lib/server/rows\nnew-key /etc/server.key\n"
-	h.MustEnact(Upgrade())
+	h.MustEnact(applytest.Upgrade())
 	h.WriteFile(t, "/var/lib/server/rows", "an order\n")
 	h.WriteFile(t, "/etc/shells", "/bin/mine\n"+h.ReadFile(t, "/etc/shells"))
 	h.WriteFile(t, "/usr/bin/server", "patched by hand")
@@ -84,7 +84,7 @@ func TestTheRollbackOfAnUpgradeLosesNothingThatCameSince(t *testing.T) {
 	h.Content(t, "/etc/shells", "/bin/mine\n/bin/server6\n")
 	h.Content(t, "/usr/bin/server", "program 6")
 	h.Content(t, "/etc/server.key", "")
-	Says(t, strings.Join(h.Backups(t), "\n"), "patched by hand", "key 1")
+	applytest.Says(t, strings.Join(h.Backups(t), "\n"), "patched by hand", "key 1")
 }
 
 func TestAnUpgradeIsRolledBackAfterTheRebootThatItAskedFor(t *testing.T) {
@@ -99,7 +99,7 @@ func TestAnUpgradeIsRolledBackAfterTheRebootThatItAskedFor(t *testing.T) {
 			t.Fatalf("the reboot after %s: %+v, %v", o.Run.Command, r, err)
 		}
 	}
-	mustReboot(Upgrade())
+	mustReboot(applytest.Upgrade())
 	mustReboot(h.RollbackUpgrade())
 	h.Same("after the rollback", found)
 	mustBeClean(t, h)
@@ -107,7 +107,7 @@ func TestAnUpgradeIsRolledBackAfterTheRebootThatItAskedFor(t *testing.T) {
 
 // killedAtChange kills a run at its n-th change, and returns that change; "" if the run has fewer. The calls that fill one
 // temporary file count as one change, except in a soak.
-func killedAtChange(h *UpgradeHost, n int, run func()) (change string) {
+func killedAtChange(h *applytest.UpgradeHost, n int, run func()) (change string) {
 	calm := h.Fault
 	defer func() { h.Fault = calm }()
 	var lastOp, lastPath string
@@ -119,17 +119,17 @@ func killedAtChange(h *UpgradeHost, n int, run func()) (change string) {
 		}
 		if n--; n == 0 {
 			change = op + " " + path
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		}
 		return nil
 	}
-	Dies(run)
+	applytest.Dies(run)
 	return change
 }
 
 // killEverywhere kills a run at its first change, then at its second, and so on, until the run stands. Before that, recovery has to
 // give back the host from before the run. among is part of the name of a change that must be reached.
-func killEverywhere(t *testing.T, h *UpgradeHost, o apply.Options, among string, stands func() bool) {
+func killEverywhere(t *testing.T, h *applytest.UpgradeHost, o apply.Options, among string, stands func() bool) {
 	t.Helper()
 	before := h.Print()
 	var changes []string
@@ -153,10 +153,10 @@ func killEverywhere(t *testing.T, h *UpgradeHost, o apply.Options, among string,
 func TestAnUpgradeAndItsRollbackSurviveAKillAtEveryStep(t *testing.T) {
 	t.Parallel()
 	h := upgradableHost(t, "server")
-	h.MustApply(t, Once(FileGlyph("/etc/motd", "the journal exists\n")))
+	h.MustApply(t, applytest.Once(applytest.FileGlyph("/etc/motd", "the journal exists\n")))
 	found := h.Print()
 	isUpgraded := func() bool { return len(h.Upgrades()) > 0 }
-	killEverywhere(t, h, Upgrade(), "dpkg end", isUpgraded)
+	killEverywhere(t, h, applytest.Upgrade(), "dpkg end", isUpgraded)
 	h.Content(t, "/usr/bin/server", "program 7")
 	killEverywhere(t, h, h.RollbackUpgrade(), "/var/lib/dpkg/status", func() bool { return !isUpgraded() })
 	h.Same("after the rollback", found)
@@ -169,7 +169,7 @@ func TestTheRecoveryOfAnUpgradeSurvivesAKillAtEveryStep(t *testing.T) {
 	found := h.Print()
 	h.Fault = func(op, _ string) error {
 		if op == "dpkg end" {
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		}
 		return nil
 	}
@@ -179,7 +179,7 @@ func TestTheRecoveryOfAnUpgradeSurvivesAKillAtEveryStep(t *testing.T) {
 		}
 	}
 	for n := 1; ; n++ {
-		if !Dies(func() { h.MustEnact(Upgrade()) }) {
+		if !applytest.Dies(func() { h.MustEnact(applytest.Upgrade()) }) {
 			t.Fatal("the upgrade was not killed")
 		}
 		change := killedAtChange(h, n, mustRecover)
