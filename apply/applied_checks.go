@@ -18,12 +18,8 @@ import (
 // A checkJournal is what AppliedChecks reads of the journal.
 type checkJournal interface {
 	history
-	Meta(name string) (string, error)
+	metaReader
 }
-
-// checksMeta begins the name under which the journal has a scroll's checks as its last apply found them. A revision lacks a check
-// that was edited alone.
-const checksMeta = state.ChecksMeta
 
 type notedChecks struct {
 	Revision int         `json:"revision"` // a later one outdates them
@@ -39,7 +35,7 @@ type notedLeaf struct {
 // checksToNote returns the journal's new text for the checks of a plan's run, as the revision of that number. A leaf that did
 // not settle keeps its earlier checks. isNew is false if the journal has that text.
 func checksToNote(j checkJournal, p *plan.Plan, revision int, unsettled map[string]bool) (text string, isNew bool, err error) {
-	was, err := j.Meta(checksMeta + p.Name)
+	was, err := state.ChecksRow.Of(p.Name).Text(j)
 	hasNone := was == "" && len(p.AllChecks) == 0
 	isPart := p.LeftOut != nil || len(p.Unplanned) > 0
 	if err != nil || hasNone || revision == 0 {
@@ -93,11 +89,11 @@ func commitUndone(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier i
 		return err
 	}
 	var noted notedChecks
-	if err := readMeta(j, checksMeta+rev.Lineage, &noted); err != nil || noted.Revision != earlier {
+	if err := state.ChecksRow.Of(rev.Lineage).Load(j, &noted); err != nil || noted.Revision != earlier {
 		return err
 	}
 	noted.Revision = rev.Number
-	return writeMeta(tx, checksMeta+rev.Lineage, noted)
+	return state.ChecksRow.Of(rev.Lineage).Store(tx, noted)
 }
 
 // AppliedChecks returns each applied scroll with only its checks, by name. name selects one; "" is all.
@@ -118,7 +114,7 @@ func AppliedChecks(j checkJournal, snap *state.Snapshot, name string) (all []*sc
 
 func checkedLeaves(j checkJournal, lineage string, revision int) (leaves []*scrolls.Leaf, err error) {
 	var noted notedChecks
-	if err := readMeta(j, checksMeta+lineage, &noted); err != nil {
+	if err := state.ChecksRow.Of(lineage).Load(j, &noted); err != nil {
 		return nil, err
 	}
 	if noted.Revision != revision {

@@ -335,7 +335,7 @@ func (e *engine) approve(ctx context.Context) error {
 		}
 		return e.Journal.Do(func(tx *state.Tx) error {
 			if hasNewChecks {
-				if err := tx.SetMeta(checksMeta+e.Lineage, checks); err != nil {
+				if err := state.ChecksRow.Of(e.Lineage).SetText(tx, checks); err != nil {
 					return err
 				}
 			}

@@ -33,14 +33,8 @@ func (b Bar) Error() string { return b.Reason }
 // Hint says how to go on.
 func (b Bar) Hint() string { return b.hint }
 
-// A barHistory is the journal, as far as bars are read from it.
-type barHistory interface {
-	history
-	metaReader
-}
-
 // findBars returns the bars that come of some revisions of a lineage.
-func findBars(j barHistory, lineage string, all []*state.Revision, now time.Time) ([]Bar, error) {
+func findBars(j checkJournal, lineage string, all []*state.Revision, now time.Time) ([]Bar, error) {
 	notes, err := readBarNotes(j, lineage)
 	if err != nil {
 		return nil, err
@@ -168,9 +162,6 @@ func (l *LeafReport) isBarred() bool {
 	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar))
 }
 
-// barsMeta, with the name of a lineage, names its barNotes in the journal.
-const barsMeta = "bars:"
-
 // barNotes are the facts about failed runs that their revisions lack.
 type barNotes struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
@@ -179,7 +170,7 @@ type barNotes struct {
 }
 
 func readBarNotes(j metaReader, lineage string) (notes barNotes, err error) {
-	err = readMeta(j, barsMeta+lineage, &notes)
+	err = state.FailuresRow.Of(lineage).Load(j, &notes)
 	return notes, err
 }
 
@@ -196,7 +187,7 @@ func (e *engine) noteBars() error {
 		notes.Blameless, hasNews = append(lastOf(notes.Blameless, undoneScope), e.plan.Revision+1), true
 	}
 	if hasNews || len(notes.Attempts) > 0 {
-		e.enqueue(func(tx *state.Tx) error { return writeMeta(tx, barsMeta+e.Lineage, notes) })
+		e.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, notes) })
 	}
 	return err
 }

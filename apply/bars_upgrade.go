@@ -16,7 +16,7 @@ import (
 const undoneScope = 20
 
 // upgradeBars bars the versions of the upgrades that were rolled back, except those of some blameless revisions.
-func upgradeBars(j barHistory, all []*state.Revision, blameless []int) (bars []Bar, err error) {
+func upgradeBars(j checkJournal, all []*state.Revision, blameless []int) (bars []Bar, err error) {
 	reboots, err := Reboots(j)
 	if err != nil {
 		return nil, err

@@ -13,9 +13,6 @@ import (
 	"golem/state"
 )
 
-// baselineMeta names the baseline of the newest run that looked at the host.
-const baselineMeta = "baseline"
-
 // A baseline is a run's first look at the host. The journal has it, so that a recovery, an automatic rollback and a reboot
 // compare with the host from before the run.
 type baseline struct {
@@ -29,7 +26,7 @@ type baseline struct {
 // readBaseline returns the baseline of a run; nil if the run did not look.
 func readBaseline(j metaReader, run int64) (*baseline, error) {
 	var b *baseline
-	if err := readMeta(j, baselineMeta, &b); err != nil || b == nil || b.Run != run {
+	if err := state.BaselineRow.Load(j, &b); err != nil || b == nil || b.Run != run {
 		return nil, err
 	}
 	return b, nil

@@ -40,7 +40,7 @@ func (e *engine) commit() error {
 		return err
 	}
 	if hasNewChecks && !e.returnsAsWorse() {
-		e.enqueue(func(tx *state.Tx) error { return tx.SetMeta(checksMeta+e.Lineage, checks) })
+		e.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
 	}
 	if err := e.noteBars(); err != nil {
 		return err

@@ -219,7 +219,7 @@ func (g *healthGuard) journalBaseline(tx *state.Tx, run int64) error {
 		return nil
 	}
 	g.baseline.Run = run
-	return writeMeta(tx, baselineMeta, g.baseline)
+	return state.BaselineRow.Store(tx, g.baseline)
 }
 
 // A worseError fails a leaf for the checks that it broke.

@@ -54,16 +54,13 @@ type loggedReboot struct {
 	Told   bool     `json:"told,omitempty"`   // a later run has printed the result
 }
 
-const (
-	rebootsMeta = "reboots"
-	keptReboots = 20
-)
+const keptReboots = 20
 
 // A rebootLog has the newest reboots, oldest first. Only the last one may lack its result.
 type rebootLog []*loggedReboot
 
 func readRebootLog(j metaReader) (log rebootLog, err error) {
-	err = readMeta(j, rebootsMeta, &log)
+	err = state.RebootsRow.Load(j, &log)
 	return log, err
 }
 
@@ -73,7 +70,7 @@ func (log rebootLog) write(tx *state.Tx) error {
 			r.Before = health{}
 		}
 	}
-	return writeMeta(tx, rebootsMeta, log[max(len(log)-keptReboots, 0):])
+	return state.RebootsRow.Store(tx, lastOf(log, keptReboots))
 }
 
 // open returns the reboot that has no result yet; nil for none.

@@ -58,3 +58,8 @@ func (s *store) NoteUndo(step int64, note string) error {
 	}
 	return s.Do(func(tx *state.Tx) error { return tx.NoteUndo(step, note) })
 }
+
+// A metaReader reads the journal's meta table.
+type metaReader interface {
+	Meta(name string) (string, error)
+}
