@@ -17,7 +17,7 @@ const undoneScope = 20
 
 // upgradeBars bars the versions of the upgrades that were rolled back, except those of some blameless revisions.
 func upgradeBars(j checkJournal, all []*state.Revision, blameless []int) (bars []Bar, err error) {
-	reboots, err := Reboots(j)
+	reboots, err := readRebootLog(j)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (r *Report) failsAlike() bool {
 		return false
 	}
 	if failed, is := errors.AsType[*worseError](leaf.Failures[0].err); is {
-		return !slices.ContainsFunc(checkNames(failed.worse), func(name string) bool { return !slices.Contains(stillFailing, name) })
+		return isSubset(checkNames(failed.worse), stillFailing)
 	}
 	return slices.ContainsFunc(stillFailing, func(name string) bool { // a package's script could not restart the unit
 		unit, isUnit := strings.CutPrefix(name, "unit:")
@@ -92,10 +92,14 @@ func (r *Report) failsAlike() bool {
 }
 
 // barsNothing reports whether each check that failed after a reboot also failed after the rollback and the second reboot.
-func (r *Reboot) barsNothing() bool {
-	hasRecovered := func(failure string) bool {
-		check, _, _ := strings.Cut(failure, ": ")
-		return !slices.ContainsFunc(r.StillFailing, func(still string) bool { return strings.HasPrefix(still, check+": ") })
+func (r *loggedReboot) barsNothing() bool {
+	failed, stillFailing := r.FailedChecks, r.StillFailingChecks
+	if failed == nil {
+		failed, stillFailing = legacyCheckNames(r.Failures), legacyCheckNames(r.StillFailing)
 	}
-	return len(r.StillFailing) > 0 && !slices.ContainsFunc(r.Failures, hasRecovered)
+	return len(stillFailing) > 0 && isSubset(failed, stillFailing)
+}
+
+func isSubset(some, all []string) bool {
+	return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
 }

@@ -3,7 +3,7 @@ package apply
 import "testing"
 
 func TestARebootBarsNothingIfTheHostFailsAlikeAfterTheRollback(t *testing.T) {
-	r := Reboot{Failures: []string{"unit:a.service: it has failed", "unit:b.service: it has failed"}}
+	r := loggedReboot{Reboot: Reboot{Failures: []string{"unit:a.service: it has failed", "unit:b.service: it has failed"}}} // as golem 1.1 stored it
 	for _, still := range []string{"unit:c.service: it has failed", "unit:a.service: it is inactive", "unit:b.service: it has failed"} {
 		if r.barsNothing() {
 			t.Errorf("no bar, though only %q still fail", r.StillFailing)
@@ -12,5 +12,16 @@ func TestARebootBarsNothingIfTheHostFailsAlikeAfterTheRollback(t *testing.T) {
 	}
 	if !r.barsNothing() {
 		t.Error("a bar, though all checks still fail")
+	}
+}
+
+func TestTheChecksOfARebootAreComparedByTheirWholeNames(t *testing.T) {
+	const http, port = "scroll shop: check http", "scroll shop: check port"
+	for still, want := range map[string]bool{http: true, port: false} {
+		r := loggedReboot{FailedChecks: []string{http}, StillFailingChecks: []string{still}}
+		r.Failures, r.StillFailing = []string{http + ": refused"}, []string{still + ": refused"}
+		if got := r.barsNothing(); got != want {
+			t.Errorf("with %q still failing: got %t, want %t", still, got, want)
+		}
 	}
 }

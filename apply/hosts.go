@@ -144,7 +144,7 @@ func (run *HostRun) take(last told) {
 		for _, f := range leaf.Failures {
 			failure := HostFailure{Leaf: leaf.Leaf, Key: f.Key, Cause: f.Cause, Hint: f.Hint}
 			for _, d := range f.Diagnostics {
-				if said := host.CauseLine(d.Lines); failure.Point == "" && !strings.Contains(f.Cause, said) {
+				if said := host.CauseLine(d.Lines); failure.Point == "" && !failure.mentions(said) {
 					failure.Point = said
 				}
 			}
@@ -309,8 +309,11 @@ func (f HostFailure) sentence(host string) string {
 	if f.Leaf != "" {
 		where += ", " + f.Leaf
 	}
-	if f.Key != "" && !strings.Contains(f.Cause, f.Key) {
+	if !f.mentions(f.Key) {
 		where += ", " + f.Key
 	}
 	return where + ": " + strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(f.Cause)
 }
+
+// mentions reports whether the cause already contains text, so that printing the text would repeat it.
+func (f HostFailure) mentions(text string) bool { return strings.Contains(f.Cause, text) }

@@ -261,7 +261,7 @@ func (r *Rebooter) look(ctx context.Context, due *loggedReboot) (health, error) 
 }
 
 // worse runs the checks after a boot, and counts the scrolls' checks that pass. A host that shuts down meanwhile has no result.
-func (r *Rebooter) worse(ctx context.Context, before health) (failures []string, passed int, err error) {
+func (r *Rebooter) worse(ctx context.Context, before health) (failures []checks.Failure, passed int, err error) {
 	snap, err := r.Journal.Snapshot()
 	if err != nil {
 		return nil, 0, err
@@ -271,7 +271,7 @@ func (r *Rebooter) worse(ctx context.Context, before health) (failures []string,
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
 	builtIn, _ := c.worse(ctx, health{BuiltIn: before.BuiltIn}, expected) // nobody is there to read notes
 	own, _ := c.worse(ctx, health{Checks: before.Checks}, expected)
-	failures = failureLines(append(builtIn, own...))
+	failures = slices.Concat(builtIn, own)
 	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
 		return nil, 0, context.Canceled
 	}
@@ -279,10 +279,12 @@ func (r *Rebooter) worse(ctx context.Context, before health) (failures []string,
 }
 
 // judge runs the checks after the first reboot. If the run is to be undone, the same commit makes it one whose time is over.
-func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
-	if open.Failures, open.Checks, err = r.worse(ctx, open.Before); err != nil {
+func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) error {
+	failures, passed, err := r.worse(ctx, open.Before)
+	if err != nil {
 		return err
 	}
+	open.Failures, open.FailedChecks, open.Checks = failureLines(failures), checkNames(failures), passed
 	open.Services = open.Before.BuiltIn.Services()
 	switch wasSkipped, err := r.judgeKernel(open); {
 	case err != nil:
@@ -356,7 +358,7 @@ func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
 }
 
 // judgeAgain runs the checks after the second reboot. Their result changes nothing.
-func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) (err error) {
+func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) error {
 	earlier, err := readBaseline(r.Journal, open.Run)
 	if err != nil {
 		return err
@@ -364,9 +366,11 @@ func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) (err erro
 	if earlier != nil { // the undone run may have brought units and checks
 		open.Before = earlier.Before
 	}
-	if open.StillFailing, open.Checks, err = r.worse(ctx, open.Before); err != nil {
+	failures, passed, err := r.worse(ctx, open.Before)
+	if err != nil {
 		return err
 	}
+	open.StillFailing, open.StillFailingChecks, open.Checks = failureLines(failures), checkNames(failures), passed
 	open.Outcome = RolledBack
 	return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
 }

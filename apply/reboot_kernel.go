@@ -80,6 +80,7 @@ func (r *Rebooter) judgeKernel(open *loggedReboot) (wasSkipped bool, err error) 
 		cause, err = "was not tried", loader.GiveUpTrials()
 	}
 	open.Failures = slices.Insert(open.Failures, 0, fmt.Sprintf("kernel %s %s, and the host booted %s", open.Kernel, cause, loader.Running))
+	open.FailedChecks = slices.Insert(open.FailedChecks, 0, "kernel")
 	return wasSkipped, err
 }
 

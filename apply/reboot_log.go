@@ -52,6 +52,9 @@ type loggedReboot struct {
 	Before health   `json:"before,omitzero"`
 	Ignore []string `json:"ignore,omitempty"` // the run's ignore_checks
 	Told   bool     `json:"told,omitempty"`   // a later run has printed the result
+	// FailedChecks and StillFailingChecks name the check of each line in Failures and StillFailing.
+	FailedChecks       []string `json:"failed_checks,omitempty"`
+	StillFailingChecks []string `json:"still_failing_checks,omitempty"`
 }
 
 const keptReboots = 20

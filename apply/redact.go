@@ -23,6 +23,10 @@ func (d Activity) redacted(s *scrolls.Secrets) Activity {
 func (f *Failure) redact(s *scrolls.Secrets) {
 	key := scrolls.Key(f.Key)
 	f.Message, f.Cause, f.Hint = s.RedactMessage(f.Message, key), s.RedactMessage(f.Cause, key), s.RedactMessage(f.Hint, key)
+	f.attemptCause = s.RedactMessage(f.attemptCause, key)
+	if f.undo != nil && s.RedactMessage(f.undo.head(), key) != f.undo.head() {
+		f.undo = nil
+	}
 	for i := range f.Diagnostics {
 		d := &f.Diagnostics[i]
 		d.Of = s.RedactMessage(d.Of, key)

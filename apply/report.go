@@ -120,6 +120,10 @@ type Failure struct {
 	Hint        string            `json:"hint,omitempty"` // what can be done
 
 	err error
+	// undo is err if an undo failed. It is nil if the step's name contains a secret.
+	undo *undoError
+	// attemptCause is Cause without the failed undo that followed the attempt. It is set if err has an attemptError.
+	attemptCause string
 }
 
 // begin takes the plan into the report.
@@ -228,6 +232,10 @@ func (r *Report) leaf(path string) *LeafReport {
 func (r *Report) fail(leaf string, err error) {
 	f := Failure{Key: string(failedKey(err)), Message: message(err), err: err}
 	f.Cause, f.Diagnostics = diagnose(err)
+	f.undo, _ = errors.AsType[*undoError](err)
+	if attempt, ok := errors.AsType[*attemptError](err); ok {
+		f.attemptCause, _ = diagnose(attempt.failure)
+	}
 	if !Interrupted(err) {
 		f.Hint = port.HintOf(err)
 	}

@@ -38,7 +38,7 @@ func (e *engine) beginLeaf(leaf string, policy scrolls.Policy) {
 // try calls attempt until it succeeds, fails with an error that a retry cannot mend, or the policy allows no
 // more. attempt returns the key that failed: each key has tries and delays of its own. again is called before
 // each wait. try returns how often each key was tried that failed before a retry.
-func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.Key, error), again func() error) (map[scrolls.Key]int, error) {
+func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.Key, error), again func(failure error) error) (map[scrolls.Key]int, error) {
 	r, policy := &e.retries, e.retries.policy
 	tries, delays := map[scrolls.Key]int{}, map[scrolls.Key]time.Duration{}
 	defer func() {
@@ -59,7 +59,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 		}
 		now := e.Now()
 		if (online.IsZero() || now.Before(online)) && e.comesOnline(ctx, err) { // that was no attempt
-			if againErr := again(); againErr != nil {
+			if againErr := again(err); againErr != nil {
 				return tries, errors.Join(err, againErr)
 			}
 			if online.IsZero() {
@@ -91,7 +91,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logged(last),
 			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*earlyError)),
 		})
-		if againErr := again(); againErr != nil {
+		if againErr := again(err); againErr != nil {
 			return tries, errors.Join(err, againErr)
 		}
 		end := e.progress.begin(Activity{Leaf: r.leaf, What: "waiting to try again"})
@@ -106,7 +106,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 
 // retry calls attempt as often as the leaf's policy allows.
 func (e *engine) retry(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) error {
-	tries, err := e.try(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func() error { return nil })
+	tries, err := e.try(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func(error) error { return nil })
 	if e.retries.undone {
 		tries = nil
 	}
@@ -120,7 +120,7 @@ func (e *engine) retry(ctx context.Context, leaf string, key scrolls.Key, attemp
 // leaf itself took.
 func (e *engine) retryUndo(ctx context.Context, s *state.Step, act func() error) error {
 	e.retries.firstFailure = time.Time{}
-	_, err := e.try(ctx, s.Leaf, func() (scrolls.Key, error) { return keyOfStep(s), act() }, func() error { return nil })
+	_, err := e.try(ctx, s.Leaf, func() (scrolls.Key, error) { return keyOfStep(s), act() }, func(error) error { return nil })
 	return err
 }
 
@@ -140,13 +140,13 @@ func (e *engine) enactBatch(ctx context.Context, b *batch) (failed int, err erro
 			return keyOf(b.turns[failed]), err
 		}
 		return "", nil
-	}, func() error {
+	}, func(failure error) error {
 		retried = true
 		if len(b.steps) == 0 {
 			e.w.Forget() // others may change the host while this waits
 			return nil
 		}
-		return e.undoAttempt(context.WithoutCancel(ctx), b.turns)
+		return e.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
 	})
 	if len(b.steps) > 0 || retried {
 		e.report.leaf(b.leaf).tried(tries)
@@ -155,11 +155,11 @@ func (e *engine) enactBatch(ctx context.Context, b *batch) (failed int, err erro
 }
 
 // undoAttempt undoes what an attempt did of a batch, so that the next one starts where the first did.
-func (e *engine) undoAttempt(ctx context.Context, turns []*port.Turn) error {
+func (e *engine) undoAttempt(ctx context.Context, turns []*port.Turn, failure error) error {
 	defer e.writing()()
 	for _, t := range slices.Backward(turns) {
 		if err := reconcilers.OfStep(t.Step).Undo(ctx, e.w, e.store, t.Step); err != nil && !port.IsGone(err) {
-			return &attemptError{t.Step, err}
+			return &attemptError{t.Step, err, failure}
 		}
 	}
 	return nil

@@ -62,7 +62,7 @@ func (e *engine) awaitStarted(ctx context.Context, leaf string) error {
 			}
 			down, err = reconcilers.AwaitStarted(ctx, e.w, max(e.Now().Sub(e.watch.since), 0))
 			return down.Key, err
-		}, func() error { return nil })
+		}, func(error) error { return nil })
 		if r := e.report.at[leaf]; r != nil {
 			r.tried(tries)
 		}

@@ -150,10 +150,7 @@ func (u *undo) pendingError() error {
 
 // journalUndone journals the result.
 func (u *undo) journalUndone(tx *state.Tx) error {
-	detail := storedCauses[u.cause]
-	if u.cause.isWithinLeaf() {
-		detail = u.failure.Error()
-	}
+	detail := encodeCause(u.cause, u.failure)
 	for _, s := range slices.Backward(u.steps) {
 		var err error
 		switch {

@@ -1,10 +1,10 @@
 package apply
 
 import (
-	"context"
-	"strings"
+	"encoding/json"
 
 	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/state"
 )
 
@@ -31,14 +31,32 @@ var storedCauses = map[undoCause]string{
 	hostWorse:         "the host got worse",
 }
 
-// decodeCause reads the detail of a reversed step.
-func decodeCause(stored string) undoCause {
+// A leafFailure is the Detail of a step that was undone because its leaf failed. The journal stores it as JSON.
+type leafFailure struct {
+	Interrupted bool   `json:"interrupted"`
+	Error       string `json:"error"`
+}
+
+// encodeCause returns the Detail of an undone step. failure is the leaf's error, if the cause is within a leaf.
+func encodeCause(cause undoCause, failure error) string {
+	if cause.isWithinLeaf() {
+		return string(host.Encode(leafFailure{Interrupted(failure), failure.Error()}))
+	}
+	return storedCauses[cause]
+}
+
+// decodeCause is the inverse of encodeCause.
+func decodeCause(detail string) undoCause {
 	for cause, text := range storedCauses {
-		if text == stored {
+		if text == detail {
 			return cause
 		}
 	}
-	if strings.Contains(stored, context.Canceled.Error()) {
+	var failure leafFailure
+	if err := json.Unmarshal([]byte(detail), &failure); err != nil {
+		failure = legacyLeafFailure(detail)
+	}
+	if failure.Interrupted {
 		return signalled
 	}
 	return leafFailed

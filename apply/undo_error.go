@@ -38,7 +38,11 @@ func about(s *state.Step) string {
 }
 
 // An attemptError says that a failed attempt at a step could not be undone, so that no other attempt follows.
-type attemptError undoError
+type attemptError struct {
+	step    *state.Step
+	err     error // why the undo failed
+	failure error // why the attempt failed
+}
 
 // Error has only one line of a unit's log, since the report shows the log of the attempt.
 func (e *attemptError) Error() string {
@@ -57,15 +61,15 @@ func (e *attemptError) Unwrap() error { return e.err }
 func joinUndoFailures(failures []Failure) (joined []Failure) {
 	stopped := map[string][]*undoError{} // by obstacle
 	for _, f := range failures {
-		if undo := f.undo(); undo != nil {
+		if undo := f.undo; undo != nil {
 			stopped[undo.err.Error()] = append(stopped[undo.err.Error()], undo)
 		}
 	}
 	for _, f := range failures {
 		if attempt, ok := errors.AsType[*attemptError](f.err); ok && stopped[attempt.err.Error()] != nil {
-			f.Cause, _, _ = strings.Cut(f.Cause, "\n"+attempt.head())
+			f.Cause = f.attemptCause
 		}
-		if undo := f.undo(); undo != nil {
+		if undo := f.undo; undo != nil {
 			all := stopped[undo.err.Error()]
 			if undo != all[0] {
 				continue
@@ -75,14 +79,6 @@ func joinUndoFailures(failures []Failure) (joined []Failure) {
 		joined = append(joined, f)
 	}
 	return joined
-}
-
-// undo returns the failure's undoError; nil if it has none, or if a secret is hidden in the name of its step.
-func (f Failure) undo() *undoError {
-	if undo, ok := errors.AsType[*undoError](f.err); ok && strings.HasPrefix(f.Cause, undo.head()) {
-		return undo
-	}
-	return nil
 }
 
 // standingFor returns the failure of the first of some undos with one obstacle as the failure of all.

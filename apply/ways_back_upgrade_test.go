@@ -1,6 +1,9 @@
 package apply_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -191,4 +194,38 @@ func TestTheRecoveryOfAnUpgradeSurvivesAKillAtEveryStep(t *testing.T) {
 		}
 	}
 	mustBeClean(t, h)
+}
+
+func TestOnlyARealInterruptLetsAnUnattendedRunRepeatAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		failure error
+		repeats bool
+	}{
+		"a service logs the words of an interrupt": {errors.New("server: context canceled"), false},
+		"an interrupt": {context.Canceled, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := doomedUpgrade(t, "server")
+			d.options.Unattended = true
+			hasFailed := false
+			d.Fault = func(op, command string) error {
+				if aptRan := op == "ran" && strings.HasPrefix(command, "apt-get"); aptRan && d.stands() && !hasFailed {
+					hasFailed = true
+					return c.failure
+				}
+				return nil
+			}
+			if r, err := d.Enact(d.options); err != nil || r.Outcome != apply.RolledBack {
+				t.Fatalf("the first upgrade ended as %s: %v", r.Outcome, err)
+			}
+			_, err := d.Enact(d.options)
+			if d.stands() != c.repeats {
+				t.Fatalf("repeated = %t, want %t: %v", d.stands(), c.repeats, err)
+			}
+			if !c.repeats {
+				applytest.Says(t, fmt.Sprint(err), "does not repeat it")
+			}
+		})
+	}
 }
