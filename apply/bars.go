@@ -171,6 +171,11 @@ type barNotes struct {
 
 func readBarNotes(j metaReader, lineage string) (notes barNotes, err error) {
 	err = state.FailuresRow.Of(lineage).Load(j, &notes)
+	for i, a := range notes.Attempts {
+		if a.IsFlat { // the lineage may have been renamed since
+			notes.Attempts[i].Leaves = []string{lineage}
+		}
+	}
 	return notes, err
 }
 

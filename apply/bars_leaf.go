@@ -24,6 +24,7 @@ type failedAttempt struct {
 	Leaves   []string  `json:"leaves"`
 	Sum      string    `json:"sum"` // by attemptSum
 	Cause    string    `json:"cause"`
+	IsFlat   bool      `json:"flat,omitempty"` // the scroll has one leaf, which is named after the lineage
 }
 
 // isRecent reports whether the attempt still bars its leaves. A clock that jumped far, in either direction, ends that.
@@ -97,6 +98,7 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 	}
 	for _, a := range own {
 		a.Revision, a.At = e.plan.Revision+1, e.Now().Truncate(time.Second)
+		a.IsFlat = len(e.Scroll.Leaves) == 1 && slices.Equal(a.Leaves, []string{e.Lineage})
 		a.Cause, _, _ = strings.Cut(a.Cause, "\n")
 		if a.Sum, err = e.attemptSum(a.Leaves); err != nil {
 			return nil, err

@@ -159,3 +159,23 @@ func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
 	}
 	h.pull(s, "motd settled", withAgain)
 }
+
+func TestNoRepeatSurvivesARename(t *testing.T) {
+	for before, after := range map[string]string{"app": "app", "run": "other"} { // a flat scroll's leaf has the scroll's name
+		h := newShopHost(t)
+		h.WriteFile(t, "/etc/db", "old")
+		leaf := shop("", "bad").Leaves[1]
+		named := func(name, path string) *scrolls.Scroll {
+			own := applytest.LeafOf(path, leaf.Glyphs...)
+			own.Checks, own.Policy = leaf.Checks, leaf.Policy
+			s := applytest.ScrollOf(own)
+			s.Name = name
+			return s
+		}
+		h.pull(named("run", before), before+" rolled_back")
+		if err := h.On(nil, func(o apply.Options) error { return apply.Rename(o.Journal, "run", "other") }); err != nil {
+			t.Fatal(err)
+		}
+		h.pull(named("other", after), after+" skipped", func(o *apply.Options) { o.Lineage = "other" })
+	}
+}
