@@ -5,15 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -57,6 +52,13 @@ type Options struct {
 	Blind bool
 }
 
+func (o *Options) clock() func() time.Time {
+	if o.Now == nil {
+		return time.Now
+	}
+	return o.Now
+}
+
 // ErrDeclined says that the plan was shown and not approved.
 var ErrDeclined = errors.New("not approved; nothing was changed")
 
@@ -66,309 +68,183 @@ type TouchedError struct{ Err error }
 func (e *TouchedError) Error() string { return e.Err.Error() }
 func (e *TouchedError) Unwrap() error { return e.Err }
 
-// An engine is one run.
+// Run brings the host to the state that the scroll declares. Even with an error, the report shows how far the run got.
+func Run(ctx context.Context, o Options) (*Report, error) {
+	e := newEngine(o)
+	defer e.events.listen(o.Watch)()
+
+	if err := e.recover(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	if err := e.makePlan(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	defer e.close(ctx)
+	if e.plan.Empty() {
+		return e.endEarly(e.finishEmptyPlan())
+	}
+	if err := e.approve(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	if err := e.start(); err != nil {
+		return e.endEarly(err)
+	}
+	if err := e.checkBefore(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	if err := e.arm(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	if err := e.execute(ctx); err != nil {
+		return e.end(ctx, err)
+	}
+	e.checkAfter(ctx)
+	return e.end(ctx, e.commit())
+}
+
+// An engine holds the state that the phases of one Run share.
 type engine struct {
 	Options
-	w      *port.World
-	store  *store
-	plan   *plan.Plan
 	report *Report
-	target *Target       // of a rollback
-	armed  *plan.Pending // what undoes the run unless it is confirmed; nil: nothing does
-	begun  bool          // the journal has the run
-	// queue has what the next commit writes first.
-	queue []func(*state.Tx) error
-	// stale says how the saved plan differs from now, and outdated that the journal does.
-	stale    []string
-	outdated bool
+	events *emitter
+	store  *store
+	writer *journalWriter
 
-	retries retries // of the leaf whose turn it is
-	// begunLeaves has the leaves of which a part is done and another one follows.
-	begunLeaves map[string]*begunLeaf
-
-	guard     healthGuard
-	staleness staleness
-	sharing   sharing
-	triggers  *triggerQueue // nil until there is a plan
-
-	remaining []string // paths that stay though the plan meant them to go
-	inForce   []string // paths in force once every leaf has ended, sorted; nil before that
-	// notUndone has the steps of earlier runs that still could not be undone, and why.
-	notUndone map[*state.Step]error
-	// blocked has the record key of each resource that a step could not be undone on, and the step's leaf.
-	blocked map[string]string
-
-	// undoing has the plan's leaves that undo a command; nil until a leaf begins.
-	undoing []*plan.Leaf
-	// lacking has the leaves that were left out, each with what it could not have.
-	lacking map[string]error
-
-	progress progress
-	telling  sync.Mutex
-	seq      int
-	watch    sharedWatch
-	silent   bool // nothing is told any more
+	saved      savedDiff // set by recover, like the next two
+	notUndone  undoFailures
+	overdue    *Returned    // the rollback of an earlier run that nobody confirmed, or nil
+	planResult              // set by makePlan
+	record     *runRecord   // set by start
+	guard      *healthGuard // set by checkBefore
 }
 
 func newEngine(o Options) *engine {
-	if o.Now == nil {
-		o.Now = time.Now
+	o.Now = o.clock()
+	report := &Report{secrets: &o.Host.Secrets}
+	return &engine{
+		Options: o, report: report, events: newEmitter(o),
+		store: &store{o.Journal, o.Host, &report.Kept}, writer: &journalWriter{journal: o.Journal, host: o.Host},
 	}
-	e := &engine{
-		Options: o, report: &Report{secrets: &o.Host.Secrets},
-		begunLeaves: map[string]*begunLeaf{}, staleness: newStaleness(), sharing: newSharing(),
-		blocked: map[string]string{}, notUndone: map[*state.Step]error{},
-	}
-	e.store = &store{o.Journal, o.Host, func(k state.Kept) { e.report.Kept = append(e.report.Kept, k) }}
-	return e
 }
 
-// Run brings the host to the scroll. Even with an error, the report says how far the run came.
-func Run(ctx context.Context, o Options) (*Report, error) {
-	e := newEngine(o)
-	defer e.listen()()
-	if o.Scroll != nil {
-		o.Journal.Expect(o.Scroll.Glyphs())
-	}
-	if o.Saved != nil {
-		if err := e.checkSaved(); err != nil {
-			return e.report, err
-		}
-	}
-	recovered, err := e.recover(ctx)
-	e.report.Recovered = recovered
-	if err != nil {
-		return e.report, err
-	}
-	returned, err := e.returnOverdue(ctx)
-	touched := func(err error) error {
-		if err != nil && (recovered != nil || returned != nil) {
-			return &TouchedError{err}
-		}
-		return err
-	}
-	if err == nil {
-		err = e.disarmLeftover(ctx)
-	}
-	if err == nil {
-		err = e.compareSaved(e.observeAvailable(ctx))
-		if err != nil && o.Saved != nil {
-			if e.w != nil {
-				e.w.Close()
-			}
-			return &Report{}, err // there is no plan to tell of
-		}
-	}
-	if err != nil {
-		return e.report, touched(err)
-	}
-	goesOn, err := e.heedBars(ctx)
-	defer e.w.Close()
-	if !goesOn {
-		return e.report, touched(err)
-	}
-	e.blockNotUndone()
-	defer func() { e.report.UnitsDone = e.checkedUnits(ctx) }()
-	if err := e.approve(ctx); err != nil || e.plan.Empty() {
-		if err == nil && len(e.lacking) > 0 {
-			e.reportLacking()
-			e.report.Outcome = e.report.outcome()
-		}
-		return e.report, touched(err)
-	}
-	err = e.enact(ctx)
-	reportUpgrade(ctx, e.w, e.report)
-	return e.report, errors.Join(err, e.disarmIdle(ctx))
-}
-
-// observe makes the plan from the journal and the host as they are now. What the reconcilers look up to make
-// themselves ready serves the plan, too.
-func (e *engine) observe(ctx context.Context) error {
-	snap, err := e.Journal.Snapshot()
-	if err != nil {
-		return err
-	}
-	if e.Back != nil {
-		if e.target, err = FindTarget(e.Journal, e.Lineage, *e.Back, false); err != nil {
-			return err
-		}
-		if e.Scroll = e.target.Scroll; e.Loaded != nil {
-			e.Loaded(e.Scroll)
-		}
-		e.Run.Command, e.Run.Target, e.Run.Source = state.CommandRollback, e.target.Revision, e.Scroll.Source
-	}
-	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, nil)
-	defer e.progress.begin(Activity{What: "looking at the host"})()
-	w := port.NewWorld(e.Host, e.store)
-	defer w.Close()
-	w.RollsBack = e.target != nil
-	if e.Scroll, err = plan.Expand(ctx, w, e.Scroll, e.Lineage, snap); err != nil {
-		return err
-	}
-	if e.Saved == nil { // what was approved rests on what was known then
-		if err := e.refreshAll(ctx, w, snap); err != nil {
-			return err
-		}
-	}
-	return e.makePlan(ctx, w, snap)
-}
-
-// refreshAll lets the reconcilers make themselves ready for a plan that will be enacted.
-func (e *engine) refreshAll(ctx context.Context, w *port.World, snap *state.Snapshot) error {
-	picks, err := e.Choice.Pick(e.Scroll, e.Lineage, snap.Applied)
-	if err != nil {
-		return err
-	}
-	var declared, applied []*scrolls.Glyph
+// recover cleans up after earlier runs. A saved plan is checked first, so that a stale one changes nothing.
+func (e *engine) recover(ctx context.Context) (err error) {
 	if e.Scroll != nil {
-		declared = picks.Of(e.Scroll.Glyphs())
+		e.Journal.Expect(e.Scroll.Glyphs())
 	}
-	for _, a := range snap.Applied {
-		if a.Lineage == e.Lineage && picks.Has(a.Key) {
-			applied = append(applied, a.Glyph)
-		}
-	}
-	var timeout time.Duration // of the most patient leaf
-	for _, g := range declared {
-		timeout = max(timeout, scrolls.PolicyAt(e.Scroll.Policies, g.Leaf).Timeout)
-	}
-	w.Timeout = cmp.Or(timeout, w.Timeout)
-	if e.Refreshed {
-		return reconcilers.Download(ctx, w, declared)
-	}
-	return reconcilers.Refresh(ctx, w, declared, applied)
-}
-
-// makePlan makes the plan, and the world that it is enacted in.
-func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapshot) error {
-	p, err := plan.Make(plan.Input{
-		Context: ctx,
-		Scroll:  e.Scroll, Policies: e.Policies, Lineage: e.Lineage, Source: e.Run.Source, Host: e.HostName, Snapshot: snap, World: w,
-		NoObserve: e.NoObserve || e.Blind, Choice: e.Choice, Back: e.target.Back(),
-	})
-	if err != nil {
-		return err
-	}
-	e.plan = p
-	e.w = port.NewWorld(e.Host, e.store)
-	if snap, err = e.Journal.Snapshot(); err != nil { // the plan changed the ledger of the first
-		return err
-	}
-	e.followMovedDirs(snap)
-	e.w.SetRecords(snap.Records)
-	e.w.Ledger, e.w.LeftTo, e.w.MovedDirs = snap.Ledger, plan.LeftTo(snap, e.Lineage), snap.MovedDirs
-	e.w.Needed, e.w.Declares, e.w.InForce, e.w.Claims, e.w.Leads = e.needed, p.Declares, p.InForce, p.Claims, p.Leads
-	e.w.Applying = true
-	if e.target != nil {
-		e.w.RollsBack, e.w.TakenBack = true, e.target.Since
-	}
-	if e.Try {
-		e.Try = false
-		var turns []*port.Turn
-		for _, leaf := range p.Leaves {
-			turns = append(turns, leaf.Turns...)
-		}
-		if did, err := reconcilers.Try(ctx, e.w, turns); err != nil || did {
-			e.w.Close()
-			if err == nil {
-				err = e.observe(ctx)
-			}
+	if e.Saved != nil {
+		if e.saved, err = checkSaved(e.Journal, e.Lineage, e.Saved); err != nil {
 			return err
 		}
 	}
-	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
-	e.triggers.inheritDue()
-	e.report.begin(p)
-	return nil
+	rc := newRecoverer(e.Options, e.events)
+	if e.report.Recovered, err = rc.recover(ctx); err != nil {
+		return err
+	}
+	if e.overdue, err = rc.returnOverdue(ctx); err != nil {
+		return err
+	}
+	e.notUndone = rc.notUndone
+	return disarmLeftover(ctx, e.Journal, e.Host)
 }
 
-// needed says whether something is at or beneath a path when the run is over: what the plan declares, and
-// what a failed leaf left. Once every leaf has ended, what is in force counts and not the plan: a failed leaf
-// does not need what it did not come to.
-func (e *engine) needed(path string) bool {
-	if e.inForce == nil && e.plan.Needed(path) || plan.Covers(e.inForce, path) {
-		return true
+// makePlan compares the scroll with the journal and the host. See planner.go.
+func (e *engine) makePlan(ctx context.Context) error {
+	pl := newPlanner(e.Options, e.events, e.store, e.report, e.saved)
+	err := pl.run(ctx)
+	if err != nil && pl.w != nil {
+		pl.w.Close()
 	}
-	return slices.ContainsFunc(e.remaining, func(name string) bool { return name == path || strings.HasPrefix(name, path+"/") })
+	e.planResult, e.Scroll, e.Run = pl.planResult, pl.Scroll, pl.Run
+	return err
 }
 
-// listInForce lists what is in force, and the paths that it keeps, without what the last wave removes.
-func (e *engine) listInForce() {
-	e.inForce = make([]string, 0, len(e.w.Records))
-	goes := map[string]bool{}
-	for _, t := range e.plan.Wave {
-		goes[host.RecordKey(t.Sort, t.Resource)] = true
-	}
-	for name, r := range e.w.Records {
-		if goes[name] {
-			continue
-		}
-		if slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return reconcilers.NeedsPlace(l.Glyph) }) {
-			e.inForce = append(e.inForce, port.ResourceName(r.Sort, r.Resource))
-		}
-		for _, layer := range r.Layers {
-			e.inForce = append(e.inForce, reconcilers.Keeps(e.w, r.Resource, layer.Glyph)...)
-		}
-	}
-	slices.Sort(e.inForce)
-}
-
-// approve has the plan seen and agreed to. Updates change nothing on the host, and need no approval.
+// approve asks Options.Approve whether to apply the plan. It does not ask about a plan that must not run now.
 func (e *engine) approve(ctx context.Context) error {
-	var order []scrolls.Key
-	if e.plan.Empty() {
-		order = e.plan.Reordered()
-	}
-	switch {
-	case e.plan.Empty() && e.plan.Pending != nil:
-		return nil // updates wait for the confirmation, too
-	case e.plan.Pending != nil:
+	if e.plan.Pending != nil {
 		return &PendingError{e.plan.Pending}
-	case e.plan.Empty():
-		if err := e.journalMovedDirs(); err != nil {
-			return err
-		}
-		checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision, nil)
-		hasNews := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
-		if err != nil || !hasNews {
-			return err
-		}
-		return e.Journal.Do(func(tx *state.Tx) error {
-			if hasNewChecks {
-				if err := state.ChecksRow.Of(e.Lineage).SetText(tx, checks); err != nil {
-					return err
-				}
-			}
-			if order != nil { // the undo goes by it
-				if err := tx.SetOrder(e.Lineage, order); err != nil {
-					return err
-				}
-			}
-			return e.writeUpdates(tx)
-		})
 	}
 	if err := errors.Join(e.checkRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
 	yes, err := e.Approve(e.plan)
-	e.Run.Checkout, e.report.Warnings = cmp.Or(e.Run.Checkout, e.plan.Checkout), e.plan.Warnings // Approve may have added them
-	if err != nil {
-		return err
-	}
-	if !yes {
+	e.report.Warnings = e.plan.Warnings // Approve may have added some
+	if err == nil && !yes {
 		return ErrDeclined
 	}
+	return err
+}
+
+// start starts the clock of an approved run, prepares its record, and journals the directories that have moved.
+func (e *engine) start() error {
 	e.report.began = e.Now()
-	if err := e.journalMovedDirs(); err != nil {
+	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now}
+	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
+	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
+		e.record.bindTo = e.Scroll
+	}
+	return e.journalMovedDirs()
+}
+
+// checkBefore records which checks pass before the first change. See guard.go.
+func (e *engine) checkBefore(ctx context.Context) error {
+	e.guard = &healthGuard{checkup: checkup{host: e.Host, plan: e.plan}, report: e.report, events: e.events}
+	err := e.guard.lookBefore(ctx, e.Options)
+	e.record.baseline = e.guard.baseline
+	return err
+}
+
+// execute changes the host (executor.go), and undoes each leaf that fails (leaf_undo.go).
+func (e *engine) execute(ctx context.Context) error {
+	x := newExecutor(e.planResult, e.record, e.report, e.events, e.guard, e.store, e.writer)
+	x.mayRollBack = e.record.armed != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
+	x.blockNotUndone(e.notUndone)
+	return x.run(ctx)
+}
+
+// checkAfter reports the checks that passed before the run and fail now.
+func (e *engine) checkAfter(ctx context.Context) {
+	if e.record.begun {
+		e.guard.lookAfter(ctx)
+	}
+}
+
+// commit journals the run as a revision (commit.go). It then rolls the run back if the policy on_worse demands that.
+func (e *engine) commit() error {
+	err := e.commitRevision()
+	if err == nil && e.guard.returnsAsWorse() {
+		err = e.returnOwnRun()
+	}
+	rebootMayUndo := e.Reboots && !e.report.Partial() // the Rebooter clears the logs then
+	if err != nil || rebootMayUndo {
 		return err
 	}
-	if err := e.lookBefore(ctx); err != nil {
-		return err
+	return clearStepLogs(e.Journal, e.Host)
+}
+
+// endEarly ends a run that has not executed its plan. The recovery may still have changed the host.
+func (e *engine) endEarly(err error) (*Report, error) {
+	if err != nil && (e.report.Recovered != nil || e.overdue != nil) {
+		err = &TouchedError{err}
 	}
-	if err := dropReboot(ctx, e.Options); err != nil {
-		return err
+	return e.report, err
+}
+
+// end ends a run that has executed all or part of its plan.
+func (e *engine) end(ctx context.Context, err error) (*Report, error) {
+	if err == nil {
+		err = ctx.Err()
+	} else if e.record.begun || e.report.Recovered != nil {
+		err = &TouchedError{err}
 	}
-	return e.arm(ctx)
+	reportUpgrade(ctx, e.w, e.report)
+	return e.report, errors.Join(err, e.disarmIdle(ctx))
+}
+
+// close adds the final state of the systemd units to the report, and releases the view of the host.
+func (e *engine) close(ctx context.Context) {
+	e.report.UnitsDone = e.checkedUnits(ctx)
+	e.w.Close()
 }
 
 // A ManyRemovesError says that an unattended run would remove too much.
@@ -387,7 +263,9 @@ func (e *ManyRemovesError) Hint() string {
 // twenty. A destroy, a rollback and a declared empty scroll say what they mean; a scroll whose for_each
 // leaves nothing does not.
 func (e *engine) checkRemoves() error {
-	if !e.Unattended || e.Destroy || e.target != nil || e.Scroll == nil || len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written {
+	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
+	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll
+	if !e.Unattended || isDeliberate {
 		return nil
 	}
 	s := e.plan.Summary()
@@ -405,7 +283,7 @@ func (e *engine) checkRemoves() error {
 // writeUpdates journals what is written differently now, though it means the same.
 func (e *engine) writeUpdates(tx *state.Tx) error {
 	for _, u := range e.plan.Updates {
-		if e.begun && e.plan.IsShared(u.Key) {
+		if wasExecuted := e.record != nil; wasExecuted && e.plan.IsShared(u.Key) {
 			continue // each leaf has journaled its share
 		}
 		if err := tx.UpdateGlyph(e.Lineage, u.Key, u.Leaf, u.Glyph); err != nil {
@@ -413,23 +291,4 @@ func (e *engine) writeUpdates(tx *state.Tx) error {
 		}
 	}
 	return nil
-}
-
-// enqueue leaves a write to the next commit.
-func (e *engine) enqueue(write func(*state.Tx) error) { e.queue = append(e.queue, write) }
-
-// commitQueued runs the queued writes and fn in one transaction. Only intents may skip the sync of do.
-func (e *engine) commitQueued(fn func(*state.Tx) error) error {
-	err := e.Journal.Do(func(tx *state.Tx) error {
-		for _, write := range append(slices.Clip(e.queue), fn) {
-			if err := write(tx); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err == nil {
-		e.queue = nil
-	}
-	return err
 }

@@ -78,13 +78,13 @@ func leavesSomething(planned *port.Turn, c port.Change) bool {
 }
 
 // checkRequired refuses a deferred turn if a turn that it requires is not done.
-func (e *engine) checkRequired(planned *port.Turn) error {
+func (r *Report) checkRequired(planned *port.Turn) error {
 	if planned.Deferred == nil || !planned.Deferred.Requires {
 		return nil
 	}
 	for _, earlier := range planned.Deferred.After {
 		for _, c := range earlier.Changes {
-			if g := e.report.glyph(earlier.Leaf, c.Key); g == nil || g.Outcome != Applied {
+			if g := r.glyph(earlier.Leaf, c.Key); g == nil || g.Outcome != Applied {
 				return fmt.Errorf("%s is not set up, and the %s of %s depends on it", c.Key, planned.Deferred.Subject, keyOf(planned))
 			}
 		}
@@ -93,8 +93,8 @@ func (e *engine) checkRequired(planned *port.Turn) error {
 }
 
 // reportNeedless reports a deferred turn that turned out to have nothing to do.
-func (e *engine) reportNeedless(leaf string, planned *port.Turn) {
+func (r *Report) reportNeedless(leaf string, planned *port.Turn) {
 	for _, c := range planned.Changes {
-		e.report.mark(leaf, state.StepGlyph{Key: c.Key}, Applied)
+		r.mark(leaf, state.StepGlyph{Key: c.Key}, Applied)
 	}
 }

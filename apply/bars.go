@@ -25,7 +25,7 @@ type Bar struct {
 	// refusal ends an unattended run before it begins. Without one, only Options.NoRepeat heeds the bar, and leaves leaves out.
 	refusal error
 	// repeatedBy returns the leaves of a run that would repeat the change.
-	repeatedBy func(*engine) ([]string, error)
+	repeatedBy func(*planner) ([]string, error)
 }
 
 func (b Bar) Error() string { return b.Reason }
@@ -46,39 +46,39 @@ func findBars(j checkJournal, lineage string, all []*state.Revision, now time.Ti
 }
 
 // bars returns the bars that this run has to heed.
-func (e *engine) bars() (bars []Bar, err error) {
+func (pl *planner) bars() (bars []Bar, err error) {
 	var all []*state.Revision
 	switch {
-	case e.Again, e.Destroy, e.Scroll == nil, e.Back != nil, e.plan.Empty(), e.plan.Pending != nil:
+	case pl.Again, pl.Destroy, pl.Scroll == nil, pl.Back != nil, pl.plan.Empty(), pl.plan.Pending != nil:
 		return nil, nil
-	case e.NoRepeat, e.Unattended && e.plan.Upgrade != nil:
-		all, err = e.Journal.Revisions(e.Lineage)
-	case e.Unattended && e.Run.Digest != "":
-		all, err = e.Journal.RevisionsOf(e.Lineage, e.Run.Digest)
+	case pl.NoRepeat, pl.Unattended && pl.plan.Upgrade != nil:
+		all, err = pl.Journal.Revisions(pl.Lineage)
+	case pl.Unattended && pl.Run.Digest != "":
+		all, err = pl.Journal.RevisionsOf(pl.Lineage, pl.Run.Digest)
 	default:
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	bars, err = findBars(e.Journal, e.Lineage, all, e.Now())
-	return slices.DeleteFunc(bars, func(b Bar) bool { return b.refusal == nil && !e.NoRepeat }), err
+	bars, err = findBars(pl.Journal, pl.Lineage, all, pl.Now())
+	return slices.DeleteFunc(bars, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
 }
 
 // heedBars refuses the run, or takes the barred leaves out of its plan. It reports whether the run goes on.
-func (e *engine) heedBars(ctx context.Context) (goesOn bool, err error) {
-	bars, err := e.bars()
+func (pl *planner) heedBars(ctx context.Context) error {
+	bars, err := pl.bars()
 	if err != nil {
-		return false, err
+		return err
 	}
 	barred := map[string]error{}
 	for _, bar := range bars {
-		leaves, err := bar.repeatedBy(e)
+		leaves, err := bar.repeatedBy(pl)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if len(leaves) > 0 && bar.refusal != nil {
-			return false, bar.refusal
+			return bar.refusal
 		}
 		for _, leaf := range leaves {
 			if barred[leaf] == nil {
@@ -87,69 +87,67 @@ func (e *engine) heedBars(ctx context.Context) (goesOn bool, err error) {
 		}
 	}
 	if len(barred) == 0 {
-		return true, nil
+		return nil
 	}
-	return e.leaveOut(ctx, barred)
+	return pl.leaveOut(ctx, barred)
 }
 
 // leaveOut plans the run again without some leaves, and without the leaves that need them. It reports whether any work is left.
-func (e *engine) leaveOut(ctx context.Context, barred map[string]error) (goesOn bool, err error) {
-	for _, leaf := range e.Scroll.Leaves { // a leaf stands below the leaves that it needs
+func (pl *planner) leaveOut(ctx context.Context, barred map[string]error) error {
+	for _, leaf := range pl.Scroll.Leaves { // a leaf stands below the leaves that it needs
 		at := slices.IndexFunc(leaf.Needs, func(need string) bool { return barred[need] != nil })
 		if at >= 0 && barred[leaf.Path] == nil {
 			barred[leaf.Path] = Bar{Reason: "it needs " + leaf.Needs[at] + ", which is left out"}
 		}
 	}
 	var out, rest []string
-	for _, leaf := range e.actingLeaves() {
+	for _, leaf := range actingLeaves(pl.plan) {
 		if barred[leaf] == nil {
 			rest = append(rest, leaf)
 			continue
 		}
-		out, e.lacking[leaf] = append(out, leaf), barred[leaf]
+		out, pl.lacking[leaf] = append(out, leaf), barred[leaf]
 	}
 	if len(rest) > 0 {
-		err := e.planWithout(ctx, out)
+		err := pl.planWithout(ctx, out)
 		if err == nil || ctx.Err() != nil {
-			return err == nil, ctx.Err()
+			return ctx.Err()
 		}
 		for _, leaf := range rest {
-			e.lacking[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), oneLine(err))}
+			pl.lacking[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), oneLine(err))}
 		}
 	}
-	e.plan = &plan.Plan{Head: e.plan.Head}
-	e.plan.Recovers = nil
-	e.report.begin(e.plan)
-	e.reportLacking()
-	e.report.Outcome = partial
-	return false, nil
+	pl.plan = &plan.Plan{Head: pl.plan.Head}
+	pl.plan.Recovers = nil
+	pl.report.begin(pl.plan)
+	pl.allBlocked = true
+	return nil
 }
 
 // planWithout replaces the plan by one that excludes some leaves.
-func (e *engine) planWithout(ctx context.Context, leaves []string) error {
-	if e.Saved != nil {
+func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
+	if pl.Saved != nil {
 		return errors.New("a saved plan is applied whole")
 	}
 	choice := plan.Choice{Excludes: leaves}
-	if e.Choice != nil {
-		choice = plan.Choice{Targets: e.Choice.Targets, Excludes: slices.Concat(e.Choice.Excludes, leaves)}
+	if pl.Choice != nil {
+		choice = plan.Choice{Targets: pl.Choice.Targets, Excludes: slices.Concat(pl.Choice.Excludes, leaves)}
 	}
-	first, world, queued := e.plan, e.w, e.queue
-	e.Choice, e.Refreshed, e.queue = &choice, true, nil // the first plan has queued the triggers of its leaves
-	if err := e.observe(ctx); err != nil {
-		e.queue = queued
+	first, world := pl.plan, pl.w
+	pl.Choice, pl.Refreshed = &choice, true
+	if err := pl.observe(ctx); err != nil {
 		return err
 	}
 	world.Close()
-	e.plan.Unplanned, e.report.Unplanned = first.Unplanned, first.Unplanned
-	e.plan.Notes = append(e.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of an earlier rollback.")
+	pl.plan.Unplanned, pl.report.Unplanned = first.Unplanned, first.Unplanned
+	pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of an earlier rollback.")
 	return nil
 }
 
 // actingLeaves lists the leaves of the plan that have something to do.
-func (e *engine) actingLeaves() (paths []string) {
-	for _, leaf := range e.plan.Leaves {
-		if e.acts(leaf) || leaf.CountChanges() > 0 {
+func actingLeaves(p *plan.Plan) (paths []string) {
+	for _, leaf := range p.Leaves {
+		if acts(p, leaf) || leaf.CountChanges() > 0 {
 			paths = append(paths, leaf.Path)
 		}
 	}
@@ -192,7 +190,7 @@ func (e *engine) noteBars() error {
 		notes.Blameless, hasNews = append(lastOf(notes.Blameless, undoneScope), e.plan.Revision+1), true
 	}
 	if hasNews || len(notes.Attempts) > 0 {
-		e.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, notes) })
+		e.writer.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, notes) })
 	}
 	return err
 }

@@ -42,11 +42,11 @@ func leafBars(lineage string, attempts []failedAttempt, now time.Time) (bars []B
 			Reason: fmt.Sprintf("this change of %s was rolled back in %s@%d, so --no-repeat waits until %s. It failed with: %s",
 				port.AndList(a.Leaves), lineage, a.Revision, clockText(until), a.Cause),
 			hint: "correct the scroll; or mend the host, and apply it with --again",
-			repeatedBy: func(e *engine) ([]string, error) {
-				if sum, err := e.attemptSum(a.Leaves); err != nil || sum != a.Sum {
+			repeatedBy: func(pl *planner) ([]string, error) {
+				if sum, err := attemptSum(pl.plan, pl.Scroll, a.Leaves); err != nil || sum != a.Sum {
 					return nil, err
 				}
-				return slices.DeleteFunc(e.actingLeaves(), func(leaf string) bool { return !slices.Contains(a.Leaves, leaf) }), nil
+				return slices.DeleteFunc(actingLeaves(pl.plan), func(leaf string) bool { return !slices.Contains(a.Leaves, leaf) }), nil
 			},
 		})
 	}
@@ -55,9 +55,9 @@ func leafBars(lineage string, attempts []failedAttempt, now time.Time) (bars []B
 
 // attemptSum hashes the declarations of some leaves and of the leaves that they need, and the versions and commits that the plan
 // has chosen for them.
-func (e *engine) attemptSum(leaves []string) (string, error) {
+func attemptSum(p *plan.Plan, scroll *scrolls.Scroll, leaves []string) (string, error) {
 	sum, counted := sha256.New(), slices.Clone(leaves)
-	for _, leaf := range slices.Backward(e.Scroll.Leaves) {
+	for _, leaf := range slices.Backward(scroll.Leaves) {
 		if !slices.Contains(counted, leaf.Path) {
 			continue
 		}
@@ -71,7 +71,7 @@ func (e *engine) attemptSum(leaves []string) (string, error) {
 			fmt.Fprintf(sum, "%s\n", text)
 		}
 	}
-	for c := range e.plan.EachChange {
+	for c := range p.EachChange {
 		if kind := reconcilers.KindOf(c.Kind); kind != nil && kind.Floats && slices.Contains(leaves, c.Leaf) {
 			fmt.Fprintf(sum, "%s\n", host.Encode(c.After))
 		}
@@ -93,14 +93,14 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 			own = append(own, failedAttempt{Leaves: []string{l.Leaf}, Cause: l.Failures[0].Cause})
 		}
 	}
-	if e.returnsAsWorse() {
-		own = append(own, failedAttempt{Leaves: e.actingLeaves(), Cause: failureLines(r.Worse)[0]})
+	if e.guard.returnsAsWorse() {
+		own = append(own, failedAttempt{Leaves: actingLeaves(e.plan), Cause: failureLines(r.Worse)[0]})
 	}
 	for _, a := range own {
 		a.Revision, a.At = e.plan.Revision+1, e.Now().Truncate(time.Second)
 		a.IsFlat = len(e.Scroll.Leaves) == 1 && slices.Equal(a.Leaves, []string{e.Lineage})
 		a.Cause, _, _ = strings.Cut(a.Cause, "\n")
-		if a.Sum, err = e.attemptSum(a.Leaves); err != nil {
+		if a.Sum, err = attemptSum(e.plan, e.Scroll, a.Leaves); err != nil {
 			return nil, err
 		}
 		all = append(all, a)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -39,12 +40,12 @@ func returnBar(rev *state.Revision) Bar {
 		Lineage: rev.Lineage, Revision: rev.Number, hint: refusal.Hint(), refusal: refusal,
 		Reason: fmt.Sprintf("%s@%d was rolled back, because %s, so an unattended run does not repeat it",
 			rev.Lineage, rev.Run.Target+1, storedCauses[causeOfReturn(rev)]),
-		repeatedBy: func(e *engine) ([]string, error) {
-			canBeConfirmed := e.Confirm != nil && causeOfReturn(rev) != failedAfterReboot
-			if e.Run.Digest != rev.Run.Digest || canBeConfirmed {
+		repeatedBy: func(pl *planner) ([]string, error) {
+			canBeConfirmed := pl.Confirm != nil && causeOfReturn(rev) != failedAfterReboot
+			if pl.Run.Digest != rev.Run.Digest || canBeConfirmed {
 				return nil, nil
 			}
-			return e.actingLeaves(), nil
+			return actingLeaves(pl.plan), nil
 		},
 	}
 }
@@ -61,28 +62,28 @@ func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
 			Reason: fmt.Sprintf("somebody rolled this version back at %s (%s@%d), so --no-repeat does not bring it back",
 				clockText(back.At), back.Lineage, back.Number),
 			hint: "revert or correct the change, or apply it with --again",
-			repeatedBy: func(e *engine) ([]string, error) {
-				leaves := e.redeclaringLeaves()
+			repeatedBy: func(pl *planner) ([]string, error) {
+				leaves := redeclaringLeaves(pl.plan)
 				if len(leaves) == 0 {
 					return nil, nil
 				}
-				if bringsBack, err := bringsBack(j, e.Scroll, e.Run.Digest, undone, all[i:]); bringsBack || err != nil {
+				if bringsBack, err := bringsBack(j, pl.Scroll, pl.Run.Digest, undone, all[i:]); bringsBack || err != nil {
 					return leaves, err
 				}
-				uncorrected, err := uncorrectedLeaves(j, e.Scroll, all[max(i-1, 0):])
+				uncorrected, err := uncorrectedLeaves(j, pl.Scroll, all[max(i-1, 0):])
 				return slices.DeleteFunc(leaves, func(leaf string) bool { return !slices.Contains(uncorrected, leaf) }), err
 			},
 		}
 		ofCommits := ofScroll
-		ofCommits.repeatedBy = func(e *engine) ([]string, error) { return e.leavesWithUndoneCommit(j, back) }
+		ofCommits.repeatedBy = func(pl *planner) ([]string, error) { return leavesWithUndoneCommit(pl.plan, j, back) }
 		bars = append(bars, ofScroll, ofCommits)
 	}
 	return bars
 }
 
 // leavesWithUndoneCommit lists the leaves in which a checkout would follow its branch to the commit that a rollback left.
-func (e *engine) leavesWithUndoneCommit(j history, back *state.Revision) (leaves []string, err error) {
-	for c := range e.plan.EachChange {
+func leavesWithUndoneCommit(p *plan.Plan, j history, back *state.Revision) (leaves []string, err error) {
+	for c := range p.EachChange {
 		if !c.FollowsSource {
 			continue
 		}
@@ -197,8 +198,8 @@ func findRevision(j history, all []*state.Revision, matches func(*state.Revision
 }
 
 // redeclaringLeaves lists the leaves of the plan that do more than repair drift, or follow a branch.
-func (e *engine) redeclaringLeaves() (paths []string) {
-	for c := range e.plan.EachChange {
+func redeclaringLeaves(p *plan.Plan) (paths []string) {
+	for c := range p.EachChange {
 		if c.Op != state.Repair && !c.FollowsSource {
 			paths = append(paths, c.Leaf)
 		}

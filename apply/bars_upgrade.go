@@ -62,11 +62,11 @@ func upgradeBar(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedSin
 		Reason: fmt.Sprintf("%s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
 			rev.Lineage, rev.Number, port.SomeNames(names)),
 		hint: "wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade --again",
-		repeatedBy: func(e *engine) ([]string, error) {
-			if now := upgradeOf(e.plan); now == nil || now.Back || !now.Repeats(*was, upgradedSince) {
+		repeatedBy: func(pl *planner) ([]string, error) {
+			if now := upgradeOf(pl.plan); now == nil || now.Back || !now.Repeats(*was, upgradedSince) {
 				return nil, nil
 			}
-			return e.actingLeaves(), nil
+			return actingLeaves(pl.plan), nil
 		},
 	}
 	bar.refusal = port.WithHint("upgrade: "+bar.Reason, bar.hint)

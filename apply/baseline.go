@@ -2,8 +2,6 @@ package apply
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -32,6 +30,15 @@ func readBaseline(j metaReader, run int64) (*baseline, error) {
 	return b, nil
 }
 
+// journalBaseline journals the first look with the beginning of its run.
+func (b *baseline) store(tx *state.Tx, run int64) error {
+	if b == nil {
+		return nil
+	}
+	b.Run = run
+	return state.BaselineRow.Store(tx, b)
+}
+
 // An afterUndo is how the host is after the undo of an earlier run, or of a part of it.
 type afterUndo struct {
 	worse     []checks.Failure
@@ -41,21 +48,21 @@ type afterUndo struct {
 
 // lookAfterUndo starts the units that have failed since a run began, and compares the host with the run's baseline.
 // leaves are the outcomes of the run after the undo. If a leaf stays, so do the stops that the plan announced.
-func (e *engine) lookAfterUndo(ctx context.Context, run int64, leaves []state.LeafOutcome) (after afterUndo, err error) {
-	b, err := readBaseline(e.Journal, run)
-	if b == nil || b.OnWorse == ignoreWorse || !e.Host.Booted {
+func (rc *recoverer) lookAfterUndo(ctx context.Context, run int64, leaves []state.LeafOutcome) (after afterUndo, err error) {
+	b, err := readBaseline(rc.journal, run)
+	if b == nil || b.OnWorse == ignoreWorse || !rc.host.Booted {
 		return after, err
 	}
-	expected := checks.Expected{Rebooted: b.Boot != e.Host.BootID()}
+	expected := checks.Expected{Rebooted: b.Boot != rc.host.BootID()}
 	if slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Outcome != RolledBack }) {
 		expected.Stopped, expected.Removed = b.Expected.Stopped, b.Expected.Removed
 	}
-	if expected.Rebooted && e.Host.Starting(ctx) { // golem may be one of the boot's jobs, so it cannot wait for them
+	if expected.Rebooted && rc.host.Starting(ctx) { // golem may be one of the boot's jobs, so it cannot wait for them
 		after.notes = []string{"The host is still booting, so golem did not compare it with before the run: golem check --host."}
 		return after, nil
 	}
-	defer e.progress.begin(Activity{What: "checking that the host still works"})()
-	c := checkup{host: e.Host, upTime: scrolls.BuiltinPolicy.UpTime()}
+	defer rc.events.begin(Activity{What: "checking that the host still works"})()
+	c := checkup{host: rc.host, upTime: scrolls.BuiltinPolicy.UpTime()}
 	started := c.startFailed(ctx, b.Before, expected)
 	worse, notes := c.worse(ctx, b.Before.after(leaves), expected)
 	return afterUndo{worse, append(started, notes...), b.OnWorse == rollBackOnWorse && len(worse) > 0}, ctx.Err()
@@ -82,12 +89,8 @@ func (a afterUndo) markWorse(leaves []state.LeafOutcome) {
 // journalWorseRun journals that a revision is to be rolled back, because it left the host worse. If golem dies before that
 // is done, the next run does it.
 func journalWorseRun(tx *state.Tx, rev *state.Revision, worse []checks.Failure) error {
-	body, err := json.Marshal(plan.Pending{
+	return setPending(tx, rev.Run.ID, &plan.Pending{
 		Lineage: rev.Lineage, Command: rev.Run.Command, Revision: rev.Number, Until: rev.At,
 		Worse: true, Failed: strings.Join(failureLines(worse), "\n"),
 	})
-	if err != nil {
-		return fmt.Errorf("journal that the run is to be rolled back: %w", err)
-	}
-	return tx.SetPending(&state.Pending{Run: rev.Run.ID, Body: body})
 }

@@ -17,15 +17,15 @@ import (
 
 // undoUnaccompanied undoes the parts of a kept leaf that were brought by glyphs which failed or were not reached. It returns the
 // steps that are done then. Its error is the journal's.
-func (e *engine) undoUnaccompanied(ctx context.Context, leaf *plan.Leaf, done []*state.Step, failure error) ([]*state.Step, error) {
+func (x *executor) undoUnaccompanied(ctx context.Context, leaf *plan.Leaf, done []*state.Step, failure error) ([]*state.Step, error) {
 	alone := unaccompanied(leaf, done)
 	for _, s := range slices.Backward(slices.Clone(done)) {
 		if !slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool { return alone[part.Key] && part.Changed }) {
 			continue
 		}
 		done = slices.DeleteFunc(done, func(other *state.Step) bool { return other == s })
-		e.report.markUndone(leaf.Path, []*state.Step{s})
-		undone, err := e.undoInKeptLeaf(ctx, leaf.Path, []*state.Step{s}, 1, failure)
+		x.report.markUndone(leaf.Path, []*state.Step{s})
+		undone, err := x.undoInKeptLeaf(ctx, leaf.Path, []*state.Step{s}, 1, failure)
 		if err != nil {
 			return done, err
 		}
@@ -33,10 +33,10 @@ func (e *engine) undoUnaccompanied(ctx context.Context, leaf *plan.Leaf, done []
 		if !undone || rest == nil {
 			continue
 		}
-		steps, again, err := e.runBatch(context.WithoutCancel(ctx), leaf.Path, []*port.Turn{rest})
+		steps, again, err := x.runBatch(context.WithoutCancel(ctx), leaf.Path, []*port.Turn{rest})
 		if err == nil && again != nil {
-			e.fail(leaf.Path, again)
-			_, err = e.undoInKeptLeaf(ctx, leaf.Path, steps, 0, again)
+			x.events.leafFailed(x.report, leaf.Path, again)
+			_, err = x.undoInKeptLeaf(ctx, leaf.Path, steps, 0, again)
 			steps = nil
 		}
 		if err != nil {

@@ -11,29 +11,29 @@ import (
 
 // runChecks makes a leaf's due checks while its started units are watched, and waits for both. If a unit had to be started
 // again, the checks that passed before are made once more.
-func (e *engine) runChecks(ctx context.Context, leaf string) error {
+func (x *executor) runChecks(ctx context.Context, leaf string) error {
 	var early []plan.Check // that passed while units were watched
-	restarts := e.watch.restarts
-	for _, c := range e.plan.ChecksOf(leaf) {
+	restarts := x.watch.restarts
+	for _, c := range x.plan.ChecksOf(leaf) {
 		id := dueID{leaf, c.Name()}
-		if c.Left || !e.triggers.isDue(id) {
+		if c.Left || !x.triggers.isDue(id) {
 			continue
 		}
-		if !c.Skipped && e.guard.countsInLeaf(c) {
-			if err := e.runCheck(ctx, leaf, c); err != nil {
+		if !c.Skipped && x.guard.countsInLeaf(c) {
+			if err := x.runCheck(ctx, leaf, c); err != nil {
 				return err
 			}
-			if e.report.leaf(leaf).held++; !e.w.Started.Empty() {
+			if x.report.leaf(leaf).held++; !x.w.Started.Empty() {
 				early = append(early, c)
 			}
 		}
-		e.triggers.clearDue(id)
+		x.triggers.clearDue(id)
 	}
-	if err := e.awaitStarted(ctx, leaf); err != nil || e.watch.restarts == restarts {
+	if err := x.awaitStarted(ctx, leaf); err != nil || x.watch.restarts == restarts {
 		return err
 	}
 	for _, c := range early {
-		if err := e.runCheck(ctx, leaf, c); err != nil {
+		if err := x.runCheck(ctx, leaf, c); err != nil {
 			return err
 		}
 	}
@@ -52,26 +52,26 @@ func (g *healthGuard) countsInLeaf(c plan.Check) bool {
 
 // runCheck makes a check, as often as the leaf's policy allows. Only its first attempt runs while units are watched:
 // a service may need that time to answer, and its own failure says more than the check's.
-func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error {
-	if e.retries.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
-		if err := e.awaitStarted(ctx, leaf); err != nil {
+func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) error {
+	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
+		if err := x.awaitStarted(ctx, leaf); err != nil {
 			return err
 		}
 	}
 	text := checks.Text(c.Glyph)
-	e.tell(Event{Type: "checking", Leaf: leaf, Message: text})
-	defer e.progress.begin(Activity{Leaf: leaf, What: "check " + text})()
+	x.events.emit(Event{Type: "checking", Leaf: leaf, Message: text})
+	defer x.events.begin(Activity{Leaf: leaf, What: "check " + text})()
 	var unitErr error
-	err := e.retry(ctx, leaf, "", func() error {
-		err := checks.Run(ctx, e.w, c.Glyph)
+	err := x.retry(ctx, leaf, "", func() error {
+		err := checks.Run(ctx, x.w, c.Glyph)
 		if err == nil {
-			e.guard.answers.passed = append(e.guard.answers.passed, c.Glyph)
+			x.guard.answers.passed = append(x.guard.answers.passed, c.Glyph)
 			return nil
 		}
-		if !e.w.Started.Empty() {
+		if !x.w.Started.Empty() {
 			err = &earlyError{err}
 		}
-		if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
+		if unitErr = x.awaitStarted(ctx, leaf); unitErr != nil {
 			return nil // no further attempt
 		}
 		return err

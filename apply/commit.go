@@ -12,10 +12,10 @@ import (
 )
 
 // commit makes the run a revision, with every leaf's outcome, partial ones too.
-func (e *engine) commit() error {
+func (e *engine) commitRevision() error {
 	e.reportNotUndone()
 	e.reportLacking()
-	if !e.begun {
+	if !e.record.begun {
 		// Every leaf failed, or was not reached, before the first intent.
 		e.report.finish(e.plan.Revision, e.Now())
 		if len(e.ownNotUndone()) > 0 {
@@ -24,7 +24,7 @@ func (e *engine) commit() error {
 		e.report.untouched = e.report.Recovered == nil
 		return e.report.firstFailure()
 	}
-	rev := &state.Revision{Lineage: e.Lineage, Run: e.Run, Outcome: e.report.outcome(), Leaves: e.report.outcomes(), Counts: e.report.upgradeCounts()}
+	rev := &state.Revision{Lineage: e.Lineage, Run: e.record.Run, Outcome: e.report.outcome(), Leaves: e.report.outcomes(), Counts: e.report.upgradeCounts()}
 	rules, err := e.rules()
 	if err != nil {
 		return err
@@ -39,18 +39,18 @@ func (e *engine) commit() error {
 	if err != nil {
 		return err
 	}
-	if hasNewChecks && !e.returnsAsWorse() {
-		e.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
+	if hasNewChecks && !e.guard.returnsAsWorse() {
+		e.writer.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
 	}
 	if err := e.noteBars(); err != nil {
 		return err
 	}
-	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.WillCommit(&e.Run) })
-	err = e.do(func(tx *state.Tx) error {
-		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {
+	e.writer.enqueueFirst(func(tx *state.Tx) error { return tx.WillCommit(&e.record.Run) })
+	err = e.writer.do(func(tx *state.Tx) error {
+		if err := errors.Join(e.writeUpdates(tx), e.record.journalPending(tx)); err != nil {
 			return err
 		}
-		if err := commitInForce(tx, rev, rules, e.plan.Order(e.staysAsItWas)); err != nil || !e.returnsAsWorse() {
+		if err := commitInForce(tx, rev, rules, e.plan.Order(e.report.staysAsItWas)); err != nil || !e.guard.returnsAsWorse() {
 			return err
 		}
 		return journalWorseRun(tx, rev, e.report.Worse)
@@ -62,15 +62,52 @@ func (e *engine) commit() error {
 	e.report.finish(rev.Number, e.Now())
 	for _, leaf := range e.report.Leaves {
 		if !leaf.ended {
-			e.ended(leaf.Leaf, leaf.Outcome)
+			e.events.leafEnded(leaf)
 		}
 	}
 	return nil
 }
 
+// finishEmptyPlan handles a plan that changes nothing on the host, and so needs neither approval nor a revision.
+func (e *engine) finishEmptyPlan() error {
+	if !e.allBlocked && e.plan.Pending == nil { // updates wait for a pending confirmation, too
+		if err := e.journalUpdates(); err != nil {
+			return err
+		}
+	}
+	if e.allBlocked {
+		e.reportLacking()
+		e.report.Outcome = partial
+	} else if len(e.lacking) > 0 {
+		e.reportLacking()
+		e.report.Outcome = e.report.outcome()
+	}
+	return nil
+}
+
+// journalUpdates records edits to the scroll that change nothing on the host: checks, order and spelling.
+func (e *engine) journalUpdates() error {
+	order := e.plan.Reordered()
+	if err := e.journalMovedDirs(); err != nil {
+		return err
+	}
+	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision, nil)
+	hasUpdates := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
+	if err != nil || !hasUpdates {
+		return err
+	}
+	if hasNewChecks {
+		e.writer.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
+	}
+	if order != nil { // a later undo depends on the order
+		e.writer.enqueue(func(tx *state.Tx) error { return tx.SetOrder(e.Lineage, order) })
+	}
+	return e.writer.commitQueued(e.writeUpdates)
+}
+
 // staysAsItWas reports whether a key is in force as before the run, since its leaf failed.
-func (e *engine) staysAsItWas(key scrolls.Key, leaf string) bool {
-	l := e.report.at[leaf]
+func (r *Report) staysAsItWas(key scrolls.Key, leaf string) bool {
+	l := r.at[leaf]
 	if l == nil || l.Outcome != Kept {
 		return l != nil && l.Outcome != Settled
 	}
@@ -79,12 +116,12 @@ func (e *engine) staysAsItWas(key scrolls.Key, leaf string) bool {
 
 // journalOrder journals the order of the keys as far as the run has got, if steps put a glyph in force whose undo depends on it.
 // The run may die before its commit, and the steps stay.
-func (e *engine) journalOrder(tx *state.Tx, done []*state.Step) error {
+func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
 	for _, s := range done {
 		for _, part := range s.Glyphs {
 			if part.New != nil && reconcilers.UndoNeeds(part.New) {
-				return tx.SetOrder(e.Lineage, e.plan.Order(func(key scrolls.Key, leaf string) bool {
-					return e.report.at[leaf] == nil || e.staysAsItWas(key, leaf)
+				return tx.SetOrder(x.record.Lineage, x.plan.Order(func(key scrolls.Key, leaf string) bool {
+					return x.report.at[leaf] == nil || x.report.staysAsItWas(key, leaf)
 				}))
 			}
 		}

@@ -26,8 +26,8 @@ type Confirm struct {
 // arm has systemd undo the run unless it is confirmed. That is in place before the run's first change.
 func (e *engine) arm(ctx context.Context) error {
 	c := e.Confirm
-	if c == nil {
-		return nil
+	if err := dropReboot(ctx, e.Options); err != nil || c == nil {
+		return err
 	}
 	program, err := e.Journal.Pin(c.Program)
 	if err != nil {
@@ -44,8 +44,8 @@ func (e *engine) arm(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, checks.Disarm(context.WithoutCancel(ctx), e.Host, armed.Unit, true), e.Journal.Unpin())
 	}
-	e.armed = armed
-	e.tell(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless you confirm within %s", plan.Lasting(c.Within))})
+	e.record.armed = armed
+	e.events.emit(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless you confirm within %s", plan.Lasting(c.Within))})
 	return nil
 }
 
@@ -55,33 +55,9 @@ func pendingUnit(journal string) string {
 	return "golem-return-" + hex.EncodeToString(sum[:4])
 }
 
-// journalPending journals that the run waits to be confirmed, from now on. At the run's end it no longer does
-// if nothing that it did stands.
-func (e *engine) journalPending(tx *state.Tx) error {
-	if e.armed == nil {
-		return nil
-	}
-	if e.begun {
-		stands, err := tx.Standing(e.Run.ID)
-		if err != nil {
-			return err
-		}
-		if !stands {
-			return tx.SetPending(nil)
-		}
-	}
-	e.armed.Boot, e.armed.Due = e.Host.BootID(), checks.Uptime(e.Host)+e.armed.Within
-	e.armed.Until = e.Now().Add(e.armed.Within)
-	body, err := json.Marshal(e.armed)
-	if err != nil {
-		return fmt.Errorf("journal what waits to be confirmed: %w", err)
-	}
-	return tx.SetPending(&state.Pending{Run: e.Run.ID, Body: body})
-}
-
 // disarmIdle disarms a run of which nothing stands. Of any other, the report says that it waits.
 func (e *engine) disarmIdle(ctx context.Context) error {
-	if e.armed == nil {
+	if e.record.armed == nil {
 		return nil
 	}
 	snap, err := e.Journal.Snapshot()
@@ -89,45 +65,54 @@ func (e *engine) disarmIdle(ctx context.Context) error {
 		return err
 	}
 	if snap.Pending != nil {
-		e.report.Pending = e.armed.JSON()
+		e.report.Pending = e.record.armed.JSON()
 		return nil
 	}
-	return e.disarm(context.WithoutCancel(ctx), e.armed.Unit, true)
+	return disarm(context.WithoutCancel(ctx), e.Journal, e.Host, e.record.armed.Unit, true)
 }
 
 // disarmLeftover removes what a confirmation, a return or a reboot that died has left behind.
-func (e *engine) disarmLeftover(ctx context.Context) error {
-	if !e.Journal.Pinned() || checks.CanRollBack(e.Host) != nil {
+func disarmLeftover(ctx context.Context, j *state.Journal, h *host.Host) error {
+	if !j.Pinned() || checks.CanRollBack(h) != nil {
 		return nil
 	}
-	snap, err := e.Journal.Snapshot()
+	snap, err := j.Snapshot()
 	if err != nil || snap.Pending != nil {
 		return err
 	}
-	reboots, err := readRebootLog(e.Journal)
+	reboots, err := readRebootLog(j)
 	if err != nil || reboots.isArmed() {
 		return err
 	}
 	if len(reboots) > 0 {
-		if err := checks.Disarm(ctx, e.Host, rebootUnit(e.Journal.Path()), true); err != nil {
+		if err := checks.Disarm(ctx, h, rebootUnit(j.Path()), true); err != nil {
 			return err
 		}
 	}
-	return e.disarm(ctx, pendingUnit(e.Journal.Path()), true)
+	return disarm(ctx, j, h, pendingUnit(j.Path()), true)
 }
 
 // disarm removes what would undo a run. waiting is that of checks.Disarm.
-func (e *engine) disarm(ctx context.Context, unit string, waiting bool) error {
-	if err := checks.Disarm(ctx, e.Host, unit, waiting); err != nil {
+func disarm(ctx context.Context, j *state.Journal, h *host.Host, unit string, waiting bool) error {
+	if err := checks.Disarm(ctx, h, unit, waiting); err != nil {
 		return err
 	}
-	if err := e.Host.Sync(); err != nil {
+	if err := h.Sync(); err != nil {
 		return err
 	}
-	if reboots, err := readRebootLog(e.Journal); err != nil || reboots.isArmed() {
+	if reboots, err := readRebootLog(j); err != nil || reboots.isArmed() {
 		return err // the next boot runs the same copy
 	}
-	return e.Journal.Unpin()
+	return j.Unpin()
+}
+
+// setPending journals that a run waits for its confirmation or rollback.
+func setPending(tx *state.Tx, run int64, p *plan.Pending) error {
+	body, err := json.Marshal(p)
+	if err != nil {
+		return fmt.Errorf("journal that the run is to be rolled back: %w", err)
+	}
+	return tx.SetPending(&state.Pending{Run: run, Body: body})
 }
 
 // readPending reads the journal, and the run that waits to be confirmed; nil for none.
@@ -205,19 +190,18 @@ type Confirmed struct {
 // ConfirmRun keeps the run that waits to be confirmed, and removes what would have undone it. If a Return
 // that could not come to its end has undone a part, a revision says what is left.
 func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
-	e := newEngine(o)
-	recovered, err := e.recover(ctx)
+	recovered, err := newRecoverer(o, newEmitter(o)).recover(ctx)
 	if err != nil {
 		return nil, err
 	}
-	snap, p, err := readPending(e.Journal)
+	snap, p, err := readPending(o.Journal)
 	if err != nil {
 		return nil, err
 	}
 	if p == nil {
 		return nil, ErrNothingPending
 	}
-	steps, err := e.Journal.StepsOf(snap.Pending.Run)
+	steps, err := o.Journal.StepsOf(snap.Pending.Run)
 	if err != nil {
 		return nil, err
 	}
@@ -226,19 +210,19 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	})
 	rev := &state.Revision{Lineage: p.Lineage, Outcome: partial, Leaves: listReturned(undone, p)}
 	// From this commit on, nothing undoes the run: a return that begins later finds nothing that waits.
-	err = e.Journal.Do(func(tx *state.Tx) error {
+	err = o.Journal.Do(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil || len(undone) == 0 {
 			return err
 		}
-		e.Run.Lineage = p.Lineage
-		if err := tx.Begin(&e.Run); err != nil {
+		o.Run.Lineage = p.Lineage
+		if err := tx.Begin(&o.Run); err != nil {
 			return err
 		}
-		rev.Run = e.Run
-		return commitUnder(tx, e.Journal, rev, p.Revision)
+		rev.Run = o.Run
+		return commitUnder(tx, o.Journal, rev, p.Revision)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(e.disarm(ctx, p.Unit, true), e.clearStepLogs())
+	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(disarm(ctx, o.Journal, o.Host, p.Unit, true), clearStepLogs(o.Journal, o.Host))
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"golem/plan"
@@ -38,51 +39,77 @@ type Event struct {
 	More bool `json:"-"`
 }
 
-// tell numbers an event and passes it on, one at a time: signs of life come from another goroutine.
-func (e *engine) tell(ev Event) {
-	e.telling.Lock()
-	defer e.telling.Unlock()
-	e.progress.wait(firstSign) // something is told
-	if e.Tell == nil || e.silent {
+// An emitter sends the events and activities of a run to the caller's listeners.
+type emitter struct {
+	progress
+	host *host.Host
+	now  func() time.Time
+
+	mu       sync.Mutex  // heartbeats come from another goroutine
+	listener func(Event) // nil discards the events
+	seq      int
+}
+
+func newEmitter(o Options) *emitter { return &emitter{host: o.Host, now: o.clock(), listener: o.Tell} }
+
+// emit numbers and redacts an event, and passes it to the listener.
+func (e *emitter) emit(ev Event) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.wait(firstSign)
+	if e.listener == nil {
 		return
 	}
 	e.seq++
 	ev.Seq = e.seq
-	ev.redact(&e.Host.Secrets)
-	ev.Time = e.Now().UTC().Format(time.RFC3339Nano)
-	e.Tell(ev)
+	ev.redact(&e.host.Secrets)
+	ev.Time = e.now().UTC().Format(time.RFC3339Nano)
+	e.listener(ev)
+}
+
+// leafFailed adds a leaf's error to the report, and emits it.
+func (e *emitter) leafFailed(r *Report, leaf string, err error) {
+	r.fail(leaf, err)
+	cause, _ := diagnose(err)
+	e.emit(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: message(err), Cause: cause, Why: logged(err)})
+}
+
+// leafEnded marks a leaf as ended, and emits its outcome. Call it only after the outcome is journaled.
+func (e *emitter) leafEnded(l *LeafReport) {
+	l.ended = true
+	e.emit(Event{Type: "leaf_ended", Leaf: l.Leaf, Outcome: l.Outcome, UndoComplete: l.stored(l.Outcome).UndoComplete})
 }
 
 // reportEnacted reports and tells the glyphs of turns that are done on the host.
-func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
+func (x *executor) reportEnacted(leaf string, turns []*port.Turn) {
 	more := countGlyphs(turns)
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
-			left.Name, left.Reason = e.Host.Secrets.Redact(left.Name), e.Host.Secrets.Redact(left.Reason)
-			e.report.obstacles[*left] = e.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
-			e.report.Remains = append(e.report.Remains, *left)
+			left.Name, left.Reason = x.w.Host.Secrets.Redact(left.Name), x.w.Host.Secrets.Redact(left.Reason)
+			x.report.obstacles[*left] = x.w.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
+			x.report.Remains = append(x.report.Remains, *left)
 		}
 		for _, c := range t.Changes { // the plan may have named two outcomes of a removal
 			if c.Op != state.Remove || c.Verb == "" {
 				continue
 			}
-			if g := e.report.glyph(leaf, c.Key); g != nil {
+			if g := x.report.glyph(leaf, c.Key); g != nil {
 				g.verb = plan.VerbOf(c)
 			}
 		}
 		if t.Reboot != "" {
-			e.report.rebootFor = append(e.report.rebootFor, e.Host.Secrets.Redact(t.Reboot))
+			x.report.rebootFor = append(x.report.rebootFor, x.w.Host.Secrets.Redact(t.Reboot))
 		}
 		for _, left := range t.Remains {
-			name, why := e.Host.Secrets.Redact(host.Quoted(left.Name)), e.Host.Secrets.Redact(left.Why)
-			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(e.report.Remains, remains) {
-				e.report.Remains = append(e.report.Remains, remains) // a package and its dependency may both leave it
+			name, why := x.w.Host.Secrets.Redact(host.Quoted(left.Name)), x.w.Host.Secrets.Redact(left.Why)
+			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(x.report.Remains, remains) {
+				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may both leave it
 			}
 		}
 		for _, part := range reconcilers.PartsOf(t.Step) {
-			e.report.mark(leaf, part, Applied)
+			x.report.mark(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
-			if g := e.report.glyph(leaf, part.Key); g != nil {
+			if g := x.report.glyph(leaf, part.Key); g != nil {
 				left, isPath := host.NodeIn(t.Leaves)
 				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
 				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
@@ -91,14 +118,14 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 			}
 			more--
 			ev.More = more > 0
-			e.tell(ev)
+			x.events.emit(ev)
 		}
 	}
 }
 
 // reportBroken reports how far a batch came that will be undone: to the turn that failed, or to its end if
 // all of it is one transaction.
-func (e *engine) reportBroken(leaf string, turns []*port.Turn, failed int, err error) {
+func (r *Report) reportBroken(leaf string, turns []*port.Turn, failed int, err error) {
 	if turns[0].BatchPlan == nil {
 		turns = turns[:failed+1]
 	}
@@ -108,14 +135,14 @@ func (e *engine) reportBroken(leaf string, turns []*port.Turn, failed int, err e
 			if i == failed && part.Key == culprit(t, err) && !Interrupted(err) {
 				outcome = Failed
 			}
-			e.report.mark(leaf, part, outcome)
+			r.mark(leaf, part, outcome)
 		}
 	}
 }
 
 // ended tells how a leaf ended, once that is on disk.
-func (e *engine) ended(leaf string, outcome state.Outcome) {
-	e.report.leaf(leaf).ended = true
-	e.staleness.leafEnded(outcome)
-	e.tell(Event{Type: "leaf_ended", Leaf: leaf, Outcome: outcome, UndoComplete: e.report.leaf(leaf).stored(outcome).UndoComplete})
+func (x *executor) ended(leaf string, outcome state.Outcome) {
+	x.report.leaf(leaf).Outcome = outcome
+	x.staleness.leafEnded(outcome)
+	x.events.leafEnded(x.report.leaf(leaf))
 }

@@ -27,11 +27,10 @@ func unknownKey(verb string, key scrolls.Key) error {
 // It is a run like any other in the journal, with a step that does nothing to the host. It also gives up what
 // earlier runs could not undo of the key. A by-product can be forgotten, too, by the name of its resource.
 func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*state.Revision, error) {
-	e := newEngine(o)
-	if _, err := e.recover(ctx); err != nil {
+	if _, err := newRecoverer(o, newEmitter(o)).recover(ctx); err != nil {
 		return nil, err
 	}
-	snap, err := e.Journal.Snapshot()
+	snap, err := o.Journal.Snapshot()
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +61,8 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 		return nil, unknownKey("forget", key)
 	}
 	var rev *state.Revision
-	err = e.Journal.Do(func(tx *state.Tx) (err error) {
-		rev, err = commitOnly(tx, e.Journal, e.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), func(run int64) error {
+	err = o.Journal.Do(func(tx *state.Tx) (err error) {
+		rev, err = commitOnly(tx, o.Journal, o.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), func(run int64) error {
 			for _, s := range slices.Backward(owed) {
 				if err := tx.Reverse(s, "dropped by golem state forget; left as it is"); err != nil {
 					return err
@@ -82,7 +81,7 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 	if err != nil {
 		return nil, err
 	}
-	return rev, e.clearStepLogs()
+	return rev, clearStepLogs(o.Journal, o.Host)
 }
 
 // CanForget says whether Forget has something to do about a key that is not in force.

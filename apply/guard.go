@@ -12,7 +12,6 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
 
 // The values of the policy on_worse.
@@ -27,6 +26,8 @@ const (
 // The guard of a run that does not look has no baseline.
 type healthGuard struct {
 	checkup
+	report   *Report
+	events   *emitter
 	baseline *baseline
 	changing map[string]bool // the leaves that change the host
 	// answers are the results of checks since the run last wrote to the host.
@@ -63,38 +64,37 @@ func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 }
 
 // lookBefore notes what works on the host, if the run changes a live host.
-func (e *engine) lookBefore(ctx context.Context) error {
-	if !e.Host.Booted {
+func (g *healthGuard) lookBefore(ctx context.Context, o Options) error {
+	if !g.host.Booted {
 		return nil
 	}
-	scope, changing := scopeOf(e.plan)
-	policy, err := runPolicy(e.Options, e.plan)
+	scope, changing := scopeOf(g.plan)
+	policy, err := runPolicy(o, g.plan)
 	if err != nil || len(changing) == 0 {
 		return err
 	}
-	if e.plan.Upgrade != nil {
+	if g.plan.Upgrade != nil {
 		policy.OnWorse = failLeafOnWorse
 	}
-	scope.All, scope.Ignore = scope.All || e.Reboots, policy.IgnoredChecks()
-	if policy.OnWorse == ignoreWorse && !e.Reboots {
-		checks.IgnoreConfigTests(e.Host, scope.Ignore)
+	scope.All, scope.Ignore = scope.All || o.Reboots, policy.IgnoredChecks()
+	if policy.OnWorse == ignoreWorse && !o.Reboots {
+		checks.IgnoreConfigTests(g.host, scope.Ignore)
 		return nil
 	}
-	defer e.progress.begin(Activity{What: "looking at what works on the host"})()
-	applied, err := checksAround(e.Options, e.plan, changing)
+	defer g.events.begin(Activity{What: "looking at what works on the host"})()
+	applied, err := checksAround(o, g.plan, changing)
 	if err != nil {
 		return err
 	}
-	g := &e.guard
-	g.checkup, g.changing = checkup{host: e.Host, plan: e.plan, upTime: policy.UpTime()}, changing
+	g.upTime, g.changing = policy.UpTime(), changing
 	for leaf := range changing {
-		g.upTime = min(g.upTime, e.plan.PolicyAt(leaf).UpTime())
+		g.upTime = min(g.upTime, g.plan.PolicyAt(leaf).UpTime())
 	}
 	before := g.look(ctx, applied, scope)
-	g.baseline = &baseline{Boot: e.Host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: announcedBy(e.report)}
-	e.report.Notes = append(e.report.Notes, before.BuiltIn.Unseen...)
-	if n := len(applied) - len(before.Checks); n > 0 && e.plan.Upgrade != nil {
-		e.report.Notes = append(e.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
+	g.baseline = &baseline{Boot: g.host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: announcedBy(g.report)}
+	g.report.Notes = append(g.report.Notes, before.BuiltIn.Unseen...)
+	if n := len(applied) - len(before.Checks); n > 0 && g.plan.Upgrade != nil {
+		g.report.Notes = append(g.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
 	}
 	return ctx.Err()
 }
@@ -145,17 +145,17 @@ func (g *healthGuard) isSoleLeaf(leaf string) bool {
 }
 
 // compare makes the built-in checks, and with all also the scrolls' checks, unless they have their answers.
-func (g *healthGuard) compare(ctx context.Context, r *Report, all bool) []checks.Failure {
+func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	var open health
 	if !g.answers.builtIn {
 		open.BuiltIn = g.baseline.Before.BuiltIn
 	}
 	if all && !g.answers.scrolls {
-		open.Checks = slices.DeleteFunc(g.baseline.Before.after(r.outcomes()).Checks, func(c appliedCheck) bool {
+		open.Checks = slices.DeleteFunc(g.baseline.Before.after(g.report.outcomes()).Checks, func(c appliedCheck) bool {
 			return slices.ContainsFunc(g.answers.passed, c.is)
 		})
 	}
-	worse, notes := g.worse(ctx, open, announcedBy(r))
+	worse, notes := g.worse(ctx, open, announcedBy(g.report))
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -166,19 +166,19 @@ func (g *healthGuard) compare(ctx context.Context, r *Report, all bool) []checks
 
 // judgeLeaf fails a leaf that has made all changes of the run, and left the host worse. The checks of other leaves and scrolls
 // count only against an upgrade.
-func (e *engine) judgeLeaf(ctx context.Context, leaf string) error {
-	g, upgrade := &e.guard, e.plan.Upgrade
-	if g.onWorse() != failLeafOnWorse || !g.isSoleLeaf(leaf) || !e.begun {
+func (g *healthGuard) judgeLeaf(ctx context.Context, leaf string) error {
+	upgrade := g.plan.Upgrade
+	if g.onWorse() != failLeafOnWorse || !g.isSoleLeaf(leaf) {
 		return nil
 	}
-	defer e.progress.begin(Activity{Leaf: leaf, What: "checking that the host still works"})()
-	if upgrade != nil && len(e.plan.Effects()) > 0 {
+	defer g.events.begin(Activity{Leaf: leaf, What: "checking that the host still works"})()
+	if upgrade != nil && len(g.plan.Effects()) > 0 {
 		g.warmUp = warmUpTime
 	}
-	worse := g.compare(ctx, e.report, upgrade != nil)
+	worse := g.compare(ctx, upgrade != nil)
 	switch {
 	case len(worse) == 0 && upgrade != nil:
-		e.report.leaf(leaf).held += len(g.baseline.Before.Checks)
+		g.report.leaf(leaf).held += len(g.baseline.Before.Checks)
 		return nil
 	case len(worse) == 0:
 		return nil
@@ -193,33 +193,24 @@ func (e *engine) judgeLeaf(ctx context.Context, leaf string) error {
 
 // lookAfter puts into the report what no longer works. An interrupt does not end it: the run may have stopped between two leaves
 // that belong together.
-func (e *engine) lookAfter(ctx context.Context) {
-	g, r := &e.guard, e.report
-	if g.onWorse() == ignoreWorse || !e.begun {
+func (g *healthGuard) lookAfter(ctx context.Context) {
+	r := g.report
+	if g.onWorse() == ignoreWorse {
 		return
 	}
 	isInterrupted := ctx.Err() != nil
 	ctx = context.WithoutCancel(ctx)
-	if isInterrupted && e.Host.Systemd() && checks.IsShuttingDown(ctx, e.Host) {
+	if isInterrupted && g.host.Systemd() && checks.IsShuttingDown(ctx, g.host) {
 		return
 	}
-	defer e.progress.begin(Activity{What: "checking that the host still works"})()
+	defer g.events.begin(Activity{What: "checking that the host still works"})()
 	if slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack }) {
 		g.answers = answers{notes: g.startFailed(ctx, g.baseline.Before, announcedBy(r))}
 	}
-	r.Worse = append(r.Worse, g.compare(ctx, r, true)...)
-	if !e.returnsAsWorse() { // which looks again
+	r.Worse = append(r.Worse, g.compare(ctx, true)...)
+	if !g.returnsAsWorse() { // which looks again
 		r.Notes = append(r.Notes, g.answers.notes...)
 	}
-}
-
-// journalBaseline journals the first look with the beginning of its run.
-func (g *healthGuard) journalBaseline(tx *state.Tx, run int64) error {
-	if g.baseline == nil {
-		return nil
-	}
-	g.baseline.Run = run
-	return state.BaselineRow.Store(tx, g.baseline)
 }
 
 // A worseError fails a leaf for the checks that it broke.
@@ -232,3 +223,8 @@ func (e *worseError) Error() string { return strings.Join(failureLines(e.worse),
 
 // Hint returns the next step.
 func (e *worseError) Hint() string { return e.hint }
+
+// returnsAsWorse reports whether this run is rolled back after its commit.
+func (g *healthGuard) returnsAsWorse() bool {
+	return g.onWorse() == rollBackOnWorse && len(g.report.Worse) > 0 && len(g.report.changedLeaves()) > 0
+}

@@ -15,8 +15,8 @@ import (
 
 // holdBack leaves out of a leaf what it was to remove, but what something that could not be undone yet may need for
 // that. The next run that undoes this removes both.
-func (e *engine) holdBack(leaf *plan.Leaf) *plan.Leaf {
-	stuck := e.lastStuck()
+func (x *executor) holdBack(leaf *plan.Leaf) *plan.Leaf {
+	stuck := x.lastStuck()
 	if stuck == "" {
 		return leaf
 	}
@@ -25,7 +25,7 @@ func (e *engine) holdBack(leaf *plan.Leaf) *plan.Leaf {
 	var held []*port.Turn
 	var keys []scrolls.Key
 	for _, t := range leaf.Turns {
-		if !t.Removes() || !t.Acts || !e.plan.StoodBefore(t, stuck) {
+		if !t.Removes() || !t.Acts || !x.plan.StoodBefore(t, stuck) {
 			own.Turns = append(own.Turns, t)
 			continue
 		}
@@ -38,27 +38,27 @@ func (e *engine) holdBack(leaf *plan.Leaf) *plan.Leaf {
 	for _, t := range own.Turns {
 		t.BatchPlan = nil // the plan did not see what a smaller batch does together
 	}
-	e.keepPaths(held)
-	e.report.leaf(leaf.Path).waits += len(keys)
-	e.fail(leaf.Path, &heldError{keys, stuck})
+	x.paths.keepPaths(held)
+	x.report.leaf(leaf.Path).waits += len(keys)
+	x.events.leafFailed(x.report, leaf.Path, &heldError{keys, stuck})
 	return &own
 }
 
 // lastStuck is the command that stood last in the scroll of those that were to be undone and are still in force,
 // though the turn of their leaf is over; "" for none.
-func (e *engine) lastStuck() (last scrolls.Key) {
+func (x *executor) lastStuck() (last scrolls.Key) {
 	consider := func(key scrolls.Key, g *scrolls.Glyph, sort, resource string) {
-		record := e.w.Records[host.RecordKey(sort, resource)]
+		record := x.w.Records[host.RecordKey(sort, resource)]
 		inForce := record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool { return l.Key == key })
-		if inForce && reconcilers.UndoNeeds(g) && e.plan.Behind(key, last) {
+		if inForce && reconcilers.UndoNeeds(g) && x.plan.Behind(key, last) {
 			last = key
 		}
 	}
-	if e.undoing == nil {
-		e.undoing = slices.DeleteFunc(append([]*plan.Leaf{}, e.plan.Leaves...), func(l *plan.Leaf) bool { return !slices.ContainsFunc(l.Turns, undoHasNeeds) })
+	if x.undoing == nil {
+		x.undoing = slices.DeleteFunc(append([]*plan.Leaf{}, x.plan.Leaves...), func(l *plan.Leaf) bool { return !slices.ContainsFunc(l.Turns, undoHasNeeds) })
 	}
-	for _, leaf := range e.undoing {
-		if r := e.report.leaf(leaf.Path); !r.ended || r.Outcome == Settled {
+	for _, leaf := range x.undoing {
+		if r := x.report.leaf(leaf.Path); !r.ended || r.Outcome == Settled {
 			continue
 		}
 		for _, t := range leaf.Turns {
@@ -69,9 +69,9 @@ func (e *engine) lastStuck() (last scrolls.Key) {
 			}
 		}
 	}
-	if len(e.lacking) > 0 {
-		for _, a := range e.plan.Undeclared() {
-			if e.lacking[a.Leaf] != nil {
+	if len(x.lacking) > 0 {
+		for _, a := range x.plan.Undeclared() {
+			if x.lacking[a.Leaf] != nil {
 				consider(a.Key, a.Glyph, a.Sort, a.Resource)
 			}
 		}

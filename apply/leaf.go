@@ -8,246 +8,138 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-// enact runs the plan, leaf by leaf, then the last wave, and commits the revision.
-func (e *engine) enact(ctx context.Context) error {
-	var acting []*plan.Leaf
-	began := map[string]bool{}
-	for _, leaf := range e.plan.Leaves {
-		if e.acts(leaf) || began[leaf.Path] {
-			acting, began[leaf.Path] = append(acting, leaf), true
-			continue
-		}
-		if !leaf.GoesOn {
-			e.report.leaf(leaf.Path).Outcome = Settled
-		}
-	}
-	for i, leaf := range acting {
-		if e.report.leaf(leaf.Path).ended { // an earlier part failed
-			e.keepPaths(leaf.Turns)
-			continue
-		}
-		if ctx.Err() != nil && e.begunLeaves[leaf.Path] == nil {
-			e.report.leaf(leaf.Path).Outcome = Skipped
-			e.keepPaths(leaf.Turns)
-			e.ended(leaf.Path, Skipped)
-			continue
-		}
-		if left, err := e.leaveForNeeds(ctx, leaf); left || err != nil {
-			if err != nil {
-				return e.journalFailed(err)
-			}
-			continue
-		}
-		if err := e.runLeaf(ctx, e.withShares(e.holdBack(leaf)), i == len(acting)-1 && len(e.plan.Wave) == 0); err != nil {
-			return e.journalFailed(err)
-		}
-	}
-	if err := e.runLastWave(ctx); err != nil {
-		return e.journalFailed(err)
-	}
-	e.fireLate(ctx)
-	e.lookAfter(ctx)
-	if err := e.commit(); err != nil {
-		return e.journalFailed(err)
-	}
-	if e.returnsAsWorse() {
-		if err := e.returnOwnRun(); err != nil {
-			return e.journalFailed(err)
-		}
-	}
-	if e.Reboots && !e.report.Partial() {
-		return ctx.Err() // Rebooter.Note ends this run
-	}
-	if err := e.clearStepLogs(); err != nil {
-		return e.journalFailed(err)
-	}
-	return ctx.Err()
-}
-
-// runLastWave removes the directories that golem made and that nothing needs any more, deepest first. What a
-// leaf that failed or was not reached may need stays, so by-products are looked up again.
-func (e *engine) runLastWave(ctx context.Context) error {
-	if ctx.Err() != nil || e.Lineage == port.UpgradeLineage {
-		return nil
-	}
-	e.keepPostponed()
-	e.listInForce()
-	turns := slices.DeleteFunc(slices.Clone(e.plan.Wave), func(t *port.Turn) bool {
-		return t.ByProduct() || e.needed(port.ResourceName(t.Sort, t.Resource))
-	})
-	swept, err := reconcilers.Sweep(ctx, e.w)
-	if ctx.Err() != nil {
-		return nil // the next run does the rest of the wave; this one is committed
-	}
-	if err != nil {
-		return err
-	}
-	for _, t := range swept {
-		if t.Step == nil { // it stays for a later run
-			e.report.Remains = append(e.report.Remains, *plan.RemainingOf(t))
-			continue
-		}
-		t.Lineage, t.Step.Lineage = e.Lineage, e.Lineage
-		turns = append(turns, t)
-	}
-	if len(turns) == 0 {
-		return nil
-	}
-	reconcilers.SortWave(turns)
-	return e.runLeaf(ctx, e.holdBack(&plan.Leaf{Path: plan.WaveLeaf, Policy: e.plan.PolicyAt(""), Turns: turns}), true)
-}
-
 // fires says whether a leaf has checks to make, or triggers that are due before its turn ends.
-func (e *engine) fires(leaf string) bool {
-	return slices.ContainsFunc(e.plan.Due, func(d plan.Due) bool { return d.Leaf == leaf && !d.Late }) ||
-		slices.ContainsFunc(e.plan.Checks, func(c plan.Check) bool { return c.Leaf == leaf })
-}
-
-// journalFailed marks an error of the journal itself, without which golem must not act.
-func (e *engine) journalFailed(err error) error {
-	if e.begun || e.report.Recovered != nil {
-		return &TouchedError{err}
-	}
-	return err
-}
-
-// keepPaths remembers that what these turns would have removed is still there.
-func (e *engine) keepPaths(turns []*port.Turn) {
-	for _, t := range turns {
-		record := e.w.Records[host.RecordKey(t.Sort, t.Resource)]
-		if record == nil {
-			continue
-		}
-		e.remaining = append(e.remaining, port.ResourceName(t.Sort, t.Resource))
-		for _, layer := range record.Layers {
-			e.remaining = append(e.remaining, reconcilers.Keeps(e.w, record.Resource, layer.Glyph)...)
-		}
-	}
-}
-
-// keepPostponed keeps what a leaf that failed had left to the last wave. A part of a leaf that has nothing else is never run.
-func (e *engine) keepPostponed() {
-	for _, part := range e.plan.Leaves {
-		if r := e.report.at[part.Path]; r != nil && (r.Outcome == RolledBack || r.Outcome == Kept) {
-			e.keepPaths(slices.DeleteFunc(slices.Clone(part.Turns), func(t *port.Turn) bool { return !t.Postpone }))
-		}
-	}
+func fires(p *plan.Plan, leaf string) bool {
+	return slices.ContainsFunc(p.Due, func(d plan.Due) bool { return d.Leaf == leaf && !d.Late }) ||
+		slices.ContainsFunc(p.Checks, func(c plan.Check) bool { return c.Leaf == leaf })
 }
 
 // A begunLeaf is what earlier parts of a leaf did. The leaf fails as a whole, so they are undone with the rest.
 type begunLeaf struct {
-	turns   []*port.Turn
-	steps   []*state.Step
-	retries retries
-	at      time.Time // when its latest part was done
+	turns        []*port.Turn
+	steps        []*state.Step
+	firstFailure time.Time // see retrier.firstFailure
+	at           time.Time // when its latest part was done
 }
 
 // runLeaf carries out one leaf, or a part of it. The leaf's own errors are reported. An error that is returned
 // is the journal's, and ends the run. last says that the run's commit follows.
-func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error {
+func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error {
 	var done []*state.Step
 	rest := leaf.Turns
-	if begun := e.begunLeaves[leaf.Path]; begun != nil {
+	begun := x.begunLeaves[leaf.Path]
+	if begun != nil {
 		whole := *leaf
 		whole.Turns = slices.Concat(begun.turns, leaf.Turns)
 		leaf, done = &whole, slices.Clip(begun.steps)
-		e.tell(Event{Type: "leaf_resumed", Leaf: leaf.Path})
+		x.events.emit(Event{Type: "leaf_resumed", Leaf: leaf.Path})
 	} else {
-		e.tell(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: e.countLeaf(leaf)})
+		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeaf(x.plan, leaf)})
 	}
-	e.beginLeaf(leaf.Path, leaf.Policy)
-	e.shareWatch(leaf.Policy)
-	defer e.endSharedWatch()
-	if begun := e.begunLeaves[leaf.Path]; begun != nil && !begun.retries.firstFailure.IsZero() {
-		e.retries.firstFailure = begun.retries.firstFailure.Add(e.Now().Sub(begun.at)) // it does not answer for other leaves' time
+	x.retrier.usePolicy(x.w, leaf.Path, leaf.Policy)
+	x.shareWatch(leaf.Policy)
+	defer x.endSharedWatch()
+	if begun != nil && !begun.firstFailure.IsZero() {
+		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.at)) // it does not answer for other leaves' time
 	}
 	for len(rest) > 0 {
 		if rest[0].Step == nil {
 			rest = rest[1:]
 			continue
 		}
-		batch := e.nextBatch(rest)
+		batch := x.nextBatch(rest)
 		rest = rest[len(batch):]
-		if err := e.fireBefore(ctx, leaf.Path, batch, &done); err != nil {
-			return e.endFailed(ctx, leaf, nil, done, nil, err)
+		if err := x.fireBefore(ctx, leaf.Path, batch, &done); err != nil {
+			return x.endFailed(ctx, leaf, nil, done, nil, err)
 		}
-		if err := e.awaitStartedFor(ctx, leaf.Path, keyOf(batch[0])); err != nil {
-			return e.endFailed(ctx, leaf, nil, done, nil, err)
+		if err := x.awaitStartedFor(ctx, leaf.Path, keyOf(batch[0])); err != nil {
+			return x.endFailed(ctx, leaf, nil, done, nil, err)
 		}
-		steps, failure, err := e.runBatch(ctx, leaf.Path, batch)
-		e.noteStarted()
+		steps, failure, err := x.runBatch(ctx, leaf.Path, batch)
+		x.noteStarted()
 		if err != nil {
 			return err
 		}
 		if failure != nil {
-			return e.endFailed(ctx, leaf, batch, done, steps, failure)
+			return x.endFailed(ctx, leaf, batch, done, steps, failure)
 		}
 		done = append(done, steps...)
 		if whyTheyStay(steps) != nil { // a recovery has to know that the steps are finished
-			if err := e.do(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
+			if err := x.writer.do(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
 				return err
 			}
 		}
 	}
 	if leaf.GoesOn {
-		return e.endPart(ctx, leaf, done)
+		return x.endPart(ctx, leaf, done)
 	}
-	if err := e.fireDue(ctx, leaf.Path, &done); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	if err := x.verifyLeaf(ctx, leaf.Path, &done); err != nil {
+		return x.endFailed(ctx, leaf, nil, done, nil, err)
 	}
-	if err := e.judgeLeaf(ctx, leaf.Path); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	return x.commitLeaf(leaf, done, last)
+}
+
+// verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes. It appends the steps of triggers to done.
+// An error fails the leaf.
+func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.Step) error {
+	err := x.fireDue(ctx, leaf, done)
+	if err == nil && x.record.begun {
+		err = x.guard.judgeLeaf(ctx, leaf)
 	}
-	if err := e.syncLeaf(leaf.Path); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	if err == nil {
+		err = x.syncLeaf(leaf)
 	}
-	if err := ctx.Err(); err != nil && leaf.Path != plan.WaveLeaf { // in the leaf's last step
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	if err == nil && leaf != plan.WaveLeaf {
+		err = ctx.Err() // an interrupt during the leaf's last step
 	}
-	r := e.report.leaf(leaf.Path)
+	return err
+}
+
+// commitLeaf journals the end of a leaf that succeeded. The last leaf shares the revision's transaction (ADR 0007).
+func (x *executor) commitLeaf(leaf *plan.Leaf, done []*state.Step, last bool) error {
+	r := x.report.leaf(leaf.Path)
 	r.Outcome = r.whole()
-	shares := e.updateShares(leaf.Path, r.Outcome)
+	shares := x.updateShares(leaf.Path, r.Outcome)
 	end := func(tx *state.Tx) error {
-		return errors.Join(e.journalEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
+		return errors.Join(x.journalEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
 	}
 	if last {
-		e.enqueue(end) // the revision's commit writes it, and then it is told
+		x.writer.enqueue(end) // the revision's commit writes it, and then it is told
 		return nil
 	}
-	if err := e.do(end); err != nil {
+	if err := x.writer.do(end); err != nil {
 		return err
 	}
-	e.ended(leaf.Path, r.Outcome)
+	x.ended(leaf.Path, r.Outcome)
 	return nil
 }
 
 // endPart journals what a part of a leaf did. The leaf itself has not ended, so a recovery undoes it.
-func (e *engine) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
-	if err := e.flush(ctx, leaf.Path); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+func (x *executor) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
+	if err := x.flush(ctx, leaf.Path); err != nil {
+		return x.endFailed(ctx, leaf, nil, done, nil, err)
 	}
-	if err := e.awaitStarted(ctx, leaf.Path); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	if err := x.awaitStarted(ctx, leaf.Path); err != nil {
+		return x.endFailed(ctx, leaf, nil, done, nil, err)
 	}
-	if err := e.syncLeaf(leaf.Path); err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	if err := x.syncLeaf(leaf.Path); err != nil {
+		return x.endFailed(ctx, leaf, nil, done, nil, err)
 	}
-	e.begunLeaves[leaf.Path] = &begunLeaf{leaf.Turns, done, e.retries, e.Now()}
-	return e.do(func(tx *state.Tx) error { return journalDone(tx, done) })
+	x.begunLeaves[leaf.Path] = &begunLeaf{leaf.Turns, done, x.retrier.firstFailure, x.record.now()}
+	return x.writer.do(func(tx *state.Tx) error { return journalDone(tx, done) })
 }
 
 // countLeaf counts the glyphs in all parts of a leaf, given its first part.
-func (e *engine) countLeaf(leaf *plan.Leaf) int {
+func countLeaf(p *plan.Plan, leaf *plan.Leaf) int {
 	n := countGlyphs(leaf.Turns)
 	if !leaf.GoesOn {
 		return n
 	}
-	for _, part := range e.plan.Leaves {
+	for _, part := range p.Leaves {
 		if part != leaf && part.Path == leaf.Path {
 			n += countGlyphs(part.Turns)
 		}
@@ -277,13 +169,13 @@ type batch struct {
 
 // runBatch looks again, journals the intents, and acts. failure is the leaf's own error. The steps then still
 // have to be undone.
-func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
+func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err(), nil
 	}
-	defer e.progress.begin(Activity{Leaf: leaf, Key: keyOf(planned[0])})()
+	defer x.events.begin(Activity{Leaf: leaf, Key: keyOf(planned[0])})()
 	b := &batch{leaf: leaf, rec: reconcilers.Of(planned[0].Request), planned: planned}
-	at, failure := e.enactBatch(ctx, b)
+	at, failure := x.enactBatch(ctx, b)
 	if journal, ok := errors.AsType[*journalError](failure); ok {
 		return nil, nil, journal.err
 	}
@@ -291,75 +183,69 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 		return nil, failure, nil
 	}
 	if failure != nil {
-		e.reportBroken(leaf, b.turns, at, failure)
+		x.report.reportBroken(leaf, b.turns, at, failure)
 		return b.steps, &stepError{culprit(b.turns[at], failure), failure}, nil
 	}
 	for _, t := range b.turns {
-		e.w.SetRecord(t.Step, t.Step.After)
-		e.sharing.enacted(e.plan, t.Step)
-		e.triggers.clearRead(t)
+		x.w.SetRecord(t.Step, t.Step.After)
+		x.sharing.enacted(x.plan, t.Step)
+		x.triggers.clearRead(t)
 		t.ReleaseMemory()
 	}
-	e.reportEnacted(leaf, b.turns)
+	x.reportEnacted(leaf, b.turns)
 	return b.steps, nil, nil
 }
 
 // intend journals everything about the turns that must outlive a crash.
-func (e *engine) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
-	if !e.begun {
-		if err := e.begin(tx); err != nil {
+func (x *executor) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
+	if !x.record.begun {
+		if err := x.record.begin(tx); err != nil {
 			return err
 		}
 	}
 	for _, t := range turns {
-		t.Step.Run = e.Run.ID
-		e.plan.RedactTurn(t)
+		t.Step.Run = x.record.ID
+		x.plan.RedactTurn(t)
 	}
 	if err := tx.Intend(steps); err != nil {
 		return err
 	}
-	if err := e.triggers.journalCalls(tx, steps); err != nil {
+	if err := x.triggers.journalCalls(tx, steps); err != nil {
 		return err
 	}
 	for _, t := range turns {
 		for _, k := range t.Displaces {
-			k.Run, k.Step = e.Run.ID, t.Step.ID
+			k.Run, k.Step = x.record.ID, t.Step.ID
 			if err := t.MarkSecret(&k); err != nil {
 				return err
 			}
 			if err := tx.Keep(&k); err != nil {
 				return err
 			}
-			e.report.Kept = append(e.report.Kept, k)
+			x.report.Kept = append(x.report.Kept, k)
 		}
 	}
 	return nil
 }
 
-// begin journals that the run begins.
-func (e *engine) begin(tx *state.Tx) error {
-	e.Run.ID, e.Run.Lineage = 0, e.Lineage
-	if err := tx.Begin(&e.Run); err != nil {
-		return err
+// ensureBegun journals the start of the run, unless that is done.
+func (x *executor) ensureBegun() (err error) {
+	if !x.record.begun {
+		err = x.writer.do(x.record.begin)
+		x.record.begun = err == nil
 	}
-	if err := errors.Join(e.journalPending(tx), e.guard.journalBaseline(tx, e.Run.ID)); err != nil {
-		return err
-	}
-	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
-		return tx.BindLineage(e.Lineage, e.Scroll.Dir)
-	}
-	return nil
+	return err
 }
 
 // journalEnd journals that steps are done, and how their leaf ended.
-func (e *engine) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
-	if err := journalDone(tx, done); err != nil || !e.begun {
+func (x *executor) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
+	if err := journalDone(tx, done); err != nil || !x.record.begun {
 		return err
 	}
-	if err := e.journalOrder(tx, done); err != nil {
+	if err := x.journalOrder(tx, done); err != nil {
 		return err
 	}
-	return tx.LeafEnd(e.Run.ID, e.report.leaf(leaf).stored(outcome))
+	return tx.LeafEnd(x.record.ID, x.report.leaf(leaf).stored(outcome))
 }
 
 // journalDone journals that steps are done. Those of an earlier part of their leaf are journaled already.

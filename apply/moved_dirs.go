@@ -2,16 +2,6 @@ package apply
 
 import "golem/state"
 
-// followMovedDirs gives a snapshot, and the steps that are still to undo, the paths that the plan was made with.
-func (e *engine) followMovedDirs(snap *state.Snapshot) {
-	for _, dir := range e.plan.MovedDirs {
-		snap.Follow(dir)
-		for step := range e.notUndone {
-			step.Follow(dir)
-		}
-	}
-}
-
 // journalMovedDirs records the moves of an approved plan, before its first step. They stand whatever becomes of the run.
 func (e *engine) journalMovedDirs() error {
 	if len(e.plan.MovedDirs) == 0 {

@@ -21,10 +21,10 @@ func (e *journalError) Error() string { return e.err.Error() }
 
 // prepare works a batch out again and journals its intents. If it fails, nothing is changed yet, and it can
 // be called again.
-func (e *engine) prepare(ctx context.Context, b *batch) error {
-	turns, err := e.lookAgain(ctx, b)
+func (x *executor) prepare(ctx context.Context, b *batch) error {
+	turns, err := x.lookAgain(ctx, b)
 	if err != nil || len(turns) == 0 {
-		e.dropTurns(turns)
+		x.dropTurns(turns)
 		return err
 	}
 	steps := make([]*state.Step, len(turns))
@@ -32,39 +32,39 @@ func (e *engine) prepare(ctx context.Context, b *batch) error {
 		steps[i] = t.Step
 	}
 	var captureErr error // the host's, and so the leaf's
-	err = e.commitQueued(func(tx *state.Tx) error {
-		if captureErr = b.rec.Capture(ctx, e.w, e.store, turns); captureErr != nil {
+	err = x.writer.commitQueued(func(tx *state.Tx) error {
+		if captureErr = b.rec.Capture(ctx, x.w, x.store, turns); captureErr != nil {
 			return captureErr
 		}
-		return e.intend(tx, turns, steps)
+		return x.intend(tx, turns, steps)
 	})
 	if captureErr != nil {
-		e.dropTurns(turns)
+		x.dropTurns(turns)
 		return batchError(turns, captureErr)
 	}
 	if err != nil {
 		return &journalError{err}
 	}
-	e.begun = true
-	e.staleness.intended(turns)
+	x.record.begun = true
+	x.staleness.intended(turns)
 	b.turns, b.steps = turns, steps
 	ev := Event{Type: "enacting", Leaf: b.leaf, Glyphs: countGlyphs(turns)}
 	if i := slices.IndexFunc(steps, func(s *state.Step) bool { return len(s.Glyphs) > 0 }); i >= 0 {
 		ev.Key, ev.Op = string(steps[i].Glyphs[0].Key), string(steps[i].Glyphs[0].Op)
 	}
-	e.tell(ev)
+	x.events.emit(ev)
 	return nil
 }
 
 // steady reports whether turns can still rely on the plan's observations.
-func (e *engine) steady() bool {
-	return e.staleness.onPlan() && len(e.blocked)+len(e.lacking)+len(e.remaining) == 0
+func (x *executor) steady() bool {
+	return x.staleness.onPlan() && len(x.blocked)+len(x.lacking)+len(x.paths.remaining) == 0
 }
 
 // dropTurns undoes what turns that are not enacted noted in the ledger.
-func (e *engine) dropTurns(turns []*port.Turn) {
+func (x *executor) dropTurns(turns []*port.Turn) {
 	for _, t := range slices.Backward(turns) {
-		e.restoreRecord(t.Step)
+		restoreRecord(x.w, t.Step)
 	}
 }
 
@@ -120,40 +120,40 @@ func holdsKey(t *port.Turn, key scrolls.Key) bool {
 // lookAgain works a batch's turns out again from the host as it is now. If that is not what the plan saw, it
 // fails: nothing is enacted that nobody approved. Even with an error it returns the turns that may have noted
 // something in the ledger.
-func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) {
+func (x *executor) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) {
 	var turns []*port.Turn
 	for _, planned := range b.planned {
-		t, err := e.turnNow(ctx, b, planned)
+		t, err := x.turnNow(ctx, b, planned)
 		if t != nil && t.Step != nil { // else an earlier leaf's failure left nothing to do here
 			turns = append(turns, t)
 		}
 		if err != nil {
 			return turns, &stepError{keyOf(planned), err}
 		}
-		if e.sharing.standsIn(planned) {
-			e.report.standIn(b.leaf, e.sharing.standIns[planned.Step], t)
+		if x.sharing.standsIn(planned) {
+			x.report.standIn(b.leaf, x.sharing.standIns[planned.Step], t)
 		}
 		if t.Step == nil && planned.Deferred != nil {
-			e.reportNeedless(b.leaf, planned)
+			x.report.reportNeedless(b.leaf, planned)
 		}
 	}
 	if len(turns) == 0 {
 		return nil, nil
 	}
-	if err := b.rec.PlanBatch(ctx, e.w, turns); err != nil {
+	if err := b.rec.PlanBatch(ctx, x.w, turns); err != nil {
 		return turns, batchError(turns, err)
 	}
 	if now, ok := turns[0].BatchPlan.(port.Sight); ok && len(turns) == len(b.planned) && !slices.ContainsFunc(b.planned, isDeferred) {
-		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !e.isPlanned(now) {
+		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !x.isPlanned(now) {
 			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOf(turns[0]), swap.ErrMoved))
 		}
 	}
 	for _, t := range turns { // a by-product was worked out for no leaf
-		t.Step.Lineage, t.Step.Leaf = e.Lineage, b.leaf
+		t.Step.Lineage, t.Step.Leaf = x.record.Lineage, b.leaf
 		if err := checkApproved(t); err != nil {
 			return turns, err
 		}
-		if err := reconcilers.NoteDependents(ctx, e.w, t); err != nil {
+		if err := reconcilers.NoteDependents(ctx, x.w, t); err != nil {
 			return turns, &stepError{keyOf(t), err}
 		}
 	}
@@ -163,54 +163,54 @@ func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) 
 func isDeferred(t *port.Turn) bool { return t.Deferred != nil }
 
 // turnNow works one turn out again.
-func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
+func (x *executor) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
 	if planned.ByProduct() { // worked out once, and looked at again when it goes
 		planned.Step.Leaf = b.leaf
-		if err := b.rec.Prepare(e.w, planned); err != nil {
+		if err := b.rec.Prepare(x.w, planned); err != nil {
 			return nil, err
 		}
 		return planned, nil
 	}
-	standsIn := e.sharing.standsIn(planned)
-	if err := e.checkRequired(planned); err != nil && !standsIn {
+	standsIn := x.sharing.standsIn(planned)
+	if err := x.report.checkRequired(planned); err != nil && !standsIn {
 		return nil, err
 	}
 	name := host.RecordKey(planned.Sort, planned.Resource)
 	r := planned.Request
-	r.Record, r.Previous, r.Planned = e.w.Records[name], e.staleness.previous[name], planned
-	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, e.steady()
-	t, err := b.rec.Turn(ctx, e.w, r)
+	r.Record, r.Previous, r.Planned = x.w.Records[name], x.staleness.previous[name], planned
+	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.steady()
+	t, err := b.rec.Turn(ctx, x.w, r)
 	if err != nil {
 		return t, err
 	}
 	if t == planned { // the reconciler saw that it still stands
-		return t, b.rec.Prepare(e.w, t)
+		return t, b.rec.Prepare(x.w, t)
 	}
 	if r.Shares {
-		e.staleness.previous[name] = t
+		x.staleness.previous[name] = t
 	}
-	if !standsIn && e.staleness.hostMoved(e.plan, planned, t) {
+	if !standsIn && x.staleness.hostMoved(x.plan, planned, t) {
 		return t, fmt.Errorf("apply %s: %w", keyOf(planned), swap.ErrMoved)
 	}
-	if leaf, blocked := e.blocked[name]; blocked {
+	if leaf, blocked := x.blocked[name]; blocked {
 		what := planned.Resource
 		if !reconcilers.Shared(planned.Sort) {
 			what = string(keyOf(planned))
 		}
 		return t, fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", what, leaf)
 	}
-	return t, b.rec.Prepare(e.w, t)
+	return t, b.rec.Prepare(x.w, t)
 }
 
 // isPlanned says whether all that a batch does together is in the plan, though in the turn of a leaf that
 // failed. That is not this leaf's failure.
-func (e *engine) isPlanned(now port.Sight) bool {
+func (x *executor) isPlanned(now port.Sight) bool {
 	parts, ok := now.(port.Parted)
-	if !ok || !slices.ContainsFunc(e.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {
+	if !ok || !slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {
 		return false
 	}
 	var planned []any
-	for _, leaf := range e.plan.Leaves {
+	for _, leaf := range x.plan.Leaves {
 		for _, t := range leaf.Turns {
 			if t.BatchPlan != nil {
 				planned = append(planned, t.BatchPlan)

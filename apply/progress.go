@@ -84,7 +84,7 @@ func (p *progress) innermost() Activity {
 }
 
 // now returns the innermost thing that is done.
-func (p *progress) now() Activity {
+func (p *progress) current() Activity {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.innermost()
@@ -121,27 +121,27 @@ func (p *progress) signal() {
 }
 
 // listen connects a run's progress to its listeners, and has the host say which commands run. end ends that.
-func (e *engine) listen() (end func()) {
-	if e.Watch != nil {
-		e.progress.changed = func(d Activity) { e.Watch(d.redacted(&e.Host.Secrets)) }
+func (e *emitter) listen(watch func(Activity)) (end func()) {
+	if watch != nil {
+		e.changed = func(d Activity) { watch(d.redacted(&e.host.Secrets)) }
 	}
-	e.progress.sign = func(d Activity) {
-		e.tell(Event{
+	e.sign = func(d Activity) {
+		e.emit(Event{
 			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),
 			Elapsed: time.Since(d.Since).Round(time.Second).Seconds(),
 		})
 	}
-	e.Host.Watch = func(c host.Command) func() { return e.progress.begin(Activity{Command: c.Brief()}) }
-	e.Host.Waits = func(what string) func() {
-		end := e.progress.begin(Activity{Command: what})
-		now := e.progress.now()
-		e.tell(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
+	e.host.Watch = func(c host.Command) func() { return e.begin(Activity{Command: c.Brief()}) }
+	e.host.Waits = func(what string) func() {
+		end := e.begin(Activity{Command: what})
+		now := e.current()
+		e.emit(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
 		return end
 	}
 	return func() {
-		e.Host.Watch, e.Host.Waits = nil, nil
-		e.telling.Lock()
-		defer e.telling.Unlock()
-		e.silent = true // a sign that is on its way comes too late
+		e.host.Watch, e.host.Waits = nil, nil
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.listener = nil // a sign that is on its way comes too late
 	}
 }

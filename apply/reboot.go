@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,7 +32,8 @@ type Rebooter struct {
 // NewRebooter reads the journal's reboots. o needs only the journal, the host and the run.
 func NewRebooter(o Options) (*Rebooter, error) {
 	log, err := readRebootLog(o.Journal)
-	return &Rebooter{newEngine(o).Options, log}, err
+	o.Now = o.clock()
+	return &Rebooter{o, log}, err
 }
 
 func rebootUnit(journal string) string {
@@ -136,7 +136,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		why = planned
 	}
 	if len(why) == 0 {
-		return nil, newEngine(r.Options).clearStepLogs()
+		return nil, clearStepLogs(r.Journal, r.Host)
 	}
 	if owed, err := r.owed(); err != nil || owed != nil {
 		return why, err // this run changed nothing, and the checks may still undo the one before it
@@ -218,7 +218,7 @@ func (r *Rebooter) Disarm(ctx context.Context) error {
 
 // removeUnit removes the unit and the copy of golem. waiting is that of checks.Disarm.
 func (r *Rebooter) removeUnit(ctx context.Context, waiting bool) error {
-	return newEngine(r.Options).disarm(context.WithoutCancel(ctx), rebootUnit(r.Journal.Path()), waiting)
+	return disarm(context.WithoutCancel(ctx), r.Journal, r.Host, rebootUnit(r.Journal.Path()), waiting)
 }
 
 // Finish is the work of the unit, after a boot has ended. It returns the reboot, and nil if it had nothing to do. If the outcome is
@@ -290,7 +290,7 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) error {
 	case err != nil:
 		return err
 	case len(open.Failures) == 0:
-		return errors.Join(r.conclude(open, RebootPassed), newEngine(r.Options).clearStepLogs())
+		return errors.Join(r.conclude(open, RebootPassed), clearStepLogs(r.Journal, r.Host))
 	case len(open.Failures) == 1 && wasSkipped:
 		open.NotUndone = "GRUB did not begin the trial, so the next reboot boots the new kernel without one"
 		return r.conclude(open, Failed)
@@ -306,16 +306,11 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) error {
 		return r.conclude(open, Failed)
 	}
 	open.Outcome, open.Lineage = RebootUndoing, rev.Lineage
-	body, err := json.Marshal(plan.Pending{
+	pending := &plan.Pending{
 		Lineage: rev.Lineage, Command: rev.Run.Command, Revision: rev.Number, Unit: pendingUnit(r.Journal.Path()), Until: r.Now(),
 		Failed: strings.Join(open.Failures, "\n"),
-	})
-	if err != nil {
-		return fmt.Errorf("journal that the run is to be rolled back: %w", err)
 	}
-	return r.Journal.Do(func(tx *state.Tx) error {
-		return errors.Join(tx.SetPending(&state.Pending{Run: open.Run, Body: body}), r.log.write(tx))
-	})
+	return r.Journal.Do(func(tx *state.Tx) error { return errors.Join(setPending(tx, open.Run, pending), r.log.write(tx)) })
 }
 
 // whyItStays decides whether golem undoes a run unasked, after a check has failed. It says why not; "" if it does. rev is the run's
@@ -372,7 +367,7 @@ func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) error {
 	}
 	open.StillFailing, open.StillFailingChecks, open.Checks = failureLines(failures), checkNames(failures), passed
 	open.Outcome = RolledBack
-	return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
+	return errors.Join(r.save(), clearStepLogs(r.Journal, r.Host))
 }
 
 // A RebootingError says that a run has to wait for a reboot, or for the checks after it.

@@ -13,7 +13,6 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -38,23 +37,46 @@ type Recovered struct {
 	backups  int       // how many the undo made
 }
 
+// A recoverer undoes the work of earlier runs: a run that crashed, steps whose undo failed, and a run that waits for its
+// automatic rollback. It works from the journal, without a plan.
+type recoverer struct {
+	journal *state.Journal
+	host    *host.Host
+	events  *emitter
+	writer  *journalWriter
+	retrier *retrier
+	run     state.Run       // the current invocation, under which an automatic rollback is journaled
+	scroll  *scrolls.Scroll // only for its secrets; may be nil
+
+	notUndone undoFailures
+	backups   []state.Kept // made by the latest recovery or rollback
+}
+
+func newRecoverer(o Options, events *emitter) *recoverer {
+	return &recoverer{
+		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, notUndone: undoFailures{},
+		writer:  &journalWriter{journal: o.Journal, host: o.Host},
+		retrier: &retrier{host: o.Host, events: events, now: o.clock()},
+	}
+}
+
 // Recover settles an interrupted run and nothing else. It returns nil if there is none.
 func Recover(ctx context.Context, o Options) (*Recovered, error) {
-	e := newEngine(o)
-	defer e.listen()()
-	r, err := e.recover(ctx)
+	rc := newRecoverer(o, newEmitter(o))
+	defer rc.events.listen(o.Watch)()
+	r, err := rc.recover(ctx)
 	if err == nil {
-		r, err = e.recoverWorse(r)
+		r, err = rc.recoverWorse(r)
 	}
-	if err == nil && len(e.notUndone) > 0 {
-		err = &TouchedError{e.notUndoneError()}
+	if err == nil && len(rc.notUndone) > 0 {
+		err = &TouchedError{rc.notUndone.join()}
 	}
-	return r, errors.Join(err, e.disarmLeftover(ctx))
+	return r, errors.Join(err, disarmLeftover(ctx, o.Journal, o.Host))
 }
 
 // recoverWorse rolls back an interrupted run that left the host worse, if its policy asks for that, and adds this to r.
-func (e *engine) recoverWorse(r *Recovered) (*Recovered, error) {
-	back, err := e.returnWorse()
+func (rc *recoverer) recoverWorse(r *Recovered) (*Recovered, error) {
+	back, err := rc.returnWorse()
 	if err != nil {
 		return r, &TouchedError{err}
 	}
@@ -65,77 +87,72 @@ func (e *engine) recoverWorse(r *Recovered) (*Recovered, error) {
 		r = newRecovered(back.Lineage)
 	}
 	r.returned, r.Worse, r.UndoComplete = back, back.Worse, r.UndoComplete && back.UndoComplete
-	maps.Copy(e.notUndone, back.undo.pending)
 	return r, nil
 }
 
 // recover undoes the leaf that was in flight when a run died. Leaves that had settled stay settled, and the
 // run becomes a revision that says so. Then recover tries again what earlier runs could not undo. It may
 // itself die at any point: the next recovery starts from the same journal.
-func (e *engine) recover(ctx context.Context) (*Recovered, error) {
-	if err := e.Host.AwaitCommands(ctx, scrolls.BuiltinPolicy.Timeout); err != nil {
+func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
+	if err := rc.host.AwaitCommands(ctx, scrolls.BuiltinPolicy.Timeout); err != nil {
 		return nil, err
 	}
-	snap, err := e.Journal.Snapshot()
+	snap, err := rc.journal.Snapshot()
 	if err == nil {
-		err = e.Host.ClearScratch()
+		err = rc.host.ClearScratch()
 	}
 	if err != nil {
 		return nil, err
 	}
 	if !snap.Unsettled() {
-		return nil, e.clearStepLogs()
+		return nil, clearStepLogs(rc.journal, rc.host)
 	}
-	defer e.progress.begin(Activity{What: "undoing what an interrupted run left"})()
-	lineage := e.Lineage
-	defer func() { e.Lineage, e.plan, e.report = lineage, nil, &Report{secrets: &e.Host.Secrets} }()
+	defer rc.events.begin(Activity{What: "undoing what an interrupted run left"})()
 	var r *Recovered
 	if snap.Dead != nil {
-		r, err = e.recoverDead(ctx, snap)
+		r, err = rc.recoverDead(ctx, snap)
 	}
 	if err == nil {
-		r, err = e.undoOwed(ctx, snap, r)
+		r, err = rc.undoOwed(ctx, snap, r)
 	}
 	if err == nil {
-		err = e.clearStepLogs()
+		err = clearStepLogs(rc.journal, rc.host)
 	}
 	if err != nil {
 		return nil, &TouchedError{err}
 	}
 	if r != nil {
-		r.backups = len(e.report.Kept)
-		redactEach(&e.Host.Secrets, r.Stays)
-		e.tell(Event{Type: "recovered", Message: r.Sentence()})
+		r.backups = len(rc.backups)
+		redactEach(&rc.host.Secrets, r.Stays)
+		rc.events.emit(Event{Type: "recovered", Message: r.Sentence()})
 	}
 	return r, nil
 }
 
 // recoverDead settles a dead run.
-func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
+func (rc *recoverer) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead
-	e.prepareUndo(snap, dead.Run.Lineage, dead.Steps)
-	defer e.w.Close()
-	u := &undo{steps: dead.Steps, cause: runDied, hasBooted: dead.Run.BootID != "" && dead.Run.BootID != e.Host.BootID()}
-	failed, err := e.undoEarlier(ctx, u)
+	u := &undo{steps: dead.Steps, cause: runDied, hasBooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
+	failed, err := rc.undoEarlier(ctx, snap, dead.Run.Lineage, u)
 	if err != nil {
 		return nil, err
 	}
 	r := describeDead(dead, u, failed)
-	if r.after, err = e.lookAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
+	if r.after, err = rc.lookAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
 		return nil, err
 	}
 	r.Worse = r.after.worse
 	r.after.markWorse(r.Leaves)
-	redactOutcomes(&e.Host.Secrets, r.Leaves)
+	redactOutcomes(&rc.host.Secrets, r.Leaves)
 	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: recoveredOutcome, Leaves: r.Leaves}
-	err = e.do(func(tx *state.Tx) error {
+	err = rc.writer.do(func(tx *state.Tx) error {
 		for _, leaf := range r.Leaves[len(dead.Leaves):] {
 			if err := tx.LeafEnd(dead.Run.ID, leaf); err != nil {
 				return err
 			}
 		}
 		returns := r.after.rollsBack && len(dead.Settled) > 0
-		if err := commitUndone(tx, e.Journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
+		if err := commitUndone(tx, rc.journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
 			return err
 		}
 		return journalWorseRun(tx, rev, r.Worse)
@@ -145,7 +162,7 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 }
 
 // undoOwed tries again what earlier runs could not undo.
-func (e *engine) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovered) (*Recovered, error) {
+func (rc *recoverer) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovered) (*Recovered, error) {
 	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
 		steps := slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
 			return s.Lineage != lineage || snap.Dead != nil && s.Run == snap.Dead.Run.ID // which was just tried
@@ -153,12 +170,10 @@ func (e *engine) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovere
 		if len(steps) == 0 {
 			continue
 		}
-		e.prepareUndo(snap, lineage, steps)
 		u := &undo{steps: steps, cause: stillOwed}
-		_, err := e.undoEarlier(ctx, u)
-		e.w.Close()
+		_, err := rc.undoEarlier(ctx, snap, lineage, u)
 		if err == nil {
-			err = e.do(onlyQueued)
+			err = rc.writer.do(onlyQueued)
 		}
 		if err != nil {
 			return nil, err
@@ -253,30 +268,25 @@ func (r *Recovered) Sentence() string {
 	return strings.TrimSpace(text)
 }
 
+// undoFailures holds the steps of earlier runs that still could not be undone, with their errors.
+type undoFailures map[*state.Step]error
+
 // notUndoneSteps are the steps of earlier runs that could not be undone, oldest first.
-func (e *engine) notUndoneSteps() []*state.Step {
-	return slices.SortedFunc(maps.Keys(e.notUndone), func(a, b *state.Step) int { return int(a.ID - b.ID) })
+func (f undoFailures) steps() []*state.Step {
+	return slices.SortedFunc(maps.Keys(f), func(a, b *state.Step) int { return int(a.ID - b.ID) })
 }
 
-func (e *engine) notUndoneError() error {
+func (f undoFailures) join() error {
 	var all []error
-	for _, s := range e.notUndoneSteps() {
-		all = append(all, e.notUndone[s])
+	for _, s := range f.steps() {
+		all = append(all, f[s])
 	}
 	return errors.Join(all...)
 }
 
-// blockNotUndone keeps the run off resources that wait for an undo.
-func (e *engine) blockNotUndone() {
-	for _, s := range e.notUndoneSteps() {
-		e.blocked[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
-		e.remaining = append(e.remaining, port.ResourceName(s.Sort, s.Resource))
-	}
-}
-
 // ownNotUndone are those of this run's scroll. What another scroll could not undo is no failure of this run.
 func (e *engine) ownNotUndone() []*state.Step {
-	return slices.DeleteFunc(e.notUndoneSteps(), func(s *state.Step) bool { return s.Lineage != e.Lineage })
+	return slices.DeleteFunc(e.notUndone.steps(), func(s *state.Step) bool { return s.Lineage != e.Lineage })
 }
 
 // reportNotUndone puts what earlier runs of the scroll could not undo into the report.

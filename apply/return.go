@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"golem/plan"
@@ -104,66 +103,64 @@ func Wait(ctx context.Context, h *host.Host, open func() (*state.Journal, error)
 //
 // inside says that the caller is the unit that undoes the run.
 func Return(ctx context.Context, o Options, inside bool) (*Returned, error) {
-	e := newEngine(o)
-	defer e.listen()()
-	defer e.progress.begin(Activity{What: "rolling back what nobody confirmed"})()
-	if _, err := e.recover(ctx); err != nil {
+	rc := newRecoverer(o, newEmitter(o))
+	defer rc.events.listen(o.Watch)()
+	defer rc.events.begin(Activity{What: "rolling back what nobody confirmed"})()
+	if _, err := rc.recover(ctx); err != nil {
 		return nil, err
 	}
-	snap, p, err := readPending(e.Journal)
+	snap, p, err := readPending(o.Journal)
 	if err != nil {
 		return nil, err
 	}
 	var r *Returned
 	if p != nil {
-		if r, err = e.undoPending(snap, p); err != nil {
+		if r, err = rc.undoPending(snap, p); err != nil {
 			return nil, &TouchedError{err}
 		}
 	}
-	if p != nil && p.Worse && !e.Journal.Pinned() {
+	if p != nil && p.Worse && !o.Journal.Pinned() {
 		return r, nil // nothing was armed, and the host may have no systemd
 	}
-	return r, e.disarm(context.WithoutCancel(ctx), pendingUnit(e.Journal.Path()), !inside)
+	return r, disarm(context.WithoutCancel(ctx), o.Journal, o.Host, pendingUnit(o.Journal.Path()), !inside)
 }
 
 // returnOverdue undoes a run whose time to be confirmed is over, if nothing else did: what was to undo it is
 // gone.
-func (e *engine) returnOverdue(ctx context.Context) (*Returned, error) {
-	snap, p, err := readPending(e.Journal)
-	if err != nil || p == nil || timeLeft(p, e.Host) > 0 {
+func (rc *recoverer) returnOverdue(ctx context.Context) (*Returned, error) {
+	snap, p, err := readPending(rc.journal)
+	if err != nil || p == nil || timeLeft(p, rc.host) > 0 {
 		return nil, err
 	}
-	r, err := newEngine(e.Options).undoPending(snap, p)
+	r, err := rc.undoPending(snap, p)
 	if err != nil {
 		return nil, &TouchedError{err}
 	}
-	maps.Copy(e.notUndone, r.undo.pending)
-	e.tell(Event{Type: "returned", Message: r.Sentence()})
+	rc.events.emit(Event{Type: "returned", Message: r.Sentence()})
 	if p.Worse {
 		return r, nil
 	}
-	return r, e.disarm(ctx, p.Unit, true)
+	return r, disarm(ctx, rc.journal, rc.host, p.Unit, true)
 }
 
 // returnWorse rolls back the run that waits for that because it left the host worse. It returns nil if there is none.
-func (e *engine) returnWorse() (*Returned, error) {
-	snap, p, err := readPending(e.Journal)
+func (rc *recoverer) returnWorse() (*Returned, error) {
+	snap, p, err := readPending(rc.journal)
 	if err != nil || p == nil || !p.Worse {
 		return nil, err
 	}
-	defer e.progress.begin(Activity{What: "rolling back the run, because the host got worse"})()
-	return newEngine(Options{Journal: e.Journal, Host: e.Host, Scroll: e.Scroll, Run: e.Run, Now: e.Now}).undoPending(snap, p)
-}
-
-// returnsAsWorse reports whether this run is rolled back after its commit.
-func (e *engine) returnsAsWorse() bool {
-	return e.guard.onWorse() == rollBackOnWorse && len(e.report.Worse) > 0 && len(e.report.changedLeaves()) > 0
+	defer rc.events.begin(Activity{What: "rolling back the run, because the host got worse"})()
+	o := Options{Journal: rc.journal, Host: rc.host, Scroll: rc.scroll, Run: rc.run, Now: rc.retrier.now}
+	silent := newRecoverer(o, newEmitter(o)) // the leaves have ended, so no event may follow for them
+	silent.notUndone = rc.notUndone
+	return silent.undoPending(snap, p)
 }
 
 // returnOwnRun rolls back the run that has just been committed, and reports that.
 func (e *engine) returnOwnRun() error {
 	e.report.recorded = false // until the rollback is on disk
-	back, err := e.returnWorse()
+	e.Run = e.record.Run
+	back, err := newRecoverer(e.Options, e.events).returnWorse()
 	if err != nil {
 		return err
 	}
@@ -174,12 +171,12 @@ func (e *engine) returnOwnRun() error {
 
 // undoPending undoes the run that waits to be confirmed, and journals that as a revision. If a step cannot be
 // undone, it journals the others. The rest of the run stays in force, and goes on waiting.
-func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, error) {
-	was, err := e.Journal.Revision(p.Lineage, p.Revision)
+func (rc *recoverer) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, error) {
+	was, err := rc.journal.Revision(p.Lineage, p.Revision)
 	if err != nil {
 		return nil, err
 	}
-	all, err := e.Journal.StepsOf(snap.Pending.Run)
+	all, err := rc.journal.StepsOf(snap.Pending.Run)
 	if err != nil {
 		return nil, err
 	}
@@ -187,33 +184,32 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 	isToUndo := func(s *state.Step) bool { return s.Status == state.Done || (p.Worse && s.Status == state.Intended) }
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !isToUndo(s) && !wentBack(s) })
 	steps := slices.DeleteFunc(slices.Clone(all), wentBack)
-	e.prepareUndo(snap, p.Lineage, steps)
-	defer e.w.Close()
+	rc.backups = nil
 	u := &undo{steps: steps, cause: causeOfPending(p)}
-	failed, err := e.undoEarlier(context.Background(), u)
+	failed, err := rc.undoEarlier(context.Background(), snap, p.Lineage, u)
 	if err != nil {
 		return nil, err
 	}
 	if err := u.pendingError(); err != nil && u.cause.keepsWaiting() {
-		return nil, errors.Join(err, e.do(onlyQueued))
+		return nil, errors.Join(err, rc.writer.do(onlyQueued))
 	}
-	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isWhole(), undo: *u, failed: failed, backups: e.report.Kept}
+	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isWhole(), undo: *u, failed: failed, backups: rc.backups}
 	r.Leaves = listReturned(all, p)
 	for _, s := range all {
 		u.amend(&r.Leaves[slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })], s)
 		if stays := u.whatStays(s); stays != "" {
-			r.Stays = append(r.Stays, e.Host.Secrets.RedactMessage(stays))
+			r.Stays = append(r.Stays, rc.host.Secrets.RedactMessage(stays))
 		}
 	}
 	if u.cause != failedAfterReboot { // which reboots once more, and looks then
-		if r.after, err = e.lookAfterUndo(context.Background(), snap.Pending.Run, r.Leaves); err != nil {
+		if r.after, err = rc.lookAfterUndo(context.Background(), snap.Pending.Run, r.Leaves); err != nil {
 			return nil, err
 		}
 	}
-	if err := e.commitReturn(p, was, r, all); err != nil {
+	if err := rc.commitReturn(p, was, r, all); err != nil {
 		return nil, err
 	}
-	return r, e.clearStepLogs()
+	return r, clearStepLogs(rc.journal, rc.host)
 }
 
 // wentBack reports whether a step of a waiting run was undone after the run: by a Return that did not come to its end, or by
@@ -224,7 +220,7 @@ func wentBack(s *state.Step) bool {
 
 // commitReturn journals in one commit that the run is undone. If golem dies before it, the next Return begins
 // anew: every undo may be done twice. all has the steps that were undone earlier, too.
-func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, r *Returned, all []*state.Step) error {
+func (rc *recoverer) commitReturn(p *plan.Pending, was *state.Revision, r *Returned, all []*state.Step) error {
 	u := &r.undo
 	r.Worse = r.after.worse
 	r.after.markWorse(r.Leaves)
@@ -233,20 +229,21 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, r *Returned,
 	for _, f := range r.failed {
 		r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: plan.WaveLeaf, Outcome: Kept, Failures: []string{f.err.Error()}})
 	}
-	redactOutcomes(&e.Host.Secrets, r.Leaves)
-	e.Run.Lineage, e.Run.Command = p.Lineage, state.CommandReturn
-	e.Run.Target, e.Run.Source, e.Run.Digest = p.Revision-1, was.Run.Source, ""
+	redactOutcomes(&rc.host.Secrets, r.Leaves)
+	run := rc.run
+	run.Lineage, run.Command = p.Lineage, state.CommandReturn
+	run.Target, run.Source, run.Digest = p.Revision-1, was.Run.Source, ""
 	if was.Run.Command == "apply" {
-		e.Run.Digest = was.Run.Digest // by which an unattended run knows not to apply that scroll again
+		run.Digest = was.Run.Digest // by which an unattended run knows not to apply that scroll again
 	}
 	rev := &state.Revision{Lineage: p.Lineage, Outcome: RolledBack, Leaves: r.Leaves, Counts: countUndone(all)}
-	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.Begin(&e.Run) })
-	err := e.do(func(tx *state.Tx) error {
+	rc.writer.enqueueFirst(func(tx *state.Tx) error { return tx.Begin(&run) })
+	err := rc.writer.do(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil {
 			return err
 		}
-		rev.Run = e.Run
-		return commitUndone(tx, e.Journal, rev, e.Run.Target)
+		rev.Run = run
+		return commitUndone(tx, rc.journal, rev, run.Target)
 	})
 	r.As = rev.Number
 	return err
@@ -298,9 +295,4 @@ func keysOfSteps(steps []*state.Step) []string {
 		}
 	}
 	return keys
-}
-
-// mayReturn reports whether golem may roll the whole run back after its commit.
-func (e *engine) mayReturn() bool {
-	return e.armed != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 }

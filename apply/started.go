@@ -20,65 +20,65 @@ type sharedWatch struct {
 
 // shareWatch lets the leaf go on while its units are watched. A leaf that keeps its changes watches each unit at once, because
 // changes after a unit that fails would stay.
-func (e *engine) shareWatch(policy scrolls.Policy) {
+func (x *executor) shareWatch(policy scrolls.Policy) {
 	if policy.OnExhaust != "keep" {
-		e.w.Started, e.watch = &port.StartedUnits{}, sharedWatch{}
+		x.w.Started, x.watch = &port.StartedUnits{}, sharedWatch{}
 	}
 }
 
 // endSharedWatch makes reconcilers watch each unit at once again, as an undo needs.
-func (e *engine) endSharedWatch() { e.w.Started, e.watch = nil, sharedWatch{} }
+func (x *executor) endSharedWatch() { x.w.Started, x.watch = nil, sharedWatch{} }
 
 // noteStarted notes the time if a unit was started since the last call.
-func (e *engine) noteStarted() {
-	if s := e.w.Started; s != nil && s.Added != e.watch.added {
-		e.watch.added, e.watch.since = s.Added, e.Now()
+func (x *executor) noteStarted() {
+	if s := x.w.Started; s != nil && s.Added != x.watch.added {
+		x.watch.added, x.watch.since = s.Added, x.record.now()
 	}
 }
 
 // awaitStartedFor is awaitStarted if the glyph with this key may use the units.
-func (e *engine) awaitStartedFor(ctx context.Context, leaf string, key scrolls.Key) error {
-	if e.w.Started.Empty() {
+func (x *executor) awaitStartedFor(ctx context.Context, leaf string, key scrolls.Key) error {
+	if x.w.Started.Empty() {
 		return nil
 	}
 	if kind := reconcilers.KindOf(key.Kind()); kind == nil || !kind.UsesServices {
 		return nil
 	}
-	return e.awaitStarted(ctx, leaf)
+	return x.awaitStarted(ctx, leaf)
 }
 
 // awaitStarted waits until the units that the leaf has started so far have stayed up. It starts a unit that goes down again, as
 // often as the leaf's policy allows.
-func (e *engine) awaitStarted(ctx context.Context, leaf string) error {
-	if !e.w.Started.Empty() {
-		defer e.progress.begin(Activity{Leaf: leaf})()
+func (x *executor) awaitStarted(ctx context.Context, leaf string) error {
+	if !x.w.Started.Empty() {
+		defer x.events.begin(Activity{Leaf: leaf})()
 		var down port.StartedUnit
-		tries, err := e.try(ctx, leaf, func() (_ scrolls.Key, err error) {
+		tries, err := x.retrier.try(ctx, leaf, func() (_ scrolls.Key, err error) {
 			if down.Unit != "" {
-				e.watch.restarts++
-				if err := e.startAgain(ctx, down); err != nil {
+				x.watch.restarts++
+				if err := x.startAgain(ctx, down); err != nil {
 					return down.Key, err
 				}
 			}
-			down, err = reconcilers.AwaitStarted(ctx, e.w, max(e.Now().Sub(e.watch.since), 0))
+			down, err = reconcilers.AwaitStarted(ctx, x.w, max(x.record.now().Sub(x.watch.since), 0))
 			return down.Key, err
 		}, func(error) error { return nil })
-		if r := e.report.at[leaf]; r != nil {
+		if r := x.report.at[leaf]; r != nil {
 			r.tried(tries)
 		}
 		if err != nil {
 			return &stepError{down.Key, err}
 		}
 	}
-	for _, t := range e.watch.triggers {
-		e.triggers.fired(t)
+	for _, t := range x.watch.triggers {
+		x.triggers.fired(t)
 	}
-	e.watch.triggers = nil
+	x.watch.triggers = nil
 	return nil
 }
 
-func (e *engine) startAgain(ctx context.Context, u port.StartedUnit) error {
-	defer e.writing()()
-	defer e.noteStarted()
-	return reconcilers.StartAgain(ctx, e.w, u)
+func (x *executor) startAgain(ctx context.Context, u port.StartedUnit) error {
+	defer x.writing()()
+	defer x.noteStarted()
+	return reconcilers.StartAgain(ctx, x.w, u)
 }

@@ -1,13 +1,18 @@
 package apply
 
+import (
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
 // clearStepLogs removes the logs of watched commands that no undo can need any more. Call it after a commit that ends such a need.
-func (e *engine) clearStepLogs() error {
-	reboots, err := readRebootLog(e.Journal)
+func clearStepLogs(j *state.Journal, h *host.Host) error {
+	reboots, err := readRebootLog(j)
 	if err != nil {
 		return err
 	}
-	if reboots.mayUndo(e.Host.BootID()) {
-		return e.Journal.ClearLogs(reboots.open().Run)
+	if reboots.mayUndo(h.BootID()) {
+		return j.ClearLogs(reboots.open().Run)
 	}
-	return e.Journal.ClearLogs(0)
+	return j.ClearLogs(0)
 }

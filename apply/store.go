@@ -12,9 +12,8 @@ import (
 // A store is the journal as a port.Store, in which reconcilers keep bytes.
 type store struct {
 	*state.Journal
-	host *host.Host
-	// kept is called for each backup that Keep made.
-	kept func(state.Kept)
+	host    *host.Host
+	backups *[]state.Kept // Keep appends each backup that it makes
 }
 
 // Put implements port.Store.
@@ -47,7 +46,7 @@ func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
 	if err := s.Do(func(tx *state.Tx) error { return tx.Keep(&k) }); err != nil {
 		return err
 	}
-	s.kept(k)
+	*s.backups = append(*s.backups, k)
 	return nil
 }
 

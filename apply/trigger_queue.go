@@ -11,40 +11,65 @@ import (
 // A dueID names a trigger or check of the lineage. Two leaves may make the same check.
 type dueID struct{ leaf, name string }
 
+func dueIDOf(t plan.Trigger) dueID { return dueID{t.Leaf, t.Name()} }
+
+// A dueSet holds the triggers and checks of a lineage that must still run, and keeps the journal up to date with them.
+type dueSet struct {
+	lineage string
+	writer  *journalWriter
+	due     map[dueID]state.Due
+}
+
+// newDueSet selects a lineage's entries from all due triggers and checks in the journal.
+func newDueSet(lineage string, all []state.Due, writer *journalWriter) *dueSet {
+	s := &dueSet{lineage, writer, map[dueID]state.Due{}}
+	for _, d := range all {
+		if d.Lineage == lineage {
+			s.due[dueID{d.Leaf, d.Name}] = d
+		}
+	}
+	return s
+}
+
+func (s *dueSet) isDue(id dueID) bool {
+	_, ok := s.due[id]
+	return ok
+}
+
+// addDue makes a trigger or check due, unless it is. The next commit journals that.
+func (s *dueSet) addDue(id dueID, step int64) {
+	if !s.isDue(id) {
+		d := state.Due{Lineage: s.lineage, Leaf: id.leaf, Name: id.name, Step: step}
+		s.due[id] = d
+		s.writer.enqueue(func(tx *state.Tx) error { return tx.SetDue(d) })
+	}
+}
+
+// clearDue notes that a trigger or check ran, or need not. The next commit journals that.
+func (s *dueSet) clearDue(id dueID) {
+	if d, ok := s.due[id]; ok {
+		s.writer.enqueue(func(tx *state.Tx) error { return tx.ClearDue(d) })
+		delete(s.due, id)
+	}
+}
+
 // earlierRun stands for the step that called for a trigger or check in an earlier run.
 const earlierRun int64 = 0
 
 // A triggerQueue has the triggers and checks of a lineage that must still run, and the steps that called for them. It
 // runs none of them: triggers.go and check.go do.
 type triggerQueue struct {
+	*dueSet
 	plan    *plan.Plan
-	lineage string
-	// enqueue takes a write for the run's next commit.
-	enqueue func(func(*state.Tx) error)
-
-	due     map[dueID]state.Due
 	callers map[dueID][]int64 // the steps that called for each, in order
 	heard   map[dueID]int     // for how many of its callers a trigger has fired
 	undone  map[int64]bool    // the steps that were undone
 }
 
-// newTriggerQueue returns the queue of a plan. due has the journal's pending triggers and checks, of all lineages.
-func newTriggerQueue(p *plan.Plan, lineage string, due []state.Due, enqueue func(func(*state.Tx) error)) *triggerQueue {
-	q := &triggerQueue{
-		plan: p, lineage: lineage, enqueue: enqueue,
-		due: map[dueID]state.Due{}, callers: map[dueID][]int64{}, heard: map[dueID]int{}, undone: map[int64]bool{},
-	}
-	for _, d := range due {
-		if d.Lineage == lineage {
-			q.due[dueID{d.Leaf, d.Name}] = d
-		}
-	}
-	return q
-}
-
 // inheritDue moves the triggers and checks that earlier runs left due to their leaves in the plan, and clears
 // those that nobody declares any more.
-func (q *triggerQueue) inheritDue() {
+func newTriggerQueue(p *plan.Plan, due *dueSet) *triggerQueue {
+	q := &triggerQueue{dueSet: due, plan: p, callers: map[dueID][]int64{}, heard: map[dueID]int{}, undone: map[int64]bool{}}
 	for _, d := range q.plan.LeftDue {
 		id := dueID{d.Leaf, d.Name}
 		q.callers[id] = []int64{earlierRun}
@@ -55,18 +80,14 @@ func (q *triggerQueue) inheritDue() {
 			q.clearDue(id)
 		}
 	}
-}
-
-func (q *triggerQueue) isDue(id dueID) bool {
-	_, ok := q.due[id]
-	return ok
+	return q
 }
 
 func (q *triggerQueue) empty() bool { return len(q.due) == 0 }
 
 // fired notes that a trigger has fired for all steps that called for it so far.
 func (q *triggerQueue) fired(t plan.Trigger) {
-	id := dueID{t.Leaf, t.Name()}
+	id := dueIDOf(t)
 	q.heard[id] = len(q.callers[id])
 	q.clearDue(id)
 }
@@ -74,8 +95,8 @@ func (q *triggerQueue) fired(t plan.Trigger) {
 // lead makes the followers of a trigger due that has run, on behalf of the steps that called for it.
 func (q *triggerQueue) lead(t plan.Trigger) {
 	for _, follower := range q.plan.Followers(t) {
-		id := dueID{follower.Leaf, follower.Name()}
-		q.callers[id] = append(q.callers[id], q.callers[dueID{t.Leaf, t.Name()}]...)
+		id := dueIDOf(follower)
+		q.callers[id] = append(q.callers[id], q.callers[dueIDOf(t)]...)
 		q.addDue(id, 0)
 	}
 }
@@ -83,24 +104,7 @@ func (q *triggerQueue) lead(t plan.Trigger) {
 // triggerDue is isDue of a declared trigger.
 func (q *triggerQueue) triggerDue(id string) bool {
 	t := q.plan.Trigger(id)
-	return t != nil && q.isDue(dueID{t.Leaf, t.Name()})
-}
-
-// addDue makes a trigger or check due, unless it is. The next commit journals that.
-func (q *triggerQueue) addDue(id dueID, step int64) {
-	if !q.isDue(id) {
-		d := state.Due{Lineage: q.lineage, Leaf: id.leaf, Name: id.name, Step: step}
-		q.due[id] = d
-		q.enqueue(func(tx *state.Tx) error { return tx.SetDue(d) })
-	}
-}
-
-// clearDue notes that a trigger or check ran, or need not. The next commit journals that.
-func (q *triggerQueue) clearDue(id dueID) {
-	if d, ok := q.due[id]; ok {
-		q.enqueue(func(tx *state.Tx) error { return tx.ClearDue(d) })
-		delete(q.due, id)
-	}
+	return t != nil && q.isDue(dueIDOf(*t))
 }
 
 // journalDue journals that a step calls for a trigger or check. One that is due already stays due on behalf of the step
@@ -128,7 +132,7 @@ func (q *triggerQueue) journalCalls(tx *state.Tx, steps []*state.Step) error {
 			if !slices.ContainsFunc(s.Glyphs, t.Calls) {
 				continue
 			}
-			if err := q.journalDue(tx, dueID{t.Leaf, t.Name()}, s.ID); err != nil {
+			if err := q.journalDue(tx, dueIDOf(t), s.ID); err != nil {
 				return err
 			}
 		}
@@ -137,14 +141,14 @@ func (q *triggerQueue) journalCalls(tx *state.Tx, steps []*state.Step) error {
 }
 
 // calledBy lists the triggers that steps call for: those of a leaf, or, late, all.
-func (q *triggerQueue) calledBy(steps []*state.Step, leaf string, late bool) []plan.Trigger {
+func calledBy(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
 	called := map[string]bool{}
-	for _, t := range q.plan.Triggers {
+	for _, t := range triggers {
 		if slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) }) {
 			called[t.ID()] = true
 		}
 	}
-	fire, _ := q.plan.Firing(func(name string) bool { return called[name] }, leaf, late)
+	fire, _ := plan.Firing(triggers, func(name string) bool { return called[name] }, leaf, late)
 	return fire
 }
 
@@ -155,7 +159,7 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 		q.undone[s.ID] = true
 	}
 	for _, t := range q.plan.Triggers {
-		id := dueID{t.Leaf, t.Name()}
+		id := dueIDOf(t)
 		wasUndone := func(step int64) bool { return q.undone[step] }
 		switch calls := q.callers[id]; {
 		case t.Leaf == leaf || !slices.ContainsFunc(undone, func(s *state.Step) bool { return slices.Contains(calls, s.ID) }):
@@ -170,7 +174,7 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 // resetStep brings a trigger that does not fire again up to the rollback of its leaf. It is due if any step called for it that
 // still stands.
 func (q *triggerQueue) resetStep(t plan.Trigger, undone []*state.Step) {
-	id := dueID{t.Leaf, t.Name()}
+	id := dueIDOf(t)
 	stands := func(caller int64) bool {
 		return !q.undone[caller] && !slices.ContainsFunc(undone, func(s *state.Step) bool { return s.ID == caller })
 	}
@@ -185,7 +189,7 @@ func (q *triggerQueue) resetStep(t plan.Trigger, undone []*state.Step) {
 func (q *triggerQueue) clearRead(t *port.Turn) {
 	for _, trigger := range q.plan.Triggers {
 		if t.ReadsChanges && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == trigger.Glyph.Key }) {
-			q.clearDue(dueID{trigger.Leaf, trigger.Name()})
+			q.clearDue(dueIDOf(trigger))
 		}
 	}
 }

@@ -14,52 +14,49 @@ import (
 )
 
 // fireDue fires the due triggers of a leaf, and then makes its due checks. It adds the steps of triggers to done.
-func (e *engine) fireDue(ctx context.Context, leaf string, done *[]*state.Step) error {
-	if e.begun || !e.triggers.empty() {
-		if err := e.flush(ctx, leaf); err != nil {
+func (x *executor) fireDue(ctx context.Context, leaf string, done *[]*state.Step) error {
+	if x.record.begun || !x.triggers.empty() {
+		if err := x.flush(ctx, leaf); err != nil {
 			return err
 		}
 	}
-	fire, met := e.plan.Firing(e.triggers.triggerDue, leaf, false)
-	checksDue := slices.ContainsFunc(e.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && e.triggers.isDue(dueID{leaf, c.Name()}) })
+	fire, met := x.plan.Firing(x.triggers.triggerDue, leaf, false)
+	checksDue := slices.ContainsFunc(x.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && x.triggers.isDue(dueID{leaf, c.Name()}) })
 	if len(fire) > 0 || checksDue {
-		if err := e.fireAll(ctx, fire, done); err != nil {
+		if err := x.fireAll(ctx, fire, done); err != nil {
 			return err
 		}
 	}
 	for _, t := range met {
-		e.triggers.clearDue(dueID{t.Leaf, t.Name()})
+		x.triggers.clearDue(dueIDOf(t))
 	}
-	e.triggers.repeatChecks(leaf, fire)
-	return e.runChecks(ctx, leaf)
+	x.triggers.repeatChecks(leaf, fire)
+	return x.runChecks(ctx, leaf)
 }
 
 // fireBefore runs the due commands that the units of a batch need in order to start. It adds their steps to done.
-func (e *engine) fireBefore(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
-	fire := e.plan.FiringBefore(e.triggers.triggerDue, leaf, batch...)
+func (x *executor) fireBefore(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
+	fire := x.plan.FiringBefore(x.triggers.triggerDue, leaf, batch...)
 	if len(fire) == 0 {
 		return nil
 	}
-	if err := e.flush(ctx, leaf); err != nil {
+	if err := x.flush(ctx, leaf); err != nil {
 		return err
 	}
-	if err := e.fireAll(ctx, fire, done); err != nil {
+	if err := x.fireAll(ctx, fire, done); err != nil {
 		return err
 	}
-	e.triggers.repeatChecks(leaf, fire)
+	x.triggers.repeatChecks(leaf, fire)
 	return nil
 }
 
 // fireAll begins the run, if nothing has, and fires triggers. It adds their steps to done.
-func (e *engine) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*state.Step) error {
-	if !e.begun {
-		if err := e.do(e.begin); err != nil {
-			return err
-		}
-		e.begun = true
+func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*state.Step) error {
+	if err := x.ensureBegun(); err != nil {
+		return err
 	}
 	for _, t := range fire {
-		steps, err := e.fireIfDue(ctx, t)
+		steps, err := x.fireIfDue(ctx, t)
 		if *done = append(*done, steps...); err != nil {
 			return err
 		}
@@ -68,38 +65,38 @@ func (e *engine) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*stat
 }
 
 // flush does what the changes so far call for, as often as the leaf's policy allows.
-func (e *engine) flush(ctx context.Context, leaf string) error {
-	return e.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, e.w) })
+func (x *executor) flush(ctx context.Context, leaf string) error {
+	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.w) })
 }
 
 // fireIfDue fires a trigger, unless it follows a command that did not run.
-func (e *engine) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
-	if !e.triggers.isDue(dueID{t.Leaf, t.Name()}) {
+func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
+	if !x.triggers.isDue(dueIDOf(t)) {
 		return nil, ctx.Err()
 	}
-	return e.fire(ctx, t)
+	return x.fire(ctx, t)
 }
 
 // fire fires one trigger. It returns the step that the trigger made, if it is one of a port.TriggerStepper. The caller
 // journals that step's end.
-func (e *engine) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
+func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if err := e.awaitStartedFor(ctx, t.Leaf, t.Glyph.Key); err != nil {
+	if err := x.awaitStartedFor(ctx, t.Leaf, t.Glyph.Key); err != nil {
 		return nil, err
 	}
-	e.staleness.programRan()
-	defer e.writing()()
-	defer e.progress.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	x.staleness.programRan()
+	defer x.writing()()
+	defer x.events.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	did := false
 	if stepper := stepperOf(t); stepper != nil {
-		steps, err = e.fireStep(ctx, stepper, t)
+		steps, err = x.fireStep(ctx, stepper, t)
 		did = len(steps) > 0
 	} else {
 		firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
-		err = e.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-			did, err = firer.Fire(ctx, e.w, t.Glyph, t.Resource, t.Action)
+		err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
+			did, err = firer.Fire(ctx, x.w, t.Glyph, t.Resource, t.Action)
 			return err
 		})
 	}
@@ -107,16 +104,16 @@ func (e *engine) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step,
 		return nil, &stepError{t.Glyph.Key, err}
 	}
 	if did {
-		e.report.leaf(t.Leaf).fired[t.Glyph.Key]++
-		e.tell(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
+		x.report.leaf(t.Leaf).fired[t.Glyph.Key]++
+		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
-	if did && !e.retries.undone { // what was rolled back triggers no other leaf
-		e.triggers.lead(t)
+	if did && !x.isRefiring { // what was rolled back triggers no other leaf
+		x.triggers.lead(t)
 	}
-	if e.noteStarted(); e.w.Started.Has(t.Glyph.Key) {
-		e.watch.triggers = append(e.watch.triggers, t)
+	if x.noteStarted(); x.w.Started.Has(t.Glyph.Key) {
+		x.watch.triggers = append(x.watch.triggers, t)
 	} else {
-		e.triggers.fired(t)
+		x.triggers.fired(t)
 	}
 	return steps, nil
 }
@@ -130,105 +127,104 @@ func stepperOf(t plan.Trigger) port.TriggerStepper {
 }
 
 // fireStep enacts the step of a trigger. It undoes one that fails at once.
-func (e *engine) fireStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
-	turn, err := stepper.TriggerTurn(ctx, e.w, t.Glyph, t.Resource)
+func (x *executor) fireStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
+	turn, err := stepper.TriggerTurn(ctx, x.w, t.Glyph, t.Resource)
 	if err != nil || turn == nil {
 		return nil, err
 	}
-	steps, failure, err := e.runBatch(ctx, t.Leaf, []*port.Turn{turn})
+	steps, failure, err := x.runBatch(ctx, t.Leaf, []*port.Turn{turn})
 	if failure == nil || len(steps) == 0 {
 		return steps, cmp.Or(err, failure)
 	}
-	e.undoInLeaf(ctx, t.Leaf, steps, 0, failure)
-	return nil, errors.Join(failure, e.do(onlyQueued))
+	x.undoInLeaf(ctx, t.Leaf, steps, 0, failure)
+	return nil, errors.Join(failure, x.writer.do(onlyQueued))
 }
 
 // fireLate fires what steps of later leaves made due again, each leaf's triggers under its policy. A leaf
 // whose trigger fails now had settled: it keeps what it did, and the trigger stays due. What is due of a leaf
 // that did not settle is left to the next run. After all of them come the last triggers of glyphs that went:
 // those that fail are not tried again, since nobody declares them any more.
-func (e *engine) fireLate(ctx context.Context) {
+func (x *executor) fireLate(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	e.beginLeaf(plan.WaveLeaf, e.plan.PolicyAt(""))
-	if err := e.flush(ctx, plan.WaveLeaf); err != nil {
-		e.failLate(plan.WaveLeaf, err)
+	x.retrier.usePolicy(x.w, plan.WaveLeaf, x.plan.PolicyAt(""))
+	if err := x.flush(ctx, plan.WaveLeaf); err != nil {
+		x.failLate(plan.WaveLeaf, err)
 	}
-	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || e.report.leaf(leaf).Outcome == Settled }
-	fire, met := e.plan.Firing(func(name string) bool {
-		return e.triggers.triggerDue(name) && settled(e.plan.Trigger(name).Leaf)
+	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || x.report.leaf(leaf).Outcome == Settled }
+	fire, met := x.plan.Firing(func(name string) bool {
+		return x.triggers.triggerDue(name) && settled(x.plan.Trigger(name).Leaf)
 	}, "", true)
 	defer func() { // a command that runs meanwhile may call for one again
 		for _, t := range met {
-			e.triggers.clearDue(dueID{t.Leaf, t.Name()})
+			x.triggers.clearDue(dueIDOf(t))
 		}
 	}()
-	if len(fire) > 0 && !e.begun {
-		if err := e.do(e.begin); err != nil {
-			e.failLate(plan.WaveLeaf, err)
+	if len(fire) > 0 {
+		if err := x.ensureBegun(); err != nil {
+			x.failLate(plan.WaveLeaf, err)
 			return
 		}
-		e.begun = true
 	}
-	for _, leaf := range append(slices.Clip(e.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: e.plan.PolicyAt("")}) {
+	for _, leaf := range append(slices.Clip(x.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt("")}) {
 		own := slices.DeleteFunc(slices.Clone(fire), func(t plan.Trigger) bool { return t.Leaf != leaf.Path })
 		if len(own) == 0 || leaf.GoesOn || !settled(leaf.Path) {
 			continue
 		}
-		e.beginLeaf(leaf.Path, leaf.Policy)
+		x.retrier.usePolicy(x.w, leaf.Path, leaf.Policy)
 		var fired []plan.Trigger
 		for _, t := range own {
-			steps, err := e.fireIfDue(ctx, t)
+			steps, err := x.fireIfDue(ctx, t)
 			if len(steps) > 0 {
-				err = e.do(func(tx *state.Tx) error { return journalDone(tx, steps) })
+				err = x.writer.do(func(tx *state.Tx) error { return journalDone(tx, steps) })
 			}
 			if err != nil {
-				e.failLate(leaf.Path, err)
+				x.failLate(leaf.Path, err)
 				if t.Leaf == plan.WaveLeaf {
-					e.triggers.clearDue(dueID{t.Leaf, t.Name()})
+					x.triggers.clearDue(dueIDOf(t))
 				}
 				continue
 			}
 			fired = append(fired, t)
 		}
-		if wave := e.report.at[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && wave != nil && wave.Outcome == Skipped {
+		if wave := x.report.at[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && wave != nil && wave.Outcome == Skipped {
 			wave.Outcome = Settled // it had nothing else to do
 		}
 		if len(fired) == 0 {
 			continue
 		}
-		e.triggers.repeatChecks(leaf.Path, fired)
-		if err := e.runChecks(ctx, leaf.Path); err != nil {
-			e.failLate(leaf.Path, err)
+		x.triggers.repeatChecks(leaf.Path, fired)
+		if err := x.runChecks(ctx, leaf.Path); err != nil {
+			x.failLate(leaf.Path, err)
 		}
 	}
-	e.finishRepairs(ctx)
+	x.finishRepairs(ctx)
 }
 
 // finishRepairs tries once more to start the followers that were down before the run. If one stays down, its leaf has failed, but
 // keeps its changes: they did not break the unit.
-func (e *engine) finishRepairs(ctx context.Context) {
-	failed := reconcilers.FailedRepairs(e.w)
+func (x *executor) finishRepairs(ctx context.Context) {
+	failed := reconcilers.FailedRepairs(x.w)
 	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
-		at := slices.IndexFunc(e.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
+		at := slices.IndexFunc(x.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
 		if at < 0 {
 			continue
 		}
-		r := e.report.Leaves[at]
+		r := x.report.Leaves[at]
 		if r.Outcome == RolledBack { // the unit's error may be the reason
-			e.report.fail(r.Leaf, &stepError{u.Key, failed[u]})
+			x.report.fail(r.Leaf, &stepError{u.Key, failed[u]})
 			continue
 		}
-		e.beginLeaf(r.Leaf, e.plan.PolicyAt(r.Leaf))
-		done := e.writing()
-		err := reconcilers.RepairAgain(ctx, e.w, u)
+		x.retrier.usePolicy(x.w, r.Leaf, x.plan.PolicyAt(r.Leaf))
+		done := x.writing()
+		err := reconcilers.RepairAgain(ctx, x.w, u)
 		done()
 		if err == nil {
 			delete(failed, u)
 			continue
 		}
-		e.failLate(r.Leaf, &stepError{u.Key, &repairError{err}})
+		x.failLate(r.Leaf, &stepError{u.Key, &repairError{err}})
 		if g := r.byKey[u.Key]; g.Op == state.Repair {
 			g.Outcome, g.Changed = Failed, false
 		}
@@ -246,17 +242,17 @@ func (*repairError) Hint() string {
 }
 
 // failLate reports what failed after a leaf had settled.
-func (e *engine) failLate(leaf string, err error) {
-	e.fail(leaf, err)
-	e.report.leaf(leaf).Outcome = Kept
+func (x *executor) failLate(leaf string, err error) {
+	x.events.leafFailed(x.report, leaf, err)
+	x.report.leaf(leaf).Outcome = Kept
 }
 
 // followsOnlyIdleCommands reports whether the undone steps reach a trigger only through commands that ran neither before the undo
 // nor after it. Nothing has changed for such a trigger.
-func (e *engine) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
-	fired := e.report.leaf(t.Leaf).fired
+func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
+	fired := x.report.leaf(t.Leaf).fired
 	isCalled := slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
-	leaderRan := slices.ContainsFunc(e.plan.Triggers, func(leader plan.Trigger) bool {
+	leaderRan := slices.ContainsFunc(x.plan.Triggers, func(leader plan.Trigger) bool {
 		return fired[leader.Glyph.Key] > 0 && t.Matches(leader.Glyph.Key)
 	})
 	return !isCalled && !leaderRan
@@ -264,43 +260,43 @@ func (e *engine) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bo
 
 // refire lets what runs read the files that a rollback restored: it fires the leaf's triggers that the steps
 // had called for. What cannot be fired stays due.
-func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) error {
-	e.retries.undone = true
-	defer func() { e.retries.undone = false }()
-	err := e.flush(ctx, leaf)
-	for _, t := range e.plan.Triggers {
+func (x *executor) refire(ctx context.Context, leaf string, steps []*state.Step) error {
+	x.isRefiring = true
+	defer func() { x.isRefiring = false }()
+	err := x.flush(ctx, leaf)
+	for _, t := range x.plan.Triggers {
 		if t.Leaf == leaf && stepperOf(t) != nil {
-			e.triggers.resetStep(t, steps)
+			x.triggers.resetStep(t, steps)
 		}
 	}
-	for _, t := range e.triggers.calledBy(steps, leaf, false) {
+	for _, t := range calledBy(x.plan.Triggers, steps, leaf, false) {
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
 		}
-		if e.followsOnlyIdleCommands(t, steps) {
-			e.triggers.resetStep(t, steps)
+		if x.followsOnlyIdleCommands(t, steps) {
+			x.triggers.resetStep(t, steps)
 			continue
 		}
-		r := e.report.leaf(leaf)
+		r := x.report.leaf(leaf)
 		before := r.fired[t.Glyph.Key]
 		untouched := func(why error) bool { // the server has read none of the leaf's changes
 			firstAttempt := before == 0 && !errors.As(why, new(*attemptsError))
 			return firstAttempt && failedKey(why) == t.Glyph.Key && reconcilers.ConfigRefused(why)
 		}
 		if slices.ContainsFunc(r.Failures, func(f Failure) bool { return untouched(f.err) }) {
-			e.triggers.resetStep(t, steps)
+			x.triggers.resetStep(t, steps)
 			continue
 		}
-		e.triggers.addDue(dueID{t.Leaf, t.Name()}, 0)
-		_, failed := e.fire(ctx, t)
+		x.triggers.addDue(dueIDOf(t), 0)
+		_, failed := x.fire(ctx, t)
 		if untouched(failed) { // its configuration was broken before the run
-			e.triggers.resetStep(t, steps)
+			x.triggers.resetStep(t, steps)
 			continue
 		}
 		err = errors.Join(err, failed)
 		r.again[t.Glyph.Key] += r.fired[t.Glyph.Key] - before
 		if firedOnlyForward := before > 0 && r.fired[t.Glyph.Key] == before; firedOnlyForward && failed == nil {
-			e.report.noteLastingRun(leaf, t.Glyph)
+			x.report.noteLastingRun(leaf, t.Glyph)
 		}
 	}
 	return err

@@ -14,18 +14,18 @@ import (
 
 // observeAvailable looks at the host and makes the plan. Leaves that need something which is not to be had now are
 // left out of the run and reported.
-func (e *engine) observeAvailable(ctx context.Context) error {
-	snap, err := e.Journal.Snapshot()
+func (pl *planner) observeAvailable(ctx context.Context) error {
+	snap, err := pl.Journal.Snapshot()
 	if err != nil {
 		return err
 	}
-	part := plan.Part{Scroll: e.Scroll, Lineage: e.Lineage, Applied: snap.Applied, Choice: e.Choice}
-	e.lacking, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
-		e.Choice = choice
-		return e.observeOnline(ctx)
+	part := plan.Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: snap.Applied, Choice: pl.Choice}
+	pl.lacking, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
+		pl.Choice = choice
+		return pl.observeOnline(ctx)
 	})
-	if err == nil && e.plan != nil {
-		e.plan.Lack(e.lacking)
+	if err == nil && pl.plan != nil {
+		pl.plan.Lack(pl.lacking)
 	}
 	return err
 }
@@ -38,21 +38,21 @@ const (
 
 // observeOnline looks at the host and makes the plan. If that fails for want of a network, and the host is still
 // starting, it waits for the network.
-func (e *engine) observeOnline(ctx context.Context) error {
-	err := e.observe(ctx)
-	if !e.comesOnline(ctx, err) {
+func (pl *planner) observeOnline(ctx context.Context) error {
+	err := pl.observe(ctx)
+	if !comesOnline(ctx, pl.Host, err) {
 		return err
 	}
-	defer e.Host.Waiting("for the network: " + oneLine(err))()
-	for began := e.Now(); e.comesOnline(ctx, err) && e.Now().Sub(began) < networkTime && e.Host.Wait(ctx, networkPause) == nil; {
-		err = e.observe(ctx)
+	defer pl.Host.Waiting("for the network: " + oneLine(err))()
+	for began := pl.Now(); comesOnline(ctx, pl.Host, err) && pl.Now().Sub(began) < networkTime && pl.Host.Wait(ctx, networkPause) == nil; {
+		err = pl.observe(ctx)
 	}
 	return cmp.Or(ctx.Err(), err)
 }
 
 // comesOnline says whether something failed for want of a network that the host, which is starting, may have soon.
-func (e *engine) comesOnline(ctx context.Context, err error) bool {
-	return err != nil && host.LacksNetwork(err) && e.Host.Starting(ctx)
+func comesOnline(ctx context.Context, h *host.Host, err error) bool {
+	return err != nil && host.LacksNetwork(err) && h.Starting(ctx)
 }
 
 func oneLine(err error) string {
@@ -64,7 +64,7 @@ func oneLine(err error) string {
 // reportLacking reports the leaves that were left out because something is not to be had.
 func (e *engine) reportLacking() {
 	for _, leaf := range slices.Sorted(maps.Keys(e.lacking)) {
-		e.fail(leaf, e.lacking[leaf])
+		e.events.leafFailed(e.report, leaf, e.lacking[leaf])
 		e.report.leaf(leaf).Outcome = Skipped
 	}
 }

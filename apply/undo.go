@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -28,9 +29,17 @@ type undo struct {
 	remains  map[*state.Step]error // the step is undone, except for something that has no undo
 }
 
+// An undoer undoes steps. The executor uses it for a failed leaf, and the recoverer for earlier runs.
+type undoer struct {
+	w       *port.World
+	store   *store
+	writer  *journalWriter
+	retrier *retrier
+}
+
 // undoSteps undoes steps, newest first, and queues the result for the caller's next commit. Only a recovery heeds an interrupt:
 // it queues nothing then, and the next recovery begins anew.
-func (e *engine) undoSteps(ctx context.Context, u *undo) error {
+func (d *undoer) undoSteps(ctx context.Context, u *undo) error {
 	if u.cause != runDied && u.cause != stillOwed {
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -38,37 +47,38 @@ func (e *engine) undoSteps(ctx context.Context, u *undo) error {
 	if len(u.steps) == 0 {
 		return ctx.Err()
 	}
-	defer e.writing()() // even an undo with nothing to do may see the unsynced work of a killed run
+	defer markUnsynced(d.w.Host)() // even an undo with nothing to do may see the unsynced work of a killed run
 	for i, s := range u.steps {
 		if why := reconcilers.WhyItStays(s); why != nil && u.isFinished(i) {
 			u.standing[s] = why
 		}
 	}
-	errs := reconcilers.TakeBack(ctx, e.w, e.store, u.undone(), func(s *state.Step, act func() error) error { return e.tryUndo(ctx, u, s, act) })
+	errs := reconcilers.TakeBack(ctx, d.w, d.store, u.undone(), func(s *state.Step, act func() error) error { return d.tryUndo(ctx, u, s, act) })
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	u.classify(errs)
-	err := e.keepByProducts(u.undone())
-	e.restoreRecords(u)
-	e.enqueue(u.journalUndone)
+	err := d.keepByProducts(u.undone())
+	d.restoreRecords(u)
+	d.writer.enqueue(u.journalUndone)
 	return err
 }
 
 func (u *undo) isFinished(i int) bool { return i < u.finished || u.steps[i].Status == state.Done }
 
 // tryUndo runs act, a part of the undo of a step, as often as the cause allows.
-func (e *engine) tryUndo(ctx context.Context, u *undo, s *state.Step, act func() error) error {
+func (d *undoer) tryUndo(ctx context.Context, u *undo, s *state.Step, act func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if u.cause == stillOwed {
 		return act() // each run is another try
 	}
-	if err := e.retryUndo(ctx, s, act); err != nil || !u.hasBooted {
+	d.retrier.firstFailure = time.Time{} // each undo gets the full retry time, however long the leaf took
+	if _, err := d.retrier.do(ctx, s.Leaf, keyOfStep(s), act); err != nil || !u.hasBooted {
 		return err
 	}
-	return reconcilers.AfterReboot(ctx, e.w, e.store, s)
+	return reconcilers.AfterReboot(ctx, d.w, d.store, s)
 }
 
 // classify sorts the steps by the errors of their undo.
@@ -180,7 +190,7 @@ func whyTheyStay(finished []*state.Step) error {
 
 // keepByProducts lets the ledger keep what undone steps made beside their glyphs and what is still there:
 // somebody else needs it by now.
-func (e *engine) keepByProducts(steps []*state.Step) error {
+func (d *undoer) keepByProducts(steps []*state.Step) error {
 	for _, s := range steps {
 		for i := range s.Ledger {
 			c := &s.Ledger[i]
@@ -188,7 +198,7 @@ func (e *engine) keepByProducts(steps []*state.Step) error {
 			if !ok || c.Before != nil || c.After == nil {
 				continue
 			}
-			there, err := rec.There(e.w, c.After)
+			there, err := rec.There(d.w, c.After)
 			if err != nil {
 				return fmt.Errorf("look whether %s is still there: %w", c.Resource, err)
 			}
@@ -202,31 +212,30 @@ func (e *engine) keepByProducts(steps []*state.Step) error {
 
 // restoreRecords resets the live records of undone steps. If the undo of a step failed, the ledger keeps the step's
 // by-products, and no later leaf may touch its resource.
-func (e *engine) restoreRecords(u *undo) {
+func (d *undoer) restoreRecords(u *undo) {
 	for _, s := range slices.Backward(u.steps) {
 		switch {
 		case u.standing[s] != nil:
 		case u.pending[s] != nil:
-			e.w.SetRecord(s, s.Before)
-			e.blocked[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
+			d.w.SetRecord(s, s.Before)
 		default:
-			e.restoreRecord(s)
+			restoreRecord(d.w, s)
 		}
 	}
 }
 
 // restoreRecord brings the live record and ledger back to what was before a step.
-func (e *engine) restoreRecord(s *state.Step) {
-	e.w.SetRecord(s, s.Before)
+func restoreRecord(w *port.World, s *state.Step) {
+	w.SetRecord(s, s.Before)
 	for _, change := range slices.Backward(s.Ledger) { // a step may change an entry twice
 		name := host.RecordKey(change.Sort, change.Resource)
-		if change.Overtaken(e.w.Ledger[name]) {
+		if change.Overtaken(w.Ledger[name]) {
 			continue
 		}
 		if change.Before == nil {
-			delete(e.w.Ledger, name)
+			delete(w.Ledger, name)
 		} else {
-			e.w.Ledger[name] = change.Before
+			w.Ledger[name] = change.Before
 		}
 	}
 }

@@ -20,31 +20,28 @@ const CommandRollbackUpgrade = "rollback --upgrade"
 
 // undoEarlier is undoSteps for a run that has ended or died. It also fires the triggers that the undone steps had called for,
 // and returns the failed ones, which stay due.
-func (e *engine) undoEarlier(ctx context.Context, u *undo) ([]failedTrigger, error) {
-	if err := e.undoSteps(ctx, u); err != nil {
+func (rc *recoverer) undoEarlier(ctx context.Context, snap *state.Snapshot, lineage string, u *undo) ([]failedTrigger, error) {
+	plan.LearnSecrets(&rc.host.Secrets, rc.scroll, snap, u.steps)
+	triggers, due := triggersOf(snap, lineage, u.steps), newDueSet(lineage, snap.Due, rc.writer)
+	store := &store{rc.journal, rc.host, &rc.backups}
+	w := port.NewWorld(rc.host, store)
+	defer w.Close()
+	w.Ledger, w.MovedDirs = snap.Ledger, snap.MovedDirs
+	w.RollsBack = lineage == port.UpgradeLineage && rc.run.Command == CommandRollbackUpgrade
+	w.SetRecords(snap.Records)
+	rc.retrier.usePolicy(w, "", scrolls.BuiltinPolicy)
+
+	undoer := undoer{w, store, rc.writer, rc.retrier}
+	if err := undoer.undoSteps(ctx, u); err != nil {
 		return nil, err
 	}
-	maps.Copy(e.notUndone, u.pending)
-	failed, settled := e.refireRun(u.undone()), u.steps
+	maps.Copy(rc.notUndone, u.pending)
+	failed, ended := rc.refireRun(w, triggers, due, u.undone()), u.steps
 	if u.cause.keepsWaiting() {
-		settled = u.undone() // the other steps stay in force
+		ended = u.undone() // the other steps stay applied
 	}
-	e.enqueue(func(tx *state.Tx) error { return e.settleDue(tx, settled, failed) })
+	rc.writer.enqueue(func(tx *state.Tx) error { return due.settleDue(tx, ended, failed) })
 	return failed, nil
-}
-
-// prepareUndo gives the engine what it needs to undo steps of a lineage: the world, and the triggers.
-func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*state.Step) {
-	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, steps)
-	e.Lineage = lineage
-	e.plan = &plan.Plan{Head: plan.Head{Name: lineage}, Triggers: triggersOf(snap, lineage, steps)}
-	e.report.at = map[string]*LeafReport{}
-	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
-	e.w = port.NewWorld(e.Host, e.store)
-	e.w.Ledger, e.w.MovedDirs = snap.Ledger, snap.MovedDirs
-	e.w.RollsBack = lineage == port.UpgradeLineage && e.Run.Command == CommandRollbackUpgrade
-	e.w.SetRecords(snap.Records)
-	e.beginLeaf("", e.plan.PolicyAt(""))
 }
 
 // triggersOf lists the triggers of what is in force in a lineage, of the glyphs that steps declared, and of
@@ -114,27 +111,46 @@ type failedTrigger struct {
 
 // refireRun lets what runs read the files that an undo restored: it fires the triggers that undone steps had
 // called for. One that fails stays due.
-func (e *engine) refireRun(undone []*state.Step) []failedTrigger {
+func (rc *recoverer) refireRun(w *port.World, triggers []plan.Trigger, due *dueSet, undone []*state.Step) (failed []failedTrigger) {
 	ctx := context.Background()
-	var failed []failedTrigger
-	if err := e.flush(ctx, plan.WaveLeaf); err != nil {
+	if _, err := rc.retrier.do(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		failed = append(failed, failedTrigger{err: err})
 	}
-	for _, t := range e.triggers.calledBy(undone, "", true) {
+	for _, t := range calledBy(triggers, undone, "", true) {
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
 		}
-		if _, err := e.fire(ctx, t); err != nil {
-			failed = append(failed, failedTrigger{dueID{t.Leaf, t.Name()}, err})
+		ran, err := rc.fire(ctx, w, t)
+		if err != nil {
+			failed = append(failed, failedTrigger{dueIDOf(t), err})
+			continue
 		}
+		if ran {
+			rc.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
+			for _, follower := range plan.Followers(triggers, t) {
+				due.addDue(dueIDOf(follower), 0)
+			}
+		}
+		due.clearDue(dueIDOf(t))
 	}
 	return failed
 }
 
+// fire fires a trigger, with retries, and reports whether its action ran.
+func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (ran bool, err error) {
+	defer markUnsynced(rc.host)()
+	defer rc.events.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	_, err = rc.retrier.do(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
+		ran, err = reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
+		return err
+	})
+	return ran, err
+}
+
 // settleDue clears what undone steps had made due, and makes due the triggers that could not be fired.
-func (e *engine) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
-	for _, d := range e.triggers.due {
-		if slices.ContainsFunc(steps, func(s *state.Step) bool { return s.ID == d.Step }) {
+func (s *dueSet) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
+	for _, d := range s.due {
+		if slices.ContainsFunc(steps, func(step *state.Step) bool { return step.ID == d.Step }) {
 			if err := tx.ClearDue(d); err != nil {
 				return err
 			}
@@ -144,7 +160,7 @@ func (e *engine) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTri
 		if f.id.name == "" {
 			continue
 		}
-		if err := tx.SetDue(state.Due{Lineage: e.Lineage, Leaf: f.id.leaf, Name: f.id.name}); err != nil {
+		if err := tx.SetDue(state.Due{Lineage: s.lineage, Leaf: f.id.leaf, Name: f.id.name}); err != nil {
 			return err
 		}
 	}
