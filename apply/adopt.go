@@ -16,9 +16,8 @@ import (
 // adoptedLeaf is the leaf of adopted glyphs until a scroll declares them.
 const adoptedLeaf = "adopted"
 
-// Adopt records the glyphs of a scroll in its lineage, beside what is in force there. The host must already
-// be as they say: a run that would change it is refused. Of the options it uses Journal, Host, HostName and
-// Run.
+// Adopt adds the glyphs of a scroll to its lineage, next to the glyphs that are already managed. The host must already
+// match them: Adopt refuses to change it. It uses only the options Journal, Host, HostName and Run.
 func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	snap, err := o.Journal.Snapshot()
 	if err != nil {
@@ -40,7 +39,7 @@ func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	}
 	var keys []string
 	for _, g := range adopted.Glyphs() {
-		if err := checkNew(g, snap); err != nil {
+		if err := checkAdoptable(g, snap); err != nil {
 			return err
 		}
 		g.Leaf = adoptedLeaf
@@ -56,9 +55,9 @@ func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	return err
 }
 
-// checkNew refuses to adopt what is in force already, and a whole file that golem edits: not all of its
-// content is the host's own.
-func checkNew(g *scrolls.Glyph, snap *state.Snapshot) error {
+// checkAdoptable refuses a key that is already managed. It also refuses a whole file in which golem manages edits,
+// because part of that file's content came from golem.
+func checkAdoptable(g *scrolls.Glyph, snap *state.Snapshot) error {
 	kind := reconcilers.KindOf(g.Kind)
 	for _, was := range snap.Applied {
 		if was.Key == g.Key {
@@ -71,8 +70,8 @@ func checkNew(g *scrolls.Glyph, snap *state.Snapshot) error {
 	return nil
 }
 
-// checkOnlyRecords refuses a plan that would do more than record what is there. It may mark a dependency as wanted for
-// itself, which keeps apt from removing the package.
+// checkOnlyRecords refuses a plan that would change the host. The plan may still mark a dependency as manually
+// installed, which keeps apt from removing the package.
 func checkOnlyRecords(p *plan.Plan) error {
 	for _, c := range p.Changes() {
 		if c.Effect != port.EffectRecord && c.Effect != "mark" {

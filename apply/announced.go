@@ -10,13 +10,11 @@ import (
 	"golem/state"
 )
 
-// This file reads from a plan which checks its run can affect, and which losses it announces.
+// maxScopePaths limits the paths in a checks.Scope, because the journal stores them. A larger run gets all checks.
+const maxScopePaths = 200
 
-// mostScopePaths limits the paths of a scope, which the journal stores. A larger run gets all checks.
-const mostScopePaths = 200
-
-// eachActingTurn calls visit for the turns that may change the host, each with its leaf. The last wave's come last.
-func eachActingTurn(p *plan.Plan, visit func(leaf string, t *port.Turn)) {
+// eachChangingTurn calls visit for each turn that may change the host. The cleanup's turns come last.
+func eachChangingTurn(p *plan.Plan, visit func(leaf string, t *port.Turn)) {
 	for _, leaf := range append(slices.Clip(p.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Turns: p.Wave}) {
 		for _, t := range leaf.Turns {
 			if t.Acts || t.Deferred != nil {
@@ -26,15 +24,15 @@ func eachActingTurn(p *plan.Plan, visit func(leaf string, t *port.Turn)) {
 	}
 }
 
-// scopeOf returns what a plan may change, and the leaves that change it.
-func scopeOf(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
+// healthScope returns the units and paths that a plan may change, and the leaves that change them.
+func healthScope(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
 	changing = map[string]bool{}
-	eachActingTurn(p, func(leaf string, t *port.Turn) {
+	eachChangingTurn(p, func(leaf string, t *port.Turn) {
 		changing[leaf] = true
 		switch {
 		case t.Sort == port.UnitSort:
 			scope.Units = append(scope.Units, t.Resource)
-		case t.Sort == port.PathSort && len(scope.Paths) < mostScopePaths:
+		case t.Sort == port.PathSort && len(scope.Paths) < maxScopePaths:
 			scope.Paths = append(append(scope.Paths, t.Resource), t.Touches...)
 		default:
 			scope.All = true
@@ -54,19 +52,20 @@ func scopeOf(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
 	return scope, changing
 }
 
-// announcedBy returns the stops, removals, restarts and named uses of a run's plan. A leaf that was rolled back has announced no loss.
-func announcedBy(r *Report) (expected checks.Expected) {
-	stands := func(leaf string) bool { return r.at[leaf] == nil || r.at[leaf].Outcome != RolledBack }
-	for _, u := range r.Plan.EffectsWith(r.instead, func(leaf string, u port.UnitEffect, _ bool) bool { return stands(leaf) || !isLoss(u.Do) }) {
+// expectedEffects returns the stops, removals, restarts and broken dependents that the plan announced, so that the
+// health checks do not count them as damage. A leaf that was rolled back excuses no stop or removal.
+func expectedEffects(r *Report) (expected checks.Expected) {
+	isApplied := func(leaf string) bool { return r.leafByPath[leaf] == nil || r.leafByPath[leaf].Outcome != RolledBack }
+	for _, u := range r.Plan.EffectsWith(r.substitutes, func(leaf string, u port.UnitEffect, _ bool) bool { return isApplied(leaf) || !stopsUnit(u.Do) }) {
 		switch {
-		case isLoss(u.Do):
+		case stopsUnit(u.Do):
 			expected.Stopped = append(expected.Stopped, u.Unit)
 		case u.Do != "forget":
 			expected.Restarted = append(expected.Restarted, u.Unit)
 		}
 	}
-	eachActingTurn(r.Plan, func(leaf string, t *port.Turn) {
-		if !stands(leaf) {
+	eachChangingTurn(r.Plan, func(leaf string, t *port.Turn) {
+		if !isApplied(leaf) {
 			return
 		}
 		for _, user := range t.Breaks {
@@ -77,7 +76,7 @@ func announcedBy(r *Report) (expected checks.Expected) {
 			}
 		}
 		switch {
-		case t.Sort == port.UnitSort && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return isLoss(string(c.Effect)) }):
+		case t.Sort == port.UnitSort && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return stopsUnit(string(c.Effect)) }):
 			expected.Stopped = append(expected.Stopped, t.Resource)
 		case len(t.Set) > 0 && t.Set[0].Attrs["enabled"] == false: // a unit, or a process with its two units
 			expected.Stopped = append(expected.Stopped, t.Resource, t.Resource+".service", t.Resource+".timer")
@@ -99,8 +98,8 @@ func announcedBy(r *Report) (expected checks.Expected) {
 	return expected
 }
 
-// isLoss reports whether an effect on a unit ends it now, or at the next boot.
-func isLoss(effect string) bool {
+// stopsUnit reports whether an effect stops a unit, now or from the next boot on.
+func stopsUnit(effect string) bool {
 	return slices.Contains([]string{"stop", "restore", "disable", "mask"}, effect)
 }
 

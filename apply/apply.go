@@ -13,39 +13,39 @@ import (
 	"golem/state"
 )
 
-// Options say what to run, on what, and who is asked and told.
+// Options configure a run.
 type Options struct {
 	Journal  *state.Journal
 	Host     *host.Host
-	HostName string // for people
-	// Scroll is what the host is brought to; nil is the empty scroll.
+	HostName string // shown in plans and reports
+	// Scroll is the desired state. nil means the empty scroll.
 	Scroll *scrolls.Scroll
-	// Policies hold where Scroll is nil, by the scrolls' paths.
+	// Policies holds the policy for each leaf path. It is used if Scroll is nil.
 	Policies  map[string]scrolls.Policy
 	Lineage   string
 	NoObserve bool         // --no-observe
-	Choice    *plan.Choice // the part of the scroll that the run is about; nil: all of it
-	Saved     *Saved       // the saved plan that the run must still have; nil: none
-	Back      *Back        // the earlier revision that takes the scroll's place; nil: none
-	Confirm   *Confirm     // undoes the run unless somebody confirms it; nil: it stands at once
+	Choice    *plan.Choice // --target and --exclude; nil selects the whole scroll
+	Saved     *Saved       // if set, the new plan must match this saved plan
+	Back      *Back        // if set, an earlier revision is applied instead of Scroll
+	Confirm   *Confirm     // if set, the run is rolled back unless somebody confirms it
 	Destroy   bool
-	// Reboots says that a Rebooter may undo the run after it has ended.
+	// Reboots is true if a Rebooter may roll the run back after it has ended.
 	Reboots bool
-	// Try asks for what can be tried to be tried before the plan is shown, so that the plan has what came of it.
+	// Try runs the trials of commands before the plan is shown, so that the plan includes their results.
 	Try bool
-	// Refreshed says that the run which showed the plan has updated what it rests on, like apt's lists.
+	// Refreshed skips updating data like apt's package lists, because the run that showed the plan already did.
 	Refreshed bool
-	// Unattended says that nobody was there to see the plan (--auto-approve).
+	// Unattended is true if nobody reviews the plan (--auto-approve).
 	Unattended bool
-	// NoRepeat leaves out the leaves that would repeat a change that was rolled back. Again lifts that, and every other Bar.
+	// NoRepeat skips the leaves that would repeat a rolled-back change. Again overrides that, and every other Bar.
 	NoRepeat, Again bool
-	// Approve shows the plan and asks. It is not called when there is nothing to do.
+	// Approve shows the plan and asks for approval. It is not called for an empty plan.
 	Approve func(*plan.Plan) (bool, error)
-	Tell    func(Event)    // is called for each event as it happens; may be nil
-	Watch   func(Activity) // is called whenever the run begins or ends something; may be nil
-	// Loaded gets the scroll that a rollback has read from the journal; nil if nobody asks.
+	Tell    func(Event)    // receives each event; may be nil
+	Watch   func(Activity) // receives the current activity whenever it changes; may be nil
+	// Loaded receives the scroll that a rollback rebuilt from the journal. It may be nil.
 	Loaded func(*scrolls.Scroll)
-	Run    state.Run // who runs golem, from where and with what
+	Run    state.Run // the command, user and source to record in the journal
 	Now    func() time.Time
 
 	// Deprecated: use NoObserve.
@@ -59,10 +59,10 @@ func (o *Options) clock() func() time.Time {
 	return o.Now
 }
 
-// ErrDeclined says that the plan was shown and not approved.
+// ErrDeclined is returned when the plan was shown and not approved.
 var ErrDeclined = errors.New("not approved; nothing was changed")
 
-// A TouchedError ends a run that has changed the host and could not come to its end. The next run settles it.
+// A TouchedError wraps an error that stopped a run after the host had changed. The next run recovers from it.
 type TouchedError struct{ Err error }
 
 func (e *TouchedError) Error() string { return e.Err.Error() }
@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := e.checkBefore(ctx); err != nil {
 		return e.endEarly(err)
 	}
-	if err := e.arm(ctx); err != nil {
+	if err := e.armRollback(ctx); err != nil {
 		return e.endEarly(err)
 	}
 	if err := e.execute(ctx); err != nil {
@@ -110,12 +110,12 @@ type engine struct {
 	store  *store
 	writer *journalWriter
 
-	saved      savedDiff // set by recover, like the next two
-	notUndone  undoFailures
-	overdue    *Returned    // the rollback of an earlier run that nobody confirmed, or nil
-	planResult              // set by makePlan
-	record     *runRecord   // set by start
-	guard      *healthGuard // set by checkBefore
+	saved           savedDiff // set by recover, like the next two
+	failedUndos     undoFailures
+	overdueRollback *Returned    // the rollback of an earlier run that nobody confirmed, or nil
+	planResult                   // set by makePlan
+	record          *runRecord   // set by start
+	guard           *healthGuard // set by checkBefore
 }
 
 func newEngine(o Options) *engine {
@@ -141,19 +141,19 @@ func (e *engine) recover(ctx context.Context) (err error) {
 	if e.report.Recovered, err = rc.recover(ctx); err != nil {
 		return err
 	}
-	if e.overdue, err = rc.returnOverdue(ctx); err != nil {
+	if e.overdueRollback, err = rc.rollBackOverdue(ctx); err != nil {
 		return err
 	}
-	e.notUndone = rc.notUndone
-	return disarmLeftover(ctx, e.Journal, e.Host)
+	e.failedUndos = rc.failedUndos
+	return removeStaleUnits(ctx, e.Journal, e.Host)
 }
 
 // makePlan compares the scroll with the journal and the host. See planner.go.
 func (e *engine) makePlan(ctx context.Context) error {
 	pl := newPlanner(e.Options, e.events, e.store, e.report, e.saved)
 	err := pl.run(ctx)
-	if err != nil && pl.w != nil {
-		pl.w.Close()
+	if err != nil && pl.world != nil {
+		pl.world.Close()
 	}
 	e.planResult, e.Scroll, e.Run = pl.planResult, pl.Scroll, pl.Run
 	return err
@@ -164,7 +164,7 @@ func (e *engine) approve(ctx context.Context) error {
 	if e.plan.Pending != nil {
 		return &PendingError{e.plan.Pending}
 	}
-	if err := errors.Join(e.checkRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
+	if err := errors.Join(e.checkMaxRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
 	yes, err := e.Approve(e.plan)
@@ -177,7 +177,7 @@ func (e *engine) approve(ctx context.Context) error {
 
 // start starts the clock of an approved run, prepares its record, and journals the directories that have moved.
 func (e *engine) start() error {
-	e.report.began = e.Now()
+	e.report.approvedAt = e.Now()
 	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now}
 	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
@@ -188,8 +188,8 @@ func (e *engine) start() error {
 
 // checkBefore records which checks pass before the first change. See guard.go.
 func (e *engine) checkBefore(ctx context.Context) error {
-	e.guard = &healthGuard{checkup: checkup{host: e.Host, plan: e.plan}, report: e.report, events: e.events}
-	err := e.guard.lookBefore(ctx, e.Options)
+	e.guard = &healthGuard{healthChecker: healthChecker{host: e.Host, plan: e.plan}, report: e.report, events: e.events}
+	err := e.guard.recordBaseline(ctx, e.Options)
 	e.record.baseline = e.guard.baseline
 	return err
 }
@@ -197,23 +197,23 @@ func (e *engine) checkBefore(ctx context.Context) error {
 // execute changes the host (executor.go), and undoes each leaf that fails (leaf_undo.go).
 func (e *engine) execute(ctx context.Context) error {
 	x := newExecutor(e.planResult, e.record, e.report, e.events, e.guard, e.store, e.writer)
-	x.mayRollBack = e.record.armed != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
-	x.blockNotUndone(e.notUndone)
+	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
+	x.blockFailedUndos(e.failedUndos)
 	return x.run(ctx)
 }
 
 // checkAfter reports the checks that passed before the run and fail now.
 func (e *engine) checkAfter(ctx context.Context) {
-	if e.record.begun {
-		e.guard.lookAfter(ctx)
+	if e.record.hasBegun {
+		e.guard.checkAfterRun(ctx)
 	}
 }
 
 // commit journals the run as a revision (commit.go). It then rolls the run back if the policy on_worse demands that.
 func (e *engine) commit() error {
 	err := e.commitRevision()
-	if err == nil && e.guard.returnsAsWorse() {
-		err = e.returnOwnRun()
+	if err == nil && e.guard.requiresRollback() {
+		err = e.rollBackOwnRun()
 	}
 	rebootMayUndo := e.Reboots && !e.report.Partial() // the Rebooter clears the logs then
 	if err != nil || rebootMayUndo {
@@ -224,7 +224,7 @@ func (e *engine) commit() error {
 
 // endEarly ends a run that has not executed its plan. The recovery may still have changed the host.
 func (e *engine) endEarly(err error) (*Report, error) {
-	if err != nil && (e.report.Recovered != nil || e.overdue != nil) {
+	if err != nil && (e.report.Recovered != nil || e.overdueRollback != nil) {
 		err = &TouchedError{err}
 	}
 	return e.report, err
@@ -234,57 +234,57 @@ func (e *engine) endEarly(err error) (*Report, error) {
 func (e *engine) end(ctx context.Context, err error) (*Report, error) {
 	if err == nil {
 		err = ctx.Err()
-	} else if e.record.begun || e.report.Recovered != nil {
+	} else if e.record.hasBegun || e.report.Recovered != nil {
 		err = &TouchedError{err}
 	}
-	reportUpgrade(ctx, e.w, e.report)
-	return e.report, errors.Join(err, e.disarmIdle(ctx))
+	reportUpgrade(ctx, e.world, e.report)
+	return e.report, errors.Join(err, e.disarmIfUnchanged(ctx))
 }
 
 // close adds the final state of the systemd units to the report, and releases the view of the host.
 func (e *engine) close(ctx context.Context) {
-	e.report.UnitsDone = e.checkedUnits(ctx)
-	e.w.Close()
+	e.report.UnitsDone = e.verifiedUnitReports(ctx)
+	e.world.Close()
 }
 
-// A ManyRemovesError says that an unattended run would remove too much.
+// A ManyRemovesError means that an unattended run would remove too many glyphs.
 type ManyRemovesError struct{ Removes, InForce int }
 
 func (e *ManyRemovesError) Error() string {
 	return fmt.Sprintf("apply: this would remove %d of %d glyphs, which needs a person or a policy to allow it", e.Removes, e.InForce)
 }
 
-// Hint says how to allow it.
+// Hint explains how to allow the removals.
 func (e *ManyRemovesError) Hint() string {
 	return fmt.Sprintf("if you want that, set policy { max_removes = %d }, run it at a terminal, or use golem destroy", e.Removes)
 }
 
-// checkRemoves stops an unattended run that would remove more than half of the lineage's glyphs and more than
-// twenty. A destroy, a rollback and a declared empty scroll say what they mean; a scroll whose for_each
-// leaves nothing does not.
-func (e *engine) checkRemoves() error {
+// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs: by default, more than half
+// of them and more than twenty. A destroy, a rollback and an explicitly empty scroll are exempt. A scroll whose
+// for_each happens to yield nothing is not.
+func (e *engine) checkMaxRemoves() error {
 	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
 	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll
 	if !e.Unattended || isDeliberate {
 		return nil
 	}
 	s := e.plan.Summary()
-	inForce := s.Remove + s.Replace + s.Repair + s.Unchanged + e.plan.LeftOut.StaysInForce()
-	most := max(20, inForce/2)
+	managed := s.Remove + s.Replace + s.Repair + s.Unchanged + e.plan.LeftOut.StaysInForce()
+	limit := max(20, managed/2)
 	if policy, ok := e.Scroll.Policies[""]; ok && policy.MaxRemoves >= 0 {
-		most = policy.MaxRemoves
+		limit = policy.MaxRemoves
 	}
-	if s.Remove > most {
-		return &ManyRemovesError{s.Remove, inForce}
+	if s.Remove > limit {
+		return &ManyRemovesError{s.Remove, managed}
 	}
 	return nil
 }
 
-// writeUpdates journals what is written differently now, though it means the same.
+// writeUpdates journals the glyphs whose declaration changed without an effect on the host.
 func (e *engine) writeUpdates(tx *state.Tx) error {
 	for _, u := range e.plan.Updates {
 		if wasExecuted := e.record != nil; wasExecuted && e.plan.IsShared(u.Key) {
-			continue // each leaf has journaled its share
+			continue // each leaf has already journaled its declaration of the shared key
 		}
 		if err := tx.UpdateGlyph(e.Lineage, u.Key, u.Leaf, u.Glyph); err != nil {
 			return err

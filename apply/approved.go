@@ -10,10 +10,10 @@ import (
 	"golem/state"
 )
 
-// A run never removes, stops or unmounts a thing that its approved plan leaves (ADR 0058). Kinds on package single follow the
-// plan by themselves. This file refuses the turn of any kind that does not.
+// A run never removes, stops or unmounts anything that its approved plan keeps (ADR 0058). Kinds built on package
+// single ensure that themselves. checkApproved enforces it for all kinds.
 
-// An unapprovedError says that a turn would take away more than the approved plan does.
+// An unapprovedError means that a turn would remove or stop something that the approved plan keeps.
 type unapprovedError struct {
 	key  scrolls.Key
 	verb string
@@ -26,28 +26,28 @@ func (e *unapprovedError) Error() string {
 // Hint returns the next step.
 func (*unapprovedError) Hint() string { return "run golem again, and read the new plan" }
 
-// checkApproved refuses a turn that takes away a thing which the planned turn leaves.
+// checkApproved refuses a turn that removes or stops something that its planned version keeps.
 func checkApproved(t *port.Turn) error {
 	planned := t.Planned
 	if planned == nil || planned == t || planned.Deferred != nil || !t.Acts {
 		return nil
 	}
 	for _, c := range t.Changes {
-		verb := takesAway(c)
+		verb := destructiveVerb(c)
 		if verb == "" {
 			continue
 		}
 		at := slices.IndexFunc(planned.Changes, func(was port.Change) bool { return was.Key == c.Key })
-		if at < 0 || takesAway(planned.Changes[at]) == "" && leavesSomething(planned, planned.Changes[at]) {
+		if at < 0 || destructiveVerb(planned.Changes[at]) == "" && keepsResource(planned, planned.Changes[at]) {
 			return &stepError{c.Key, &unapprovedError{c.Key, verb}}
 		}
 	}
 	return nil
 }
 
-// takesAway returns the verb of a change that removes or stops a thing, or makes it anew with a loss; "" for any other. A glyph
-// that declares a thing absent or stopped has asked for that, whatever the plan saw.
-func takesAway(c port.Change) string {
+// destructiveVerb returns the verb for a change that removes, stops or destructively replaces a resource, or "" for any
+// other change. A glyph that declares a resource absent or stopped asks for that explicitly, and does not count.
+func destructiveVerb(c port.Change) string {
 	switch {
 	case c.Destroys:
 		return "replace"
@@ -61,10 +61,10 @@ func takesAway(c port.Change) string {
 	return ""
 }
 
-// leavesSomething reports whether a planned change leaves a thing there or running. If the plan has it gone by then, and an
-// earlier leaf failed to remove it, the removal only makes the plan true.
-func leavesSomething(planned *port.Turn, c port.Change) bool {
-	if n, ok := host.NodeIn(planned.Leaves); ok { // an edit that goes takes its file along if programs have removed all else
+// keepsResource reports whether the resource still exists or runs after a planned change. If the plan expected an
+// earlier leaf to remove it and that leaf failed, removing it now is still covered by the plan.
+func keepsResource(planned *port.Turn, c port.Change) bool {
+	if n, ok := host.NodeIn(planned.Leaves); ok { // removing an edit may delete its file, if programs have emptied the rest
 		return n.Type != host.Absent && c.Effect == port.EffectForget
 	}
 	before := port.Fields(c.Before)
@@ -77,24 +77,24 @@ func leavesSomething(planned *port.Turn, c port.Change) bool {
 	return before != nil
 }
 
-// checkRequired refuses a deferred turn if a turn that it requires is not done.
-func (r *Report) checkRequired(planned *port.Turn) error {
+// checkPrerequisites refuses a deferred turn unless all turns that it requires were applied.
+func (r *Report) checkPrerequisites(planned *port.Turn) error {
 	if planned.Deferred == nil || !planned.Deferred.Requires {
 		return nil
 	}
 	for _, earlier := range planned.Deferred.After {
 		for _, c := range earlier.Changes {
 			if g := r.glyph(earlier.Leaf, c.Key); g == nil || g.Outcome != Applied {
-				return fmt.Errorf("%s is not set up, and the %s of %s depends on it", c.Key, planned.Deferred.Subject, keyOf(planned))
+				return fmt.Errorf("%s is not set up, and the %s of %s depends on it", c.Key, planned.Deferred.Subject, keyOfTurn(planned))
 			}
 		}
 	}
 	return nil
 }
 
-// reportNeedless reports a deferred turn that turned out to have nothing to do.
-func (r *Report) reportNeedless(leaf string, planned *port.Turn) {
+// markNothingToDo marks a deferred turn as applied when it turns out to have nothing to do.
+func (r *Report) markNothingToDo(leaf string, planned *port.Turn) {
 	for _, c := range planned.Changes {
-		r.mark(leaf, state.StepGlyph{Key: c.Key}, Applied)
+		r.setGlyphOutcome(leaf, state.StepGlyph{Key: c.Key}, Applied)
 	}
 }

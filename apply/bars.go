@@ -12,41 +12,42 @@ import (
 	"golem/state"
 )
 
-// A Bar keeps a run that nobody watches from repeating a change that was rolled back (ADR 0104). Options.Again lifts all bars.
-// bars_upgrade.go, bars_scroll.go and bars_leaf.go find them in the journal.
+// A Bar blocks an unattended run from repeating a change that was rolled back (ADR 0104). Options.Again overrides it.
+// The norepeat_*.go files derive these blocks from the journal.
 type Bar struct {
 	Lineage  string    `json:"lineage"`
-	Revision int       `json:"revision"`         // that had the change, or rolled it back
+	Revision int       `json:"revision"`         // the revision that made the change, or rolled it back
 	Leaves   []string  `json:"leaves,omitempty"` // none for a whole scroll or upgrade
 	Reason   string    `json:"reason"`
-	Until    time.Time `json:"until,omitzero"` // zero if time does not end the bar
+	Until    time.Time `json:"until,omitzero"` // zero if the block does not expire
 
 	hint string
-	// refusal ends an unattended run before it begins. Without one, only Options.NoRepeat heeds the bar, and leaves leaves out.
+	// refusal, if set, fails any unattended run that repeats the change. Otherwise the block applies only with
+	// Options.NoRepeat, and only skips leaves.
 	refusal error
-	// repeatedBy returns the leaves of a run that would repeat the change.
-	repeatedBy func(*planner) ([]string, error)
+	// repeatingLeaves returns the leaves of a run that would repeat the change.
+	repeatingLeaves func(*planner) ([]string, error)
 }
 
 func (b Bar) Error() string { return b.Reason }
 
-// Hint says how to go on.
+// Hint explains how to apply the change anyway.
 func (b Bar) Hint() string { return b.hint }
 
-// findBars returns the bars that come of some revisions of a lineage.
-func findBars(j checkJournal, lineage string, all []*state.Revision, now time.Time) ([]Bar, error) {
-	notes, err := readBarNotes(j, lineage)
+// findRepeatBlocks returns a Bar for each rolled-back change in the given revisions of a lineage.
+func findRepeatBlocks(j journalReader, lineage string, all []*state.Revision, now time.Time) ([]Bar, error) {
+	log, err := readFailureLog(j, lineage)
 	if err != nil {
 		return nil, err
 	}
 	if lineage == port.UpgradeLineage {
-		return upgradeBars(j, all, notes.Blameless)
+		return blockFailedUpgrades(j, all, log.Blameless)
 	}
-	return slices.Concat(returnBars(all), rollbackBars(j, all), leafBars(lineage, notes.Attempts, now)), nil
+	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockFailedLeaves(lineage, log.Attempts, now)), nil
 }
 
-// bars returns the bars that this run has to heed.
-func (pl *planner) bars() (bars []Bar, err error) {
+// repeatBlocks returns the blocks that apply to this run, given its options.
+func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 	var all []*state.Revision
 	switch {
 	case pl.Again, pl.Destroy, pl.Scroll == nil, pl.Back != nil, pl.plan.Empty(), pl.plan.Pending != nil:
@@ -61,52 +62,53 @@ func (pl *planner) bars() (bars []Bar, err error) {
 	if err != nil {
 		return nil, err
 	}
-	bars, err = findBars(pl.Journal, pl.Lineage, all, pl.Now())
-	return slices.DeleteFunc(bars, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
+	blocks, err = findRepeatBlocks(pl.Journal, pl.Lineage, all, pl.Now())
+	return slices.DeleteFunc(blocks, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
 }
 
-// heedBars refuses the run, or takes the barred leaves out of its plan. It reports whether the run goes on.
-func (pl *planner) heedBars(ctx context.Context) error {
-	bars, err := pl.bars()
+// preventRepeats refuses the run, or removes leaves from its plan, if it would repeat a change that was rolled back.
+func (pl *planner) preventRepeats(ctx context.Context) error {
+	blocks, err := pl.repeatBlocks()
 	if err != nil {
 		return err
 	}
-	barred := map[string]error{}
-	for _, bar := range bars {
-		leaves, err := bar.repeatedBy(pl)
+	blocked := map[string]error{}
+	for _, block := range blocks {
+		leaves, err := block.repeatingLeaves(pl)
 		if err != nil {
 			return err
 		}
-		if len(leaves) > 0 && bar.refusal != nil {
-			return bar.refusal
+		if len(leaves) > 0 && block.refusal != nil {
+			return block.refusal
 		}
 		for _, leaf := range leaves {
-			if barred[leaf] == nil {
-				barred[leaf] = bar
+			if blocked[leaf] == nil {
+				blocked[leaf] = block
 			}
 		}
 	}
-	if len(barred) == 0 {
+	if len(blocked) == 0 {
 		return nil
 	}
-	return pl.leaveOut(ctx, barred)
+	return pl.excludeLeaves(ctx, blocked)
 }
 
-// leaveOut plans the run again without some leaves, and without the leaves that need them. It reports whether any work is left.
-func (pl *planner) leaveOut(ctx context.Context, barred map[string]error) error {
-	for _, leaf := range pl.Scroll.Leaves { // a leaf stands below the leaves that it needs
-		at := slices.IndexFunc(leaf.Needs, func(need string) bool { return barred[need] != nil })
-		if at >= 0 && barred[leaf.Path] == nil {
-			barred[leaf.Path] = Bar{Reason: "it needs " + leaf.Needs[at] + ", which is left out"}
+// excludeLeaves plans again without the blocked leaves and the leaves that need them. If no work is left, the plan
+// becomes empty.
+func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) error {
+	for _, leaf := range pl.Scroll.Leaves { // one pass is enough: a leaf is declared after the leaves that it needs
+		at := slices.IndexFunc(leaf.Needs, func(need string) bool { return blocked[need] != nil })
+		if at >= 0 && blocked[leaf.Path] == nil {
+			blocked[leaf.Path] = Bar{Reason: "it needs " + leaf.Needs[at] + ", which is left out"}
 		}
 	}
 	var out, rest []string
-	for _, leaf := range actingLeaves(pl.plan) {
-		if barred[leaf] == nil {
+	for _, leaf := range leavesWithWork(pl.plan) {
+		if blocked[leaf] == nil {
 			rest = append(rest, leaf)
 			continue
 		}
-		out, pl.lacking[leaf] = append(out, leaf), barred[leaf]
+		out, pl.excluded[leaf] = append(out, leaf), blocked[leaf]
 	}
 	if len(rest) > 0 {
 		err := pl.planWithout(ctx, out)
@@ -114,12 +116,12 @@ func (pl *planner) leaveOut(ctx context.Context, barred map[string]error) error 
 			return ctx.Err()
 		}
 		for _, leaf := range rest {
-			pl.lacking[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), oneLine(err))}
+			pl.excluded[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), firstLineOf(err))}
 		}
 	}
 	pl.plan = &plan.Plan{Head: pl.plan.Head}
 	pl.plan.Recovers = nil
-	pl.report.begin(pl.plan)
+	pl.report.setPlan(pl.plan)
 	pl.allBlocked = true
 	return nil
 }
@@ -133,9 +135,9 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 	if pl.Choice != nil {
 		choice = plan.Choice{Targets: pl.Choice.Targets, Excludes: slices.Concat(pl.Choice.Excludes, leaves)}
 	}
-	first, world := pl.plan, pl.w
+	first, world := pl.plan, pl.world
 	pl.Choice, pl.Refreshed = &choice, true
-	if err := pl.observe(ctx); err != nil {
+	if err := pl.planOnce(ctx); err != nil {
 		return err
 	}
 	world.Close()
@@ -144,10 +146,10 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 	return nil
 }
 
-// actingLeaves lists the leaves of the plan that have something to do.
-func actingLeaves(p *plan.Plan) (paths []string) {
+// leavesWithWork returns the sorted paths of the leaves that have something to do.
+func leavesWithWork(p *plan.Plan) (paths []string) {
 	for _, leaf := range p.Leaves {
-		if acts(p, leaf) || leaf.CountChanges() > 0 {
+		if mustRun(p, leaf) || leaf.CountChanges() > 0 {
 			paths = append(paths, leaf.Path)
 		}
 	}
@@ -155,45 +157,45 @@ func actingLeaves(p *plan.Plan) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// isBarred reports whether a bar has kept the leaf out of the run.
-func (l *LeafReport) isBarred() bool {
+// isBlocked reports whether --no-repeat excluded the leaf.
+func (l *LeafReport) isBlocked() bool {
 	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar))
 }
 
-// barNotes are the facts about failed runs that their revisions lack.
-type barNotes struct {
+// A failureLog holds the facts about a lineage's failed runs that their revisions lack.
+type failureLog struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
-	// Blameless are the revisions of upgrades after whose rollback the host failed alike.
+	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
 }
 
-func readBarNotes(j metaReader, lineage string) (notes barNotes, err error) {
-	err = state.FailuresRow.Of(lineage).Load(j, &notes)
-	for i, a := range notes.Attempts {
+func readFailureLog(j metaReader, lineage string) (log failureLog, err error) {
+	err = state.FailuresRow.Of(lineage).Load(j, &log)
+	for i, a := range log.Attempts {
 		if a.IsFlat { // the lineage may have been renamed since
-			notes.Attempts[i].Leaves = []string{lineage}
+			log.Attempts[i].Leaves = []string{lineage}
 		}
 	}
-	return notes, err
+	return log, err
 }
 
-// noteBars has the commit of this run update the barNotes.
-func (e *engine) noteBars() error {
-	notes, err := readBarNotes(e.Journal, e.Lineage)
+// updateFailureLog queues a write that adds this run's failures to the failureLog.
+func (e *engine) updateFailureLog() error {
+	log, err := readFailureLog(e.Journal, e.Lineage)
 	if err != nil {
 		return err
 	}
-	hasNews := len(notes.Attempts) > 0
+	needsWrite := len(log.Attempts) > 0
 	if e.plan.Upgrade == nil {
-		notes.Attempts, err = e.failedAttempts(notes.Attempts)
-	} else if e.report.failsAlike() {
-		notes.Blameless, hasNews = append(lastOf(notes.Blameless, undoneScope), e.plan.Revision+1), true
+		log.Attempts, err = e.failedAttempts(log.Attempts)
+	} else if e.report.failsWithOldVersions() {
+		log.Blameless, needsWrite = append(lastN(log.Blameless, upgradeSearchDepth), e.plan.Revision+1), true
 	}
-	if hasNews || len(notes.Attempts) > 0 {
-		e.writer.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, notes) })
+	if needsWrite || len(log.Attempts) > 0 {
+		e.writer.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, log) })
 	}
 	return err
 }
 
-// lastOf returns the last n elements of a list, or all if it has fewer.
-func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
+// lastN returns the last n elements of a list, or all if it has fewer.
+func lastN[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }

@@ -14,44 +14,42 @@ import (
 	"golem/state"
 )
 
-// This file finds the versions of a scroll that were rolled back.
-
-// returnBars bars the scrolls that nobody confirmed, and those whose checks failed after a reboot. A later run of the same scroll
-// that stands ends the bar: somebody has approved it.
-func returnBars(all []*state.Revision) (bars []Bar) {
+// blockAutoRollbacks blocks the scroll versions that were rolled back because nobody confirmed them, or because a check
+// failed after a reboot. A later successful run of the same version ends the block, since somebody approved that run.
+func blockAutoRollbacks(all []*state.Revision) (blocks []Bar) {
 	isDecided := map[string]bool{"": true}
 	for _, rev := range slices.Backward(all) {
 		digest, isReturn := rev.Run.Digest, rev.Run.Command == state.CommandReturn
 		switch {
 		case isDecided[digest], rev.Run.Command == "destroy":
-		case isReturn && causeOfReturn(rev) == hostWorse: // barred for a time, like a failed leaf
+		case isReturn && causeOfAutoRollback(rev) == causeBrokenCheck: // blockFailedLeaves blocks it for a limited time
 		case isReturn:
-			isDecided[digest], bars = true, append(bars, returnBar(rev))
-		case rev.Outcome == Settled || rev.Outcome == partial:
+			isDecided[digest], blocks = true, append(blocks, blockAutoRollback(rev))
+		case rev.Outcome == Settled || rev.Outcome == outcomePartial:
 			isDecided[digest] = true
 		}
 	}
-	return bars
+	return blocks
 }
 
-func returnBar(rev *state.Revision) Bar {
+func blockAutoRollback(rev *state.Revision) Bar {
 	refusal := &ReturnedError{rev}
 	return Bar{
 		Lineage: rev.Lineage, Revision: rev.Number, hint: refusal.Hint(), refusal: refusal,
 		Reason: fmt.Sprintf("%s@%d was rolled back, because %s, so an unattended run does not repeat it",
-			rev.Lineage, rev.Run.Target+1, storedCauses[causeOfReturn(rev)]),
-		repeatedBy: func(pl *planner) ([]string, error) {
-			canBeConfirmed := pl.Confirm != nil && causeOfReturn(rev) != failedAfterReboot
+			rev.Lineage, rev.Run.Target+1, storedCauses[causeOfAutoRollback(rev)]),
+		repeatingLeaves: func(pl *planner) ([]string, error) {
+			canBeConfirmed := pl.Confirm != nil && causeOfAutoRollback(rev) != causeFailedAfterReboot
 			if pl.Run.Digest != rev.Run.Digest || canBeConfirmed {
 				return nil, nil
 			}
-			return actingLeaves(pl.plan), nil
+			return leavesWithWork(pl.plan), nil
 		},
 	}
 }
 
-// rollbackBars bars the revisions that golem rollback has undone.
-func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
+// blockManualRollbacks blocks the scroll versions and git commits that "golem rollback" has undone.
+func blockManualRollbacks(j history, all []*state.Revision) (blocks []Bar) {
 	for i, back := range slices.Backward(all) {
 		if back.Run.Command != state.CommandRollback || back.Outcome == RolledBack {
 			continue
@@ -60,14 +58,14 @@ func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
 		ofScroll := Bar{
 			Lineage: back.Lineage, Revision: back.Number,
 			Reason: fmt.Sprintf("somebody rolled this version back at %s (%s@%d), so --no-repeat does not bring it back",
-				clockText(back.At), back.Lineage, back.Number),
+				formatTime(back.At), back.Lineage, back.Number),
 			hint: "revert or correct the change, or apply it with --again",
-			repeatedBy: func(pl *planner) ([]string, error) {
-				leaves := redeclaringLeaves(pl.plan)
+			repeatingLeaves: func(pl *planner) ([]string, error) {
+				leaves := editedLeaves(pl.plan)
 				if len(leaves) == 0 {
 					return nil, nil
 				}
-				if bringsBack, err := bringsBack(j, pl.Scroll, pl.Run.Digest, undone, all[i:]); bringsBack || err != nil {
+				if repeats, err := repeatsUndoneVersion(j, pl.Scroll, pl.Run.Digest, undone, all[i:]); repeats || err != nil {
 					return leaves, err
 				}
 				uncorrected, err := uncorrectedLeaves(j, pl.Scroll, all[max(i-1, 0):])
@@ -75,13 +73,14 @@ func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
 			},
 		}
 		ofCommits := ofScroll
-		ofCommits.repeatedBy = func(pl *planner) ([]string, error) { return leavesWithUndoneCommit(pl.plan, j, back) }
-		bars = append(bars, ofScroll, ofCommits)
+		ofCommits.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneCommit(pl.plan, j, back) }
+		blocks = append(blocks, ofScroll, ofCommits)
 	}
-	return bars
+	return blocks
 }
 
-// leavesWithUndoneCommit lists the leaves in which a checkout would follow its branch to the commit that a rollback left.
+// leavesWithUndoneCommit lists the leaves in which a git checkout would follow its branch to a commit that was rolled
+// back.
 func leavesWithUndoneCommit(p *plan.Plan, j history, back *state.Revision) (leaves []string, err error) {
 	for c := range p.EachChange {
 		if !c.FollowsSource {
@@ -107,28 +106,28 @@ func leavesWithUndoneCommit(p *plan.Plan, j history, back *state.Revision) (leav
 	return leaves, nil
 }
 
-// bringsBack reports whether a scroll is the version of an undone revision, and no revision since has had that version.
-// The digest alone would not do: a new comment changes it, and makes no revision.
-func bringsBack(j history, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
+// repeatsUndoneVersion reports whether the scroll matches one of the undone revisions, and has not been applied since.
+// Comparing digests is not enough: editing a comment changes the digest, but creates no revision.
+func repeatsUndoneVersion(j history, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
 	wanted := map[scrolls.Key]scrolls.ContentID{}
 	for _, g := range scroll.Glyphs() {
 		wanted[g.Key] += reconcilers.CID(g)
 	}
-	declares := func(rev *state.Revision) bool { return maps.Equal(declaredIn(rev), wanted) }
+	declares := func(rev *state.Revision) bool { return maps.Equal(contentIDs(rev), wanted) }
 	was, err := findRevision(j, undone, func(rev *state.Revision) bool { return (digest != "" && rev.Run.Digest == digest) || declares(rev) })
 	if was == nil {
 		return false, err
 	}
-	again, err := findRevision(j, since, func(rev *state.Revision) bool { return declares(rev) || maps.Equal(declaredIn(rev), declaredIn(was)) })
+	again, err := findRevision(j, since, func(rev *state.Revision) bool { return declares(rev) || maps.Equal(contentIDs(rev), contentIDs(was)) })
 	return again == nil && err == nil, err
 }
 
-// uncorrectedLeaves returns the leaves that a rollback changed, if a scroll still declares all of them, and the leaves that they need,
-// as before the rollback. So a commit about something else does not bring them back. revs are the revision before the rollback,
-// the rollback, and all later ones.
+// uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and the leaves that
+// they need exactly as before the rollback. So an unrelated commit does not apply them again. revs holds the revision
+// before the rollback, the rollback, and all later revisions.
 func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision) ([]string, error) {
 	isPruned := len(revs) < 2 || revs[1].Run.Command != state.CommandRollback
-	if isPruned || revs[0].Outcome != Settled { // the correction of a failed run is in a leaf that the rollback did not change
+	if isPruned || revs[0].Outcome != Settled { // a failed run is corrected in a leaf that the rollback did not change
 		return nil, nil
 	}
 	undone, err1 := readLeafVersions(j, revs[0])
@@ -137,7 +136,7 @@ func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision
 		return nil, err
 	}
 	changed := slices.AppendSeq(slices.Collect(maps.Keys(undone)), maps.Keys(present))
-	changed = slices.DeleteFunc(changed, func(leaf string) bool { return undone.agree(present, leaf) })
+	changed = slices.DeleteFunc(changed, func(leaf string) bool { return undone.equalFor(present, leaf) })
 	wanted, counted := leafVersions{}, slices.Clone(changed)
 	for _, leaf := range slices.Backward(scroll.Leaves) {
 		if slices.Contains(counted, leaf.Path) {
@@ -145,12 +144,12 @@ func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision
 			counted = append(counted, leaf.Needs...)
 		}
 	}
-	if len(changed) == 0 || !wanted.agree(undone, counted...) {
+	if len(changed) == 0 || !wanted.equalFor(undone, counted...) {
 		return nil, nil
 	}
 	for _, rev := range revs[2:] {
 		next, err := readLeafVersions(j, rev)
-		if hasGoneOn := !rev.Run.GoesBack() && !next.agree(present, changed...); hasGoneOn || err != nil {
+		if hasGoneOn := !rev.Run.GoesBack() && !next.equalFor(present, changed...); hasGoneOn || err != nil {
 			return nil, err
 		}
 		present = next
@@ -158,7 +157,7 @@ func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision
 	return changed, nil
 }
 
-// leafVersions has the glyphs of leaves, by the leaf's path.
+// leafVersions maps the path of each leaf to the content ids of its glyphs.
 type leafVersions map[string]map[scrolls.Key]scrolls.ContentID
 
 func readLeafVersions(j history, listed *state.Revision) (leafVersions, error) {
@@ -182,12 +181,12 @@ func (v leafVersions) add(leaf string, glyphs []*scrolls.Glyph) {
 	}
 }
 
-// agree reports whether some leaves are the same in both versions.
-func (v leafVersions) agree(other leafVersions, leaves ...string) bool {
+// equalFor reports whether the given leaves are the same in v and other.
+func (v leafVersions) equalFor(other leafVersions, leaves ...string) bool {
 	return !slices.ContainsFunc(leaves, func(leaf string) bool { return !maps.Equal(v[leaf], other[leaf]) })
 }
 
-// findRevision reads revisions whole, newest first, and returns the first that matches; nil for none.
+// findRevision loads the revisions in full, newest first, and returns the first match, or nil.
 func findRevision(j history, all []*state.Revision, matches func(*state.Revision) bool) (*state.Revision, error) {
 	for _, listed := range slices.Backward(all) {
 		if rev, err := j.Revision(listed.Lineage, listed.Number); err != nil || matches(rev) {
@@ -197,8 +196,8 @@ func findRevision(j history, all []*state.Revision, matches func(*state.Revision
 	return nil, nil
 }
 
-// redeclaringLeaves lists the leaves of the plan that do more than repair drift, or follow a branch.
-func redeclaringLeaves(p *plan.Plan) (paths []string) {
+// editedLeaves lists the leaves whose declarations changed. Repairing drift or following a branch does not count.
+func editedLeaves(p *plan.Plan) (paths []string) {
 	for c := range p.EachChange {
 		if c.Op != state.Repair && !c.FollowsSource {
 			paths = append(paths, c.Leaf)

@@ -3,14 +3,14 @@ package apply
 import "testing"
 
 func TestARebootBarsNothingIfTheHostFailsAlikeAfterTheRollback(t *testing.T) {
-	r := loggedReboot{Reboot: Reboot{Failures: []string{"unit:a.service: it has failed", "unit:b.service: it has failed"}}} // as golem 1.1 stored it
+	r := rebootEntry{Reboot: Reboot{Failures: []string{"unit:a.service: it has failed", "unit:b.service: it has failed"}}} // as golem 1.1 stored it
 	for _, still := range []string{"unit:c.service: it has failed", "unit:a.service: it is inactive", "unit:b.service: it has failed"} {
-		if r.barsNothing() {
+		if r.failsAfterRollbackToo() {
 			t.Errorf("no bar, though only %q still fail", r.StillFailing)
 		}
 		r.StillFailing = append(r.StillFailing, still)
 	}
-	if !r.barsNothing() {
+	if !r.failsAfterRollbackToo() {
 		t.Error("a bar, though all checks still fail")
 	}
 }
@@ -18,9 +18,9 @@ func TestARebootBarsNothingIfTheHostFailsAlikeAfterTheRollback(t *testing.T) {
 func TestTheChecksOfARebootAreComparedByTheirWholeNames(t *testing.T) {
 	const http, port = "scroll shop: check http", "scroll shop: check port"
 	for still, want := range map[string]bool{http: true, port: false} {
-		r := loggedReboot{FailedChecks: []string{http}, StillFailingChecks: []string{still}}
+		r := rebootEntry{FailedChecks: []string{http}, StillFailingChecks: []string{still}}
 		r.Failures, r.StillFailing = []string{http + ": refused"}, []string{still + ": refused"}
-		if got := r.barsNothing(); got != want {
+		if got := r.failsAfterRollbackToo(); got != want {
 			t.Errorf("with %q still failing: got %t, want %t", still, got, want)
 		}
 	}

@@ -12,31 +12,31 @@ import (
 	"golem/state"
 )
 
-// A glyph that another one declares beside itself (ADR 0028) never stays without that one. A kept leaf would otherwise leave the
-// line of a failed mount in /etc/fstab, where it can stop the boot.
+// Some glyphs imply others, as a mount implies its line in /etc/fstab (ADR 0028). An implied glyph must not outlive its
+// failed parent, even in a kept leaf: the line of a failed mount could stop the next boot.
 
-// undoUnaccompanied undoes the parts of a kept leaf that were brought by glyphs which failed or were not reached. It returns the
-// steps that are done then. Its error is the journal's.
-func (x *executor) undoUnaccompanied(ctx context.Context, leaf *plan.Leaf, done []*state.Step, failure error) ([]*state.Step, error) {
-	alone := unaccompanied(leaf, done)
+// undoOrphans undoes the implied glyphs of a kept leaf whose parent glyph failed or was not reached. It returns the
+// steps that remain applied. An error comes from the journal.
+func (x *executor) undoOrphans(ctx context.Context, leaf *plan.Leaf, done []*state.Step, failure error) ([]*state.Step, error) {
+	orphans := orphanedKeys(leaf, done)
 	for _, s := range slices.Backward(slices.Clone(done)) {
-		if !slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool { return alone[part.Key] && part.Changed }) {
+		if !slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool { return orphans[part.Key] && part.Changed }) {
 			continue
 		}
 		done = slices.DeleteFunc(done, func(other *state.Step) bool { return other == s })
 		x.report.markUndone(leaf.Path, []*state.Step{s})
-		undone, err := x.undoInKeptLeaf(ctx, leaf.Path, []*state.Step{s}, 1, failure)
+		undone, err := x.undoPartOfLeaf(ctx, leaf.Path, []*state.Step{s}, 1, failure)
 		if err != nil {
 			return done, err
 		}
-		rest := turnWithout(leaf, s, alone)
+		rest := turnWithout(leaf, s, orphans)
 		if !undone || rest == nil {
 			continue
 		}
-		steps, again, err := x.runBatch(context.WithoutCancel(ctx), leaf.Path, []*port.Turn{rest})
-		if err == nil && again != nil {
-			x.events.leafFailed(x.report, leaf.Path, again)
-			_, err = x.undoInKeptLeaf(ctx, leaf.Path, steps, 0, again)
+		steps, newFailure, err := x.runBatch(context.WithoutCancel(ctx), leaf.Path, []*port.Turn{rest})
+		if err == nil && newFailure != nil {
+			x.events.leafFailed(x.report, leaf.Path, newFailure)
+			_, err = x.undoPartOfLeaf(ctx, leaf.Path, steps, 0, newFailure)
 			steps = nil
 		}
 		if err != nil {
@@ -47,20 +47,20 @@ func (x *executor) undoUnaccompanied(ctx context.Context, leaf *plan.Leaf, done 
 	return done, nil
 }
 
-// unaccompanied returns the keys that are brought by the glyphs of a leaf whose steps are not done.
-func unaccompanied(leaf *plan.Leaf, done []*state.Step) map[scrolls.Key]bool {
-	acted, alone := resourcesOf(done), map[scrolls.Key]bool{}
+// orphanedKeys returns the keys that are implied by those glyphs of a leaf that were not applied.
+func orphanedKeys(leaf *plan.Leaf, done []*state.Step) map[scrolls.Key]bool {
+	applied, orphans := resourcesOf(done), map[scrolls.Key]bool{}
 	for _, t := range leaf.Turns {
-		if t.Step == nil || !t.Acts || acted[host.RecordKey(t.Sort, t.Resource)] {
+		if t.Step == nil || !t.Acts || applied[host.RecordKey(t.Sort, t.Resource)] {
 			continue
 		}
 		for _, g := range t.Set {
 			for _, key := range reconcilers.Brings(g) {
-				alone[key] = true
+				orphans[key] = true
 			}
 		}
 	}
-	return alone
+	return orphans
 }
 
 // resourcesOf returns the record keys of the resources of steps.
@@ -72,8 +72,8 @@ func resourcesOf(steps []*state.Step) map[string]bool {
 	return all
 }
 
-// turnWithout returns the planned turn of a step without some of its declared glyphs; nil if nothing is left of it. One step
-// writes all edits that a leaf makes to a file.
+// turnWithout returns a step's planned turn without the given keys, or nil if no glyph is left. It is needed because
+// one step writes all of a leaf's edits to a file.
 func turnWithout(leaf *plan.Leaf, s *state.Step, keys map[scrolls.Key]bool) *port.Turn {
 	for _, t := range leaf.Turns {
 		if t.Sort != s.Sort || t.Resource != s.Resource || !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return keys[g.Key] }) {

@@ -6,8 +6,9 @@ import (
 	"golem/reconcilers/host"
 )
 
-// whyOf finds the log among the diagnostics of a failure, and in it the line that says why: -1 and "" for none.
-func whyOf(all []host.Diagnostic) (log int, why string) {
+// findLogCause returns the index of the log among the diagnostics, and the log line that explains the failure. Without
+// a log it returns -1 and "".
+func findLogCause(all []host.Diagnostic) (log int, why string) {
 	log = slices.IndexFunc(all, func(d host.Diagnostic) bool { return d.Kind == "log" })
 	if log >= 0 {
 		why = host.CauseLine(all[log].Lines)
@@ -15,17 +16,17 @@ func whyOf(all []host.Diagnostic) (log int, why string) {
 	return log, why
 }
 
-// logged returns the line of a log that explains an error, after the name of its unit or container; "" for none.
-func logged(err error) string {
+// logCause returns the log line that explains an error, prefixed with its unit or container, or "".
+func logCause(err error) string {
 	_, all := diagnose(err)
-	if log, why := whyOf(all); why != "" {
+	if log, why := findLogCause(all); why != "" {
 		return all[log].Of + ": " + why
 	}
 	return ""
 }
 
-// once drops lines that were there before.
-func once(lines []string) []string {
+// uniqueLines removes repeated lines, and keeps the order.
+func uniqueLines(lines []string) []string {
 	var kept []string
 	for _, line := range lines {
 		if !slices.Contains(kept, line) {

@@ -9,27 +9,27 @@ import (
 	"golem/reconcilers/checks"
 )
 
-// runChecks makes a leaf's due checks while its started units are watched, and waits for both. If a unit had to be started
-// again, the checks that passed before are made once more.
+// runChecks runs a leaf's due checks, and waits until the units that it started have stayed up. If a unit had to be
+// restarted meanwhile, the checks that had already passed run again.
 func (x *executor) runChecks(ctx context.Context, leaf string) error {
-	var early []plan.Check // that passed while units were watched
+	var early []plan.Check // checks that passed while units were still starting
 	restarts := x.watch.restarts
 	for _, c := range x.plan.ChecksOf(leaf) {
 		id := dueID{leaf, c.Name()}
 		if c.Left || !x.triggers.isDue(id) {
 			continue
 		}
-		if !c.Skipped && x.guard.countsInLeaf(c) {
+		if !c.Skipped && x.guard.canFailLeaf(c) {
 			if err := x.runCheck(ctx, leaf, c); err != nil {
 				return err
 			}
-			if x.report.leaf(leaf).held++; !x.w.Started.Empty() {
+			if x.report.leaf(leaf).passedChecks++; !x.world.Started.Empty() {
 				early = append(early, c)
 			}
 		}
 		x.triggers.clearDue(id)
 	}
-	if err := x.awaitStarted(ctx, leaf); err != nil || x.watch.restarts == restarts {
+	if err := x.awaitUnits(ctx, leaf); err != nil || x.watch.restarts == restarts {
 		return err
 	}
 	for _, c := range early {
@@ -40,38 +40,38 @@ func (x *executor) runChecks(ctx context.Context, leaf string) error {
 	return nil
 }
 
-// countsInLeaf reports whether a check can fail its leaf. A monitor can only if it passed before the run, and no other leaf
-// changes the host: a later leaf may still bring what the monitor asks for.
-func (g *healthGuard) countsInLeaf(c plan.Check) bool {
+// canFailLeaf reports whether a failure of the check fails its leaf. A monitor does so only if it passed before the run
+// and no other leaf changes the host, because a later leaf might still make it pass.
+func (g *healthGuard) canFailLeaf(c plan.Check) bool {
 	if !checks.IsMonitor(c.Glyph) {
 		return true
 	}
-	return g.onWorse() != ignoreWorse && g.isSoleLeaf(c.Leaf) &&
-		slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.is(c.Glyph) })
+	return g.onWorse() != ignoreWorse && g.isOnlyChangingLeaf(c.Leaf) &&
+		slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.equals(c.Glyph) })
 }
 
-// runCheck makes a check, as often as the leaf's policy allows. Only its first attempt runs while units are watched:
-// a service may need that time to answer, and its own failure says more than the check's.
+// runCheck runs a check, with retries. After a failed attempt it waits for the leaf's units first: a service may need
+// that time to answer, and a unit's error is more helpful than the check's.
 func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) error {
 	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
-		if err := x.awaitStarted(ctx, leaf); err != nil {
+		if err := x.awaitUnits(ctx, leaf); err != nil {
 			return err
 		}
 	}
 	text := checks.Text(c.Glyph)
 	x.events.emit(Event{Type: "checking", Leaf: leaf, Message: text})
-	defer x.events.begin(Activity{Leaf: leaf, What: "check " + text})()
+	defer x.events.beginActivity(Activity{Leaf: leaf, What: "check " + text})()
 	var unitErr error
 	err := x.retry(ctx, leaf, "", func() error {
-		err := checks.Run(ctx, x.w, c.Glyph)
+		err := checks.Run(ctx, x.world, c.Glyph)
 		if err == nil {
-			x.guard.answers.passed = append(x.guard.answers.passed, c.Glyph)
+			x.guard.cached.passed = append(x.guard.cached.passed, c.Glyph)
 			return nil
 		}
-		if !x.w.Started.Empty() {
-			err = &earlyError{err}
+		if !x.world.Started.Empty() {
+			err = &notReadyError{err}
 		}
-		if unitErr = x.awaitStarted(ctx, leaf); unitErr != nil {
+		if unitErr = x.awaitUnits(ctx, leaf); unitErr != nil {
 			return nil // no further attempt
 		}
 		return err
@@ -79,7 +79,7 @@ func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) erro
 	return cmp.Or(unitErr, err)
 }
 
-// An earlyError is the failure of a check while the leaf's units were still starting.
-type earlyError struct{ error }
+// A notReadyError is the failure of a check while the leaf's units were still starting.
+type notReadyError struct{ error }
 
-func (e *earlyError) Unwrap() error { return e.error }
+func (e *notReadyError) Unwrap() error { return e.error }

@@ -11,49 +11,49 @@ import (
 	"golem/state"
 )
 
-// commit makes the run a revision, with every leaf's outcome, partial ones too.
+// commitRevision journals the run as a revision with the outcome of every leaf, even if some failed.
 func (e *engine) commitRevision() error {
-	e.reportNotUndone()
-	e.reportLacking()
-	if !e.record.begun {
+	e.reportFailedUndos()
+	e.reportExcluded()
+	if !e.record.hasBegun {
 		// Every leaf failed, or was not reached, before the first intent.
 		e.report.finish(e.plan.Revision, e.Now())
-		if len(e.ownNotUndone()) > 0 {
-			return nil // it is told as a leaf that is not whole
+		if len(e.ownFailedUndos()) > 0 {
+			return nil // the report already shows the leaf's incomplete undo
 		}
-		e.report.untouched = e.report.Recovered == nil
+		e.report.wroteNothing = e.report.Recovered == nil
 		return e.report.firstFailure()
 	}
-	rev := &state.Revision{Lineage: e.Lineage, Run: e.record.Run, Outcome: e.report.outcome(), Leaves: e.report.outcomes(), Counts: e.report.upgradeCounts()}
-	rules, err := e.rules()
+	rev := &state.Revision{Lineage: e.Lineage, Run: e.record.Run, Outcome: e.report.outcome(), Leaves: e.report.leafOutcomes(), Counts: e.report.upgradeCounts()}
+	settings, err := e.settingsAfterRun()
 	if err != nil {
 		return err
 	}
-	unsettled := map[string]bool{}
+	failed := map[string]bool{}
 	for _, leaf := range rev.Leaves {
 		if leaf.Outcome != Settled {
-			unsettled[leaf.Leaf] = true
+			failed[leaf.Leaf] = true
 		}
 	}
-	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision+1, unsettled)
+	checks, hasNewChecks, err := encodeChecks(e.Journal, e.plan, e.plan.Revision+1, failed)
 	if err != nil {
 		return err
 	}
-	if hasNewChecks && !e.guard.returnsAsWorse() {
+	if hasNewChecks && !e.guard.requiresRollback() {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
 	}
-	if err := e.noteBars(); err != nil {
+	if err := e.updateFailureLog(); err != nil {
 		return err
 	}
 	e.writer.enqueueFirst(func(tx *state.Tx) error { return tx.WillCommit(&e.record.Run) })
-	err = e.writer.do(func(tx *state.Tx) error {
+	err = e.writer.commit(func(tx *state.Tx) error {
 		if err := errors.Join(e.writeUpdates(tx), e.record.journalPending(tx)); err != nil {
 			return err
 		}
-		if err := commitInForce(tx, rev, rules, e.plan.Order(e.report.staysAsItWas)); err != nil || !e.guard.returnsAsWorse() {
+		if err := commitManaged(tx, rev, settings, e.plan.Order(e.report.keepsOldVersion)); err != nil || !e.guard.requiresRollback() {
 			return err
 		}
-		return journalWorseRun(tx, rev, e.report.Worse)
+		return scheduleRollback(tx, rev, e.report.Worse)
 	})
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (e *engine) commitRevision() error {
 	e.report.Reboot = facts.WantsReboot(e.Host)
 	e.report.finish(rev.Number, e.Now())
 	for _, leaf := range e.report.Leaves {
-		if !leaf.ended {
+		if !leaf.hasEnded {
 			e.events.leafEnded(leaf)
 		}
 	}
@@ -76,10 +76,10 @@ func (e *engine) finishEmptyPlan() error {
 		}
 	}
 	if e.allBlocked {
-		e.reportLacking()
-		e.report.Outcome = partial
-	} else if len(e.lacking) > 0 {
-		e.reportLacking()
+		e.reportExcluded()
+		e.report.Outcome = outcomePartial
+	} else if len(e.excluded) > 0 {
+		e.reportExcluded()
 		e.report.Outcome = e.report.outcome()
 	}
 	return nil
@@ -91,7 +91,7 @@ func (e *engine) journalUpdates() error {
 	if err := e.journalMovedDirs(); err != nil {
 		return err
 	}
-	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision, nil)
+	checks, hasNewChecks, err := encodeChecks(e.Journal, e.plan, e.plan.Revision, nil)
 	hasUpdates := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
 	if err != nil || !hasUpdates {
 		return err
@@ -102,26 +102,26 @@ func (e *engine) journalUpdates() error {
 	if order != nil { // a later undo depends on the order
 		e.writer.enqueue(func(tx *state.Tx) error { return tx.SetOrder(e.Lineage, order) })
 	}
-	return e.writer.commitQueued(e.writeUpdates)
+	return e.writer.commitWithoutSync(e.writeUpdates)
 }
 
-// staysAsItWas reports whether a key is in force as before the run, since its leaf failed.
-func (r *Report) staysAsItWas(key scrolls.Key, leaf string) bool {
-	l := r.at[leaf]
+// keepsOldVersion reports whether a key keeps its version from before the run, because its leaf failed.
+func (r *Report) keepsOldVersion(key scrolls.Key, leaf string) bool {
+	l := r.leafByPath[leaf]
 	if l == nil || l.Outcome != Kept {
 		return l != nil && l.Outcome != Settled
 	}
 	return l.byKey[key] != nil && l.byKey[key].Outcome != Applied
 }
 
-// journalOrder journals the order of the keys as far as the run has got, if steps put a glyph in force whose undo depends on it.
-// The run may die before its commit, and the steps stay.
+// journalOrder journals the current order of the keys, if the steps applied a glyph whose undo depends on that order.
+// This cannot wait for the revision, because the steps stay applied if the run crashes before it.
 func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
 	for _, s := range done {
 		for _, part := range s.Glyphs {
 			if part.New != nil && reconcilers.UndoNeeds(part.New) {
 				return tx.SetOrder(x.record.Lineage, x.plan.Order(func(key scrolls.Key, leaf string) bool {
-					return x.report.at[leaf] == nil || x.report.staysAsItWas(key, leaf)
+					return x.report.leafByPath[leaf] == nil || x.report.keepsOldVersion(key, leaf)
 				}))
 			}
 		}
@@ -129,13 +129,13 @@ func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
 	return nil
 }
 
-// rules are the policy, the checks and the needs of leaves, by path: what a revision declares beside glyphs.
-type rules map[string]state.Declared
+// leafSettings maps the path of each leaf to its policy, checks and needs.
+type leafSettings map[string]state.Declared
 
-// rules are those that hold after the run. A leaf has the scroll's if it settled, and keeps the earlier ones
-// if it did not, or if the run left out something of it.
-func (e *engine) rules() (rules, error) {
-	all := rules{}
+// settingsAfterRun returns the leaf settings for the new revision. A leaf gets the scroll's settings if it succeeded.
+// It keeps its earlier ones if it failed, or if the run excluded part of it.
+func (e *engine) settingsAfterRun() (leafSettings, error) {
+	all := leafSettings{}
 	for _, leaf := range e.plan.Leaves {
 		if leaf.Gone {
 			continue
@@ -147,20 +147,20 @@ func (e *engine) rules() (rules, error) {
 		all[leaf.Path] = d
 	}
 	if e.report.outcome() == Settled && e.plan.LeftOut == nil {
-		return all, nil // nothing earlier is left
+		return all, nil // no earlier settings survive
 	}
-	before, err := rulesAt(e.Journal, e.Lineage, e.plan.Revision)
+	before, err := readLeafSettings(e.Journal, e.Lineage, e.plan.Revision)
 	for leaf, was := range before {
-		if l := e.report.at[leaf]; l == nil || l.Outcome != Settled || !e.plan.Whole(leaf) {
+		if l := e.report.leafByPath[leaf]; l == nil || l.Outcome != Settled || !e.plan.Whole(leaf) {
 			all[leaf] = was
 		}
 	}
 	return all, err
 }
 
-// rulesAt are the rules that a revision declares; none for revision 0.
-func rulesAt(h history, lineage string, revision int) (rules, error) {
-	all := rules{}
+// readLeafSettings returns the leaf settings of a revision. Revision 0 has none.
+func readLeafSettings(h history, lineage string, revision int) (leafSettings, error) {
+	all := leafSettings{}
 	if revision == 0 {
 		return all, nil
 	}
@@ -176,20 +176,20 @@ func rulesAt(h history, lineage string, revision int) (rules, error) {
 	return all, nil
 }
 
-// commitInForce commits a revision that declares what is in force in its lineage, leaf by leaf in an order of
-// keys. What is not in that stands last in its leaf, in the order of application.
-func commitInForce(tx *state.Tx, rev *state.Revision, rules rules, order []scrolls.Key) error {
+// commitManaged commits a revision that declares all managed glyphs of its lineage, grouped by leaf and sorted by
+// order. Keys that order lacks come last in their leaf.
+func commitManaged(tx *state.Tx, rev *state.Revision, settings leafSettings, order []scrolls.Key) error {
 	applied, err := tx.InForce(rev.Lineage)
 	if err != nil {
 		return err
 	}
-	applied = bySlots(applied)
+	applied = expandSharedKeys(applied)
 	keys, leafAt := make([]scrolls.Key, len(applied)), map[string]int{}
-	for i, a := range sortInForce(applied, order) {
+	for i, a := range sortByKeyOrder(applied, order) {
 		keys[i] = a.Key
 		at, listed := leafAt[a.Leaf]
 		if !listed {
-			declared := rules[a.Leaf]
+			declared := settings[a.Leaf]
 			declared.Leaf, at = a.Leaf, len(rev.Declared)
 			rev.Declared, leafAt[a.Leaf] = append(rev.Declared, declared), at
 		}
@@ -202,8 +202,8 @@ func commitInForce(tx *state.Tx, rev *state.Revision, rules rules, order []scrol
 	return tx.Commit(rev)
 }
 
-// bySlots returns what is in force with each shared key once for each leaf that holds it, under its slot.
-func bySlots(applied []state.InForce) []state.InForce {
+// expandSharedKeys replaces each shared key by one entry for each leaf that declares it. See state.Slot.
+func expandSharedKeys(applied []state.InForce) []state.InForce {
 	if !slices.ContainsFunc(applied, func(a state.InForce) bool { return a.Glyph.Shares != nil }) {
 		return applied
 	}
@@ -221,8 +221,8 @@ func bySlots(applied []state.InForce) []state.InForce {
 	return all
 }
 
-// sortLeaves puts each leaf behind what its last command may need. A run of a part can leave the glyphs of leaves mixed in the
-// order of keys, and a rollback applies them leaf by leaf.
+// sortLeaves sorts each leaf after the glyphs that its last command may need. A partial run can interleave the keys of
+// different leaves, but a rollback applies whole leaves.
 func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 	if !slices.ContainsFunc(leaves, func(d state.Declared) bool { return slices.ContainsFunc(d.Glyphs, reconcilers.UndoNeeds) }) {
 		return
@@ -238,13 +238,14 @@ func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 				g = later
 			}
 		}
-		return max(places[g.Key], places[state.Slot(g.Key, d.Leaf)]) // it has one of the two
+		return max(places[g.Key], places[state.Slot(g.Key, d.Leaf)]) // only one of the two keys is in the map
 	}
 	slices.SortStableFunc(leaves, func(a, b state.Declared) int { return place(a) - place(b) })
 }
 
-// sortInForce returns glyphs in an order of keys, and behind them those that it lacks, as they stand.
-func sortInForce(applied []state.InForce, order []scrolls.Key) []*state.InForce {
+// sortByKeyOrder sorts glyphs by the position of their key in order. Glyphs without a position come last, in their
+// present order.
+func sortByKeyOrder(applied []state.InForce, order []scrolls.Key) []*state.InForce {
 	places := make(map[scrolls.Key]int, len(order))
 	for i, key := range order {
 		places[key] = i
@@ -253,7 +254,7 @@ func sortInForce(applied []state.InForce, order []scrolls.Key) []*state.InForce 
 	for i := range applied {
 		a := &applied[i]
 		at, placed := places[a.Key]
-		if key := state.KeyOfSlot(a.Key); !placed && key != a.Key { // it has been shared since
+		if key := state.KeyOfSlot(a.Key); !placed && key != a.Key { // the key became shared after the order was stored
 			at, placed = places[key]
 		} else if !placed {
 			at, placed = places[state.Slot(key, a.Leaf)]
@@ -267,12 +268,12 @@ func sortInForce(applied []state.InForce, order []scrolls.Key) []*state.InForce 
 	return slices.DeleteFunc(sorted, func(a *state.InForce) bool { return a == nil })
 }
 
-// commitUnder is commitInForce in the order that the journal has, under the rules of an earlier revision.
-func commitUnder(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
-	rules, err1 := rulesAt(j, rev.Lineage, earlier)
+// commitWithOldSettings calls commitManaged with the journal's key order and the leaf settings of an earlier revision.
+func commitWithOldSettings(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
+	settings, err1 := readLeafSettings(j, rev.Lineage, earlier)
 	order, err2 := tx.Order(rev.Lineage)
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	return commitInForce(tx, rev, rules, order)
+	return commitManaged(tx, rev, settings, order)
 }

@@ -16,17 +16,18 @@ import (
 	"golem/state"
 )
 
-// Confirm says that a run is undone unless somebody confirms it in time (--confirm-within).
+// Confirm configures --confirm-within: the run is rolled back unless somebody confirms it in time.
 type Confirm struct {
-	Within  time.Duration // counts from the run's end
-	Program string        // this golem, of which the journal keeps a copy
-	Args    []string      // what the copy is to do
+	Within  time.Duration // measured from the end of the run
+	Program string        // the path of this binary, which is copied next to the journal
+	Args    []string      // the arguments that make the copy roll the run back
 }
 
-// arm has systemd undo the run unless it is confirmed. That is in place before the run's first change.
-func (e *engine) arm(ctx context.Context) error {
+// armRollback cancels an earlier run's unfinished reboot, whose checks must not judge this run. With --confirm-within
+// it then installs the systemd units that roll this run back. They must exist before the first change.
+func (e *engine) armRollback(ctx context.Context) error {
 	c := e.Confirm
-	if err := dropReboot(ctx, e.Options); err != nil || c == nil {
+	if err := cancelAbandonedReboot(ctx, e.Options); err != nil || c == nil {
 		return err
 	}
 	program, err := e.Journal.Pin(c.Program)
@@ -35,7 +36,7 @@ func (e *engine) arm(ctx context.Context) error {
 	}
 	armed := &plan.Pending{
 		Lineage: e.Lineage, Command: e.Run.Command, Revision: e.plan.Revision + 1,
-		Unit: pendingUnit(e.Journal.Path()), Within: c.Within,
+		Unit: rollbackUnitName(e.Journal.Path()), Within: c.Within,
 	}
 	err = checks.Arm(ctx, e.Host, checks.Rollback{
 		Name: armed.Unit, Argv: append([]string{program}, c.Args...),
@@ -44,20 +45,21 @@ func (e *engine) arm(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, checks.Disarm(context.WithoutCancel(ctx), e.Host, armed.Unit, true), e.Journal.Unpin())
 	}
-	e.record.armed = armed
+	e.record.pendingRollback = armed
 	e.events.emit(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless you confirm within %s", plan.Lasting(c.Within))})
 	return nil
 }
 
-// pendingUnit names the units that undo a run of a journal. Each journal has its own.
-func pendingUnit(journal string) string {
+// rollbackUnitName returns the name of the systemd units that roll back an unconfirmed run. Each journal has its own.
+func rollbackUnitName(journal string) string {
 	sum := sha256.Sum256([]byte(journal))
 	return "golem-return-" + hex.EncodeToString(sum[:4])
 }
 
-// disarmIdle disarms a run of which nothing stands. Of any other, the report says that it waits.
-func (e *engine) disarmIdle(ctx context.Context) error {
-	if e.record.armed == nil {
+// disarmIfUnchanged cancels the rollback of --confirm-within if the run left no change applied. Otherwise it adds the
+// deadline to the report.
+func (e *engine) disarmIfUnchanged(ctx context.Context) error {
+	if e.record.pendingRollback == nil {
 		return nil
 	}
 	snap, err := e.Journal.Snapshot()
@@ -65,14 +67,14 @@ func (e *engine) disarmIdle(ctx context.Context) error {
 		return err
 	}
 	if snap.Pending != nil {
-		e.report.Pending = e.record.armed.JSON()
+		e.report.Pending = e.record.pendingRollback.JSON()
 		return nil
 	}
-	return disarm(context.WithoutCancel(ctx), e.Journal, e.Host, e.record.armed.Unit, true)
+	return removeRollbackUnit(context.WithoutCancel(ctx), e.Journal, e.Host, e.record.pendingRollback.Unit, true)
 }
 
-// disarmLeftover removes what a confirmation, a return or a reboot that died has left behind.
-func disarmLeftover(ctx context.Context, j *state.Journal, h *host.Host) error {
+// removeStaleUnits removes the rollback units that a crashed confirmation, rollback or reboot left behind.
+func removeStaleUnits(ctx context.Context, j *state.Journal, h *host.Host) error {
 	if !j.Pinned() || checks.CanRollBack(h) != nil {
 		return nil
 	}
@@ -85,15 +87,15 @@ func disarmLeftover(ctx context.Context, j *state.Journal, h *host.Host) error {
 		return err
 	}
 	if len(reboots) > 0 {
-		if err := checks.Disarm(ctx, h, rebootUnit(j.Path()), true); err != nil {
+		if err := checks.Disarm(ctx, h, rebootUnitName(j.Path()), true); err != nil {
 			return err
 		}
 	}
-	return disarm(ctx, j, h, pendingUnit(j.Path()), true)
+	return removeRollbackUnit(ctx, j, h, rollbackUnitName(j.Path()), true)
 }
 
-// disarm removes what would undo a run. waiting is that of checks.Disarm.
-func disarm(ctx context.Context, j *state.Journal, h *host.Host, unit string, waiting bool) error {
+// removeRollbackUnit removes a rollback unit, and the copy of golem that it runs. waiting is passed to checks.Disarm.
+func removeRollbackUnit(ctx context.Context, j *state.Journal, h *host.Host, unit string, waiting bool) error {
 	if err := checks.Disarm(ctx, h, unit, waiting); err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func setPending(tx *state.Tx, run int64, p *plan.Pending) error {
 	return tx.SetPending(&state.Pending{Run: run, Body: body})
 }
 
-// readPending reads the journal, and the run that waits to be confirmed; nil for none.
+// readPending returns a snapshot of the journal, and the run that awaits confirmation or rollback, if any.
 func readPending(j *state.Journal) (*state.Snapshot, *plan.Pending, error) {
 	snap, err := j.Snapshot()
 	if err != nil {
@@ -125,7 +127,7 @@ func readPending(j *state.Journal) (*state.Snapshot, *plan.Pending, error) {
 	return snap, p, err
 }
 
-// timeLeft is how long a run still waits to be confirmed. After a reboot it does not.
+// timeLeft returns the time left to confirm a run. A reboot ends that time.
 func timeLeft(p *plan.Pending, h *host.Host) time.Duration {
 	if p == nil || p.Worse || p.Boot != h.BootID() {
 		return 0
@@ -133,20 +135,20 @@ func timeLeft(p *plan.Pending, h *host.Host) time.Duration {
 	return max(p.Due-checks.Uptime(h), 0)
 }
 
-// A PendingError says that another run waits to be confirmed.
+// A PendingError means that an earlier run still awaits confirmation.
 type PendingError struct{ Pending *plan.Pending }
 
 func (e *PendingError) Error() string {
 	return "not applied: " + e.Pending.Sentence()
 }
 
-// Hint says what ends the wait.
+// Hint names the commands that end the wait.
 func (*PendingError) Hint() string {
 	return "golem confirm keeps it; golem recover --unconfirmed rolls it back now"
 }
 
-// checkPending refuses while a run waits to be confirmed, even if its time is over.
-func checkPending(snap *state.Snapshot) error {
+// checkNonePending returns a PendingError if a run awaits confirmation, even after its deadline.
+func checkNonePending(snap *state.Snapshot) error {
 	p, err := plan.ReadPending(snap.Pending)
 	if err != nil || p == nil {
 		return err
@@ -154,41 +156,42 @@ func checkPending(snap *state.Snapshot) error {
 	return &PendingError{p}
 }
 
-// A ReturnedError says that a scroll was undone because nobody confirmed it, or because a check failed after its reboot.
+// A ReturnedError refuses a scroll that was rolled back before, because nobody confirmed it or a check failed after its
+// reboot.
 type ReturnedError struct{ Revision *state.Revision }
 
 func (e *ReturnedError) Error() string {
 	why := "nobody confirmed it"
-	if causeOfReturn(e.Revision) == failedAfterReboot {
+	if causeOfAutoRollback(e.Revision) == causeFailedAfterReboot {
 		why = "a check failed after the reboot"
 	}
 	return fmt.Sprintf("not applied: this same scroll was rolled back at %s, because %s (%s@%d)",
-		clockText(e.Revision.At), why, e.Revision.Lineage, e.Revision.Number)
+		formatTime(e.Revision.At), why, e.Revision.Lineage, e.Revision.Number)
 }
 
-// Hint says how it is applied all the same.
+// Hint explains how to apply the scroll anyway.
 func (e *ReturnedError) Hint() string {
-	if causeOfReturn(e.Revision) == failedAfterReboot {
+	if causeOfAutoRollback(e.Revision) == causeFailedAfterReboot {
 		return "golem history shows what failed; change the scroll, approve it at a terminal, or add --again"
 	}
 	return "change the scroll, approve it at a terminal, or apply it with --again or --confirm-within"
 }
 
-// ErrNothingPending says that no run waits to be confirmed.
+// ErrNothingPending is returned when no run awaits confirmation.
 var ErrNothingPending = errors.New("no run is waiting for confirmation")
 
 // A Confirmed is a run that somebody confirmed.
 type Confirmed struct {
 	Lineage  string `json:"lineage"`
 	Revision int    `json:"revision"`
-	// Recovered is set if the run had been interrupted. What was in flight is undone; the rest stays.
+	// Recovered is set if the run had been interrupted. Its unfinished leaf was undone.
 	Recovered *Recovered `json:"recovered"`
-	// Part is the revision that says what is left, if a part had been undone already; 0: all stays.
+	// Part is the revision that records the remainder, if part of the run was already undone. Otherwise it is 0.
 	Part int `json:"part,omitempty"`
 }
 
-// ConfirmRun keeps the run that waits to be confirmed, and removes what would have undone it. If a Return
-// that could not come to its end has undone a part, a revision says what is left.
+// ConfirmRun keeps the run that awaits confirmation, and cancels its rollback. If an unfinished rollback has already
+// undone part of the run, a new revision records the remainder.
 func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	recovered, err := newRecoverer(o, newEmitter(o)).recover(ctx)
 	if err != nil {
@@ -208,8 +211,8 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	undone := slices.DeleteFunc(steps, func(s *state.Step) bool {
 		return s.Status != state.Reversed || decodeCause(s.Detail) != causeOfPending(p)
 	})
-	rev := &state.Revision{Lineage: p.Lineage, Outcome: partial, Leaves: listReturned(undone, p)}
-	// From this commit on, nothing undoes the run: a return that begins later finds nothing that waits.
+	rev := &state.Revision{Lineage: p.Lineage, Outcome: outcomePartial, Leaves: rolledBackLeaves(undone, p)}
+	// After this commit the run is safe: a rollback that starts later finds nothing pending.
 	err = o.Journal.Do(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil || len(undone) == 0 {
 			return err
@@ -219,10 +222,10 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 			return err
 		}
 		rev.Run = o.Run
-		return commitUnder(tx, o.Journal, rev, p.Revision)
+		return commitWithOldSettings(tx, o.Journal, rev, p.Revision)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(disarm(ctx, o.Journal, o.Host, p.Unit, true), clearStepLogs(o.Journal, o.Host))
+	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(removeRollbackUnit(ctx, o.Journal, o.Host, p.Unit, true), clearStepLogs(o.Journal, o.Host))
 }

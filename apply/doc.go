@@ -1,41 +1,53 @@
-// Package apply carries out a plan, and undoes what fails.
+// Package apply carries out a plan, and undoes the parts that fail.
 //
-// Package commands calls it, with the journal open for writing:
+// # Where to start
 //
-//   - Run brings the host to a scroll, to an earlier revision, or to the empty scroll.
-//   - Recover settles a run that died. All others do that first, or refuse until it is done.
-//   - ConfirmRun keeps a run that was made with --confirm-within; Return undoes it.
-//   - A Rebooter reboots the host after a run, and has Return undo the run if a check of health.go fails then.
-//   - Adopt, Forget, Move, Rename and Prune change only the journal.
+// [Run] in apply.go lists the phases of one apply: recover, plan, approve, check, execute, check, commit.
 //
-// # The way of a run
+//   - A plan is approved in engine.approve (apply.go), which calls Options.Approve.
+//   - A leaf is applied in executor.runLeaf (leaf.go), one batch at a time (batch.go).
+//   - A failed leaf is undone in executor.undoFailedLeaf (leaf_undo.go).
 //
-//   - apply.go makes the plan and has it approved. saved.go compares it with a saved one.
-//   - leaf.go goes through the leaves, batch by batch. prepare.go looks at the host again and
-//     journals the intents; staleness.go tells it whether somebody else changed the host. retry.go
-//     enacts a batch, as often as the leaf's policy allows.
-//   - trigger_queue.go has the pending triggers and checks. triggers.go fires a leaf's triggers, and
-//     check.go makes its checks.
-//   - undo.go undoes steps and journals the result: for a failed leaf (failure.go, brought.go), a run
-//     that died (recover.go), and a whole run (return.go).
-//   - guard.go looks at the host's health (health.go) before the first change and at the end. baseline.go
-//     keeps the first look for a recovery, an automatic rollback or a reboot.
-//   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
+// Four types share the work:
 //
-// # What always holds
+//   - The engine (apply.go) runs the phases, and commits the revision (commit.go).
+//   - The recoverer (recover.go) undoes a run that crashed, was not confirmed, or broke a check (auto_rollback.go).
+//   - The planner (planner.go) makes the plan, without changes that were rolled back before (norepeat.go).
+//   - The executor (executor.go) applies the leaves, fires their triggers, and runs their checks.
 //
-//   - The journal is ahead of the host. What a step will do, and all that its undo needs, is on disk
-//     before the host is touched. So golem may be killed at any moment, in a recovery too.
-//   - A leaf fails alone, and is undone whole unless its policy says on_exhaust = "keep".
-//   - Nothing is done that nobody approved: if the host changed since the plan, the leaf fails.
-//   - The engine imports no kind: it reaches them through port.Reconciler and the hooks in port. It
-//     names four sorts. Paths sync themselves, and may skip the second look. For paths, packages and
-//     units, approved.go knows what a removal takes away. A rollback reads the later steps of units,
-//     a user's too.
+// The other entry points are [Recover]; [ConfirmRun] and [Return] for --confirm-within; [Rebooter] for --reboot; and
+// [Adopt], [Forget], [Move], [Rename] and [Prune], which edit the journal.
+//
+// # Terms
+//
+// A glyph is one declared resource, and a leaf is a group of glyphs that succeeds or fails as a unit. A lineage is the
+// history of one scroll name. A turn is one leaf's change to one resource, and a step is the journal's record of a
+// turn. A by-product is something that golem added without a declaration, like a parent directory. The ledger lists
+// by-products, and the cleanup (plan.WaveLeaf) removes unneeded ones after the last leaf.
+//
+// # Crash safety
+//
+// Every batch goes through the same sequence:
+//
+//  1. Its turns are computed again. If somebody else changed a resource since the plan, the leaf fails.
+//  2. One transaction saves the data that would be lost, each step's intent, and the triggers that the steps request.
+//  3. The reconciler changes the host.
+//  4. At the end of the leaf the host is synced, and one transaction marks the steps as done.
+//
+// So golem may be killed at any moment, even during a recovery: an unfinished step holds everything that its undo
+// needs, and undoing it twice is harmless. A requested trigger stays in the journal until it has run.
+//
+// # Undoing
+//
+// A failed leaf, a recovery and an automatic rollback all use undoer.undoSteps (undo.go), which needs no scroll and no
+// plan. They then fire the steps' triggers again, so that services read the restored files. If an undo fails, every
+// later run retries it (ADR 0014). In contrast, "golem rollback" is an ordinary run, with a scroll that is rebuilt from
+// an earlier revision (rollback.go).
+//
+// This package imports no kind of resource. It uses port.Reconciler and the optional interfaces in package port.
 //
 // # Tests
 //
-// The tests named TestLaw… draw scrolls and hosts at random and compare the host with what it was.
-// crash_test.go kills a run at every call, and law_failures_test.go has every call fail.
-// Tests of one kind stand in its folder. All of them use package reconcilers/suite/applytest.
+// The TestLaw… tests generate random scrolls and hosts, and compare each host with its original state. crash_test.go
+// kills a run at every call, and law_failures_test.go makes every call fail. They use reconcilers/suite/applytest.
 package apply

@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// An Event is one thing that happened, as apply --json prints it: one a line.
+// An Event reports progress during a run. apply --json prints one on each line.
 type Event struct {
 	Type      string        `json:"type"`
 	Seq       int           `json:"seq"`
@@ -21,21 +21,21 @@ type Event struct {
 	Key       string        `json:"key"`
 	Op        string        `json:"op,omitempty"`
 	Outcome   state.Outcome `json:"outcome,omitempty"`
-	Unchanged bool          `json:"unchanged,omitempty"` // of enacted: only the journal took note
-	Glyphs    int           `json:"glyphs,omitempty"`    // of leaf_started and enacting: how many
-	Attempt   int           `json:"attempt,omitempty"`   // of retrying: the one that failed, from 1
-	Delay     float64       `json:"delay,omitempty"`     // of retrying: seconds until the next one
-	Elapsed   float64       `json:"elapsed,omitempty"`   // of alive: seconds so far
+	Unchanged bool          `json:"unchanged,omitempty"` // for "enacted": only the journal changed
+	Glyphs    int           `json:"glyphs,omitempty"`    // for "leaf_started" and "enacting": the number of glyphs
+	Attempt   int           `json:"attempt,omitempty"`   // for "retrying": the failed attempt, from 1
+	Delay     float64       `json:"delay,omitempty"`     // for "retrying": seconds until the next attempt
+	Elapsed   float64       `json:"elapsed,omitempty"`   // for "alive": seconds since the activity began
 	Message   string        `json:"message,omitempty"`
-	Cause     string        `json:"cause,omitempty"` // of retrying and failed, in short
-	// UndoComplete is false in the leaf_ended of a leaf whose undo is not whole.
+	Cause     string        `json:"cause,omitempty"` // for "retrying" and "failed": the error in brief
+	// UndoComplete is false in a "leaf_ended" event if the leaf's undo is incomplete.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
-	// What follows is for people: of enacted what happened to the thing, and of retrying and failed what a log says about it.
+	// Did is the verb to show for "enacted". Why is the log line that explains "retrying" or "failed".
 	Did plan.Verb `json:"-"`
 	Why string    `json:"-"`
-	// Early says of retrying that a check came before its service was ready, which is no fault.
+	// Early is true for "retrying" if a check merely ran before its service was ready.
 	Early bool `json:"-"`
-	// More says that another event follows at once, so that both can be written together.
+	// More is true if another event follows immediately, so that both can be written together.
 	More bool `json:"-"`
 }
 
@@ -56,7 +56,7 @@ func newEmitter(o Options) *emitter { return &emitter{host: o.Host, now: o.clock
 func (e *emitter) emit(ev Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.wait(firstSign)
+	e.delayHeartbeat(firstHeartbeatDelay)
 	if e.listener == nil {
 		return
 	}
@@ -69,27 +69,27 @@ func (e *emitter) emit(ev Event) {
 
 // leafFailed adds a leaf's error to the report, and emits it.
 func (e *emitter) leafFailed(r *Report, leaf string, err error) {
-	r.fail(leaf, err)
+	r.addFailure(leaf, err)
 	cause, _ := diagnose(err)
-	e.emit(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: message(err), Cause: cause, Why: logged(err)})
+	e.emit(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: errorMessage(err), Cause: cause, Why: logCause(err)})
 }
 
 // leafEnded marks a leaf as ended, and emits its outcome. Call it only after the outcome is journaled.
 func (e *emitter) leafEnded(l *LeafReport) {
-	l.ended = true
-	e.emit(Event{Type: "leaf_ended", Leaf: l.Leaf, Outcome: l.Outcome, UndoComplete: l.stored(l.Outcome).UndoComplete})
+	l.hasEnded = true
+	e.emit(Event{Type: "leaf_ended", Leaf: l.Leaf, Outcome: l.Outcome, UndoComplete: l.toJournal(l.Outcome).UndoComplete})
 }
 
-// reportEnacted reports and tells the glyphs of turns that are done on the host.
-func (x *executor) reportEnacted(leaf string, turns []*port.Turn) {
+// reportApplied marks the glyphs of finished turns as applied, and emits an event for each.
+func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 	more := countGlyphs(turns)
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
-			left.Name, left.Reason = x.w.Host.Secrets.Redact(left.Name), x.w.Host.Secrets.Redact(left.Reason)
-			x.report.obstacles[*left] = x.w.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
+			left.Name, left.Reason = x.world.Host.Secrets.Redact(left.Name), x.world.Host.Secrets.Redact(left.Reason)
+			x.report.obstacles[*left] = x.world.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
 			x.report.Remains = append(x.report.Remains, *left)
 		}
-		for _, c := range t.Changes { // the plan may have named two outcomes of a removal
+		for _, c := range t.Changes { // the plan may have left open how a removal ends
 			if c.Op != state.Remove || c.Verb == "" {
 				continue
 			}
@@ -98,22 +98,22 @@ func (x *executor) reportEnacted(leaf string, turns []*port.Turn) {
 			}
 		}
 		if t.Reboot != "" {
-			x.report.rebootFor = append(x.report.rebootFor, x.w.Host.Secrets.Redact(t.Reboot))
+			x.report.rebootReasons = append(x.report.rebootReasons, x.world.Host.Secrets.Redact(t.Reboot))
 		}
 		for _, left := range t.Remains {
-			name, why := x.w.Host.Secrets.Redact(host.Quoted(left.Name)), x.w.Host.Secrets.Redact(left.Why)
+			name, why := x.world.Host.Secrets.Redact(host.Quoted(left.Name)), x.world.Host.Secrets.Redact(left.Why)
 			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(x.report.Remains, remains) {
-				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may both leave it
+				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may report the same path
 			}
 		}
 		for _, part := range reconcilers.PartsOf(t.Step) {
-			x.report.mark(leaf, part, Applied)
+			x.report.setGlyphOutcome(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
 			if g := x.report.glyph(leaf, part.Key); g != nil {
 				left, isPath := host.NodeIn(t.Leaves)
 				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
 				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
-				g.asPlanned = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
+				g.doneByEarlierStep = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
 				ev.Did = g.Did()
 			}
 			more--
@@ -123,26 +123,26 @@ func (x *executor) reportEnacted(leaf string, turns []*port.Turn) {
 	}
 }
 
-// reportBroken reports how far a batch came that will be undone: to the turn that failed, or to its end if
-// all of it is one transaction.
-func (r *Report) reportBroken(leaf string, turns []*port.Turn, failed int, err error) {
+// markFailedBatch marks the glyphs of a batch that is about to be undone: those up to the failed turn, or all if the
+// batch is one transaction.
+func (r *Report) markFailedBatch(leaf string, turns []*port.Turn, failed int, err error) {
 	if turns[0].BatchPlan == nil {
 		turns = turns[:failed+1]
 	}
 	for i, t := range turns {
 		for _, part := range reconcilers.PartsOf(t.Step) {
 			outcome := RolledBack
-			if i == failed && part.Key == culprit(t, err) && !Interrupted(err) {
+			if i == failed && part.Key == failedKeyInTurn(t, err) && !Interrupted(err) {
 				outcome = Failed
 			}
-			r.mark(leaf, part, outcome)
+			r.setGlyphOutcome(leaf, part, outcome)
 		}
 	}
 }
 
-// ended tells how a leaf ended, once that is on disk.
-func (x *executor) ended(leaf string, outcome state.Outcome) {
+// endLeaf reports a leaf's outcome. The leaf's steps must be journaled first.
+func (x *executor) endLeaf(leaf string, outcome state.Outcome) {
 	x.report.leaf(leaf).Outcome = outcome
-	x.staleness.leafEnded(outcome)
+	x.changes.recordLeafOutcome(outcome)
 	x.events.leafEnded(x.report.leaf(leaf))
 }

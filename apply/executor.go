@@ -11,37 +11,37 @@ import (
 // An executor carries out an approved plan, leaf by leaf, and undoes each leaf that fails.
 type executor struct {
 	planResult
-	record    *runRecord
-	report    *Report
-	events    *emitter
-	guard     *healthGuard
-	store     *store
-	writer    *journalWriter
-	retrier   *retrier
-	undoer    undoer
-	triggers  *triggerQueue
-	paths     neededPaths
-	sharing   sharing
-	staleness staleness
-	watch     sharedWatch
+	record   *runRecord
+	report   *Report
+	events   *emitter
+	guard    *healthGuard
+	store    *store
+	writer   *journalWriter
+	retrier  *retrier
+	undoer   undoer
+	triggers *triggerQueue
+	paths    neededPaths
+	shared   sharedKeys
+	changes  changeTracker
+	watch    unitWatch
 
-	begunLeaves map[string]*begunLeaf // leaves that have run one part, and have another to come
-	blocked     map[string]string     // for each resource whose undo failed, by record key: the leaf that changed it
-	undoing     []*plan.Leaf          // the leaves that undo a command; computed on first use
-	mayRollBack bool                  // the whole run may be rolled back after its commit
-	isRefiring  bool                  // triggers are firing after the undo of their leaf
+	unfinishedLeaves  map[string]*leafProgress // leaves that have run one part, and have another to come
+	blockedResources  map[string]string        // for each resource whose undo failed, by record key: the leaf that changed it
+	commandUndoLeaves []*plan.Leaf             // the leaves that undo a command; computed on first use
+	mayRollBack       bool                     // the whole run may be rolled back after its commit
+	isRefiring        bool                     // triggers are firing after the undo of their leaf
 }
 
 func newExecutor(planned planResult, record *runRecord, report *Report, events *emitter, guard *healthGuard, store *store, writer *journalWriter) *executor {
 	retrier := &retrier{host: record.host, events: events, now: record.now}
 	x := &executor{
 		planResult: planned, record: record, report: report, events: events, guard: guard,
-		store: store, writer: writer, retrier: retrier, undoer: undoer{planned.w, store, writer, retrier},
+		store: store, writer: writer, retrier: retrier, undoer: undoer{planned.world, store, writer, retrier},
 		triggers: newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due, writer)),
-		paths:    neededPaths{plan: planned.plan, w: planned.w}, sharing: newSharing(), staleness: newStaleness(),
-		begunLeaves: map[string]*begunLeaf{}, blocked: map[string]string{},
+		paths:    neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
+		unfinishedLeaves: map[string]*leafProgress{}, blockedResources: map[string]string{},
 	}
-	x.w.Needed = x.paths.needed
+	x.world.Needed = x.paths.isNeeded
 	return x
 }
 
@@ -51,7 +51,7 @@ func (x *executor) run(ctx context.Context) error {
 	var active []*plan.Leaf
 	isActive := map[string]bool{}
 	for _, leaf := range x.plan.Leaves {
-		if acts(x.plan, leaf) || isActive[leaf.Path] {
+		if mustRun(x.plan, leaf) || isActive[leaf.Path] {
 			active, isActive[leaf.Path] = append(active, leaf), true
 		} else if !leaf.GoesOn {
 			x.report.leaf(leaf.Path).Outcome = Settled
@@ -62,35 +62,35 @@ func (x *executor) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := x.runLastWave(ctx); err != nil {
+	if err := x.runCleanup(ctx); err != nil {
 		return err
 	}
-	x.fireLate(ctx)
+	x.fireLateTriggers(ctx)
 	return nil
 }
 
 // runOrSkipLeaf runs a leaf, unless it has already failed, the run is interrupted, or a leaf that it needs has failed.
 func (x *executor) runOrSkipLeaf(ctx context.Context, leaf *plan.Leaf, isLast bool) error {
 	switch failedNeeds := x.report.failedNeeds(leaf.Needs); {
-	case x.report.leaf(leaf.Path).ended: // an earlier part failed
-	case ctx.Err() != nil && x.begunLeaves[leaf.Path] == nil:
-		x.ended(leaf.Path, Skipped)
+	case x.report.leaf(leaf.Path).hasEnded: // an earlier part failed
+	case ctx.Err() != nil && x.unfinishedLeaves[leaf.Path] == nil:
+		x.endLeaf(leaf.Path, Skipped)
 	case len(failedNeeds) > 0:
-		return x.leaveForNeeds(ctx, leaf, failedNeeds)
+		return x.skipForFailedNeeds(ctx, leaf, failedNeeds)
 	default:
-		return x.runLeaf(ctx, x.withShares(x.holdBack(leaf)), isLast)
+		return x.runLeaf(ctx, x.adjustSharedTurns(x.postponeRemovals(leaf)), isLast)
 	}
-	x.paths.keepPaths(leaf.Turns)
+	x.paths.keep(leaf.Turns)
 	return nil
 }
 
-// blockNotUndone keeps the run off resources that wait for an undo.
-func (x *executor) blockNotUndone(notUndone undoFailures) {
+// blockFailedUndos keeps the run from changing resources that an earlier run failed to undo.
+func (x *executor) blockFailedUndos(notUndone undoFailures) {
 	for _, s := range notUndone.steps() {
 		for _, dir := range x.plan.MovedDirs {
 			s.Follow(dir)
 		}
-		x.blocked[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
+		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
 		x.paths.remaining = append(x.paths.remaining, port.ResourceName(s.Sort, s.Resource))
 	}
 }

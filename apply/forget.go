@@ -16,16 +16,15 @@ import (
 	"golem/state"
 )
 
-func unknownKey(verb string, key scrolls.Key) error {
+func unknownKeyError(verb string, key scrolls.Key) error {
 	return port.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key), "golem state list shows the keys that golem manages")
 }
 
-// Forget takes a key out of the journal and leaves the host as it is. From then on golem does not manage it.
-// With foundOnly the key stays in force, and only what golem found before it is forgotten: undeclaring the
-// key will then leave the host as it is.
+// Forget stops managing a key, without changing the host. With foundOnly, the key stays managed and only its original
+// state is forgotten, so removing it from the scroll later leaves the host unchanged.
 //
-// It is a run like any other in the journal, with a step that does nothing to the host. It also gives up what
-// earlier runs could not undo of the key. A by-product can be forgotten, too, by the name of its resource.
+// Forget is journaled as a run. It also abandons the key's failed undos. A by-product can be forgotten by the name of
+// its resource.
 func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*state.Revision, error) {
 	if _, err := newRecoverer(o, newEmitter(o)).recover(ctx); err != nil {
 		return nil, err
@@ -34,36 +33,36 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 	if err != nil {
 		return nil, err
 	}
-	if err := checkPending(snap); err != nil {
+	if err := checkNonePending(snap); err != nil {
 		return nil, err
 	}
 	a, ok := snap.InForce(key)
-	owed, made := OwedOf(snap, key), byProducts(snap, key)
+	failedUndos, removals := OwedOf(snap, key), byProductRemovals(snap, key)
 	var steps []*state.Step
 	switch {
 	case ok:
 		if steps, err = forgetSteps(snap, a, foundOnly); err != nil {
 			return nil, err
 		}
-	case len(owed)+len(made) > 0:
+	case len(failedUndos)+len(removals) > 0:
 		a.Lineage, a.Leaf = newestLineage(snap), plan.WaveLeaf
-		if len(owed) > 0 {
-			a.Lineage, a.Leaf = owed[0].Lineage, owed[0].Leaf
+		if len(failedUndos) > 0 {
+			a.Lineage, a.Leaf = failedUndos[0].Lineage, failedUndos[0].Leaf
 		}
-		if len(made) > 0 {
-			record := snap.Records[host.RecordKey(made[0].Sort, made[0].Resource)]
+		if len(removals) > 0 {
+			record := snap.Records[host.RecordKey(removals[0].Sort, removals[0].Resource)]
 			steps = []*state.Step{{
-				Lineage: a.Lineage, Leaf: a.Leaf, Sort: made[0].Sort, Resource: made[0].Resource,
-				Before: record, After: record, Ledger: made,
+				Lineage: a.Lineage, Leaf: a.Leaf, Sort: removals[0].Sort, Resource: removals[0].Resource,
+				Before: record, After: record, Ledger: removals,
 			}}
 		}
 	default:
-		return nil, unknownKey("forget", key)
+		return nil, unknownKeyError("forget", key)
 	}
 	var rev *state.Revision
 	err = o.Journal.Do(func(tx *state.Tx) (err error) {
-		rev, err = commitOnly(tx, o.Journal, o.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), func(run int64) error {
-			for _, s := range slices.Backward(owed) {
+		rev, err = commitJournalOnlyRun(tx, o.Journal, o.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), func(run int64) error {
+			for _, s := range slices.Backward(failedUndos) {
 				if err := tx.Reverse(s, "dropped by golem state forget; left as it is"); err != nil {
 					return err
 				}
@@ -84,25 +83,25 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 	return rev, clearStepLogs(o.Journal, o.Host)
 }
 
-// CanForget says whether Forget has something to do about a key that is not in force.
+// CanForget reports whether an unmanaged key has a failed undo or a by-product that Forget would drop.
 func CanForget(snap *state.Snapshot, key scrolls.Key) bool {
-	return len(OwedOf(snap, key))+len(byProducts(snap, key)) > 0
+	return len(OwedOf(snap, key))+len(byProductRemovals(snap, key)) > 0
 }
 
-// OwedOf lists the steps about a key that ended runs could not undo, oldest first.
+// OwedOf lists the steps on a key that earlier runs failed to undo, oldest first.
 func OwedOf(snap *state.Snapshot, key scrolls.Key) []*state.Step {
 	return slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
 		return !slices.ContainsFunc(s.Glyphs, func(g state.StepGlyph) bool { return g.Key == key }) &&
-			(len(s.Glyphs) > 0 || !isNamed(s.Sort, s.Resource, key))
+			(len(s.Glyphs) > 0 || !namesResource(s.Sort, s.Resource, key))
 	})
 }
 
-// byProducts is what takes the by-products of a name out of the ledger, also those that a step was to remove and
-// could not.
-func byProducts(snap *state.Snapshot, name scrolls.Key) []state.LedgerChange {
+// byProductRemovals returns the ledger change that forgets the named by-product, even if a step has already failed to
+// remove it.
+func byProductRemovals(snap *state.Snapshot, name scrolls.Key) []state.LedgerChange {
 	var all []state.LedgerChange
 	add := func(e *state.Entry) {
-		if e != nil && isNamed(e.Sort, e.Resource, name) && len(all) == 0 {
+		if e != nil && namesResource(e.Sort, e.Resource, name) && len(all) == 0 {
 			all = append(all, state.LedgerChange{Sort: e.Sort, Resource: e.Resource, Before: e})
 		}
 	}
@@ -117,14 +116,14 @@ func byProducts(snap *state.Snapshot, name scrolls.Key) []state.LedgerChange {
 	return all
 }
 
-// isNamed says whether a name stands for a resource: as the host calls it, or with a kind before that.
-func isNamed(sort, resource string, name scrolls.Key) bool {
+// namesResource reports whether name refers to a resource, as "resource" or as "kind:resource".
+func namesResource(sort, resource string, name scrolls.Key) bool {
 	kind, rest, _ := strings.Cut(string(name), ":")
 	return string(name) == resource || rest == resource && reconcilers.KindOf(kind) != nil && reconcilers.KindOf(kind).Sort == sort
 }
 
-// newestLineage is the scroll that a revision about a by-product belongs to, as that is no scroll's own: the one
-// whose keys were applied last.
+// newestLineage returns the lineage that was applied last. By-products belong to no lineage, so forgetting one is
+// recorded there.
 func newestLineage(snap *state.Snapshot) string {
 	if n := len(snap.Applied); n > 0 {
 		return snap.Applied[n-1].Lineage
@@ -132,8 +131,8 @@ func newestLineage(snap *state.Snapshot) string {
 	return slices.Min(slices.Collect(maps.Keys(snap.Lineages)))
 }
 
-// together lists a key in force after those that it declares beside itself, as a mount does with its line of /etc/fstab.
-func together(snap *state.Snapshot, a state.Applied) []state.Applied {
+// withImplied returns the managed glyphs that a implies, like the fstab line of a mount, followed by a itself.
+func withImplied(snap *state.Snapshot, a state.Applied) []state.Applied {
 	var all []state.Applied
 	for _, key := range reconcilers.Brings(a.Glyph) {
 		if with, ok := snap.InForce(key); ok && with.Lineage == a.Lineage {
@@ -143,7 +142,8 @@ func together(snap *state.Snapshot, a state.Applied) []state.Applied {
 	return append(all, a)
 }
 
-// forgetSteps are the steps that take a key out of the journal, or what was found before it.
+// forgetSteps returns the steps that forget a key and its implied keys, or with foundOnly just the key's original
+// state.
 func forgetSteps(snap *state.Snapshot, a state.Applied, foundOnly bool) ([]*state.Step, error) {
 	if foundOnly {
 		step, err := forgetStep(a, snap.Records[host.RecordKey(a.Sort, a.Resource)], true)
@@ -151,7 +151,7 @@ func forgetSteps(snap *state.Snapshot, a state.Applied, foundOnly bool) ([]*stat
 	}
 	var steps []*state.Step
 	records := maps.Clone(snap.Records)
-	for _, one := range slices.Backward(together(snap, a)) {
+	for _, one := range slices.Backward(withImplied(snap, a)) {
 		at := host.RecordKey(one.Sort, one.Resource)
 		step, err := forgetStep(one, records[at], false)
 		if err != nil {
@@ -163,7 +163,7 @@ func forgetSteps(snap *state.Snapshot, a state.Applied, foundOnly bool) ([]*stat
 	return steps, nil
 }
 
-// forgetStep is the step that takes a key, or what was found before it, out of its record.
+// forgetStep returns the step that removes a key from its record, or with foundOnly just the original state.
 func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.Step, error) {
 	step := &state.Step{Lineage: a.Lineage, Leaf: a.Leaf, Sort: a.Sort, Resource: a.Resource, Before: record}
 	if record == nil {

@@ -16,40 +16,40 @@ import (
 
 // The values of the policy on_worse.
 const (
-	failLeafOnWorse = "" // if one leaf makes all changes; otherwise as reportOnWorse
+	failLeafOnWorse = "" // fail the leaf if it made all changes; otherwise like reportOnWorse
 	rollBackOnWorse = "rollback"
 	reportOnWorse   = "report"
 	ignoreWorse     = "ignore"
 )
 
-// A healthGuard compares the host before a run's first change with the host at its end (ADR 0098).
-// The guard of a run that does not look has no baseline.
+// A healthGuard compares the host's health before a run's first change with its health at the end (ADR 0098). Its
+// baseline is nil if the run makes no comparison.
 type healthGuard struct {
-	checkup
-	report   *Report
-	events   *emitter
-	baseline *baseline
-	changing map[string]bool // the leaves that change the host
-	// answers are the results of checks since the run last wrote to the host.
-	answers answers
+	healthChecker
+	report         *Report
+	events         *emitter
+	baseline       *baseline
+	changingLeaves map[string]bool // the leaves that change the host
+	// cached holds the results of checks since the run last wrote to the host.
+	cached checkResults
 }
 
-// answers spare the last look the checks that have just been made.
-type answers struct {
-	builtIn, scrolls bool             // all checks of that sort were made
-	passed           []*scrolls.Glyph // the checks that leaves have made themselves
-	worse            []checks.Failure
-	notes            []string
+// checkResults caches recent results, so that the final comparison does not repeat those checks.
+type checkResults struct {
+	ranBuiltIn, ranScrollChecks bool             // whether all checks of each group have run
+	passed                      []*scrolls.Glyph // the checks that already passed in their leaves
+	broken                      []checks.Failure
+	messages                    []string
 }
 
-// runPolicy returns the policy that holds for a whole run. A rollback, and a destroy by name, read no scroll: they have the
-// host's policy, with the settings that the scroll was last applied with.
+// runPolicy returns the policy for the run as a whole. A rollback or destroy may have no scroll, so it uses the host's
+// policy together with the settings of the last apply.
 func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 	if o.Back == nil && !o.Destroy {
 		return p.PolicyAt(""), nil
 	}
 	policy := scrolls.PolicyAt(o.Policies, "")
-	applied, err := rulesAt(o.Journal, o.Lineage, p.Revision)
+	applied, err := readLeafSettings(o.Journal, o.Lineage, p.Revision)
 	for _, leaf := range slices.Sorted(maps.Keys(applied)) {
 		if was := applied[leaf].Policy; was != nil {
 			policy.OnWorse = cmp.Or(policy.OnWorse, was.OnWorse)
@@ -63,12 +63,12 @@ func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 	return policy, err
 }
 
-// lookBefore notes what works on the host, if the run changes a live host.
-func (g *healthGuard) lookBefore(ctx context.Context, o Options) error {
+// recordBaseline records which checks pass, if the run will change a booted host.
+func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
 	if !g.host.Booted {
 		return nil
 	}
-	scope, changing := scopeOf(g.plan)
+	scope, changing := healthScope(g.plan)
 	policy, err := runPolicy(o, g.plan)
 	if err != nil || len(changing) == 0 {
 		return err
@@ -81,17 +81,17 @@ func (g *healthGuard) lookBefore(ctx context.Context, o Options) error {
 		checks.IgnoreConfigTests(g.host, scope.Ignore)
 		return nil
 	}
-	defer g.events.begin(Activity{What: "looking at what works on the host"})()
-	applied, err := checksAround(o, g.plan, changing)
+	defer g.events.beginActivity(Activity{What: "looking at what works on the host"})()
+	applied, err := relevantChecks(o, g.plan, changing)
 	if err != nil {
 		return err
 	}
-	g.upTime, g.changing = policy.UpTime(), changing
+	g.upTime, g.changingLeaves = policy.UpTime(), changing
 	for leaf := range changing {
 		g.upTime = min(g.upTime, g.plan.PolicyAt(leaf).UpTime())
 	}
-	before := g.look(ctx, applied, scope)
-	g.baseline = &baseline{Boot: g.host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: announcedBy(g.report)}
+	before := g.passingChecks(ctx, applied, scope)
+	g.baseline = &baseline{Boot: g.host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: expectedEffects(g.report)}
 	g.report.Notes = append(g.report.Notes, before.BuiltIn.Unseen...)
 	if n := len(applied) - len(before.Checks); n > 0 && g.plan.Upgrade != nil {
 		g.report.Notes = append(g.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
@@ -99,16 +99,17 @@ func (g *healthGuard) lookBefore(ctx context.Context, o Options) error {
 	return ctx.Err()
 }
 
-// checksAround lists the checks of all applied scrolls that may count after a plan's run. changing are the leaves that change the host.
-func checksAround(o Options, p *plan.Plan, changing map[string]bool) (counted []appliedCheck, err error) {
+// relevantChecks lists the checks of all applied scrolls that may have to pass after the run. changing holds the leaves
+// that change the host.
+func relevantChecks(o Options, p *plan.Plan, changing map[string]bool) (counted []appliedCheck, err error) {
 	except := ""
 	if len(p.AllChecks) == 0 && p.LeftOut == nil {
-		except = o.Lineage // which spares reading its revision
+		except = o.Lineage // avoids reading this scroll's revision
 	}
 	all, err := listChecks(o.Journal, o.Host, except)
 	for _, was := range all {
 		isLeftOut := p.LeftOut != nil && !changing[was.Leaf]
-		if was.Lineage != o.Lineage || slices.ContainsFunc(p.AllChecks, func(c plan.Check) bool { return was.is(c.Glyph) }) {
+		if was.Lineage != o.Lineage || slices.ContainsFunc(p.AllChecks, func(c plan.Check) bool { return was.equals(c.Glyph) }) {
 			counted = append(counted, was)
 			continue
 		}
@@ -126,7 +127,7 @@ func checksAround(o Options, p *plan.Plan, changing map[string]bool) (counted []
 	return counted, err
 }
 
-// onWorse returns the policy's value for this run.
+// onWorse returns the value of the policy on_worse for this run.
 func (g *healthGuard) onWorse() string {
 	if g.baseline == nil {
 		return ignoreWorse
@@ -134,66 +135,67 @@ func (g *healthGuard) onWorse() string {
 	return g.baseline.OnWorse
 }
 
-// isSoleLeaf reports whether a leaf makes all changes of the run. The last wave only finishes the work of leaves.
-func (g *healthGuard) isSoleLeaf(leaf string) bool {
-	for other := range g.changing {
+// isOnlyChangingLeaf reports whether one leaf makes all changes of the run. The cleanup does not count as a leaf.
+func (g *healthGuard) isOnlyChangingLeaf(leaf string) bool {
+	for other := range g.changingLeaves {
 		if other != leaf && other != plan.WaveLeaf {
 			return false
 		}
 	}
-	return g.changing[leaf] && leaf != plan.WaveLeaf
+	return g.changingLeaves[leaf] && leaf != plan.WaveLeaf
 }
 
-// compare makes the built-in checks, and with all also the scrolls' checks, unless they have their answers.
+// compare returns the baseline's checks that fail now, using cached results where possible. It includes the scrolls'
+// checks only if all is set.
 func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	var open health
-	if !g.answers.builtIn {
+	if !g.cached.ranBuiltIn {
 		open.BuiltIn = g.baseline.Before.BuiltIn
 	}
-	if all && !g.answers.scrolls {
-		open.Checks = slices.DeleteFunc(g.baseline.Before.after(g.report.outcomes()).Checks, func(c appliedCheck) bool {
-			return slices.ContainsFunc(g.answers.passed, c.is)
+	if all && !g.cached.ranScrollChecks {
+		open.Checks = slices.DeleteFunc(g.baseline.Before.withoutReplaced(g.report.leafOutcomes()).Checks, func(c appliedCheck) bool {
+			return slices.ContainsFunc(g.cached.passed, c.equals)
 		})
 	}
-	worse, notes := g.worse(ctx, open, announcedBy(g.report))
+	worse, notes := g.brokenChecks(ctx, open, expectedEffects(g.report))
 	if ctx.Err() != nil {
 		return nil
 	}
-	g.answers.builtIn, g.answers.scrolls = true, all
-	g.answers.worse, g.answers.notes = append(g.answers.worse, worse...), append(g.answers.notes, notes...)
-	return g.answers.worse
+	g.cached.ranBuiltIn, g.cached.ranScrollChecks = true, all
+	g.cached.broken, g.cached.messages = append(g.cached.broken, worse...), append(g.cached.messages, notes...)
+	return g.cached.broken
 }
 
-// judgeLeaf fails a leaf that has made all changes of the run, and left the host worse. The checks of other leaves and scrolls
-// count only against an upgrade.
-func (g *healthGuard) judgeLeaf(ctx context.Context, leaf string) error {
+// checkAfterLeaf fails a leaf that made all changes of the run and broke a built-in check. For an upgrade, the checks
+// of all scrolls count too.
+func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
-	if g.onWorse() != failLeafOnWorse || !g.isSoleLeaf(leaf) {
+	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
 		return nil
 	}
-	defer g.events.begin(Activity{Leaf: leaf, What: "checking that the host still works"})()
+	defer g.events.beginActivity(Activity{Leaf: leaf, What: "checking that the host still works"})()
 	if upgrade != nil && len(g.plan.Effects()) > 0 {
 		g.warmUp = warmUpTime
 	}
 	worse := g.compare(ctx, upgrade != nil)
 	switch {
 	case len(worse) == 0 && upgrade != nil:
-		g.report.leaf(leaf).held += len(g.baseline.Before.Checks)
+		g.report.leaf(leaf).passedChecks += len(g.baseline.Before.Checks)
 		return nil
 	case len(worse) == 0:
 		return nil
 	case upgrade == nil:
-		return &worseError{worse, fmt.Sprintf(
+		return &brokenChecksError{worse, fmt.Sprintf(
 			"this worked before the run; if that is meant, add %q to ignore_checks in the scroll's or the host's policy", worse[0].Check)}
 	case upgrade.Back:
-		return &staysError{&worseError{worse: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
+		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
-	return &worseError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
+	return &brokenChecksError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
 }
 
-// lookAfter puts into the report what no longer works. An interrupt does not end it: the run may have stopped between two leaves
-// that belong together.
-func (g *healthGuard) lookAfter(ctx context.Context) {
+// checkAfterRun adds the checks that the run broke to the report. It ignores an interrupt, because the run may have
+// stopped between two leaves that depend on each other.
+func (g *healthGuard) checkAfterRun(ctx context.Context) {
 	r := g.report
 	if g.onWorse() == ignoreWorse {
 		return
@@ -203,28 +205,28 @@ func (g *healthGuard) lookAfter(ctx context.Context) {
 	if isInterrupted && g.host.Systemd() && checks.IsShuttingDown(ctx, g.host) {
 		return
 	}
-	defer g.events.begin(Activity{What: "checking that the host still works"})()
+	defer g.events.beginActivity(Activity{What: "checking that the host still works"})()
 	if slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack }) {
-		g.answers = answers{notes: g.startFailed(ctx, g.baseline.Before, announcedBy(r))}
+		g.cached = checkResults{messages: g.restartFailedUnits(ctx, g.baseline.Before, expectedEffects(r))}
 	}
 	r.Worse = append(r.Worse, g.compare(ctx, true)...)
-	if !g.returnsAsWorse() { // which looks again
-		r.Notes = append(r.Notes, g.answers.notes...)
+	if !g.requiresRollback() { // a rollback runs the checks again, and reports its own messages
+		r.Notes = append(r.Notes, g.cached.messages...)
 	}
 }
 
 // A worseError fails a leaf for the checks that it broke.
-type worseError struct {
-	worse []checks.Failure
-	hint  string
+type brokenChecksError struct {
+	broken []checks.Failure
+	hint   string
 }
 
-func (e *worseError) Error() string { return strings.Join(failureLines(e.worse), "\n") }
+func (e *brokenChecksError) Error() string { return strings.Join(failureLines(e.broken), "\n") }
 
 // Hint returns the next step.
-func (e *worseError) Hint() string { return e.hint }
+func (e *brokenChecksError) Hint() string { return e.hint }
 
-// returnsAsWorse reports whether this run is rolled back after its commit.
-func (g *healthGuard) returnsAsWorse() bool {
+// requiresRollback reports whether the run broke a check, and must be rolled back after its commit.
+func (g *healthGuard) requiresRollback() bool {
 	return g.onWorse() == rollBackOnWorse && len(g.report.Worse) > 0 && len(g.report.changedLeaves()) > 0
 }

@@ -19,14 +19,14 @@ import (
 	"golem/state"
 )
 
-// A health is what worked on a host before a change: checks of the applied scrolls, and built-in checks. The journal stores it.
+// health lists the checks that passed at one moment, both from scrolls and built in. The journal stores it.
 type health struct {
 	Checks  []appliedCheck `json:"checks,omitempty"`
 	BuiltIn *checks.Health `json:"built_in,omitempty"`
 }
 
-// after returns the health without the checks that a run has replaced. leaves are the outcomes of the run.
-func (h health) after(leaves []state.LeafOutcome) health {
+// withoutReplaced returns h without the checks that a run changed or removed. leaves holds the run's outcomes.
+func (h health) withoutReplaced(leaves []state.LeafOutcome) health {
 	isAsBefore := func(leaf string) bool {
 		return !slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Leaf == leaf && (l.Outcome == Settled || l.Outcome == Kept) })
 	}
@@ -36,17 +36,18 @@ func (h health) after(leaves []state.LeafOutcome) health {
 	return h
 }
 
-// An appliedCheck is a check of any scroll on the host.
+// An appliedCheck is a check from one of the scrolls that are applied on the host.
 type appliedCheck struct {
 	Lineage string         `json:"lineage"`
 	Leaf    string         `json:"leaf"`
 	Policy  scrolls.Policy `json:"policy"`
 	Glyph   storedGlyph    `json:"glyph"`
-	// ReplacedBy has the leaves that change or remove the check in this run. It counts only if one of them does not get through.
+	// ReplacedBy lists the leaves that change or remove the check in this run. The check must still pass only if one of
+	// them is skipped or rolled back.
 	ReplacedBy []string `json:"replaced_by,omitempty"`
 }
 
-// A storedGlyph is a glyph whose JSON is that of the journal.
+// A storedGlyph is a glyph that marshals to the journal's JSON format.
 type storedGlyph struct{ *scrolls.Glyph }
 
 // MarshalJSON implements json.Marshaler.
@@ -58,7 +59,7 @@ func (g *storedGlyph) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
-// name is how reports call the check.
+// name returns the check's name in reports.
 func (c appliedCheck) name() string {
 	if c.Leaf == c.Lineage {
 		return fmt.Sprintf("scroll %s: check %s", c.Lineage, c.Glyph.Kind)
@@ -66,12 +67,12 @@ func (c appliedCheck) name() string {
 	return fmt.Sprintf("scroll %s, leaf %s: check %s", c.Lineage, c.Leaf, c.Glyph.Kind)
 }
 
-// is reports whether a declared check asks the same. Its key alone lacks the expected answer.
-func (c appliedCheck) is(g *scrolls.Glyph) bool {
+// equals reports whether g declares the same check. The key is not enough, because it omits the expected result.
+func (c appliedCheck) equals(g *scrolls.Glyph) bool {
 	return c.Glyph.Key == g.Key && bytes.Equal(host.Encode(c.Glyph.Attrs), host.Encode(g.Attrs))
 }
 
-// listChecks returns the checks of the applied scrolls, except for one scroll; "" excepts none.
+// listChecks returns the checks of all applied scrolls but the one named except, which may be empty.
 func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedCheck, err error) {
 	snap, err := j.Outline()
 	if err != nil {
@@ -90,23 +91,22 @@ func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedChe
 	return all, err
 }
 
-// A checkup looks at the health of a host.
-type checkup struct {
+// A healthChecker runs health checks on a host.
+type healthChecker struct {
 	host   *host.Host
-	plan   *plan.Plan    // says whose logs may be quoted; nil outside a run
+	plan   *plan.Plan    // decides which units' logs may be quoted; nil outside a run
 	upTime time.Duration // how long a restarted unit must stay up
-	// warmUp is the least time in which a scroll's check may still fail. Without one, check "unit" takes a single look.
+	// warmUp is the minimum time for which a scroll's check is retried. If it is 0, check "unit" does not wait.
 	warmUp time.Duration
 }
 
 // warmUpTime is the warm-up after a boot or an upgrade: caches are cold, and many services start at once.
 const warmUpTime = 15 * time.Second
 
-// checksAtOnce limits how many checks of scrolls run side by side.
-const checksAtOnce = 8
+const maxParallelChecks = 8
 
-// world returns a new view of the host. The caller closes it.
-func (c checkup) world() *port.World {
+// newWorld returns a new view of the host. The caller closes it.
+func (c healthChecker) newWorld() *port.World {
 	w := port.NewWorld(c.host, nil)
 	w.UpTime = c.upTime
 	if c.plan != nil {
@@ -115,12 +115,12 @@ func (c checkup) world() *port.World {
 	return w
 }
 
-// look tries each check once, and returns those that pass.
-func (c checkup) look(ctx context.Context, all []appliedCheck, scope checks.Scope) (now health) {
-	w := c.world()
+// passingChecks tries each check once, and returns those that pass.
+func (c healthChecker) passingChecks(ctx context.Context, all []appliedCheck, scope checks.Scope) (now health) {
+	w := c.newWorld()
 	defer w.Close()
 	now.BuiltIn = checks.Look(ctx, w, scope)
-	for i, err := range sideBySide(all, func(check appliedCheck) error { return c.try(ctx, check) }) {
+	for i, err := range runInParallel(all, func(check appliedCheck) error { return c.runOnce(ctx, check) }) {
 		if err == nil {
 			now.Checks = append(now.Checks, all[i])
 		}
@@ -128,14 +128,14 @@ func (c checkup) look(ctx context.Context, all []appliedCheck, scope checks.Scop
 	return now
 }
 
-// worse returns the checks of an earlier look that fail now and on a second look, and notes for people.
-func (c checkup) worse(ctx context.Context, before health, expected checks.Expected) (worse []checks.Failure, notes []string) {
-	w, until := c.world(), checks.Uptime(c.host)+c.warmUp
+// brokenChecks returns the checks that passed before and now fail repeatedly, and remarks for the user.
+func (c healthChecker) brokenChecks(ctx context.Context, before health, expected checks.Expected) (worse []checks.Failure, notes []string) {
+	w, until := c.newWorld(), checks.Uptime(c.host)+c.warmUp
 	defer w.Close()
 	worse, notes = before.BuiltIn.Worse(ctx, w, expected)
-	for i, err := range sideBySide(before.Checks, func(check appliedCheck) error { return c.retry(ctx, check, until) }) {
-		if err != nil { // the second look is taken alone: two commands may have got in each other's way
-			err = c.try(ctx, before.Checks[i])
+	for i, err := range runInParallel(before.Checks, func(check appliedCheck) error { return c.runWithRetries(ctx, check, until) }) {
+		if err != nil { // retry it alone, in case parallel checks interfered with each other
+			err = c.runOnce(ctx, before.Checks[i])
 		}
 		if failed, ok := errors.AsType[*checks.Error](err); ok {
 			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(failed.Err.Error())})
@@ -144,9 +144,10 @@ func (c checkup) worse(ctx context.Context, before health, expected checks.Expec
 	return worse, notes
 }
 
-// startFailed starts once each unit that ran before and has failed since, and returns a note on them.
-func (c checkup) startFailed(ctx context.Context, before health, expected checks.Expected) (notes []string) {
-	w := c.world()
+// restartFailedUnits tries once to start each unit that was running before and has failed since. It returns a message
+// that names them.
+func (c healthChecker) restartFailedUnits(ctx context.Context, before health, expected checks.Expected) (notes []string) {
+	w := c.newWorld()
 	defer w.Close()
 	if started := before.BuiltIn.StartFailed(ctx, w, expected); len(started) > 0 {
 		return []string{"Started again after the rollback: " + port.AndList(started) + "."}
@@ -154,9 +155,9 @@ func (c checkup) startFailed(ctx context.Context, before health, expected checks
 	return nil
 }
 
-// sideBySide calls run for each check, and returns the errors by index.
-func sideBySide(all []appliedCheck, run func(appliedCheck) error) []error {
-	errs, slots := make([]error, len(all)), make(chan struct{}, checksAtOnce)
+// runInParallel calls run for each check, and returns the errors by index.
+func runInParallel(all []appliedCheck, run func(appliedCheck) error) []error {
+	errs, slots := make([]error, len(all)), make(chan struct{}, maxParallelChecks)
 	var group sync.WaitGroup
 	for i, check := range all {
 		slots <- struct{}{}
@@ -169,8 +170,8 @@ func sideBySide(all []appliedCheck, run func(appliedCheck) error) []error {
 	return errs
 }
 
-func (c checkup) try(ctx context.Context, check appliedCheck) error {
-	w, g := c.world(), check.Glyph.Glyph
+func (c healthChecker) runOnce(ctx context.Context, check appliedCheck) error {
+	w, g := c.newWorld(), check.Glyph.Glyph
 	defer w.Close()
 	w.Timeout = cmp.Or(check.Policy.Timeout, w.Timeout)
 	if g.Kind == "unit" && c.warmUp == 0 {
@@ -180,12 +181,12 @@ func (c checkup) try(ctx context.Context, check appliedCheck) error {
 	return checks.Run(ctx, w, g)
 }
 
-// retry tries a check as often as its leaf's policy allows, and at least until an uptime.
-func (c checkup) retry(ctx context.Context, check appliedCheck, until time.Duration) error {
+// runWithRetries retries a check as its leaf's policy allows, and at least until the host's uptime reaches until.
+func (c healthChecker) runWithRetries(ctx context.Context, check appliedCheck, until time.Duration) error {
 	h, policy := c.host, cmp.Or(check.Policy.Retry, scrolls.BuiltinPolicy.Retry)
 	began, delay := checks.Uptime(h), min(policy.BaseDelay, policy.MaxDelay)
 	for attempt := 1; ; attempt++ {
-		err := c.try(ctx, check)
+		err := c.runOnce(ctx, check)
 		now, pause := checks.Uptime(h), delay
 		if attempt >= policy.MaxAttempts || now+delay-began > policy.MaxElapsed {
 			if now >= until {

@@ -13,52 +13,52 @@ import (
 	"golem/state"
 )
 
-// holdBack leaves out of a leaf what it was to remove, but what something that could not be undone yet may need for
-// that. The next run that undoes this removes both.
-func (x *executor) holdBack(leaf *plan.Leaf) *plan.Leaf {
-	stuck := x.lastStuck()
-	if stuck == "" {
+// postponeRemovals returns the leaf without the removals of resources that a command's failed undo may still need. A
+// later run removes them, once that undo has succeeded.
+func (x *executor) postponeRemovals(leaf *plan.Leaf) *plan.Leaf {
+	command := x.lastCommandNotUndone()
+	if command == "" {
 		return leaf
 	}
 	own := *leaf
 	own.Turns = nil
-	var held []*port.Turn
+	var postponed []*port.Turn
 	var keys []scrolls.Key
 	for _, t := range leaf.Turns {
-		if !t.Removes() || !t.Acts || !x.plan.StoodBefore(t, stuck) {
+		if !t.Removes() || !t.Acts || !x.plan.StoodBefore(t, command) {
 			own.Turns = append(own.Turns, t)
 			continue
 		}
-		held = append(held, t)
+		postponed = append(postponed, t)
 		keys = slices.AppendSeq(keys, maps.Keys(t.Drop))
 	}
-	if len(held) == 0 {
+	if len(postponed) == 0 {
 		return leaf
 	}
 	for _, t := range own.Turns {
-		t.BatchPlan = nil // the plan did not see what a smaller batch does together
+		t.BatchPlan = nil // computed for the larger batch, so no longer valid
 	}
-	x.paths.keepPaths(held)
-	x.report.leaf(leaf.Path).waits += len(keys)
-	x.events.leafFailed(x.report, leaf.Path, &heldError{keys, stuck})
+	x.paths.keep(postponed)
+	x.report.leaf(leaf.Path).postponedRemovals += len(keys)
+	x.events.leafFailed(x.report, leaf.Path, &postponedRemovalError{keys, command})
 	return &own
 }
 
-// lastStuck is the command that stood last in the scroll of those that were to be undone and are still in force,
-// though the turn of their leaf is over; "" for none.
-func (x *executor) lastStuck() (last scrolls.Key) {
+// lastCommandNotUndone returns the last command, in scroll order, that should have been undone by now but is still
+// applied, or "".
+func (x *executor) lastCommandNotUndone() (last scrolls.Key) {
 	consider := func(key scrolls.Key, g *scrolls.Glyph, sort, resource string) {
-		record := x.w.Records[host.RecordKey(sort, resource)]
+		record := x.world.Records[host.RecordKey(sort, resource)]
 		inForce := record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool { return l.Key == key })
 		if inForce && reconcilers.UndoNeeds(g) && x.plan.Behind(key, last) {
 			last = key
 		}
 	}
-	if x.undoing == nil {
-		x.undoing = slices.DeleteFunc(append([]*plan.Leaf{}, x.plan.Leaves...), func(l *plan.Leaf) bool { return !slices.ContainsFunc(l.Turns, undoHasNeeds) })
+	if x.commandUndoLeaves == nil {
+		x.commandUndoLeaves = slices.DeleteFunc(append([]*plan.Leaf{}, x.plan.Leaves...), func(l *plan.Leaf) bool { return !slices.ContainsFunc(l.Turns, undoNeedsEarlierGlyphs) })
 	}
-	for _, leaf := range x.undoing {
-		if r := x.report.leaf(leaf.Path); !r.ended || r.Outcome == Settled {
+	for _, leaf := range x.commandUndoLeaves {
+		if r := x.report.leaf(leaf.Path); !r.hasEnded || r.Outcome == Settled {
 			continue
 		}
 		for _, t := range leaf.Turns {
@@ -69,9 +69,9 @@ func (x *executor) lastStuck() (last scrolls.Key) {
 			}
 		}
 	}
-	if len(x.lacking) > 0 {
+	if len(x.excluded) > 0 {
 		for _, a := range x.plan.Undeclared() {
-			if x.lacking[a.Leaf] != nil {
+			if x.excluded[a.Leaf] != nil {
 				consider(a.Key, a.Glyph, a.Sort, a.Resource)
 			}
 		}
@@ -79,8 +79,8 @@ func (x *executor) lastStuck() (last scrolls.Key) {
 	return last
 }
 
-// undoHasNeeds reports whether a turn undoes a glyph that may need the glyphs before it for that.
-func undoHasNeeds(t *port.Turn) bool {
+// undoNeedsEarlierGlyphs reports whether a turn removes a glyph whose undo may depend on the glyphs declared before it.
+func undoNeedsEarlierGlyphs(t *port.Turn) bool {
 	for _, g := range t.Drop {
 		if reconcilers.UndoNeeds(g) {
 			return true
@@ -89,16 +89,16 @@ func undoHasNeeds(t *port.Turn) bool {
 	return false
 }
 
-// A heldError says why something stays for now.
-type heldError struct {
-	keys  []scrolls.Key
-	stuck scrolls.Key
+// A postponedRemovalError explains why some glyphs cannot be removed yet.
+type postponedRemovalError struct {
+	keys    []scrolls.Key
+	command scrolls.Key
 }
 
-func (e *heldError) Error() string {
+func (e *postponedRemovalError) Error() string {
 	what := string(slices.Min(e.keys))
 	if more := len(e.keys) - 1; more > 0 {
 		what += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("%s cannot be removed yet: %s must be undone first, and may need it", what, e.stuck)
+	return fmt.Sprintf("%s cannot be removed yet: %s must be undone first, and may need it", what, e.command)
 }

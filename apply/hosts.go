@@ -18,46 +18,46 @@ import (
 	"golem/state"
 )
 
-// How a host's file can be, beside the outcomes of a run.
+// Outcomes that a HostRun can have, in addition to those of a run.
 const (
-	planned    state.Outcome = "planned"     // it is a plan's document
-	notReached state.Outcome = "not_reached" // there is no run to tell of
-	locked     state.Outcome = "locked"      // the host is paused
-	cutShort   state.Outcome = "cut_short"   // the run began, and its end is not there
-	unitFailed state.Outcome = "unit_failed" // the run was good, but a unit of its scroll has failed
+	outcomePlanned    state.Outcome = "planned"     // the output is a plan
+	outcomeNotReached state.Outcome = "not_reached" // the output contains no run
+	outcomePaused     state.Outcome = "locked"      // the host is paused
+	outcomeTruncated  state.Outcome = "cut_short"   // the output has events, but no final report
+	outcomeUnitFailed state.Outcome = "unit_failed" // the run succeeded, but a unit of its scroll has failed
 )
 
-// A HostRun is what --json told of one run of golem, on whatever host.
+// A HostRun summarizes the --json output of one run on one host.
 type HostRun struct {
 	File     string           `json:"file"`
 	Host     string           `json:"host"`
 	Name     string           `json:"name"`
 	Revision int              `json:"revision"`
-	Outcome  state.Outcome    `json:"outcome"` // of the run, or planned, not_reached, cut_short
-	Changes  int              `json:"changes"` // made, or planned
+	Outcome  state.Outcome    `json:"outcome"` // a run's outcome, or one of the constants above
+	Changes  int              `json:"changes"` // the number of changes made or planned
 	Elapsed  float64          `json:"elapsed"`
 	Failures []HostFailure    `json:"failures"`
 	Worse    []checks.Failure `json:"worse,omitempty"`
-	Paused   *plan.Pause      `json:"paused,omitempty"` // that refused the run
-	// UndoComplete is that of the report; nil if there is none, or if an older golem wrote it.
+	Paused   *plan.Pause      `json:"paused,omitempty"` // the pause that refused the run
+	// UndoComplete is copied from the report. It is nil without a report, or if an older golem wrote it.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
-	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
+	// Unchanged is true if the host had nothing to do. The table then shows "unchanged" instead of "done".
 	Unchanged bool `json:"-"`
-	// Undone says that every leaf with something to do was rolled back, which a table shows in place of "partly done".
+	// Undone is true if every leaf with work was rolled back. The table then shows that instead of "partly done".
 	Undone bool `json:"-"`
 }
 
-// A HostFailure is why a host did not settle.
+// A HostFailure is one reason why a run on a host did not succeed.
 type HostFailure struct {
 	Leaf  string `json:"leaf,omitempty"`
 	Key   string `json:"key,omitempty"`
 	Cause string `json:"cause"`
-	Point string `json:"point,omitempty"` // the line of a log that says it
+	Point string `json:"point,omitempty"` // the log line that explains the failure
 	Hint  string `json:"hint,omitempty"`
 }
 
-// told is a line of --json, as far as it is read here: an event, a report, an error, or a plan's document.
-type told struct {
+// A jsonMessage holds the relevant fields of one value in --json output: an event, a report, an error or a plan.
+type jsonMessage struct {
 	Type          string            `json:"type"`
 	FormatVersion string            `json:"format_version"`
 	Name          string            `json:"name"`
@@ -76,35 +76,35 @@ type told struct {
 	Upgrade       *port.Upgrade     `json:"upgrade"`
 }
 
-// ReadHostRun reads what a run told with --json. Lines that are no JSON are what golem, or whoever brought it there, said
-// beside it.
+// ReadHostRun parses the --json output of a run. Lines that are not JSON, like errors from ssh, serve as the cause if
+// the JSON has none.
 func ReadHostRun(file string, r io.Reader) HostRun {
-	run := HostRun{File: file, Outcome: notReached, Failures: []HostFailure{}}
+	run := HostRun{File: file, Outcome: outcomeNotReached, Failures: []HostFailure{}}
 	data, err := io.ReadAll(r)
 	if err == nil {
-		data, err = scrolls.Decoded(data) // as PowerShell saves it, too
+		data, err = scrolls.Decoded(data) // also accept the encodings that PowerShell writes
 	}
 	if err != nil {
 		run.Failures = append(run.Failures, HostFailure{Cause: err.Error()})
 		return run
 	}
-	var last told
-	var said []string
+	var last jsonMessage
+	var otherLines []string
 	for len(bytes.TrimSpace(data)) > 0 {
 		data = bytes.TrimLeft(data, " \t\r\n")
-		var one told
+		var one jsonMessage
 		if dec := json.NewDecoder(bytes.NewReader(data)); data[0] == '{' && dec.Decode(&one) == nil {
 			last, data = one, data[dec.InputOffset():]
 			continue
 		}
 		line, rest, _ := bytes.Cut(data, []byte("\n"))
-		if data = rest; line[0] != '{' && len(said) < 20 {
-			said = append(said, strings.TrimSpace(string(line)))
+		if data = rest; line[0] != '{' && len(otherLines) < 20 {
+			otherLines = append(otherLines, strings.TrimSpace(string(line)))
 		}
 	}
-	run.take(last)
-	if len(run.Failures) == 0 && run.Outcome != Settled && run.Outcome != planned {
-		run.Failures = append(run.Failures, HostFailure{Cause: whatElse(run.Outcome, said)})
+	run.fillFrom(last)
+	if len(run.Failures) == 0 && run.Outcome != Settled && run.Outcome != outcomePlanned {
+		run.Failures = append(run.Failures, HostFailure{Cause: fallbackCause(run.Outcome, otherLines)})
 	}
 	return run
 }
@@ -112,15 +112,15 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 // HostRun sums up the report.
 func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
-	run.take(told{
+	run.fillFrom(jsonMessage{
 		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
 		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor, Upgrade: r.Upgrade,
 	})
 	return run
 }
 
-// take reads the last thing that was told.
-func (run *HostRun) take(last told) {
+// fillFrom fills in the summary from the last JSON message of the run.
+func (run *HostRun) fillFrom(last jsonMessage) {
 	run.Host, run.Name, run.Revision, run.Elapsed = last.Host, last.Name, last.Revision, last.Elapsed
 	switch {
 	case last.Type == "report":
@@ -128,14 +128,14 @@ func (run *HostRun) take(last told) {
 	case last.Type == "error":
 		run.Failures = append(run.Failures, HostFailure{Cause: last.Message})
 		if last.Paused != nil {
-			run.Outcome, run.Paused = locked, last.Paused
+			run.Outcome, run.Paused = outcomePaused, last.Paused
 		} else if len(last.FailedUnits) > 0 {
-			run.Outcome = unitFailed
+			run.Outcome = outcomeUnitFailed
 		}
 	case last.Type != "":
-		run.Outcome = cutShort
+		run.Outcome = outcomeTruncated
 	case last.FormatVersion != "" && last.Changes != nil:
-		run.Outcome, run.Changes = planned, len(last.Changes)
+		run.Outcome, run.Changes = outcomePlanned, len(last.Changes)
 	}
 	run.Undone = plan.RolledBackWhole(last.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack },
 		func(l *LeafReport) bool { return l.Outcome == Settled && len(l.Glyphs) == 0 })
@@ -154,17 +154,17 @@ func (run *HostRun) take(last told) {
 	for _, failed := range failedSources(last.Upgrade) {
 		run.Failures = append(run.Failures, HostFailure{Cause: failed.String(), Hint: "mend it, or remove it from apt's sources"})
 	}
-	run.takeWorse(last)
+	run.addBrokenChecks(last)
 }
 
-// takeWorse puts the checks that the run broke before its other failures.
-func (run *HostRun) takeWorse(last told) {
+// addBrokenChecks puts the checks that the run broke before its other failures.
+func (run *HostRun) addBrokenChecks(last jsonMessage) {
 	var first []HostFailure
 	for _, line := range failureLines(last.Worse) {
 		first = append(first, HostFailure{Cause: "worse than before: " + line})
 	}
 	if len(first) > 0 && slices.ContainsFunc(last.Leaves, (*LeafReport).hasChanges) && last.Name != port.UpgradeLineage {
-		first[len(first)-1].Hint = "the changes stay; " + strings.Join(waysBack(last.Name, last.Revision, last.Leaves), "; ")
+		first[len(first)-1].Hint = "the changes stay; " + strings.Join(rollbackHints(last.Name, last.Revision, last.Leaves), "; ")
 	}
 	for _, line := range failureLines(last.RolledBackFor) {
 		first = append(first, HostFailure{Cause: "the run broke " + line})
@@ -172,45 +172,45 @@ func (run *HostRun) takeWorse(last told) {
 	run.Worse, run.Failures = last.Worse, slices.Insert(run.Failures, 0, first...)
 }
 
-// whatElse is why a host did not settle that has no failure to tell of.
-func whatElse(outcome state.Outcome, said []string) string {
+// fallbackCause explains an unsuccessful run whose output lists no failure.
+func fallbackCause(outcome state.Outcome, otherLines []string) string {
 	switch {
-	case outcome == cutShort:
+	case outcome == outcomeTruncated:
 		return "the report is cut short: the run may still go on, or it died; golem recover cleans up after it"
-	case len(said) > 0:
-		return strings.Join(said, "; ")
-	case outcome == notReached:
+	case len(otherLines) > 0:
+		return strings.Join(otherLines, "; ")
+	case outcome == outcomeNotReached:
 		return "there is no report: golem did not run, or it ended before it touched anything"
 	}
 	return "it is not done"
 }
 
-// MissingHostRun stands for a file that cannot be read.
+// MissingHostRun returns the summary for a report file that cannot be read.
 func MissingHostRun(file string, err error) HostRun {
-	return HostRun{File: file, Outcome: notReached, Failures: []HostFailure{{Cause: err.Error()}}}
+	return HostRun{File: file, Outcome: outcomeNotReached, Failures: []HostFailure{{Cause: err.Error()}}}
 }
 
-// AllSettled says that no host needs anybody's attention.
+// AllSettled reports whether every run succeeded or was only a plan.
 func AllSettled(runs []HostRun) bool {
-	return !slices.ContainsFunc(runs, func(r HostRun) bool { return !r.fine() })
+	return !slices.ContainsFunc(runs, func(r HostRun) bool { return !r.isOK() })
 }
 
-func (run HostRun) fine() bool { return run.Outcome == Settled || run.Outcome == planned }
+func (run HostRun) isOK() bool { return run.Outcome == Settled || run.Outcome == outcomePlanned }
 
-// IsDamaged reports whether the run left the host unfit for service: worse than before, or with an undo that is not whole.
+// IsDamaged reports whether the run left the host unfit for service: it broke a check, or its undo is incomplete.
 func (run HostRun) IsDamaged() bool {
 	return len(run.Worse) > 0 || (run.UndoComplete != nil && !*run.UndoComplete)
 }
 
-// ended says how the run ended, in a person's words.
-func (run HostRun) ended() string {
+// outcomeText returns the text of the table's OUTCOME column.
+func (run HostRun) outcomeText() string {
 	outcome := run.Outcome
 	switch {
 	case run.Paused != nil:
 		return "paused"
 	case run.Unchanged && outcome == Settled:
 		return "unchanged"
-	case run.Undone && outcome == partial:
+	case run.Undone && outcome == outcomePartial:
 		outcome = RolledBack
 	}
 	outcome = plan.ShownOutcome(outcome, run.UndoComplete)
@@ -220,7 +220,7 @@ func (run HostRun) ended() string {
 	return plan.Printable(plan.Ended(outcome))
 }
 
-// title is the host's name, or that of the file.
+// title returns the host's name, or the file's name if the host is unknown.
 func (run HostRun) title() string {
 	if run.Host == "" {
 		return plan.Printable(run.File)
@@ -228,12 +228,13 @@ func (run HostRun) title() string {
 	return plan.Printable(run.Host)
 }
 
-// HostTable shows the runs of many hosts, and then why some did not settle.
+// HostTable prints a table of runs, followed by their failures.
 func HostTable(out *plan.Printer, runs []HostRun) error {
 	return HostTableWith(out, runs, func(hint string, _ []int) string { return hint })
 }
 
-// HostTableWith is HostTable. hintFor words a hint for the runs of some indexes.
+// HostTableWith is like HostTable, but passes each hint through hintFor, with the indexes of the runs that it applies
+// to.
 func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, runs []int) string) error {
 	var rows [][]string
 	fine := 0
@@ -245,18 +246,18 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 		if run.Elapsed > 0 {
 			took = plan.Seconds(run.Elapsed)
 		}
-		if run.fine() {
+		if run.isOK() {
 			fine++
 		}
-		rows = append(rows, []string{run.title(), scroll, run.ended(), changes, took})
+		rows = append(rows, []string{run.title(), scroll, run.outcomeText(), changes, took})
 	}
 	err := out.Table([]string{"HOST", "SCROLL", "OUTCOME", "CHANGES", "TIME"}, rows, "There is no report.")
-	for _, f := range sharedFailures(runs) {
+	for _, f := range groupFailures(runs) {
 		var hosts []string
 		for _, i := range f.runs {
 			hosts = append(hosts, runs[i].title())
 		}
-		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.sentence(port.AndList(hosts)))))
+		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.format(port.AndList(hosts)))))
 		if f.Point != "" {
 			err = errors.Join(err, out.Say("  %s", plan.Printable(f.Point)))
 		}
@@ -277,8 +278,8 @@ type sharedFailure struct {
 	runs []int
 }
 
-// sharedFailures lists the failures of runs, each once.
-func sharedFailures(runs []HostRun) (all []*sharedFailure) {
+// groupFailures groups equal failures of different runs.
+func groupFailures(runs []HostRun) (all []*sharedFailure) {
 	byGist := map[string]*sharedFailure{}
 	for i, run := range runs {
 		for _, f := range run.Failures {
@@ -295,16 +296,17 @@ func sharedFailures(runs []HostRun) (all []*sharedFailure) {
 	return all
 }
 
-// stamps match the time and the process id with which programs begin a message.
-var stamps = pattern.Of(`\d{4}[/-]\d\d[/-]\d\d[ T]\d\d:\d\d:\d\d\S*|\b\d+#\d+:`)
+// logPrefixPattern matches the timestamp and process id with which programs begin a message.
+var logPrefixPattern = pattern.Of(`\d{4}[/-]\d\d[/-]\d\d[ T]\d\d:\d\d:\d\d\S*|\b\d+#\d+:`)
 
-// Gist returns a text without what differs when several hosts say the same: times, process ids, and where its lines end.
+// Gist strips timestamps, process ids and line breaks from a message, so that messages from different hosts can be
+// compared.
 func Gist(text string) string {
-	return stamps().ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
+	return logPrefixPattern().ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
 }
 
-// sentence says what went wrong, and where.
-func (f HostFailure) sentence(host string) string {
+// format returns the failure as one line, prefixed with its host, leaf and key.
+func (f HostFailure) format(host string) string {
 	where := host
 	if f.Leaf != "" {
 		where += ", " + f.Leaf

@@ -12,39 +12,40 @@ import (
 	"golem/state"
 )
 
-// fires says whether a leaf has checks to make, or triggers that are due before its turn ends.
-func fires(p *plan.Plan, leaf string) bool {
+// hasTriggersOrChecks reports whether a leaf has checks, or triggers that fire before it ends.
+func hasTriggersOrChecks(p *plan.Plan, leaf string) bool {
 	return slices.ContainsFunc(p.Due, func(d plan.Due) bool { return d.Leaf == leaf && !d.Late }) ||
 		slices.ContainsFunc(p.Checks, func(c plan.Check) bool { return c.Leaf == leaf })
 }
 
-// A begunLeaf is what earlier parts of a leaf did. The leaf fails as a whole, so they are undone with the rest.
-type begunLeaf struct {
+// A leafProgress holds the work of a leaf's earlier parts. The plan may split a leaf, so that other leaves run in
+// between. It still fails as a whole: if a later part fails, these steps are undone too.
+type leafProgress struct {
 	turns        []*port.Turn
 	steps        []*state.Step
 	firstFailure time.Time // see retrier.firstFailure
-	at           time.Time // when its latest part was done
+	pausedAt     time.Time // when the leaf's latest part finished
 }
 
-// runLeaf carries out one leaf, or a part of it. The leaf's own errors are reported. An error that is returned
-// is the journal's, and ends the run. last says that the run's commit follows.
+// runLeaf applies a leaf, or one part of it, batch by batch. If anything fails, undoFailedLeaf takes over. A returned
+// error comes from the journal, and ends the run. last is true if no other leaf follows.
 func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error {
 	var done []*state.Step
 	rest := leaf.Turns
-	begun := x.begunLeaves[leaf.Path]
+	begun := x.unfinishedLeaves[leaf.Path]
 	if begun != nil {
 		whole := *leaf
 		whole.Turns = slices.Concat(begun.turns, leaf.Turns)
 		leaf, done = &whole, slices.Clip(begun.steps)
 		x.events.emit(Event{Type: "leaf_resumed", Leaf: leaf.Path})
 	} else {
-		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeaf(x.plan, leaf)})
+		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeafGlyphs(x.plan, leaf)})
 	}
-	x.retrier.usePolicy(x.w, leaf.Path, leaf.Policy)
-	x.shareWatch(leaf.Policy)
-	defer x.endSharedWatch()
+	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
+	x.beginUnitWatch(leaf.Policy)
+	defer x.endUnitWatch()
 	if begun != nil && !begun.firstFailure.IsZero() {
-		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.at)) // it does not answer for other leaves' time
+		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.pausedAt)) // exclude the time spent in other leaves
 	}
 	for len(rest) > 0 {
 		if rest[0].Step == nil {
@@ -53,32 +54,32 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 		}
 		batch := x.nextBatch(rest)
 		rest = rest[len(batch):]
-		if err := x.fireBefore(ctx, leaf.Path, batch, &done); err != nil {
-			return x.endFailed(ctx, leaf, nil, done, nil, err)
+		if err := x.fireBeforeBatch(ctx, leaf.Path, batch, &done); err != nil {
+			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 		}
-		if err := x.awaitStartedFor(ctx, leaf.Path, keyOf(batch[0])); err != nil {
-			return x.endFailed(ctx, leaf, nil, done, nil, err)
+		if err := x.awaitUnitsIfUsed(ctx, leaf.Path, keyOfTurn(batch[0])); err != nil {
+			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 		}
 		steps, failure, err := x.runBatch(ctx, leaf.Path, batch)
-		x.noteStarted()
+		x.recordUnitStart()
 		if err != nil {
 			return err
 		}
 		if failure != nil {
-			return x.endFailed(ctx, leaf, batch, done, steps, failure)
+			return x.undoFailedLeaf(ctx, leaf, batch, done, steps, failure)
 		}
 		done = append(done, steps...)
-		if whyTheyStay(steps) != nil { // a recovery has to know that the steps are finished
-			if err := x.writer.do(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
+		if whyIrreversible(steps) != nil { // a recovery has to know that the steps are finished
+			if err := x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
 				return err
 			}
 		}
 	}
 	if leaf.GoesOn {
-		return x.endPart(ctx, leaf, done)
+		return x.commitLeafPart(ctx, leaf, done)
 	}
 	if err := x.verifyLeaf(ctx, leaf.Path, &done); err != nil {
-		return x.endFailed(ctx, leaf, nil, done, nil, err)
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
 	return x.commitLeaf(leaf, done, last)
 }
@@ -86,9 +87,9 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 // verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes. It appends the steps of triggers to done.
 // An error fails the leaf.
 func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.Step) error {
-	err := x.fireDue(ctx, leaf, done)
-	if err == nil && x.record.begun {
-		err = x.guard.judgeLeaf(ctx, leaf)
+	err := x.runTriggersAndChecks(ctx, leaf, done)
+	if err == nil && x.record.hasBegun {
+		err = x.guard.checkAfterLeaf(ctx, leaf)
 	}
 	if err == nil {
 		err = x.syncLeaf(leaf)
@@ -102,39 +103,40 @@ func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.S
 // commitLeaf journals the end of a leaf that succeeded. The last leaf shares the revision's transaction (ADR 0007).
 func (x *executor) commitLeaf(leaf *plan.Leaf, done []*state.Step, last bool) error {
 	r := x.report.leaf(leaf.Path)
-	r.Outcome = r.whole()
+	r.Outcome = r.successOutcome()
 	shares := x.updateShares(leaf.Path, r.Outcome)
 	end := func(tx *state.Tx) error {
-		return errors.Join(x.journalEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
+		return errors.Join(x.journalLeafEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
 	}
 	if last {
-		x.writer.enqueue(end) // the revision's commit writes it, and then it is told
+		x.writer.enqueue(end) // commitRevision writes it, and emits the event
 		return nil
 	}
-	if err := x.writer.do(end); err != nil {
+	if err := x.writer.commit(end); err != nil {
 		return err
 	}
-	x.ended(leaf.Path, r.Outcome)
+	x.endLeaf(leaf.Path, r.Outcome)
 	return nil
 }
 
-// endPart journals what a part of a leaf did. The leaf itself has not ended, so a recovery undoes it.
-func (x *executor) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
-	if err := x.flush(ctx, leaf.Path); err != nil {
-		return x.endFailed(ctx, leaf, nil, done, nil, err)
+// commitLeafPart journals the steps of one part of a leaf. The leaf has not ended yet, so a recovery would still undo
+// them.
+func (x *executor) commitLeafPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
+	if err := x.flushReconcilers(ctx, leaf.Path); err != nil {
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
-	if err := x.awaitStarted(ctx, leaf.Path); err != nil {
-		return x.endFailed(ctx, leaf, nil, done, nil, err)
+	if err := x.awaitUnits(ctx, leaf.Path); err != nil {
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
 	if err := x.syncLeaf(leaf.Path); err != nil {
-		return x.endFailed(ctx, leaf, nil, done, nil, err)
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
-	x.begunLeaves[leaf.Path] = &begunLeaf{leaf.Turns, done, x.retrier.firstFailure, x.record.now()}
-	return x.writer.do(func(tx *state.Tx) error { return journalDone(tx, done) })
+	x.unfinishedLeaves[leaf.Path] = &leafProgress{leaf.Turns, done, x.retrier.firstFailure, x.record.now()}
+	return x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) })
 }
 
-// countLeaf counts the glyphs in all parts of a leaf, given its first part.
-func countLeaf(p *plan.Plan, leaf *plan.Leaf) int {
+// countLeafGlyphs counts the glyphs in all parts of a leaf, given its first part.
+func countLeafGlyphs(p *plan.Plan, leaf *plan.Leaf) int {
 	n := countGlyphs(leaf.Turns)
 	if !leaf.GoesOn {
 		return n
@@ -147,7 +149,6 @@ func countLeaf(p *plan.Plan, leaf *plan.Leaf) int {
 	return n
 }
 
-// countGlyphs counts what turns are about.
 func countGlyphs(turns []*port.Turn) int {
 	n := 0
 	for _, t := range turns {
@@ -158,24 +159,24 @@ func countGlyphs(turns []*port.Turn) int {
 	return n
 }
 
-// A batch has the turns whose intents share one commit.
+// A batch is a group of turns whose intents are journaled in one transaction.
 type batch struct {
-	leaf    string
-	rec     port.Reconciler
-	planned []*port.Turn
-	turns   []*port.Turn  // worked out again from the host as it is now; empty: nothing is left to do
-	steps   []*state.Step // whose intents are on disk
+	leaf       string
+	reconciler port.Reconciler
+	planned    []*port.Turn
+	turns      []*port.Turn  // recomputed from the current host; empty if nothing is left to do
+	steps      []*state.Step // set once the intents are journaled
 }
 
-// runBatch looks again, journals the intents, and acts. failure is the leaf's own error. The steps then still
-// have to be undone.
+// runBatch applies a batch, and reports the result. failure fails only the leaf, and the caller must then undo the
+// returned steps. err comes from the journal.
 func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err(), nil
 	}
-	defer x.events.begin(Activity{Leaf: leaf, Key: keyOf(planned[0])})()
-	b := &batch{leaf: leaf, rec: reconcilers.Of(planned[0].Request), planned: planned}
-	at, failure := x.enactBatch(ctx, b)
+	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
+	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
+	at, failure := x.applyWithRetries(ctx, b)
 	if journal, ok := errors.AsType[*journalError](failure); ok {
 		return nil, nil, journal.err
 	}
@@ -183,22 +184,22 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 		return nil, failure, nil
 	}
 	if failure != nil {
-		x.report.reportBroken(leaf, b.turns, at, failure)
-		return b.steps, &stepError{culprit(b.turns[at], failure), failure}, nil
+		x.report.markFailedBatch(leaf, b.turns, at, failure)
+		return b.steps, &stepError{failedKeyInTurn(b.turns[at], failure), failure}, nil
 	}
 	for _, t := range b.turns {
-		x.w.SetRecord(t.Step, t.Step.After)
-		x.sharing.enacted(x.plan, t.Step)
-		x.triggers.clearRead(t)
+		x.world.SetRecord(t.Step, t.Step.After)
+		x.shared.recordStep(x.plan, t.Step)
+		x.triggers.clearForStartedUnit(t)
 		t.ReleaseMemory()
 	}
-	x.reportEnacted(leaf, b.turns)
+	x.reportApplied(leaf, b.turns)
 	return b.steps, nil, nil
 }
 
-// intend journals everything about the turns that must outlive a crash.
-func (x *executor) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
-	if !x.record.begun {
+// journalIntents journals everything that a recovery needs if golem crashes during these turns.
+func (x *executor) journalIntents(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
+	if !x.record.hasBegun {
 		if err := x.record.begin(tx); err != nil {
 			return err
 		}
@@ -210,7 +211,7 @@ func (x *executor) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step)
 	if err := tx.Intend(steps); err != nil {
 		return err
 	}
-	if err := x.triggers.journalCalls(tx, steps); err != nil {
+	if err := x.triggers.journalRequests(tx, steps); err != nil {
 		return err
 	}
 	for _, t := range turns {
@@ -230,22 +231,22 @@ func (x *executor) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step)
 
 // ensureBegun journals the start of the run, unless that is done.
 func (x *executor) ensureBegun() (err error) {
-	if !x.record.begun {
-		err = x.writer.do(x.record.begin)
-		x.record.begun = err == nil
+	if !x.record.hasBegun {
+		err = x.writer.commit(x.record.begin)
+		x.record.hasBegun = err == nil
 	}
 	return err
 }
 
-// journalEnd journals that steps are done, and how their leaf ended.
-func (x *executor) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
-	if err := journalDone(tx, done); err != nil || !x.record.begun {
+// journalLeafEnd journals that steps are done, and how their leaf ended.
+func (x *executor) journalLeafEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
+	if err := journalDone(tx, done); err != nil || !x.record.hasBegun {
 		return err
 	}
 	if err := x.journalOrder(tx, done); err != nil {
 		return err
 	}
-	return tx.LeafEnd(x.record.ID, x.report.leaf(leaf).stored(outcome))
+	return tx.LeafEnd(x.record.ID, x.report.leaf(leaf).toJournal(outcome))
 }
 
 // journalDone journals that steps are done. Those of an earlier part of their leaf are journaled already.

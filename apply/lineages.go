@@ -11,38 +11,39 @@ import (
 	"golem/state"
 )
 
-// An UnsettledError says that lineages and keys cannot be changed yet.
+// An UnsettledError means that the journal cannot be edited until an earlier run is recovered.
 type UnsettledError struct{ What string }
 
 func (e *UnsettledError) Error() string {
 	return e.What + ": an earlier run must be recovered first"
 }
 
-// Hint says how.
+// Hint names the command that recovers the run.
 func (*UnsettledError) Hint() string {
 	return "run golem recover, which also says what is wrong"
 }
 
-// checkSettled refuses while a run is to be settled or confirmed: that needs lineages and keys as they are.
-func checkSettled(what string, snap *state.Snapshot) error {
+// checkNoUnfinishedRun refuses to edit the journal while a run awaits recovery or confirmation. Both rely on the
+// current lineages and keys.
+func checkNoUnfinishedRun(action string, snap *state.Snapshot) error {
 	if snap.Unsettled() {
-		return &UnsettledError{what}
+		return &UnsettledError{action}
 	}
-	return checkPending(snap)
+	return checkNonePending(snap)
 }
 
-// CheckRename says why a lineage cannot be renamed; nil: it can.
+// CheckRename returns an error if the lineage cannot be renamed.
 func CheckRename(snap *state.Snapshot, old, name string) error {
-	what := fmt.Sprintf("rename %q to %q", old, name)
+	action := fmt.Sprintf("rename %q to %q", old, name)
 	switch {
 	case snap.Lineages[old] == nil, old == port.UpgradeLineage:
-		return port.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", what, old), "golem history lists the names there are")
+		return port.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", action, old), "golem history lists the names there are")
 	case scrolls.CheckName(name) != nil:
-		return fmt.Errorf("%s: %w", what, scrolls.CheckName(name))
+		return fmt.Errorf("%s: %w", action, scrolls.CheckName(name))
 	case snap.Lineages[name] != nil:
-		return fmt.Errorf("%s: there is a scroll of that name already", what)
+		return fmt.Errorf("%s: there is a scroll of that name already", action)
 	}
-	return checkSettled(what, snap)
+	return checkNoUnfinishedRun(action, snap)
 }
 
 // Rename gives a lineage another name, throughout its history. Nothing else changes.
@@ -71,53 +72,53 @@ func Rename(j *state.Journal, old, name string) error {
 	})
 }
 
-// CheckMove says why a key cannot go to a lineage; nil: it can. The lineage may be new.
+// CheckMove returns an error if the key cannot be moved to the lineage, which need not exist yet.
 func CheckMove(snap *state.Snapshot, key scrolls.Key, to string) error {
-	what := fmt.Sprintf("move %s to %q", key, to)
+	action := fmt.Sprintf("move %s to %q", key, to)
 	a, ok := snap.InForce(key)
 	switch {
 	case !ok:
-		return unknownKey("move", key)
+		return unknownKeyError("move", key)
 	case scrolls.CheckName(to) != nil:
-		return fmt.Errorf("%s: %w", what, scrolls.CheckName(to))
+		return fmt.Errorf("%s: %w", action, scrolls.CheckName(to))
 	case a.Lineage == to:
-		return fmt.Errorf("%s: it is there already", what)
+		return fmt.Errorf("%s: it is there already", action)
 	}
-	for _, one := range together(snap, a) {
-		if err := checkEdits(what, snap, one, to); err != nil {
+	for _, one := range withImplied(snap, a) {
+		if err := checkFileNotSplit(action, snap, one, to); err != nil {
 			return err
 		}
 	}
-	return checkSettled(what, snap)
+	return checkNoUnfinishedRun(action, snap)
 }
 
-// checkEdits refuses to part a whole file from the edits on it: they belong to one lineage.
-func checkEdits(what string, snap *state.Snapshot, a state.Applied, to string) error {
+// checkFileNotSplit refuses a move that would put a managed file and the edits to it into different lineages.
+func checkFileNotSplit(action string, snap *state.Snapshot, a state.Applied, to string) error {
 	record := snap.Records[host.RecordKey(a.Sort, a.Resource)]
 	if record == nil {
 		return nil
 	}
-	based := false
+	hasWholeFile := false
 	var others []string
 	for _, l := range record.Layers {
-		based = based || reconcilers.FormOf(l.Glyph).IsBase()
+		hasWholeFile = hasWholeFile || reconcilers.FormOf(l.Glyph).IsBase()
 		if l.Key != a.Key && l.Lineage != to {
 			others = append(others, string(l.Key))
 		}
 	}
-	if !based || len(others) == 0 {
+	if !hasWholeFile || len(others) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%s: golem also manages %s in this file, and both must stay in one scroll; remove that from the scroll first, or "+
 		"run golem state forget",
-		what, strings.Join(others, ", "))
+		action, strings.Join(others, ", "))
 }
 
-// A Moved tells where a key went.
+// Moved holds the new revisions of both lineages after a Move.
 type Moved struct{ From, To *state.Revision }
 
-// Move gives a key that is in force to another lineage, with what it declares beside itself and what it made due. The host stays as it is. Both
-// lineages get a revision that says what each declares from then on.
+// Move transfers a managed key to another lineage, with its implied keys and due triggers. Both lineages get a new
+// revision. The host does not change.
 func Move(o Options, key scrolls.Key, to string) (*Moved, error) {
 	snap, err := o.Journal.Snapshot()
 	if err == nil {
@@ -129,22 +130,22 @@ func Move(o Options, key scrolls.Key, to string) (*Moved, error) {
 	a, _ := snap.InForce(key)
 	m := &Moved{}
 	err = o.Journal.Do(func(tx *state.Tx) error {
-		for _, one := range together(snap, a) {
+		for _, one := range withImplied(snap, a) {
 			if err := moveKey(tx, snap, one, to); err != nil {
 				return err
 			}
 		}
 		nothing := func(int64) error { return nil }
 		var err error
-		if m.From, err = commitOnly(tx, o.Journal, o.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), nothing); err == nil {
-			m.To, err = commitOnly(tx, o.Journal, o.Run, to, a.Leaf, snap.Revision(to), nothing)
+		if m.From, err = commitJournalOnlyRun(tx, o.Journal, o.Run, a.Lineage, a.Leaf, snap.Revision(a.Lineage), nothing); err == nil {
+			m.To, err = commitJournalOnlyRun(tx, o.Journal, o.Run, to, a.Leaf, snap.Revision(to), nothing)
 		}
 		return err
 	})
 	return m, err
 }
 
-// moveKey moves a key with its layer, and what it has due.
+// moveKey moves one key and its due triggers.
 func moveKey(tx *state.Tx, snap *state.Snapshot, a state.Applied, to string) error {
 	if err := tx.MoveKey(a.Key, a.Lineage, to, a.Leaf); err != nil {
 		return err
@@ -164,9 +165,9 @@ func moveKey(tx *state.Tx, snap *state.Snapshot, a state.Applied, to string) err
 	return nil
 }
 
-// commitOnly journals a whole run that does nothing to the host, with what write writes, and commits a
-// revision of what is in force in its lineage. earlier is the lineage's newest revision.
-func commitOnly(
+// commitJournalOnlyRun journals a run that does not touch the host, and commits its revision. write adds the run's
+// steps. earlier is the lineage's newest revision.
+func commitJournalOnlyRun(
 	tx *state.Tx, j *state.Journal, run state.Run, lineage, leaf string, earlier int, write func(run int64) error,
 ) (*state.Revision, error) {
 	run.ID, run.Lineage = 0, lineage
@@ -181,5 +182,5 @@ func commitOnly(
 		return nil, err
 	}
 	rev := &state.Revision{Lineage: lineage, Run: run, Outcome: Settled, Leaves: []state.LeafOutcome{outcome}}
-	return rev, commitUnder(tx, j, rev, earlier)
+	return rev, commitWithOldSettings(tx, j, rev, earlier)
 }

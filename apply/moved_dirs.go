@@ -2,7 +2,8 @@ package apply
 
 import "golem/state"
 
-// journalMovedDirs records the moves of an approved plan, before its first step. They stand whatever becomes of the run.
+// journalMovedDirs records the directories that somebody moved and replaced by a link (ADR 0102). These records remain
+// even if the run fails.
 func (e *engine) journalMovedDirs() error {
 	if len(e.plan.MovedDirs) == 0 {
 		return nil

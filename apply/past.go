@@ -10,11 +10,11 @@ import (
 	"golem/state"
 )
 
-// PastRuns is what one host adds to the question which run a rollback of many hosts undoes.
+// PastRuns lists one host's recent runs, from which a rollback of several hosts chooses the run to undo.
 type PastRuns struct {
 	// Newest has the run of each scroll's newest revision.
 	Newest []PastRun
-	// Undoable has the run that a rollback of each scroll would undo. If that changed nothing, those before it follow.
+	// Undoable has the run that a rollback of each scroll would undo. If it changed nothing, earlier runs follow.
 	Undoable []PastRun
 	// Undone has the ids of the runs that were rolled back lately.
 	Undone []string
@@ -24,18 +24,19 @@ type PastRuns struct {
 type PastRun struct {
 	Lineage  string
 	Revision int
-	Before   int // the revision that its rollback goes to; 0 for none
+	Before   int // the revision that its rollback restores, or 0
 	Changed  bool
 	Started  time.Time
 	Origin   state.Origin
-	// Stays says why golem does not undo the run unasked; "" if it does.
+	// Stays is the reason why the run cannot be rolled back automatically, or "".
 	Stays string `json:",omitempty"`
 }
 
 // maxUndone bounds PastRuns.Undone for each scroll.
 const maxUndone = 100
 
-// ReadPastRuns reads the runs of one scroll, or with an empty name of all. Upgrades are no scroll, and are read only by their name.
+// ReadPastRuns reads the runs of one scroll, or of all scrolls if name is empty. It reads upgrades only if name is
+// their lineage.
 func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 	if name == port.UpgradeLineage {
 		return readPastUpgrades(journal)
@@ -53,18 +54,18 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 		if err != nil {
 			return nil, err
 		}
-		revs := revisions{journal, all}
+		revs := revisionList{journal, all}
 		for _, rev := range all[max(len(all)-maxUndone, 0):] {
 			if id := rev.Run.Origin.Undoes; id != "" {
 				past.Undone = append(past.Undone, id)
 			}
 		}
 		if len(all) > 0 {
-			past.Newest = append(past.Newest, pastRun(all[len(all)-1], 0))
+			past.Newest = append(past.Newest, newPastRun(all[len(all)-1], 0))
 		}
 		if dead := snap.Dead; dead != nil && dead.Run.Lineage == lineage {
 			run := PastRun{Lineage: lineage, Revision: revs.newest() + 1, Changed: true, Started: dead.Run.Started, Origin: dead.Run.Origin}
-			run.Before, err = revs.before(true)
+			run.Before, err = revs.defaultTarget(true)
 			past.Undoable = append(past.Undoable, run)
 		} else {
 			past.Undoable, err = revs.appendUndoable(past.Undoable)
@@ -112,22 +113,22 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 	return &PastRuns{Undoable: []PastRun{run}}, nil
 }
 
-func pastRun(rev *state.Revision, before int) PastRun {
+func newPastRun(rev *state.Revision, before int) PastRun {
 	changed := rev.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(rev.Counts)), func(n int) bool { return n > 0 })
-	changed = changed && rev.Run.Command != state.CommandReturn // which only took its own run back
+	changed = changed && rev.Run.Command != state.CommandReturn // an automatic rollback only undoes its own run
 	return PastRun{Lineage: rev.Lineage, Revision: rev.Number, Before: before, Changed: changed, Started: rev.Run.Started, Origin: rev.Run.Origin}
 }
 
-// appendUndoable adds the runs that the scroll's present state comes from, back to one that changed something.
-func (r revisions) appendUndoable(runs []PastRun) ([]PastRun, error) {
+// appendUndoable appends the runs that led to the current state, newest first, up to the first that changed something.
+func (r revisionList) appendUndoable(runs []PastRun) ([]PastRun, error) {
 	for {
 		at, err := r.current()
 		rev := r.get(at)
 		if err != nil || rev == nil || rev.Run.Origin.Undoes != "" { // a destroy that undid the first run
 			return runs, err
 		}
-		before, err := r.before(false)
-		if runs = append(runs, pastRun(rev, before)); err != nil || runs[len(runs)-1].Changed {
+		before, err := r.defaultTarget(false)
+		if runs = append(runs, newPastRun(rev, before)); err != nil || runs[len(runs)-1].Changed {
 			return runs, err
 		}
 		r.all = r.all[:slices.Index(r.all, rev)]

@@ -26,9 +26,9 @@ type planner struct {
 // A planResult is a plan with everything that its execution needs.
 type planResult struct {
 	plan       *plan.Plan
-	w          *port.World      // the view of the host in which the plan is executed
+	world      *port.World      // the view of the host in which the plan is executed
 	due        []state.Due      // the journal's due triggers and checks
-	lacking    map[string]error // the leaves that were left out of the plan, with the reasons
+	excluded   map[string]error // the leaves that were left out of the plan, with the reasons
 	allBlocked bool             // the plan is empty only because --no-repeat left out every change
 }
 
@@ -38,18 +38,18 @@ func newPlanner(o Options, events *emitter, store *store, report *Report, saved 
 
 // run makes the plan, compares it with the saved plan, and leaves out the changes that must not be repeated.
 func (pl *planner) run(ctx context.Context) error {
-	if err := pl.compareSaved(pl.observeAvailable(ctx)); err != nil {
+	if err := pl.compareSaved(pl.planAvailable(ctx)); err != nil {
 		if pl.Saved != nil {
 			*pl.report = Report{} // nobody approved the new plan, so it is not reported
 		}
 		return err
 	}
-	return pl.heedBars(ctx)
+	return pl.preventRepeats(ctx)
 }
 
-// observe makes the plan from the journal and the host as they are now. What the reconcilers look up to make
-// themselves ready serves the plan, too.
-func (pl *planner) observe(ctx context.Context) error {
+// planOnce resolves the scroll, refreshes the reconcilers, and plans from the current journal and host. The refresh and
+// the plan share one view of the host, so that nothing is looked up twice.
+func (pl *planner) planOnce(ctx context.Context) error {
 	snap, err := pl.Journal.Snapshot()
 	if err != nil {
 		return err
@@ -66,23 +66,23 @@ func (pl *planner) observe(ctx context.Context) error {
 		pl.Run.Command, pl.Run.Target, pl.Run.Source = state.CommandRollback, target.Revision, pl.Scroll.Source
 	}
 	plan.LearnSecrets(&pl.Host.Secrets, pl.Scroll, snap, nil)
-	defer pl.events.begin(Activity{What: "looking at the host"})()
+	defer pl.events.beginActivity(Activity{What: "looking at the host"})()
 	w := port.NewWorld(pl.Host, pl.store)
 	defer w.Close()
 	w.RollsBack = target != nil
 	if pl.Scroll, err = plan.Expand(ctx, w, pl.Scroll, pl.Lineage, snap); err != nil {
 		return err
 	}
-	if pl.Saved == nil { // what was approved rests on what was known then
-		if err := pl.refreshAll(ctx, w, snap); err != nil {
+	if pl.Saved == nil { // a saved plan must be applied with the data that it was made from
+		if err := pl.refreshReconcilers(ctx, w, snap); err != nil {
 			return err
 		}
 	}
-	return pl.makePlan(ctx, w, snap, target)
+	return pl.buildPlan(ctx, w, snap, target)
 }
 
-// refreshAll lets the reconcilers make themselves ready for a plan that will be enacted.
-func (pl *planner) refreshAll(ctx context.Context, w *port.World, snap *state.Snapshot) error {
+// refreshReconcilers lets the reconcilers update the data that the plan depends on, like apt's package lists.
+func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *state.Snapshot) error {
 	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, snap.Applied)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (pl *planner) refreshAll(ctx context.Context, w *port.World, snap *state.Sn
 			applied = append(applied, a.Glyph)
 		}
 	}
-	var timeout time.Duration // of the most patient leaf
+	var timeout time.Duration // the longest timeout of any leaf
 	for _, g := range declared {
 		timeout = max(timeout, scrolls.PolicyAt(pl.Scroll.Policies, g.Leaf).Timeout)
 	}
@@ -107,8 +107,9 @@ func (pl *planner) refreshAll(ctx context.Context, w *port.World, snap *state.Sn
 	return reconcilers.Refresh(ctx, w, declared, applied)
 }
 
-// makePlan makes the plan, and the world that it is enacted in.
-func (pl *planner) makePlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *Target) error {
+// buildPlan calls plan.Make, and sets up the view of the host for the execution. With Options.Try it then runs the
+// trials, and plans again with their results.
+func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *Target) error {
 	p, err := plan.Make(plan.Input{
 		Context: ctx,
 		Scroll:  pl.Scroll, Policies: pl.Policies, Lineage: pl.Lineage, Source: pl.Run.Source, Host: pl.HostName, Snapshot: snap, World: w,
@@ -118,19 +119,19 @@ func (pl *planner) makePlan(ctx context.Context, w *port.World, snap *state.Snap
 		return err
 	}
 	pl.plan = p
-	pl.w = port.NewWorld(pl.Host, pl.store)
-	if snap, err = pl.Journal.Snapshot(); err != nil { // the plan changed the ledger of the first
+	pl.world = port.NewWorld(pl.Host, pl.store)
+	if snap, err = pl.Journal.Snapshot(); err != nil { // plan.Make modified the first snapshot's ledger
 		return err
 	}
 	for _, dir := range p.MovedDirs {
 		snap.Follow(dir)
 	}
-	pl.w.SetRecords(snap.Records)
-	pl.w.Ledger, pl.w.LeftTo, pl.w.MovedDirs = snap.Ledger, plan.LeftTo(snap, pl.Lineage), snap.MovedDirs
-	pl.w.Needed, pl.w.Declares, pl.w.InForce, pl.w.Claims, pl.w.Leads = p.Needed, p.Declares, p.InForce, p.Claims, p.Leads
-	pl.w.Applying = true
+	pl.world.SetRecords(snap.Records)
+	pl.world.Ledger, pl.world.LeftTo, pl.world.MovedDirs = snap.Ledger, plan.LeftTo(snap, pl.Lineage), snap.MovedDirs
+	pl.world.Needed, pl.world.Declares, pl.world.InForce, pl.world.Claims, pl.world.Leads = p.Needed, p.Declares, p.InForce, p.Claims, p.Leads
+	pl.world.Applying = true
 	if target != nil {
-		pl.w.RollsBack, pl.w.TakenBack = true, target.Since
+		pl.world.RollsBack, pl.world.TakenBack = true, target.Since
 	}
 	if pl.Try {
 		pl.Try = false
@@ -138,15 +139,15 @@ func (pl *planner) makePlan(ctx context.Context, w *port.World, snap *state.Snap
 		for _, leaf := range p.Leaves {
 			turns = append(turns, leaf.Turns...)
 		}
-		if did, err := reconcilers.Try(ctx, pl.w, turns); err != nil || did {
-			pl.w.Close()
+		if did, err := reconcilers.Try(ctx, pl.world, turns); err != nil || did {
+			pl.world.Close()
 			if err == nil {
-				err = pl.observe(ctx)
+				err = pl.planOnce(ctx)
 			}
 			return err
 		}
 	}
 	pl.due = snap.Due
-	pl.report.begin(p)
+	pl.report.setPlan(p)
 	return nil
 }

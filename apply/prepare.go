@@ -14,39 +14,39 @@ import (
 	"golem/state"
 )
 
-// A journalError is the journal's and not the leaf's. It ends the run, and no retry mends it.
+// A journalError wraps a failed journal write. It is not retried, and ends the whole run.
 type journalError struct{ err error }
 
 func (e *journalError) Error() string { return e.err.Error() }
 
-// prepare works a batch out again and journals its intents. If it fails, nothing is changed yet, and it can
-// be called again.
-func (x *executor) prepare(ctx context.Context, b *batch) error {
-	turns, err := x.lookAgain(ctx, b)
+// prepareBatch plans a batch again from the current host, saves the data that its undo needs, and journals its intents.
+// After an error the host is unchanged, and the call can be retried.
+func (x *executor) prepareBatch(ctx context.Context, b *batch) error {
+	turns, err := x.replanBatch(ctx, b)
 	if err != nil || len(turns) == 0 {
-		x.dropTurns(turns)
+		x.discardTurns(turns)
 		return err
 	}
 	steps := make([]*state.Step, len(turns))
 	for i, t := range turns {
 		steps[i] = t.Step
 	}
-	var captureErr error // the host's, and so the leaf's
-	err = x.writer.commitQueued(func(tx *state.Tx) error {
-		if captureErr = b.rec.Capture(ctx, x.w, x.store, turns); captureErr != nil {
+	var captureErr error // comes from the host, so it fails only the leaf
+	err = x.writer.commitWithoutSync(func(tx *state.Tx) error {
+		if captureErr = b.reconciler.Capture(ctx, x.world, x.store, turns); captureErr != nil {
 			return captureErr
 		}
-		return x.intend(tx, turns, steps)
+		return x.journalIntents(tx, turns, steps)
 	})
 	if captureErr != nil {
-		x.dropTurns(turns)
+		x.discardTurns(turns)
 		return batchError(turns, captureErr)
 	}
 	if err != nil {
 		return &journalError{err}
 	}
-	x.record.begun = true
-	x.staleness.intended(turns)
+	x.record.hasBegun = true
+	x.changes.recordTurns(turns)
 	b.turns, b.steps = turns, steps
 	ev := Event{Type: "enacting", Leaf: b.leaf, Glyphs: countGlyphs(turns)}
 	if i := slices.IndexFunc(steps, func(s *state.Step) bool { return len(s.Glyphs) > 0 }); i >= 0 {
@@ -56,19 +56,19 @@ func (x *executor) prepare(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// steady reports whether turns can still rely on the plan's observations.
-func (x *executor) steady() bool {
-	return x.staleness.onPlan() && len(x.blocked)+len(x.lacking)+len(x.paths.remaining) == 0
+// canReuseObservations reports whether turns can still rely on the plan's observations.
+func (x *executor) canReuseObservations() bool {
+	return x.changes.isAsPlanned() && len(x.blockedResources)+len(x.excluded)+len(x.paths.remaining) == 0
 }
 
-// dropTurns undoes what turns that are not enacted noted in the ledger.
-func (x *executor) dropTurns(turns []*port.Turn) {
+// discardTurns reverts the in-memory ledger changes of turns that will not be applied.
+func (x *executor) discardTurns(turns []*port.Turn) {
 	for _, t := range slices.Backward(turns) {
-		restoreRecord(x.w, t.Step)
+		restoreRecord(x.world, t.Step)
 	}
 }
 
-// A stepError is what went wrong, and at which glyph.
+// A stepError attaches the key of the failed glyph to an error.
 type stepError struct {
 	key scrolls.Key
 	err error
@@ -77,12 +77,12 @@ type stepError struct {
 func (e *stepError) Error() string { return e.err.Error() }
 func (e *stepError) Unwrap() error { return e.err }
 
-// batchError says at which glyph of a batch something went wrong.
+// batchError attaches the key of the batch's failed turn to err.
 func batchError(turns []*port.Turn, err error) error {
-	return &stepError{keyOf(turns[port.TurnAt(err)]), err}
+	return &stepError{keyOfTurn(turns[port.TurnAt(err)]), err}
 }
 
-func keyOf(t *port.Turn) scrolls.Key {
+func keyOfTurn(t *port.Turn) scrolls.Key {
 	if t.Step == nil {
 		return scrolls.Key(t.Resource)
 	}
@@ -93,14 +93,14 @@ func keyOfStep(s *state.Step) scrolls.Key {
 	if len(s.Glyphs) > 0 {
 		return s.Glyphs[0].Key
 	}
-	if s.Before != nil && len(s.Before.Layers) == 1 { // it only undoes a version of it
+	if s.Before != nil && len(s.Before.Layers) == 1 { // the step undoes an old version of the glyph
 		return s.Before.Layers[0].Key
 	}
 	return scrolls.Key(s.Resource)
 }
 
-// culprit is the glyph of a turn that failed: the one that the error names, or else the first.
-func culprit(t *port.Turn, failure error) scrolls.Key {
+// failedKeyInTurn returns the glyph of the turn that the error names, or else the turn's first glyph.
+func failedKeyInTurn(t *port.Turn, failure error) scrolls.Key {
 	var about interface{ About() []scrolls.Key }
 	if errors.As(failure, &about) && t.Step != nil {
 		for _, part := range t.Step.Glyphs {
@@ -109,52 +109,51 @@ func culprit(t *port.Turn, failure error) scrolls.Key {
 			}
 		}
 	}
-	return keyOf(t)
+	return keyOfTurn(t)
 }
 
-// holdsKey says whether a turn has a part of a glyph.
-func holdsKey(t *port.Turn, key scrolls.Key) bool {
-	return keyOf(t) == key || t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == key })
+func turnHasKey(t *port.Turn, key scrolls.Key) bool {
+	return keyOfTurn(t) == key || t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == key })
 }
 
-// lookAgain works a batch's turns out again from the host as it is now. If that is not what the plan saw, it
-// fails: nothing is enacted that nobody approved. Even with an error it returns the turns that may have noted
-// something in the ledger.
-func (x *executor) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) {
+// replanBatch computes a batch's turns again from the current host. It fails if the host has changed since the plan, so
+// that nothing unapproved is applied. Even with an error, it returns the turns that may have changed the in-memory
+// ledger.
+func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, error) {
 	var turns []*port.Turn
 	for _, planned := range b.planned {
-		t, err := x.turnNow(ctx, b, planned)
+		t, err := x.replanTurn(ctx, b, planned)
 		if t != nil && t.Step != nil { // else an earlier leaf's failure left nothing to do here
 			turns = append(turns, t)
 		}
 		if err != nil {
-			return turns, &stepError{keyOf(planned), err}
+			return turns, &stepError{keyOfTurn(planned), err}
 		}
-		if x.sharing.standsIn(planned) {
-			x.report.standIn(b.leaf, x.sharing.standIns[planned.Step], t)
+		if x.shared.isSubstitute(planned) {
+			x.report.addSubstitute(b.leaf, x.shared.substitutes[planned.Step], t)
 		}
 		if t.Step == nil && planned.Deferred != nil {
-			x.report.reportNeedless(b.leaf, planned)
+			x.report.markNothingToDo(b.leaf, planned)
 		}
 	}
 	if len(turns) == 0 {
 		return nil, nil
 	}
-	if err := b.rec.PlanBatch(ctx, x.w, turns); err != nil {
+	if err := b.reconciler.PlanBatch(ctx, x.world, turns); err != nil {
 		return turns, batchError(turns, err)
 	}
 	if now, ok := turns[0].BatchPlan.(port.Sight); ok && len(turns) == len(b.planned) && !slices.ContainsFunc(b.planned, isDeferred) {
-		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !x.isPlanned(now) {
-			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOf(turns[0]), swap.ErrMoved))
+		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !x.isPlannedElsewhere(now) {
+			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOfTurn(turns[0]), swap.ErrMoved))
 		}
 	}
-	for _, t := range turns { // a by-product was worked out for no leaf
+	for _, t := range turns { // the steps of by-products have no leaf yet
 		t.Step.Lineage, t.Step.Leaf = x.record.Lineage, b.leaf
 		if err := checkApproved(t); err != nil {
 			return turns, err
 		}
-		if err := reconcilers.NoteDependents(ctx, x.w, t); err != nil {
-			return turns, &stepError{keyOf(t), err}
+		if err := reconcilers.NoteDependents(ctx, x.world, t); err != nil {
+			return turns, &stepError{keyOfTurn(t), err}
 		}
 	}
 	return turns, nil
@@ -162,49 +161,49 @@ func (x *executor) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error
 
 func isDeferred(t *port.Turn) bool { return t.Deferred != nil }
 
-// turnNow works one turn out again.
-func (x *executor) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
-	if planned.ByProduct() { // worked out once, and looked at again when it goes
+// replanTurn computes one turn again from the current host.
+func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
+	if planned.ByProduct() { // not planned again: the reconciler checks it when it removes it
 		planned.Step.Leaf = b.leaf
-		if err := b.rec.Prepare(x.w, planned); err != nil {
+		if err := b.reconciler.Prepare(x.world, planned); err != nil {
 			return nil, err
 		}
 		return planned, nil
 	}
-	standsIn := x.sharing.standsIn(planned)
-	if err := x.report.checkRequired(planned); err != nil && !standsIn {
+	isSubstitute := x.shared.isSubstitute(planned)
+	if err := x.report.checkPrerequisites(planned); err != nil && !isSubstitute {
 		return nil, err
 	}
 	name := host.RecordKey(planned.Sort, planned.Resource)
 	r := planned.Request
-	r.Record, r.Previous, r.Planned = x.w.Records[name], x.staleness.previous[name], planned
-	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.steady()
-	t, err := b.rec.Turn(ctx, x.w, r)
+	r.Record, r.Previous, r.Planned = x.world.Records[name], x.changes.latestTurns[name], planned
+	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.canReuseObservations()
+	t, err := b.reconciler.Turn(ctx, x.world, r)
 	if err != nil {
 		return t, err
 	}
-	if t == planned { // the reconciler saw that it still stands
-		return t, b.rec.Prepare(x.w, t)
+	if t == planned { // the reconciler found the planned turn still valid
+		return t, b.reconciler.Prepare(x.world, t)
 	}
 	if r.Shares {
-		x.staleness.previous[name] = t
+		x.changes.latestTurns[name] = t
 	}
-	if !standsIn && x.staleness.hostMoved(x.plan, planned, t) {
-		return t, fmt.Errorf("apply %s: %w", keyOf(planned), swap.ErrMoved)
+	if !isSubstitute && x.changes.changedExternally(x.plan, planned, t) {
+		return t, fmt.Errorf("apply %s: %w", keyOfTurn(planned), swap.ErrMoved)
 	}
-	if leaf, blocked := x.blocked[name]; blocked {
-		what := planned.Resource
+	if leaf, blocked := x.blockedResources[name]; blocked {
+		subject := planned.Resource
 		if !reconcilers.Shared(planned.Sort) {
-			what = string(keyOf(planned))
+			subject = string(keyOfTurn(planned))
 		}
-		return t, fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", what, leaf)
+		return t, fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
 	}
-	return t, b.rec.Prepare(x.w, t)
+	return t, b.reconciler.Prepare(x.world, t)
 }
 
-// isPlanned says whether all that a batch does together is in the plan, though in the turn of a leaf that
-// failed. That is not this leaf's failure.
-func (x *executor) isPlanned(now port.Sight) bool {
+// isPlannedElsewhere reports whether the plan covers all effects of a batch, although it listed some under a leaf that
+// has since failed. Such a difference must not fail the current leaf.
+func (x *executor) isPlannedElsewhere(now port.Sight) bool {
 	parts, ok := now.(port.Parted)
 	if !ok || !slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {
 		return false

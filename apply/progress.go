@@ -19,30 +19,29 @@ type Activity struct {
 	Since   time.Time
 }
 
-// A step that takes long gives its first sign of life after firstSign. Each further one comes after twice the
-// time, up to maxSign.
+// A long step sends its first heartbeat after firstHeartbeatDelay. The delay then doubles, up to maxHeartbeatDelay.
 const (
-	firstSign = 10 * time.Second
-	maxSign   = 5 * time.Minute
+	firstHeartbeatDelay = 10 * time.Second
+	maxHeartbeatDelay   = 5 * time.Minute
 )
 
-// progress knows what a run is doing, and gives a sign of life if nothing else is told for a while.
+// progress tracks the current activities of a run, and sends a heartbeat when no event has been emitted for a while.
 type progress struct {
-	mu      sync.Mutex
-	doing   []*Activity // the innermost last
-	timer   *time.Timer
-	gap     time.Duration
-	sign    func(Activity) // is called when a sign of life is due
-	changed func(Activity) // is called when the run does something else; may be nil
+	mu          sync.Mutex
+	activities  []*Activity // the innermost last
+	timer       *time.Timer
+	delay       time.Duration
+	onHeartbeat func(Activity)
+	onChange    func(Activity) // may be nil
 }
 
-// begin says that something is done from now on, and end that it is over. A Doing without a leaf or key has
-// that of the one it is part of.
-func (p *progress) begin(d Activity) (end func()) {
+// beginActivity starts an activity, and returns the function that ends it. An activity without a leaf or key inherits
+// them from the enclosing one.
+func (p *progress) beginActivity(d Activity) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.doing); n > 0 {
-		outer := p.doing[n-1]
+	if n := len(p.activities); n > 0 {
+		outer := p.activities[n-1]
 		if d.Leaf == "" {
 			d.Leaf = outer.Leaf
 		}
@@ -51,90 +50,89 @@ func (p *progress) begin(d Activity) (end func()) {
 		}
 	}
 	d.Since = time.Now()
-	p.doing = append(p.doing, &d)
-	if p.timer == nil && p.sign != nil {
-		p.gap = firstSign
-		p.timer = time.AfterFunc(p.gap, p.signal)
+	p.activities = append(p.activities, &d)
+	if p.timer == nil && p.onHeartbeat != nil {
+		p.delay = firstHeartbeatDelay
+		p.timer = time.AfterFunc(p.delay, p.sendHeartbeat)
 	}
-	p.show()
+	p.notifyChange()
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.doing = slices.DeleteFunc(p.doing, func(o *Activity) bool { return o == &d })
-		if len(p.doing) == 0 && p.timer != nil {
+		p.activities = slices.DeleteFunc(p.activities, func(o *Activity) bool { return o == &d })
+		if len(p.activities) == 0 && p.timer != nil {
 			p.timer.Stop()
 			p.timer = nil
 		}
-		p.show()
+		p.notifyChange()
 	}
 }
 
-// show passes on the innermost thing that is done.
-func (p *progress) show() {
-	if p.changed != nil {
-		p.changed(p.innermost())
+// notifyChange passes the innermost activity to the listener.
+func (p *progress) notifyChange() {
+	if p.onChange != nil {
+		p.onChange(p.innermost())
 	}
 }
 
 func (p *progress) innermost() Activity {
-	if n := len(p.doing); n > 0 {
-		return *p.doing[n-1]
+	if n := len(p.activities); n > 0 {
+		return *p.activities[n-1]
 	}
 	return Activity{}
 }
 
-// now returns the innermost thing that is done.
-func (p *progress) current() Activity {
+func (p *progress) currentActivity() Activity {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.innermost()
 }
 
-// wait puts off the next sign.
-func (p *progress) wait(gap time.Duration) {
+func (p *progress) delayHeartbeat(gap time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.timer != nil {
-		p.gap = gap
+		p.delay = gap
 		p.timer.Reset(gap)
 	}
 }
 
-// signal gives a sign of the innermost thing that has lasted for a while. What began shortly after something
-// was told has lasted a little less than the silence.
-func (p *progress) signal() {
+// sendHeartbeat reports the innermost activity that has lasted a while. Half the delay is enough, because an activity
+// usually starts a little after the last event.
+func (p *progress) sendHeartbeat() {
 	p.mu.Lock()
 	var long Activity
-	for _, d := range slices.Backward(p.doing) {
-		if long = *d; time.Since(d.Since) >= firstSign/2 {
+	for _, d := range slices.Backward(p.activities) {
+		if long = *d; time.Since(d.Since) >= firstHeartbeatDelay/2 {
 			break
 		}
 	}
-	gap := min(2*p.gap, maxSign)
+	gap := min(2*p.delay, maxHeartbeatDelay)
 	ended := p.timer == nil
 	p.mu.Unlock()
 	if ended || long.Since.IsZero() {
 		return
 	}
-	p.sign(long) // this is told, and so resets the gap
-	p.wait(gap)
+	p.onHeartbeat(long) // emits an event, which resets the delay
+	p.delayHeartbeat(gap)
 }
 
-// listen connects a run's progress to its listeners, and has the host say which commands run. end ends that.
+// listen starts heartbeats, and reports each activity to watch, including the host's commands. No event is emitted
+// after end is called.
 func (e *emitter) listen(watch func(Activity)) (end func()) {
 	if watch != nil {
-		e.changed = func(d Activity) { watch(d.redacted(&e.host.Secrets)) }
+		e.onChange = func(d Activity) { watch(d.redacted(&e.host.Secrets)) }
 	}
-	e.sign = func(d Activity) {
+	e.onHeartbeat = func(d Activity) {
 		e.emit(Event{
 			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),
 			Elapsed: time.Since(d.Since).Round(time.Second).Seconds(),
 		})
 	}
-	e.host.Watch = func(c host.Command) func() { return e.begin(Activity{Command: c.Brief()}) }
+	e.host.Watch = func(c host.Command) func() { return e.beginActivity(Activity{Command: c.Brief()}) }
 	e.host.Waits = func(what string) func() {
-		end := e.begin(Activity{Command: what})
-		now := e.current()
+		end := e.beginActivity(Activity{Command: what})
+		now := e.currentActivity()
 		e.emit(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
 		return end
 	}
@@ -142,6 +140,6 @@ func (e *emitter) listen(watch func(Activity)) (end func()) {
 		e.host.Watch, e.host.Waits = nil, nil
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.listener = nil // a sign that is on its way comes too late
+		e.listener = nil // discard a heartbeat that is already under way
 	}
 }

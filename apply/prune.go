@@ -9,27 +9,27 @@ import (
 	"golem/state"
 )
 
-// A Pruned tells what was dropped of a journal.
+// Pruned describes the data that was deleted from a journal.
 type Pruned struct{ *state.Pruned }
 
-// Prune drops the history from before a moment. It keeps what an undo needs, also one that could not be done yet, and a rollback to what was in
-// force at that moment or later, or to one of so many newest revisions of each scroll.
+// Prune deletes the history from before the given time. It keeps the data that any undo needs, and that a rollback
+// needs to reach the state at that time, any later state, or the given number of newest revisions of each scroll.
 func Prune(j *state.Journal, before time.Time, newest int) (*Pruned, error) {
-	return pruned(j, "prune the journal", func() (*state.Pruned, error) { return j.Prune(before, newest) })
+	return pruneIfIdle(j, "prune the journal", func() (*state.Pruned, error) { return j.Prune(before, newest) })
 }
 
-// DeleteBackups deletes backups for good.
+// DeleteBackups deletes backups permanently.
 func DeleteBackups(j *state.Journal, ids []int64) (*Pruned, error) {
-	return pruned(j, "delete backups", func() (*state.Pruned, error) { return j.DropKept(ids) })
+	return pruneIfIdle(j, "delete backups", func() (*state.Pruned, error) { return j.DropKept(ids) })
 }
 
-// pruned drops something of a journal in which no run is unsettled.
-func pruned(j *state.Journal, what string, drop func() (*state.Pruned, error)) (*Pruned, error) {
+// pruneIfIdle calls drop, unless a run awaits recovery, confirmation or the checks after a reboot.
+func pruneIfIdle(j *state.Journal, action string, drop func() (*state.Pruned, error)) (*Pruned, error) {
 	snap, err := j.Snapshot()
 	if err == nil {
 		settled := *snap
-		settled.Owed = nil // it is kept
-		err = checkSettled(what, &settled)
+		settled.Owed = nil // failed undos are no obstacle, because pruning keeps their steps
+		err = checkNoUnfinishedRun(action, &settled)
 	}
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func pruned(j *state.Journal, what string, drop func() (*state.Pruned, error)) (
 	if awaits, err := AwaitsReboot(j); err != nil {
 		return nil, err
 	} else if awaits {
-		return nil, port.WithHint(what+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
+		return nil, port.WithHint(action+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
 	if err := j.ClearLogs(0); err != nil { // while the journal still has their steps
 		return nil, err
@@ -49,7 +49,7 @@ func pruned(j *state.Journal, what string, drop func() (*state.Pruned, error)) (
 	return &Pruned{p}, nil
 }
 
-// Sentence tells it to a person.
+// Sentence describes the result for users.
 func (p *Pruned) Sentence() string {
 	owed := ""
 	if p.Owed > 0 {

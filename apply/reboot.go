@@ -17,13 +17,14 @@ import (
 	"golem/state"
 )
 
-// A Rebooter reboots a host after a run of any lineage (--reboot). Each of its steps ends in one commit, and may be repeated:
+// A Rebooter manages the reboot after a run (--reboot). Each of its steps ends in one commit, and is safe to repeat:
 //
-//	Note    the run is done, and the host wants a reboot: due
-//	Arm     the checks' results are noted, a unit will start at the next boot, and GRUB will try a new kernel once: rebooting
-//	Finish  that unit runs the checks: passed, or failed; or rolling_back, rebooting_again, and after the next boot rolled_back
+//  1. Note records that the host needs a reboot.
+//  2. Arm records the passing checks, installs a unit for the next boot, and has GRUB try a new kernel once.
+//  3. Finish, called by that unit, runs the checks again. If one fails, it rolls the run back with Return, and asks for
+//     a second reboot.
 //
-// The run is undone as an unconfirmed one is, by return.go. The caller reboots the host, once it has closed the journal.
+// The caller performs each reboot, after closing the journal.
 type Rebooter struct {
 	Options
 	log rebootLog
@@ -36,13 +37,13 @@ func NewRebooter(o Options) (*Rebooter, error) {
 	return &Rebooter{o, log}, err
 }
 
-func rebootUnit(journal string) string {
-	return strings.Replace(pendingUnit(journal), "return", "reboot", 1)
+func rebootUnitName(journal string) string {
+	return strings.Replace(rollbackUnitName(journal), "return", "reboot", 1)
 }
 
 func (r *Rebooter) save() error { return r.Journal.Do(r.log.write) }
 
-// RebootReasons says why a host wants a reboot now; none if it does not.
+// RebootReasons returns the reasons why the host needs a reboot now, if any.
 func RebootReasons(h *host.Host) (why []string, err error) {
 	if wants := facts.WantsReboot(h); wants != nil && len(wants.Packages) > 0 {
 		why = append(why, "it is required for "+port.SomeNames(wants.Packages))
@@ -56,33 +57,34 @@ func RebootReasons(h *host.Host) (why []string, err error) {
 	return why, err
 }
 
-// Reasons is RebootReasons. A reboot that golem owes since an earlier run counts, too.
+// Reasons is like RebootReasons, but also counts a reboot that is still pending from an earlier run.
 func (r *Rebooter) Reasons() (why []string, err error) {
 	why, err = RebootReasons(r.Host)
-	owed, owedErr := r.owed()
-	if owed != nil && len(why) == 0 {
-		why = owed.Why
+	pending, pendingErr := r.pendingReboot()
+	if pending != nil && len(why) == 0 {
+		why = pending.Why
 	}
-	return why, errors.Join(err, owedErr)
+	return why, errors.Join(err, pendingErr)
 }
 
-// owed returns the reboot that an earlier golem was to begin in this boot, if its run is still the newest; nil for none.
-func (r *Rebooter) owed() (*loggedReboot, error) {
-	open := r.log.open()
-	if open == nil || open.Boot != r.Host.BootID() {
+// pendingReboot returns the reboot that was requested during this boot and has not happened yet. It returns nil if
+// there is none, or if another run has followed.
+func (r *Rebooter) pendingReboot() (*rebootEntry, error) {
+	reboot := r.log.unfinished()
+	if reboot == nil || reboot.Boot != r.Host.BootID() {
 		return nil, nil
 	}
-	if open.Outcome != RebootDue && open.Outcome != Rebooting {
+	if reboot.Outcome != RebootDue && reboot.Outcome != Rebooting {
 		return nil, nil
 	}
-	if rev, err := r.newestRevision(open.Run); err != nil || (rev == nil && open.Run != 0) {
+	if rev, err := r.revisionIfNewest(reboot.Run); err != nil || (rev == nil && reboot.Run != 0) {
 		return nil, err
 	}
-	return open, nil
+	return reboot, nil
 }
 
-// newestRevision returns the revision of a run, if no scroll has a later one; nil otherwise.
-func (r *Rebooter) newestRevision(run int64) (*state.Revision, error) {
+// revisionIfNewest returns the revision of a run, if no scroll has a later one; nil otherwise.
+func (r *Rebooter) revisionIfNewest(run int64) (*state.Revision, error) {
 	all, err := r.Journal.Revisions("")
 	if n := len(all); err == nil && n > 0 && all[n-1].Run.ID == run {
 		return all[n-1], nil
@@ -90,8 +92,8 @@ func (r *Rebooter) newestRevision(run int64) (*state.Revision, error) {
 	return nil, err
 }
 
-// UnbootedUpgrade returns the host's newest revision if that is an upgrade of this boot; nil otherwise.
-// If a run changes nothing, its reboot is judged as that upgrade's.
+// UnbootedUpgrade returns the host's newest revision if it is an upgrade made since the last boot, or nil. If a run
+// changes nothing, the checks after its reboot apply to that upgrade.
 func (r *Rebooter) UnbootedUpgrade() (*state.Revision, error) {
 	all, err := r.Journal.Revisions("")
 	if err != nil || len(all) == 0 || all[len(all)-1].Lineage != port.UpgradeLineage {
@@ -121,13 +123,13 @@ func RebootsFor(p *plan.Plan) (why []string) {
 	return why
 }
 
-// Note journals that a reboot is due after a run that is done, and returns why; none if the host wants no reboot. planned are the
-// reasons that the plan showed.
+// Note journals that a reboot is due after a successful run, and returns the reasons. It returns none if the host needs
+// no reboot. planned holds the reasons that the plan showed.
 func (r *Rebooter) Note(report *Report, planned []string) (why []string, err error) {
 	if why, err = r.Reasons(); err != nil {
 		return nil, err
 	}
-	for _, reason := range report.rebootFor {
+	for _, reason := range report.rebootReasons {
 		if !slices.Contains(why, reason) {
 			why = append(why, reason)
 		}
@@ -138,15 +140,15 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 	if len(why) == 0 {
 		return nil, clearStepLogs(r.Journal, r.Host)
 	}
-	if owed, err := r.owed(); err != nil || owed != nil {
+	if pending, err := r.pendingReboot(); err != nil || pending != nil {
 		return why, err // this run changed nothing, and the checks may still undo the one before it
 	}
-	if open := r.log.open(); open != nil {
-		if err := r.conclude(open, RebootDropped); err != nil {
+	if reboot := r.log.unfinished(); reboot != nil {
+		if err := r.saveOutcome(reboot, RebootDropped); err != nil {
 			return nil, err
 		}
 	}
-	due := &loggedReboot{Reboot: Reboot{At: clockText(r.Now()), Why: why, Lineage: report.Name, Outcome: RebootDue}, Boot: r.Host.BootID()}
+	due := &rebootEntry{Reboot: Reboot{At: formatTime(r.Now()), Why: why, Lineage: report.Name, Outcome: RebootDue}, Boot: r.Host.BootID()}
 	policy, err := runPolicy(r.Options, report.Plan)
 	if err != nil {
 		return nil, err
@@ -168,91 +170,94 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 	return why, r.save()
 }
 
-// Arm notes how well the host is, and has systemd start a copy of program with args at the next boot. That is to call Finish.
+// Arm records the host's health, and has systemd run a copy of program with args at the next boot. That program must
+// call Finish.
 func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) error {
 	snap, err := r.Journal.Outline()
 	if err == nil {
-		err = checkPending(snap)
+		err = checkNonePending(snap)
 	}
 	if err != nil {
 		return err
 	}
-	due, err := r.owed()
+	due, err := r.pendingReboot()
 	if err != nil {
 		return err
 	}
 	if due == nil {
 		return port.WithHint("reboot: another run came between this one and its reboot", "run the command again")
 	}
-	if due.Before, err = r.look(ctx, due); err != nil {
+	if due.Before, err = r.healthBeforeReboot(ctx, due); err != nil {
 		return fmt.Errorf("run the checks before the reboot: %w", err)
 	}
 	pinned, err := r.Journal.Pin(program)
 	if err == nil {
-		err = checks.Arm(ctx, r.Host, checks.Rollback{Name: rebootUnit(r.Journal.Path()), Argv: append([]string{pinned}, args...), AfterBoot: true})
+		err = checks.Arm(ctx, r.Host, checks.Rollback{Name: rebootUnitName(r.Journal.Path()), Argv: append([]string{pinned}, args...), AfterBoot: true})
 	}
 	if err != nil {
 		return errors.Join(err, r.Disarm(ctx))
 	}
 	loader := checks.ReadBootLoader(r.Host)
 	due.Kernel, due.IsTrial = loader.Next()
-	due.Outcome, due.At = Rebooting, clockText(r.Now())
+	due.Outcome, due.At = Rebooting, formatTime(r.Now())
 	if err := r.save(); err != nil {
 		return err
 	}
-	if err := loader.Prepare(); err != nil { // after the commit, so that no trial goes unjudged
+	if err := loader.Prepare(); err != nil { // after the commit, so that every kernel trial gets checked
 		return errors.Join(err, r.Disarm(ctx))
 	}
 	return nil
 }
 
-// Disarm takes Arm back, if the host did not reboot. The reboot stays due.
+// Disarm reverts Arm when the host did not reboot. The reboot stays due.
 func (r *Rebooter) Disarm(ctx context.Context) error {
-	if open := r.log.open(); open != nil && open.Outcome == Rebooting {
-		if err := r.conclude(open, RebootDue); err != nil {
+	if reboot := r.log.unfinished(); reboot != nil && reboot.Outcome == Rebooting {
+		if err := r.saveOutcome(reboot, RebootDue); err != nil {
 			return err
 		}
 	}
 	return r.removeUnit(ctx, true)
 }
 
-// removeUnit removes the unit and the copy of golem. waiting is that of checks.Disarm.
+// removeUnit removes the unit and the copy of golem. waiting is passed to checks.Disarm.
 func (r *Rebooter) removeUnit(ctx context.Context, waiting bool) error {
-	return disarm(context.WithoutCancel(ctx), r.Journal, r.Host, rebootUnit(r.Journal.Path()), waiting)
+	return removeRollbackUnit(context.WithoutCancel(ctx), r.Journal, r.Host, rebootUnitName(r.Journal.Path()), waiting)
 }
 
-// Finish is the work of the unit, after a boot has ended. It returns the reboot, and nil if it had nothing to do. If the outcome is
-// RebootingAgain, the caller reboots the host. After an error, the unit calls it again.
+// Finish runs the checks after a boot, and rolls the run back if they fail. It returns nil if no reboot awaits its
+// checks. If the outcome is RebootingAgain, the caller must reboot the host. After an error, the unit calls Finish
+// again.
 func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	if !r.log.isArmed() {
 		return nil, r.removeUnit(ctx, false)
 	}
-	open := r.log.open()
+	reboot := r.log.unfinished()
 	var err error
-	switch hasBooted := open.Boot != r.Host.BootID(); {
-	case open.Outcome == Rebooting && !hasBooted:
-		return nil, nil // somebody started the unit
-	case open.Outcome == Rebooting:
-		err = r.judge(ctx, open)
-	case open.Outcome == RebootingAgain && hasBooted:
-		err = r.judgeAgain(ctx, open)
+	switch hasBooted := reboot.Boot != r.Host.BootID(); {
+	case reboot.Outcome == Rebooting && !hasBooted:
+		return nil, nil // somebody started the unit by hand before the reboot
+	case reboot.Outcome == Rebooting:
+		err = r.checkFirstBoot(ctx, reboot)
+	case reboot.Outcome == RebootingAgain && hasBooted:
+		err = r.checkSecondBoot(ctx, reboot)
 	}
-	if err == nil && open.Outcome == RebootUndoing {
-		err = r.undo(ctx, open)
+	if err == nil && reboot.Outcome == RebootUndoing {
+		err = r.rollBack(ctx, reboot)
 	}
-	if err == nil && open.IsOver() {
+	if err == nil && reboot.IsOver() {
 		err = r.removeUnit(ctx, false)
 	}
-	return &open.Reboot, err
+	return &reboot.Reboot, err
 }
 
-// look notes what works just before a reboot. A unit that a boot would have started before the run counts, too.
-func (r *Rebooter) look(ctx context.Context, due *loggedReboot) (health, error) {
+// healthBeforeReboot returns the checks that pass just before a reboot. It includes the units that a boot would have
+// started before the run.
+func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (health, error) {
 	all, err := listChecks(r.Journal, r.Host, "")
 	if err != nil {
 		return health{}, err
 	}
-	now := checkup{host: r.Host}.look(ctx, all, checks.Scope{All: true, Ignore: due.Ignore})
+	now := healthChecker{host: r.Host}.passingChecks(ctx, all, checks.Scope{All: true, Ignore: due.Ignore})
 	earlier, err := readBaseline(r.Journal, due.Run)
 	if earlier != nil {
 		now.BuiltIn.Merge(earlier.Before.BuiltIn, earlier.Expected)
@@ -260,17 +265,18 @@ func (r *Rebooter) look(ctx context.Context, due *loggedReboot) (health, error) 
 	return now, errors.Join(err, ctx.Err())
 }
 
-// worse runs the checks after a boot, and counts the scrolls' checks that pass. A host that shuts down meanwhile has no result.
-func (r *Rebooter) worse(ctx context.Context, before health) (failures []checks.Failure, passed int, err error) {
+// brokenChecks runs the checks after a boot. It returns the failures, and the number of the scrolls' checks that
+// passed. Failures while the host shuts down count as an interrupt.
+func (r *Rebooter) brokenChecks(ctx context.Context, before health) (failures []checks.Failure, passed int, err error) {
 	snap, err := r.Journal.Snapshot()
 	if err != nil {
 		return nil, 0, err
 	}
 	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
-	c := checkup{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
+	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
-	builtIn, _ := c.worse(ctx, health{BuiltIn: before.BuiltIn}, expected) // nobody is there to read notes
-	own, _ := c.worse(ctx, health{Checks: before.Checks}, expected)
+	builtIn, _ := c.brokenChecks(ctx, health{BuiltIn: before.BuiltIn}, expected) // no user is present to read the remarks
+	own, _ := c.brokenChecks(ctx, health{Checks: before.Checks}, expected)
 	failures = slices.Concat(builtIn, own)
 	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
 		return nil, 0, context.Canceled
@@ -278,117 +284,118 @@ func (r *Rebooter) worse(ctx context.Context, before health) (failures []checks.
 	return failures, len(before.Checks) - len(own), ctx.Err()
 }
 
-// judge runs the checks after the first reboot. If the run is to be undone, the same commit makes it one whose time is over.
-func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) error {
-	failures, passed, err := r.worse(ctx, open.Before)
+// checkFirstBoot runs the checks after the first reboot. If the run must be rolled back, it journals the run as pending
+// with an expired deadline.
+func (r *Rebooter) checkFirstBoot(ctx context.Context, reboot *rebootEntry) error {
+	failures, passed, err := r.brokenChecks(ctx, reboot.Before)
 	if err != nil {
 		return err
 	}
-	open.Failures, open.FailedChecks, open.Checks = failureLines(failures), checkNames(failures), passed
-	open.Services = open.Before.BuiltIn.Services()
-	switch wasSkipped, err := r.judgeKernel(open); {
+	reboot.Failures, reboot.FailedChecks, reboot.Checks = failureLines(failures), checkNames(failures), passed
+	reboot.Services = reboot.Before.BuiltIn.Services()
+	switch wasSkipped, err := r.checkKernel(reboot); {
 	case err != nil:
 		return err
-	case len(open.Failures) == 0:
-		return errors.Join(r.conclude(open, RebootPassed), clearStepLogs(r.Journal, r.Host))
-	case len(open.Failures) == 1 && wasSkipped:
-		open.NotUndone = "GRUB did not begin the trial, so the next reboot boots the new kernel without one"
-		return r.conclude(open, Failed)
+	case len(reboot.Failures) == 0:
+		return errors.Join(r.saveOutcome(reboot, RebootPassed), clearStepLogs(r.Journal, r.Host))
+	case len(reboot.Failures) == 1 && wasSkipped:
+		reboot.NotUndone = "GRUB did not begin the trial, so the next reboot boots the new kernel without one"
+		return r.saveOutcome(reboot, Failed)
 	}
-	rev, err := r.newestRevision(open.Run)
+	rev, err := r.revisionIfNewest(reboot.Run)
 	if err == nil {
-		open.NotUndone, err = r.whyItStays(open, rev)
+		reboot.NotUndone, err = r.whyNoRollback(reboot, rev)
 	}
 	if err != nil {
 		return err
 	}
-	if open.NotUndone != "" {
-		return r.conclude(open, Failed)
+	if reboot.NotUndone != "" {
+		return r.saveOutcome(reboot, Failed)
 	}
-	open.Outcome, open.Lineage = RebootUndoing, rev.Lineage
+	reboot.Outcome, reboot.Lineage = RebootUndoing, rev.Lineage
 	pending := &plan.Pending{
-		Lineage: rev.Lineage, Command: rev.Run.Command, Revision: rev.Number, Unit: pendingUnit(r.Journal.Path()), Until: r.Now(),
-		Failed: strings.Join(open.Failures, "\n"),
+		Lineage: rev.Lineage, Command: rev.Run.Command, Revision: rev.Number, Unit: rollbackUnitName(r.Journal.Path()), Until: r.Now(),
+		Failed: strings.Join(reboot.Failures, "\n"),
 	}
-	return r.Journal.Do(func(tx *state.Tx) error { return errors.Join(setPending(tx, open.Run, pending), r.log.write(tx)) })
+	return r.Journal.Do(func(tx *state.Tx) error { return errors.Join(setPending(tx, reboot.Run, pending), r.log.write(tx)) })
 }
 
-// whyItStays decides whether golem undoes a run unasked, after a check has failed. It says why not; "" if it does. rev is the run's
-// revision, if that is still the newest.
-func (r *Rebooter) whyItStays(open *loggedReboot, rev *state.Revision) (string, error) {
+// whyNoRollback returns the reason why the run cannot be rolled back automatically, or "" if it can. rev is the run's
+// revision, or nil if that is no longer the newest.
+func (r *Rebooter) whyNoRollback(reboot *rebootEntry, rev *state.Revision) (string, error) {
 	snap, err := r.Journal.Outline()
 	switch {
 	case err != nil:
 		return "", err
-	case open.Run == 0:
+	case reboot.Run == 0:
 		return "the run had changed nothing", nil
 	case rev == nil || snap.Dead != nil || snap.Pending != nil:
 		return "another run came after it", nil
 	}
-	steps, err := r.Journal.StepsOf(open.Run)
-	if why := whyTheyStay(steps); why != nil {
+	steps, err := r.Journal.StepsOf(reboot.Run)
+	if why := whyIrreversible(steps); why != nil {
 		return why.Error() + "; " + port.HintOf(why), nil
 	}
 	return "", err
 }
 
-// undo undoes the run, unless another golem has done that, or somebody has confirmed what is left of it.
-func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
+// rollBack rolls the run back, unless another golem process already has, or somebody has confirmed the run.
+func (r *Rebooter) rollBack(ctx context.Context, reboot *rebootEntry) error {
 	if _, err := Return(ctx, r.Options, true); err != nil {
-		open.NotUndone = r.Host.Secrets.RedactMessage(err.Error())
+		reboot.NotUndone = r.Host.Secrets.RedactMessage(err.Error())
 		return errors.Join(err, r.save())
 	}
-	next, err := r.Journal.Revision(open.Lineage, open.Revision+1)
+	next, err := r.Journal.Revision(reboot.Lineage, reboot.Revision+1)
 	switch {
 	case err != nil && !errors.Is(err, state.ErrMissing):
 		return err
 	case err != nil || next.Run.Command != state.CommandReturn:
-		open.Outcome, open.NotUndone = Failed, "somebody confirmed the run"
+		reboot.Outcome, reboot.NotUndone = Failed, "somebody confirmed the run"
 	case slices.ContainsFunc(next.Leaves, func(l state.LeafOutcome) bool { return l.UndoComplete != nil && !*l.UndoComplete }):
-		open.Outcome, open.NotUndone = Failed, fmt.Sprintf("golem show %s@%d says why", next.Lineage, next.Number)
+		reboot.Outcome, reboot.NotUndone = Failed, fmt.Sprintf("golem show %s@%d says why", next.Lineage, next.Number)
 	default:
-		open.Outcome, open.NotUndone, open.RolledBackAs, open.Boot = RebootingAgain, "", next.Number, r.Host.BootID()
+		reboot.Outcome, reboot.NotUndone, reboot.RolledBackAs, reboot.Boot = RebootingAgain, "", next.Number, r.Host.BootID()
 	}
-	return r.conclude(open, open.Outcome)
+	return r.saveOutcome(reboot, reboot.Outcome)
 }
 
-// judgeAgain runs the checks after the second reboot. Their result changes nothing.
-func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) error {
-	earlier, err := readBaseline(r.Journal, open.Run)
+// checkSecondBoot runs the checks after the reboot that follows a rollback, and only records their result.
+func (r *Rebooter) checkSecondBoot(ctx context.Context, reboot *rebootEntry) error {
+	earlier, err := readBaseline(r.Journal, reboot.Run)
 	if err != nil {
 		return err
 	}
-	if earlier != nil { // the undone run may have brought units and checks
-		open.Before = earlier.Before
+	if earlier != nil { // the undone run may have added units and checks
+		reboot.Before = earlier.Before
 	}
-	failures, passed, err := r.worse(ctx, open.Before)
+	failures, passed, err := r.brokenChecks(ctx, reboot.Before)
 	if err != nil {
 		return err
 	}
-	open.StillFailing, open.StillFailingChecks, open.Checks = failureLines(failures), checkNames(failures), passed
-	open.Outcome = RolledBack
+	reboot.StillFailing, reboot.StillFailingChecks, reboot.Checks = failureLines(failures), checkNames(failures), passed
+	reboot.Outcome = RolledBack
 	return errors.Join(r.save(), clearStepLogs(r.Journal, r.Host))
 }
 
-// A RebootingError says that a run has to wait for a reboot, or for the checks after it.
+// A RebootingError means that a run must wait for a reboot, or for the checks after it.
 type RebootingError struct{ Unit string }
 
 func (*RebootingError) Error() string {
 	return "not applied: golem is rebooting this host, and the checks after the boot have not ended"
 }
 
-// Hint says how to see their end.
+// Hint explains how to wait for the checks or cancel them.
 func (e *RebootingError) Hint() string {
 	return "try again when golem history shows their result; systemctl stop " + e.Unit + " gives them up"
 }
 
-// CheckNoReboot refuses a run while the host goes down for a reboot of golem's, and until the checks after it have ended.
+// CheckNoReboot returns a RebootingError while golem is rebooting the host or running the checks after the boot.
 func CheckNoReboot(ctx context.Context, j *state.Journal, h *host.Host) error {
 	log, err := readRebootLog(j)
 	if err != nil || !log.isArmed() || checks.CanReboot(h) != nil {
 		return err
 	}
-	unit := rebootUnit(j.Path())
+	unit := rebootUnitName(j.Path())
 	isAtWork, err := checks.IsAtWork(ctx, h, unit)
 	if err == nil && (isAtWork || checks.IsShuttingDown(ctx, h)) {
 		return &RebootingError{unit}
@@ -396,14 +403,14 @@ func CheckNoReboot(ctx context.Context, j *state.Journal, h *host.Host) error {
 	return err
 }
 
-// dropReboot gives up a reboot that nothing goes on with, before another run changes the host.
-func dropReboot(ctx context.Context, o Options) error {
+// cancelAbandonedReboot cancels an unfinished reboot that no process is handling, before another run changes the host.
+func cancelAbandonedReboot(ctx context.Context, o Options) error {
 	r, err := NewRebooter(o)
-	if err != nil || r.log.open() == nil {
+	if err != nil || r.log.unfinished() == nil {
 		return err
 	}
 	wasArmed := r.log.isArmed()
-	if err := r.conclude(r.log.open(), RebootDropped); err != nil || !wasArmed || checks.CanReboot(o.Host) != nil {
+	if err := r.saveOutcome(r.log.unfinished(), RebootDropped); err != nil || !wasArmed || checks.CanReboot(o.Host) != nil {
 		return err
 	}
 	return r.removeUnit(ctx, true)

@@ -14,11 +14,13 @@ import (
 	"golem/state"
 )
 
-// This file has a reboot's part in the trial of a new kernel. reconcilers/internal/grub has the boot loader's.
+// GRUB can boot a new kernel once, as a trial, and fall back to the old one. This file checks the result of that trial.
+// Package reconcilers/internal/grub configures the boot loader.
 
-const howToEndDefault = "until golem tries a newer kernel, or you delete /boot/grub/custom.cfg"
+const defaultKernelHint = "until golem tries a newer kernel, or you delete /boot/grub/custom.cfg"
 
-// KernelNotes says how a reboot after a plan guards against a new kernel that does not boot; nothing if there is no such kernel.
+// KernelNotes returns messages on whether the host can fall back if a new kernel fails to boot. It returns none without
+// a new kernel.
 func KernelNotes(h *host.Host, p *plan.Plan) ([]string, error) {
 	loader := checks.ReadBootLoader(h)
 	if loader.Running == "" || (p.Upgrade != nil && p.Upgrade.Back) {
@@ -37,7 +39,7 @@ func KernelNotes(h *host.Host, p *plan.Plan) ([]string, error) {
 		note(release, true)
 	}
 	for c := range p.EachChange {
-		if release := plannedKernel(c.Key); release != "" && c.Op != state.Noop {
+		if release := kernelRelease(c.Key); release != "" && c.Op != state.Noop {
 			note(release, c.Op != state.Remove)
 		}
 	}
@@ -49,15 +51,16 @@ func KernelNotes(h *host.Host, p *plan.Plan) ([]string, error) {
 	case !bringsOther && !bootsOther:
 		return nil, nil
 	case !bringsOther && loader.FirstHasFailed():
-		return []string{fmt.Sprintf("Kernel %s has failed, so GRUB boots %s %s.", loader.First, loader.Running, howToEndDefault)}, nil
+		return []string{fmt.Sprintf("Kernel %s has failed, so GRUB boots %s %s.", loader.First, loader.Running, defaultKernelHint)}, nil
 	case loader.NoTrial != "":
 		return []string{fmt.Sprintf(unguarded, loader.NoTrial)}, nil
 	}
 	return []string{"GRUB tries the new kernel once. If that does not come up, the host boots " + loader.Running + " again."}, nil
 }
 
-// plannedKernel returns the release in the key of a kernel's package; "" for any other key, also that of linux-image-amd64.
-func plannedKernel(key scrolls.Key) string {
+// kernelRelease returns the release from the key of a kernel package. It returns "" for other keys, including
+// metapackages like linux-image-amd64.
+func kernelRelease(key scrolls.Key) string {
 	for _, prefix := range []string{"linux-image-", "linux-image-unsigned-", "proxmox-kernel-", "pve-kernel-"} {
 		release, isKernel := strings.CutPrefix(string(key), "apt:"+prefix)
 		if isKernel && strings.IndexFunc(release, unicode.IsDigit) == 0 {
@@ -67,29 +70,29 @@ func plannedKernel(key scrolls.Key) string {
 	return ""
 }
 
-// judgeKernel adds a failure to a reboot if the host runs another kernel than GRUB was to choose.
-// It reports whether GRUB skipped the trial, which says nothing against the kernel or the run.
-func (r *Rebooter) judgeKernel(open *loggedReboot) (wasSkipped bool, err error) {
+// checkKernel adds a failure if the host did not boot the expected kernel. It reports whether GRUB skipped the trial,
+// in which case neither the kernel nor the run is at fault.
+func (r *Rebooter) checkKernel(reboot *rebootEntry) (wasSkipped bool, err error) {
 	loader := checks.ReadBootLoader(r.Host)
-	if open.Kernel == "" || open.Kernel == loader.Running {
+	if reboot.Kernel == "" || reboot.Kernel == loader.Running {
 		return false, nil
 	}
 	cause := "did not come up"
-	wasSkipped = open.IsTrial && loader.SkippedTrial()
+	wasSkipped = reboot.IsTrial && loader.SkippedTrial()
 	if wasSkipped {
 		cause, err = "was not tried", loader.GiveUpTrials()
 	}
-	open.Failures = slices.Insert(open.Failures, 0, fmt.Sprintf("kernel %s %s, and the host booted %s", open.Kernel, cause, loader.Running))
-	open.FailedChecks = slices.Insert(open.FailedChecks, 0, "kernel")
+	reboot.Failures = slices.Insert(reboot.Failures, 0, fmt.Sprintf("kernel %s %s, and the host booted %s", reboot.Kernel, cause, loader.Running))
+	reboot.FailedChecks = slices.Insert(reboot.FailedChecks, 0, "kernel")
 	return wasSkipped, err
 }
 
-// conclude ends the trial of a kernel, and then journals the reboot's outcome. In the other order, a power cut in between would
-// leave a host that has passed on its old kernel.
-func (r *Rebooter) conclude(open *loggedReboot, outcome state.Outcome) (err error) {
-	if open.DefaultKernel, err = checks.ReadBootLoader(r.Host).EndTrial(len(open.Failures) > 0); err != nil {
+// saveOutcome ends the kernel trial, and then journals the reboot's outcome. In the opposite order, a power cut in
+// between would leave the old kernel as the default although the new one passed.
+func (r *Rebooter) saveOutcome(reboot *rebootEntry, outcome state.Outcome) (err error) {
+	if reboot.DefaultKernel, err = checks.ReadBootLoader(r.Host).EndTrial(len(reboot.Failures) > 0); err != nil {
 		return fmt.Errorf("end the trial of the new kernel: %w", err)
 	}
-	open.Outcome = outcome
+	reboot.Outcome = outcome
 	return r.save()
 }

@@ -9,11 +9,9 @@ import (
 	"golem/state"
 )
 
-// This file has the journal's list of reboots.
-
-// The outcomes of a reboot, in the order in which it can have them. RolledBack and Failed are two more last ones.
+// The states of a reboot, in order. It can also end as RolledBack or Failed.
 const (
-	RebootDue      state.Outcome = "pending"         // the run is done, and the host has not been told yet
+	RebootDue      state.Outcome = "pending"         // the run is done, and the reboot has not been requested yet
 	Rebooting      state.Outcome = "rebooting"       // the checks have not ended
 	RebootUndoing  state.Outcome = "rolling_back"    // a check failed
 	RebootingAgain state.Outcome = "rebooting_again" // the run is undone
@@ -21,46 +19,46 @@ const (
 	RebootDropped  state.Outcome = "not_checked" // another run came first
 )
 
-// A Reboot is one --reboot, with its result as far as that is known.
+// A Reboot describes one use of --reboot, and its result so far.
 type Reboot struct {
 	At       string        `json:"at"`
 	Why      []string      `json:"why"`
 	Lineage  string        `json:"lineage"`
-	Revision int           `json:"revision,omitempty"` // of the run before it; 0: that changed nothing
+	Revision int           `json:"revision,omitempty"` // the run before the reboot; 0 if it changed nothing
 	Outcome  state.Outcome `json:"outcome"`
-	Checks   int           `json:"checks"`   // of the scrolls, that passed
-	Services int           `json:"services"` // that were checked
+	Checks   int           `json:"checks"`   // how many checks of scrolls passed
+	Services int           `json:"services"` // how many services were checked
 	// Failures are the checks that passed before the reboot and failed after it.
 	Failures []string `json:"failures,omitempty"`
-	// NotUndone says why the run stays in spite of them.
+	// NotUndone is the reason why the run was not rolled back despite Failures.
 	NotUndone string `json:"not_undone,omitempty"`
-	// RolledBackAs is the revision that undid the run, and StillFailing what failed after the second reboot.
+	// RolledBackAs is the revision that undid the run. StillFailing lists the failures after the second reboot.
 	RolledBackAs int      `json:"rolled_back_as,omitempty"`
 	StillFailing []string `json:"still_failing,omitempty"`
-	// Kernel is the kernel that GRUB was to boot, if golem can tell. IsTrial reports that GRUB was to try it only once.
+	// Kernel is the kernel that GRUB should boot, if known. IsTrial is true if GRUB should try it only once.
 	Kernel  string `json:"kernel,omitempty"`
 	IsTrial bool   `json:"trial,omitempty"`
 	// DefaultKernel is the old kernel, if that stays GRUB's default because the new one has failed and is still installed.
 	DefaultKernel string `json:"default_kernel,omitempty"`
 }
 
-// A loggedReboot is a Reboot with what the next step needs.
-type loggedReboot struct {
+// A rebootEntry is a Reboot as the journal stores it, with the state that the Rebooter's next step needs.
+type rebootEntry struct {
 	Reboot
-	Run    int64    `json:"run,omitempty"` // of Revision
-	Boot   string   `json:"boot"`          // the id of the boot that golem is to end
-	Before health   `json:"before,omitzero"`
-	Ignore []string `json:"ignore,omitempty"` // the run's ignore_checks
-	Told   bool     `json:"told,omitempty"`   // a later run has printed the result
+	Run         int64    `json:"run,omitempty"` // the id of the run that made Revision
+	Boot        string   `json:"boot"`          // the boot id before the reboot
+	Before      health   `json:"before,omitzero"`
+	Ignore      []string `json:"ignore,omitempty"` // the run's ignore_checks
+	WasReported bool     `json:"told,omitempty"`   // a later run has printed the result
 	// FailedChecks and StillFailingChecks name the check of each line in Failures and StillFailing.
 	FailedChecks       []string `json:"failed_checks,omitempty"`
 	StillFailingChecks []string `json:"still_failing_checks,omitempty"`
 }
 
-const keptReboots = 20
+const maxLoggedReboots = 20
 
 // A rebootLog has the newest reboots, oldest first. Only the last one may lack its result.
-type rebootLog []*loggedReboot
+type rebootLog []*rebootEntry
 
 func readRebootLog(j metaReader) (log rebootLog, err error) {
 	err = state.RebootsRow.Load(j, &log)
@@ -73,27 +71,30 @@ func (log rebootLog) write(tx *state.Tx) error {
 			r.Before = health{}
 		}
 	}
-	return state.RebootsRow.Store(tx, lastOf(log, keptReboots))
+	return state.RebootsRow.Store(tx, lastN(log, maxLoggedReboots))
 }
 
-// open returns the reboot that has no result yet; nil for none.
-func (log rebootLog) open() *loggedReboot {
+// unfinished returns the reboot that has no result yet, or nil.
+func (log rebootLog) unfinished() *rebootEntry {
 	if n := len(log); n > 0 && !log[n-1].IsOver() {
 		return log[n-1]
 	}
 	return nil
 }
 
-// isArmed reports whether a unit is to go on with the open reboot.
-func (log rebootLog) isArmed() bool { return log.open() != nil && log.open().Outcome != RebootDue }
+// isArmed reports whether a systemd unit has been installed to continue the unfinished reboot.
+func (log rebootLog) isArmed() bool {
+	return log.unfinished() != nil && log.unfinished().Outcome != RebootDue
+}
 
-// mayUndo reports whether the open reboot may still undo its run. boot is the id of this boot.
+// mayUndo reports whether the unfinished reboot may still roll back its run. boot is the current boot id.
 func (log rebootLog) mayUndo(boot string) bool {
-	r := log.open()
+	r := log.unfinished()
 	return r != nil && r.Run != 0 && (log.isArmed() || r.Boot == boot)
 }
 
-// AwaitsReboot reports whether the checks after a reboot may still undo a run. Until then the journal must keep all of that run.
+// AwaitsReboot reports whether the checks after a reboot may still undo a run. Until then the journal must keep all of
+// that run.
 func AwaitsReboot(j metaReader) (bool, error) {
 	log, err := readRebootLog(j)
 	return log.mayUndo(host.BootID()), err
@@ -116,21 +117,21 @@ func RebootNews(j *state.Journal) (*Reboot, error) {
 		return nil, err
 	}
 	last := log[len(log)-1]
-	if last.Told || !last.IsOver() || len(last.Failures) == 0 {
+	if last.WasReported || !last.IsOver() || len(last.Failures) == 0 {
 		return nil, nil
 	}
-	last.Told = true
+	last.WasReported = true
 	return &last.Reboot, j.Do(log.write)
 }
 
-// A RebootProgress is what golem --on asks a host while it waits for a reboot.
+// A RebootProgress is a host's answer when golem --on polls it during a reboot.
 type RebootProgress struct {
 	Last *Reboot // nil: the host was never rebooted by golem
-	// Booted reports that the host has another boot id than when it was last told to reboot.
+	// Booted is true if the boot id has changed since the reboot was requested.
 	Booted bool
 }
 
-// ReadRebootProgress reads how far the last reboot is.
+// ReadRebootProgress returns the state of the last reboot.
 func ReadRebootProgress(j metaReader) (*RebootProgress, error) {
 	log, err := readRebootLog(j)
 	if err != nil || len(log) == 0 {
@@ -145,10 +146,10 @@ func (r *Reboot) IsOver() bool {
 	return r.Outcome == RebootPassed || r.Outcome == RebootDropped || r.Outcome == RolledBack || r.Outcome == Failed
 }
 
-// Result says in whole sentences how the reboot has ended, or how far it is. The failures stand apart.
+// Result describes the reboot's outcome or progress for users. Causes lists the failures.
 func (r *Reboot) Result() string {
 	if r.DefaultKernel != "" {
-		return fmt.Sprintf("%s GRUB boots kernel %s %s.", r.outcomeText(), r.DefaultKernel, howToEndDefault)
+		return fmt.Sprintf("%s GRUB boots kernel %s %s.", r.outcomeText(), r.DefaultKernel, defaultKernelHint)
 	}
 	return r.outcomeText()
 }
@@ -182,7 +183,7 @@ func (r *Reboot) outcomeText() string {
 	return text
 }
 
-// Causes lists what failed after the first reboot, and after the second.
+// Causes lists the failures after the first reboot, and then those after the second.
 func (r *Reboot) Causes() []string {
 	all := append([]string{}, r.Failures...)
 	for _, failure := range r.StillFailing {
@@ -191,7 +192,8 @@ func (r *Reboot) Causes() []string {
 	return all
 }
 
-// HostFailures is Result and Causes for a table of hosts. Of a service's log, it has the line that says why.
+// HostFailures returns Result and Causes for the table of hosts. A service's log is reduced to the line that explains
+// the failure.
 func (r *Reboot) HostFailures() []HostFailure {
 	all := []HostFailure{{Cause: r.Result()}}
 	for _, failure := range r.Causes() {

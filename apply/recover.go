@@ -17,28 +17,28 @@ import (
 	"golem/state"
 )
 
-// A Recovered tells what a run did about an interrupted one before it.
+// Recovered describes the recovery of an interrupted run.
 type Recovered struct {
 	Lineage  string              `json:"lineage"`
 	Command  string              `json:"command"`
 	Started  string              `json:"started"`
-	Revision int                 `json:"revision"` // the interrupted run's, now
+	Revision int                 `json:"revision"` // the revision that now records the interrupted run
 	Leaves   []state.LeafOutcome `json:"leaves"`
-	Keys     []string            `json:"keys"`  // undone
-	Owed     []string            `json:"owed"`  // undone now, which earlier runs could not do
-	Stays    []string            `json:"stays"` // what has no undo, each with what is known of it
-	// UndoComplete is false if a step could not be undone, or must not be undone unasked.
+	Keys     []string            `json:"keys"`  // the keys that were undone
+	Owed     []string            `json:"owed"`  // keys undone now, after earlier runs failed to
+	Stays    []string            `json:"stays"` // descriptions of the changes that cannot be undone
+	// UndoComplete is false if a step could not be undone, or must not be undone automatically.
 	UndoComplete bool `json:"undo_complete"`
 	// Worse has the checks that passed before the interrupted run, and fail after the recovery.
 	Worse []checks.Failure `json:"worse,omitempty"`
 
-	after    afterUndo
-	returned *Returned // the rollback of the whole run; nil for none
-	backups  int       // how many the undo made
+	health   healthAfterUndo
+	rollback *Returned // the rollback of the whole run; nil for none
+	backups  int       // the number of backups that the undo made
 }
 
-// A recoverer undoes the work of earlier runs: a run that crashed, steps whose undo failed, and a run that waits for its
-// automatic rollback. It works from the journal, without a plan.
+// A recoverer undoes the work of earlier runs: a run that crashed, steps whose undo failed, and a run that waits for
+// its automatic rollback. It works from the journal, without a plan.
 type recoverer struct {
 	journal *state.Journal
 	host    *host.Host
@@ -48,35 +48,36 @@ type recoverer struct {
 	run     state.Run       // the current invocation, under which an automatic rollback is journaled
 	scroll  *scrolls.Scroll // only for its secrets; may be nil
 
-	notUndone undoFailures
-	backups   []state.Kept // made by the latest recovery or rollback
+	failedUndos undoFailures
+	backups     []state.Kept // made by the latest recovery or rollback
 }
 
 func newRecoverer(o Options, events *emitter) *recoverer {
 	return &recoverer{
-		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, notUndone: undoFailures{},
+		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, failedUndos: undoFailures{},
 		writer:  &journalWriter{journal: o.Journal, host: o.Host},
 		retrier: &retrier{host: o.Host, events: events, now: o.clock()},
 	}
 }
 
-// Recover settles an interrupted run and nothing else. It returns nil if there is none.
+// Recover recovers an interrupted run, and retries failed undos. It returns nil if there was nothing to recover.
 func Recover(ctx context.Context, o Options) (*Recovered, error) {
 	rc := newRecoverer(o, newEmitter(o))
 	defer rc.events.listen(o.Watch)()
 	r, err := rc.recover(ctx)
 	if err == nil {
-		r, err = rc.recoverWorse(r)
+		r, err = rc.finishHealthRollback(r)
 	}
-	if err == nil && len(rc.notUndone) > 0 {
-		err = &TouchedError{rc.notUndone.join()}
+	if err == nil && len(rc.failedUndos) > 0 {
+		err = &TouchedError{rc.failedUndos.join()}
 	}
-	return r, errors.Join(err, disarmLeftover(ctx, o.Journal, o.Host))
+	return r, errors.Join(err, removeStaleUnits(ctx, o.Journal, o.Host))
 }
 
-// recoverWorse rolls back an interrupted run that left the host worse, if its policy asks for that, and adds this to r.
-func (rc *recoverer) recoverWorse(r *Recovered) (*Recovered, error) {
-	back, err := rc.returnWorse()
+// finishHealthRollback rolls back an interrupted run that broke a check, if its policy demands that, and adds the
+// result to r.
+func (rc *recoverer) finishHealthRollback(r *Recovered) (*Recovered, error) {
+	back, err := rc.rollBackUnhealthy()
 	if err != nil {
 		return r, &TouchedError{err}
 	}
@@ -86,13 +87,13 @@ func (rc *recoverer) recoverWorse(r *Recovered) (*Recovered, error) {
 	if r == nil {
 		r = newRecovered(back.Lineage)
 	}
-	r.returned, r.Worse, r.UndoComplete = back, back.Worse, r.UndoComplete && back.UndoComplete
+	r.rollback, r.Worse, r.UndoComplete = back, back.Worse, r.UndoComplete && back.UndoComplete
 	return r, nil
 }
 
-// recover undoes the leaf that was in flight when a run died. Leaves that had settled stay settled, and the
-// run becomes a revision that says so. Then recover tries again what earlier runs could not undo. It may
-// itself die at any point: the next recovery starts from the same journal.
+// recover undoes the leaf that was running when a run crashed, and commits that run as a revision. Finished leaves stay
+// applied. It then retries the undos that failed in earlier runs. It may itself crash at any point: the next recovery
+// starts over.
 func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 	if err := rc.host.AwaitCommands(ctx, scrolls.BuiltinPolicy.Timeout); err != nil {
 		return nil, err
@@ -107,13 +108,13 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 	if !snap.Unsettled() {
 		return nil, clearStepLogs(rc.journal, rc.host)
 	}
-	defer rc.events.begin(Activity{What: "undoing what an interrupted run left"})()
+	defer rc.events.beginActivity(Activity{What: "undoing what an interrupted run left"})()
 	var r *Recovered
 	if snap.Dead != nil {
-		r, err = rc.recoverDead(ctx, snap)
+		r, err = rc.recoverCrashedRun(ctx, snap)
 	}
 	if err == nil {
-		r, err = rc.undoOwed(ctx, snap, r)
+		r, err = rc.retryFailedUndos(ctx, snap, r)
 	}
 	if err == nil {
 		err = clearStepLogs(rc.journal, rc.host)
@@ -129,70 +130,70 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 	return r, nil
 }
 
-// recoverDead settles a dead run.
-func (rc *recoverer) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
+// recoverCrashedRun undoes the unfinished leaf of a crashed run, and commits the run's revision.
+func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead
-	u := &undo{steps: dead.Steps, cause: runDied, hasBooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
-	failed, err := rc.undoEarlier(ctx, snap, dead.Run.Lineage, u)
+	u := &undo{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
+	failed, err := rc.undoEarlierRun(ctx, snap, dead.Run.Lineage, u)
 	if err != nil {
 		return nil, err
 	}
-	r := describeDead(dead, u, failed)
-	if r.after, err = rc.lookAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
+	r := describeRecovery(dead, u, failed)
+	if r.health, err = rc.checkAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
 		return nil, err
 	}
-	r.Worse = r.after.worse
-	r.after.markWorse(r.Leaves)
+	r.Worse = r.health.broken
+	r.health.recordFailedChecks(r.Leaves)
 	redactOutcomes(&rc.host.Secrets, r.Leaves)
-	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: recoveredOutcome, Leaves: r.Leaves}
-	err = rc.writer.do(func(tx *state.Tx) error {
+	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: outcomeRecovered, Leaves: r.Leaves}
+	err = rc.writer.commit(func(tx *state.Tx) error {
 		for _, leaf := range r.Leaves[len(dead.Leaves):] {
 			if err := tx.LeafEnd(dead.Run.ID, leaf); err != nil {
 				return err
 			}
 		}
-		returns := r.after.rollsBack && len(dead.Settled) > 0
-		if err := commitUndone(tx, rc.journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
+		returns := r.health.requiresRollback && len(dead.Settled) > 0
+		if err := commitAfterUndo(tx, rc.journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
 			return err
 		}
-		return journalWorseRun(tx, rev, r.Worse)
+		return scheduleRollback(tx, rev, r.Worse)
 	})
 	r.Revision = rev.Number
 	return r, err
 }
 
-// undoOwed tries again what earlier runs could not undo.
-func (rc *recoverer) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovered) (*Recovered, error) {
+// retryFailedUndos retries the steps that earlier runs could not undo, and adds the result to r, which may be nil.
+func (rc *recoverer) retryFailedUndos(ctx context.Context, snap *state.Snapshot, r *Recovered) (*Recovered, error) {
 	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
 		steps := slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
-			return s.Lineage != lineage || snap.Dead != nil && s.Run == snap.Dead.Run.ID // which was just tried
+			return s.Lineage != lineage || snap.Dead != nil && s.Run == snap.Dead.Run.ID // the crashed run's steps were just tried
 		})
 		if len(steps) == 0 {
 			continue
 		}
-		u := &undo{steps: steps, cause: stillOwed}
-		_, err := rc.undoEarlier(ctx, snap, lineage, u)
+		u := &undo{steps: steps, cause: causeEarlierUndoFailed}
+		_, err := rc.undoEarlierRun(ctx, snap, lineage, u)
 		if err == nil {
-			err = rc.writer.do(onlyQueued)
+			err = rc.writer.commit(noExtraWrite)
 		}
 		if err != nil {
 			return nil, err
 		}
 		for _, s := range steps {
-			if u.pending[s] != nil {
+			if u.failed[s] != nil {
 				continue
 			}
 			if r == nil {
 				r = newRecovered(lineage)
 			}
-			if stays := u.whatStays(s); stays != "" {
+			if stays := u.describeLeftover(s); stays != "" {
 				r.Stays = append(r.Stays, stays)
 			}
-			if u.isWholeFor(s) {
+			if u.isCompleteFor(s) {
 				r.Owed = append(r.Owed, string(keyOfStep(s)))
 			}
 		}
-		if r != nil && !u.isWhole() {
+		if r != nil && !u.isComplete() {
 			r.UndoComplete = false
 		}
 	}
@@ -203,21 +204,21 @@ func newRecovered(lineage string) *Recovered {
 	return &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}, UndoComplete: true}
 }
 
-// describeDead tells what became of a dead run.
-func describeDead(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered {
+// describeRecovery summarizes the undo of a crashed run.
+func describeRecovery(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered {
 	r := newRecovered(dead.Run.Lineage)
-	r.Command, r.Started, r.UndoComplete = dead.Run.Command, clockText(dead.Run.Started), u.isWhole()
+	r.Command, r.Started, r.UndoComplete = dead.Run.Command, formatTime(dead.Run.Started), u.isComplete()
 	r.Leaves = append(r.Leaves, dead.Leaves...)
 	for _, s := range dead.Steps {
 		at := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })
-		if at < 0 { // else the leaf ended, but for a step that could not be undone
+		if at < 0 { // a leaf that had ended is listed already, and only has a failed undo
 			at = len(r.Leaves)
 			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}})
 		}
-		u.amend(&r.Leaves[at], s)
-		if stays := u.whatStays(s); stays != "" {
+		u.addToOutcome(&r.Leaves[at], s)
+		if stays := u.describeLeftover(s); stays != "" {
 			r.Stays = append(r.Stays, stays)
-		} else if u.pending[s] == nil {
+		} else if u.failed[s] == nil {
 			for _, part := range reconcilers.PartsOf(s) {
 				r.Keys = append(r.Keys, string(part.Key))
 			}
@@ -231,16 +232,17 @@ func describeDead(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered 
 	return r
 }
 
-// clockText is a moment as messages and JSON have it.
-func clockText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
+// formatTime formats a time for messages and JSON.
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// NeedsAttention reports whether the host is worse after the recovery, or has an upgrade whose checks never ended. r may be nil.
+// NeedsAttention reports whether the host is worse after the recovery, or has an upgrade whose checks never ended. r
+// may be nil.
 func (r *Recovered) NeedsAttention() bool {
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
 	return r != nil && (len(r.Worse) > 0 || slices.ContainsFunc(r.Leaves, isUnchecked))
 }
 
-// Sentence tells a recovery to a person.
+// Sentence describes the recovery for users.
 func (r *Recovered) Sentence() string {
 	where, text := "", ""
 	if r.Command == "" && len(r.Owed) > 0 {
@@ -261,9 +263,9 @@ func (r *Recovered) Sentence() string {
 	if r.backups > 0 {
 		text += " The undo made " + plan.Count(r.backups, "backup", "backups") + ": golem backups list."
 	}
-	text += r.after.sentences()
-	if r.returned != nil {
-		text += " " + r.returned.Sentence()
+	text += r.health.text()
+	if r.rollback != nil {
+		text += " " + r.rollback.Sentence()
 	}
 	return strings.TrimSpace(text)
 }
@@ -271,7 +273,7 @@ func (r *Recovered) Sentence() string {
 // undoFailures holds the steps of earlier runs that still could not be undone, with their errors.
 type undoFailures map[*state.Step]error
 
-// notUndoneSteps are the steps of earlier runs that could not be undone, oldest first.
+// steps returns the steps, oldest first.
 func (f undoFailures) steps() []*state.Step {
 	return slices.SortedFunc(maps.Keys(f), func(a, b *state.Step) int { return int(a.ID - b.ID) })
 }
@@ -284,16 +286,16 @@ func (f undoFailures) join() error {
 	return errors.Join(all...)
 }
 
-// ownNotUndone are those of this run's scroll. What another scroll could not undo is no failure of this run.
-func (e *engine) ownNotUndone() []*state.Step {
-	return slices.DeleteFunc(e.notUndone.steps(), func(s *state.Step) bool { return s.Lineage != e.Lineage })
+// ownFailedUndos returns the failed undos of this lineage. Those of other lineages do not fail this run.
+func (e *engine) ownFailedUndos() []*state.Step {
+	return slices.DeleteFunc(e.failedUndos.steps(), func(s *state.Step) bool { return s.Lineage != e.Lineage })
 }
 
-// reportNotUndone puts what earlier runs of the scroll could not undo into the report.
-func (e *engine) reportNotUndone() {
-	for _, s := range e.ownNotUndone() {
+// reportFailedUndos reports the steps that earlier runs of this lineage could not undo.
+func (e *engine) reportFailedUndos() {
+	for _, s := range e.ownFailedUndos() {
 		e.report.leaf(s.Leaf).Outcome = RolledBack
-		e.report.markIncomplete(s.Leaf)
-		e.report.fail(s.Leaf, e.notUndone[s])
+		e.report.markUndoIncomplete(s.Leaf)
+		e.report.addFailure(s.Leaf, e.failedUndos[s])
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"golem/state"
 )
 
-// Every text that leaves the engine, to a listener or into the history, passes one of these functions.
+// These functions hide secrets. Every message passes through one of them before it reaches a listener or the history.
 
 func (ev *Event) redact(s *scrolls.Secrets) {
 	for _, text := range []*string{&ev.Message, &ev.Cause, &ev.Why} {
@@ -24,7 +24,7 @@ func (f *Failure) redact(s *scrolls.Secrets) {
 	key := scrolls.Key(f.Key)
 	f.Message, f.Cause, f.Hint = s.RedactMessage(f.Message, key), s.RedactMessage(f.Cause, key), s.RedactMessage(f.Hint, key)
 	f.attemptCause = s.RedactMessage(f.attemptCause, key)
-	if f.undo != nil && s.RedactMessage(f.undo.head(), key) != f.undo.head() {
+	if f.undo != nil && s.RedactMessage(f.undo.prefix(), key) != f.undo.prefix() {
 		f.undo = nil
 	}
 	for i := range f.Diagnostics {

@@ -15,28 +15,28 @@ import (
 	"golem/state"
 )
 
-// How a leaf can end.
+// The outcomes of a leaf. Settled means that it succeeded, and Kept that it failed but keeps its changes.
 const (
 	Settled                  = state.Settled
-	RolledBack state.Outcome = "rolled_back" // of a glyph, too
+	RolledBack state.Outcome = "rolled_back" // also an outcome of glyphs
 	Skipped    state.Outcome = "skipped"
 	Kept       state.Outcome = "kept"
 )
 
-// How a glyph can end, beside RolledBack.
+// The outcomes of a glyph, in addition to RolledBack.
 const (
-	Applied    state.Outcome = "applied" // and in force after the run, in a leaf that was kept, too
+	Applied    state.Outcome = "applied" // also in a failed leaf that was kept
 	Failed     state.Outcome = "failed"
 	NotReached state.Outcome = "not_reached"
 )
 
-// How a run can end, beside Settled and RolledBack.
+// The outcomes of a run, in addition to Settled and RolledBack.
 const (
-	partial          state.Outcome = "partial"
-	recoveredOutcome state.Outcome = "recovered" // it died
+	outcomePartial   state.Outcome = "partial"
+	outcomeRecovered state.Outcome = "recovered" // the run crashed
 )
 
-// A Report is what a run did: the plan it enacted, and how each leaf ended.
+// A Report describes a run: its plan, and the outcome of each leaf.
 type Report struct {
 	Type          string        `json:"type"`
 	plan.Document               // without its changes: see ForJSON
@@ -45,79 +45,79 @@ type Report struct {
 	Outcome       state.Outcome `json:"outcome"` // settled, partial, rolled_back
 	Elapsed       float64       `json:"elapsed"` // seconds since the plan was approved
 	Recovered     *Recovered    `json:"recovered"`
-	Notes         []string      `json:"notes,omitempty"` // sentences for people
+	Notes         []string      `json:"notes,omitempty"` // remarks for the user
 	Kept          []state.Kept  `json:"-"`
 
 	// Worse has the checks that passed before the run, and fail at its very end.
 	Worse []checks.Failure `json:"worse"`
 	// RolledBackFor has the checks for which golem rolled the whole run back.
 	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"`
-	// UndoComplete is false if golem could not undo all that it was to undo, in any leaf.
+	// UndoComplete is false if the undo of any leaf is incomplete.
 	UndoComplete bool `json:"undo_complete"`
 
 	Plan *plan.Plan `json:"-"`
 
-	at        map[string]*LeafReport
-	removes   map[scrolls.Key]*GlyphReport
-	began     time.Time        // when the plan was approved
-	secrets   *scrolls.Secrets // nil in a report that no run made
-	recorded  bool             // the run is a revision
-	untouched bool             // nothing was written, on the host or in the journal
-	rebootFor []string         // why the enacted turns need a reboot
+	leafByPath    map[string]*LeafReport
+	removalByKey  map[scrolls.Key]*GlyphReport
+	approvedAt    time.Time
+	secrets       *scrolls.Secrets // nil in a report that no run made
+	isCommitted   bool             // the journal has the run's revision
+	wroteNothing  bool             // neither the host nor the journal changed
+	rebootReasons []string
 	// lacksOnlySources reports that the Outcome of an upgrade is partial only because of its failed sources.
 	lacksOnlySources bool
-	// instead has the turns that leaves took in place of planned ones, by those.
-	instead map[*port.Turn]*port.Turn
-	// obstacles has, for each of Remains, the part of its reason that names the thing which keeps it there.
+	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
+	substitutes map[*port.Turn]*port.Turn
+	// obstacles maps each entry of Remains to a short reason why it could not be removed.
 	obstacles map[plan.Remaining]string
 }
 
-// A LeafReport is how one leaf ended.
+// A LeafReport describes the outcome of one leaf.
 type LeafReport struct {
 	Leaf      string        `json:"leaf"`
 	Outcome   state.Outcome `json:"outcome"`
 	Attempts  int           `json:"attempts"`
-	Unchanged int           `json:"unchanged"` // glyphs that held already
+	Unchanged int           `json:"unchanged"` // the number of glyphs that were already correct
 	Glyphs    []GlyphReport `json:"glyphs"`
 	Failures  []Failure     `json:"failures"`
-	// UnmetNeeds are the leaves that it needs and that failed, so that it was left as it is.
+	// UnmetNeeds lists the failed leaves because of which this leaf was skipped.
 	UnmetNeeds []string `json:"unmet_needs,omitempty"`
-	// UndoComplete is false if golem could not undo all that it was to undo.
+	// UndoComplete is false if some change should have been undone and was not.
 	UndoComplete bool `json:"undo_complete"`
 
-	byKey  map[scrolls.Key]*GlyphReport
-	fired  map[scrolls.Key]int // how often triggers fired, by their glyph
-	again  map[scrolls.Key]int // how often of that after the leaf was undone
-	undone int                 // steps that were undone
-	stays  bool                // something of it has no undo
-	held   int                 // checks that were made and hold
-	waits  int                 // glyphs that stay for now, since something that is still to be undone may need them
-	ended  bool                // and that was told
-	// returned reports that the leaf had settled, and was rolled back with the whole run.
-	returned bool
+	byKey             map[scrolls.Key]*GlyphReport
+	fireCounts        map[scrolls.Key]int // how often each glyph's triggers fired
+	refireCounts      map[scrolls.Key]int // how many of those firings followed the leaf's undo
+	undoneSteps       int
+	hasLeftovers      bool // some change has no undo
+	passedChecks      int
+	postponedRemovals int  // see executor.postponeRemovals
+	hasEnded          bool // the "leaf_ended" event was emitted
+	// rolledBackWithRun is true if the leaf succeeded, and was then rolled back with the whole run.
+	rolledBackWithRun bool
 }
 
-// A GlyphReport is what was done about one glyph.
+// A GlyphReport describes the outcome of one glyph.
 type GlyphReport struct {
 	Key      string        `json:"key"`
 	Op       state.Op      `json:"op"`
 	Changed  bool          `json:"changed"`
 	Outcome  state.Outcome `json:"outcome"`            // applied, failed, rolled_back, not_reached
-	Attempts int           `json:"attempts,omitempty"` // where it took more than one
+	Attempts int           `json:"attempts,omitempty"` // set only after a retry
 
-	verb      plan.Verb // of the plan
-	asPlanned bool      // an earlier step had the planned effect, as a package starts its unit
-	notUndone bool      // its step could not be undone
+	verb              plan.Verb // as shown in the plan
+	doneByEarlierStep bool      // for example, installing a package already started the unit
+	undoFailed        bool
 }
 
-// A Failure is what stopped a leaf, or what went wrong when it was undone.
+// A Failure is an error that stopped a leaf, or that occurred during its undo.
 type Failure struct {
 	Key string `json:"key"`
-	// Message is all there is to say; Cause is it without what Diagnostics hold.
+	// Message is the full error. Cause is the error without the output that is in Diagnostics.
 	Message     string            `json:"message"`
 	Cause       string            `json:"cause"`
 	Diagnostics []host.Diagnostic `json:"diagnostics"`
-	Hint        string            `json:"hint,omitempty"` // what can be done
+	Hint        string            `json:"hint,omitempty"` // advice for the user
 
 	err error
 	// undo is err if an undo failed. It is nil if the step's name contains a secret.
@@ -126,13 +126,13 @@ type Failure struct {
 	attemptCause string
 }
 
-// begin takes the plan into the report.
-func (r *Report) begin(p *plan.Plan) {
+// setPlan resets the report to a plan, with every glyph marked as not reached.
+func (r *Report) setPlan(p *plan.Plan) {
 	r.Type, r.Plan, r.Document, r.UndoComplete = "report", p, p.Outline(), true
-	r.Outcome = partial                                                      // until it is on disk that it is not
-	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // until they are known
+	r.Outcome = outcomePartial                                               // until the revision is committed
+	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // filled in during the run
 	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
-	r.at, r.removes = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
+	r.leafByPath, r.removalByKey = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()
@@ -143,47 +143,47 @@ func (r *Report) begin(p *plan.Plan) {
 		for c := range leaf.EachChange() {
 			l.Glyphs = append(l.Glyphs, GlyphReport{Key: string(c.Key), Op: c.Op, Outcome: NotReached, verb: plan.VerbOf(*c)})
 		}
-		r.index(l)
+		r.indexGlyphs(l)
 	}
 	if p.Empty() {
-		r.Outcome, r.recorded = Settled, true
+		r.Outcome, r.isCommitted = Settled, true
 		for _, l := range r.Leaves {
 			l.Outcome = Settled
 		}
 	}
 }
 
-// forget takes a planned change out of a leaf's report.
-func (r *Report) forget(leaf string, key scrolls.Key) {
+// removeGlyph takes a planned change out of a leaf's report.
+func (r *Report) removeGlyph(leaf string, key scrolls.Key) {
 	l := r.leaf(leaf)
 	l.Glyphs = slices.DeleteFunc(l.Glyphs, func(g GlyphReport) bool { return g.Key == string(key) })
 	delete(l.byKey, key)
-	delete(r.removes, key)
-	r.index(l)
+	delete(r.removalByKey, key)
+	r.indexGlyphs(l)
 }
 
-// standIn notes a turn that a leaf takes in place of a planned one. The plan has its changes in another leaf.
-func (r *Report) standIn(leaf string, planned, t *port.Turn) {
-	if r.instead == nil {
-		r.instead = map[*port.Turn]*port.Turn{}
+// addSubstitute records that a leaf runs t instead of a planned turn. The plan lists t's changes under another leaf.
+func (r *Report) addSubstitute(leaf string, planned, t *port.Turn) {
+	if r.substitutes == nil {
+		r.substitutes = map[*port.Turn]*port.Turn{}
 	}
-	r.instead[planned] = t
+	r.substitutes[planned] = t
 	l := r.leaf(leaf)
 	for _, c := range t.Changes {
 		if l.byKey[c.Key] == nil {
 			l.Glyphs = append(l.Glyphs, GlyphReport{Key: string(c.Key), Op: c.Op, Outcome: NotReached, verb: plan.VerbOf(c)})
 		}
 	}
-	r.index(l)
+	r.indexGlyphs(l)
 }
 
-// index lets the report find a leaf's glyphs by key.
-func (r *Report) index(l *LeafReport) {
+// indexGlyphs lets the report find a leaf's glyphs by key.
+func (r *Report) indexGlyphs(l *LeafReport) {
 	for i := range l.Glyphs {
 		g := &l.Glyphs[i]
 		l.byKey[scrolls.Key(g.Key)] = g
 		if g.Op == state.Remove {
-			r.removes[scrolls.Key(g.Key)] = g
+			r.removalByKey[scrolls.Key(g.Key)] = g
 		}
 	}
 }
@@ -195,18 +195,19 @@ func (r *Report) ForJSON() *Report {
 	return &whole
 }
 
-// Nothing is the report of a run whose plan had nothing to do.
+// Nothing returns the report for a plan that has nothing to do.
 func Nothing(p *plan.Plan) *Report {
 	r := &Report{}
-	r.begin(p)
-	r.UnitsDone = r.unitsDone()
+	r.setPlan(p)
+	r.UnitsDone = r.unitReports()
 	return r
 }
 
-// whole is how a leaf ends that did all it was to do, unless something of it has to wait.
-func (l *LeafReport) whole() state.Outcome {
+// successOutcome returns the outcome of a leaf that ran without an error: Settled, unless some of its removals were
+// postponed.
+func (l *LeafReport) successOutcome() state.Outcome {
 	switch {
-	case l.waits == 0:
+	case l.postponedRemovals == 0:
 		return Settled
 	case l.count(func(g GlyphReport) bool { return g.Outcome == Applied }) > 0:
 		return Kept
@@ -214,26 +215,26 @@ func (l *LeafReport) whole() state.Outcome {
 	return Skipped
 }
 
-// leaf is the report of a leaf, or of the last wave. It is made if there is none.
+// leaf returns the report of a leaf or of the cleanup, and creates it if necessary.
 func (r *Report) leaf(path string) *LeafReport {
-	if l := r.at[path]; l != nil {
+	if l := r.leafByPath[path]; l != nil {
 		return l
 	}
 	l := &LeafReport{
 		Leaf: path, Outcome: Skipped, Glyphs: []GlyphReport{}, Failures: []Failure{}, UndoComplete: true,
-		byKey: map[scrolls.Key]*GlyphReport{}, fired: map[scrolls.Key]int{}, again: map[scrolls.Key]int{},
+		byKey: map[scrolls.Key]*GlyphReport{}, fireCounts: map[scrolls.Key]int{}, refireCounts: map[scrolls.Key]int{},
 	}
-	r.at[path] = l
+	r.leafByPath[path] = l
 	r.Leaves = append(r.Leaves, l)
 	return l
 }
 
-// fail reports what stopped a leaf, or what went wrong afterwards.
-func (r *Report) fail(leaf string, err error) {
-	f := Failure{Key: string(failedKey(err)), Message: message(err), err: err}
+// addFailure adds an error to a leaf's report, redacted and with a hint.
+func (r *Report) addFailure(leaf string, err error) {
+	f := Failure{Key: string(failedKey(err)), Message: errorMessage(err), err: err}
 	f.Cause, f.Diagnostics = diagnose(err)
 	f.undo, _ = errors.AsType[*undoError](err)
-	if attempt, ok := errors.AsType[*attemptError](err); ok {
+	if attempt, ok := errors.AsType[*attemptUndoError](err); ok {
 		f.attemptCause, _ = diagnose(attempt.failure)
 	}
 	if !Interrupted(err) {
@@ -255,7 +256,7 @@ func (r *Report) fail(leaf string, err error) {
 	l.Failures = append(l.Failures, f)
 }
 
-// diagnose parts an error into its cause and what was found out about it.
+// diagnose splits an error into a short cause and its diagnostics, like program output and logs.
 func diagnose(err error) (string, []host.Diagnostic) {
 	found := []host.Diagnostic{}
 	if Interrupted(err) {
@@ -271,11 +272,11 @@ func diagnose(err error) (string, []host.Diagnostic) {
 // WasInterrupted is the cause of a leaf that did not fail, but was stopped by a signal.
 const WasInterrupted = "the run was interrupted"
 
-// ErrNotKept ends a leaf that did not fail: a person saw what its live command changed, and said no.
+// ErrNotKept ends a leaf because the user reviewed the changes of its live command and rejected them.
 var ErrNotKept = errors.New("not kept, so golem undoes it")
 
-// message is what a person reads of an error.
-func message(err error) string {
+// errorMessage returns an error's text for users.
+func errorMessage(err error) string {
 	if Interrupted(err) {
 		return WasInterrupted
 	}
@@ -289,8 +290,8 @@ func failedKey(err error) scrolls.Key {
 	return ""
 }
 
-// stored returns the leaf with an outcome, as the journal has it.
-func (l *LeafReport) stored(outcome state.Outcome) state.LeafOutcome {
+// toJournal returns the leaf in the journal's format, with the given outcome.
+func (l *LeafReport) toJournal(outcome state.Outcome) state.LeafOutcome {
 	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome}
 	for _, f := range l.Failures {
 		stored.Failures = append(stored.Failures, f.Message)
@@ -301,8 +302,8 @@ func (l *LeafReport) stored(outcome state.Outcome) state.LeafOutcome {
 	return stored
 }
 
-// tried reports how often something of the leaf was tried, by the keys that failed.
-func (l *LeafReport) tried(tries map[scrolls.Key]int) {
+// recordAttempts records the number of attempts for each key that was retried.
+func (l *LeafReport) recordAttempts(tries map[scrolls.Key]int) {
 	l.Attempts = max(l.Attempts, 1)
 	for key, n := range tries {
 		l.Attempts = max(l.Attempts, n)
@@ -312,54 +313,55 @@ func (l *LeafReport) tried(tries map[scrolls.Key]int) {
 	}
 }
 
-// glyph finds the report of a leaf's glyph; nil for none. The last wave has no glyphs of its own: it removes
-// those of leaves.
+// glyph returns the report of a leaf's glyph, or nil. The cleanup has no glyphs of its own, so for it the removals of
+// all leaves are searched.
 func (r *Report) glyph(leaf string, key scrolls.Key) *GlyphReport {
-	if l := r.at[leaf]; l != nil && l.byKey[key] != nil {
+	if l := r.leafByPath[leaf]; l != nil && l.byKey[key] != nil {
 		return l.byKey[key]
 	}
 	if leaf == plan.WaveLeaf {
-		return r.removes[key]
+		return r.removalByKey[key]
 	}
 	return nil
 }
 
-// mark reports how a glyph ended.
-func (r *Report) mark(leaf string, part state.StepGlyph, outcome state.Outcome) {
+func (r *Report) setGlyphOutcome(leaf string, part state.StepGlyph, outcome state.Outcome) {
 	if g := r.glyph(leaf, part.Key); g != nil {
 		g.Outcome, g.Changed = outcome, part.Changed && outcome == Applied
 	}
 }
 
-// blame marks the glyph that failed. If it was applied, something that it called for has failed instead.
-func (r *Report) blame(leaf string, err error) {
+// markFailedGlyph marks the glyph that err names as failed. An applied glyph stays applied, because then only its
+// trigger failed.
+func (r *Report) markFailedGlyph(leaf string, err error) {
 	if g := r.glyph(leaf, failedKey(err)); g != nil && g.Outcome != Applied && !Interrupted(err) {
 		g.Outcome, g.Changed = Failed, false
 	}
 }
 
-// outcome is the run's, from those of its leaves.
+// outcome derives the run's outcome from those of its leaves.
 func (r *Report) outcome() state.Outcome {
-	stands, failed := false, false
+	isApplied, failed := false, false
 	for _, l := range r.Leaves {
 		failed = failed || l.Outcome != Settled
-		stands = stands || l.Outcome == Kept || l.Outcome == Settled && l.Leaf != plan.WaveLeaf // which is no leaf of the scroll
+		// The cleanup is not a leaf of the scroll.
+		isApplied = isApplied || l.Outcome == Kept || l.Outcome == Settled && l.Leaf != plan.WaveLeaf
 	}
 	switch {
 	case !failed:
 		return Settled
-	case !stands:
+	case !isApplied:
 		return RolledBack
 	}
-	return partial
+	return outcomePartial
 }
 
-// outcomes are the leaves' as the journal has them.
-func (r *Report) outcomes() []state.LeafOutcome {
+// leafOutcomes returns the outcomes of all leaves in the journal's format.
+func (r *Report) leafOutcomes() []state.LeafOutcome {
 	all := make([]state.LeafOutcome, 0, len(r.Leaves))
 	for _, l := range r.Leaves {
-		stored := l.stored(l.Outcome)
-		if l.told() || l.Leaf == plan.WaveLeaf {
+		stored := l.toJournal(l.Outcome)
+		if l.hasActivity() || l.Leaf == plan.WaveLeaf {
 			stored.Worse = checkNames(r.Worse)
 		}
 		all = append(all, stored)
@@ -367,22 +369,22 @@ func (r *Report) outcomes() []state.LeafOutcome {
 	return all
 }
 
-// finish says that the run is a revision on disk, and when.
+// finish records that the run was committed as the given revision at the given time.
 func (r *Report) finish(revision int, at time.Time) {
-	r.Elapsed = at.Sub(r.began).Seconds()
-	r.Revision, r.Outcome, r.recorded = revision, r.outcome(), true
+	r.Elapsed = at.Sub(r.approvedAt).Seconds()
+	r.Revision, r.Outcome, r.isCommitted = revision, r.outcome(), true
 	if r.Outcome == Settled && len(r.Worse) > 0 { // the revision stays settled, so that a later rollback does not pass over it
-		r.Outcome = partial
+		r.Outcome = outcomePartial
 	}
 }
 
-// Partial says that a leaf did not settle, or that the host is worse.
+// Partial reports whether a leaf did not succeed, or the run broke a check.
 func (r *Report) Partial() bool { return r.Outcome != Settled && !r.lacksOnlySources }
 
-// Interrupted says that a run was stopped by a signal.
+// Interrupted reports whether err means that a signal stopped the run.
 func Interrupted(err error) bool { return errors.Is(err, context.Canceled) }
 
-// Closed returns the error of closing the journal after the run. What the run did stands all the same.
+// Closed takes the error from closing the journal, and wraps it in a TouchedError if the run has changed the host.
 func (r *Report) Closed(err error) error {
 	if err != nil && (r.Recovered != nil || r.Plan != nil && !r.Plan.Empty() && r.Ran()) {
 		return &TouchedError{err}
@@ -390,7 +392,7 @@ func (r *Report) Closed(err error) error {
 	return err
 }
 
-// firstFailure is what stopped a run that did nothing.
+// firstFailure returns the first error of any leaf, or nil.
 func (r *Report) firstFailure() error {
 	for _, l := range r.Leaves {
 		if len(l.Failures) > 0 {
@@ -400,9 +402,9 @@ func (r *Report) firstFailure() error {
 	return nil
 }
 
-// Ran says whether the run began to enact its plan.
+// Ran reports whether the run began to execute its plan.
 func (r *Report) Ran() bool {
-	return !r.untouched && slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool {
-		return l.ended || l.Attempts > 0 || len(l.Failures) > 0
+	return !r.wroteNothing && slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool {
+		return l.hasEnded || l.Attempts > 0 || len(l.Failures) > 0
 	})
 }

@@ -10,34 +10,33 @@ import (
 	"golem/state"
 )
 
-// noteUndo reports each step that an undo did not take back exactly.
-func (r *Report) noteUndo(u *undo) {
+// addUndoResult reports each step that was not undone completely.
+func (r *Report) addUndoResult(u *undo) {
 	for _, s := range u.steps {
 		switch {
-		case u.standing[s] != nil:
-			r.markStanding(s.Leaf, s)
-		case !u.isWholeFor(s):
+		case u.irreversible[s] != nil:
+			r.markIrreversible(s.Leaf, s)
+		case !u.isCompleteFor(s):
 			r.markNotUndone(s.Leaf, s)
-		case u.remains[s] != nil:
-			r.leaf(s.Leaf).stays = true
+		case u.leftovers[s] != nil:
+			r.leaf(s.Leaf).hasLeftovers = true
 		default:
 			continue
 		}
-		r.fail(s.Leaf, cmp.Or(u.standing[s], u.pending[s], u.remains[s]))
-		if !u.isWholeFor(s) {
-			r.markIncomplete(s.Leaf)
+		r.addFailure(s.Leaf, cmp.Or(u.irreversible[s], u.failed[s], u.leftovers[s]))
+		if !u.isCompleteFor(s) {
+			r.markUndoIncomplete(s.Leaf)
 		}
 	}
 }
 
-// markIncomplete reports that the undo of a leaf is not whole.
-func (r *Report) markIncomplete(leaf string) {
+func (r *Report) markUndoIncomplete(leaf string) {
 	r.UndoComplete, r.leaf(leaf).UndoComplete = false, false
 }
 
-// markUndone reports steps that are being undone.
+// markUndone marks the applied glyphs of the steps as rolled back.
 func (r *Report) markUndone(leaf string, steps []*state.Step) {
-	r.leaf(leaf).undone += len(steps)
+	r.leaf(leaf).undoneSteps += len(steps)
 	for _, s := range steps {
 		for _, part := range reconcilers.PartsOf(s) {
 			if g := r.glyph(leaf, part.Key); g != nil && g.Outcome == Applied {
@@ -51,22 +50,23 @@ func (r *Report) markUndone(leaf string, steps []*state.Step) {
 func (r *Report) markNotUndone(leaf string, s *state.Step) {
 	for _, part := range reconcilers.PartsOf(s) {
 		if g := r.glyph(leaf, part.Key); g != nil {
-			g.Outcome, g.Changed, g.notUndone = Failed, true, true
+			g.Outcome, g.Changed, g.undoFailed = Failed, true, true
 		}
 	}
 }
 
-// markStanding reports that what a step did stands, though its leaf was undone.
-func (r *Report) markStanding(leaf string, s *state.Step) {
+// markIrreversible marks a step as still applied, although its leaf was undone.
+func (r *Report) markIrreversible(leaf string, s *state.Step) {
 	for _, part := range reconcilers.PartsOf(s) {
-		r.mark(leaf, part, Applied)
+		r.setGlyphOutcome(leaf, part, Applied)
 	}
 }
 
-// noteLastingRun reports a command without an undo, like a migration, that its trigger ran before a rollback and not after it.
-func (r *Report) noteLastingRun(leaf string, g *scrolls.Glyph) {
+// addIrreversibleCommand reports a triggered command without an undo, like a migration, that ran before its leaf was
+// rolled back and not again afterwards.
+func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
 	if g.Kind == "command" && len(port.Strings(g.Attrs, "undo")) == 0 {
-		r.leaf(leaf).stays = true
-		r.fail(leaf, &stepError{g.Key, errors.New("it ran, and has no undo: what it did stays")})
+		r.leaf(leaf).hasLeftovers = true
+		r.addFailure(leaf, &stepError{g.Key, errors.New("it ran, and has no undo: what it did stays")})
 	}
 }

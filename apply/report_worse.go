@@ -27,25 +27,25 @@ func (r *Report) changedLeaves() (names []string) {
 	return names
 }
 
-// noteReturned reports that the whole run was rolled back, because it left the host worse.
-func (r *Report) noteReturned(back *Returned) {
+// markRunRolledBack records that the whole run was rolled back because it broke a check.
+func (r *Report) markRunRolledBack(back *Returned) {
 	r.RolledBackFor, r.Worse = r.Worse, append([]checks.Failure{}, back.Worse...)
 	for i, s := range back.undo.steps {
 		l := r.leaf(s.Leaf)
-		l.returned = l.returned || l.Outcome == Settled
+		l.rolledBackWithRun = l.rolledBackWithRun || l.Outcome == Settled
 		l.Outcome = RolledBack
 		r.markUndone(s.Leaf, back.undo.steps[i:i+1])
 	}
-	r.noteUndo(&back.undo)
-	for _, f := range back.failed {
-		r.Notes = append(r.Notes, r.secrets.RedactMessage("After the rollback: "+oneLine(f.err)+"."))
+	r.addUndoResult(&back.undo)
+	for _, f := range back.failedTriggers {
+		r.Notes = append(r.Notes, r.secrets.RedactMessage("After the rollback: "+firstLineOf(f.err)+"."))
 	}
 	r.Remains, r.Kept = []plan.Remaining{}, append(r.Kept, back.backups...)
-	r.Notes = slices.Concat(r.Notes, back.after.notes, back.loginNotes())
+	r.Notes = slices.Concat(r.Notes, back.health.messages, back.loginWarnings())
 }
 
-// worseText writes the checks that the run broke, and how to roll the run back.
-func (r *Report) worseText(out *plan.Printer, b *strings.Builder) {
+// writeBrokenChecks writes the checks that the run broke, and how to roll the run back.
+func (r *Report) writeBrokenChecks(out *plan.Printer, b *strings.Builder) {
 	write := func(column int, text string) {
 		fmt.Fprintf(b, "%s%s\n", indent(column), strings.Join(plan.Lines(text, out.Columns(column+2)), "\n"+indent(column+2)))
 	}
@@ -59,7 +59,7 @@ func (r *Report) worseText(out *plan.Printer, b *strings.Builder) {
 		list("The host is worse than before this run:", r.Worse)
 		if changed := r.changedLeaves(); len(changed) > 0 && r.Plan.Upgrade == nil {
 			write(0, "The changes of "+port.AndList(changed)+" stay.")
-			for _, way := range waysBack(r.Name, r.Revision, r.Leaves) {
+			for _, way := range rollbackHints(r.Name, r.Revision, r.Leaves) {
 				write(0, "hint: "+way)
 			}
 		}
@@ -72,8 +72,9 @@ func (r *Report) worseText(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
-// waysBack tells how to take back the newest revision of a scroll. A rollback undoes no repair: the revision before declares the same.
-func waysBack(name string, revision int, leaves []*LeafReport) (ways []string) {
+// rollbackHints explains how to undo the newest revision of a scroll. A rollback cannot undo a repair of drift, because
+// the previous revision declares the same state.
+func rollbackHints(name string, revision int, leaves []*LeafReport) (ways []string) {
 	changes, repairs := 0, 0
 	for _, l := range leaves {
 		changes += l.count(func(g GlyphReport) bool { return g.Changed })

@@ -34,10 +34,10 @@ func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 	r.leaf, r.policy, r.firstFailure = leaf, policy.Retry, time.Time{}
 }
 
-// try calls attempt until it succeeds, fails with an error that a retry cannot mend, or the policy allows no
-// more. attempt returns the key that failed: each key has tries and delays of its own. again is called before
-// each wait. try returns how often each key was tried that failed before a retry.
-func (r *retrier) try(ctx context.Context, leaf string, attempt func() (scrolls.Key, error), again func(failure error) error) (map[scrolls.Key]int, error) {
+// run calls attempt until it succeeds, fails permanently, or exhausts the policy. attempt returns the key that failed,
+// and each key has its own count and backoff. cleanUp is called before each wait. run returns the number of attempts
+// for each retried key.
+func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.Key, error), cleanUp func(failure error) error) (map[scrolls.Key]int, error) {
 	policy := r.policy
 	tries, delays := map[scrolls.Key]int{}, map[scrolls.Key]time.Duration{}
 	defer func() {
@@ -46,26 +46,26 @@ func (r *retrier) try(ctx context.Context, leaf string, attempt func() (scrolls.
 		}
 	}()
 	firstErrors := map[scrolls.Key]error{}
-	var online time.Time // when the network of a host that is starting has to be there
+	var networkDeadline time.Time // the deadline for a booting host's network
 	for {
 		key, last := attempt()
 		err := last
 		if last != nil && firstErrors[key] != nil {
-			err = &attemptsError{firstErrors[key], last}
+			err = &retriesError{firstErrors[key], last}
 		}
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err
 		}
 		now := r.now()
-		if (online.IsZero() || now.Before(online)) && comesOnline(ctx, r.host, err) { // that was no attempt
-			if againErr := again(err); againErr != nil {
-				return tries, errors.Join(err, againErr)
+		if (networkDeadline.IsZero() || now.Before(networkDeadline)) && shouldAwaitNetwork(ctx, r.host, err) { // does not count as an attempt
+			if cleanUpErr := cleanUp(err); cleanUpErr != nil {
+				return tries, errors.Join(err, cleanUpErr)
 			}
-			if online.IsZero() {
-				online = now.Add(networkTime)
-				defer r.host.Waiting("for the network: " + oneLine(last))()
+			if networkDeadline.IsZero() {
+				networkDeadline = now.Add(networkTimeout)
+				defer r.host.Waiting("for the network: " + firstLineOf(last))()
 			}
-			if waitErr := r.host.Wait(ctx, networkPause); waitErr != nil {
+			if waitErr := r.host.Wait(ctx, networkRetryDelay); waitErr != nil {
 				return tries, err
 			}
 			continue
@@ -87,13 +87,13 @@ func (r *retrier) try(ctx context.Context, leaf string, attempt func() (scrolls.
 		}
 		cause, _ := diagnose(last)
 		r.events.emit(Event{
-			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logged(last),
-			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*earlyError)),
+			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logCause(last),
+			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*notReadyError)),
 		})
-		if againErr := again(err); againErr != nil {
-			return tries, errors.Join(err, againErr)
+		if cleanUpErr := cleanUp(err); cleanUpErr != nil {
+			return tries, errors.Join(err, cleanUpErr)
 		}
-		end := r.events.begin(Activity{Leaf: r.leaf, What: "waiting to try again"})
+		end := r.events.beginActivity(Activity{Leaf: r.leaf, What: "waiting to try again"})
 		waitErr := r.host.Wait(ctx, delay)
 		end()
 		if waitErr != nil {
@@ -103,60 +103,59 @@ func (r *retrier) try(ctx context.Context, leaf string, attempt func() (scrolls.
 	}
 }
 
-// do is try for an operation on one key that needs no cleanup between attempts.
-func (r *retrier) do(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) (map[scrolls.Key]int, error) {
-	return r.try(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func(error) error { return nil })
+// runForKey retries an operation on one key that needs no cleanup between attempts.
+func (r *retrier) runForKey(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) (map[scrolls.Key]int, error) {
+	return r.run(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func(error) error { return nil })
 }
 
-// enactBatch prepares a batch and enacts it, as often as the leaf's policy allows. It returns the turn that
-// failed. Once the intents are on disk, a retry captures nothing: it starts from what was captured, which the
-// undo of the failed attempt has restored.
-func (x *executor) enactBatch(ctx context.Context, b *batch) (failed int, err error) {
+// applyWithRetries prepares and applies a batch, and returns the index of the failed turn, if any. Once the intents are
+// journaled, a retry reuses them: undoing the failed attempt restores the state that they describe.
+func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, err error) {
 	retried := false
-	tries, err := x.retrier.try(ctx, b.leaf, func() (scrolls.Key, error) {
+	tries, err := x.retrier.run(ctx, b.leaf, func() (scrolls.Key, error) {
 		if len(b.steps) == 0 {
-			if err := x.prepare(ctx, b); err != nil || len(b.steps) == 0 {
+			if err := x.prepareBatch(ctx, b); err != nil || len(b.steps) == 0 {
 				return failedKey(err), err
 			}
 		}
 		var err error
-		if failed, err = x.enactTurns(ctx, b); err != nil {
-			return keyOf(b.turns[failed]), err
+		if failed, err = x.applyTurns(ctx, b); err != nil {
+			return keyOfTurn(b.turns[failed]), err
 		}
 		return "", nil
 	}, func(failure error) error {
 		retried = true
 		if len(b.steps) == 0 {
-			x.w.Forget() // others may change the host while this waits
+			x.world.Forget() // others may change the host while this waits
 			return nil
 		}
 		return x.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
 	})
 	if len(b.steps) > 0 || retried {
-		x.report.leaf(b.leaf).tried(tries)
+		x.report.leaf(b.leaf).recordAttempts(tries)
 	}
 	return failed, err
 }
 
-// undoAttempt undoes what an attempt did of a batch, so that the next one starts where the first did.
+// undoAttempt undoes a failed attempt at a batch, so that the next attempt starts from the same state.
 func (x *executor) undoAttempt(ctx context.Context, turns []*port.Turn, failure error) error {
-	defer x.writing()()
+	defer x.beginHostWrite()()
 	for _, t := range slices.Backward(turns) {
-		if err := reconcilers.OfStep(t.Step).Undo(ctx, x.w, x.store, t.Step); err != nil && !port.IsGone(err) {
-			return &attemptError{t.Step, err, failure}
+		if err := reconcilers.OfStep(t.Step).Undo(ctx, x.world, x.store, t.Step); err != nil && !port.IsGone(err) {
+			return &attemptUndoError{t.Step, err, failure}
 		}
 	}
 	return nil
 }
 
-// retry calls attempt as often as the leaf's policy allows.
+// retry retries an operation under the leaf's policy, and records the attempts in the report.
 func (x *executor) retry(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) error {
-	tries, err := x.retrier.do(ctx, leaf, key, attempt)
+	tries, err := x.retrier.runForKey(ctx, leaf, key, attempt)
 	if x.isRefiring {
 		tries = nil
 	}
-	if r := x.report.at[leaf]; r != nil { // the last wave has one only if it acts
-		r.tried(tries)
+	if r := x.report.leafByPath[leaf]; r != nil { // the cleanup has a report only if it changes something
+		r.recordAttempts(tries)
 	}
 	return err
 }

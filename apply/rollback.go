@@ -15,19 +15,19 @@ import (
 	"golem/state"
 )
 
-// Back says which earlier revision a rollback goes to.
+// Back selects the revision that a rollback restores.
 type Back struct {
-	To int // 0: the settled one before the current one
+	To int // 0 selects the last successful revision before the current one
 }
 
-// A Target is what a rollback restores.
+// A Target is the revision that a rollback restores.
 type Target struct {
 	Revision int
-	Scroll   *scrolls.Scroll // what the revision declares
-	Since    []*state.Step   // the lineage's steps after it that guide the rollback, oldest first
+	Scroll   *scrolls.Scroll // the state that the revision declares
+	Since    []*state.Step   // the later steps that the rollback needs, oldest first
 }
 
-// Back is the target as the plan needs it; nil for none.
+// Back converts the target for package plan. It returns nil if t is nil.
 func (t *Target) Back() *plan.Back {
 	if t == nil {
 		return nil
@@ -35,23 +35,23 @@ func (t *Target) Back() *plan.Back {
 	return &plan.Back{Revision: t.Revision, Since: t.Since}
 }
 
-// A history is what a rollback reads of the journal.
+// A history reads revisions and steps from the journal.
 type history interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 	Revision(lineage string, number int) (*state.Revision, error)
 	StepsOf(run int64) ([]*state.Step, error)
 }
 
-// A NoTargetError says that there is no revision to go back to, why, and which other way there is.
+// A NoTargetError means that there is no revision to roll back to. Why is the reason, and Way an alternative.
 type NoTargetError struct{ Lineage, Why, Way string }
 
 func (e *NoTargetError) Error() string { return fmt.Sprintf("roll back %s: %s", e.Lineage, e.Why) }
 
-// Hint says what else there is to do.
+// Hint returns the alternative.
 func (e *NoTargetError) Hint() string { return e.Way }
 
-// FindTarget finds the revision that a rollback goes to, and what it declares. interrupted says that the
-// lineage's last run is still to be settled: that will make another revision before the rollback.
+// FindTarget finds the revision that a rollback restores, and rebuilds its scroll. interrupted is true if the lineage's
+// last run still awaits recovery, which will add a revision before the rollback.
 func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target, error) {
 	all, err := h.Revisions(lineage)
 	if err != nil {
@@ -60,10 +60,10 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 	none := func(why string) error {
 		return &NoTargetError{lineage, why, "golem history lists the revisions there are"}
 	}
-	revs := revisions{h, all}
+	revs := revisionList{h, all}
 	to := back.To
 	if to == 0 {
-		if to, err = revs.before(interrupted); err != nil {
+		if to, err = revs.defaultTarget(interrupted); err != nil {
 			return nil, err
 		}
 		if to == 0 {
@@ -84,7 +84,7 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 		return nil, err
 	}
 	t := &Target{Revision: to}
-	if t.Scroll, err = declaredScroll(rev); err != nil {
+	if t.Scroll, err = scrollFromRevision(rev); err != nil {
 		return nil, err
 	}
 	for _, later := range all {
@@ -95,15 +95,16 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 		if err != nil {
 			return nil, err
 		}
-		t.Since = append(t.Since, slices.DeleteFunc(steps, func(s *state.Step) bool { return !guidesRollback(s) })...)
+		t.Since = append(t.Since, slices.DeleteFunc(steps, func(s *state.Step) bool { return !isNeededForRollback(s) })...)
 	}
-	t.renameBack()
+	t.reverseRenames()
 	return t, nil
 }
 
-// guidesRollback reports whether a step tells what no revision declares: that a unit ran, that a glyph got another label,
-// which files a command changed or a package took along, how an account was, or which commit or version a glyph meant.
-func guidesRollback(s *state.Step) bool {
+// isNeededForRollback reports whether a step records facts that revisions lack: that a unit was running, that a glyph
+// was renamed, which files a command or package changed, an account's earlier state, or the commit or version that a
+// glyph resolved to.
+func isNeededForRollback(s *state.Step) bool {
 	guides := func(l state.Layer) bool {
 		kind := reconcilers.KindOf(l.Glyph.Kind)
 		return kind != nil && (kind.Renames || kind.Floats)
@@ -115,14 +116,14 @@ func guidesRollback(s *state.Step) bool {
 	})
 }
 
-// revisions are those of one lineage that are left of pruning, in order. Any number may be missing.
-type revisions struct {
+// A revisionList holds the revisions of one lineage in ascending order. Pruning may have left gaps.
+type revisionList struct {
 	history
 	all []*state.Revision
 }
 
-// get returns the revision of a number; nil for none.
-func (r revisions) get(number int) *state.Revision {
+// get returns the revision with the given number, or nil.
+func (r revisionList) get(number int) *state.Revision {
 	i, ok := slices.BinarySearchFunc(r.all, number, func(rev *state.Revision, n int) int { return cmp.Compare(rev.Number, n) })
 	if !ok {
 		return nil
@@ -131,33 +132,32 @@ func (r revisions) get(number int) *state.Revision {
 }
 
 // newest is the number of the newest revision; 0 for none.
-func (r revisions) newest() int {
+func (r revisionList) newest() int {
 	if len(r.all) == 0 {
 		return 0
 	}
 	return r.all[len(r.all)-1].Number
 }
 
-// before is the settled revision before the current one; 0 for none. A revision that goes back brings the
-// state of its target. So it is passed over, with all that it undid. If only a part of the lineage went back,
-// the next rollback goes where all would have.
-func (r revisions) before(interrupted bool) (int, error) {
+// defaultTarget returns the last successful revision before the current one, or 0. It skips rollbacks and the revisions
+// that they undid. After a partial rollback, it returns the revision that a full one would have restored.
+func (r revisionList) defaultTarget(interrupted bool) (int, error) {
 	at := r.newest()
 	var err error
 	if interrupted {
-		at++ // the revision that the interrupted run will be
+		at++ // the recovery will add this revision
 	} else if at > 0 {
 		last := r.get(at)
 		if last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil {
-			return last.Run.Target, nil // it is not there yet
+			return last.Run.Target, nil // the last rollback failed, so try its target again
 		}
 		if at, err = r.current(); err != nil {
 			return 0, err
 		}
 	}
 	for at--; at > 0; at-- {
-		back := r.get(at) // which stands for its source, if that was pruned
-		if at, err = r.source(at); err != nil {
+		back := r.get(at) // a rollback's revision replaces its target if that was pruned
+		if at, err = r.followRollbacks(at); err != nil {
 			return 0, err
 		}
 		if rev := cmp.Or(r.get(at), back); rev != nil && rev.Outcome == Settled {
@@ -168,55 +168,55 @@ func (r revisions) before(interrupted bool) (int, error) {
 }
 
 // current returns the number of the revision that the present state comes from; 0 for none.
-func (r revisions) current() (int, error) {
-	at, err := r.source(r.newest())
+func (r revisionList) current() (int, error) {
+	at, err := r.followRollbacks(r.newest())
 	for rev := r.get(at); err == nil && rev != nil && rev.Run.GoesBack(); rev = r.get(at) {
-		at, err = r.source(at - 1)
+		at, err = r.followRollbacks(at - 1)
 	}
 	return at, err
 }
 
-// source follows revisions that go back to the one whose state they restored. It stops at one that restored
-// only a part.
-func (r revisions) source(at int) (int, error) {
+// followRollbacks follows a chain of rollbacks to the revision whose state they restored. It stops at a partial
+// rollback.
+func (r revisionList) followRollbacks(at int) (int, error) {
 	for {
 		rev := r.get(at)
 		if rev == nil || !rev.Run.GoesBack() {
 			return at, nil
 		}
-		if whole, err := r.whole(rev); err != nil || !whole {
+		if whole, err := r.isFullRollback(rev); err != nil || !whole {
 			return at, err
 		}
 		at = rev.Run.Target
 	}
 }
 
-// whole says of a revision that goes back whether it declares what its target does. If not, --target or
-// --exclude chose a part of the lineage.
-func (r revisions) whole(rev *state.Revision) (bool, error) {
+// isFullRollback reports whether a rollback's revision declares the same glyphs as its target. If not, --target or
+// --exclude limited it.
+func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	is, err := r.Revision(rev.Lineage, rev.Number)
 	if err != nil {
 		return false, err
 	}
 	was, err := r.Revision(rev.Lineage, rev.Run.Target)
 	if errors.Is(err, state.ErrMissing) {
-		return true, nil // it was pruned: there is nothing before it to go back to
+		return true, nil // the target was pruned, so there is nothing to compare
 	}
 	if err != nil {
 		return false, err
 	}
-	return maps.Equal(declaredIn(is), declaredIn(was)), nil
+	return maps.Equal(contentIDs(is), contentIDs(was)), nil
 }
 
-// renameBack lets the target's glyphs take over from those that took over from them since, by moved_from. So a
-// command that only got another label is not undone and run again.
-func (t *Target) renameBack() {
-	was := map[scrolls.Key]scrolls.Key{} // by today's key, the one that the glyph had in the target
+// reverseRenames sets moved_from on the target's glyphs that were renamed since, so that a renamed command is not
+// undone and run again.
+func (t *Target) reverseRenames() {
+	was := map[scrolls.Key]scrolls.Key{} // maps a glyph's current key to its key in the target
 	for _, step := range t.Since {
 		for _, part := range step.Glyphs {
 			switch {
 			case step.Status != state.Done || part.New == nil:
-			case part.Old == nil: // the key is that of another glyph now
+			case part.Old == nil: // a new glyph has taken the key
 				maps.DeleteFunc(was, func(_, then scrolls.Key) bool { return then == part.Key })
 			case part.Old.Key != part.Key:
 				was[part.Key] = cmp.Or(was[part.Old.Key], part.Old.Key)
@@ -237,19 +237,19 @@ func (t *Target) renameBack() {
 	}
 }
 
-// declaredIn are the glyphs that a revision declares, by key.
-func declaredIn(rev *state.Revision) map[scrolls.Key]scrolls.ContentID {
+// contentIDs returns the content id of each glyph that a revision declares.
+func contentIDs(rev *state.Revision) map[scrolls.Key]scrolls.ContentID {
 	all := map[scrolls.Key]scrolls.ContentID{}
 	for _, d := range rev.Declared {
 		for _, g := range d.Glyphs {
-			all[g.Key] += reconcilers.CID(g) // of each leaf that shares it
+			all[g.Key] += reconcilers.CID(g) // a shared key has one id for each leaf
 		}
 	}
 	return all
 }
 
-// declaredScroll is what a revision declares, as a scroll.
-func declaredScroll(rev *state.Revision) (*scrolls.Scroll, error) {
+// scrollFromRevision rebuilds the scroll that a revision declares.
+func scrollFromRevision(rev *state.Revision) (*scrolls.Scroll, error) {
 	s := &scrolls.Scroll{
 		Name: rev.Lineage, Source: fmt.Sprintf("%s@%d", rev.Lineage, rev.Number),
 		Policies: map[string]scrolls.Policy{"": scrolls.BuiltinPolicy},
@@ -271,10 +271,10 @@ func declaredScroll(rev *state.Revision) (*scrolls.Scroll, error) {
 				unknown = append(unknown, string(g.Key))
 				continue
 			}
-			leaf.Glyphs = append(leaf.Glyphs, inLeaf(g, d.Leaf))
+			leaf.Glyphs = append(leaf.Glyphs, copyWithLeaf(g, d.Leaf))
 		}
 		for _, c := range d.Checks {
-			leaf.Checks = append(leaf.Checks, inLeaf(c, d.Leaf))
+			leaf.Checks = append(leaf.Checks, copyWithLeaf(c, d.Leaf))
 		}
 		s.Policies[d.Leaf] = leaf.Policy
 	}
@@ -288,13 +288,13 @@ func declaredScroll(rev *state.Revision) (*scrolls.Scroll, error) {
 	return s, nil
 }
 
-func inLeaf(g *scrolls.Glyph, leaf string) *scrolls.Glyph {
+func copyWithLeaf(g *scrolls.Glyph, leaf string) *scrolls.Glyph {
 	own := *g
 	own.Leaf = leaf
 	return &own
 }
 
-// OnlyLineage is the journal's only lineage, for a rollback that was told none.
+// OnlyLineage returns the journal's only lineage, for a rollback that names none. It fails unless there is exactly one.
 func OnlyLineage(snap *state.Snapshot) (string, error) {
 	var names []string
 	for name, l := range snap.Lineages {

@@ -10,63 +10,63 @@ import (
 	"golem/state"
 )
 
-// A Saved is the plan that a run is to enact, as a person approved it. If anything it rests on has changed
-// since, the run ends before it touches anything.
+// Saved identifies a saved plan that the user has approved. If any of its inputs has changed since, the run ends
+// without changing anything.
 type Saved struct {
-	Journal  string // its id
+	Journal  string // the journal's id
 	Revision int
 	Prints   []plan.Fingerprint
-	Moved    []string // what is known already to have changed
+	Moved    []string // differences that the caller has already found
 }
 
 // A savedDiff lists how the journal has changed since a plan was saved.
 type savedDiff struct {
-	stale    []string // a sentence for each difference
-	outdated bool     // the lineage has another revision
+	reasons        []string // a sentence for each difference
+	hasNewRevision bool
 }
 
-// checkSaved compares the journal with what the saved plan was made from, before anything is settled or
-// refreshed. If it can, it leaves differences for compareSaved to tell, with those of the host.
+// checkSaved compares the journal with the one that the saved plan was made from. Where planning is still safe, it
+// returns the differences without an error, so that compareSaved can report them together with the host's.
 func checkSaved(j *state.Journal, lineage string, saved *Saved) (diff savedDiff, err error) {
 	snap, err := j.Snapshot()
 	if err != nil {
 		return diff, err
 	}
-	diff.stale = saved.Moved
+	diff.reasons = saved.Moved
 	if snap.Journal != saved.Journal {
-		diff.stale = append(diff.stale, "it was made with another journal")
+		diff.reasons = append(diff.reasons, "it was made with another journal")
 	}
 	if revision := snap.Revision(lineage); revision != saved.Revision {
-		diff.stale = append(diff.stale, fmt.Sprintf("%s is at revision %d, but the plan was made at %d", lineage, revision, saved.Revision))
-		diff.outdated = true
+		diff.reasons = append(diff.reasons, fmt.Sprintf("%s is at revision %d, but the plan was made at %d", lineage, revision, saved.Revision))
+		diff.hasNewRevision = true
 	}
 	if snap.Dead != nil || slices.ContainsFunc(snap.Owed, func(s *state.Step) bool { return s.Lineage == lineage }) {
-		return diff, &plan.StaleError{Why: append(diff.stale, "a run was interrupted since, or could not undo something: run golem recover")}
+		return diff, &plan.StaleError{Why: append(diff.reasons, "a run was interrupted since, or could not undo something: run golem recover")}
 	}
-	if snap.Pending != nil && len(diff.stale) > 0 {
-		return diff, &plan.StaleError{Why: diff.stale}
+	if snap.Pending != nil && len(diff.reasons) > 0 {
+		return diff, &plan.StaleError{Why: diff.reasons}
 	}
-	return diff, checkPending(snap)
+	return diff, checkNonePending(snap)
 }
 
-// compareSaved compares what the plan rests on with what the saved one rested on. planErr says why no plan
-// could be made; nil: there is one.
+// compareSaved returns a plan.StaleError if the new plan differs from the saved one. planErr is the error from
+// planning, if any.
 func (pl *planner) compareSaved(planErr error) error {
 	if pl.Saved == nil || Interrupted(planErr) {
 		return planErr
 	}
-	stale := pl.saved.stale
+	stale := pl.saved.reasons
 	if planErr == nil {
 		prints, err := pl.plan.Prints()
 		if err != nil {
 			return err
 		}
 		compare := plan.Moved
-		if pl.saved.outdated { // which is told already
+		if pl.saved.hasNewRevision { // the journal's differences are already listed
 			compare = plan.MovedOnHost
 		}
 		stale = append(stale, compare(pl.Saved.Prints, prints)...)
-	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // it could be made once
+	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // planning succeeded when the plan was saved
 		for _, one := range wrong.Told() {
 			stale = append(stale, "it no longer works: "+one.Detail)
 		}

@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// A store is the journal as a port.Store, in which reconcilers keep bytes.
+// A store adapts the journal to port.Store, in which reconcilers save file contents.
 type store struct {
 	*state.Journal
 	host    *host.Host
@@ -31,7 +31,7 @@ func (s *store) PutStream(src io.Reader) (string, error) {
 	return hash, err
 }
 
-// Keep implements port.Store. When it returns, what was displaced is on disk.
+// Keep implements port.Store. When it returns, the backup is on disk.
 func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
 	if open != nil {
 		f, err := open()
@@ -50,7 +50,7 @@ func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
 	return nil
 }
 
-// NoteUndo implements port.Store. A note may say that an undo is done, so the host is synced first.
+// NoteUndo implements port.Store. It syncs the host first, because the text may record an undo as finished.
 func (s *store) NoteUndo(step int64, note string) error {
 	if err := s.host.Sync(); err != nil {
 		return err

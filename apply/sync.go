@@ -14,8 +14,8 @@ import (
 	"golem/state"
 )
 
-// The journal must not record work as done, or as undone, before the host has it on disk. Kinds need no code for that: the
-// engine marks the host as unsynced whenever it calls on one to write, and syncs before it commits the result.
+// The journal must not record work as done or undone before that work is on disk (ADR 0041). Reconcilers need no code
+// for this: the host is marked as unsynced whenever one writes, and journalWriter.commit syncs it first.
 
 // A journalWriter writes to the journal. It queues the writes that can wait, so that they share the next transaction.
 type journalWriter struct {
@@ -24,11 +24,12 @@ type journalWriter struct {
 	queue   []func(*state.Tx) error
 }
 
-// enqueue leaves a write to the next commit.
+// enqueue defers a write until the next commit.
 func (w *journalWriter) enqueue(write func(*state.Tx) error) { w.queue = append(w.queue, write) }
 
-// commitQueued runs the queued writes and fn in one transaction. Only intents may skip the sync of do.
-func (w *journalWriter) commitQueued(fn func(*state.Tx) error) error {
+// commitWithoutSync runs the queued writes and fn in one transaction. It must not be used to record a change to the
+// host as finished.
+func (w *journalWriter) commitWithoutSync(fn func(*state.Tx) error) error {
 	err := w.journal.Do(func(tx *state.Tx) error {
 		for _, write := range append(slices.Clip(w.queue), fn) {
 			if err := write(tx); err != nil {
@@ -48,44 +49,45 @@ func (w *journalWriter) enqueueFirst(write func(*state.Tx) error) {
 	w.queue = slices.Insert(w.queue, 0, write)
 }
 
-// do syncs the host, then commits the queued writes and fn in one transaction.
-func (w *journalWriter) do(fn func(*state.Tx) error) error {
+// commit syncs the host, then commits the queued writes and fn in one transaction.
+func (w *journalWriter) commit(fn func(*state.Tx) error) error {
 	if err := w.host.Sync(); err != nil {
 		return err
 	}
-	return w.commitQueued(fn)
+	return w.commitWithoutSync(fn)
 }
 
-// onlyQueued is the argument of do for a commit of the queued writes alone.
-func onlyQueued(*state.Tx) error { return nil }
+// noExtraWrite is the argument to journalWriter.commit that commits only the queued writes.
+func noExtraWrite(*state.Tx) error { return nil }
 
 // syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
 func (x *executor) syncLeaf(leaf string) error {
-	defer x.events.begin(Activity{Leaf: leaf, What: "writing to the disk"})()
-	return x.w.Host.Sync()
+	defer x.events.beginActivity(Activity{Leaf: leaf, What: "writing to the disk"})()
+	return x.world.Host.Sync()
 }
 
-// writing marks the host as unsynced, now and again at end: a sync in between covers only a part of the work.
-func (x *executor) writing() (end func()) {
-	x.guard.answers = answers{}
-	return markUnsynced(x.w.Host)
+// beginHostWrite discards the cached check results, and calls markUnsynced.
+func (x *executor) beginHostWrite() (end func()) {
+	x.guard.cached = checkResults{}
+	return markUnsynced(x.world.Host)
 }
 
-// enactTurns enacts a batch, and reads the result back. Only paths are trusted to sync their own changes, so that one file does
-// not wait for every disk.
-func (x *executor) enactTurns(ctx context.Context, b *batch) (failed int, err error) {
-	x.guard.answers = answers{}
+// applyTurns has the reconciler apply a batch and verify the result. Only the reconciler of paths syncs its own
+// changes, so that writing one file does not wait for every disk.
+func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err error) {
+	x.guard.cached = checkResults{}
 	if b.turns[0].Sort != port.PathSort {
-		defer x.writing()()
+		defer x.beginHostWrite()()
 	}
-	failed, err = b.rec.Enact(ctx, x.w, x.store, b.turns)
-	if own, ok := b.rec.(port.Verifier); ok && err == nil {
-		return own.Verify(ctx, x.w, b.turns)
+	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns)
+	if own, ok := b.reconciler.(port.Verifier); ok && err == nil {
+		return own.Verify(ctx, x.world, b.turns)
 	}
 	return failed, err
 }
 
-// markUnsynced marks the host as unsynced now, and again when end is called: a sync in between covers only part of the work.
+// markUnsynced marks the host as unsynced now, and again when end is called: a sync in between covers only part of the
+// work.
 func markUnsynced(h *host.Host) (end func()) {
 	h.MarkUnsynced()
 	return h.MarkUnsynced
@@ -95,12 +97,12 @@ func markUnsynced(h *host.Host) (end func()) {
 // fails before either leaves no trace.
 type runRecord struct {
 	state.Run
-	host     *host.Host
-	now      func() time.Time
-	armed    *plan.Pending   // the rollback of --confirm-within, or nil
-	baseline *baseline       // the host's health before the run, or nil
-	bindTo   *scrolls.Scroll // the scroll to whose directory a new lineage is bound, or nil
-	begun    bool            // the record is in the journal
+	host            *host.Host
+	now             func() time.Time
+	pendingRollback *plan.Pending   // the rollback of --confirm-within, or nil
+	baseline        *baseline       // the host's health before the run, or nil
+	bindTo          *scrolls.Scroll // the scroll to whose directory a new lineage is bound, or nil
+	hasBegun        bool            // the record is in the journal
 }
 
 // begin journals the start of the run.
@@ -116,22 +118,22 @@ func (r *runRecord) begin(tx *state.Tx) error {
 	return tx.BindLineage(r.Lineage, r.bindTo.Dir)
 }
 
-// journalPending journals that the run waits to be confirmed, from now on. At the run's end it no longer does
-// if nothing that it did stands.
+// journalPending journals that the run awaits confirmation, and restarts the deadline. At the end of a run that left no
+// change applied, it clears that state instead.
 func (r *runRecord) journalPending(tx *state.Tx) error {
-	if r.armed == nil {
+	if r.pendingRollback == nil {
 		return nil
 	}
-	if r.begun {
-		stands, err := tx.Standing(r.ID)
+	if r.hasBegun {
+		isApplied, err := tx.Standing(r.ID)
 		if err != nil {
 			return err
 		}
-		if !stands {
+		if !isApplied {
 			return tx.SetPending(nil)
 		}
 	}
-	r.armed.Boot, r.armed.Due = r.host.BootID(), checks.Uptime(r.host)+r.armed.Within
-	r.armed.Until = r.now().Add(r.armed.Within)
-	return setPending(tx, r.ID, r.armed)
+	r.pendingRollback.Boot, r.pendingRollback.Due = r.host.BootID(), checks.Uptime(r.host)+r.pendingRollback.Within
+	r.pendingRollback.Until = r.now().Add(r.pendingRollback.Within)
+	return setPending(tx, r.ID, r.pendingRollback)
 }

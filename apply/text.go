@@ -14,25 +14,25 @@ import (
 )
 
 const (
-	textIndent    = 13 // where the second column begins, behind the words for how a leaf ended
-	maxLeafColumn = 20 // so that a long name does not push away what is said of the others
-	maxKeysTold   = 8  // on one line; --json has them all
+	textIndent    = 13 // the column after the leaf's outcome
+	maxLeafColumn = 20 // a longer leaf name does not widen the column for the others
+	maxKeysShown  = 8  // on one line; --json has them all
 )
 
-// Text writes how each leaf ended. Of a leaf that failed it says why, what was undone and what was never
-// reached. What settled is only counted, since the plan has just shown it.
+// Text prints the outcome of each leaf. For a failed leaf it prints the cause, and the glyphs that were undone or not
+// reached. Successful changes are only counted, because the plan has just listed them.
 func (r *Report) Text(out *plan.Printer) error {
 	b := &strings.Builder{}
-	r.worseText(out, b)
+	r.writeBrokenChecks(out, b)
 	leaves, glyphs, width := 0, 0, 0
 	for _, leaf := range r.Leaves {
-		if n := len(plan.LeafName(leaf.Leaf)) + 1; leaf.told() && n <= maxLeafColumn {
+		if n := len(plan.LeafName(leaf.Leaf)) + 1; leaf.hasActivity() && n <= maxLeafColumn {
 			width = max(width, n)
 		}
 	}
 	for _, leaf := range r.Leaves {
-		if leaf.told() {
-			leaf.text(out, b, width)
+		if leaf.hasActivity() {
+			leaf.writeText(out, b, width)
 		} else if leaf.Unchanged > 0 && leaf.Outcome == Settled && leaf.Leaf != plan.WaveLeaf {
 			leaves, glyphs = leaves+1, glyphs+leaf.Unchanged
 		}
@@ -40,7 +40,7 @@ func (r *Report) Text(out *plan.Printer) error {
 	if leaves > 0 {
 		fmt.Fprintf(b, "%s  %s in %s\n", out.Faint("unchanged  "), plan.Count(glyphs, "glyph", "glyphs"), plan.Count(leaves, "other leaf", "other leaves"))
 	}
-	r.units(out, b)
+	r.writeUnits(out, b)
 	for _, sentence := range r.LeftOut.Sentences() {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(plan.Printable(sentence), out.Columns(0)), "\n"))
 	}
@@ -51,19 +51,19 @@ func (r *Report) Text(out *plan.Printer) error {
 	for _, k := range r.Kept {
 		fmt.Fprintf(b, "%s %s: golem backups show %d\n", out.Warn("backup"), plan.Printable(k.Path), k.ID)
 	}
-	b.WriteString(r.verdict(out) + "\n")
+	b.WriteString(r.summary(out) + "\n")
 	for _, note := range r.Notes {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(note), out.Columns(0)), "\n")))
 	}
 	if text := r.Reboot.Sentence(); text != "" && r.Reboots == nil {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n")))
 	}
-	if p := r.Pending; p != nil && r.recorded {
+	if p := r.Pending; p != nil && r.isCommitted {
 		const label = "Not confirmed yet:"
 		lines := plan.Wrap(fmt.Sprintf("%s run golem confirm to keep it, or it is rolled back at %s.", label, p.Clock()), out.Columns(0))
 		fmt.Fprintf(b, "%s\n", strings.Replace(strings.Join(lines, "\n"), label, out.Warn(label), 1))
 	}
-	if r.Plan.Back != 0 && r.recorded {
+	if r.Plan.Back != 0 && r.isCommitted {
 		const text = "The scroll's files did not change: the next apply of them brings the newer version back. " +
 			"To stop unattended runs meanwhile: golem pause REASON"
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
@@ -71,58 +71,60 @@ func (r *Report) Text(out *plan.Printer) error {
 	return out.Printf("%s", b.String())
 }
 
-// told says that there is something to tell of a leaf.
-func (l *LeafReport) told() bool { return len(l.Glyphs)+len(l.Failures)+len(l.fired)+l.held > 0 }
+// hasActivity reports whether the leaf has any changes, failures, triggers or checks to report.
+func (l *LeafReport) hasActivity() bool {
+	return len(l.Glyphs)+len(l.Failures)+len(l.fireCounts)+l.passedChecks > 0
+}
 
-// text writes how the leaf ended. If it failed, it adds why, and how each glyph ended.
-func (l *LeafReport) text(out *plan.Printer, b *strings.Builder, width int) {
+// writeText writes how the leaf ended. If it failed, it adds why, and how each glyph ended.
+func (l *LeafReport) writeText(out *plan.Printer, b *strings.Builder, width int) {
 	label := map[state.Outcome]string{
 		Settled: out.Good("done       "), RolledBack: out.Bad("rolled back"),
 		Kept: out.Bad("half done  "), Skipped: out.Warn("skipped    "),
 	}[l.Outcome]
 	if l.Outcome == RolledBack && !l.UndoComplete {
 		label = out.Bad(fmt.Sprintf("%-11s", plan.Ended(plan.NotUndone)))
-	} else if l.untouched() {
+	} else if l.wasInterruptedEarly() {
 		label = out.Warn("interrupted")
 	}
-	line := fmt.Sprintf("%-*s %s", width, plan.LeafName(l.Leaf)+":", l.sentence())
+	line := fmt.Sprintf("%-*s %s", width, plan.LeafName(l.Leaf)+":", l.summary())
 	lines := plan.Wrap(line, out.Columns(textIndent))
 	fmt.Fprintf(b, "%s  %s\n", label, strings.Join(lines, "\n"+indent(textIndent)))
 	for _, f := range joinUndoFailures(l.Failures) {
-		if !Interrupted(f.err) && !f.isNotKept() && !errors.As(f.err, new(*plan.NeedsError)) { // which the line says
-			f.text(out, b)
+		if !Interrupted(f.err) && !f.isRejectedByUser() && !errors.As(f.err, new(*plan.NeedsError)) { // the summary line covers these
+			f.writeText(out, b)
 		}
 	}
-	if l.Outcome == Settled || l.Outcome == Skipped || slices.ContainsFunc(l.Failures, Failure.isNotKept) {
+	if l.Outcome == Settled || l.Outcome == Skipped || slices.ContainsFunc(l.Failures, Failure.isRejectedByUser) {
 		return
 	}
-	l.keys(out, b, Applied, "done")
-	l.keys(out, b, RolledBack, "rolled back")
-	l.keys(out, b, Failed, "failed")
-	l.keys(out, b, NotReached, "not reached")
+	l.writeKeys(out, b, Applied, "done")
+	l.writeKeys(out, b, RolledBack, "rolled back")
+	l.writeKeys(out, b, Failed, "failed")
+	l.writeKeys(out, b, NotReached, "not reached")
 }
 
-func (f Failure) isNotKept() bool { return errors.Is(f.err, ErrNotKept) }
+func (f Failure) isRejectedByUser() bool { return errors.Is(f.err, ErrNotKept) }
 
-// untouched says that an interrupt came before the leaf changed anything, so that nothing was rolled back.
-func (l *LeafReport) untouched() bool {
-	return l.Outcome == RolledBack && l.undone+len(l.fired) == 0 && !l.stays &&
-		!slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.notUndone }) &&
+// wasInterruptedEarly reports whether the leaf was interrupted before it changed anything.
+func (l *LeafReport) wasInterruptedEarly() bool {
+	return l.Outcome == RolledBack && l.undoneSteps+len(l.fireCounts) == 0 && !l.hasLeftovers &&
+		!slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.undoFailed }) &&
 		slices.ContainsFunc(l.Failures, func(f Failure) bool { return Interrupted(f.err) })
 }
 
-// sentence tells how the leaf ended.
-func (l *LeafReport) sentence() string {
+// summary describes the leaf's outcome in one line.
+func (l *LeafReport) summary() string {
 	did := l.tally()
 	text := did.Done()
 	end := "it failed"
-	if l.returned {
+	if l.rolledBackWithRun {
 		end = "the host got worse"
 	}
 	if slices.ContainsFunc(l.Failures, func(f Failure) bool { return Interrupted(f.err) }) {
 		end = "it was interrupted"
 	}
-	if slices.ContainsFunc(l.Failures, Failure.isNotKept) {
+	if slices.ContainsFunc(l.Failures, Failure.isRejectedByUser) {
 		end = "it was not kept"
 	}
 	if at := slices.IndexFunc(l.Failures, func(f Failure) bool { return errors.As(f.err, new(*plan.NeedsError)) }); at >= 0 {
@@ -133,17 +135,17 @@ func (l *LeafReport) sentence() string {
 		switch {
 		case !l.UndoComplete:
 			text = end + ", and not all of its changes could be undone"
-		case l.stays:
+		case l.hasLeftovers:
 			text = end + "; its changes were undone, except what has no undo"
-		case l.undone+len(l.fired) == 0:
+		case l.undoneSteps+len(l.fireCounts) == 0:
 			text = end + " before it changed anything"
 		default:
 			text = end + "; its changes were undone"
 		}
 	case Kept:
 		switch {
-		case l.waits > 0:
-			text = strings.TrimPrefix(fmt.Sprintf("%s, %d to remove later", text, l.waits), ", ")
+		case l.postponedRemovals > 0:
+			text = strings.TrimPrefix(fmt.Sprintf("%s, %d to remove later", text, l.postponedRemovals), ", ")
 		case text == "":
 			text = end + " before it changed anything"
 		default:
@@ -154,14 +156,14 @@ func (l *LeafReport) sentence() string {
 		if len(l.Glyphs) == 0 && len(l.Failures) > 0 {
 			text = "not planned; the next run tries again"
 		}
-		if l.isBarred() {
+		if l.isBlocked() {
 			text = "left out by --no-repeat"
 		}
 		if len(l.UnmetNeeds) > 0 {
 			text = "left as it is, because " + end + "; the next run applies it"
 		}
 	default:
-		if n := len(l.fired); n > 0 {
+		if n := len(l.fireCounts); n > 0 {
 			text = strings.TrimPrefix(text+", "+plan.Count(n, "trigger run", "triggers run"), ", ")
 		}
 	}
@@ -172,8 +174,8 @@ func (l *LeafReport) sentence() string {
 	if l.Unchanged > 0 {
 		rest = append(rest, fmt.Sprintf("%d unchanged", l.Unchanged))
 	}
-	if l.held > 0 && l.Outcome == Settled {
-		rest = append(rest, plan.Count(l.held, "check passed", "checks passed"))
+	if l.passedChecks > 0 && l.Outcome == Settled {
+		rest = append(rest, plan.Count(l.passedChecks, "check passed", "checks passed"))
 	}
 	text = strings.TrimPrefix(strings.TrimSuffix(text+"; "+strings.Join(rest, ", "), "; "), "; ")
 	if l.Attempts > 1 {
@@ -182,7 +184,7 @@ func (l *LeafReport) sentence() string {
 	return text
 }
 
-// tally counts what was applied.
+// tally counts the applied glyphs by verb.
 func (l *LeafReport) tally() plan.Tally {
 	t := plan.Tally{}
 	for _, g := range l.Glyphs {
@@ -193,10 +195,10 @@ func (l *LeafReport) tally() plan.Tally {
 	return t
 }
 
-// Did is what happened to the glyph's thing, as a person says it.
+// Did returns the verb that describes the glyph's effect to users.
 func (g *GlyphReport) Did() plan.Verb {
 	switch {
-	case (g.Changed || g.asPlanned) != g.verb.Silent() && g.verb != "":
+	case (g.Changed || g.doneByEarlierStep) != g.verb.Silent() && g.verb != "":
 		return g.verb
 	case !g.Changed && g.Op == state.Remove:
 		return "forget"
@@ -208,7 +210,7 @@ func (g *GlyphReport) Did() plan.Verb {
 	return "change"
 }
 
-// count counts glyphs.
+// count returns the number of glyphs that match.
 func (l *LeafReport) count(is func(GlyphReport) bool) int {
 	n := 0
 	for _, g := range l.Glyphs {
@@ -219,8 +221,8 @@ func (l *LeafReport) count(is func(GlyphReport) bool) int {
 	return n
 }
 
-// keys names the glyphs that ended in one way.
-func (l *LeafReport) keys(out *plan.Printer, b *strings.Builder, outcome state.Outcome, word string) {
+// writeKeys writes the keys of the glyphs with the given outcome.
+func (l *LeafReport) writeKeys(out *plan.Printer, b *strings.Builder, outcome state.Outcome, word string) {
 	var keys []string
 	for _, g := range l.Glyphs {
 		if g.Outcome != outcome {
@@ -235,15 +237,15 @@ func (l *LeafReport) keys(out *plan.Printer, b *strings.Builder, outcome state.O
 	if len(keys) == 0 {
 		return
 	}
-	if more := len(keys) - maxKeysTold; more > 1 {
-		keys = append(keys[:maxKeysTold], fmt.Sprintf("and %d more", more))
+	if more := len(keys) - maxKeysShown; more > 1 {
+		keys = append(keys[:maxKeysShown], fmt.Sprintf("and %d more", more))
 	}
 	const column = textIndent + 13
 	lines := plan.Lines(strings.Join(keys, ", "), out.Columns(column))
 	fmt.Fprintf(b, "%s%-11s  %s\n", indent(textIndent), word, strings.Join(lines, "\n"+indent(column)))
 }
 
-// About puts a key before a text that does not name what it is about.
+// About prefixes text with key, unless the text already names the key's resource.
 func About(key, text string) string {
 	_, what, _ := strings.Cut(key, ":")
 	switch {
@@ -255,23 +257,24 @@ func About(key, text string) string {
 	return key + ": " + text
 }
 
-// text writes why a leaf failed, and what was found out about it: first the line of a log that says why, and each line once.
-func (f Failure) text(out *plan.Printer, b *strings.Builder) {
+// writeText writes the failure with its diagnostics. The log line that explains it comes first, and no line is
+// repeated.
+func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 	cause := About(f.Key, f.Cause)
 	write := func(column int, text string) {
 		fmt.Fprintf(b, "%s%s\n", indent(column), strings.Join(plan.Lines(text, out.Columns(column)), "\n"+indent(column)))
 	}
-	log, why := whyOf(f.Diagnostics)
+	log, why := findLogCause(f.Diagnostics)
 	if why != "" {
 		write(textIndent, f.Diagnostics[log].Of+": "+why)
 	}
 	write(textIndent, cause)
 	for i, d := range f.Diagnostics {
-		lines := slices.DeleteFunc(once(d.Lines), func(line string) bool { // it was said already
+		lines := slices.DeleteFunc(uniqueLines(d.Lines), func(line string) bool { // skip lines that were already printed
 			return strings.Contains(why, strings.TrimSpace(line)) || strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(line), "E: "), "."))
 		})
 		if log >= 0 && i != log || len(lines) == 0 {
-			continue // a unit's log says more than what systemctl said of it
+			continue // a unit's log is more useful than systemctl's output
 		}
 		heading := d.Of + " said:"
 		if d.Kind == "log" {
@@ -289,8 +292,8 @@ func (f Failure) text(out *plan.Printer, b *strings.Builder) {
 
 func indent(columns int) string { return strings.Repeat(" ", columns) }
 
-// units writes what became of units.
-func (r *Report) units(out *plan.Printer, b *strings.Builder) {
+// writeUnits writes the section on systemd units.
+func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 	if len(r.UnitsDone) == 0 {
 		return
 	}
@@ -310,19 +313,19 @@ func (r *Report) units(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
-// onlyRolledBack reports whether every leaf that had something to do was rolled back. The outcome is "partial" all the same if
-// there are unchanged leaves.
+// onlyRolledBack reports whether every leaf that had something to do was rolled back. The outcome is "partial" all the
+// same if there are unchanged leaves.
 func (r *Report) onlyRolledBack() bool {
-	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.told() },
-		func(l *LeafReport) bool { return !l.told() })
+	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.hasActivity() },
+		func(l *LeafReport) bool { return !l.hasActivity() })
 }
 
-// verdict is the report's last line.
-func (r *Report) verdict(out *plan.Printer) string {
-	if !r.recorded {
+// summary returns the line that sums up the run.
+func (r *Report) summary(out *plan.Printer) string {
+	if !r.isCommitted {
 		return out.Bad("Not finished") + ": the journal could not record all of this run. The next run cleans up first."
 	}
-	if r.Plan.Empty() && slices.ContainsFunc(r.Leaves, (*LeafReport).isBarred) {
+	if r.Plan.Empty() && slices.ContainsFunc(r.Leaves, (*LeafReport).isBlocked) {
 		return out.Bad("Not applied") + ": nothing was changed."
 	}
 	if r.Plan.Empty() {
@@ -339,7 +342,7 @@ func (r *Report) verdict(out *plan.Printer) string {
 		outcome = RolledBack
 	}
 	switch outcome {
-	case partial:
+	case outcomePartial:
 		word, head = "Partly applied", out.Bad
 	case RolledBack:
 		word, head = "Rolled back", out.Bad

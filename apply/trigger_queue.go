@@ -8,7 +8,8 @@ import (
 	"golem/state"
 )
 
-// A dueID names a trigger or check of the lineage. Two leaves may make the same check.
+// A dueID identifies a trigger or check in a lineage. It includes the leaf, because two leaves may declare the same
+// check.
 type dueID struct{ leaf, name string }
 
 func dueIDOf(t plan.Trigger) dueID { return dueID{t.Leaf, t.Name()} }
@@ -36,7 +37,7 @@ func (s *dueSet) isDue(id dueID) bool {
 	return ok
 }
 
-// addDue makes a trigger or check due, unless it is. The next commit journals that.
+// addDue marks a trigger or check as due. The next commit journals that.
 func (s *dueSet) addDue(id dueID, step int64) {
 	if !s.isDue(id) {
 		d := state.Due{Lineage: s.lineage, Leaf: id.leaf, Name: id.name, Step: step}
@@ -45,7 +46,7 @@ func (s *dueSet) addDue(id dueID, step int64) {
 	}
 }
 
-// clearDue notes that a trigger or check ran, or need not. The next commit journals that.
+// clearDue removes a trigger or check that has run or is no longer needed. The next commit journals that.
 func (s *dueSet) clearDue(id dueID) {
 	if d, ok := s.due[id]; ok {
 		s.writer.enqueue(func(tx *state.Tx) error { return tx.ClearDue(d) })
@@ -53,64 +54,64 @@ func (s *dueSet) clearDue(id dueID) {
 	}
 }
 
-// earlierRun stands for the step that called for a trigger or check in an earlier run.
-const earlierRun int64 = 0
+// stepOfEarlierRun replaces the step id for a trigger or check that an earlier run requested.
+const stepOfEarlierRun int64 = 0
 
-// A triggerQueue has the triggers and checks of a lineage that must still run, and the steps that called for them. It
-// runs none of them: triggers.go and check.go do.
+// A triggerQueue holds the triggers and checks that must still run, and the steps that requested them. triggers.go and
+// check.go run them.
 type triggerQueue struct {
 	*dueSet
-	plan    *plan.Plan
-	callers map[dueID][]int64 // the steps that called for each, in order
-	heard   map[dueID]int     // for how many of its callers a trigger has fired
-	undone  map[int64]bool    // the steps that were undone
+	plan           *plan.Plan
+	requesters     map[dueID][]int64 // the ids of the requesting steps, in order
+	servedRequests map[dueID]int     // how many of its requesters a trigger has already fired for
+	undone         map[int64]bool    // the steps that were undone
 }
 
-// inheritDue moves the triggers and checks that earlier runs left due to their leaves in the plan, and clears
-// those that nobody declares any more.
+// newTriggerQueue returns the queue for a plan. It assigns the triggers and checks that earlier runs left due to their
+// current leaves, and clears those that are no longer declared.
 func newTriggerQueue(p *plan.Plan, due *dueSet) *triggerQueue {
-	q := &triggerQueue{dueSet: due, plan: p, callers: map[dueID][]int64{}, heard: map[dueID]int{}, undone: map[int64]bool{}}
+	q := &triggerQueue{dueSet: due, plan: p, requesters: map[dueID][]int64{}, servedRequests: map[dueID]int{}, undone: map[int64]bool{}}
 	for _, d := range q.plan.LeftDue {
 		id := dueID{d.Leaf, d.Name}
-		q.callers[id] = []int64{earlierRun}
+		q.requesters[id] = []int64{stepOfEarlierRun}
 		q.addDue(id, d.Step)
 	}
 	for id := range q.due {
-		if len(q.callers[id]) == 0 {
+		if len(q.requesters[id]) == 0 {
 			q.clearDue(id)
 		}
 	}
 	return q
 }
 
-func (q *triggerQueue) empty() bool { return len(q.due) == 0 }
+func (q *triggerQueue) isEmpty() bool { return len(q.due) == 0 }
 
-// fired notes that a trigger has fired for all steps that called for it so far.
-func (q *triggerQueue) fired(t plan.Trigger) {
+// markFired records that a trigger has fired for all steps that requested it so far.
+func (q *triggerQueue) markFired(t plan.Trigger) {
 	id := dueIDOf(t)
-	q.heard[id] = len(q.callers[id])
+	q.servedRequests[id] = len(q.requesters[id])
 	q.clearDue(id)
 }
 
-// lead makes the followers of a trigger due that has run, on behalf of the steps that called for it.
-func (q *triggerQueue) lead(t plan.Trigger) {
+// queueFollowers queues the triggers that are chained to t, on behalf of the steps that requested t.
+func (q *triggerQueue) queueFollowers(t plan.Trigger) {
 	for _, follower := range q.plan.Followers(t) {
 		id := dueIDOf(follower)
-		q.callers[id] = append(q.callers[id], q.callers[dueIDOf(t)]...)
+		q.requesters[id] = append(q.requesters[id], q.requesters[dueIDOf(t)]...)
 		q.addDue(id, 0)
 	}
 }
 
-// triggerDue is isDue of a declared trigger.
-func (q *triggerQueue) triggerDue(id string) bool {
+// isTriggerDue reports whether the trigger with this id is declared and due.
+func (q *triggerQueue) isTriggerDue(id string) bool {
 	t := q.plan.Trigger(id)
 	return t != nil && q.isDue(dueIDOf(*t))
 }
 
-// journalDue journals that a step calls for a trigger or check. One that is due already stays due on behalf of the step
-// that called for it first.
+// journalDue journals that a step requests a trigger or check. If it is already due, the journal keeps the first
+// requesting step.
 func (q *triggerQueue) journalDue(tx *state.Tx, id dueID, step int64) error {
-	q.callers[id] = append(q.callers[id], step)
+	q.requesters[id] = append(q.requesters[id], step)
 	if q.isDue(id) {
 		return nil
 	}
@@ -122,8 +123,9 @@ func (q *triggerQueue) journalDue(tx *state.Tx, id dueID, step int64) error {
 	return nil
 }
 
-// journalCalls journals, with the intent of steps, the triggers and checks that they call for.
-func (q *triggerQueue) journalCalls(tx *state.Tx, steps []*state.Step) error {
+// journalRequests journals the triggers and checks that the steps request. They share a transaction with the steps'
+// intents, so a crash cannot lose them.
+func (q *triggerQueue) journalRequests(tx *state.Tx, steps []*state.Step) error {
 	if err := q.journalChecks(tx, steps); err != nil {
 		return err
 	}
@@ -140,8 +142,9 @@ func (q *triggerQueue) journalCalls(tx *state.Tx, steps []*state.Step) error {
 	return nil
 }
 
-// calledBy lists the triggers that steps call for: those of a leaf, or, late, all.
-func calledBy(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
+// requestedTriggers returns the triggers that the steps request: those of one leaf, or those of all leaves if late is
+// set.
+func requestedTriggers(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
 	called := map[string]bool{}
 	for _, t := range triggers {
 		if slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) }) {
@@ -152,8 +155,8 @@ func calledBy(triggers []plan.Trigger, steps []*state.Step, leaf string, late bo
 	return fire
 }
 
-// resetTriggers brings the triggers of other leaves up to steps of a leaf that were undone. One that only such
-// steps called for has nothing to fire for. One that has fired for them has to fire again.
+// resetTriggers updates the triggers of other leaves after steps of leaf were undone. A trigger that already fired for
+// those steps must fire again. One that only they requested is cleared.
 func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	for _, s := range undone {
 		q.undone[s.ID] = true
@@ -161,9 +164,9 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	for _, t := range q.plan.Triggers {
 		id := dueIDOf(t)
 		wasUndone := func(step int64) bool { return q.undone[step] }
-		switch calls := q.callers[id]; {
+		switch calls := q.requesters[id]; {
 		case t.Leaf == leaf || !slices.ContainsFunc(undone, func(s *state.Step) bool { return slices.Contains(calls, s.ID) }):
-		case slices.ContainsFunc(calls[:q.heard[id]], wasUndone):
+		case slices.ContainsFunc(calls[:q.servedRequests[id]], wasUndone):
 			q.addDue(id, 0)
 		case !slices.ContainsFunc(calls, func(step int64) bool { return !q.undone[step] }):
 			q.clearDue(id)
@@ -171,22 +174,23 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	}
 }
 
-// resetStep brings a trigger that does not fire again up to the rollback of its leaf. It is due if any step called for it that
-// still stands.
-func (q *triggerQueue) resetStep(t plan.Trigger, undone []*state.Step) {
+// resetTrigger updates a trigger that is not fired again after its leaf's undo. It stays due only if a step that
+// requested it is still applied.
+func (q *triggerQueue) resetTrigger(t plan.Trigger, undone []*state.Step) {
 	id := dueIDOf(t)
-	stands := func(caller int64) bool {
+	isApplied := func(caller int64) bool {
 		return !q.undone[caller] && !slices.ContainsFunc(undone, func(s *state.Step) bool { return s.ID == caller })
 	}
-	if slices.ContainsFunc(q.callers[id], stands) {
+	if slices.ContainsFunc(q.requesters[id], isApplied) {
 		q.addDue(id, 0)
 	} else {
 		q.clearDue(id)
 	}
 }
 
-// clearRead clears the triggers of a turn that started its unit after all changes so far.
-func (q *triggerQueue) clearRead(t *port.Turn) {
+// clearForStartedUnit clears the triggers of a unit that the turn has just started, because the unit has read all
+// changes so far.
+func (q *triggerQueue) clearForStartedUnit(t *port.Turn) {
 	for _, trigger := range q.plan.Triggers {
 		if t.ReadsChanges && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == trigger.Glyph.Key }) {
 			q.clearDue(dueIDOf(trigger))
@@ -194,7 +198,7 @@ func (q *triggerQueue) clearRead(t *port.Turn) {
 	}
 }
 
-// journalChecks journals, with the intent of steps that change something, that their leaf's checks are due.
+// journalChecks journals a leaf's checks as due if one of the steps changes something.
 func (q *triggerQueue) journalChecks(tx *state.Tx, steps []*state.Step) error {
 	for _, s := range steps {
 		if !slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool { return part.Changed }) {
@@ -209,8 +213,8 @@ func (q *triggerQueue) journalChecks(tx *state.Tx, steps []*state.Step) error {
 	return nil
 }
 
-// repeatChecks makes a leaf's checks due after triggers of the leaf fired, on behalf of the steps that called
-// for those.
+// repeatChecks makes a leaf's checks due again after its triggers fired, on behalf of the steps that requested the
+// triggers.
 func (q *triggerQueue) repeatChecks(leaf string, fired []plan.Trigger) {
 	if len(fired) == 0 {
 		return
@@ -218,21 +222,21 @@ func (q *triggerQueue) repeatChecks(leaf string, fired []plan.Trigger) {
 	for _, c := range q.plan.ChecksOf(leaf) {
 		id := dueID{leaf, c.Name()}
 		for _, t := range fired {
-			q.callers[id] = append(q.callers[id], q.callers[dueID{leaf, t.Name()}]...)
+			q.requesters[id] = append(q.requesters[id], q.requesters[dueID{leaf, t.Name()}]...)
 		}
 		q.addDue(id, 0)
 	}
 }
 
-// resetChecks clears a leaf's checks that only undone steps called for. A check that an earlier run left due,
-// or that another leaf's step calls for, is due even if it held meanwhile: the state that it saw is undone.
+// resetChecks clears the checks of a leaf that only undone steps requested. Other requested checks become due again
+// even if they passed, because the state that they tested was undone.
 func (q *triggerQueue) resetChecks(leaf string, undone []*state.Step) {
 	for _, s := range undone {
 		q.undone[s.ID] = true
 	}
 	for _, c := range q.plan.ChecksOf(leaf) {
 		id := dueID{leaf, c.Name()}
-		if !slices.ContainsFunc(q.callers[id], func(step int64) bool { return !q.undone[step] }) {
+		if !slices.ContainsFunc(q.requesters[id], func(step int64) bool { return !q.undone[step] }) {
 			q.clearDue(id)
 		} else if len(undone) > 0 {
 			q.addDue(id, 0)

@@ -13,34 +13,35 @@ import (
 	"golem/state"
 )
 
-// fireDue fires the due triggers of a leaf, and then makes its due checks. It adds the steps of triggers to done.
-func (x *executor) fireDue(ctx context.Context, leaf string, done *[]*state.Step) error {
-	if x.record.begun || !x.triggers.empty() {
-		if err := x.flush(ctx, leaf); err != nil {
+// runTriggersAndChecks fires a leaf's due triggers, and then runs its due checks. It appends the steps of triggers to
+// done.
+func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *[]*state.Step) error {
+	if x.record.hasBegun || !x.triggers.isEmpty() {
+		if err := x.flushReconcilers(ctx, leaf); err != nil {
 			return err
 		}
 	}
-	fire, met := x.plan.Firing(x.triggers.triggerDue, leaf, false)
+	fire, redundant := x.plan.Firing(x.triggers.isTriggerDue, leaf, false)
 	checksDue := slices.ContainsFunc(x.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && x.triggers.isDue(dueID{leaf, c.Name()}) })
 	if len(fire) > 0 || checksDue {
 		if err := x.fireAll(ctx, fire, done); err != nil {
 			return err
 		}
 	}
-	for _, t := range met {
+	for _, t := range redundant {
 		x.triggers.clearDue(dueIDOf(t))
 	}
 	x.triggers.repeatChecks(leaf, fire)
 	return x.runChecks(ctx, leaf)
 }
 
-// fireBefore runs the due commands that the units of a batch need in order to start. It adds their steps to done.
-func (x *executor) fireBefore(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
-	fire := x.plan.FiringBefore(x.triggers.triggerDue, leaf, batch...)
+// fireBeforeBatch runs the due commands that the units of a batch need in order to start. It adds their steps to done.
+func (x *executor) fireBeforeBatch(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
+	fire := x.plan.FiringBefore(x.triggers.isTriggerDue, leaf, batch...)
 	if len(fire) == 0 {
 		return nil
 	}
-	if err := x.flush(ctx, leaf); err != nil {
+	if err := x.flushReconcilers(ctx, leaf); err != nil {
 		return err
 	}
 	if err := x.fireAll(ctx, fire, done); err != nil {
@@ -50,7 +51,7 @@ func (x *executor) fireBefore(ctx context.Context, leaf string, batch []*port.Tu
 	return nil
 }
 
-// fireAll begins the run, if nothing has, and fires triggers. It adds their steps to done.
+// fireAll fires the due triggers among fire, and appends their steps to done.
 func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*state.Step) error {
 	if err := x.ensureBegun(); err != nil {
 		return err
@@ -64,12 +65,12 @@ func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*st
 	return nil
 }
 
-// flush does what the changes so far call for, as often as the leaf's policy allows.
-func (x *executor) flush(ctx context.Context, leaf string) error {
-	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.w) })
+// flushReconcilers runs the work that reconcilers defer until after their changes, like systemctl daemon-reload.
+func (x *executor) flushReconcilers(ctx context.Context, leaf string) error {
+	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.world) })
 }
 
-// fireIfDue fires a trigger, unless it follows a command that did not run.
+// fireIfDue fires a trigger if it is due. A trigger that is chained to a command is due only if that command ran.
 func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
 	if !x.triggers.isDue(dueIDOf(t)) {
 		return nil, ctx.Err()
@@ -77,43 +78,43 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 	return x.fire(ctx, t)
 }
 
-// fire fires one trigger. It returns the step that the trigger made, if it is one of a port.TriggerStepper. The caller
-// journals that step's end.
+// fire fires one trigger. A port.TriggerStepper fires it as a step, which is returned for the caller to journal as
+// done.
 func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if err := x.awaitStartedFor(ctx, t.Leaf, t.Glyph.Key); err != nil {
+	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
 		return nil, err
 	}
-	x.staleness.programRan()
-	defer x.writing()()
-	defer x.events.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
-	did := false
+	x.changes.recordProgram()
+	defer x.beginHostWrite()()
+	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	ran := false
 	if stepper := stepperOf(t); stepper != nil {
-		steps, err = x.fireStep(ctx, stepper, t)
-		did = len(steps) > 0
+		steps, err = x.fireAsStep(ctx, stepper, t)
+		ran = len(steps) > 0
 	} else {
 		firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 		err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-			did, err = firer.Fire(ctx, x.w, t.Glyph, t.Resource, t.Action)
+			ran, err = firer.Fire(ctx, x.world, t.Glyph, t.Resource, t.Action)
 			return err
 		})
 	}
 	if err != nil {
 		return nil, &stepError{t.Glyph.Key, err}
 	}
-	if did {
-		x.report.leaf(t.Leaf).fired[t.Glyph.Key]++
+	if ran {
+		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
-	if did && !x.isRefiring { // what was rolled back triggers no other leaf
-		x.triggers.lead(t)
+	if ran && !x.isRefiring { // an undone change triggers no other leaf
+		x.triggers.queueFollowers(t)
 	}
-	if x.noteStarted(); x.w.Started.Has(t.Glyph.Key) {
+	if x.recordUnitStart(); x.world.Started.Has(t.Glyph.Key) {
 		x.watch.triggers = append(x.watch.triggers, t)
 	} else {
-		x.triggers.fired(t)
+		x.triggers.markFired(t)
 	}
 	return steps, nil
 }
@@ -126,9 +127,9 @@ func stepperOf(t plan.Trigger) port.TriggerStepper {
 	return nil
 }
 
-// fireStep enacts the step of a trigger. It undoes one that fails at once.
-func (x *executor) fireStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
-	turn, err := stepper.TriggerTurn(ctx, x.w, t.Glyph, t.Resource)
+// fireAsStep runs a trigger as a journaled step. If the step fails, it is undone immediately.
+func (x *executor) fireAsStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
+	turn, err := stepper.TriggerTurn(ctx, x.world, t.Glyph, t.Resource)
 	if err != nil || turn == nil {
 		return nil, err
 	}
@@ -136,34 +137,33 @@ func (x *executor) fireStep(ctx context.Context, stepper port.TriggerStepper, t 
 	if failure == nil || len(steps) == 0 {
 		return steps, cmp.Or(err, failure)
 	}
-	x.undoInLeaf(ctx, t.Leaf, steps, 0, failure)
-	return nil, errors.Join(failure, x.writer.do(onlyQueued))
+	x.undoLeafSteps(ctx, t.Leaf, steps, 0, failure)
+	return nil, errors.Join(failure, x.writer.commit(noExtraWrite))
 }
 
-// fireLate fires what steps of later leaves made due again, each leaf's triggers under its policy. A leaf
-// whose trigger fails now had settled: it keeps what it did, and the trigger stays due. What is due of a leaf
-// that did not settle is left to the next run. After all of them come the last triggers of glyphs that went:
-// those that fail are not tried again, since nobody declares them any more.
-func (x *executor) fireLate(ctx context.Context) {
+// fireLateTriggers fires the triggers that later leaves requested from earlier ones, each under its own leaf's policy.
+// If one fails, its leaf keeps its changes, and the trigger stays due. Triggers of failed leaves are left for the next
+// run. The triggers of removed glyphs fire last, and do not stay due, because nothing declares them any more.
+func (x *executor) fireLateTriggers(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	x.retrier.usePolicy(x.w, plan.WaveLeaf, x.plan.PolicyAt(""))
-	if err := x.flush(ctx, plan.WaveLeaf); err != nil {
-		x.failLate(plan.WaveLeaf, err)
+	x.retrier.usePolicy(x.world, plan.WaveLeaf, x.plan.PolicyAt(""))
+	if err := x.flushReconcilers(ctx, plan.WaveLeaf); err != nil {
+		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}
 	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || x.report.leaf(leaf).Outcome == Settled }
-	fire, met := x.plan.Firing(func(name string) bool {
-		return x.triggers.triggerDue(name) && settled(x.plan.Trigger(name).Leaf)
+	fire, redundant := x.plan.Firing(func(name string) bool {
+		return x.triggers.isTriggerDue(name) && settled(x.plan.Trigger(name).Leaf)
 	}, "", true)
-	defer func() { // a command that runs meanwhile may call for one again
-		for _, t := range met {
+	defer func() { // clear them last, because a command below may request them again
+		for _, t := range redundant {
 			x.triggers.clearDue(dueIDOf(t))
 		}
 	}()
 	if len(fire) > 0 {
 		if err := x.ensureBegun(); err != nil {
-			x.failLate(plan.WaveLeaf, err)
+			x.failFinishedLeaf(plan.WaveLeaf, err)
 			return
 		}
 	}
@@ -172,15 +172,15 @@ func (x *executor) fireLate(ctx context.Context) {
 		if len(own) == 0 || leaf.GoesOn || !settled(leaf.Path) {
 			continue
 		}
-		x.retrier.usePolicy(x.w, leaf.Path, leaf.Policy)
+		x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
 		var fired []plan.Trigger
 		for _, t := range own {
 			steps, err := x.fireIfDue(ctx, t)
 			if len(steps) > 0 {
-				err = x.writer.do(func(tx *state.Tx) error { return journalDone(tx, steps) })
+				err = x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, steps) })
 			}
 			if err != nil {
-				x.failLate(leaf.Path, err)
+				x.failFinishedLeaf(leaf.Path, err)
 				if t.Leaf == plan.WaveLeaf {
 					x.triggers.clearDue(dueIDOf(t))
 				}
@@ -188,24 +188,24 @@ func (x *executor) fireLate(ctx context.Context) {
 			}
 			fired = append(fired, t)
 		}
-		if wave := x.report.at[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && wave != nil && wave.Outcome == Skipped {
-			wave.Outcome = Settled // it had nothing else to do
+		if cleanup := x.report.leafByPath[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && cleanup != nil && cleanup.Outcome == Skipped {
+			cleanup.Outcome = Settled // the cleanup had only triggers to fire
 		}
 		if len(fired) == 0 {
 			continue
 		}
 		x.triggers.repeatChecks(leaf.Path, fired)
 		if err := x.runChecks(ctx, leaf.Path); err != nil {
-			x.failLate(leaf.Path, err)
+			x.failFinishedLeaf(leaf.Path, err)
 		}
 	}
-	x.finishRepairs(ctx)
+	x.retryUnitRepairs(ctx)
 }
 
-// finishRepairs tries once more to start the followers that were down before the run. If one stays down, its leaf has failed, but
-// keeps its changes: they did not break the unit.
-func (x *executor) finishRepairs(ctx context.Context) {
-	failed := reconcilers.FailedRepairs(x.w)
+// retryUnitRepairs tries once more to start the dependent units that were down before the run. If one stays down, its
+// leaf fails but keeps its changes, since they did not break the unit.
+func (x *executor) retryUnitRepairs(ctx context.Context) {
+	failed := reconcilers.FailedRepairs(x.world)
 	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
 		at := slices.IndexFunc(x.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
 		if at < 0 {
@@ -213,44 +213,44 @@ func (x *executor) finishRepairs(ctx context.Context) {
 		}
 		r := x.report.Leaves[at]
 		if r.Outcome == RolledBack { // the unit's error may be the reason
-			x.report.fail(r.Leaf, &stepError{u.Key, failed[u]})
+			x.report.addFailure(r.Leaf, &stepError{u.Key, failed[u]})
 			continue
 		}
-		x.retrier.usePolicy(x.w, r.Leaf, x.plan.PolicyAt(r.Leaf))
-		done := x.writing()
-		err := reconcilers.RepairAgain(ctx, x.w, u)
+		x.retrier.usePolicy(x.world, r.Leaf, x.plan.PolicyAt(r.Leaf))
+		done := x.beginHostWrite()
+		err := reconcilers.RepairAgain(ctx, x.world, u)
 		done()
 		if err == nil {
 			delete(failed, u)
 			continue
 		}
-		x.failLate(r.Leaf, &stepError{u.Key, &repairError{err}})
+		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, &repairError{err}})
 		if g := r.byKey[u.Key]; g.Op == state.Repair {
 			g.Outcome, g.Changed = Failed, false
 		}
 	}
 }
 
-// A repairError says that a follower which was down before the run does not start.
+// A repairError means that a dependent unit that was down before the run still does not start.
 type repairError struct{ error }
 
 func (e *repairError) Unwrap() error { return e.error }
 
-// Hint says how to go on.
+// Hint returns the next step.
 func (*repairError) Hint() string {
 	return "it was down before this run; fix it and apply again, or mask it if it should not run"
 }
 
-// failLate reports what failed after a leaf had settled.
-func (x *executor) failLate(leaf string, err error) {
+// failFinishedLeaf reports a failure in a leaf that had already succeeded. The leaf keeps its changes.
+func (x *executor) failFinishedLeaf(leaf string, err error) {
 	x.events.leafFailed(x.report, leaf, err)
 	x.report.leaf(leaf).Outcome = Kept
 }
 
-// followsOnlyIdleCommands reports whether the undone steps reach a trigger only through commands that ran neither before the undo
-// nor after it. Nothing has changed for such a trigger.
+// followsOnlyIdleCommands reports whether the undone steps request a trigger only indirectly, through commands that
+// never ran. Such a trigger need not fire.
 func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
-	fired := x.report.leaf(t.Leaf).fired
+	fired := x.report.leaf(t.Leaf).fireCounts
 	isCalled := slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
 	leaderRan := slices.ContainsFunc(x.plan.Triggers, func(leader plan.Trigger) bool {
 		return fired[leader.Glyph.Key] > 0 && t.Matches(leader.Glyph.Key)
@@ -258,45 +258,45 @@ func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) 
 	return !isCalled && !leaderRan
 }
 
-// refire lets what runs read the files that a rollback restored: it fires the leaf's triggers that the steps
-// had called for. What cannot be fired stays due.
-func (x *executor) refire(ctx context.Context, leaf string, steps []*state.Step) error {
+// refireAfterUndo fires the leaf's triggers that the undone steps had requested, so that services read the restored
+// files. A trigger that fails stays due.
+func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps []*state.Step) error {
 	x.isRefiring = true
 	defer func() { x.isRefiring = false }()
-	err := x.flush(ctx, leaf)
+	err := x.flushReconcilers(ctx, leaf)
 	for _, t := range x.plan.Triggers {
 		if t.Leaf == leaf && stepperOf(t) != nil {
-			x.triggers.resetStep(t, steps)
+			x.triggers.resetTrigger(t, steps)
 		}
 	}
-	for _, t := range calledBy(x.plan.Triggers, steps, leaf, false) {
+	for _, t := range requestedTriggers(x.plan.Triggers, steps, leaf, false) {
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
 		}
 		if x.followsOnlyIdleCommands(t, steps) {
-			x.triggers.resetStep(t, steps)
+			x.triggers.resetTrigger(t, steps)
 			continue
 		}
 		r := x.report.leaf(leaf)
-		before := r.fired[t.Glyph.Key]
-		untouched := func(why error) bool { // the server has read none of the leaf's changes
-			firstAttempt := before == 0 && !errors.As(why, new(*attemptsError))
+		before := r.fireCounts[t.Glyph.Key]
+		isConfigRefused := func(why error) bool { // the server has read none of the leaf's changes
+			firstAttempt := before == 0 && !errors.As(why, new(*retriesError))
 			return firstAttempt && failedKey(why) == t.Glyph.Key && reconcilers.ConfigRefused(why)
 		}
-		if slices.ContainsFunc(r.Failures, func(f Failure) bool { return untouched(f.err) }) {
-			x.triggers.resetStep(t, steps)
+		if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
+			x.triggers.resetTrigger(t, steps)
 			continue
 		}
 		x.triggers.addDue(dueIDOf(t), 0)
 		_, failed := x.fire(ctx, t)
-		if untouched(failed) { // its configuration was broken before the run
-			x.triggers.resetStep(t, steps)
+		if isConfigRefused(failed) { // its configuration was broken before the run
+			x.triggers.resetTrigger(t, steps)
 			continue
 		}
 		err = errors.Join(err, failed)
-		r.again[t.Glyph.Key] += r.fired[t.Glyph.Key] - before
-		if firedOnlyForward := before > 0 && r.fired[t.Glyph.Key] == before; firedOnlyForward && failed == nil {
-			x.report.noteLastingRun(leaf, t.Glyph)
+		r.refireCounts[t.Glyph.Key] += r.fireCounts[t.Glyph.Key] - before
+		if firedOnlyForward := before > 0 && r.fireCounts[t.Glyph.Key] == before; firedOnlyForward && failed == nil {
+			x.report.addIrreversibleCommand(leaf, t.Glyph)
 		}
 	}
 	return err

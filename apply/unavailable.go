@@ -12,59 +12,57 @@ import (
 	"golem/reconcilers/host"
 )
 
-// observeAvailable looks at the host and makes the plan. Leaves that need something which is not to be had now are
-// left out of the run and reported.
-func (pl *planner) observeAvailable(ctx context.Context) error {
+// planAvailable makes the plan, and leaves out the leaves that need something that is unavailable now, like a download.
+func (pl *planner) planAvailable(ctx context.Context) error {
 	snap, err := pl.Journal.Snapshot()
 	if err != nil {
 		return err
 	}
 	part := plan.Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: snap.Applied, Choice: pl.Choice}
-	pl.lacking, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
+	pl.excluded, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
 		pl.Choice = choice
-		return pl.observeOnline(ctx)
+		return pl.planWhenOnline(ctx)
 	})
 	if err == nil && pl.plan != nil {
-		pl.plan.Lack(pl.lacking)
+		pl.plan.Lack(pl.excluded)
 	}
 	return err
 }
 
 const (
-	// networkTime is how long a run waits at most for the network of a host that is starting.
-	networkTime  = 5 * time.Minute
-	networkPause = 3 * time.Second
+	// networkTimeout limits how long a run waits for the network of a booting host.
+	networkTimeout    = 5 * time.Minute
+	networkRetryDelay = 3 * time.Second
 )
 
-// observeOnline looks at the host and makes the plan. If that fails for want of a network, and the host is still
-// starting, it waits for the network.
-func (pl *planner) observeOnline(ctx context.Context) error {
-	err := pl.observe(ctx)
-	if !comesOnline(ctx, pl.Host, err) {
+// planWhenOnline makes the plan. If that fails because a booting host has no network yet, it waits and tries again.
+func (pl *planner) planWhenOnline(ctx context.Context) error {
+	err := pl.planOnce(ctx)
+	if !shouldAwaitNetwork(ctx, pl.Host, err) {
 		return err
 	}
-	defer pl.Host.Waiting("for the network: " + oneLine(err))()
-	for began := pl.Now(); comesOnline(ctx, pl.Host, err) && pl.Now().Sub(began) < networkTime && pl.Host.Wait(ctx, networkPause) == nil; {
-		err = pl.observe(ctx)
+	defer pl.Host.Waiting("for the network: " + firstLineOf(err))()
+	for began := pl.Now(); shouldAwaitNetwork(ctx, pl.Host, err) && pl.Now().Sub(began) < networkTimeout && pl.Host.Wait(ctx, networkRetryDelay) == nil; {
+		err = pl.planOnce(ctx)
 	}
 	return cmp.Or(ctx.Err(), err)
 }
 
-// comesOnline says whether something failed for want of a network that the host, which is starting, may have soon.
-func comesOnline(ctx context.Context, h *host.Host, err error) bool {
+// shouldAwaitNetwork reports whether err is a network error on a host that is still booting.
+func shouldAwaitNetwork(ctx context.Context, h *host.Host, err error) bool {
 	return err != nil && host.LacksNetwork(err) && h.Starting(ctx)
 }
 
-func oneLine(err error) string {
+func firstLineOf(err error) string {
 	cause, _ := diagnose(err)
 	first, _, _ := strings.Cut(cause, "\n")
 	return first
 }
 
-// reportLacking reports the leaves that were left out because something is not to be had.
-func (e *engine) reportLacking() {
-	for _, leaf := range slices.Sorted(maps.Keys(e.lacking)) {
-		e.events.leafFailed(e.report, leaf, e.lacking[leaf])
+// reportExcluded reports the leaves that were left out of the plan as skipped.
+func (e *engine) reportExcluded() {
+	for _, leaf := range slices.Sorted(maps.Keys(e.excluded)) {
+		e.events.leafFailed(e.report, leaf, e.excluded[leaf])
 		e.report.leaf(leaf).Outcome = Skipped
 	}
 }

@@ -13,162 +13,163 @@ import (
 	"golem/state"
 )
 
-// An undo is the undoing of some steps without a plan (ADR 0097). The caller describes it, and undoSteps adds the result.
+// An undo is a request to undo steps without a plan (ADR 0097). undoSteps fills in the result.
 type undo struct {
 	steps   []*state.Step // oldest first
 	cause   undoCause
 	failure error // the leaf's error, if the cause is within a leaf
 	// finished counts the leading steps that ran to their end, though the journal may not say so yet.
 	finished int
-	// hasBooted reports that the host booted after the run died.
-	hasBooted bool
+	// hasRebooted reports that the host booted after the run died.
+	hasRebooted bool
 
 	// A step is in at most one of these maps. Any other step is undone exactly.
-	pending  map[*state.Step]error // the undo failed, and is tried again later
-	standing map[*state.Step]error // the step stays done for good
-	remains  map[*state.Step]error // the step is undone, except for something that has no undo
+	failed       map[*state.Step]error // the undo failed, and is tried again later
+	irreversible map[*state.Step]error // the step stays applied permanently
+	leftovers    map[*state.Step]error // the step is undone, except for something that has no undo
 }
 
 // An undoer undoes steps. The executor uses it for a failed leaf, and the recoverer for earlier runs.
 type undoer struct {
-	w       *port.World
+	world   *port.World
 	store   *store
 	writer  *journalWriter
 	retrier *retrier
 }
 
-// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. Only a recovery heeds an interrupt:
-// it queues nothing then, and the next recovery begins anew.
+// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. Only a recovery can be
+// interrupted: it then queues nothing, and the next recovery starts over.
 func (d *undoer) undoSteps(ctx context.Context, u *undo) error {
-	if u.cause != runDied && u.cause != stillOwed {
+	if u.cause != causeCrash && u.cause != causeEarlierUndoFailed {
 		ctx = context.WithoutCancel(ctx)
 	}
-	u.pending, u.standing, u.remains = map[*state.Step]error{}, map[*state.Step]error{}, map[*state.Step]error{}
+	u.failed, u.irreversible, u.leftovers = map[*state.Step]error{}, map[*state.Step]error{}, map[*state.Step]error{}
 	if len(u.steps) == 0 {
 		return ctx.Err()
 	}
-	defer markUnsynced(d.w.Host)() // even an undo with nothing to do may see the unsynced work of a killed run
+	defer markUnsynced(d.world.Host)() // even an undo with nothing to do may see the unsynced work of a killed run
 	for i, s := range u.steps {
 		if why := reconcilers.WhyItStays(s); why != nil && u.isFinished(i) {
-			u.standing[s] = why
+			u.irreversible[s] = why
 		}
 	}
-	errs := reconcilers.TakeBack(ctx, d.w, d.store, u.undone(), func(s *state.Step, act func() error) error { return d.tryUndo(ctx, u, s, act) })
+	errs := reconcilers.TakeBack(ctx, d.world, d.store, u.undoneSteps(), func(s *state.Step, act func() error) error { return d.undoWithRetries(ctx, u, s, act) })
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	u.classify(errs)
-	err := d.keepByProducts(u.undone())
+	err := d.keepByProducts(u.undoneSteps())
 	d.restoreRecords(u)
-	d.writer.enqueue(u.journalUndone)
+	d.writer.enqueue(u.journalResult)
 	return err
 }
 
 func (u *undo) isFinished(i int) bool { return i < u.finished || u.steps[i].Status == state.Done }
 
-// tryUndo runs act, a part of the undo of a step, as often as the cause allows.
-func (d *undoer) tryUndo(ctx context.Context, u *undo, s *state.Step, act func() error) error {
+// undoWithRetries runs act, which is part of a step's undo. An undo that already failed in an earlier run gets only one
+// attempt.
+func (d *undoer) undoWithRetries(ctx context.Context, u *undo, s *state.Step, act func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if u.cause == stillOwed {
+	if u.cause == causeEarlierUndoFailed {
 		return act() // each run is another try
 	}
 	d.retrier.firstFailure = time.Time{} // each undo gets the full retry time, however long the leaf took
-	if _, err := d.retrier.do(ctx, s.Leaf, keyOfStep(s), act); err != nil || !u.hasBooted {
+	if _, err := d.retrier.runForKey(ctx, s.Leaf, keyOfStep(s), act); err != nil || !u.hasRebooted {
 		return err
 	}
-	return reconcilers.AfterReboot(ctx, d.w, d.store, s)
+	return reconcilers.AfterReboot(ctx, d.world, d.store, s)
 }
 
-// classify sorts the steps by the errors of their undo.
+// classify sorts the steps into failed, irreversible and partly undone.
 //
-// A removed command may need things that other leaves have removed since, so that it cannot run again. Its step stands then,
-// unless the step was unfinished: half a step is always tried again.
+// Undoing the removal of a command runs that command again, which may need resources that other leaves have removed
+// since. Such a step is irreversible, unless it was unfinished: half a step is always retried.
 func (u *undo) classify(errs map[*state.Step]error) {
 	for i, s := range u.steps {
 		err := errs[s]
 		stands, cannotComeBack := errors.AsType[*port.StandsError](err)
 		switch {
-		case u.standing[s] != nil:
+		case u.irreversible[s] != nil:
 		case cannotComeBack && !u.isFinished(i):
-			u.pending[s] = &undoError{s, stands.Err}
-		case cannotComeBack && !u.cause.keepsWaiting():
-			u.standing[s] = &stepError{keyOfStep(s), fmt.Errorf("%s stays undone: %s", keyOfStep(s), err.Error())}
+			u.failed[s] = &undoError{s, stands.Err}
+		case cannotComeBack && !u.cause.keepsRunPending():
+			u.irreversible[s] = &stepError{keyOfStep(s), fmt.Errorf("%s stays undone: %s", keyOfStep(s), err.Error())}
 		case err != nil:
-			u.pending[s] = &undoError{s, err}
+			u.failed[s] = &undoError{s, err}
 		default:
 			ranWhole := u.isFinished(i) || (u.cause.isWithinLeaf() && keyOfStep(s) != failedKey(u.failure))
 			if stays := reconcilers.Stays(s, ranWhole); stays != "" {
-				u.remains[s] = &stepError{keyOfStep(s), errors.New(stays)}
+				u.leftovers[s] = &stepError{keyOfStep(s), errors.New(stays)}
 			}
 		}
 	}
 }
 
-// undone lists the steps that were undone.
-func (u *undo) undone() []*state.Step {
-	return slices.DeleteFunc(slices.Clone(u.steps), func(s *state.Step) bool { return u.pending[s] != nil || u.standing[s] != nil })
+func (u *undo) undoneSteps() []*state.Step {
+	return slices.DeleteFunc(slices.Clone(u.steps), func(s *state.Step) bool { return u.failed[s] != nil || u.irreversible[s] != nil })
 }
 
-// isWholeFor reports whether a step is undone, apart from the exceptions that plans name, like a command without an undo.
-func (u *undo) isWholeFor(s *state.Step) bool {
-	return u.pending[s] == nil && u.standing[s] == nil && !s.NotRestored
+// isCompleteFor reports whether a step was undone, apart from exceptions that the plan announced, like a command
+// without an undo.
+func (u *undo) isCompleteFor(s *state.Step) bool {
+	return u.failed[s] == nil && u.irreversible[s] == nil && !s.NotRestored
 }
 
-// isWhole is isWholeFor of all steps.
-func (u *undo) isWhole() bool {
-	return !slices.ContainsFunc(u.steps, func(s *state.Step) bool { return !u.isWholeFor(s) })
+func (u *undo) isComplete() bool {
+	return !slices.ContainsFunc(u.steps, func(s *state.Step) bool { return !u.isCompleteFor(s) })
 }
 
-// whatStays tells which part of a step stays for good, with the next step if there is one; "" if nothing stays.
-func (u *undo) whatStays(s *state.Step) string {
-	switch why := u.standing[s]; {
+// describeLeftover describes the part of a step that can never be undone, with a hint if there is one. It returns "" if
+// there is no such part.
+func (u *undo) describeLeftover(s *state.Step) string {
+	switch why := u.irreversible[s]; {
 	case why != nil && port.HintOf(why) != "":
 		return why.Error() + "; " + port.HintOf(why)
 	case why != nil:
 		return why.Error()
-	case u.remains[s] != nil:
-		return string(keyOfStep(s)) + ": " + u.remains[s].Error()
+	case u.leftovers[s] != nil:
+		return string(keyOfStep(s)) + ": " + u.leftovers[s].Error()
 	}
 	return ""
 }
 
-// amend adds the result of a step's undo to the outcome of its leaf.
-func (u *undo) amend(leaf *state.LeafOutcome, s *state.Step) {
+// addToOutcome adds the result of a step's undo to the outcome of its leaf.
+func (u *undo) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 	if leaf.UndoComplete == nil || *leaf.UndoComplete {
-		leaf.UndoComplete = new(u.isWholeFor(s))
+		leaf.UndoComplete = new(u.isCompleteFor(s))
 	}
-	if u.standing[s] != nil && reconcilers.WhyItStays(s) != nil {
+	if u.irreversible[s] != nil && reconcilers.WhyItStays(s) != nil {
 		leaf.Outcome = Kept
 	}
-	if err := u.pending[s]; err != nil {
+	if err := u.failed[s]; err != nil {
 		leaf.Failures = append(leaf.Failures, err.Error())
-	} else if stays := u.whatStays(s); stays != "" {
+	} else if stays := u.describeLeftover(s); stays != "" {
 		leaf.Failures = append(leaf.Failures, stays)
 	}
 }
 
-// pendingError joins the errors of the steps whose undo failed, oldest first; nil if there are none.
-func (u *undo) pendingError() error {
+// joinFailures joins the errors of the steps whose undo failed, oldest first; nil if there are none.
+func (u *undo) joinFailures() error {
 	var all []error
 	for _, s := range u.steps {
-		all = append(all, u.pending[s])
+		all = append(all, u.failed[s])
 	}
 	return errors.Join(all...)
 }
 
-// journalUndone journals the result.
-func (u *undo) journalUndone(tx *state.Tx) error {
+// journalResult journals each step as undone, as irreversible, or as awaiting another undo.
+func (u *undo) journalResult(tx *state.Tx) error {
 	detail := encodeCause(u.cause, u.failure)
 	for _, s := range slices.Backward(u.steps) {
 		var err error
 		switch {
-		case u.standing[s] != nil:
+		case u.irreversible[s] != nil:
 			err = tx.MarkIrreversible(s)
-		case u.pending[s] == nil:
+		case u.failed[s] == nil:
 			err = tx.Reverse(s, detail)
-		case !u.cause.keepsWaiting():
+		case !u.cause.keepsRunPending():
 			err = tx.MarkUndoPending(s)
 		}
 		if err != nil {
@@ -178,8 +179,8 @@ func (u *undo) journalUndone(tx *state.Tx) error {
 	return nil
 }
 
-// whyTheyStay says why golem must not undo some finished steps unasked; nil if it may.
-func whyTheyStay(finished []*state.Step) error {
+// whyIrreversible returns the reason why finished steps must not be undone automatically, or nil if they may be.
+func whyIrreversible(finished []*state.Step) error {
 	for _, s := range finished {
 		if why := reconcilers.WhyItStays(s); why != nil {
 			return why
@@ -188,8 +189,7 @@ func whyTheyStay(finished []*state.Step) error {
 	return nil
 }
 
-// keepByProducts lets the ledger keep what undone steps made beside their glyphs and what is still there:
-// somebody else needs it by now.
+// keepByProducts keeps the ledger entries of by-products that survived the undo because something else needs them now.
 func (d *undoer) keepByProducts(steps []*state.Step) error {
 	for _, s := range steps {
 		for i := range s.Ledger {
@@ -198,7 +198,7 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 			if !ok || c.Before != nil || c.After == nil {
 				continue
 			}
-			there, err := rec.There(d.w, c.After)
+			there, err := rec.There(d.world, c.After)
 			if err != nil {
 				return fmt.Errorf("look whether %s is still there: %w", c.Resource, err)
 			}
@@ -210,21 +210,21 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 	return nil
 }
 
-// restoreRecords resets the live records of undone steps. If the undo of a step failed, the ledger keeps the step's
-// by-products, and no later leaf may touch its resource.
+// restoreRecords resets the in-memory records of undone steps. If a step's undo failed, its by-products stay in the
+// ledger.
 func (d *undoer) restoreRecords(u *undo) {
 	for _, s := range slices.Backward(u.steps) {
 		switch {
-		case u.standing[s] != nil:
-		case u.pending[s] != nil:
-			d.w.SetRecord(s, s.Before)
+		case u.irreversible[s] != nil:
+		case u.failed[s] != nil:
+			d.world.SetRecord(s, s.Before)
 		default:
-			restoreRecord(d.w, s)
+			restoreRecord(d.world, s)
 		}
 	}
 }
 
-// restoreRecord brings the live record and ledger back to what was before a step.
+// restoreRecord resets the in-memory record and ledger to their state before a step.
 func restoreRecord(w *port.World, s *state.Step) {
 	w.SetRecord(s, s.Before)
 	for _, change := range slices.Backward(s.Ledger) { // a step may change an entry twice

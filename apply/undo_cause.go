@@ -8,27 +8,27 @@ import (
 	"golem/state"
 )
 
-// An undoCause says why golem undoes steps without a plan.
+// An undoCause is the reason why golem undoes steps without a plan.
 type undoCause int
 
 const (
-	leafFailed undoCause = iota
-	signalled
-	runDied
-	stillOwed
-	notConfirmed
-	failedAfterReboot
-	hostWorse
+	causeLeafFailed undoCause = iota
+	causeInterrupt
+	causeCrash
+	causeEarlierUndoFailed
+	causeNotConfirmed
+	causeFailedAfterReboot
+	causeBrokenCheck
 )
 
-// storedCauses is how the journal encodes causes. Released journals hold these texts, so they never change.
-// The step of a failed or signalled leaf has the leaf's error instead.
+// storedCauses holds the journal's encoding of each cause, except those stored as a leafFailure. Released journals
+// contain these texts, so they must never change.
 var storedCauses = map[undoCause]string{
-	runDied:           "the run was interrupted",
-	stillOwed:         "an earlier run could not undo it",
-	notConfirmed:      "nobody confirmed the run",
-	failedAfterReboot: "a check failed after the reboot",
-	hostWorse:         "the host got worse",
+	causeCrash:             "the run was interrupted",
+	causeEarlierUndoFailed: "an earlier run could not undo it",
+	causeNotConfirmed:      "nobody confirmed the run",
+	causeFailedAfterReboot: "a check failed after the reboot",
+	causeBrokenCheck:       "the host got worse",
 }
 
 // A leafFailure is the Detail of a step that was undone because its leaf failed. The journal stores it as JSON.
@@ -57,32 +57,35 @@ func decodeCause(detail string) undoCause {
 		failure = legacyLeafFailure(detail)
 	}
 	if failure.Interrupted {
-		return signalled
+		return causeInterrupt
 	}
-	return leafFailed
+	return causeLeafFailed
 }
 
 // causeOfPending returns why a waiting run is rolled back.
 func causeOfPending(p *plan.Pending) undoCause {
 	switch {
 	case p.Worse:
-		return hostWorse
+		return causeBrokenCheck
 	case p.Failed != "":
-		return failedAfterReboot
+		return causeFailedAfterReboot
 	}
-	return notConfirmed
+	return causeNotConfirmed
 }
 
-// causeOfReturn returns why the revision of an automatic rollback undid its run. listReturned stores the cause.
-func causeOfReturn(rev *state.Revision) undoCause {
+// causeOfAutoRollback returns the cause that rolledBackLeaves stored in the revision of an automatic rollback.
+func causeOfAutoRollback(rev *state.Revision) undoCause {
 	if len(rev.Leaves) == 0 || len(rev.Leaves[0].Failures) == 0 {
-		return notConfirmed
+		return causeNotConfirmed
 	}
 	return decodeCause(rev.Leaves[0].Failures[0])
 }
 
 // isWithinLeaf reports whether the step's own run undoes it, before the leaf ends.
-func (c undoCause) isWithinLeaf() bool { return c == leafFailed || c == signalled }
+func (c undoCause) isWithinLeaf() bool { return c == causeLeafFailed || c == causeInterrupt }
 
-// keepsWaiting reports whether a failed undo leaves the whole run waiting. A systemd unit then tries again.
-func (c undoCause) keepsWaiting() bool { return c == notConfirmed || c == failedAfterReboot }
+// keepsRunPending reports whether the whole run stays pending if its undo fails. A systemd unit then retries the
+// rollback.
+func (c undoCause) keepsRunPending() bool {
+	return c == causeNotConfirmed || c == causeFailedAfterReboot
+}

@@ -9,12 +9,12 @@ import (
 
 func TestTheCausesOfReleasedJournalsAreDecoded(t *testing.T) {
 	for stored, want := range map[string]undoCause{
-		"the run was interrupted":          runDied,
-		"an earlier run could not undo it": stillOwed,
-		"nobody confirmed the run":         notConfirmed,
-		"a check failed after the reboot":  failedAfterReboot,
-		"run apt-get: context canceled":    signalled,
-		"run false: exit status 1":         leafFailed,
+		"the run was interrupted":          causeCrash,
+		"an earlier run could not undo it": causeEarlierUndoFailed,
+		"nobody confirmed the run":         causeNotConfirmed,
+		"a check failed after the reboot":  causeFailedAfterReboot,
+		"run apt-get: context canceled":    causeInterrupt,
+		"run false: exit status 1":         causeLeafFailed,
 	} {
 		if got := decodeCause(stored); got != want {
 			t.Errorf("%q is cause %d, want %d", stored, got, want)
@@ -23,7 +23,7 @@ func TestTheCausesOfReleasedJournalsAreDecoded(t *testing.T) {
 }
 
 func TestAnUpgradeWithAnUnreadableRecordIsNotUndoneUnasked(t *testing.T) {
-	if whyTheyStay([]*state.Step{{Sort: port.UpgradeSort, Inverse: []byte(`{"converts":1}`)}}) == nil {
+	if whyIrreversible([]*state.Step{{Sort: port.UpgradeSort, Inverse: []byte(`{"converts":1}`)}}) == nil {
 		t.Error("the step counts as no upgrade")
 	}
 }

@@ -16,13 +16,11 @@ import (
 // CommandRollbackUpgrade is the Run.Command with which a person asks for the undo of an upgrade.
 const CommandRollbackUpgrade = "rollback --upgrade"
 
-// The undo of a run that has ended or died has no plan. This file takes its triggers from the journal.
-
-// undoEarlier is undoSteps for a run that has ended or died. It also fires the triggers that the undone steps had called for,
-// and returns the failed ones, which stay due.
-func (rc *recoverer) undoEarlier(ctx context.Context, snap *state.Snapshot, lineage string, u *undo) ([]failedTrigger, error) {
+// undoEarlierRun undoes steps of a run that has ended or crashed, and fires the triggers that they had requested. It
+// returns the failed triggers, which stay due.
+func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, lineage string, u *undo) ([]failedTrigger, error) {
 	plan.LearnSecrets(&rc.host.Secrets, rc.scroll, snap, u.steps)
-	triggers, due := triggersOf(snap, lineage, u.steps), newDueSet(lineage, snap.Due, rc.writer)
+	triggers, due := triggersFromJournal(snap, lineage, u.steps), newDueSet(lineage, snap.Due, rc.writer)
 	store := &store{rc.journal, rc.host, &rc.backups}
 	w := port.NewWorld(rc.host, store)
 	defer w.Close()
@@ -35,18 +33,18 @@ func (rc *recoverer) undoEarlier(ctx context.Context, snap *state.Snapshot, line
 	if err := undoer.undoSteps(ctx, u); err != nil {
 		return nil, err
 	}
-	maps.Copy(rc.notUndone, u.pending)
-	failed, ended := rc.refireRun(w, triggers, due, u.undone()), u.steps
-	if u.cause.keepsWaiting() {
-		ended = u.undone() // the other steps stay applied
+	maps.Copy(rc.failedUndos, u.failed)
+	failed, ended := rc.refireAfterUndo(w, triggers, due, u.undoneSteps()), u.steps
+	if u.cause.keepsRunPending() {
+		ended = u.undoneSteps() // the other steps stay applied
 	}
-	rc.writer.enqueue(func(tx *state.Tx) error { return due.settleDue(tx, ended, failed) })
+	rc.writer.enqueue(func(tx *state.Tx) error { return due.journalAfterUndo(tx, ended, failed) })
 	return failed, nil
 }
 
-// triggersOf lists the triggers of what is in force in a lineage, of the glyphs that steps declared, and of
-// those that steps let go of while their things went on running.
-func triggersOf(snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
+// triggersFromJournal lists the triggers of a lineage's managed glyphs, of the glyphs that the steps applied, and of
+// removed glyphs whose units kept running.
+func triggersFromJournal(snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
 	var all []plan.Trigger
 	seen := map[string]int{}
 	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
@@ -72,16 +70,16 @@ func triggersOf(snap *state.Snapshot, lineage string, steps []*state.Step) []pla
 			}
 			wasLetGo := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
 			if wasLetGo && reconcilers.FiresLast(part.Old) {
-				add(part.Old, s.Leaf, s.Sort, s.Resource) // it read what the steps left
+				add(part.Old, s.Leaf, s.Sort, s.Resource) // its unit may have read the files that the steps wrote
 			}
 		}
 	}
-	return withCalled(all, snap, lineage, steps)
+	return addSharedKeyTriggers(all, snap, lineage, steps)
 }
 
-// withCalled adds the triggers that steps made due, and that the journal's glyphs lack. A leaf that joins a shared key has its
-// triggers journaled only when it ends.
-func withCalled(all []plan.Trigger, snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
+// addSharedKeyTriggers adds the due triggers that the journal's glyphs lack. When a leaf starts to share a key, its
+// triggers are added to the stored glyph only at the end of the leaf.
+func addSharedKeyTriggers(all []plan.Trigger, snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
 	for _, d := range snap.Due {
 		i := strings.LastIndexByte(d.Name, ' ')
 		by := slices.IndexFunc(steps, func(s *state.Step) bool { return s.ID == d.Step })
@@ -103,20 +101,19 @@ func withCalled(all []plan.Trigger, snap *state.Snapshot, lineage string, steps 
 	return all
 }
 
-// A failedTrigger is a trigger that could not be fired. Without a name, it is what runs before all triggers.
+// A failedTrigger is a trigger that could not be fired. An empty id means that reconcilers.Flush failed.
 type failedTrigger struct {
 	id  dueID
 	err error
 }
 
-// refireRun lets what runs read the files that an undo restored: it fires the triggers that undone steps had
-// called for. One that fails stays due.
-func (rc *recoverer) refireRun(w *port.World, triggers []plan.Trigger, due *dueSet, undone []*state.Step) (failed []failedTrigger) {
+// refireAfterUndo fires the triggers that the undone steps had requested, so that services read the restored files.
+func (rc *recoverer) refireAfterUndo(w *port.World, triggers []plan.Trigger, due *dueSet, undone []*state.Step) (failed []failedTrigger) {
 	ctx := context.Background()
-	if _, err := rc.retrier.do(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
+	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		failed = append(failed, failedTrigger{err: err})
 	}
-	for _, t := range calledBy(triggers, undone, "", true) {
+	for _, t := range requestedTriggers(triggers, undone, "", true) {
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
 		}
@@ -139,16 +136,16 @@ func (rc *recoverer) refireRun(w *port.World, triggers []plan.Trigger, due *dueS
 // fire fires a trigger, with retries, and reports whether its action ran.
 func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (ran bool, err error) {
 	defer markUnsynced(rc.host)()
-	defer rc.events.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
-	_, err = rc.retrier.do(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
+	defer rc.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	_, err = rc.retrier.runForKey(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
 		ran, err = reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
 		return err
 	})
 	return ran, err
 }
 
-// settleDue clears what undone steps had made due, and makes due the triggers that could not be fired.
-func (s *dueSet) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
+// journalAfterUndo clears the triggers and checks that the steps had requested, and marks the failed triggers as due.
+func (s *dueSet) journalAfterUndo(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
 	for _, d := range s.due {
 		if slices.ContainsFunc(steps, func(step *state.Step) bool { return step.ID == d.Step }) {
 			if err := tx.ClearDue(d); err != nil {

@@ -12,8 +12,8 @@ import (
 	"golem/scrolls"
 )
 
-// A UnitReport is what became of one systemd unit. It is there even if the unit's leaf was rolled back: the
-// unit may have been stopped and started.
+// A UnitReport describes the run's effect on one systemd unit. Units of rolled-back leaves are included, because they
+// may have been stopped and started.
 type UnitReport struct {
 	Unit      string `json:"unit"`
 	Key       string `json:"key"`
@@ -22,13 +22,14 @@ type UnitReport struct {
 	Text      string `json:"text"`
 }
 
-const asBefore = "; it is as it was before this run"
+const unchangedSuffix = "; it is as it was before this run"
 
-// checkedUnits is unitsDone, corrected by the host: a unit may stay down although its files were restored.
-func (e *engine) checkedUnits(ctx context.Context) []UnitReport {
-	list := e.report.unitsDone()
+// verifiedUnitReports returns the unit reports, corrected by asking systemd: a unit may stay down although its files
+// were restored.
+func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
+	list := e.report.unitReports()
 	unrepaired := map[string]bool{}
-	for u := range reconcilers.FailedRepairs(e.w) {
+	for u := range reconcilers.FailedRepairs(e.world) {
 		unrepaired[u.Unit] = true
 	}
 	for i := range list {
@@ -40,26 +41,26 @@ func (e *engine) checkedUnits(ctx context.Context) []UnitReport {
 		if ranBefore := u.Do == "stop" || u.Do == "restart" || u.Do == "reload"; !u.TakenBack || !ranBefore {
 			continue
 		}
-		switch down, err := reconcilers.UnitIsDown(context.WithoutCancel(ctx), e.w, u.Unit); {
+		switch down, err := reconcilers.UnitIsDown(context.WithoutCancel(ctx), e.world, u.Unit); {
 		case err != nil:
-			u.Text = strings.TrimSuffix(u.Text, asBefore) + "; its state is not known: " + oneLine(err)
+			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; its state is not known: " + firstLineOf(err)
 		case down:
-			u.Text = strings.TrimSuffix(u.Text, asBefore) + "; it is not running now"
+			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; it is not running now"
 		}
 	}
 	return list
 }
 
-// unitsDone lists the units whose change holds, and then those whose change was undone.
-func (r *Report) unitsDone() []UnitReport {
+// unitReports lists the units whose change was applied, and then those whose change was undone.
+func (r *Report) unitReports() []UnitReport {
 	list := []UnitReport{}
-	for _, u := range r.Plan.EffectsWith(r.instead, r.unitStands) {
-		text := cmp.Or(u.Done, unitDone[u.Do]+": "+u.Reason)
+	for _, u := range r.Plan.EffectsWith(r.substitutes, r.isEffectApplied) {
+		text := cmp.Or(u.Done, pastTense[u.Do]+": "+u.Reason)
 		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: text})
 	}
 	texts := map[scrolls.Key]string{}
-	undone := r.Plan.EffectsWith(r.instead, func(leaf string, u port.UnitEffect, fired bool) bool {
-		text := r.unitUndone(leaf, u, fired)
+	undone := r.Plan.EffectsWith(r.substitutes, func(leaf string, u port.UnitEffect, fired bool) bool {
+		text := r.describeUndoneUnit(leaf, u, fired)
 		if text != "" {
 			texts[u.Key] = text
 		}
@@ -71,16 +72,16 @@ func (r *Report) unitsDone() []UnitReport {
 	return list
 }
 
-// unitStands says whether an effect of the plan came about and holds.
-func (r *Report) unitStands(leaf string, u port.UnitEffect, fired bool) bool {
-	l := r.at[leaf]
+// isEffectApplied reports whether a planned effect on a unit happened, and was not undone.
+func (r *Report) isEffectApplied(leaf string, u port.UnitEffect, fired bool) bool {
+	l := r.leafByPath[leaf]
 	switch {
 	case u.Todo != "":
-		return true // nothing was done
+		return true // the effect is only advice to the user
 	case l == nil:
 		return false
 	case fired:
-		return l.Outcome != RolledBack && l.fired[u.Key] > 0
+		return l.Outcome != RolledBack && l.fireCounts[u.Key] > 0
 	case leaf == plan.WaveLeaf:
 		return l.Outcome == Settled
 	}
@@ -88,51 +89,51 @@ func (r *Report) unitStands(leaf string, u port.UnitEffect, fired bool) bool {
 	return g != nil && g.Outcome == Applied
 }
 
-// unitUndone tells of a unit whose change was undone; "" for any other.
-func (r *Report) unitUndone(leaf string, u port.UnitEffect, fired bool) string {
-	l := r.at[leaf]
+// describeUndoneUnit describes a unit whose change failed or was undone. It returns "" for any other unit.
+func (r *Report) describeUndoneUnit(leaf string, u port.UnitEffect, fired bool) string {
+	l := r.leafByPath[leaf]
 	if l == nil || u.Do == "forget" {
 		return ""
 	}
 	if fired {
-		return l.triggerUndone(u)
+		return l.describeUndoneTrigger(u)
 	}
 	g := l.byKey[u.Key]
 	switch {
 	case g == nil:
 		return ""
-	case g.notUndone:
+	case g.undoFailed:
 		return u.Do + " could not be undone; the next run tries again"
 	case g.Outcome == Failed:
-		return u.Do + " failed" + asBefore
+		return u.Do + " failed" + unchangedSuffix
 	case g.Outcome == RolledBack:
-		return doneAndUndone[u.Do] + ": " + leaf + " was rolled back"
+		return undoneActionTexts[u.Do] + ": " + leaf + " was rolled back"
 	}
 	return ""
 }
 
-// doneAndUndone tells what was done to a unit and undone.
-var doneAndUndone = map[string]string{
+// undoneActionTexts describes each action on a unit when it was performed and then undone.
+var undoneActionTexts = map[string]string{
 	"stop": "stopped, then started again", "start": "started, then stopped again",
 	"restart": "restarted, then undone", "reload": "reloaded, then undone", "restore": "restored, then undone",
 }
 
-// triggerUndone tells of a trigger of a leaf that was rolled back. It had the unit read the new files, the
-// old ones, or both.
-func (l *LeafReport) triggerUndone(u port.UnitEffect) string {
-	first, again := l.fired[u.Key]-l.again[u.Key], l.again[u.Key]
+// describeUndoneTrigger describes a trigger of a rolled-back leaf. It may have fired before the undo, after it, or
+// both.
+func (l *LeafReport) describeUndoneTrigger(u port.UnitEffect) string {
+	first, again := l.fireCounts[u.Key]-l.refireCounts[u.Key], l.refireCounts[u.Key]
 	switch {
 	case l.Outcome != RolledBack || first+again == 0:
 		return ""
 	case first == 0:
-		return fmt.Sprintf("%s after %s was rolled back, to read the old files", unitDone[u.Do], l.Leaf)
+		return fmt.Sprintf("%s after %s was rolled back, to read the old files", pastTense[u.Do], l.Leaf)
 	case again == 0:
-		return fmt.Sprintf("%s; then %s was rolled back", unitDone[u.Do], l.Leaf)
+		return fmt.Sprintf("%s; then %s was rolled back", pastTense[u.Do], l.Leaf)
 	}
-	return fmt.Sprintf("%s, and again after %s was rolled back", unitDone[u.Do], l.Leaf)
+	return fmt.Sprintf("%s, and again after %s was rolled back", pastTense[u.Do], l.Leaf)
 }
 
-// unitDone are the verbs of units, done.
-var unitDone = map[string]string{
+// pastTense maps each action on a unit to its past tense.
+var pastTense = map[string]string{
 	"stop": "stopped", "restart": "restarted", "start": "started", "reload": "reloaded", "restore": "restored", "forget": "forgotten",
 }

@@ -12,9 +12,10 @@ import (
 	"golem/state"
 )
 
-// An upgrade is a run of the lineage port.UpgradeLineage, with one step. This file has what it needs beyond another run.
+// An upgrade is an ordinary run of the lineage port.UpgradeLineage, with a single step. This file holds its special
+// cases.
 
-// upgradeOf returns the record of the upgrade, or the way back, that a plan has; nil for none.
+// upgradeOf returns the record of the upgrade, or of its rollback, that a plan contains, or nil.
 func upgradeOf(p *plan.Plan) *reconcilers.UpgradeRecord {
 	if len(p.Leaves) != 1 || len(p.Leaves[0].Turns) != 1 {
 		return nil
@@ -22,15 +23,15 @@ func upgradeOf(p *plan.Plan) *reconcilers.UpgradeRecord {
 	return reconcilers.UpgradeOf(p.Leaves[0].Turns[0].Step)
 }
 
-// A staysError is a failure after which golem must not undo the leaf unasked.
-type staysError struct{ failure, why error }
+// An irreversibleError is a failure after which golem must not undo the leaf automatically.
+type irreversibleError struct{ failure, why error }
 
-func (e *staysError) Error() string { return message(e.failure) + "\n" + e.why.Error() }
+func (e *irreversibleError) Error() string { return errorMessage(e.failure) + "\n" + e.why.Error() }
 
-// Hint names the choice.
-func (e *staysError) Hint() string { return port.HintOf(e.why) }
+// Hint lists the user's options.
+func (e *irreversibleError) Hint() string { return port.HintOf(e.why) }
 
-// failedSources returns the sources without which an upgrade has run.
+// failedSources returns the apt sources that an upgrade had to skip. u may be nil.
 func failedSources(u *port.Upgrade) []port.FailedSource {
 	if u == nil {
 		return nil
@@ -41,24 +42,25 @@ func failedSources(u *port.Upgrade) []port.FailedSource {
 // LacksOnlySources reports whether an upgrade is done, except for the packages of sources that failed.
 func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
 
-// reportUpgrade adds to the report of an upgrade its failed sources, and what a rollback has left or may lose again.
+// reportUpgrade completes the report of an upgrade with its failed apt sources, its purged packages, and the warnings
+// after a rollback.
 func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	upgrade := upgradeOf(r.Plan)
-	if upgrade == nil || !r.recorded {
+	if upgrade == nil || !r.isCommitted {
 		return
 	}
 	for _, failed := range r.Plan.Upgrade.FailedSources {
 		r.Notes = append(r.Notes, fmt.Sprintf("Updates may be missing, because %s.", failed))
 		if r.Outcome == Settled {
-			r.Outcome, r.lacksOnlySources = partial, true
+			r.Outcome, r.lacksOnlySources = outcomePartial, true
 		}
 	}
 	for _, part := range upgrade.Parts() {
 		if slices.Contains(r.Plan.Upgrade.Purged, strings.Join(part.Key.Parts(), ":")) {
-			r.mark(part.Leaf, part, Applied)
+			r.setGlyphOutcome(part.Leaf, part, Applied)
 		}
 	}
-	if r.failsAlike() && !upgrade.Back {
+	if r.failsWithOldVersions() && !upgrade.Back {
 		r.Notes = append(r.Notes, "The host fails alike with the old versions, so the next upgrade tries the new ones again.")
 	}
 	if upgrade.Back == (r.Outcome == RolledBack) {
@@ -73,8 +75,8 @@ func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	}
 }
 
-// upgradeCounts counts the packages that an upgrade has changed, by op. It returns nil for any other run: the journal counts
-// its glyphs.
+// upgradeCounts counts the packages that an upgrade has changed, by op. It returns nil for any other run: the journal
+// counts its glyphs.
 func (r *Report) upgradeCounts() map[state.Op]int {
 	if r.Name != port.UpgradeLineage {
 		return nil

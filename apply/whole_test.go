@@ -18,7 +18,7 @@ func TestWhenARunCountsAsRolledBackWhole(t *testing.T) {
 		"beside an unchanged leaf":   {[]*LeafReport{idle, undone}, true, true},
 		"beside a leaf that did":     {[]*LeafReport{undone, {Outcome: Settled, Glyphs: glyphs}}, false, false},
 		"beside a half done leaf":    {[]*LeafReport{undone, {Outcome: Kept, Glyphs: glyphs}}, false, false},
-		"beside a leaf that held":    {[]*LeafReport{undone, {Outcome: Settled, held: 1}}, false, true},
+		"beside a leaf that held":    {[]*LeafReport{undone, {Outcome: Settled, passedChecks: 1}}, false, true},
 		"beside a silent skipped":    {[]*LeafReport{undone, {Outcome: Skipped}}, true, false},
 		"a leaf with nothing to say": {[]*LeafReport{{Outcome: RolledBack}}, false, true},
 	} {
