@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"golem/plan"
@@ -245,50 +244,4 @@ func (e *engine) end(ctx context.Context, err error) (*Report, error) {
 func (e *engine) close(ctx context.Context) {
 	e.report.UnitsDone = e.verifiedUnitReports(ctx)
 	e.world.Close()
-}
-
-// A ManyRemovesError means that an unattended run would remove too many glyphs.
-type ManyRemovesError struct{ Removes, InForce int }
-
-func (e *ManyRemovesError) Error() string {
-	return fmt.Sprintf("apply: this would remove %d of %d glyphs, which needs a person or a policy to allow it", e.Removes, e.InForce)
-}
-
-// Hint explains how to allow the removals.
-func (e *ManyRemovesError) Hint() string {
-	return fmt.Sprintf("if you want that, set policy { max_removes = %d }, run it at a terminal, or use golem destroy", e.Removes)
-}
-
-// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs: by default, more than half
-// of them and more than twenty. A destroy, a rollback and an explicitly empty scroll are exempt. A scroll whose
-// for_each happens to yield nothing is not.
-func (e *engine) checkMaxRemoves() error {
-	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
-	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll
-	if !e.Unattended || isDeliberate {
-		return nil
-	}
-	s := e.plan.Summary()
-	managed := s.Remove + s.Replace + s.Repair + s.Unchanged + e.plan.LeftOut.StaysInForce()
-	limit := max(20, managed/2)
-	if policy, ok := e.Scroll.Policies[""]; ok && policy.MaxRemoves >= 0 {
-		limit = policy.MaxRemoves
-	}
-	if s.Remove > limit {
-		return &ManyRemovesError{s.Remove, managed}
-	}
-	return nil
-}
-
-// writeUpdates journals the glyphs whose declaration changed without an effect on the host.
-func (e *engine) writeUpdates(tx *state.Tx) error {
-	for _, u := range e.plan.Updates {
-		if wasExecuted := e.record != nil; wasExecuted && e.plan.IsShared(u.Key) {
-			continue // each leaf has already journaled its declaration of the shared key
-		}
-		if err := tx.UpdateGlyph(e.Lineage, u.Key, u.Leaf, u.Glyph); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 
 	"golem/reconcilers"
@@ -112,21 +113,6 @@ func (r *Report) keepsOldVersion(key scrolls.Key, leaf string) bool {
 		return l != nil && l.Outcome != Settled
 	}
 	return l.byKey[key] != nil && l.byKey[key].Outcome != Applied
-}
-
-// journalOrder journals the current order of the keys, if the steps applied a glyph whose undo depends on that order.
-// This cannot wait for the revision, because the steps stay applied if the run crashes before it.
-func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
-	for _, s := range done {
-		for _, part := range s.Glyphs {
-			if part.New != nil && reconcilers.UndoNeeds(part.New) {
-				return tx.SetOrder(x.record.Lineage, x.plan.Order(func(key scrolls.Key, leaf string) bool {
-					return x.report.leafByPath[leaf] == nil || x.report.keepsOldVersion(key, leaf)
-				}))
-			}
-		}
-	}
-	return nil
 }
 
 // leafSettings maps the path of each leaf to its policy, checks and needs.
@@ -276,4 +262,39 @@ func commitWithOldSettings(tx *state.Tx, j *state.Journal, rev *state.Revision, 
 		return err
 	}
 	return commitManaged(tx, rev, settings, order)
+}
+
+// writeUpdates journals the glyphs whose declaration changed without an effect on the host.
+func (e *engine) writeUpdates(tx *state.Tx) error {
+	for _, u := range e.plan.Updates {
+		if wasExecuted := e.record != nil; wasExecuted && e.plan.IsShared(u.Key) {
+			continue // each leaf has already journaled its declaration of the shared key
+		}
+		if err := tx.UpdateGlyph(e.Lineage, u.Key, u.Leaf, u.Glyph); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ownFailedUndos returns the failed undos of this lineage. Those of other lineages do not fail this run.
+func (e *engine) ownFailedUndos() []*state.Step {
+	return slices.DeleteFunc(e.failedUndos.steps(), func(s *state.Step) bool { return s.Lineage != e.Lineage })
+}
+
+// reportFailedUndos reports the steps that earlier runs of this lineage could not undo.
+func (e *engine) reportFailedUndos() {
+	for _, s := range e.ownFailedUndos() {
+		e.report.leaf(s.Leaf).Outcome = RolledBack
+		e.report.markUndoIncomplete(s.Leaf)
+		e.report.addFailure(s.Leaf, e.failedUndos[s])
+	}
+}
+
+// reportExcluded reports the leaves that were left out of the plan as skipped.
+func (e *engine) reportExcluded() {
+	for _, leaf := range slices.Sorted(maps.Keys(e.excluded)) {
+		e.events.leafFailed(e.report, leaf, e.excluded[leaf])
+		e.report.leaf(leaf).Outcome = Skipped
+	}
 }

@@ -1,14 +1,15 @@
 package apply
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -80,69 +81,182 @@ func (e *emitter) leafEnded(l *LeafReport) {
 	e.emit(Event{Type: "leaf_ended", Leaf: l.Leaf, Outcome: l.Outcome, UndoComplete: l.toJournal(l.Outcome).UndoComplete})
 }
 
-// reportApplied marks the glyphs of finished turns as applied, and emits an event for each.
-func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
-	more := countGlyphs(turns)
-	for _, t := range turns {
-		if left := plan.RemainingOf(t); left != nil {
-			left.Name, left.Reason = x.world.Host.Secrets.Redact(left.Name), x.world.Host.Secrets.Redact(left.Reason)
-			x.report.obstacles[*left] = x.world.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
-			x.report.Remains = append(x.report.Remains, *left)
+// An Activity is the current work of a run. What describes it in a few words; it is empty if the key says enough.
+type Activity struct {
+	Leaf    string
+	Key     scrolls.Key
+	What    string
+	Command string // the external command that runs; "" for none
+	Since   time.Time
+}
+
+// A long step sends its first heartbeat after firstHeartbeatDelay. The delay then doubles, up to maxHeartbeatDelay.
+const (
+	firstHeartbeatDelay = 10 * time.Second
+	maxHeartbeatDelay   = 5 * time.Minute
+)
+
+// progress tracks the current activities of a run, and sends a heartbeat when no event has been emitted for a while.
+type progress struct {
+	mu          sync.Mutex
+	activities  []*Activity // the innermost last
+	timer       *time.Timer
+	delay       time.Duration
+	onHeartbeat func(Activity)
+	onChange    func(Activity) // may be nil
+}
+
+// beginActivity starts an activity, and returns the function that ends it. An activity without a leaf or key inherits
+// them from the enclosing one.
+func (p *progress) beginActivity(d Activity) (end func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := len(p.activities); n > 0 {
+		outer := p.activities[n-1]
+		if d.Leaf == "" {
+			d.Leaf = outer.Leaf
 		}
-		for _, c := range t.Changes { // the plan may have left open how a removal ends
-			if c.Op != state.Remove || c.Verb == "" {
-				continue
-			}
-			if g := x.report.glyph(leaf, c.Key); g != nil {
-				g.verb = plan.VerbOf(c)
-			}
+		if d.Key == "" && d.What == "" {
+			d.Key, d.What = outer.Key, outer.What
 		}
-		if t.Reboot != "" {
-			x.report.rebootReasons = append(x.report.rebootReasons, x.world.Host.Secrets.Redact(t.Reboot))
+	}
+	d.Since = time.Now()
+	p.activities = append(p.activities, &d)
+	if p.timer == nil && p.onHeartbeat != nil {
+		p.delay = firstHeartbeatDelay
+		p.timer = time.AfterFunc(p.delay, p.sendHeartbeat)
+	}
+	p.notifyChange()
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.activities = slices.DeleteFunc(p.activities, func(o *Activity) bool { return o == &d })
+		if len(p.activities) == 0 && p.timer != nil {
+			p.timer.Stop()
+			p.timer = nil
 		}
-		for _, left := range t.Remains {
-			name, why := x.world.Host.Secrets.Redact(host.Quoted(left.Name)), x.world.Host.Secrets.Redact(left.Why)
-			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(x.report.Remains, remains) {
-				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may report the same path
-			}
+		p.notifyChange()
+	}
+}
+
+// notifyChange passes the innermost activity to the listener.
+func (p *progress) notifyChange() {
+	if p.onChange != nil {
+		p.onChange(p.innermost())
+	}
+}
+
+func (p *progress) innermost() Activity {
+	if n := len(p.activities); n > 0 {
+		return *p.activities[n-1]
+	}
+	return Activity{}
+}
+
+func (p *progress) currentActivity() Activity {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.innermost()
+}
+
+func (p *progress) delayHeartbeat(gap time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer != nil {
+		p.delay = gap
+		p.timer.Reset(gap)
+	}
+}
+
+// sendHeartbeat reports the innermost activity that has lasted a while. Half the delay is enough, because an activity
+// usually starts a little after the last event.
+func (p *progress) sendHeartbeat() {
+	p.mu.Lock()
+	var long Activity
+	for _, d := range slices.Backward(p.activities) {
+		if long = *d; time.Since(d.Since) >= firstHeartbeatDelay/2 {
+			break
 		}
-		for _, part := range reconcilers.PartsOf(t.Step) {
-			x.report.setGlyphOutcome(leaf, part, Applied)
-			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
-			if g := x.report.glyph(leaf, part.Key); g != nil {
-				left, isPath := host.NodeIn(t.Leaves)
-				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
-				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
-				g.doneByEarlierStep = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
-				ev.Did = g.Did()
-			}
-			more--
-			ev.More = more > 0
-			x.events.emit(ev)
+	}
+	gap := min(2*p.delay, maxHeartbeatDelay)
+	ended := p.timer == nil
+	p.mu.Unlock()
+	if ended || long.Since.IsZero() {
+		return
+	}
+	p.onHeartbeat(long) // emits an event, which resets the delay
+	p.delayHeartbeat(gap)
+}
+
+// listen starts heartbeats, and reports each activity to watch, including the host's commands. No event is emitted
+// after end is called.
+func (e *emitter) listen(watch func(Activity)) (end func()) {
+	if watch != nil {
+		e.onChange = func(d Activity) { watch(d.redacted(&e.host.Secrets)) }
+	}
+	e.onHeartbeat = func(d Activity) {
+		e.emit(Event{
+			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),
+			Elapsed: time.Since(d.Since).Round(time.Second).Seconds(),
+		})
+	}
+	e.host.Watch = func(c host.Command) func() { return e.beginActivity(Activity{Command: c.Brief()}) }
+	e.host.Waits = func(what string) func() {
+		end := e.beginActivity(Activity{Command: what})
+		now := e.currentActivity()
+		e.emit(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
+		return end
+	}
+	return func() {
+		e.host.Watch, e.host.Waits = nil, nil
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.listener = nil // discard a heartbeat that is already under way
+	}
+}
+
+// Doing is the former name of Activity.
+//
+// Deprecated: use Activity.
+type Doing = Activity
+
+// These functions hide secrets. Every message passes through one of them before it reaches a listener or the history.
+
+func (ev *Event) redact(s *scrolls.Secrets) {
+	for _, text := range []*string{&ev.Message, &ev.Cause, &ev.Why} {
+		*text = s.RedactMessage(*text, scrolls.Key(ev.Key))
+	}
+}
+
+func (d Activity) redacted(s *scrolls.Secrets) Activity {
+	d.What, d.Command = s.RedactMessage(d.What, d.Key), s.RedactMessage(d.Command, d.Key)
+	return d
+}
+
+func (f *Failure) redact(s *scrolls.Secrets) {
+	key := scrolls.Key(f.Key)
+	f.Message, f.Cause, f.Hint = s.RedactMessage(f.Message, key), s.RedactMessage(f.Cause, key), s.RedactMessage(f.Hint, key)
+	f.attemptCause = s.RedactMessage(f.attemptCause, key)
+	if f.undo != nil && s.RedactMessage(f.undo.prefix(), key) != f.undo.prefix() {
+		f.undo = nil
+	}
+	for i := range f.Diagnostics {
+		d := &f.Diagnostics[i]
+		d.Of = s.RedactMessage(d.Of, key)
+		if len(d.Lines) > 0 { // as one text, since a secret may be wrapped
+			d.Lines = strings.Split(s.RedactMessage(strings.Join(d.Lines, "\n"), key), "\n")
 		}
 	}
 }
 
-// markFailedBatch marks the glyphs of a batch that is about to be undone: those up to the failed turn, or all if the
-// batch is one transaction.
-func (r *Report) markFailedBatch(leaf string, turns []*port.Turn, failed int, err error) {
-	if turns[0].BatchPlan == nil {
-		turns = turns[:failed+1]
-	}
-	for i, t := range turns {
-		for _, part := range reconcilers.PartsOf(t.Step) {
-			outcome := RolledBack
-			if i == failed && part.Key == failedKeyInTurn(t, err) && !Interrupted(err) {
-				outcome = Failed
-			}
-			r.setGlyphOutcome(leaf, part, outcome)
-		}
+func redactOutcomes(s *scrolls.Secrets, leaves []state.LeafOutcome) {
+	for _, leaf := range leaves {
+		redactEach(s, leaf.Failures)
 	}
 }
 
-// endLeaf reports a leaf's outcome. The leaf's steps must be journaled first.
-func (x *executor) endLeaf(leaf string, outcome state.Outcome) {
-	x.report.leaf(leaf).Outcome = outcome
-	x.changes.recordLeafOutcome(outcome)
-	x.events.leafEnded(x.report.leaf(leaf))
+func redactEach(s *scrolls.Secrets, messages []string) {
+	for i, text := range messages {
+		messages[i] = s.RedactMessage(text)
+	}
 }

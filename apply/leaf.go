@@ -9,6 +9,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -159,76 +160,6 @@ func countGlyphs(turns []*port.Turn) int {
 	return n
 }
 
-// A batch is a group of turns whose intents are journaled in one transaction.
-type batch struct {
-	leaf       string
-	reconciler port.Reconciler
-	planned    []*port.Turn
-	turns      []*port.Turn  // recomputed from the current host; empty if nothing is left to do
-	steps      []*state.Step // set once the intents are journaled
-}
-
-// runBatch applies a batch, and reports the result. failure fails only the leaf, and the caller must then undo the
-// returned steps. err comes from the journal.
-func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
-	if ctx.Err() != nil {
-		return nil, ctx.Err(), nil
-	}
-	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
-	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
-	at, failure := x.applyWithRetries(ctx, b)
-	if journal, ok := errors.AsType[*journalError](failure); ok {
-		return nil, nil, journal.err
-	}
-	if len(b.steps) == 0 {
-		return nil, failure, nil
-	}
-	if failure != nil {
-		x.report.markFailedBatch(leaf, b.turns, at, failure)
-		return b.steps, &stepError{failedKeyInTurn(b.turns[at], failure), failure}, nil
-	}
-	for _, t := range b.turns {
-		x.world.SetRecord(t.Step, t.Step.After)
-		x.shared.recordStep(x.plan, t.Step)
-		x.triggers.clearForStartedUnit(t)
-		t.ReleaseMemory()
-	}
-	x.reportApplied(leaf, b.turns)
-	return b.steps, nil, nil
-}
-
-// journalIntents journals everything that a recovery needs if golem crashes during these turns.
-func (x *executor) journalIntents(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
-	if !x.record.hasBegun {
-		if err := x.record.begin(tx); err != nil {
-			return err
-		}
-	}
-	for _, t := range turns {
-		t.Step.Run = x.record.ID
-		x.plan.RedactTurn(t)
-	}
-	if err := tx.Intend(steps); err != nil {
-		return err
-	}
-	if err := x.triggers.journalRequests(tx, steps); err != nil {
-		return err
-	}
-	for _, t := range turns {
-		for _, k := range t.Displaces {
-			k.Run, k.Step = x.record.ID, t.Step.ID
-			if err := t.MarkSecret(&k); err != nil {
-				return err
-			}
-			if err := tx.Keep(&k); err != nil {
-				return err
-			}
-			x.report.Kept = append(x.report.Kept, k)
-		}
-	}
-	return nil
-}
-
 // ensureBegun journals the start of the run, unless that is done.
 func (x *executor) ensureBegun() (err error) {
 	if !x.record.hasBegun {
@@ -252,4 +183,32 @@ func (x *executor) journalLeafEnd(tx *state.Tx, leaf string, outcome state.Outco
 // journalDone journals that steps are done. Those of an earlier part of their leaf are journaled already.
 func journalDone(tx *state.Tx, steps []*state.Step) error {
 	return tx.Done(slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Status == state.Done })...)
+}
+
+// syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
+func (x *executor) syncLeaf(leaf string) error {
+	defer x.events.beginActivity(Activity{Leaf: leaf, What: "writing to the disk"})()
+	return x.world.Host.Sync()
+}
+
+// endLeaf reports a leaf's outcome. The leaf's steps must be journaled first.
+func (x *executor) endLeaf(leaf string, outcome state.Outcome) {
+	x.report.leaf(leaf).Outcome = outcome
+	x.changes.recordLeafOutcome(outcome)
+	x.events.leafEnded(x.report.leaf(leaf))
+}
+
+// journalOrder journals the current order of the keys, if the steps applied a glyph whose undo depends on that order.
+// This cannot wait for the revision, because the steps stay applied if the run crashes before it.
+func (x *executor) journalOrder(tx *state.Tx, done []*state.Step) error {
+	for _, s := range done {
+		for _, part := range s.Glyphs {
+			if part.New != nil && reconcilers.UndoNeeds(part.New) {
+				return tx.SetOrder(x.record.Lineage, x.plan.Order(func(key scrolls.Key, leaf string) bool {
+					return x.report.leafByPath[leaf] == nil || x.report.keepsOldVersion(key, leaf)
+				}))
+			}
+		}
+	}
+	return nil
 }

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -256,40 +255,6 @@ func (r *Report) addFailure(leaf string, err error) {
 	l.Failures = append(l.Failures, f)
 }
 
-// diagnose splits an error into a short cause and its diagnostics, like program output and logs.
-func diagnose(err error) (string, []host.Diagnostic) {
-	found := []host.Diagnostic{}
-	if Interrupted(err) {
-		return WasInterrupted, found
-	}
-	if errors.Is(err, ErrNotKept) {
-		return ErrNotKept.Error(), found
-	}
-	cause, more := host.Diagnose(err)
-	return cause, append(found, more...)
-}
-
-// WasInterrupted is the cause of a leaf that did not fail, but was stopped by a signal.
-const WasInterrupted = "the run was interrupted"
-
-// ErrNotKept ends a leaf because the user reviewed the changes of its live command and rejected them.
-var ErrNotKept = errors.New("not kept, so golem undoes it")
-
-// errorMessage returns an error's text for users.
-func errorMessage(err error) string {
-	if Interrupted(err) {
-		return WasInterrupted
-	}
-	return err.Error()
-}
-
-func failedKey(err error) scrolls.Key {
-	if failed, ok := errors.AsType[*stepError](err); ok {
-		return failed.key
-	}
-	return ""
-}
-
 // toJournal returns the leaf in the journal's format, with the given outcome.
 func (l *LeafReport) toJournal(outcome state.Outcome) state.LeafOutcome {
 	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome}
@@ -380,9 +345,6 @@ func (r *Report) finish(revision int, at time.Time) {
 
 // Partial reports whether a leaf did not succeed, or the run broke a check.
 func (r *Report) Partial() bool { return r.Outcome != Settled && !r.lacksOnlySources }
-
-// Interrupted reports whether err means that a signal stopped the run.
-func Interrupted(err error) bool { return errors.Is(err, context.Canceled) }
 
 // Closed takes the error from closing the journal, and wraps it in a TouchedError if the run has changed the host.
 func (r *Report) Closed(err error) error {

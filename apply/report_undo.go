@@ -3,8 +3,14 @@ package apply
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
+	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -69,4 +75,102 @@ func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
 		r.leaf(leaf).hasLeftovers = true
 		r.addFailure(leaf, &stepError{g.Key, errors.New("it ran, and has no undo: what it did stays")})
 	}
+}
+
+// markFailedBatch marks the glyphs of a batch that is about to be undone: those up to the failed turn, or all if the
+// batch is one transaction.
+func (r *Report) markFailedBatch(leaf string, turns []*port.Turn, failed int, err error) {
+	if turns[0].BatchPlan == nil {
+		turns = turns[:failed+1]
+	}
+	for i, t := range turns {
+		for _, part := range reconcilers.PartsOf(t.Step) {
+			outcome := RolledBack
+			if i == failed && part.Key == failedKeyInTurn(t, err) && !Interrupted(err) {
+				outcome = Failed
+			}
+			r.setGlyphOutcome(leaf, part, outcome)
+		}
+	}
+}
+
+// hasChanges reports whether changes of the leaf are on the host.
+func (l *LeafReport) hasChanges() bool {
+	return l.Outcome != RolledBack && slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.Changed })
+}
+
+// changedLeaves names the leaves whose changes are on the host.
+func (r *Report) changedLeaves() (names []string) {
+	for _, l := range r.Leaves {
+		if l.hasChanges() {
+			names = append(names, l.Leaf)
+		}
+	}
+	return names
+}
+
+// markRunRolledBack records that the whole run was rolled back because it broke a check.
+func (r *Report) markRunRolledBack(back *Returned) {
+	r.RolledBackFor, r.Worse = r.Worse, append([]checks.Failure{}, back.Worse...)
+	for i, s := range back.undo.steps {
+		l := r.leaf(s.Leaf)
+		l.rolledBackWithRun = l.rolledBackWithRun || l.Outcome == Settled
+		l.Outcome = RolledBack
+		r.markUndone(s.Leaf, back.undo.steps[i:i+1])
+	}
+	r.addUndoResult(&back.undo)
+	for _, f := range back.failedTriggers {
+		r.Notes = append(r.Notes, r.secrets.RedactMessage("After the rollback: "+firstLineOf(f.err)+"."))
+	}
+	r.Remains, r.Kept = []plan.Remaining{}, append(r.Kept, back.backups...)
+	r.Notes = slices.Concat(r.Notes, back.health.messages, back.loginWarnings())
+}
+
+// writeBrokenChecks writes the checks that the run broke, and how to roll the run back.
+func (r *Report) writeBrokenChecks(out *plan.Printer, b *strings.Builder) {
+	write := func(column int, text string) {
+		fmt.Fprintf(b, "%s%s\n", indent(column), strings.Join(plan.Lines(text, out.Columns(column+2)), "\n"+indent(column+2)))
+	}
+	list := func(heading string, failures []checks.Failure) {
+		fmt.Fprintf(b, "%s\n", out.Bad(heading))
+		for _, line := range failureLines(failures) {
+			write(2, line)
+		}
+	}
+	if len(r.Worse) > 0 {
+		list("The host is worse than before this run:", r.Worse)
+		if changed := r.changedLeaves(); len(changed) > 0 && r.Plan.Upgrade == nil {
+			write(0, "The changes of "+port.AndList(changed)+" stay.")
+			for _, way := range rollbackHints(r.Name, r.Revision, r.Leaves) {
+				write(0, "hint: "+way)
+			}
+		}
+		b.WriteString("\n")
+	}
+	if len(r.RolledBackFor) > 0 && !slices.Equal(r.RolledBackFor, r.Worse) {
+		list("The run made the host worse, so golem undid it:", r.RolledBackFor)
+		write(0, `hint: correct the scroll; if this is meant, apply it with on_worse = "report"`)
+		b.WriteString("\n")
+	}
+}
+
+// rollbackHints explains how to undo the newest revision of a scroll. A rollback cannot undo a repair of drift, because
+// the previous revision declares the same state.
+func rollbackHints(name string, revision int, leaves []*LeafReport) (ways []string) {
+	changes, repairs := 0, 0
+	for _, l := range leaves {
+		changes += l.count(func(g GlyphReport) bool { return g.Changed })
+		repairs += l.count(func(g GlyphReport) bool { return g.Changed && g.Op == state.Repair })
+	}
+	command := []string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision - 1)}
+	if revision == 1 {
+		command = []string{"golem", "destroy", "--name", name}
+	}
+	if changes > repairs {
+		ways = append(ways, "to roll the run back: "+host.CommandText(command))
+	}
+	if repairs > 0 {
+		ways = append(ways, "a rollback undoes no repair: correct the scroll; golem backups list has the files that were overwritten")
+	}
+	return ways
 }

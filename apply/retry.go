@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -106,56 +104,4 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 // runForKey retries an operation on one key that needs no cleanup between attempts.
 func (r *retrier) runForKey(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) (map[scrolls.Key]int, error) {
 	return r.run(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func(error) error { return nil })
-}
-
-// applyWithRetries prepares and applies a batch, and returns the index of the failed turn, if any. Once the intents are
-// journaled, a retry reuses them: undoing the failed attempt restores the state that they describe.
-func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, err error) {
-	retried := false
-	tries, err := x.retrier.run(ctx, b.leaf, func() (scrolls.Key, error) {
-		if len(b.steps) == 0 {
-			if err := x.prepareBatch(ctx, b); err != nil || len(b.steps) == 0 {
-				return failedKey(err), err
-			}
-		}
-		var err error
-		if failed, err = x.applyTurns(ctx, b); err != nil {
-			return keyOfTurn(b.turns[failed]), err
-		}
-		return "", nil
-	}, func(failure error) error {
-		retried = true
-		if len(b.steps) == 0 {
-			x.world.Forget() // others may change the host while this waits
-			return nil
-		}
-		return x.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
-	})
-	if len(b.steps) > 0 || retried {
-		x.report.leaf(b.leaf).recordAttempts(tries)
-	}
-	return failed, err
-}
-
-// undoAttempt undoes a failed attempt at a batch, so that the next attempt starts from the same state.
-func (x *executor) undoAttempt(ctx context.Context, turns []*port.Turn, failure error) error {
-	defer x.beginHostWrite()()
-	for _, t := range slices.Backward(turns) {
-		if err := reconcilers.OfStep(t.Step).Undo(ctx, x.world, x.store, t.Step); err != nil && !port.IsGone(err) {
-			return &attemptUndoError{t.Step, err, failure}
-		}
-	}
-	return nil
-}
-
-// retry retries an operation under the leaf's policy, and records the attempts in the report.
-func (x *executor) retry(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) error {
-	tries, err := x.retrier.runForKey(ctx, leaf, key, attempt)
-	if x.isRefiring {
-		tries = nil
-	}
-	if r := x.report.leafByPath[leaf]; r != nil { // the cleanup has a report only if it changes something
-		r.recordAttempts(tries)
-	}
-	return err
 }

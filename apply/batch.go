@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -13,6 +14,173 @@ import (
 	"golem/scrolls"
 	"golem/state"
 )
+
+// A batch is a group of turns whose intents are journaled in one transaction.
+type batch struct {
+	leaf       string
+	reconciler port.Reconciler
+	planned    []*port.Turn
+	turns      []*port.Turn  // recomputed from the current host; empty if nothing is left to do
+	steps      []*state.Step // set once the intents are journaled
+}
+
+// runBatch applies a batch, and reports the result. failure fails only the leaf, and the caller must then undo the
+// returned steps. err comes from the journal.
+func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err(), nil
+	}
+	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
+	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
+	at, failure := x.applyWithRetries(ctx, b)
+	if journal, ok := errors.AsType[*journalError](failure); ok {
+		return nil, nil, journal.err
+	}
+	if len(b.steps) == 0 {
+		return nil, failure, nil
+	}
+	if failure != nil {
+		x.report.markFailedBatch(leaf, b.turns, at, failure)
+		return b.steps, &stepError{failedKeyInTurn(b.turns[at], failure), failure}, nil
+	}
+	for _, t := range b.turns {
+		x.world.SetRecord(t.Step, t.Step.After)
+		x.shared.recordStep(x.plan, t.Step)
+		x.triggers.clearForStartedUnit(t)
+		t.ReleaseMemory()
+	}
+	x.reportApplied(leaf, b.turns)
+	return b.steps, nil, nil
+}
+
+// applyWithRetries prepares and applies a batch, and returns the index of the failed turn, if any. Once the intents are
+// journaled, a retry reuses them: undoing the failed attempt restores the state that they describe.
+func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, err error) {
+	retried := false
+	tries, err := x.retrier.run(ctx, b.leaf, func() (scrolls.Key, error) {
+		if len(b.steps) == 0 {
+			if err := x.prepareBatch(ctx, b); err != nil || len(b.steps) == 0 {
+				return failedKey(err), err
+			}
+		}
+		var err error
+		if failed, err = x.applyTurns(ctx, b); err != nil {
+			return keyOfTurn(b.turns[failed]), err
+		}
+		return "", nil
+	}, func(failure error) error {
+		retried = true
+		if len(b.steps) == 0 {
+			x.world.Forget() // others may change the host while this waits
+			return nil
+		}
+		return x.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
+	})
+	if len(b.steps) > 0 || retried {
+		x.report.leaf(b.leaf).recordAttempts(tries)
+	}
+	return failed, err
+}
+
+// applyTurns has the reconciler apply a batch and verify the result. Only the reconciler of paths syncs its own
+// changes, so that writing one file does not wait for every disk.
+func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err error) {
+	x.guard.cached = checkResults{}
+	if b.turns[0].Sort != port.PathSort {
+		defer x.beginHostWrite()()
+	}
+	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns)
+	if own, ok := b.reconciler.(port.Verifier); ok && err == nil {
+		return own.Verify(ctx, x.world, b.turns)
+	}
+	return failed, err
+}
+
+// undoAttempt undoes a failed attempt at a batch, so that the next attempt starts from the same state.
+func (x *executor) undoAttempt(ctx context.Context, turns []*port.Turn, failure error) error {
+	defer x.beginHostWrite()()
+	for _, t := range slices.Backward(turns) {
+		if err := reconcilers.OfStep(t.Step).Undo(ctx, x.world, x.store, t.Step); err != nil && !port.IsGone(err) {
+			return &attemptUndoError{t.Step, err, failure}
+		}
+	}
+	return nil
+}
+
+// journalIntents journals everything that a recovery needs if golem crashes during these turns.
+func (x *executor) journalIntents(tx *state.Tx, turns []*port.Turn, steps []*state.Step) error {
+	if !x.record.hasBegun {
+		if err := x.record.begin(tx); err != nil {
+			return err
+		}
+	}
+	for _, t := range turns {
+		t.Step.Run = x.record.ID
+		x.plan.RedactTurn(t)
+	}
+	if err := tx.Intend(steps); err != nil {
+		return err
+	}
+	if err := x.triggers.journalRequests(tx, steps); err != nil {
+		return err
+	}
+	for _, t := range turns {
+		for _, k := range t.Displaces {
+			k.Run, k.Step = x.record.ID, t.Step.ID
+			if err := t.MarkSecret(&k); err != nil {
+				return err
+			}
+			if err := tx.Keep(&k); err != nil {
+				return err
+			}
+			x.report.Kept = append(x.report.Kept, k)
+		}
+	}
+	return nil
+}
+
+// reportApplied marks the glyphs of finished turns as applied, and emits an event for each.
+func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
+	more := countGlyphs(turns)
+	for _, t := range turns {
+		if left := plan.RemainingOf(t); left != nil {
+			left.Name, left.Reason = x.world.Host.Secrets.Redact(left.Name), x.world.Host.Secrets.Redact(left.Reason)
+			x.report.obstacles[*left] = x.world.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
+			x.report.Remains = append(x.report.Remains, *left)
+		}
+		for _, c := range t.Changes { // the plan may have left open how a removal ends
+			if c.Op != state.Remove || c.Verb == "" {
+				continue
+			}
+			if g := x.report.glyph(leaf, c.Key); g != nil {
+				g.verb = plan.VerbOf(c)
+			}
+		}
+		if t.Reboot != "" {
+			x.report.rebootReasons = append(x.report.rebootReasons, x.world.Host.Secrets.Redact(t.Reboot))
+		}
+		for _, left := range t.Remains {
+			name, why := x.world.Host.Secrets.Redact(host.Quoted(left.Name)), x.world.Host.Secrets.Redact(left.Why)
+			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(x.report.Remains, remains) {
+				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may report the same path
+			}
+		}
+		for _, part := range reconcilers.PartsOf(t.Step) {
+			x.report.setGlyphOutcome(leaf, part, Applied)
+			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
+			if g := x.report.glyph(leaf, part.Key); g != nil {
+				left, isPath := host.NodeIn(t.Leaves)
+				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
+				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
+				g.doneByEarlierStep = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
+				ev.Did = g.Did()
+			}
+			more--
+			ev.More = more > 0
+			x.events.emit(ev)
+		}
+	}
+}
 
 // A journalError wraps a failed journal write. It is not retried, and ends the whole run.
 type journalError struct{ err error }
@@ -68,20 +236,6 @@ func (x *executor) discardTurns(turns []*port.Turn) {
 	}
 }
 
-// A stepError attaches the key of the failed glyph to an error.
-type stepError struct {
-	key scrolls.Key
-	err error
-}
-
-func (e *stepError) Error() string { return e.err.Error() }
-func (e *stepError) Unwrap() error { return e.err }
-
-// batchError attaches the key of the batch's failed turn to err.
-func batchError(turns []*port.Turn, err error) error {
-	return &stepError{keyOfTurn(turns[port.TurnAt(err)]), err}
-}
-
 func keyOfTurn(t *port.Turn) scrolls.Key {
 	if t.Step == nil {
 		return scrolls.Key(t.Resource)
@@ -97,19 +251,6 @@ func keyOfStep(s *state.Step) scrolls.Key {
 		return s.Before.Layers[0].Key
 	}
 	return scrolls.Key(s.Resource)
-}
-
-// failedKeyInTurn returns the glyph of the turn that the error names, or else the turn's first glyph.
-func failedKeyInTurn(t *port.Turn, failure error) scrolls.Key {
-	var about interface{ About() []scrolls.Key }
-	if errors.As(failure, &about) && t.Step != nil {
-		for _, part := range t.Step.Glyphs {
-			if slices.Contains(about.About(), part.Key) {
-				return part.Key
-			}
-		}
-	}
-	return keyOfTurn(t)
 }
 
 func turnHasKey(t *port.Turn, key scrolls.Key) bool {

@@ -1,15 +1,16 @@
 package apply
 
 import (
-	"context"
 	"errors"
+	"fmt"
+	"io"
+	"os"
 	"slices"
 	"time"
 
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -59,32 +60,6 @@ func (w *journalWriter) commit(fn func(*state.Tx) error) error {
 
 // noExtraWrite is the argument to journalWriter.commit that commits only the queued writes.
 func noExtraWrite(*state.Tx) error { return nil }
-
-// syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
-func (x *executor) syncLeaf(leaf string) error {
-	defer x.events.beginActivity(Activity{Leaf: leaf, What: "writing to the disk"})()
-	return x.world.Host.Sync()
-}
-
-// beginHostWrite discards the cached check results, and calls markUnsynced.
-func (x *executor) beginHostWrite() (end func()) {
-	x.guard.cached = checkResults{}
-	return markUnsynced(x.world.Host)
-}
-
-// applyTurns has the reconciler apply a batch and verify the result. Only the reconciler of paths syncs its own
-// changes, so that writing one file does not wait for every disk.
-func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err error) {
-	x.guard.cached = checkResults{}
-	if b.turns[0].Sort != port.PathSort {
-		defer x.beginHostWrite()()
-	}
-	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns)
-	if own, ok := b.reconciler.(port.Verifier); ok && err == nil {
-		return own.Verify(ctx, x.world, b.turns)
-	}
-	return failed, err
-}
 
 // markUnsynced marks the host as unsynced now, and again when end is called: a sync in between covers only part of the
 // work.
@@ -136,4 +111,87 @@ func (r *runRecord) journalPending(tx *state.Tx) error {
 	r.pendingRollback.Boot, r.pendingRollback.Due = r.host.BootID(), checks.Uptime(r.host)+r.pendingRollback.Within
 	r.pendingRollback.Until = r.now().Add(r.pendingRollback.Within)
 	return setPending(tx, r.ID, r.pendingRollback)
+}
+
+// A store adapts the journal to port.Store, in which reconcilers save file contents.
+type store struct {
+	*state.Journal
+	host    *host.Host
+	backups *[]state.Kept // Keep appends each backup that it makes
+}
+
+// Put implements port.Store.
+func (s *store) Put(data []byte) (string, error) { return s.PutBytes(data) }
+
+// PutFile implements port.Store.
+func (s *store) PutFile(f *os.File, want string) (string, error) {
+	hash, _, err := s.Journal.PutFile(f, want)
+	return hash, err
+}
+
+// PutStream implements port.Store.
+func (s *store) PutStream(src io.Reader) (string, error) {
+	hash, _, err := s.Journal.PutStream(src)
+	return hash, err
+}
+
+// Keep implements port.Store. When it returns, the backup is on disk.
+func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
+	if open != nil {
+		f, err := open()
+		if err != nil {
+			return fmt.Errorf("keep %s: %w", k.Path, err)
+		}
+		defer f.Close()
+		if k.Blob, k.Size, err = s.Journal.PutFile(f, k.Blob); err != nil {
+			return fmt.Errorf("keep %s: %w", k.Path, err)
+		}
+	}
+	if err := s.Do(func(tx *state.Tx) error { return tx.Keep(&k) }); err != nil {
+		return err
+	}
+	*s.backups = append(*s.backups, k)
+	return nil
+}
+
+// NoteUndo implements port.Store. It syncs the host first, because the text may record an undo as finished.
+func (s *store) NoteUndo(step int64, note string) error {
+	if err := s.host.Sync(); err != nil {
+		return err
+	}
+	return s.Do(func(tx *state.Tx) error { return tx.NoteUndo(step, note) })
+}
+
+// A metaReader reads the journal's meta table.
+type metaReader interface {
+	Meta(name string) (string, error)
+}
+
+// clearStepLogs deletes the change logs of commands and packages that no undo can need any more. Call it after a run or
+// an undo is committed.
+func clearStepLogs(j *state.Journal, h *host.Host) error {
+	reboots, err := readRebootLog(j)
+	if err != nil {
+		return err
+	}
+	if reboots.mayUndo(h.BootID()) {
+		return j.ClearLogs(reboots.unfinished().Run)
+	}
+	return j.ClearLogs(0)
+}
+
+// journalMovedDirs records the directories that somebody moved and replaced by a link (ADR 0102). These records remain
+// even if the run fails.
+func (e *engine) journalMovedDirs() error {
+	if len(e.plan.MovedDirs) == 0 {
+		return nil
+	}
+	return e.Journal.Do(func(tx *state.Tx) error {
+		for _, dir := range e.plan.MovedDirs {
+			if err := tx.Follow(dir); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }

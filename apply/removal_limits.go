@@ -98,3 +98,36 @@ func (r *Report) markNothingToDo(leaf string, planned *port.Turn) {
 		r.setGlyphOutcome(leaf, state.StepGlyph{Key: c.Key}, Applied)
 	}
 }
+
+// A ManyRemovesError means that an unattended run would remove too many glyphs.
+type ManyRemovesError struct{ Removes, InForce int }
+
+func (e *ManyRemovesError) Error() string {
+	return fmt.Sprintf("apply: this would remove %d of %d glyphs, which needs a person or a policy to allow it", e.Removes, e.InForce)
+}
+
+// Hint explains how to allow the removals.
+func (e *ManyRemovesError) Hint() string {
+	return fmt.Sprintf("if you want that, set policy { max_removes = %d }, run it at a terminal, or use golem destroy", e.Removes)
+}
+
+// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs: by default, more than half
+// of them and more than twenty. A destroy, a rollback and an explicitly empty scroll are exempt. A scroll whose
+// for_each happens to yield nothing is not.
+func (e *engine) checkMaxRemoves() error {
+	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
+	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll
+	if !e.Unattended || isDeliberate {
+		return nil
+	}
+	s := e.plan.Summary()
+	managed := s.Remove + s.Replace + s.Repair + s.Unchanged + e.plan.LeftOut.StaysInForce()
+	limit := max(20, managed/2)
+	if policy, ok := e.Scroll.Policies[""]; ok && policy.MaxRemoves >= 0 {
+		limit = policy.MaxRemoves
+	}
+	if s.Remove > limit {
+		return &ManyRemovesError{s.Remove, managed}
+	}
+	return nil
+}

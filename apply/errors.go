@@ -1,0 +1,276 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+	"golem/state"
+)
+
+// A stepError attaches the key of the failed glyph to an error.
+type stepError struct {
+	key scrolls.Key
+	err error
+}
+
+func (e *stepError) Error() string { return e.err.Error() }
+
+func (e *stepError) Unwrap() error { return e.err }
+
+// batchError attaches the key of the batch's failed turn to err.
+func batchError(turns []*port.Turn, err error) error {
+	return &stepError{keyOfTurn(turns[port.TurnAt(err)]), err}
+}
+
+func failedKey(err error) scrolls.Key {
+	if failed, ok := errors.AsType[*stepError](err); ok {
+		return failed.key
+	}
+	return ""
+}
+
+// failedKeyInTurn returns the glyph of the turn that the error names, or else the turn's first glyph.
+func failedKeyInTurn(t *port.Turn, failure error) scrolls.Key {
+	var about interface{ About() []scrolls.Key }
+	if errors.As(failure, &about) && t.Step != nil {
+		for _, part := range t.Step.Glyphs {
+			if slices.Contains(about.About(), part.Key) {
+				return part.Key
+			}
+		}
+	}
+	return keyOfTurn(t)
+}
+
+// Interrupted reports whether err means that a signal stopped the run.
+func Interrupted(err error) bool { return errors.Is(err, context.Canceled) }
+
+// WasInterrupted is the cause of a leaf that did not fail, but was stopped by a signal.
+const WasInterrupted = "the run was interrupted"
+
+// ErrNotKept ends a leaf because the user reviewed the changes of its live command and rejected them.
+var ErrNotKept = errors.New("not kept, so golem undoes it")
+
+// errorMessage returns an error's text for users.
+func errorMessage(err error) string {
+	if Interrupted(err) {
+		return WasInterrupted
+	}
+	return err.Error()
+}
+
+// diagnose splits an error into a short cause and its diagnostics, like program output and logs.
+func diagnose(err error) (string, []host.Diagnostic) {
+	found := []host.Diagnostic{}
+	if Interrupted(err) {
+		return WasInterrupted, found
+	}
+	if errors.Is(err, ErrNotKept) {
+		return ErrNotKept.Error(), found
+	}
+	cause, more := host.Diagnose(err)
+	return cause, append(found, more...)
+}
+
+func firstLineOf(err error) string {
+	cause, _ := diagnose(err)
+	first, _, _ := strings.Cut(cause, "\n")
+	return first
+}
+
+// findLogCause returns the index of the log among the diagnostics, and the log line that explains the failure. Without
+// a log it returns -1 and "".
+func findLogCause(all []host.Diagnostic) (log int, why string) {
+	log = slices.IndexFunc(all, func(d host.Diagnostic) bool { return d.Kind == "log" })
+	if log >= 0 {
+		why = host.CauseLine(all[log].Lines)
+	}
+	return log, why
+}
+
+// logCause returns the log line that explains an error, prefixed with its unit or container, or "".
+func logCause(err error) string {
+	_, all := diagnose(err)
+	if log, why := findLogCause(all); why != "" {
+		return all[log].Of + ": " + why
+	}
+	return ""
+}
+
+// uniqueLines removes repeated lines, and keeps the order.
+func uniqueLines(lines []string) []string {
+	var kept []string
+	for _, line := range lines {
+		if !slices.Contains(kept, line) {
+			kept = append(kept, line)
+		}
+	}
+	return kept
+}
+
+// A retriesError holds the errors of the first and the last attempt. Users need the first, because retrying may have
+// caused the last, as with a half-finished migration. Unwrap returns the last.
+type retriesError struct{ first, last error }
+
+const lastAttemptPrefix = "at the last attempt: "
+
+func (e *retriesError) Unwrap() error { return e.last }
+
+func (e *retriesError) Error() string {
+	if e.lastIfDifferent() == "" {
+		return e.first.Error()
+	}
+	return e.first.Error() + "\n" + lastAttemptPrefix + e.last.Error()
+}
+
+// Diagnose returns the diagnostics of the first attempt. The cause also has the last error, if that differs.
+func (e *retriesError) Diagnose() (cause string, found []host.Diagnostic) {
+	cause, found = host.Diagnose(e.first)
+	last := e.lastIfDifferent()
+	if last == "" {
+		return cause, found
+	}
+	if log, _ := findLogCause(found); log < 0 { // the report prints the log's line first anyway
+		cause = appendLineOnce(cause, host.CauseLine(programOutput(found)))
+	}
+	return cause + "\n" + lastAttemptPrefix + last, found
+}
+
+// numberPattern matches the timestamps, process ids and addresses in which two outputs of the same error differ.
+var numberPattern = pattern.Of(`[[:xdigit:]]*\d[[:xdigit:]]*`)
+
+// lastIfDifferent returns the last error as one line, or "" if it adds nothing to the first.
+func (e *retriesError) lastIfDifferent() string {
+	firstCause, first := host.Diagnose(e.first)
+	lastCause, last := host.Diagnose(e.last)
+	plain := func(line string) string { return numberPattern().ReplaceAllString(line, "0") }
+	fresh := slices.DeleteFunc(programOutput(last), func(line string) bool {
+		return slices.ContainsFunc(programOutput(first), func(old string) bool { return plain(old) == plain(line) })
+	})
+	line := host.CauseLine(fresh)
+	sameCause := firstCause == lastCause || (len(last) > 0 && plain(firstCause) == plain(lastCause))
+	if line == "" && sameCause {
+		return ""
+	}
+	return appendLineOnce(lastCause, line)
+}
+
+// programOutput returns the lines that a failed program printed. A log also covers earlier starts, so from a log it
+// returns only the line that explains the failure.
+func programOutput(found []host.Diagnostic) (lines []string) {
+	if log, why := findLogCause(found); log >= 0 {
+		return []string{why}
+	}
+	for _, d := range found {
+		if d.Kind == "stderr" {
+			lines = append(lines, d.Lines...)
+		}
+	}
+	return lines
+}
+
+// appendLineOnce appends a line of a program's output to cause, unless cause already contains it.
+func appendLineOnce(cause, line string) string {
+	if strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(line, "E: "), ".")) {
+		return cause
+	}
+	return cause + ": " + line
+}
+
+// An undoError means that a step could not be undone.
+type undoError struct {
+	step *state.Step
+	err  error
+}
+
+func (e *undoError) Error() string  { return e.prefix() + e.err.Error() }
+func (e *undoError) prefix() string { return "undo " + stepName(e.step) + ": " }
+func (e *undoError) Unwrap() error  { return e.err }
+
+// Hint explains that the next run retries the undo, and how to give it up.
+func (e *undoError) Hint() string {
+	if hint := port.HintOf(e.err); hint != "" {
+		return hint
+	}
+	return fmt.Sprintf("the next run tries again; to leave %[2]s as it is, run: golem state forget %[1]s", keyOfStep(e.step), stepName(e.step))
+}
+
+// stepName returns the key of a step's glyph, or its resource if several glyphs can share that.
+func stepName(s *state.Step) string {
+	if reconcilers.Shared(s.Sort) {
+		return s.Resource
+	}
+	return string(keyOfStep(s))
+}
+
+// An attemptUndoError means that a failed attempt could not be undone, so the step is not retried.
+type attemptUndoError struct {
+	step    *state.Step
+	err     error // why the undo failed
+	failure error // why the attempt failed
+}
+
+// Error has only one line of a unit's log, since the report shows the log of the attempt.
+func (e *attemptUndoError) Error() string {
+	cause, found := diagnose(e.err)
+	if log, why := findLogCause(found); log >= 0 {
+		return e.prefix() + appendLineOnce(cause, why)
+	}
+	return e.prefix() + e.err.Error()
+}
+
+func (e *attemptUndoError) prefix() string {
+	return "undo " + stepName(e.step) + " before trying again: "
+}
+func (e *attemptUndoError) Unwrap() error { return e.err }
+
+// joinUndoFailures merges a leaf's undo failures that have the same error. One problem often blocks the undo of several
+// steps, and should be printed once.
+func joinUndoFailures(failures []Failure) (joined []Failure) {
+	stopped := map[string][]*undoError{} // by error message
+	for _, f := range failures {
+		if undo := f.undo; undo != nil {
+			stopped[undo.err.Error()] = append(stopped[undo.err.Error()], undo)
+		}
+	}
+	for _, f := range failures {
+		if attempt, ok := errors.AsType[*attemptUndoError](f.err); ok && stopped[attempt.err.Error()] != nil {
+			f.Cause = f.attemptCause
+		}
+		if undo := f.undo; undo != nil {
+			all := stopped[undo.err.Error()]
+			if undo != all[0] {
+				continue
+			}
+			f = f.mergeUndoErrors(all)
+		}
+		joined = append(joined, f)
+	}
+	return joined
+}
+
+// mergeUndoErrors rewrites f, the failure of all[0], so that it names all steps whose undo failed with the same error.
+func (f Failure) mergeUndoErrors(all []*undoError) Failure {
+	var names []string
+	for _, undo := range all {
+		if name := stepName(undo.step); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 1 {
+		return f
+	}
+	f.Key, f.Cause = "", "undo "+port.AndList(names)+": "+strings.TrimPrefix(f.Cause, all[0].prefix())
+	if port.HintOf(all[0].err) == "" {
+		f.Hint = "the next run tries again; to leave them as they are, run for each key: golem state forget KEY"
+	}
+	return f
+}
