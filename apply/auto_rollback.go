@@ -192,7 +192,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 	if err != nil {
 		return nil, err
 	}
-	if err := u.joinFailures(); err != nil && u.cause.keepsRunPending() {
+	if err := u.failed.join(); err != nil && u.cause.keepsRunPending() {
 		return nil, errors.Join(err, rc.writer.commit(noExtraWrite))
 	}
 	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isComplete(), undo: *u, failedTriggers: failed, backups: rc.backups}

@@ -254,7 +254,7 @@ func keyOfStep(s *state.Step) scrolls.Key {
 }
 
 func turnHasKey(t *port.Turn, key scrolls.Key) bool {
-	return keyOfTurn(t) == key || t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == key })
+	return keyOfTurn(t) == key || (t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == key }))
 }
 
 // replanBatch computes a batch's turns again from the current host. It fails if the host has changed since the plan, so

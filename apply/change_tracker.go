@@ -54,9 +54,10 @@ func (s *changeTracker) isAsPlanned() bool { return !s.hasDeviated }
 // current host. It must see either the state that the plan predicted, or, after a failed leaf, the state that the plan
 // observed.
 func (s *changeTracker) changedExternally(p *plan.Plan, planned, now *port.Turn) bool {
-	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || now.SawBeyond && len(s.changed) > 0
+	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || (now.SawBeyond && len(s.changed) > 0)
 	inTree := func(dir string) bool { return host.Beneath(planned.Resource, dir) }
-	if mayDiffer || slices.ContainsFunc(s.movedTrees, inTree) || planned.Seen != nil && !now.Moved(planned) {
+	mayDiffer = mayDiffer || slices.ContainsFunc(s.movedTrees, inTree)
+	if mayDiffer || (planned.Seen != nil && !now.Moved(planned)) {
 		return false
 	}
 	return now.Moved(s.firstTurn(p, planned))

@@ -117,10 +117,7 @@ func (x *executor) recordUnitStart() {
 
 // awaitUnitsIfUsed calls awaitUnits if the glyph with this key may use running services.
 func (x *executor) awaitUnitsIfUsed(ctx context.Context, leaf string, key scrolls.Key) error {
-	if x.world.Started.Empty() {
-		return nil
-	}
-	if kind := reconcilers.KindOf(key.Kind()); kind == nil || !kind.UsesServices {
+	if kind := reconcilers.KindOf(key.Kind()); x.world.Started.Empty() || kind == nil || !kind.UsesServices {
 		return nil
 	}
 	return x.awaitUnits(ctx, leaf)

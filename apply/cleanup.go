@@ -59,7 +59,7 @@ type neededPaths struct {
 // isNeeded reports whether anything must exist at or below path after the run. While leaves are running, the plan
 // decides. Afterwards the managed paths decide, because a failed leaf does not need the paths that it never created.
 func (n *neededPaths) isNeeded(path string) bool {
-	if n.managed == nil && n.plan.Needed(path) || plan.Covers(n.managed, path) {
+	if (n.managed == nil && n.plan.Needed(path)) || plan.Covers(n.managed, path) {
 		return true
 	}
 	return slices.ContainsFunc(n.remaining, func(name string) bool { return name == path || strings.HasPrefix(name, path+"/") })

@@ -76,11 +76,10 @@ func (e *engine) finishEmptyPlan() error {
 			return err
 		}
 	}
+	e.reportExcluded()
 	if e.allBlocked {
-		e.reportExcluded()
 		e.report.Outcome = outcomePartial
 	} else if len(e.excluded) > 0 {
-		e.reportExcluded()
 		e.report.Outcome = e.report.outcome()
 	}
 	return nil

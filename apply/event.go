@@ -174,7 +174,8 @@ func (p *progress) sendHeartbeat() {
 	p.mu.Lock()
 	var long Activity
 	for _, d := range slices.Backward(p.activities) {
-		if long = *d; time.Since(d.Since) >= firstHeartbeatDelay/2 {
+		long = *d
+		if time.Since(d.Since) >= firstHeartbeatDelay/2 {
 			break
 		}
 	}

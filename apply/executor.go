@@ -156,5 +156,11 @@ func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, fail
 // removals, because a failed need must cancel them.
 func mustRun(p *plan.Plan, leaf *plan.Leaf) bool {
 	return hasTriggersOrChecks(p, leaf.Path) || sharesChangingKey(p, leaf) ||
-		slices.ContainsFunc(leaf.Turns, func(t *port.Turn) bool { return t.Step != nil || t.Postpone && len(leaf.Needs) > 0 })
+		slices.ContainsFunc(leaf.Turns, func(t *port.Turn) bool { return t.Step != nil || (t.Postpone && len(leaf.Needs) > 0) })
+}
+
+// hasTriggersOrChecks reports whether a leaf has checks, or triggers that fire before it ends.
+func hasTriggersOrChecks(p *plan.Plan, leaf string) bool {
+	return slices.ContainsFunc(p.Due, func(d plan.Due) bool { return d.Leaf == leaf && !d.Late }) ||
+		slices.ContainsFunc(p.Checks, func(c plan.Check) bool { return c.Leaf == leaf })
 }

@@ -119,7 +119,8 @@ func byProductRemovals(snap *state.Snapshot, name scrolls.Key) []state.LedgerCha
 // namesResource reports whether name refers to a resource, as "resource" or as "kind:resource".
 func namesResource(sort, resource string, name scrolls.Key) bool {
 	kind, rest, _ := strings.Cut(string(name), ":")
-	return string(name) == resource || rest == resource && reconcilers.KindOf(kind) != nil && reconcilers.KindOf(kind).Sort == sort
+	isOfSort := reconcilers.KindOf(kind) != nil && reconcilers.KindOf(kind).Sort == sort
+	return string(name) == resource || (rest == resource && isOfSort)
 }
 
 // newestLineage returns the lineage that was applied last. By-products belong to no lineage, so forgetting one is

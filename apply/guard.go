@@ -216,7 +216,7 @@ func (g *healthGuard) checkAfterRun(ctx context.Context) {
 	}
 }
 
-// A worseError fails a leaf for the checks that it broke.
+// A brokenChecksError fails a leaf for the checks that it broke.
 type brokenChecksError struct {
 	broken []checks.Failure
 	hint   string

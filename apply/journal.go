@@ -31,18 +31,23 @@ func (w *journalWriter) enqueue(write func(*state.Tx) error) { w.queue = append(
 // commitWithoutSync runs the queued writes and fn in one transaction. It must not be used to record a change to the
 // host as finished.
 func (w *journalWriter) commitWithoutSync(fn func(*state.Tx) error) error {
-	err := w.journal.Do(func(tx *state.Tx) error {
-		for _, write := range append(slices.Clip(w.queue), fn) {
+	err := w.journal.Do(inSequence(append(slices.Clip(w.queue), fn)))
+	if err == nil {
+		w.queue = nil
+	}
+	return err
+}
+
+// inSequence combines writes into one, which stops at the first error.
+func inSequence(writes []func(*state.Tx) error) func(*state.Tx) error {
+	return func(tx *state.Tx) error {
+		for _, write := range writes {
 			if err := write(tx); err != nil {
 				return err
 			}
 		}
 		return nil
-	})
-	if err == nil {
-		w.queue = nil
 	}
-	return err
 }
 
 // enqueueFirst puts a write at the front of the queue.
@@ -186,12 +191,8 @@ func (e *engine) journalMovedDirs() error {
 	if len(e.plan.MovedDirs) == 0 {
 		return nil
 	}
-	return e.Journal.Do(func(tx *state.Tx) error {
-		for _, dir := range e.plan.MovedDirs {
-			if err := tx.Follow(dir); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	for _, dir := range e.plan.MovedDirs {
+		e.writer.enqueue(func(tx *state.Tx) error { return tx.Follow(dir) })
+	}
+	return e.writer.commitWithoutSync(noExtraWrite)
 }

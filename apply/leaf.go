@@ -13,12 +13,6 @@ import (
 	"golem/state"
 )
 
-// hasTriggersOrChecks reports whether a leaf has checks, or triggers that fire before it ends.
-func hasTriggersOrChecks(p *plan.Plan, leaf string) bool {
-	return slices.ContainsFunc(p.Due, func(d plan.Due) bool { return d.Leaf == leaf && !d.Late }) ||
-		slices.ContainsFunc(p.Checks, func(c plan.Check) bool { return c.Leaf == leaf })
-}
-
 // A leafProgress holds the work of a leaf's earlier parts. The plan may split a leaf, so that other leaves run in
 // between. It still fails as a whole: if a later part fails, these steps are undone too.
 type leafProgress struct {

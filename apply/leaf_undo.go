@@ -89,7 +89,6 @@ func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 // keepFailedLeaf ends a failed leaf without undoing its earlier batches. It undoes the failed batch, and then applies
 // again the turns that preceded the failed one. Due triggers and checks are left for the next run.
 func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
-	r := x.report.leaf(leaf.Path)
 	x.events.leafFailed(x.report, leaf.Path, failure)
 	x.report.markFailedGlyph(leaf.Path, failure)
 	undone, err := x.undoPartOfLeaf(ctx, leaf.Path, failed, 0, failure)
@@ -112,7 +111,7 @@ func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	if err != nil {
 		return errors.Join(failure, err)
 	}
-	r.Outcome = Kept
+	x.report.leaf(leaf.Path).Outcome = Kept
 	applied := resourcesOf(done)
 	x.paths.keep(slices.DeleteFunc(slices.Clone(leaf.Turns), func(t *port.Turn) bool { return applied[host.RecordKey(t.Sort, t.Resource)] }))
 	if x.record.hasBegun {

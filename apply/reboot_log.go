@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/plan"
@@ -143,7 +144,7 @@ func ReadRebootProgress(j metaReader) (*RebootProgress, error) {
 
 // IsOver reports whether the reboot has its result.
 func (r *Reboot) IsOver() bool {
-	return r.Outcome == RebootPassed || r.Outcome == RebootDropped || r.Outcome == RolledBack || r.Outcome == Failed
+	return slices.Contains([]state.Outcome{RebootPassed, RebootDropped, RolledBack, Failed}, r.Outcome)
 }
 
 // Result describes the reboot's outcome or progress for users. Causes lists the failures.

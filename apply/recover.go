@@ -166,7 +166,7 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 func (rc *recoverer) retryFailedUndos(ctx context.Context, snap *state.Snapshot, r *Recovered) (*Recovered, error) {
 	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
 		steps := slices.DeleteFunc(slices.Clone(snap.Owed), func(s *state.Step) bool {
-			return s.Lineage != lineage || snap.Dead != nil && s.Run == snap.Dead.Run.ID // the crashed run's steps were just tried
+			return s.Lineage != lineage || (snap.Dead != nil && s.Run == snap.Dead.Run.ID) // the crashed run's steps were just tried
 		})
 		if len(steps) == 0 {
 			continue
@@ -270,7 +270,7 @@ func (r *Recovered) Sentence() string {
 	return strings.TrimSpace(text)
 }
 
-// undoFailures holds the steps of earlier runs that still could not be undone, with their errors.
+// undoFailures holds the steps that could not be undone, with their errors.
 type undoFailures map[*state.Step]error
 
 // steps returns the steps, oldest first.
@@ -294,7 +294,7 @@ const unknownOutcomeReason = "it was under way when the copy was made; nobody kn
 // unknown.
 func Restored(j *state.Journal) ([]string, error) {
 	snap, err := j.Snapshot()
-	if err != nil || snap.Dead == nil && snap.Pending == nil {
+	if err != nil || (snap.Dead == nil && snap.Pending == nil) {
 		return nil, err
 	}
 	var unknown []string

@@ -29,7 +29,8 @@ func (*unapprovedError) Hint() string { return "run golem again, and read the ne
 // checkApproved refuses a turn that removes or stops something that its planned version keeps.
 func checkApproved(t *port.Turn) error {
 	planned := t.Planned
-	if planned == nil || planned == t || planned.Deferred != nil || !t.Acts {
+	wasReplanned := planned != nil && planned != t
+	if !wasReplanned || planned.Deferred != nil || !t.Acts {
 		return nil
 	}
 	for _, c := range t.Changes {
@@ -38,7 +39,7 @@ func checkApproved(t *port.Turn) error {
 			continue
 		}
 		at := slices.IndexFunc(planned.Changes, func(was port.Change) bool { return was.Key == c.Key })
-		if at < 0 || destructiveVerb(planned.Changes[at]) == "" && keepsResource(planned, planned.Changes[at]) {
+		if at < 0 || (destructiveVerb(planned.Changes[at]) == "" && keepsResource(planned, planned.Changes[at])) {
 			return &stepError{c.Key, &unapprovedError{c.Key, verb}}
 		}
 	}

@@ -242,15 +242,16 @@ func (r *Report) addFailure(leaf string, err error) {
 	if r.secrets != nil {
 		f.redact(r.secrets)
 	}
-	if leaf == plan.WaveLeaf && f.Hint == "" && f.Key != "" && !Interrupted(err) {
+	switch g := r.glyph(leaf, scrolls.Key(f.Key)); {
+	case f.Hint != "" || Interrupted(err):
+	case leaf == plan.WaveLeaf && f.Key != "":
 		f.Hint = fmt.Sprintf("the next run of %s tries again; to leave it as it is, run: golem state forget %s", r.Name, f.Key)
+	case g != nil && g.Op == state.Remove:
+		f.Hint = fmt.Sprintf("fix that and run golem again; or leave it as it is with: golem state forget %s", f.Key)
 	}
 	l := r.leaf(leaf)
 	if needs, ok := errors.AsType[*plan.NeedsError](err); ok {
 		l.UnmetNeeds = needs.Leaves
-	}
-	if g := r.glyph(leaf, scrolls.Key(f.Key)); g != nil && g.Op == state.Remove && f.Hint == "" && !Interrupted(err) {
-		f.Hint = fmt.Sprintf("fix that and run golem again; or leave it as it is with: golem state forget %s", f.Key)
 	}
 	l.Failures = append(l.Failures, f)
 }
@@ -310,7 +311,7 @@ func (r *Report) outcome() state.Outcome {
 	for _, l := range r.Leaves {
 		failed = failed || l.Outcome != Settled
 		// The cleanup is not a leaf of the scroll.
-		isApplied = isApplied || l.Outcome == Kept || l.Outcome == Settled && l.Leaf != plan.WaveLeaf
+		isApplied = isApplied || l.Outcome == Kept || (l.Outcome == Settled && l.Leaf != plan.WaveLeaf)
 	}
 	switch {
 	case !failed:
@@ -348,7 +349,10 @@ func (r *Report) Partial() bool { return r.Outcome != Settled && !r.lacksOnlySou
 
 // Closed takes the error from closing the journal, and wraps it in a TouchedError if the run has changed the host.
 func (r *Report) Closed(err error) error {
-	if err != nil && (r.Recovered != nil || r.Plan != nil && !r.Plan.Empty() && r.Ran()) {
+	if err == nil {
+		return nil
+	}
+	if wasExecuted := r.Plan != nil && !r.Plan.Empty() && r.Ran(); wasExecuted || r.Recovered != nil {
 		return &TouchedError{err}
 	}
 	return err

@@ -85,8 +85,7 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 		data, err = scrolls.Decoded(data) // also accept the encodings that PowerShell writes
 	}
 	if err != nil {
-		run.Failures = append(run.Failures, HostFailure{Cause: err.Error()})
-		return run
+		return MissingHostRun(file, err)
 	}
 	var last jsonMessage
 	var otherLines []string
@@ -98,7 +97,8 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 			continue
 		}
 		line, rest, _ := bytes.Cut(data, []byte("\n"))
-		if data = rest; line[0] != '{' && len(otherLines) < 20 {
+		data = rest
+		if line[0] != '{' && len(otherLines) < 20 {
 			otherLines = append(otherLines, strings.TrimSpace(string(line)))
 		}
 	}

@@ -249,7 +249,7 @@ func (l *LeafReport) writeKeys(out *plan.Printer, b *strings.Builder, outcome st
 func About(key, text string) string {
 	_, what, _ := strings.Cut(key, ":")
 	switch {
-	case key == "" || text != "" && scrolls.Word(text, what) >= 0:
+	case key == "" || (text != "" && scrolls.Word(text, what) >= 0):
 		return text
 	case text == "":
 		return key
@@ -273,7 +273,7 @@ func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 		lines := slices.DeleteFunc(uniqueLines(d.Lines), func(line string) bool { // skip lines that were already printed
 			return strings.Contains(why, strings.TrimSpace(line)) || strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(line), "E: "), "."))
 		})
-		if log >= 0 && i != log || len(lines) == 0 {
+		if (log >= 0 && i != log) || len(lines) == 0 {
 			continue // a unit's log is more useful than systemctl's output
 		}
 		heading := d.Of + " said:"

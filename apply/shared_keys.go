@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"maps"
 	"slices"
 
 	"golem/plan"
@@ -100,17 +101,10 @@ func (x *executor) substituteTurn(planned *port.Turn, s *plan.Share) *port.Turn 
 	}
 	t := &port.Turn{Request: planned.Request, Acts: planned.Acts, Leaves: planned.Leaves, Deferred: planned.Deferred}
 	isKey := func(g *scrolls.Glyph) bool { return g.Key == s.Key }
-	t.Set, t.Drop = slices.DeleteFunc(slices.Clone(t.Set), isKey), nil
+	t.Set, t.Drop = slices.DeleteFunc(slices.Clone(t.Set), isKey), maps.Clone(planned.Drop)
+	delete(t.Drop, s.Key)
 	if plan.IsIdle(planned) {
 		t.Set = nil
-	}
-	for key, g := range planned.Drop {
-		if key != s.Key {
-			if t.Drop == nil {
-				t.Drop = map[scrolls.Key]*scrolls.Glyph{}
-			}
-			t.Drop[key] = g
-		}
 	}
 	if s.Declares() || !plan.SameContent(current, next) {
 		t.Set, t.Leave = append(t.Set, next), false
@@ -161,14 +155,7 @@ func (x *executor) updateShares(leaf string, outcome state.Outcome) func(*state.
 			x.shared.versions[s.Key] = append(x.shared.versions[s.Key], keyVersion{glyph: after})
 		}
 	}
-	return func(tx *state.Tx) error {
-		for _, write := range writes {
-			if err := write(tx); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	return inSequence(writes)
 }
 
 // updateShare returns the write for one shared key. If the run may be rolled back, the write is a step, because only

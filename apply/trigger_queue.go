@@ -84,8 +84,6 @@ func newTriggerQueue(p *plan.Plan, due *dueSet) *triggerQueue {
 	return q
 }
 
-func (q *triggerQueue) isEmpty() bool { return len(q.due) == 0 }
-
 // markFired records that a trigger has fired for all steps that requested it so far.
 func (q *triggerQueue) markFired(t plan.Trigger) {
 	id := dueIDOf(t)

@@ -16,7 +16,7 @@ import (
 // runTriggersAndChecks fires a leaf's due triggers, and then runs its due checks. It appends the steps of triggers to
 // done.
 func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *[]*state.Step) error {
-	if x.record.hasBegun || !x.triggers.isEmpty() {
+	if x.record.hasBegun || len(x.triggers.due) > 0 {
 		if err := x.flushReconcilers(ctx, leaf); err != nil {
 			return err
 		}
@@ -58,7 +58,8 @@ func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*st
 	}
 	for _, t := range fire {
 		steps, err := x.fireIfDue(ctx, t)
-		if *done = append(*done, steps...); err != nil {
+		*done = append(*done, steps...)
+		if err != nil {
 			return err
 		}
 	}
@@ -72,7 +73,7 @@ func (x *executor) flushReconcilers(ctx context.Context, leaf string) error {
 
 // fireIfDue fires a trigger if it is due. A trigger that is chained to a command is due only if that command ran.
 func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
-	if !x.triggers.isDue(dueIDOf(t)) {
+	if ctx.Err() != nil || !x.triggers.isDue(dueIDOf(t)) {
 		return nil, ctx.Err()
 	}
 	return x.fire(ctx, t)
@@ -81,9 +82,6 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 // fire fires one trigger. A port.TriggerStepper fires it as a step, which is returned for the caller to journal as
 // done.
 func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
 	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
 		return nil, err
 	}
@@ -111,7 +109,8 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 	if ran && !x.isRefiring { // an undone change triggers no other leaf
 		x.triggers.queueFollowers(t)
 	}
-	if x.recordUnitStart(); x.world.Started.Has(t.Glyph.Key) {
+	x.recordUnitStart()
+	if x.world.Started.Has(t.Glyph.Key) {
 		x.watch.triggers = append(x.watch.triggers, t)
 	} else {
 		x.triggers.markFired(t)

@@ -26,7 +26,7 @@ type undo struct {
 	hasRebooted bool
 
 	// A step is in at most one of these maps. Any other step is undone exactly.
-	failed       map[*state.Step]error // the undo failed, and is tried again later
+	failed       undoFailures          // the undo failed, and is tried again later
 	irreversible map[*state.Step]error // the step stays applied permanently
 	leftovers    map[*state.Step]error // the step is undone, except for something that has no undo
 }
@@ -150,15 +150,6 @@ func (u *undo) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 	} else if stays := u.describeLeftover(s); stays != "" {
 		leaf.Failures = append(leaf.Failures, stays)
 	}
-}
-
-// joinFailures joins the errors of the steps whose undo failed, oldest first; nil if there are none.
-func (u *undo) joinFailures() error {
-	var all []error
-	for _, s := range u.steps {
-		all = append(all, u.failed[s])
-	}
-	return errors.Join(all...)
 }
 
 // journalResult journals each step as undone, as irreversible, or as awaiting another undo.
