@@ -122,7 +122,7 @@ func explain(_ context.Context, env *command.Env) error {
 		return err
 	}
 	if text == "" {
-		known := slices.Concat(command.KindNames(), slices.Collect(maps.Keys(help.LanguageWords())), help.Topics(), scrolls.FunctionNames())
+		known := slices.Concat(command.KindNames(), slices.Collect(maps.Keys(help.KeywordHeadings())), help.Topics(), scrolls.FunctionNames())
 		return port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), command.DidYouMean(name, known, "golem explain lists the kinds there are"))
 	}
 	if width := ui.TerminalWidth(env.UI.Stdout); width > 0 {

@@ -28,7 +28,7 @@ func serveCommand() *command.Spec {
 			if err != nil {
 				return fmt.Errorf("find golem itself: %w", err)
 			}
-			if !fleet.IsStored(program) { // Serve deletes files in the program's directory
+			if !fleet.IsUploadedBinary(program) { // Serve deletes files in the program's directory
 				return env.Usagef("only golem --on starts this")
 			}
 			return fleet.Serve(ctx, env.UI.Stdin, env.UI.Stdout, version, filepath.Dir(program), server{env.UI.Stderr})
@@ -39,13 +39,13 @@ func serveCommand() *command.Spec {
 // A server runs command lines for fleet.Serve.
 type server struct{ stderr *os.File }
 
-// Look implements fleet.Golem. It opens the host and journal that args name, and calls do instead of the command.
+// Look implements fleet.CommandRunner. It opens the host and journal that args name, and calls do instead of the command.
 func (s server) Look(ctx context.Context, args []string, do func(fleet.Local) error) *fleet.Outcome {
 	a := &app{ui: &ui.UI{Stdout: s.stderr, Stderr: s.stderr}}
 	a.runOverride = func(ctx context.Context, env *command.Env) error {
 		loader := load.New(env)
 		err := do(fleet.Local{
-			Facts: func() map[string]any { return facts.Of(env.Host) }, Policy: env.SettingsPath(),
+			Facts: func() map[string]any { return facts.Of(env.Host) }, PolicyPath: env.SettingsPath(),
 			ReadData: loader.DataReader(ctx), Journal: env.WithReader,
 		})
 		return cmp.Or(err, loader.SecretKeyErr())
@@ -56,7 +56,7 @@ func (s server) Look(ctx context.Context, args []string, do func(fleet.Local) er
 	return nil
 }
 
-// Run implements fleet.Golem.
+// Run implements fleet.CommandRunner.
 func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
 	a := &app{ui: &ui.UI{Stdin: job.Stdin, Stdout: job.Stdout, Stderr: job.Stderr, Job: job}}
 	err := a.runNested(ctx, args)
@@ -66,7 +66,7 @@ func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
 		return
 	}
 	if err != nil {
-		o.Code, o.Held = int(command.ExitCodeOf(err)), job.Hold && (errors.Is(err, fleet.ErrHeld) || errors.Is(err, ui.ErrNoTerminal))
+		o.Code, o.Held = int(command.ExitCodeOf(err)), job.Hold && (errors.Is(err, fleet.ErrAwaitingApproval) || errors.Is(err, ui.ErrNoTerminal))
 	}
 	if err != nil && !o.Held && o.Code != int(command.ExitInterrupted) {
 		o.Faults = a.encodeError(err)

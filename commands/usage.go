@@ -107,7 +107,7 @@ func unknownCommandError(c *cli.Command, name string) error {
 // checkCommandExists returns an error if an unknown command precedes the first unknown flag. The cli library would
 // report the flag, because it parses flags first.
 func checkCommandExists(root *cli.Command, args []string) error {
-	if at, word := help.FirstUnknown(root, args); at != nil {
+	if at, word := help.FindUnknownCommand(root, args); at != nil {
 		return unknownCommandError(at, word)
 	}
 	return nil

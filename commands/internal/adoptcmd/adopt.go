@@ -107,7 +107,7 @@ func (opts *options) runRemote(ctx context.Context, env *command.Env) error {
 	if err := cmp.Or(err, opts.checkOutDir(env)); err != nil {
 		return err
 	}
-	return remote.ExitError(f.Fetch(ctx, func(text string) error {
+	return remote.ExitError(f.CaptureOutput(ctx, func(text string) error {
 		var result scanResult
 		if err := json.Unmarshal([]byte(text), &result); err != nil {
 			return fmt.Errorf("read the host's scan: %w", err)

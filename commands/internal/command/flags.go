@@ -164,7 +164,7 @@ func (env *Env) RemoteCommand() fleet.Command {
 		}
 		to := &c.Flags
 		if name == "state" || name == "root" || name == "lock-timeout" {
-			to = &c.Where
+			to = &c.JournalFlags
 		}
 		values, repeated := env.parsed.Value(name).([]string)
 		if !repeated {

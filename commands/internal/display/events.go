@@ -17,8 +17,8 @@ import (
 // shows only how the run ended.
 type Run struct {
 	Options
-	Asked  bool // the user was prompted, which already printed a blank line
-	Yields bool // the command of golem try uses the terminal until the plan is shown
+	WasPrompted    bool // the user was prompted, which already printed a blank line
+	SharesTerminal bool // the command of golem try uses the terminal until the plan is shown
 
 	lastSeq          int
 	terminalReleased bool // that command keeps the terminal after the plan, too
@@ -37,13 +37,13 @@ type Run struct {
 
 // Options configures where and how a run is shown.
 type Options struct {
-	Out     *os.File
-	Printer func() *plan.Printer // returns a printer for Out
-	Warn    func(text string)    // writes a sentence to stderr
-	Log     func(line string)    // if set, receives the log lines instead of Out
-	Relay   func(apply.Doing)    // if set, receives each activity
-	Quiet   bool
-	JSON    bool
+	Out        *os.File
+	Printer    func() *plan.Printer // returns a printer for Out
+	Warn       func(text string)    // writes a sentence to stderr
+	Log        func(line string)    // if set, receives the log lines instead of Out
+	OnActivity func(apply.Doing)    // if set, receives each activity
+	Quiet      bool
+	JSON       bool
 }
 
 // New returns the display of one run.
@@ -55,9 +55,9 @@ func New(o Options) *Run {
 	return w
 }
 
-// Yield hands the terminal to the command of golem try --live for the rest of the run. It turns off the live view and
+// ReleaseTerminal hands the terminal to the command of golem try --live for the rest of the run. It turns off the live view and
 // the "alive" messages.
-func (w *Run) Yield() {
+func (w *Run) ReleaseTerminal() {
 	w.Close()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -77,8 +77,8 @@ func (w *Run) writeJSONLine(v any) error {
 	return enc.Encode(v)
 }
 
-// Event shows one event. Write errors are ignored, because they must not stop a run.
-func (w *Run) Event(ev apply.Event) {
+// ShowEvent shows one event. Write errors are ignored, because they must not stop a run.
+func (w *Run) ShowEvent(ev apply.Event) {
 	w.mu.Lock()
 	w.isApplying = w.isApplying || ev.Type == "leaf_started"
 	w.mu.Unlock()
@@ -90,7 +90,7 @@ func (w *Run) Event(ev apply.Event) {
 		w.Close()
 		_ = Sentence(ev.Message)(w.Printer())
 		_ = w.Printer().Printf("\n")
-	case w.Quiet, ev.Type == "alive" && w.Yields && (!w.planShown || w.terminalReleased):
+	case w.Quiet, ev.Type == "alive" && w.SharesTerminal && (!w.planShown || w.terminalReleased):
 	case w.live != nil:
 		_ = w.writeSeparator()
 		w.live.handleEvent(ev)
@@ -99,10 +99,10 @@ func (w *Run) Event(ev apply.Event) {
 	}
 }
 
-// Alive is like Event, but shows only the "alive" events, which report that a long step is still running.
-func (w *Run) Alive(ev apply.Event) {
+// ShowHeartbeat is like ShowEvent, but shows only the "alive" events, which report that a long step is still running.
+func (w *Run) ShowHeartbeat(ev apply.Event) {
 	if ev.Type == "alive" {
-		w.Event(ev)
+		w.ShowEvent(ev)
 	}
 }
 
@@ -136,29 +136,29 @@ func (w *Run) logEvent(ev apply.Event) {
 
 // writeSeparator writes a blank line after the plan, once.
 func (w *Run) writeSeparator() error {
-	if !w.planShown || w.separatorWritten || w.Asked {
+	if !w.planShown || w.separatorWritten || w.WasPrompted {
 		return nil
 	}
 	w.separatorWritten = true
 	return w.Printer().Printf("\n")
 }
 
-// Watch records the run's current activity, and shows it in the live view.
-func (w *Run) Watch(d apply.Activity) {
+// SetActivity records the run's current activity, and shows it in the live view.
+func (w *Run) SetActivity(d apply.Activity) {
 	w.mu.Lock()
 	w.activity = d
 	w.mu.Unlock()
-	if w.Relay != nil {
-		w.Relay(d)
+	if w.OnActivity != nil {
+		w.OnActivity(d)
 	}
-	if w.live != nil && (!w.Yields || w.planShown) {
+	if w.live != nil && (!w.SharesTerminal || w.planShown) {
 		_ = w.writeSeparator() // the live lines are redrawn in place
 		w.live.setActivity(d)
 	}
 }
 
-// Plan prints the plan, unless the output is JSON.
-func (w *Run) Plan(p *plan.Plan) error {
+// ShowPlan prints the plan, unless the output is JSON.
+func (w *Run) ShowPlan(p *plan.Plan) error {
 	w.Close()
 	w.planShown = true
 	if w.JSON {
@@ -170,8 +170,8 @@ func (w *Run) Plan(p *plan.Plan) error {
 	return p.Text(w.Printer())
 }
 
-// Report prints how the run ended.
-func (w *Run) Report(r *apply.Report) error {
+// ShowReport prints how the run ended.
+func (w *Run) ShowReport(r *apply.Report) error {
 	w.Close()
 	if w.JSON {
 		return plan.WriteJSONLine(w.Out, ReportLine{Seq: w.lastSeq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})

@@ -43,8 +43,8 @@ func (w *Run) printInterruptNotice() {
 	}
 }
 
-// HowInterrupted describes the result of a run that a signal ended.
-func HowInterrupted(r *apply.Report) string {
+// DescribeInterrupt describes the result of a run that a signal ended.
+func DescribeInterrupt(r *apply.Report) string {
 	text := "interrupted after everything was done"
 	for _, l := range r.Leaves {
 		switch l.Outcome {

@@ -21,7 +21,7 @@ func TestARunThatSettledIsNotCalledUndone(t *testing.T) {
 		for _, outcome := range c.leaves {
 			r.Leaves = append(r.Leaves, &apply.LeafReport{Outcome: outcome})
 		}
-		if got := HowInterrupted(r); got != c.want {
+		if got := DescribeInterrupt(r); got != c.want {
 			t.Errorf("%v: %q, want %q", c.leaves, got, c.want)
 		}
 	}

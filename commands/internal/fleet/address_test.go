@@ -22,7 +22,7 @@ func TestAnAddressMeansWhatItMeansToSSH(t *testing.T) {
 		"ana@corp.example@web1:2222": "-p 2222 -l ana@corp.example -- web1",
 		"fe80::1%eth0":               "-- fe80::1%eth0",
 	} {
-		hosts, err := Select([]string{on}, nil, false)
+		hosts, err := SelectHosts([]string{on}, nil, false)
 		var got []string
 		for _, h := range hosts {
 			got = append(got, strings.Join(h.sshArgs(), " "))
@@ -31,7 +31,7 @@ func TestAnAddressMeansWhatItMeansToSSH(t *testing.T) {
 			t.Errorf("--on %s: got %q, %v; want %s", on, got, err, want)
 		}
 	}
-	if hosts, err := Select([]string{"ssh://fd00::5:22"}, nil, false); err == nil {
+	if hosts, err := SelectHosts([]string{"ssh://fd00::5:22"}, nil, false); err == nil {
 		t.Errorf("an IPv6 address without brackets is taken for %s", hosts[0].sshArgs())
 	}
 }
@@ -51,7 +51,7 @@ func TestTheUsersConnectTimeoutWinsAndNoPortIsForwarded(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &Fleet{Hosts: []*Host{{Name: "a", address: address{host: "a"}}}, Version: "dev", Command: Command{Quiet: true}}
-	said := f.Visit(context.Background(), func(*Host, Remote) error { return nil }).Error()
+	said := f.WithFirstHost(context.Background(), func(*Host, Remote) error { return nil }).Error()
 	if !strings.Contains(said, "it got there") || !strings.Contains(said, "ClearAllForwardings=yes") || strings.Contains(said, "ConnectTimeout") {
 		t.Errorf("ssh: %.300s", said)
 	}

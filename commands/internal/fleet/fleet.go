@@ -24,21 +24,21 @@ type Fleet struct {
 	Hosts   []*Host
 	Command Command
 	Screen  Screen
-	// Load returns a host's scroll. It is nil, or returns nil, if the command needs none.
-	Load func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
+	// LoadScroll returns a host's scroll. It is nil, or returns nil, if the command needs none.
+	LoadScroll func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
 
-	Version     string   // golem's version
-	Naming      string   // the flags that selected the hosts, for use in suggested commands
-	Reach       []string // the same flags without --on
-	State, Root string   // --state and --root, which are paths on the hosts
-	Parallel    int      // maximum number of simultaneous connections
-	Batch       Batch
-	MaxFailures int // if more hosts fail, the rest are skipped; negative means no limit
-	RollbackAll bool
+	Version         string   // golem's version
+	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
+	ConnectionFlags []string // the same flags without --on
+	State, Root     string   // --state and --root, which are paths on the hosts
+	Parallel        int      // maximum number of simultaneous connections
+	Batch           Batch
+	MaxFailures     int // if more hosts fail, the rest are skipped; negative means no limit
+	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
 	SaveTo        string    // plan --out
-	Saved         *PlanFile // the saved plan that the command names, or nil
+	SavedPlan     *PlanFile // the saved plan that the command names, or nil
 
 	targets   []*target
 	programs  programCache
@@ -56,23 +56,23 @@ type Fleet struct {
 
 // A Command is a command line for the remote golem.
 type Command struct {
-	Words []string // the command and any subcommand, like "state", "list"
-	Where []string // the flags that select the journal, the root and the lock timeout
-	Flags []string // all other flags, as --NAME=VALUE
-	Args  []string
+	Words        []string // the command and any subcommand, like "state", "list"
+	JournalFlags []string // the flags that select the journal, the root and the lock timeout
+	Flags        []string // all other flags, as --NAME=VALUE
+	Args         []string
 
-	Name        string // --name
-	Format      Format
-	Quiet       bool
-	Unattended  bool          // --auto-approve
-	Confirm     time.Duration // --confirm-within
-	NewestRun   bool          // a rollback without --to
-	Undoes      bool          // a destroy or a rollback, or the plan of one
-	Upgrades    bool          // the command acts on upgrades rather than a scroll
-	Reboots     bool          // --reboot
-	NamesScroll bool          // the scroll comes from the command line, not from the inventory
-	ReadOnly    bool
-	ReadsInput  bool // the command reads standard input
+	Name            string // --name
+	Format          Format
+	Quiet           bool
+	Unattended      bool          // --auto-approve
+	ConfirmWithin   time.Duration // --confirm-within
+	UndoesNewestRun bool          // a rollback without --to
+	IsUndo          bool          // a destroy or a rollback, or the plan of one
+	IsUpgrade       bool          // the command acts on upgrades rather than a scroll
+	Reboots         bool          // --reboot
+	NamesScroll     bool          // the scroll comes from the command line, not from the inventory
+	ReadOnly        bool
+	ReadsInput      bool // the command reads standard input
 }
 
 // A Format is the form of a command's output.
@@ -88,7 +88,7 @@ const (
 )
 
 func (c Command) argv() []scrolls.ExactText {
-	line := slices.Concat(c.Words, c.Where, c.Flags)
+	line := slices.Concat(c.Words, c.JournalFlags, c.Flags)
 	if c.Name != "" {
 		line = append(line, "--name="+c.Name)
 	}
@@ -103,7 +103,7 @@ func (c Command) derive(word string, flags ...string) Command {
 	if c.Format == JSON {
 		flags = append(flags, "--json")
 	}
-	return Command{Words: []string{word}, Where: c.Where, Flags: flags, Format: c.Format}
+	return Command{Words: []string{word}, JournalFlags: c.JournalFlags, Flags: flags, Format: c.Format}
 }
 
 // A Screen holds the user's terminal streams, and the functions that write to them.
@@ -112,8 +112,8 @@ type Screen struct {
 	Printer         func() *plan.Printer // returns a printer for Out
 	Color           bool
 	Columns         int               // 0 if Out is not a terminal
-	Say             func(text string) // writes a message to Err
-	Print           func(error)       // writes an error and its hint to Err
+	PrintMessage    func(text string) // writes a message to Err
+	PrintError      func(error)       // writes an error and its hint to Err
 	Ask             func(ctx context.Context, question string) (bool, error)
 	Secrets         *scrolls.Secrets // values to redact in messages and errors
 }
@@ -153,7 +153,7 @@ func (f *Fleet) setUp() (end func()) {
 	for _, h := range f.Hosts {
 		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})
 	}
-	assignStages(f.targets, f.Command.Undoes)
+	assignStages(f.targets, f.Command.IsUndo)
 	f.progress = newProgressView(f)
 	return func() {
 		f.progress.stop()
@@ -280,7 +280,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, ac
 	o.Log = !o.Live && !c.Quiet && c.Format == Text
 	if o.Saved != "" && !t.conn.hasPlan {
 		f.progress.setActivity(t.Host, "sending the plan")
-		if err := t.conn.sendBytes(ctx, planFileName, f.Saved.planFor(t.Name).newReader()); err != nil {
+		if err := t.conn.sendBytes(ctx, planFileName, f.SavedPlan.planFor(t.Name).newReader()); err != nil {
 			return nil, err
 		}
 		t.conn.hasPlan = true

@@ -15,7 +15,7 @@ import (
 )
 
 func TestHostsOfOneAddressHaveNamesOfTheirOwn(t *testing.T) {
-	hosts, err := Select([]string{"ssh://a:2201", "ssh://a:2202", "ssh://a:2201/", "ssh://b:22", "me@c,you@c", "::1"}, nil, false)
+	hosts, err := SelectHosts([]string{"ssh://a:2201", "ssh://a:2202", "ssh://a:2201/", "ssh://b:22", "me@c,you@c", "::1"}, nil, false)
 	var got []string
 	for _, h := range hosts {
 		got = append(got, h.Name+" is "+strings.Join(h.sshArgs(), " "))
@@ -28,7 +28,7 @@ func TestHostsOfOneAddressHaveNamesOfTheirOwn(t *testing.T) {
 
 func TestWhatIsNoAddressIsRefusedWithoutItsPassword(t *testing.T) {
 	for _, on := range []string{"", "-oProxyCommand=x", "ssh://-x", "http://a", "ssh://a/dir", "ssh://me:hunter2@a", "ssh://me:hunter2@a:x", "a b", "@web"} {
-		if _, err := Select([]string{on}, nil, false); err == nil || strings.Contains(err.Error(), "hunter2") {
+		if _, err := SelectHosts([]string{on}, nil, false); err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("--on %q: %v", on, err)
 		}
 	}
@@ -61,7 +61,7 @@ func TestALineThatGoesSilentIsGivenUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := &Fleet{Hosts: []*Host{{Name: "a", address: address{host: "a"}}}, Version: "dev", Command: Command{Quiet: true}}
-		err := f.Visit(context.Background(), func(*Host, Remote) error { return nil })
+		err := f.WithFirstHost(context.Background(), func(*Host, Remote) error { return nil })
 		if err == nil || !strings.Contains(err.Error(), "went silent") || errors.As(err, new(*connLostError)) != lost || errors.As(err, new(unreachableError)) == lost {
 			t.Errorf("%s: %v", script, err)
 		}

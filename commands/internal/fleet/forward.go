@@ -16,9 +16,9 @@ import (
 	"golem/plan"
 )
 
-// Pass runs a command that needs no approval on each host, and prints its output. A single host's output gets no
+// Forward runs a command that needs no approval on each host, and prints its output. A single host's output gets no
 // heading, so that it can be piped.
-func (f *Fleet) Pass(ctx context.Context) (int, error) {
+func (f *Fleet) Forward(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	single := len(f.targets) == 1 && f.Command.Format != JSON
 	// Output for a terminal must be sanitized first, so it is not streamed.
@@ -69,9 +69,9 @@ func (f *Fleet) runInteractive(ctx context.Context, t *target, o Order, keyboard
 	if err != nil {
 		return nil, fmt.Errorf("take over the terminal: %w", err)
 	}
-	size := func() Size {
+	size := func() TerminalSize {
 		columns, rows, _ := term.GetSize(int(f.Screen.Out.Fd())) // on an error, the size is 0, meaning unknown
-		return Size{columns, rows}
+		return TerminalSize{columns, rows}
 	}
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH)
@@ -97,8 +97,8 @@ func (f *Fleet) runInteractive(ctx context.Context, t *target, o Order, keyboard
 	return outcome, errors.Join(err, term.Restore(stdin, modes))
 }
 
-// Fetch runs a command on one host, and passes its standard output to keep.
-func (f *Fleet) Fetch(ctx context.Context, keep func(text string) error) (int, error) {
+// CaptureOutput runs a command on one host, and passes its standard output to keep.
+func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
 	if t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, Order{}, "working"); t.exitCode() != exitOK {
@@ -109,8 +109,8 @@ func (f *Fleet) Fetch(ctx context.Context, keep func(text string) error) (int, e
 	return exitOK, keep(string(t.firstOutcome.Stdout))
 }
 
-// Visit connects to the first host, and calls do with a Remote for it.
-func (f *Fleet) Visit(ctx context.Context, do func(*Host, Remote) error) error {
+// WithFirstHost connects to the first host, and calls do with a Remote for it.
+func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, Remote) error) error {
 	defer f.setUp()()
 	t := f.targets[0]
 	err := f.withRemote(ctx, t, func(r Remote) error {

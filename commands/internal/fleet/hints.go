@@ -24,7 +24,7 @@ func (f *Fleet) hostFlagsFor(targets []*target) string {
 	for i, t := range targets {
 		words[i] = t.onFlagValue()
 	}
-	return host.CommandText(slices.Concat([]string{"--on", strings.Join(words, ",")}, f.Reach))
+	return host.CommandText(slices.Concat([]string{"--on", strings.Join(words, ",")}, f.ConnectionFlags))
 }
 
 // onFlagValue returns the value of --on that selects h.

@@ -16,10 +16,10 @@ type Host struct {
 	Name   string          // display name, unique within one command
 	Member *scrolls.Member // the inventory entry, or nil
 	Sudo   bool
-	// Meant is the inventory host or @GROUP that Name may be a misspelling of, or "".
-	Meant string
-	// PassedOver is true for the local control machine of an Ansible inventory, if only a group or pattern selected it.
-	PassedOver bool
+	// SuggestedName is the inventory host or @GROUP that Name may be a misspelling of, or "".
+	SuggestedName string
+	// IsImplicitLocal is true for the local control machine of an Ansible inventory, if only a group or pattern selected it.
+	IsImplicitLocal bool
 
 	address
 	sshOptions    []string // from an Ansible inventory
@@ -38,9 +38,9 @@ func (h *Host) sshArgs(more ...string) []string {
 	return slices.Concat(args, h.sshOptions, more, []string{"--", h.host})
 }
 
-// Select resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. A word that
+// SelectHosts resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. A word that
 // starts with "!" excludes hosts, regardless of its position. If all words are exclusions, they apply to @all.
-func Select(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, error) {
+func SelectHosts(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, error) {
 	var wanted, unwanted []string
 	for word := range strings.SplitSeq(strings.Join(on, ","), ",") {
 		if rest, excludes := strings.CutPrefix(word, "!"); excludes {
@@ -84,8 +84,8 @@ func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) (
 		for _, h := range named {
 			if h.Member == nil && !slices.ContainsFunc(hosts, h.equal) {
 				hint := "name a host of the inventory, or one as --on has it"
-				if h.Meant != "" {
-					hint = "did you mean !" + h.Meant + "?"
+				if h.SuggestedName != "" {
+					hint = "did you mean !" + h.SuggestedName + "?"
 				}
 				return nil, port.WithHint(fmt.Sprintf("--on !%s: there is no such host to leave out", h.Name), hint)
 			}
@@ -123,7 +123,7 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 			members, login = []*scrolls.Member{m}, a.user
 		}
 		if len(members) != 1 {
-			return []*Host{{Name: a.host, Meant: suggestMember(a.host, inventory), address: a}}, nil
+			return []*Host{{Name: a.host, SuggestedName: suggestMember(a.host, inventory), address: a}}, nil
 		}
 	}
 	if err != nil {
@@ -138,7 +138,7 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 		if login != "" && login != h.user {
 			h.user, h.overridesUser = login, true
 		}
-		h.PassedOver = m.IsLocal && (isGroup || isPattern)
+		h.IsImplicitLocal = m.IsLocal && (isGroup || isPattern)
 		hosts[i] = h
 	}
 	return hosts, nil

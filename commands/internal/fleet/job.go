@@ -46,8 +46,8 @@ type plannedRun struct {
 // FailedSources returns the apt sources that failed during the planning run of an upgrade.
 func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSources }
 
-// ErrHeld ends a run that has a plan, and waits for the approval of all hosts' plans.
-var ErrHeld = errors.New("the plan waits for approval")
+// ErrAwaitingApproval ends a run that has a plan, and waits for the approval of all hosts' plans.
+var ErrAwaitingApproval = errors.New("the plan waits for approval")
 
 // runJob runs a command to completion, even if the connection is lost.
 func (s *server) runJob(ctx context.Context, args []string, o Order) *Outcome {
@@ -219,10 +219,10 @@ func (j *Job) Scroll() (*scrolls.Scroll, error) {
 	return scrolls.UnpackScroll(j.server.scroll, j.server.store.pathOf)
 }
 
-// Packed returns the encoded scroll as it was received. Equal scrolls have equal encodings.
-func (j *Job) Packed() []byte { return j.server.scroll }
+// PackedScroll returns the encoded scroll as it was received. Equal scrolls have equal encodings.
+func (j *Job) PackedScroll() []byte { return j.server.scroll }
 
-// Approve replaces the approval prompt on a remote host. With Order.Hold, it records the plan and returns ErrHeld.
+// Approve replaces the approval prompt on a remote host. With Order.Hold, it records the plan and returns ErrAwaitingApproval.
 // Otherwise it rejects a plan that differs from the one that the user approved.
 func (j *Job) Approve(p *plan.Plan) (err error) {
 	prints, err := p.Prints()
@@ -235,7 +235,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 	}
 	if j.Hold {
 		j.planned.Prints, j.planned.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
-		return ErrHeld
+		return ErrAwaitingApproval
 	}
 	if moved := plan.Moved(j.planned.Prints, prints); len(moved) > 0 {
 		return stalePlanError{&plan.StaleError{Why: moved, Shown: true}}
@@ -256,9 +256,9 @@ func (stalePlanError) Hint() string { return "run the command again, to see the 
 
 func truncateHash(hash string) string { return hash[:min(len(hash), 20)] }
 
-// Conclude copies a run's report into the outcome, before the report is printed. held is true if the run ended with
-// ErrHeld.
-func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
+// RecordReport copies a run's report into the outcome, before the report is printed. held is true if the run ended with
+// ErrAwaitingApproval.
+func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	r.Recovered = cmp.Or(r.Recovered, j.planned.Recovered)
 	if r.Plan == nil {
 		return nil
@@ -268,15 +268,15 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	o.LacksSources = r.LacksOnlySources()
 	if held {
-		j.Sum(r.Plan)
+		j.RecordPlanSummary(r.Plan)
 		j.planned.Recovered = r.Recovered
 		o.Shown, err = json.Marshal(j.planned)
 	}
 	return err
 }
 
-// Sum records the plan's reboot and upgraded packages, for the overview table.
-func (j *Job) Sum(p *plan.Plan) {
+// RecordPlanSummary records the plan's reboot and upgraded packages, for the overview table.
+func (j *Job) RecordPlanSummary(p *plan.Plan) {
 	o := &j.Outcome
 	if o.Reboots = p.Reboots; p.Upgrade == nil {
 		return
@@ -294,8 +294,8 @@ func (j *Job) LogLine(text string) {
 	}
 }
 
-// Watch sends the run's current activity to the local golem, if Order.Live is set.
-func (j *Job) Watch(d apply.Doing) {
+// SendActivity sends the run's current activity to the local golem, if Order.Live is set.
+func (j *Job) SendActivity(d apply.Doing) {
 	if !j.Live {
 		return
 	}

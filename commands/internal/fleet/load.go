@@ -21,15 +21,15 @@ import (
 
 // A Remote gives the scroll loader access to a remote host's facts, files and data.
 type Remote struct {
-	Facts    map[string]any
-	Policy   string // the path of the host's golem.hcl
-	Disk     func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
-	ReadData func(*scrolls.Glyph) (map[string]string, error)
+	Facts      map[string]any
+	PolicyPath string // the path of the host's golem.hcl
+	Disk       func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
+	ReadData   func(*scrolls.Glyph) (map[string]string, error)
 	// DefaultName is passed to scrolls.Options.DefaultName.
 	DefaultName func(source string) string
-	// Note must be called with the absolute path of each local file that the scroll reads. It is nil unless the plan is
+	// RecordSourceFile must be called with the absolute path of each local file that the scroll reads. It is nil unless the plan is
 	// saved.
-	Note func(path string)
+	RecordSourceFile func(path string)
 }
 
 // A packedScroll is an encoded scroll that is ready to be sent, with the list of its files.
@@ -70,7 +70,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(Remote) error
 		return a, a.err()
 	}
 	err = do(Remote{
-		Facts: first.Facts, Policy: string(first.Policy),
+		Facts: first.Facts, PolicyPath: string(first.Policy),
 		Disk: func(q scrolls.DiskQuery) (scrolls.DiskAnswer, error) {
 			if q.Op == scrolls.DiskPolicy {
 				return first.Disk, first.err()
@@ -111,15 +111,15 @@ func (a *response) err() error {
 
 // loadScroll returns the host's scroll; nil if the command needs none.
 func (f *Fleet) loadScroll(ctx context.Context, t *target) (scroll *scrolls.Scroll, err error) {
-	if f.Load == nil {
+	if f.LoadScroll == nil {
 		return nil, nil
 	}
 	err = f.withRemote(ctx, t, func(r Remote) (err error) {
 		f.progress.setActivity(t.Host, "loading the scroll")
 		if t.planDownload != nil {
-			r.Note = t.planDownload.addSourceFile
+			r.RecordSourceFile = t.planDownload.addSourceFile
 		}
-		scroll, err = f.Load(ctx, t.Host, r)
+		scroll, err = f.LoadScroll(ctx, t.Host, r)
 		return err
 	})
 	return scroll, err

@@ -51,8 +51,8 @@ func (h *Host) loginHint(message string) string {
 	case has("Host key verification failed"):
 		args := slices.DeleteFunc(h.sshArgs(), func(arg string) bool { return arg == "--" })
 		return "check its host key, and accept it: " + host.CommandText(append([]string{"ssh"}, args...))
-	case has("Could not resolve hostname") && h.Meant != "":
-		return "did you mean " + h.Meant + "?"
+	case has("Could not resolve hostname") && h.SuggestedName != "":
+		return "did you mean " + h.SuggestedName + "?"
 	case has("Permission denied ("):
 		return "ssh cannot ask for a password here: check the user, give the host your key with ssh-copy-id, or unlock it with ssh-add"
 	case has(noSudoMessage):

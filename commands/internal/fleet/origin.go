@@ -31,8 +31,8 @@ var machineName = sync.OnceValue(func() string {
 	return cmp.Or(name, "localhost")
 })
 
-// RunTime extracts the start time from a run's ID. The time is from the clock of the machine that started the run.
-func RunTime(id string) (time.Time, bool) {
+// RunStartTime extracts the start time from a run's ID. The time is from the clock of the machine that started the run.
+func RunStartTime(id string) (time.Time, bool) {
 	parsed, err := uuid.Parse(id)
 	if err != nil {
 		return time.Time{}, false

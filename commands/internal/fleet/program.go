@@ -19,8 +19,8 @@ import (
 // programPrefix, followed by the SHA-256 of the binary, is the file name of golem on a remote host.
 const programPrefix = "golem-"
 
-// IsStored reports whether path names a golem binary that --on has uploaded.
-func IsStored(path string) bool {
+// IsUploadedBinary reports whether path names a golem binary that --on has uploaded.
+func IsUploadedBinary(path string) bool {
 	hash, ok := strings.CutPrefix(filepath.Base(path), programPrefix)
 	return ok && len(hash) == hex.EncodedLen(sha256.Size)
 }

@@ -89,7 +89,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	switch {
 	case ctx.Err() == nil && len(notDone) == 0:
 		return exitOK, nil
-	case ctx.Err() == nil && f.Saved != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
+	case ctx.Err() == nil && f.SavedPlan != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
 		return exitStale, nil
 	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(t *target) bool { return t.exitCode() != exitInterrupted }):
 		return exitPartial, nil
@@ -119,7 +119,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	if err := f.showOverview(batches); err != nil {
 		return err
 	}
-	if within := f.Command.Confirm; within > 0 && f.Command.Format == Text {
+	if within := f.Command.ConfirmWithin; within > 0 && f.Command.Format == Text {
 		err := f.Screen.Printer().Say("golem confirms each host by a new login. One that it cannot reach within %s rolls itself back.", plan.Lasting(within))
 		if err != nil {
 			return err
@@ -213,7 +213,7 @@ func (f *Fleet) applyHost(ctx context.Context, t *target) {
 
 // confirmHost confirms a run with --confirm-within over a new login, which proves that the host is still reachable.
 func (f *Fleet) confirmHost(ctx context.Context, t *target) {
-	within := f.Command.Confirm
+	within := f.Command.ConfirmWithin
 	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
 	if ctx.Err() != nil {
 		t.postRunErrors = append(t.postRunErrors, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
@@ -245,7 +245,7 @@ func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end fun
 		if drained := f.filterTargets(func(t *target) bool { return t.isDrained.Load() }); len(drained) > 0 {
 			text += " Drained now: " + joinNames(drained) + "."
 		}
-		f.progress.pause(func() { f.Screen.Say(text) })
+		f.progress.pause(func() { f.Screen.PrintMessage(text) })
 	})
 	return func() {
 		if !stop() {

@@ -87,7 +87,7 @@ func (f *Fleet) planOptions(t *target) Order {
 // savePlans writes the file of --out, if every host has a plan.
 func (f *Fleet) savePlans() error {
 	if slices.ContainsFunc(f.targets, (*target).hasFailed) {
-		f.Screen.Say("nothing was saved, because not every host has a plan")
+		f.Screen.PrintMessage("nothing was saved, because not every host has a plan")
 		return nil
 	}
 	var hosts []savedHost
@@ -101,14 +101,14 @@ func (f *Fleet) savePlans() error {
 	if f.Command.Format != Text {
 		return nil
 	}
-	return f.Screen.Printer().Printf("Saved. To apply this plan, run: golem %s apply %s\n", plan.Printable(f.Naming), plan.Printable(f.SaveTo))
+	return f.Screen.Printer().Printf("Saved. To apply this plan, run: golem %s apply %s\n", plan.Printable(f.HostFlags), plan.Printable(f.SaveTo))
 }
 
 // withSavedPlan adds the host's saved plan to o, if the command names a plan file.
 func (f *Fleet) withSavedPlan(t *target, o Order) Order {
-	if f.Saved != nil {
-		h := f.Saved.planFor(t.Name)
-		o.Saved, o.Sources, t.origin.Commit = f.Saved.name, f.digestOf(h.Sources), h.Commit
+	if f.SavedPlan != nil {
+		h := f.SavedPlan.planFor(t.Name)
+		o.Saved, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
 	}
 	return o
 }

@@ -16,8 +16,8 @@ import (
 	"golem/state"
 )
 
-// A Golem gives the remote side access to golem's ordinary commands.
-type Golem interface {
+// A CommandRunner gives the remote side access to golem's ordinary commands.
+type CommandRunner interface {
 	// Look opens the host that the flags in args select, and calls do instead of running the command. It returns the
 	// outcome of a failure, or nil.
 	Look(ctx context.Context, args []string, do func(Local) error) *Outcome
@@ -27,15 +27,15 @@ type Golem interface {
 
 // A Local gives the remote golem access to the host that it runs on.
 type Local struct {
-	Facts    func() map[string]any
-	Policy   string // the path of golem.hcl
-	ReadData func(*scrolls.Glyph) (map[string]string, error)
-	Journal  func(do func(*state.Reader) error) error
+	Facts      func() map[string]any
+	PolicyPath string // the path of golem.hcl
+	ReadData   func(*scrolls.Glyph) (map[string]string, error)
+	Journal    func(do func(*state.Reader) error) error
 }
 
 // A server is the remote side of a connection.
 type server struct {
-	golem        Golem
+	golem        CommandRunner
 	store        *store
 	out          *outbox
 	interrupt    context.CancelFunc
@@ -46,7 +46,7 @@ type server struct {
 }
 
 // Serve handles requests until the connection ends. dir is the directory of the uploaded binary.
-func Serve(ctx context.Context, in io.Reader, out io.Writer, version, dir string, golem Golem) error {
+func Serve(ctx context.Context, in io.Reader, out io.Writer, version, dir string, golem CommandRunner) error {
 	if _, err := fmt.Fprintf(out, "\n%sready %s\n", lineMarker, version); err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (s *server) handleRequest(ctx context.Context, r request) (a response) {
 func handleQuery(here Local, r request, a *response) (readErr, failed error) {
 	switch {
 	case r.Facts:
-		a.Facts, a.Policy = here.Facts(), scrolls.ExactText(here.Policy)
+		a.Facts, a.Policy = here.Facts(), scrolls.ExactText(here.PolicyPath)
 		a.Disk, readErr = scrolls.DiskQuery{Op: scrolls.DiskPolicy, Path: a.Policy}.Answer()
 	case r.Data != nil:
 		var g *scrolls.Glyph

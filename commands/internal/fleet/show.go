@@ -165,10 +165,10 @@ func (f *Fleet) showErrors(targets []*target, subject func([]*target) string) {
 	}) {
 		for _, err := range errs[g.targets[0]] {
 			if errors.As(err, new(*scrolls.Diagnostics)) {
-				f.Screen.Say(subject(g.targets) + ":")
-				f.Screen.Print(err)
+				f.Screen.PrintMessage(subject(g.targets) + ":")
+				f.Screen.PrintError(err)
 			} else {
-				f.Screen.Print(port.WrapWithHint(fmt.Errorf("%s: %w", subject(g.targets), err), f.addOnFlag(port.HintOf(err), g.targets...)))
+				f.Screen.PrintError(port.WrapWithHint(fmt.Errorf("%s: %w", subject(g.targets), err), f.addOnFlag(port.HintOf(err), g.targets...)))
 			}
 		}
 	}
@@ -182,7 +182,7 @@ func (f *Fleet) showWarnings(targets []*target) {
 		}
 		return ""
 	}) {
-		f.Screen.Say(joinNames(g.targets) + ": " + strings.TrimPrefix(g.key, "golem: "))
+		f.Screen.PrintMessage(joinNames(g.targets) + ": " + strings.TrimPrefix(g.key, "golem: "))
 	}
 }
 
@@ -312,6 +312,6 @@ func (f *Fleet) showJSON() error {
 
 func (f *Fleet) warnOfOutputError(err error) {
 	if err != nil && !errors.Is(err, syscall.EPIPE) {
-		f.Screen.Print(fmt.Errorf("print what was done: %w", err))
+		f.Screen.PrintError(fmt.Errorf("print what was done: %w", err))
 	}
 }

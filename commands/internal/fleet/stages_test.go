@@ -52,7 +52,7 @@ func TestLawAHostComesAfterThoseThatItNeedsAndIsUndoneBeforeThem(t *testing.T) {
 	t.Cleanup(steady.Cases(100, 1000))
 	path := filepath.Join(t.TempDir(), scrolls.InventoryFile)
 	rapid.Check(t, func(t *rapid.T) {
-		hosts, err := Select([]string{"@all"}, drawInventory(t, path), false)
+		hosts, err := SelectHosts([]string{"@all"}, drawInventory(t, path), false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,7 +32,7 @@ func (f *Fleet) Status(ctx context.Context) (int, error) {
 	switch f.Command.Format {
 	case Prometheus:
 		f.showErrors(f.targets, joinNames)
-		return exitOK, status.Metrics(f.Screen.Out, hosts, true)
+		return exitOK, status.WriteMetrics(f.Screen.Out, hosts, true)
 	case JSON:
 		_, err := f.showOutputs(ctx)
 		return code, err
@@ -57,7 +57,7 @@ func (f *Fleet) statusOf(t *target) *status.Host {
 // affected, it names the first few.
 func (f *Fleet) adaptNextStep(next string, hosts []int) string {
 	if rest, isGolem := strings.CutPrefix(next, "golem "); isGolem && len(hosts) == len(f.targets) {
-		return "golem " + f.Naming + " " + rest
+		return "golem " + f.HostFlags + " " + rest
 	}
 	var targets []*target
 	for _, i := range hosts[:min(len(hosts), status.MaxHostNames)] {

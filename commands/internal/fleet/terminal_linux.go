@@ -15,7 +15,7 @@ type terminal struct {
 	fd            int // master's descriptor; calling File.Fd would switch it to blocking mode
 }
 
-func openTerminal(size Size) (*terminal, error) {
+func openTerminal(size TerminalSize) (*terminal, error) {
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func openTerminal(size Size) (*terminal, error) {
 	return t, nil
 }
 
-func (t *terminal) resize(size Size) error {
+func (t *terminal) resize(size TerminalSize) error {
 	return unix.IoctlSetWinsize(t.fd, unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(size.Columns), Row: uint16(size.Rows)})
 }
 
@@ -46,7 +46,7 @@ func (t *terminal) resize(size Size) error {
 // controlling terminal, so the kernel sends no signal for either.
 func (t *terminal) handleFrame(f frame) (interrupts bool) {
 	if f.kind == frameResize {
-		var size Size
+		var size TerminalSize
 		if json.Unmarshal(f.body, &size) == nil && t.resize(size) == nil {
 			_ = unix.Kill(os.Getpid(), unix.SIGWINCH)
 		}

@@ -27,11 +27,11 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 
 // prepareRollback sets each host's command so that all hosts roll back the same run.
 func (f *Fleet) prepareRollback(ctx context.Context) {
-	if f.Command.Upgrades {
+	if f.Command.IsUpgrade {
 		f.prepareUpgradeRollback(ctx)
 		return
 	}
-	if f.Load == nil && !f.Command.NewestRun {
+	if f.LoadScroll == nil && !f.Command.UndoesNewestRun {
 		return
 	}
 	pasts := make([]*apply.PastRuns, len(f.targets))
@@ -40,7 +40,7 @@ func (f *Fleet) prepareRollback(ctx context.Context) {
 		if scroll != nil {
 			t.command.Name = scroll.Name
 		}
-		if t.err = err; err == nil && f.Command.NewestRun {
+		if t.err = err; err == nil && f.Command.UndoesNewestRun {
 			pasts[slices.Index(f.targets, t)], t.err = f.queryPastRuns(ctx, t, t.command.Name)
 		}
 	})
@@ -134,7 +134,7 @@ func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
 }
 
 func startTime(r *apply.PastRun) time.Time {
-	if at, ok := RunTime(r.Origin.Run); ok {
+	if at, ok := RunStartTime(r.Origin.Run); ok {
 		return at
 	}
 	return r.Started
@@ -173,7 +173,7 @@ func (f *Fleet) runRollback(ctx context.Context, t *target) error {
 		}
 	}
 	undoCommand := f.scrollUndoCommand
-	if f.Command.Upgrades {
+	if f.Command.IsUpgrade {
 		undoCommand = f.upgradeUndoCommand
 	}
 	c, err := undoCommand(ctx, t)

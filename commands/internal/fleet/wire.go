@@ -31,7 +31,7 @@ const (
 	frameFileData   = 'b'
 	frameInterrupt  = 'i'
 	frameKeystrokes = 'k' // input from the user's terminal
-	frameResize     = 'w' // the terminal's new Size, as JSON
+	frameResize     = 'w' // the new TerminalSize, as JSON
 	frameInput      = 'n' // a chunk of standard input, sent on request; empty at EOF
 	frameBye        = 'x' // all responses were received
 
@@ -153,12 +153,12 @@ type Order struct {
 	Live    bool // send the activities
 	Stream  bool // stream standard output instead of collecting it
 	// Terminal gives the command a terminal of this size, of the type Term. It implies Stream.
-	Terminal *Size  `json:",omitempty"`
-	Term     string `json:",omitempty"`
+	Terminal *TerminalSize `json:",omitempty"`
+	Term     string        `json:",omitempty"`
 }
 
-// A Size is the size of a terminal.
-type Size struct{ Columns, Rows int }
+// A TerminalSize is the size of a terminal.
+type TerminalSize struct{ Columns, Rows int }
 
 // An Outcome is the result of a command on a host.
 type Outcome struct {

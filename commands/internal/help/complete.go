@@ -39,9 +39,9 @@ type commandLine struct {
 // A JournalOpener opens the journal that the values of --root and --state name.
 type JournalOpener func(root, journal string) (*state.Reader, error)
 
-// FirstUnknown returns the first unknown subcommand in args, with its parent command. It returns nil if there is none,
+// FindUnknownCommand returns the first unknown subcommand in args, with its parent command. It returns nil if there is none,
 // or if an unknown flag comes first.
-func FirstUnknown(root *cli.Command, args []string) (*cli.Command, string) {
+func FindUnknownCommand(root *cli.Command, args []string) (*cli.Command, string) {
 	t := &commandLine{command: root, flags: root.Flags, flagValues: map[string]string{}}
 	for _, word := range args {
 		if name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "="); t.pendingFlag == "" && strings.HasPrefix(word, "-") &&
@@ -152,7 +152,7 @@ func (t *commandLine) completeArgument() []Completion {
 			}
 		}
 		if place == "explain 0" {
-			headings := LanguageWords()
+			headings := KeywordHeadings()
 			for _, word := range slices.Sorted(maps.Keys(headings)) {
 				all = append(all, Completion{word, headings[word]})
 			}

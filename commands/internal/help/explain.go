@@ -21,7 +21,7 @@ func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
 	}
-	if heading := LanguageWords()[name]; heading != "" {
+	if heading := KeywordHeadings()[name]; heading != "" {
 		language, err := Page("language.md")
 		return extractSection(language, heading), err
 	}
@@ -35,8 +35,8 @@ func Explain(name string) (string, error) {
 	return scrolls.ExplainFunction(name), err
 }
 
-// LanguageWords maps each keyword that golem explain knows to its heading in docs/language.md.
-func LanguageWords() map[string]string {
+// KeywordHeadings maps each keyword that golem explain knows to its heading in docs/language.md.
+func KeywordHeadings() map[string]string {
 	return map[string]string{
 		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "module": "Modules", "source": "Modules",
 		"name": "The top", "locals": "The top", "output": "Modules", "claims": "Claims and preconditions", "precondition": "Claims and preconditions",
@@ -90,7 +90,7 @@ func ListKinds(out *plan.Printer, columns int) error {
 		names = append(names, m.Name)
 	}
 	text := "golem explain KIND explains one of these. It also knows functions, like upper, and the words of the language: " +
-		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") +
+		strings.Join(slices.Sorted(maps.Keys(KeywordHeadings())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") +
 		". The modules of golem add are " + strings.Join(names, ", ") + "."
 	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }

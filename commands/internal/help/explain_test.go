@@ -8,7 +8,7 @@ import (
 // TestEveryWordOfTheLanguageIsExplained: the page on the language has each heading that explain looks for, and says something
 // of the word there.
 func TestEveryWordOfTheLanguageIsExplained(t *testing.T) {
-	for word := range LanguageWords() {
+	for word := range KeywordHeadings() {
 		text, err := Explain(word)
 		if err != nil {
 			t.Fatal(err)

@@ -108,7 +108,7 @@ func showRemote(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return remote.RunSavedPlan(ctx, f, env.Args.First(), f.Pass)
+	return remote.RunSavedPlan(ctx, f, env.Args.First(), f.Forward)
 }
 
 // run prints a saved plan, or a revision compared with another.

@@ -111,7 +111,7 @@ func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fleet.Select(l.env.Global.On, inventory, l.env.Global.Sudo)
+	return fleet.SelectHosts(l.env.Global.On, inventory, l.env.Global.Sudo)
 }
 
 // HostsForScroll returns the inventory's hosts that use the scroll at path or have no scroll assigned. With an empty

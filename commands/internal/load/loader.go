@@ -144,10 +144,10 @@ func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.
 // RemoteOptions returns the options for loading a scroll for a host of --on.
 func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
 	o := l.baseOptions(ctx)
-	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, l.Inventory, h.Member
+	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.PolicyPath, r.Disk, l.Inventory, h.Member
 	o.DefaultName = r.DefaultName
-	if r.Note != nil {
-		o.Note = l.trackSources(r.Note)
+	if r.RecordSourceFile != nil {
+		o.Note = l.trackSources(r.RecordSourceFile)
 	}
 	return o
 }

@@ -24,9 +24,9 @@ type File struct {
 	Text string
 }
 
-// Missing returns the module's files that a directory lacks. If the directory has a file that differs, the error is a
+// MissingFiles returns the module's files that a directory lacks. If the directory has a file that differs, the error is a
 // DiffersError.
-func (m Module) Missing(dir string) ([]File, error) {
+func (m Module) MissingFiles(dir string) ([]File, error) {
 	disk, err := readDiskFiles(dir, fileNames(m.files))
 	if err != nil {
 		return nil, err

@@ -27,8 +27,8 @@ type Copy struct {
 	Dir    string
 	Module Module
 	Age    Age
-	// Golem is the version that wrote the copy; "" if the copy does not record it.
-	Golem string
+	// GolemVersion is the version that wrote the copy; "" if the copy does not record it.
+	GolemVersion string
 
 	base   fileContents // the files as they were copied, before any edits
 	onDisk diskFiles
@@ -52,9 +52,9 @@ func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	}
 	c := &Copy{Dir: dir, Module: Module{Name: filepath.Base(dir)}, Age: Old}
 	if from != nil {
-		c.Module.Name, c.Golem = from.Module, from.Golem
+		c.Module.Name, c.GolemVersion = from.Module, from.Golem
 	}
-	if semver.Compare("v"+c.Golem, "v"+version) > 0 {
+	if semver.Compare("v"+c.GolemVersion, "v"+version) > 0 {
 		c.Age = Newer
 	}
 	at := slices.IndexFunc(all, func(m Module) bool { return m.Name == c.Module.Name })

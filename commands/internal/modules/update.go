@@ -46,10 +46,10 @@ func (e *ConflictError) Hint() string {
 // writes nothing.
 func (c *Copy) Update(version string) ([]Change, error) {
 	switch {
-	case c.Age == Current && c.Golem != "": // a current copy without an OriginFile continues, to get one
+	case c.Age == Current && c.GolemVersion != "": // a current copy without an OriginFile continues, to get one
 		return nil, nil
 	case c.Age == Newer:
-		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.Golem, version), "upgrade golem")
+		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")
 	}
 	var changes []Change
 	var conflicts []Conflict

@@ -154,7 +154,7 @@ func TestACopyWithoutAnOriginIsKnownByItsLines(t *testing.T) {
 		_, err := readSite(t, dir, present, "1.1.0").Update("1.1.0")
 		must(t, err)
 		wantFiles(t, dir, c.want)
-		if readSite(t, dir, present, "1.1.0").Golem != "1.1.0" {
+		if readSite(t, dir, present, "1.1.0").GolemVersion != "1.1.0" {
 			t.Error("the copy got no origin")
 		}
 	}

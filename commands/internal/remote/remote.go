@@ -37,7 +37,7 @@ func Forward(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return ExitError(f.Pass(ctx))
+	return ExitError(f.Forward(ctx))
 }
 
 // ExitError converts the exit code and error that a Fleet returns into the command's error.
@@ -63,14 +63,14 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	}
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: newScreen(env.UI),
-		State: env.Global.State, Root: env.Global.Root, Naming: env.HostFlagsText(), Reach: env.AccessFlags(),
+		State: env.Global.State, Root: env.Global.Root, HostFlags: env.HostFlagsText(), ConnectionFlags: env.AccessFlags(),
 		Parallel: env.Global.Parallel, MaxFailures: -1, // no limit
 	}
 	if need == NoScroll || need == ScrollInPlan {
 		return f, nil
 	}
 	source := scrollSource{loader: loader, need: need, commandName: env.Spec.Name}
-	f.Load = func(_ context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
+	f.LoadScroll = func(_ context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
 		return source.load(ctx, h, r)
 	}
 	return f, source.check(ctx, hosts)
@@ -79,7 +79,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 func newScreen(u *ui.UI) fleet.Screen {
 	return fleet.Screen{
 		Stdin: u.Stdin, Out: u.Stdout, Err: u.Stderr, Color: u.UsesColor(u.Stdout), Columns: ui.TerminalWidth(u.Stdout),
-		Printer: u.Printer, Say: func(text string) { u.Warn("golem: ", text) }, Print: u.PrintError, Secrets: u.Secrets,
+		Printer: u.Printer, PrintMessage: func(text string) { u.Warn("golem: ", text) }, PrintError: u.PrintError, Secrets: u.Secrets,
 		Ask: func(ctx context.Context, question string) (bool, error) {
 			if !u.CanAsk() {
 				return false, ui.ErrNoTerminal
@@ -93,12 +93,12 @@ func newScreen(u *ui.UI) fleet.Screen {
 // unless no other host is selected.
 func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) ([]*fleet.Host, error) {
 	hosts, err := loader.SelectedHosts(ctx)
-	others := slices.DeleteFunc(slices.Clone(hosts), func(h *fleet.Host) bool { return h.PassedOver })
+	others := slices.DeleteFunc(slices.Clone(hosts), func(h *fleet.Host) bool { return h.IsImplicitLocal })
 	if len(others) == 0 {
 		return hosts, err
 	}
 	for _, h := range hosts {
-		if h.PassedOver && !env.UI.Quiet {
+		if h.IsImplicitLocal && !env.UI.Quiet {
 			env.UI.Warn("golem: ", h.Name+" is left out: "+h.Member.Unsupported)
 		}
 	}
@@ -168,8 +168,8 @@ func (s scrollSource) addHint(err error) error {
 // notInInventoryError reports that a host has no scroll because the inventory does not list it.
 func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	hint := "add it there, or name a scroll"
-	if h.Meant != "" {
-		hint = "did you mean " + h.Meant + "? If not, " + hint
+	if h.SuggestedName != "" {
+		hint = "did you mean " + h.SuggestedName + "? If not, " + hint
 	}
 	return port.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
 }
@@ -186,6 +186,6 @@ func RunSavedPlan(ctx context.Context, f *fleet.Fleet, file string, run func(con
 			return port.WithHint(fmt.Sprintf("read the plan file %s: it has no plan for %s", file, h.Name), "it has plans for "+saved.Hosts())
 		}
 	}
-	f.Saved, f.Command.Args, f.Command.Unattended = saved, nil, true // a saved plan counts as approved
+	f.SavedPlan, f.Command.Args, f.Command.Unattended = saved, nil, true // a saved plan counts as approved
 	return ExitError(run(ctx))
 }

@@ -86,7 +86,7 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 		question = "Reboot this host?"
 	}
 	yes, err := a.env.UI.Ask(ctx, question)
-	a.events.Asked = true
+	a.events.WasPrompted = true
 	return yes, err
 }
 
@@ -94,10 +94,10 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 // controller can ask once for all hosts. The second run fails unless its plan is the same.
 func (a *approval) showPlan(p *plan.Plan) error {
 	if !a.env.UI.InRollout() {
-		return a.events.Plan(p)
+		return a.events.ShowPlan(p)
 	}
 	if a.env.Job.Hold {
-		if err := a.events.Plan(p); err != nil {
+		if err := a.events.ShowPlan(p); err != nil {
 			return err
 		}
 	}
@@ -155,9 +155,9 @@ func (a *approval) checkTerminal(ctx context.Context) error {
 		}
 	}
 	if a.env.Job != nil {
-		a.env.Job.Sum(p)
+		a.env.Job.RecordPlanSummary(p)
 	}
-	if err := a.events.Plan(p); err != nil {
+	if err := a.events.ShowPlan(p); err != nil {
 		return err
 	}
 	return ui.ErrNoTerminal

@@ -175,7 +175,7 @@ func (c *planCache) fileAndKey() (file string, key [32]byte, err error) {
 	}
 	var loadedWith any // the scroll's inputs that tracing does not see
 	if c.env.Job != nil {
-		loadedWith = sha256.Sum256(c.env.Job.Packed())
+		loadedWith = sha256.Sum256(c.env.Job.PackedScroll())
 	} else if c.planner.loader.Inventory != nil {
 		loadedWith = c.planner.loader.Inventory.Digest
 	}

@@ -149,7 +149,7 @@ func describeRevision(env *command.Env, r *state.Revision) string {
 	if commit := r.Run.Checkout.Commit; commit != "" {
 		subject = "commit " + plan.ShortCommit(commit) + ", which"
 	}
-	at, isOfFleet := fleet.RunTime(r.Run.Origin.Run)
+	at, isOfFleet := fleet.RunStartTime(r.Run.Origin.Run)
 	if !isOfFleet {
 		at = r.At
 	}

@@ -123,7 +123,7 @@ func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journ
 // anything else.
 func quietOptions(env *command.Env, journal *state.Journal, name string) (o apply.Options, done func()) {
 	events := env.UI.NewDisplay(env.UI.JSON, false)
-	return apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun(name, nil), Tell: events.Alive, Watch: events.Watch}, events.Close
+	return apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun(name, nil), Tell: events.ShowHeartbeat, Watch: events.SetActivity}, events.Close
 }
 
 // shortLockWait is how long a confirmation or a reboot waits for the journal's lock by default.

@@ -38,7 +38,7 @@ func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
 		return
 	}
-	if r.env.Job != nil && (r.env.Job.Watched || errors.Is(runErr, fleet.ErrHeld)) {
+	if r.env.Job != nil && (r.env.Job.Watched || errors.Is(runErr, fleet.ErrAwaitingApproval)) {
 		return
 	}
 	if runErr == nil {
@@ -121,7 +121,7 @@ func (r *runner) notifyFailedUnits(ctx context.Context) error {
 		units = append(units, f.Name)
 		lines = append(lines, fmt.Sprintf("%s: %s; see %s", f.Name, f.Cause, host.CommandText([]string{"journalctl", "-e", "-u", f.Name})))
 	}
-	return status.Remind(r.env.JournalPath, r.report.Name, units, command.Now(), func() error {
+	return status.RemindOfFailedUnits(r.env.JournalPath, r.report.Name, units, command.Now(), func() error {
 		line := newErrorLine(r.env, errors.New(strings.Join(lines, "\n")))
 		line.Name, line.Revision, line.FailedUnits = r.report.Name, r.report.Revision, units
 		var input bytes.Buffer

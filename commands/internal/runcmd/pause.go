@@ -42,7 +42,7 @@ func ResumeCommand() *command.Spec {
 const maxReasonBytes = 500
 
 func (opts *pauseOptions) run(_ context.Context, env *command.Env) error {
-	p := plan.Pause{Reason: strings.TrimSpace(strings.Join(env.Args.Slice(), " ")), By: env.UserOf(env.NewRun("", nil)), At: status.Moment(command.Now())}
+	p := plan.Pause{Reason: strings.TrimSpace(strings.Join(env.Args.Slice(), " ")), By: env.UserOf(env.NewRun("", nil)), At: status.NormalizeTime(command.Now())}
 	switch length, ok := scrolls.ParseAge(opts.duration.Value); {
 	case p.Reason == "":
 		return env.Usagef(`it needs a reason for your colleagues: golem pause "hotfix in nginx.conf"`)

@@ -290,5 +290,5 @@ func (opts *graphOptions) runRemote(ctx context.Context, env *command.Env) error
 	if err != nil {
 		return err
 	}
-	return remote.ExitError(f.Pass(ctx))
+	return remote.ExitError(f.Forward(ctx))
 }

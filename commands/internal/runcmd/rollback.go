@@ -70,7 +70,7 @@ func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) er
 	if err != nil {
 		return err
 	}
-	f.Command.NewestRun = !opts.to.IsSet
+	f.Command.UndoesNewestRun = !opts.to.IsSet
 	return remote.ExitError(f.Apply(ctx))
 }
 

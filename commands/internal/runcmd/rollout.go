@@ -42,7 +42,7 @@ func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
 func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need remote.ScrollNeed) (*fleet.Fleet, error) {
 	f, err := remote.NewFleet(ctx, env, newPlanner(env, opts).loader, need)
 	if err == nil {
-		f.Command.Undoes, f.Command.Upgrades = opts.isUndo(), opts.upgrade.enabled
+		f.Command.IsUndo, f.Command.IsUpgrade = opts.isUndo(), opts.upgrade.enabled
 	}
 	return f, err
 }
@@ -68,7 +68,7 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 	if err != nil {
 		return nil, err
 	}
-	f.Command.Unattended, f.Command.Confirm, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
+	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
 	f.Batch, f.RollbackAll, f.RebootTimeout = batch, rollout.rollbackAll, opts.reboot.timeout
 	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll { // the last two imply --max-failures 0
 		f.MaxFailures = rollout.maxFailures.Value

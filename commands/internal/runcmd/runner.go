@@ -59,7 +59,7 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	}
 	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
 	defer events.Close()
-	events.Yields = g.isTry
+	events.SharesTerminal = g.isTry
 	if err := r.planner.checkLineage(ctx, g); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Back: g.rollbackTo, Destroy: g.destroy,
 		NoObserve: r.opts.noObserve, Choice: r.opts.choice(), Unattended: r.opts.autoApprove, Confirm: confirm,
 		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.Shown != nil,
-		Tell: events.Event, Watch: events.Watch, Loaded: paceGCForScroll,
+		Tell: events.ShowEvent, Watch: events.SetActivity, Loaded: paceGCForScroll,
 	}
 	if g.saved != nil { // a person has seen this plan, and its flags were saved with it
 		o.Saved, o.NoObserve, o.Choice, o.Unattended = g.expected, g.saved.Body.NoObserve, g.saved.Body.Choice, false
@@ -154,8 +154,8 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 	if r.env.Job == nil {
 		return nil
 	}
-	held := errors.Is(err, fleet.ErrHeld)
-	jobErr := r.env.Job.Conclude(r.report, held)
+	held := errors.Is(err, fleet.ErrAwaitingApproval)
+	jobErr := r.env.Job.RecordReport(r.report, held)
 	if held && events.JSON {
 		var doc bytes.Buffer
 		jobErr = errors.Join(jobErr, r.report.Plan.JSON(&doc))
@@ -172,7 +172,7 @@ func (r *runner) printReport(events *display.Run, err error) error {
 	if r.report.Plan == nil {
 		return err
 	}
-	printErr := events.Report(r.report)
+	printErr := events.ShowReport(r.report)
 	if r.report.Ran() || r.report.Recovered != nil {
 		printErr = r.env.UI.WarnIfPrintFailed(printErr)
 	}
@@ -186,7 +186,7 @@ func (r *runner) printReport(events *display.Run, err error) error {
 		return err
 	}
 	if !events.Quiet {
-		r.env.UI.Warn("golem: ", display.HowInterrupted(r.report))
+		r.env.UI.Warn("golem: ", display.DescribeInterrupt(r.report))
 	}
 	return command.ExitInterrupted
 }
@@ -196,7 +196,7 @@ func (r *runner) reportNoChanges(p *plan.Plan) error {
 	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
 	defer events.Close()
 	r.report = apply.Nothing(p)
-	return errors.Join(r.reportToJob(events, nil), events.Report(r.report))
+	return errors.Join(r.reportToJob(events, nil), events.ShowReport(r.report))
 }
 
 // finish runs the last steps of a successful run, after the report is printed and the journal closed.

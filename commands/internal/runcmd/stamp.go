@@ -62,7 +62,7 @@ func (r *runner) affectsStatus(runErr error) bool {
 		return r.opts.choice() == nil
 	case r.opts.isUndo():
 		return false
-	case errors.Is(runErr, fleet.ErrHeld), errors.As(runErr, new(*command.UsageError)):
+	case errors.Is(runErr, fleet.ErrAwaitingApproval), errors.As(runErr, new(*command.UsageError)):
 		return false
 	case r.env.Job != nil && errors.As(runErr, new(*outdatedCheckoutError)): // the controller's fault, not this host's
 		return false

@@ -62,7 +62,7 @@ func (opts *tryOptions) runRemote(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	if opts.hcl.IsSet {
-		return remote.ExitError(f.Fetch(ctx, func(text string) error { return opts.writeScroll(env, text) }))
+		return remote.ExitError(f.CaptureOutput(ctx, func(text string) error { return opts.writeScroll(env, text) }))
 	}
 	return remote.ExitError(f.Try(ctx))
 }
@@ -179,10 +179,10 @@ func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error
 		if yes, err := a.showAndAsk(ctx, p); err != nil || !yes {
 			return false, err
 		}
-	} else if err := a.events.Plan(p); err != nil {
+	} else if err := a.events.ShowPlan(p); err != nil {
 		return false, err
 	}
-	a.events.Yield()
+	a.events.ReleaseTerminal()
 	session.Keep = func(summary, listing string) error { return a.askToKeep(ctx, summary, listing) }
 	a.env.UI.Warn("golem: ", "the command runs on the real host now, and golem records what it changes.")
 	return true, nil

@@ -115,9 +115,9 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 		return port.WithHint(fmt.Sprintf("add %s: %s is an old copy, and differs from golem's module; nothing was written", m.Name, dir),
 			host.CommandText([]string{"golem", "add", "--update", m.Name, scrollDir})+" updates it, and keeps your edits")
 	case found != nil && found.Age == modules.Newer:
-		return port.WithHint(fmt.Sprintf("add %s: %s is from a newer golem (%s); nothing was written", m.Name, dir, found.Golem), "upgrade golem")
+		return port.WithHint(fmt.Sprintf("add %s: %s is from a newer golem (%s); nothing was written", m.Name, dir, found.GolemVersion), "upgrade golem")
 	}
-	files, err := m.Missing(dir)
+	files, err := m.MissingFiles(dir)
 	if errors.As(err, new(*modules.DiffersError)) {
 		return port.WrapWithHint(fmt.Errorf("add %s: %w; nothing was written", m.Name, err),
 			"keep your copy, or add the module to another directory and compare the two with diff -r")
@@ -128,7 +128,7 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 	if len(files) == 0 {
 		summary = dir + " is there already"
 	}
-	if found == nil || found.Golem == "" {
+	if found == nil || found.GolemVersion == "" {
 		origin, err := m.Origin(release)
 		if err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)

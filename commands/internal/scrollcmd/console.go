@@ -41,7 +41,7 @@ func runConsoleRemote(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return f.Visit(ctx, func(h *fleet.Host, r fleet.Remote) error {
+	return f.WithFirstHost(ctx, func(h *fleet.Host, r fleet.Remote) error {
 		path, err := loader.ScrollPathFor(h.Member)
 		if err != nil {
 			return err

@@ -37,7 +37,7 @@ func serveEditor(ctx context.Context, env *command.Env) error {
 	}
 	return editors.Serve(ctx, env.UI.Stdin, env.UI.Stdout, editors.Golem{
 		Version: env.Version, Language: language, Settings: settings,
-		Explains: func(word string) bool { return help.LanguageWords()[word] != "" },
+		Explains: func(word string) bool { return help.KeywordHeadings()[word] != "" },
 		LoadOpen: func(ctx context.Context, scroll string, texts map[string]string) error {
 			return loadForEditor(ctx, env, scroll, texts)
 		},

@@ -62,7 +62,7 @@ func newScrollRemote(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	f.Command.Args, f.Command.Name = nil, name
-	return remote.ExitError(f.Fetch(ctx, func(text string) error { return writeStarter(env, dir, text) }))
+	return remote.ExitError(f.CaptureOutput(ctx, func(text string) error { return writeStarter(env, dir, text) }))
 }
 
 // targetDirAndName returns the directory for the new scroll, and its name from --name or the directory argument. The

@@ -9,8 +9,8 @@ import (
 	"golem/plan"
 )
 
-// Metrics prints hosts in Prometheus's text format. With labelHosts, each sample has the label "host".
-func Metrics(w io.Writer, hosts []*Host, labelHosts bool) error {
+// WriteMetrics prints hosts in Prometheus's text format. With labelHosts, each sample has the label "host".
+func WriteMetrics(w io.Writer, hosts []*Host, labelHosts bool) error {
 	all := &metricFamilies{lines: map[string][]string{}}
 	for _, h := range hosts {
 		g := gaugeWriter{metricFamilies: all}

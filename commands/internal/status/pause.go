@@ -35,7 +35,7 @@ func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	if err := readJSON(file, &p); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
-		return &plan.Pause{By: "somebody", At: Moment(info.ModTime()), Reason: "the reason in " + file + " cannot be read"}
+		return &plan.Pause{By: "somebody", At: NormalizeTime(info.ModTime()), Reason: "the reason in " + file + " cannot be read"}
 	}
 	if p.Until.IsZero() {
 		return &p.Pause
@@ -43,7 +43,7 @@ func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	age := checks.Uptime(h) - p.Uptime
 	isSameBoot := p.Boot != "" && p.Boot == h.BootID() && age >= 0
 	if jump := now.Sub(p.At) - age; isSameBoot && jump.Abs() > time.Minute {
-		p.Until = Moment(p.Until.Add(jump))
+		p.Until = NormalizeTime(p.Until.Add(jump))
 	}
 	if !now.Before(p.Until) {
 		return nil

@@ -49,8 +49,8 @@ func (k Kind) isFailure() bool { return k.rank() <= Drift.rank() }
 
 func (k Kind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
 
-// Add records a problem. scroll is "" if the problem affects the whole host.
-func (h *Host) Add(kind Kind, scroll, text, next string) {
+// AddProblem records a problem. scroll is "" if the problem affects the whole host.
+func (h *Host) AddProblem(kind Kind, scroll, text, next string) {
 	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
 }
 
@@ -58,8 +58,8 @@ func (h *Host) Add(kind Kind, scroll, text, next string) {
 // before a journal existed.
 const timerUnit = "golem.service"
 
-// Judge derives the problems from the other fields, sorts them by severity, and sets OK.
-func (h *Host) Judge() {
+// DeriveProblems derives the problems from the other fields, sorts them by severity, and sets OK.
+func (h *Host) DeriveProblems() {
 	for _, s := range h.Scrolls {
 		h.addScrollProblems(s)
 	}
@@ -77,20 +77,20 @@ func (h *Host) Judge() {
 		h.addFailedUnits(kind, "", u)
 	}
 	if h.Paused != nil {
-		h.Add(Paused, "", h.Paused.Sentence(), "golem resume")
+		h.AddProblem(Paused, "", h.Paused.Sentence(), "golem resume")
 	}
 	if len(h.Reboot) > 0 {
-		h.Add(Reboot, "", strings.Join(h.Reboot, "; "), "golem upgrade --reboot")
+		h.AddProblem(Reboot, "", strings.Join(h.Reboot, "; "), "golem upgrade --reboot")
 	}
 	if u := h.Upgrades; u != nil && u.Waiting > 0 {
-		h.Add(Upgrade, "", u.describe(), "golem upgrade")
+		h.AddProblem(Upgrade, "", u.describe(), "golem upgrade")
 	}
 	if h.Busy != nil {
-		h.Add(Note, "", "another golem is running, so drift is not known", "")
+		h.AddProblem(Note, "", "another golem is running, so drift is not known", "")
 	}
 	isAhead := func(s Scroll) bool { return s.LastRun.At.After(h.Time.Add(time.Minute)) }
 	if slices.ContainsFunc(h.Scrolls, isAhead) {
-		h.Add(Clock, "", "the last run lies in the future: the host's clock is wrong, or was wrong then", "timedatectl")
+		h.AddProblem(Clock, "", "the last run lies in the future: the host's clock is wrong, or was wrong then", "timedatectl")
 	}
 	slices.SortStableFunc(h.Problems, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
 	h.OK = len(h.Problems) == 0 || !h.Problems[0].Kind.isFailure()
@@ -99,7 +99,7 @@ func (h *Host) Judge() {
 func (h *Host) addScrollProblems(s Scroll) {
 	name := " --name " + host.CommandText([]string{s.Name})
 	for _, c := range s.FailingChecks {
-		h.Add(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
+		h.AddProblem(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
 	}
 	h.addFailedUnits(Unit, s.Name, s.FailedUnits...)
 	h.addFailedRun(s.Name, s.LastRun, "golem show"+name)
@@ -108,21 +108,21 @@ func (h *Host) addScrollProblems(s Scroll) {
 		keys = append(keys, d.Name)
 	}
 	if len(keys) > 0 {
-		h.Add(Drift, s.Name, port.SomeNames(keys)+" changed on the host", "golem plan --drift"+name)
+		h.AddProblem(Drift, s.Name, port.SomeNames(keys)+" changed on the host", "golem plan --drift"+name)
 	}
 }
 
 // addFailedRun adds a problem if r failed. show is the command that shows r's revision.
 func (h *Host) addFailedRun(scroll string, r Run, show string) {
 	if r.Failed {
-		h.Add(Failed, scroll, fmt.Sprintf("the last %s failed: %s", r.Command, r.Cause), cmp.Or(r.Hint, show))
+		h.AddProblem(Failed, scroll, fmt.Sprintf("the last %s failed: %s", r.Command, r.Cause), cmp.Or(r.Hint, show))
 	}
 }
 
 func (h *Host) addFailedUnits(kind Kind, scroll string, units ...Finding) {
 	for _, u := range units {
 		cause, _, _ := strings.Cut(u.Cause, "; see journalctl")
-		h.Add(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))
+		h.AddProblem(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))
 	}
 }
 

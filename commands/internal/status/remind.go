@@ -10,8 +10,8 @@ import (
 
 const reminderInterval = 24 * time.Hour
 
-// Remind calls notify if a scroll has failed units, unless notify succeeded for the same units within the last day.
-func Remind(journal, scroll string, failed []string, now time.Time, notify func() error) error {
+// RemindOfFailedUnits calls notify if a scroll has failed units, unless notify succeeded for the same units within the last day.
+func RemindOfFailedUnits(journal, scroll string, failed []string, now time.Time, notify func() error) error {
 	file := stampFile(journal, scroll) + "-units"
 	if len(failed) == 0 {
 		if err := os.Remove(file); !errors.Is(err, fs.ErrNotExist) {

@@ -30,7 +30,7 @@ func TestTheSameFailedUnitsAreToldOnceADay(t *testing.T) {
 		{29, "dump renew", nil, true},
 	} {
 		told := false
-		err := Remind(journal, "web", strings.Fields(step.failed), time.Unix(step.hour*3600, 0), func() error {
+		err := RemindOfFailedUnits(journal, "web", strings.Fields(step.failed), time.Unix(step.hour*3600, 0), func() error {
 			told = true
 			return step.answer
 		})

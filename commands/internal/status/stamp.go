@@ -62,7 +62,7 @@ func ReadStamp(journal, scroll string) *Stamp {
 	if err != nil || readJSON(file, &s) != nil {
 		return nil
 	}
-	s.At = Moment(info.ModTime())
+	s.At = NormalizeTime(info.ModTime())
 	return &s
 }
 
@@ -76,7 +76,7 @@ func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run 
 	case newest == nil:
 		return nil
 	}
-	r := &Run{At: Moment(newest.At), Command: newest.Run.Command, Outcome: newest.Outcome}
+	r := &Run{At: NormalizeTime(newest.At), Command: newest.Run.Command, Outcome: newest.Outcome}
 	for _, leaf := range newest.Leaves {
 		if len(leaf.Worse) > 0 {
 			r.Cause = "it broke " + strings.Join(leaf.Worse, ", ")

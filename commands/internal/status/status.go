@@ -77,5 +77,5 @@ type Upgrades struct {
 	Security int `json:"security"`
 }
 
-// Moment converts t to UTC with whole seconds, as in all JSON output.
-func Moment(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+// NormalizeTime converts t to UTC with whole seconds, as in all JSON output.
+func NormalizeTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }

@@ -15,7 +15,7 @@ import (
 )
 
 func TestAPauseLastsItsTimeEvenIfTheClockJumps(t *testing.T) {
-	journal, began := t.TempDir()+"/golem/planroom.db", Moment(time.Now())
+	journal, began := t.TempDir()+"/golem/planroom.db", NormalizeTime(time.Now())
 	hostAt := func(boot string, uptime time.Duration) *host.Host {
 		return &host.Host{Boot: func() string { return boot }, Clock: func() time.Duration { return uptime }}
 	}
@@ -59,7 +59,7 @@ func TestTwoHundredHostsFitEightyColumnsAndTheirProblemsOneScreen(t *testing.T) 
 			Name: "webshop", Revision: 1000 + i, Commit: strings.Repeat("a", 40) + "-dirty", AppliedBy: "deploy@runner.example.org", AppliedAt: now.Add(-3000 * time.Hour),
 			LastRun: Run{At: now, Command: "apply", Failed: i >= 100, Cause: strings.Repeat("long ", 30)}, Drift: []Finding{{Name: fmt.Sprint("file:/", i)}},
 		}}
-		h.Judge()
+		h.DeriveProblems()
 		hosts = append(hosts, h)
 	}
 	var b strings.Builder

@@ -69,8 +69,8 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 		Problems: []status.Problem{}, Scrolls: []status.Scroll{}, FailedUnits: []status.Finding{}, Reboot: []string{},
 	}
 	err := env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
-	h.Time = status.Moment(command.Now())
-	h.Judge()
+	h.Time = status.NormalizeTime(command.Now())
+	h.DeriveProblems()
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -79,7 +79,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 			env.UI.PrintError(err)
 			h = &status.Host{}
 		}
-		return status.Metrics(env.UI.Stdout, []*status.Host{h}, false)
+		return status.WriteMetrics(env.UI.Stdout, []*status.Host{h}, false)
 	case err != nil:
 	case env.UI.JSON:
 		err = plan.WriteJSON(env.UI.Stdout, h)
@@ -146,7 +146,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 // addUnknown lists it as a problem that subject could not be determined, unless err is nil.
 func (c *collector) addUnknown(subject string, err error) {
 	if err != nil {
-		c.Add(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
+		c.AddProblem(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{},
 	}
 	if last != nil {
-		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.Moment(last.At)
+		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.NormalizeTime(last.At)
 	}
 	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, scroll) {
 		if r.Outcome != checkcmd.Skipped {
@@ -216,7 +216,7 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 		if p != nil || errors.As(err, new(*port.UnavailableError)) {
 			kind = status.Note
 		}
-		c.Add(kind, name, "golem cannot compare the host with it: "+c.env.UI.OneLine(err.Error()), next)
+		c.AddProblem(kind, name, "golem cannot compare the host with it: "+c.env.UI.OneLine(err.Error()), next)
 	}
 	if p == nil {
 		return nil
@@ -268,7 +268,7 @@ func (c *collector) addPending() error {
 		if !slices.ContainsFunc(c.Scrolls, func(row status.Scroll) bool { return row.Name == scroll }) {
 			scroll = "" // an upgrade and a first run have no row of their own
 		}
-		c.Add(status.Undo, scroll, text, next)
+		c.AddProblem(status.Undo, scroll, text, next)
 	}
 	if dead := c.snap.Dead; dead != nil && c.Busy == nil {
 		addUndo(dead.Run.Lineage, "the last "+dead.Run.Command+" was interrupted, and is not cleaned up", "golem recover")
@@ -288,7 +288,7 @@ func (c *collector) addPending() error {
 		addUndo(pending.Lineage, pending.Sentence(), "golem recover --unconfirmed")
 	} else {
 		c.Pending = pending.JSON()
-		c.Add(status.Confirm, "", pending.Sentence(), "golem confirm")
+		c.AddProblem(status.Confirm, "", pending.Sentence(), "golem confirm")
 	}
 	return nil
 }

@@ -145,7 +145,7 @@ func (u *UI) WarnIfPrintFailed(err error) error {
 func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
 	o := display.Options{Out: u.Stdout, Printer: u.Printer, Warn: func(text string) { u.Warn("golem: ", text) }, Quiet: quiet, JSON: asJSON}
 	if j := u.Job; j != nil && !j.Stream { // the controller shows the progress of all hosts together
-		o.Log, o.Relay, o.Warn = j.LogLine, j.Watch, func(string) {}
+		o.Log, o.OnActivity, o.Warn = j.LogLine, j.SendActivity, func(string) {}
 	}
 	return display.New(o)
 }
