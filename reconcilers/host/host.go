@@ -5,6 +5,10 @@
 // absolute, clean and free of symbolic links; every path handed to this package is. Dirs (dirs.go)
 // opens directories without following a link that somebody may have planted.
 //
+// Every path is walked name by name below the root's descriptor, so absolute links stay inside a tree.
+// Below a directory that another user than root or golem's own may write to, no link is followed and no
+// third user's file is touched. A world-writable directory without the sticky bit is refused.
+//
 // Commands run through Host.Do (command.go), so that a test can watch them, replace them, or fail
 // one. In the same way every change to a file asks Host.MayChange first: the laws of apply crash golem
 // at each of these places. Host.Sync (sync.go) writes to the disks what commands left in memory.

@@ -29,6 +29,13 @@
 // place of golem's, and overtaken.go with originals that the archive has replaced. Package scripts records what the scripts of
 // packages change, and undoes it. Package txn has the values of a transaction.
 //
+// The ledger has one change set for each transaction of a package. A removal takes these steps:
+//
+//  1. The plan looks for a successor and for data. purge.Decide chooses: remove, purge, or purge with a backup.
+//  2. The run stops the package's services and looks for data again. It may purge less than planned, never more.
+//  3. apt runs under the watcher. golem restores files that the scripts should have left, and undoes the change sets.
+//  4. The journal gets the logged originals and the list of removed paths, so that a rollback can restore them.
+//
 // What always holds:
 //
 //   - apt is told every package and version by name. What runs is what the plan showed.

@@ -25,6 +25,9 @@
 // and anchors.go where an edit stood, so that it goes back to its place. revalue.go changes a value
 // below other edits without taking those off.
 //
+// ACL entries from "access" glyphs are hidden from a surface, and added back to its result (ADR 0018).
+// Records hold real paths, and follow a directory that root has moved and replaced by a link (ADR 0102).
+//
 // # What always holds
 //
 //   - Peel(Put(content)) is content, whatever others changed elsewhere in the file.

@@ -4,7 +4,7 @@
 // A new object is made beside the path under a temporary name, with all its bytes and metadata. It
 // is synced, moved in by a rename, and synced again with its directory. What was at the path is let go only
 // if it is what the plan saw; anything else was made by someone else, and is kept in the journal
-// first.
+// first. New directories, hard-linked files and bind-mounted files are written in place.
 //
 // It is the one door for bytes that go (door.go): a file that is deleted or overwritten is in the journal first, whatever
 // the caller did. reconcilers/door_test.go fails for code that goes round it.
