@@ -138,7 +138,7 @@ func (x *executor) postponeRemovals(leaf *plan.Leaf) *plan.Leaf {
 	}
 	x.paths.keep(postponed)
 	x.report.leaf(leaf.Path).postponedRemovals += len(keys)
-	x.events.leafFailed(x.report, leaf.Path, &postponedRemovalError{keys, command})
+	x.events.leafFailed(x.report, leaf.Path, postponedRemovalError(keys, command))
 	return &own
 }
 
@@ -187,16 +187,11 @@ func undoNeedsEarlierGlyphs(t *port.Turn) bool {
 	return false
 }
 
-// A postponedRemovalError explains why some glyphs cannot be removed yet.
-type postponedRemovalError struct {
-	keys    []scrolls.Key
-	command scrolls.Key
-}
-
-func (e *postponedRemovalError) Error() string {
-	what := string(slices.Min(e.keys))
-	if more := len(e.keys) - 1; more > 0 {
-		what += fmt.Sprintf(" and %d more", more)
+// postponedRemovalError explains why some glyphs cannot be removed yet.
+func postponedRemovalError(keys []scrolls.Key, command scrolls.Key) error {
+	names := string(slices.Min(keys))
+	if more := len(keys) - 1; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("%s cannot be removed yet: %s must be undone first, and may need it", what, e.command)
+	return fmt.Errorf("%s cannot be removed yet: %s must be undone first, and may need it", names, command)
 }

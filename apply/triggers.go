@@ -223,21 +223,12 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 			delete(failed, u)
 			continue
 		}
-		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, &repairError{err}})
+		err = port.WrapWithHint(err, "it was down before this run; fix it and apply again, or mask it if it should not run")
+		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, err})
 		if g := r.byKey[u.Key]; g.Op == state.Repair {
 			g.Outcome, g.Changed = Failed, false
 		}
 	}
-}
-
-// A repairError means that a dependent unit that was down before the run still does not start.
-type repairError struct{ error }
-
-func (e *repairError) Unwrap() error { return e.error }
-
-// Hint returns the next step.
-func (*repairError) Hint() string {
-	return "it was down before this run; fix it and apply again, or mask it if it should not run"
 }
 
 // failFinishedLeaf reports a failure in a leaf that had already succeeded. The leaf keeps its changes.

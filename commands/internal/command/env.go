@@ -185,31 +185,26 @@ func (env *Env) WithReader(do func(*state.Reader) error) error {
 	return errors.Join(do(r), r.Close())
 }
 
-// Snapshot returns the journal's current state, which is empty if there is no journal.
-func (env *Env) Snapshot() (snap *state.Snapshot, err error) {
+// readJournal is like WithReader, for a function that returns a value.
+func readJournal[T any](env *Env, read func(*state.Reader) (T, error)) (value T, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
-		snap, err = r.Snapshot()
-		return err
-	})
-	return snap, err
-}
-
-// Outline is like Snapshot, but does not load the glyphs.
-func (env *Env) Outline() (snap *state.Snapshot, err error) {
-	err = env.WithReader(func(r *state.Reader) error {
-		snap, err = r.Outline()
-		return err
-	})
-	return snap, err
-}
-
-// ReadRow returns one value of the journal's meta table, or "" if it is not set.
-func (env *Env) ReadRow(row state.Row) (value string, err error) {
-	err = env.WithReader(func(r *state.Reader) error {
-		value, err = row.Text(r)
+		value, err = read(r)
 		return err
 	})
 	return value, err
+}
+
+// Snapshot returns the journal's current state, which is empty if there is no journal.
+func (env *Env) Snapshot() (*state.Snapshot, error) {
+	return readJournal(env, (*state.Reader).Snapshot)
+}
+
+// Outline is like Snapshot, but does not load the glyphs.
+func (env *Env) Outline() (*state.Snapshot, error) { return readJournal(env, (*state.Reader).Outline) }
+
+// ReadRow returns one value of the journal's meta table, or "" if it is not set.
+func (env *Env) ReadRow(row state.Row) (string, error) {
+	return readJournal(env, func(r *state.Reader) (string, error) { return row.Text(r) })
 }
 
 // OpenJournal locks the journal and opens it for writing, creating it if needed. It waits up to --lock-timeout.

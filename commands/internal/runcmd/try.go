@@ -86,7 +86,7 @@ func (opts *tryOptions) tryCommand(ctx context.Context, env *command.Env, r *run
 	if err != nil {
 		return err
 	}
-	text, err := opts.scrollText(env, name, revision, argv)
+	text, err := opts.scrollText(name, revision, argv)
 	if err != nil {
 		return err
 	}

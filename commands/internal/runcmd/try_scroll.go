@@ -117,7 +117,7 @@ func tryWorkDir(name string) (string, error) {
 
 // scrollText returns a scroll with argv as its one captured command. A revision above 0 is put into the command's
 // environment, so that the same command counts as changed and runs again.
-func (opts *tryOptions) scrollText(env *command.Env, name string, revision int, argv []string) (string, error) {
+func (opts *tryOptions) scrollText(name string, revision int, argv []string) (string, error) {
 	dir, err := tryWorkDir(opts.user)
 	if err != nil {
 		return "", err

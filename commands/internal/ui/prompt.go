@@ -78,16 +78,21 @@ func drainInput(tty int) (last string, ended bool, err error) {
 	}
 }
 
-// readLine reads one line, or returns early if ctx is cancelled. A terminal read cannot be interrupted, so its
-// goroutine then leaks. To read several lines, pass the same *bufio.Reader each time.
+// readLine reads one line. To read several lines, pass the same *bufio.Reader each time.
 func readLine(ctx context.Context, r io.Reader) (string, error) {
+	return awaitLine(ctx, func() (string, error) { return bufio.NewReader(r).ReadString('\n') })
+}
+
+// awaitLine calls next, and returns early if ctx is cancelled. A terminal read cannot be interrupted, so its goroutine
+// then leaks.
+func awaitLine(ctx context.Context, next func() (string, error)) (string, error) {
 	type result struct {
 		line string
 		err  error
 	}
 	read := make(chan result, 1)
 	go func() {
-		line, err := bufio.NewReader(r).ReadString('\n')
+		line, err := next()
 		read <- result{line, err}
 	}()
 	select {
@@ -132,34 +137,20 @@ func (u *UI) readEditedLine(ctx context.Context, editor *term.Terminal, keys *ct
 		return "", errors.Join(err, term.Restore(int(u.Stdin.Fd()), was))
 	}
 	editor.SetPrompt(prompt)
-	type result struct {
-		line string
-		err  error
-	}
-	read := make(chan result, 1)
-	go func() {
-		line, err := editor.ReadLine()
-		read <- result{line + "\n", err}
-	}()
-	var got result
-	select {
-	case got = <-read:
-	case <-ctx.Done():
-		got.err = ctx.Err()
-	}
+	line, err := awaitLine(ctx, editor.ReadLine)
 	if err := term.Restore(int(u.Stdin.Fd()), was); err != nil {
 		return "", fmt.Errorf("restore the terminal: %w", err)
 	}
-	if got.err != nil {
+	if err != nil {
 		fmt.Fprintln(u.Stdout)
 	}
-	if errors.Is(got.err, io.EOF) && keys.interrupted {
-		got.err = context.Canceled
+	if errors.Is(err, io.EOF) && keys.interrupted {
+		err = context.Canceled
 	}
-	if errors.Is(got.err, term.ErrPasteIndicator) {
-		got.err = nil
+	if errors.Is(err, term.ErrPasteIndicator) {
+		err = nil
 	}
-	return got.line, got.err
+	return line + "\n", err
 }
 
 // A ctrlCDetector records whether Ctrl-C was typed. In raw mode that key sends no signal, and the line editor reports
