@@ -68,8 +68,8 @@ func (r *Report) markIrreversible(leaf string, s *state.Step) {
 	}
 }
 
-// addIrreversibleCommand reports a triggered command without an undo, like a migration, that ran before its leaf was
-// rolled back and not again afterwards.
+// addIrreversibleCommand records a failure if g is a command without an undo, like a migration: its effect outlasts
+// the rollback of its leaf.
 func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
 	if g.Kind == "command" && len(port.Strings(g.Attrs, "undo")) == 0 {
 		r.leaf(leaf).hasLeftovers = true

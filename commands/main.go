@@ -9,7 +9,8 @@
 //   - Where a plan is approved: approval.approve in internal/runcmd/approve.go.
 //   - Where changes are made, and a failed leaf is undone: package golem/apply.
 //   - To add a flag, add a field to the command's options struct and bind it in the Flags of its Spec. The flags of
-//     apply are in internal/runcmd/apply.go, and the global ones in internal/command/flags.go.
+//     apply are in internal/runcmd/apply.go, and the global ones in internal/command/flags.go. --on forwards a new
+//     flag unless controllerFlags lists it. If the flag must act on a run with nothing to do, extend allowsCache.
 //
 // The commands are in these packages under internal:
 //

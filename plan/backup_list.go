@@ -22,7 +22,7 @@ type KeptRow struct {
 	Sensitive bool            `json:"sensitive"` // the size and hash are omitted
 }
 
-// KeptRows returns the rows of a list of backups.
+// KeptRows converts backups for display, hiding the size and hash of sensitive ones.
 func KeptRows(all []*state.Kept) []KeptRow {
 	rows := make([]KeptRow, 0, len(all))
 	for _, k := range all {

@@ -186,7 +186,7 @@ CREATE TABLE pending (
 const schema2 = `ALTER TABLE runs ADD COLUMN target INTEGER NOT NULL DEFAULT 0;
 CREATE TABLE owed (step INTEGER PRIMARY KEY REFERENCES steps(id)) STRICT;`
 
-// appendOnlyTables are the tables that are only added to.
+// appendOnlyTables are the tables in which triggers forbid updates and deletes, except during a prune.
 var appendOnlyTables = []string{
 	"runs", "run_ends", "leaf_ends", "glyphs", "steps", "step_glyphs", "step_ends", "moves", "revisions", "blobs", "kept",
 }

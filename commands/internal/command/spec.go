@@ -24,7 +24,7 @@ type Spec struct {
 	Flags                               []cli.Flag
 	Subcommands                         []*Spec
 
-	NoHost           bool       // Run is called without an open host, even with --on
+	NoHost           bool       // Run always executes locally: no host is opened, and --on is not forwarded
 	TakesScroll      bool       // the command line may name a scroll
 	ReadOnly         bool       // the command never writes, so --on may stream its output and need not report it as partly done
 	ReadsStdin       bool       // --on forwards stdin to the host

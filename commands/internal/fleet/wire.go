@@ -150,7 +150,7 @@ type Order struct {
 	Color   bool
 	Columns int
 	Log     bool // send a line for each event
-	Live    bool // send the activities
+	Live    bool // send progress updates (apply.Activity)
 	Stream  bool // stream standard output instead of collecting it
 	// Terminal gives the command a terminal of this size, of the type Term. It implies Stream.
 	Terminal *TerminalSize `json:",omitempty"`
