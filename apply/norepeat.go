@@ -176,11 +176,6 @@ type failureLog struct {
 
 func readFailureLog(j metaReader, lineage string) (log failureLog, err error) {
 	err = state.FailuresRow.Of(lineage).Load(j, &log)
-	for i, a := range log.Attempts {
-		if a.IsFlat { // the lineage may have been renamed since
-			log.Attempts[i].Leaves = []string{lineage}
-		}
-	}
 	return log, err
 }
 
@@ -216,7 +211,16 @@ type failedAttempt struct {
 	Leaves   []string  `json:"leaves"`
 	Sum      string    `json:"sum"` // from hashLeaves
 	Cause    string    `json:"cause"`
-	IsFlat   bool      `json:"flat,omitempty"` // the scroll has one leaf, which is named after the lineage
+}
+
+// leavesIn returns the attempt's leaves as a scroll names them now. The only leaf of a flat scroll has the scroll's
+// name, which golem state rename may have changed.
+func (a failedAttempt) leavesIn(s *scrolls.Scroll) []string {
+	isFlat := s != nil && len(s.Leaves) == 1 && s.Leaves[0].Path == s.Name
+	if isFlat && len(a.Leaves) == 1 {
+		return []string{s.Name}
+	}
+	return a.Leaves
 }
 
 // isRecent reports whether the attempt still blocks its leaves. A large clock jump in either direction ends the block.
@@ -235,10 +239,11 @@ func blockFailedLeaves(lineage string, attempts []failedAttempt, now time.Time) 
 				port.AndList(a.Leaves), lineage, a.Revision, formatTime(until), a.Cause),
 			hint: "correct the scroll; or mend the host, and apply it with --again",
 			repeatingLeaves: func(pl *planner) ([]string, error) {
-				if sum, err := hashLeaves(pl.plan, pl.Scroll, a.Leaves); err != nil || sum != a.Sum {
+				leaves := a.leavesIn(pl.Scroll)
+				if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves); err != nil || sum != a.Sum {
 					return nil, err
 				}
-				return slices.DeleteFunc(leavesWithWork(pl.plan), func(leaf string) bool { return !slices.Contains(a.Leaves, leaf) }), nil
+				return slices.DeleteFunc(leavesWithWork(pl.plan), func(leaf string) bool { return !slices.Contains(leaves, leaf) }), nil
 			},
 		})
 	}
@@ -277,7 +282,9 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 	wasTried := func(leaf string) bool {
 		return r.leafByPath[leaf] != nil && r.leafByPath[leaf].hasActivity() && r.leafByPath[leaf].Outcome != Skipped
 	}
-	all = slices.DeleteFunc(earlier, func(a failedAttempt) bool { return !a.isRecent(e.Now()) || slices.ContainsFunc(a.Leaves, wasTried) })
+	all = slices.DeleteFunc(earlier, func(a failedAttempt) bool {
+		return !a.isRecent(e.Now()) || slices.ContainsFunc(a.leavesIn(e.Scroll), wasTried)
+	})
 	if e.Scroll == nil || e.Back != nil {
 		return all, nil
 	}
@@ -292,7 +299,6 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 	}
 	for _, a := range own {
 		a.Revision, a.At = e.plan.Revision+1, e.Now().Truncate(time.Second)
-		a.IsFlat = len(e.Scroll.Leaves) == 1 && slices.Equal(a.Leaves, []string{e.Lineage})
 		a.Cause, _, _ = strings.Cut(a.Cause, "\n")
 		if a.Sum, err = hashLeaves(e.plan, e.Scroll, a.Leaves); err != nil {
 			return nil, err

@@ -161,7 +161,7 @@ func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
 }
 
 func TestNoRepeatSurvivesARename(t *testing.T) {
-	for before, after := range map[string]string{"app": "app", "run": "other"} { // a flat scroll's leaf has the scroll's name
+	for after, before := range map[string]string{"app": "app", "run": "run", "other": "run"} { // a flat scroll's leaf has the scroll's name
 		h := newShopHost(t)
 		h.WriteFile(t, "/etc/db", "old")
 		leaf := shop("", "bad").Leaves[1]
