@@ -231,9 +231,10 @@ func (pl *planner) listLeaves() {
 	}) {
 		pl.addLeaf(&Leaf{Path: path, Gone: true, Policy: pl.plan.PolicyAt(path)})
 	}
+	needs := Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: pl.snap.Applied}.needsByLeaf()
 	for _, leaf := range pl.Scroll.Leaves {
 		if pl.isLeafSelected(leaf) {
-			pl.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: leaf.Needs})
+			pl.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs})
 		}
 		pl.plan.completeLeaves[leaf.Path] = pl.isCompleteAfterRun(leaf)
 	}

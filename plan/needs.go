@@ -35,8 +35,9 @@ func (p *Plan) leafNeeds() []LeafNeeds {
 
 // addDependentLeaves adds a NeedsError to lacking for each leaf in run that depends on a leaf in lacking.
 func (p Part) addDependentLeaves(lacking map[string]error, run []string) {
+	needsOf := p.needsByLeaf()
 	for _, leaf := range p.Scroll.Leaves { // one pass suffices: a leaf depends only on earlier leaves
-		needs := slices.DeleteFunc(slices.Clone(leaf.Needs), func(need string) bool { return lacking[need] == nil })
+		needs := slices.DeleteFunc(needsOf[leaf.Path], func(need string) bool { return lacking[need] == nil })
 		if len(needs) > 0 && lacking[leaf.Path] == nil && slices.Contains(run, leaf.Path) {
 			lacking[leaf.Path] = &NeedsError{needs, "cannot be planned now"}
 		}

@@ -99,7 +99,9 @@ type Leaf struct {
 	Gone   bool // no longer declared
 	Policy scrolls.Policy
 	Needs  []string // paths of leaves; if one of them fails, this leaf is skipped
-	Turns  []*port.Turn
+	// DeclaredNeeds is Needs without the leaves that only this run waits for, because of their modules' outputs.
+	DeclaredNeeds []string
+	Turns         []*port.Turn
 	// GoesOn is true if another part of the same leaf follows later in the plan.
 	GoesOn bool
 

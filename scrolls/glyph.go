@@ -50,6 +50,9 @@ func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label str
 			l.recordSkipped(block, i.ctx)
 		}
 		g.Each = i.key
+		if !kind.isCheck {
+			g.Uses = l.glyphUses(block, kind, i)
+		}
 		all = append(all, g)
 	}
 	return all

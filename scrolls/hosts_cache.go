@@ -24,6 +24,7 @@ type derivedValue struct {
 // evalLocal evaluates a local. It records the cache id of a derivedValue, and the definition of a sensitive value.
 func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
 	d, ok := l.evalCached(expr, l.ctx)
+	l.setTraced(l.module.ctx, "local", name, l.trace(expr, l.ctx))
 	if d.id != 0 {
 		l.module.derivedIDs[name] = d.id
 	}

@@ -19,6 +19,7 @@ type instance struct {
 	ctx    *hcl.EvalContext
 	// isDisabled is set if the instance's when is false.
 	isDisabled bool
+	uses       []OutputUse // by for_each and when
 }
 
 // instances evaluates a block's for_each and when. It returns nil if for_each is empty, unknown or invalid.
@@ -27,6 +28,7 @@ func (l *loader) instances(block *hclsyntax.Block) []instance {
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
 		all = l.evalForEach(attr)
 	}
+	l.traceInstances(block, all)
 	when := block.Body.Attributes["when"]
 	if when == nil {
 		return all

@@ -114,6 +114,10 @@ type loader struct {
 	needs    []need
 	children map[string][]childScroll
 	parents  map[string]string
+	// traced has the traced copies of values (see output_uses.go). enclosingUses are the outputs used by for_each and
+	// when of the scroll blocks being read.
+	traced        map[contextRoot]map[string]cty.Value
+	enclosingUses []OutputUse
 	// claims maps each claimed name to the scrolls that claim it.
 	claims map[string][]claim
 	// renames are the moved_from arguments of all scroll blocks. formerPaths has each scroll's possible earlier paths.
@@ -198,6 +202,7 @@ func newLoader(o Options) *loader {
 		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
 		claims: map[string][]claim{}, formerPaths: map[string][]string{},
 		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},
+		traced: map[contextRoot]map[string]cty.Value{},
 	}
 	if o.Member != nil {
 		l.result.Entry = o.Member.Name

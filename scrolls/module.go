@@ -215,7 +215,7 @@ func (l *loader) evalInputs(block *hclsyntax.Block, module *hclsyntax.Body) map[
 		if !ok {
 			value = cty.DynamicVal // the error is already reported
 		}
-		inputs[name] = &variableInput{value: value, expr: attr.Expr, at: attr.NameRange, source: "the scroll block"}
+		inputs[name] = &variableInput{value: value, traced: l.trace(attr.Expr, l.ctx), expr: attr.Expr, at: attr.NameRange, source: "the scroll block"}
 	}
 	return inputs
 }
@@ -293,5 +293,6 @@ func (l *loader) evalOutput(block *hclsyntax.Block) cty.Value {
 	if secret {
 		value = l.declareSecret(value.Mark(sensitive))
 	}
+	l.traceOutput(block.Labels[0], attr.Expr, value)
 	return value
 }

@@ -27,6 +27,9 @@ func (w *nameResolver) exposeValues(names []string) {
 	}
 	w.l.module.ctx.Variables["local"] = cty.ObjectVal(locals)
 	w.l.module.ctx.Variables["scroll"] = tree.value()
+	for label, value := range w.l.module.ctx.Variables["scroll"].AsValueMap() {
+		w.l.setTraced(w.l.module.ctx, "scroll", label, w.l.traceScroll(joinPath(w.l.module.path, label), value))
+	}
 	if len(w.data) > 0 {
 		w.l.module.ctx.Variables["data"] = data.value()
 	}

@@ -32,15 +32,16 @@ type scope struct {
 	// modules are the child modules, by the paths of their scroll blocks.
 	modules map[string]*scope
 	// instances caches, by path, the instances of the scroll blocks that were evaluated for their outputs.
-	instances map[string][]instance
-	outputs   cty.Value
-	ctx       *hcl.EvalContext
+	instances     map[string][]instance
+	tracedOutputs map[string]cty.Value // see output_uses.go
+	outputs       cty.Value
+	ctx           *hcl.EvalContext
 }
 
 func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
 	s := &scope{
 		parent: parent, dir: dir, displayDir: shown, path: path, body: body, derivedIDs: map[string]int64{}, definitions: map[string]*definition{},
-		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal,
+		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal, tracedOutputs: map[string]cty.Value{},
 	}
 	var functions map[string]function.Function
 	if parent == nil {

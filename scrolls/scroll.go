@@ -8,7 +8,7 @@
 //  3. Evaluate locals, data blocks and modules in dependency order (resolver.go, data.go, module.go).
 //  4. Walk the scroll blocks in source order (tree.go), and evaluate each glyph (glyph.go, attribute.go).
 //
-// The result is a flat list of leaves, so other packages need not know about modules. The same files, variables and
+// The result is a flat list of leaves. Of the modules, only their paths remain. The same files, variables and
 // facts always give the same scroll. Errors are collected and returned together, each with its position.
 //
 // A sensitive value carries a cty mark through all expressions. A Glyph records which attributes had the mark (Secret),
@@ -71,6 +71,8 @@ type Glyph struct {
 
 	// Shares holds each leaf's declaration if this glyph was merged from several leaves. Otherwise it is nil.
 	Shares []Share `json:"Shares,omitempty"`
+	// Uses lists the module outputs that the glyph was computed from. A difference in Uses alone is not a change.
+	Uses []OutputUse `json:"Uses,omitempty"`
 
 	unknownAttrs []string // the arguments that need data which could not be read
 

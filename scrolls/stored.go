@@ -26,6 +26,7 @@ type storedGlyph struct {
 	Withheld      []string            `json:"withheld,omitempty"`
 	// Older versions of golem ignore Shares, and see only the merged glyph.
 	Shares []storedShare `json:"shares,omitempty"`
+	Uses   []OutputUse   `json:"uses,omitempty"`
 }
 
 type storedShare struct {
@@ -93,6 +94,11 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+	if len(g.Uses) > 0 {
+		if b, err = quickjson.Append(append(b, `,"uses":`...), g.Uses); err != nil {
+			return nil, fmt.Errorf("encode glyph %s: %w", g.Key, err)
+		}
+	}
 	return append(b, '}'), nil
 }
 
@@ -120,7 +126,7 @@ func appendShares(b []byte, shares []Share) ([]byte, error) {
 func (g *Glyph) AsStored() *Glyph {
 	return &Glyph{
 		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
-		SecretParts: g.SecretParts, SecretEntries: g.SecretEntries, Masked: g.Masked, Withheld: g.Withheld, Shares: g.Shares,
+		SecretParts: g.SecretParts, SecretEntries: g.SecretEntries, Masked: g.Masked, Withheld: g.Withheld, Shares: g.Shares, Uses: g.Uses,
 	}
 }
 
@@ -149,6 +155,6 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 	}
 	return &Glyph{
 		Kind: s.Kind, Key: s.Key, Version: s.Version, Attrs: s.Attrs, Secret: s.Secret, Protect: s.Protect, OnUndeclare: s.OnUndeclare, Adopt: s.Adopt,
-		SecretParts: s.SecretParts, SecretEntries: s.SecretEntries, Masked: s.Masked, Withheld: s.Withheld, Shares: shares,
+		SecretParts: s.SecretParts, SecretEntries: s.SecretEntries, Masked: s.Masked, Withheld: s.Withheld, Shares: shares, Uses: s.Uses,
 	}, nil
 }

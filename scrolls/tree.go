@@ -136,7 +136,10 @@ func (l *loader) readChildren(blocks []*hclsyntax.Block, path string, policy Pol
 			} else if !l.isOverLimit {
 				at := joinPath(path, i.labelWithKey(label))
 				child.paths, l.parents[at] = append(child.paths, at), path
+				outer := l.enclosingUses
+				l.enclosingUses = slices.Concat(outer, i.uses)
 				l.readScrollInstance(block, at, policy, i.ctx)
+				l.enclosingUses = outer
 			}
 		}
 		l.children[path] = append(l.children[path], child)

@@ -20,6 +20,7 @@ import (
 type variableInput struct {
 	expr   hcl.Expression
 	value  cty.Value // set if already evaluated, as for a module's input
+	traced cty.Value // the traced copy of value, if it derives from an output
 	at     hcl.Range // position of the input's name
 	text   string    // raw text from a flag or the environment
 	source string    // the source for messages: "--var", or a file name

@@ -82,6 +82,9 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
 		}
 		object[v.name] = value
+		if input := values[v.name]; input != nil && input.traced != cty.NilVal {
+			l.setTraced(l.ctx, "var", v.name, markLike(value, input.traced))
+		}
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(object)
 	for _, v := range order {

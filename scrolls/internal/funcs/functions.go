@@ -26,6 +26,9 @@ var Sensitive = sensitiveMark{}
 
 type sensitiveMark struct{}
 
+// A TraceMark records that a value derives from a module's output. It hides nothing, so nonsensitive keeps it.
+type TraceMark struct{ Module, Hash string }
+
 // MaxValue is the size in bytes of the largest value. Functions refuse to make a longer text.
 const MaxValue = 64 << 20
 
@@ -217,7 +220,12 @@ func markFunc(mark bool) function.Function {
 			if mark {
 				return args[0].Mark(Sensitive), nil
 			}
-			value, _ := args[0].Unmark()
+			value, marks := args[0].Unmark()
+			for mark := range marks {
+				if _, ok := mark.(TraceMark); ok {
+					value = value.Mark(mark)
+				}
+			}
 			return value, nil
 		},
 	})

@@ -1,0 +1,88 @@
+package plan
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+
+	"golem/reconcilers"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// needsByLeaf returns the leaves that each leaf waits for in this run: those in its needs, and the earlier leaves of
+// the modules whose outputs change it (ADR 0115).
+func (p Part) needsByLeaf() map[string][]string {
+	needs, modules := map[string][]string{}, p.changingModules()
+	for i, leaf := range p.Scroll.Leaves {
+		all := slices.Clone(leaf.Needs)
+		for _, module := range slices.Compact(slices.Sorted(slices.Values(modules[leaf.Path]))) {
+			for _, earlier := range p.Scroll.Leaves[:i] {
+				if p.isRequiredLeaf(earlier, module) && !slices.Contains(all, earlier.Path) {
+					all = append(all, earlier.Path)
+				}
+			}
+		}
+		needs[leaf.Path] = all
+	}
+	return needs
+}
+
+// isRequiredLeaf reports whether the outputs of a module depend on a leaf's success. A module exempts one of its leaves
+// by giving only that leaf on_exhaust = "keep", like the order of a certificate that has a self-signed fallback.
+func (p Part) isRequiredLeaf(leaf *scrolls.Leaf, module string) bool {
+	if !strings.HasPrefix(leaf.Path+"/", module+"/") {
+		return false
+	}
+	return leaf.Policy.OnExhaust != "keep" || scrolls.PolicyAt(p.Scroll.Policies, module).OnExhaust == "keep"
+}
+
+// changingModules returns, by leaf, the modules whose outputs add, change or remove one of its glyphs.
+func (p Part) changingModules() map[string][]string {
+	hasUses := slices.ContainsFunc(p.Scroll.Glyphs(), func(g *scrolls.Glyph) bool { return len(g.Uses) > 0 })
+	if !hasUses && !slices.ContainsFunc(p.Applied, func(a state.Applied) bool { return len(a.Glyph.Uses) > 0 }) {
+		return nil
+	}
+	modules := map[string][]string{}
+	applied, declared := map[scrolls.Key]*scrolls.Glyph{}, map[scrolls.Key]bool{}
+	for _, a := range p.Applied {
+		if a.Lineage == p.Lineage {
+			applied[a.Key] = a.Glyph
+		}
+	}
+	current := map[scrolls.OutputUse]bool{}
+	for _, g := range p.Scroll.Glyphs() {
+		declared[g.Key], declared[g.MovedFrom] = true, true
+		for _, use := range g.Uses {
+			current[use] = true
+			if isChangedBy(use, cmp.Or(applied[g.Key], applied[g.MovedFrom]), g) {
+				modules[g.Leaf] = append(modules[g.Leaf], use.Module)
+			}
+		}
+	}
+	for _, a := range p.Applied {
+		if a.Lineage != p.Lineage || declared[a.Key] {
+			continue
+		}
+		for _, use := range a.Glyph.Uses {
+			if use.Attr == "" && !current[use] {
+				modules[a.Leaf] = append(modules[a.Leaf], use.Module)
+			}
+		}
+	}
+	return modules
+}
+
+// isChangedBy reports whether an output may be the cause of a difference between a glyph and its applied version,
+// which is nil for a new glyph.
+func isChangedBy(use scrolls.OutputUse, old, g *scrolls.Glyph) bool {
+	if old == nil {
+		return true
+	}
+	if i := slices.IndexFunc(old.Shares, func(s scrolls.Share) bool { return s.Leaf == g.Leaf && !s.Gone }); i >= 0 {
+		old = old.Shares[i].Glyph
+	}
+	isSameOutput := use.Hash != "" && slices.Contains(old.Uses, use)
+	return !isSameOutput && !reflect.DeepEqual(old.Attrs[use.Attr], g.Attrs[use.Attr]) && reconcilers.CID(old) != reconcilers.CID(g)
+}

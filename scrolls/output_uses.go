@@ -1,0 +1,170 @@
+package scrolls
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/funcs"
+)
+
+// This file traces module outputs to the glyphs that use them (ADR 0115). The rest of the loader treats any cty mark
+// as sensitive. So a value that derives from an output has a separate, traced copy with a funcs.TraceMark, and an
+// expression that refers to such a value is evaluated a second time, on the copies.
+
+// An OutputUse records that a glyph was computed from an output of a module.
+type OutputUse struct {
+	Attr   string `json:"attr,omitempty"` // "" for a for_each or when, which decides whether the glyph exists
+	Module string `json:"module"`         // path of the module's scroll block
+	Hash   string `json:"hash,omitempty"` // of the output's name and value; "" if the value is sensitive
+}
+
+// A contextRoot identifies the object "scroll", "local", "var" or "each" of one evaluation context.
+type contextRoot struct {
+	ctx  *hcl.EvalContext
+	name string
+}
+
+// setTraced stores the traced copy of root.name. It ignores cty.NilVal.
+func (l *loader) setTraced(ctx *hcl.EvalContext, root, name string, value cty.Value) {
+	if value == cty.NilVal {
+		return
+	}
+	key := contextRoot{ctx, root}
+	if l.traced[key] == nil {
+		l.traced[key] = map[string]cty.Value{}
+	}
+	l.traced[key][name] = value
+}
+
+// trace evaluates expr on the traced copies. It returns cty.NilVal if expr refers to none.
+func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Value {
+	if len(l.traced) == 0 {
+		return cty.NilVal
+	}
+	child := ctx.NewChild()
+	child.Variables = map[string]cty.Value{}
+	for _, traversal := range expr.Variables() {
+		root, name := splitReference(traversal)
+		owner := ctx
+		for owner != nil && owner.Variables[root] == cty.NilVal {
+			owner = owner.Parent()
+		}
+		copies := l.traced[contextRoot{owner, root}]
+		if copies[name] != cty.NilVal || (name == "" && len(copies) > 0) {
+			members := maps.Collect(maps.All(owner.Variables[root].AsValueMap()))
+			maps.Copy(members, copies)
+			child.Variables[root] = cty.ObjectVal(members)
+		}
+	}
+	if len(child.Variables) == 0 {
+		return cty.NilVal
+	}
+	value, diags := expr.Value(child)
+	if diags.HasErrors() { // the ordinary evaluation reports real errors; assume that all copies were used
+		_, marks := cty.ObjectVal(child.Variables).UnmarkDeep()
+		return cty.DynamicVal.WithMarks(marks)
+	}
+	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
+		if index, ok := n.(*hclsyntax.IndexExpr); ok { // HCL drops the marks of an object's index
+			key, _ := index.Key.Value(child) // unknown inside a for expression
+			value = value.WithSameMarks(key)
+		}
+		return nil
+	})
+	return value
+}
+
+// traceOutput stores the traced copy of an output of the current module.
+func (l *loader) traceOutput(name string, expr hclsyntax.Expression, value cty.Value) {
+	mark := funcs.TraceMark{Module: l.module.path}
+	if !value.ContainsMarked() && numbersInRange(cty.UnknownAsNull(value)) {
+		mark.Hash = fmt.Sprintf("%.8x", sha256.Sum256([]byte(name+"="+value.GoString())))
+	}
+	l.module.tracedOutputs[name] = cmp.Or(l.trace(expr, l.ctx), value).Mark(mark)
+}
+
+// markLike returns the traced copy of a variable's value, given that of its input. If the input does not
+// convert to that value, as with defaults, its marks cover the whole value.
+func markLike(value, tracedInput cty.Value) cty.Value {
+	if typed, err := funcs.Convert(tracedInput, value.Type()); err == nil {
+		if bare, _ := typed.UnmarkDeep(); bare.RawEquals(value) {
+			return typed
+		}
+	}
+	_, marks := tracedInput.UnmarkDeep()
+	return value.WithMarks(marks)
+}
+
+// traceScroll returns the traced copy of value, which expressions see for the scroll block at path.
+func (l *loader) traceScroll(path string, value cty.Value) cty.Value {
+	if module := l.module.modules[path]; module != nil {
+		return cty.ObjectVal(module.tracedOutputs)
+	}
+	if value.IsNull() || !value.IsKnown() {
+		return value
+	}
+	members, instances := value.AsValueMap(), l.module.instances[path]
+	for name, member := range members {
+		childPath := joinPath(path, name)
+		if len(instances) > 0 && instances[0].hasKey {
+			childPath = instance{key: name, hasKey: true}.labelWithKey(path)
+		}
+		members[name] = l.traceScroll(childPath, member)
+	}
+	return cty.ObjectVal(members)
+}
+
+// traceInstances records the outputs that a block's for_each and when use, and traces each.value.
+func (l *loader) traceInstances(block *hclsyntax.Block, all []instance) {
+	var collection cty.Value
+	if attr := block.Body.Attributes["for_each"]; attr != nil {
+		collection = l.trace(attr.Expr, l.ctx)
+	}
+	for n, i := range all {
+		if collection != cty.NilVal {
+			all[n].uses = appendUses(nil, "", cty.True.WithSameMarks(collection))
+			// A set has no index, but its values are its keys, and so cannot change.
+			if element, diags := hcl.Index(collection, cty.StringVal(i.key), nil); !diags.HasErrors() {
+				l.setTraced(i.ctx, "each", "value", element)
+			}
+		}
+		if attr := block.Body.Attributes["when"]; attr != nil {
+			all[n].uses = appendUses(all[n].uses, "", l.trace(attr.Expr, i.ctx))
+		}
+	}
+}
+
+// glyphUses returns the outputs that one instance of a glyph block uses, sorted.
+func (l *loader) glyphUses(block *hclsyntax.Block, kind *kindInfo, i instance) []OutputUse {
+	uses := slices.Concat(l.enclosingUses, i.uses)
+	for name, attr := range block.Body.Attributes {
+		if kind.attrs[name] != nil {
+			uses = appendUses(uses, name, l.trace(attr.Expr, i.ctx))
+		}
+	}
+	slices.SortFunc(uses, func(a, b OutputUse) int {
+		return cmp.Or(cmp.Compare(a.Attr, b.Attr), cmp.Compare(a.Module, b.Module), cmp.Compare(a.Hash, b.Hash))
+	})
+	return slices.Compact(uses)
+}
+
+// appendUses appends the outputs in a traced value, which may be cty.NilVal, as uses by attr.
+func appendUses(uses []OutputUse, attr string, traced cty.Value) []OutputUse {
+	if traced == cty.NilVal {
+		return uses
+	}
+	_, marks := traced.UnmarkDeep()
+	for mark := range marks {
+		if output, ok := mark.(funcs.TraceMark); ok {
+			uses = append(uses, OutputUse{attr, output.Module, output.Hash})
+		}
+	}
+	return uses
+}
