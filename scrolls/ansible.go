@@ -70,6 +70,7 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 // ansibleMember builds a host from its Ansible variables. Scrolls do not get the ansible_* variables, which may hold
 // passwords.
 func ansibleMember(path, hostName string, vars map[string]any) *Member {
+	values := ansibleVariables(path, vars) // before setting, which removes the unsafe marks in place
 	setting := func(names ...string) string {
 		for _, name := range names {
 			if value := vars["ansible_"+name]; value != nil {
@@ -103,19 +104,57 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 	if host != hostName {
 		m.Address = "ssh://" + host
 	}
+	m.vars = []varSource{{values: values}}
+	return m
+}
+
+// ansibleVariables converts a host's variables to inputs for a scroll.
+func ansibleVariables(path string, vars map[string]any) map[string]*variableInput {
 	values := map[string]*variableInput{}
 	for name, value := range vars {
 		if strings.HasPrefix(name, "ansible_") {
 			continue
 		}
+		isTemplate := hasTemplate(value)
 		value = ansibleValue(value)
 		values[name] = &variableInput{value: toCty(value), source: path}
 		if !AllTexts(value, func(text string) bool { return text != "__ansible_vault" }) {
 			values[name].whyUnusable = "ansible-vault encrypted it. Give it with --var-file instead, which takes a pipe and files that age encrypted."
+		} else if isTemplate {
+			values[name].whyUnusable = "it has a Jinja template, which golem does not expand. Write the value itself, give it with --var-file, " +
+				"or mark it !unsafe if it is plain text."
 		}
 	}
-	m.vars = []varSource{{values: values}}
-	return m
+	return values
+}
+
+// jinjaTemplate matches a Jinja expression, statement or comment.
+var jinjaTemplate = pattern.Of(`(?s)\{\{.*\}\}|\{%.*%\}|\{#.*#\}`)
+
+// hasTemplate reports whether Ansible would expand a part of value.
+func hasTemplate(value any) bool {
+	switch v := value.(type) {
+	case string:
+		return jinjaTemplate().MatchString(v)
+	case []any:
+		return slices.ContainsFunc(v, hasTemplate)
+	case map[string]any:
+		return v["__ansible_unsafe"] == nil && hasTemplate(slices.Collect(maps.Values(v)))
+	}
+	return false
+}
+
+// MarkSensitive marks the variables with matching names as sensitive, on all hosts. Call it before the first load.
+func (inv *Inventory) MarkSensitive(matches func(name string) bool) {
+	for _, m := range inv.Hosts {
+		for _, source := range m.vars {
+			for name, input := range source.values {
+				if matches(name) {
+					input.value = input.value.Mark(sensitive)
+				}
+			}
+		}
+	}
 }
 
 // unsupportedConnection returns the reason why golem cannot connect as Ansible would, or "". Using ssh and sudo anyway

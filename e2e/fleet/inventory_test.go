@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -81,6 +82,42 @@ func TestAnsiblesInventoriesWork(t *testing.T) {
 	hosts := o.Read("hosts/web2/tree/etc/hosts.json")
 	harness.Says(t, hosts, `"address":"ssh://deploy@10.0.0.1:2222"`)
 	saysNot(t, hosts, "secret")
+}
+
+func TestAnsiblesTemplatesAreRefusedAndItsVaultsAreSensitive(t *testing.T) {
+	t.Parallel()
+	steady.NeedPrograms(t, "ansible-inventory", "ansible-vault")
+	o := newOffice(t, "web1")
+	const vault = "group_vars/all/geheim ü.yml"
+	o.files("hosts.ini", "web1\n", "sealed.ini", "web1 own=swordfish\n", "password", "open\n", vault, "vault_password: hunter22\n",
+		"group_vars/all/vars.yml", "password: '{{ vault_password }}'\nnested: [{a: '{% raw %}'}]\nformat: !unsafe '{{ .Name }}'\n")
+	encrypt := exec.Command("ansible-vault", "encrypt", "--vault-password-file=password", vault, "sealed.ini")
+	encrypt.Dir, encrypt.Env = o.repo, append(encrypt.Environ(), "LC_ALL=C.UTF-8", "HOME="+o.Dir)
+	if out, err := encrypt.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	apply := func(code int, inventory string, variables ...string) string {
+		t.Helper()
+		scroll := ""
+		for _, name := range variables {
+			scroll += strings.ReplaceAll("variable \"X\" {}\nfile \"/etc/X\" { content = var.X }\n", "X", name)
+		}
+		o.files("main.hcl", scroll)
+		a := o.apply(code, "web1", "--inventory", inventory)
+		return a.Stdout + a.Stderr
+	}
+	harness.Says(t, apply(1, "hosts.ini", "format"), "ANSIBLE_VAULT_PASSWORD_FILE")
+	o.Env = append(o.Env, "ANSIBLE_VAULT_PASSWORD_FILE=password")
+	harness.SaysAll(t, apply(3, "hosts.ini", "password", "nested"),
+		`"password", from hosts.ini: it has a Jinja template`, `"nested", from hosts.ini: it has a Jinja template`)
+
+	output := apply(0, "hosts.ini", "format", "vault_password")
+	harness.Says(t, output, "{{ .Name }}")
+	saysNot(t, output, "hunter22")
+	o.has("web1", "etc/vault_password", "hunter22")
+
+	saysNot(t, apply(0, "sealed.ini", "format", "vault_password", "own"), "swordfish")
+	o.has("web1", "etc/own", "swordfish")
 }
 
 // ansibleLists is what ansible-inventory prints: it leaves templates as they are.

@@ -12,6 +12,7 @@ func TestPatternsNameAndLeaveOutHostsOfTheInventory(t *testing.T) {
 	o := shop(t)
 	for on, want := range map[string]string{
 		"web*": "web1 web2 web3", "@all,!web2": "db1 web1 web3", "!@web": "db1", "!web?,db*,web1": "db1", "*,!root@web1": "db1 web2 web3",
+		"&*1,@web": "web1", "&@web,!web2": "web1 web3", "@all,&@web,&*3": "web3",
 	} {
 		o.want(0, on, "plan")
 		if got := o.logins(); got != want {
@@ -22,6 +23,7 @@ func TestPatternsNameAndLeaveOutHostsOfTheInventory(t *testing.T) {
 		"@all,!wbe2": "--on !wbe2: there is no such host to leave out hint: did you mean !web2?",
 		"app*":       "--on app*: golem.hosts.hcl has no host of such a name",
 		"web1,!web*": "no host is left",
+		"@all,&web":  "--on &web: no host is left hint: did you mean &@web?",
 	} {
 		harness.Says(t, o.apply(1, on).Stderr, want)
 	}

@@ -39,12 +39,15 @@ func (h *Host) sshArgs(more ...string) []string {
 }
 
 // SelectHosts resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. A word that
-// starts with "!" excludes hosts, regardless of its position. If all words are exclusions, they apply to @all.
+// starts with "!" excludes hosts, and one with "&" intersects, regardless of its position. If there are only such
+// words, they apply to @all.
 func SelectHosts(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, error) {
-	var wanted, unwanted []string
+	var wanted, required, unwanted []string
 	for word := range strings.SplitSeq(strings.Join(on, ","), ",") {
 		if rest, excludes := strings.CutPrefix(word, "!"); excludes {
 			unwanted = append(unwanted, rest)
+		} else if rest, intersects := strings.CutPrefix(word, "&"); intersects {
+			required = append(required, rest)
 		} else {
 			wanted = append(wanted, word)
 		}
@@ -65,12 +68,40 @@ func SelectHosts(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host,
 			}
 		}
 	}
-	hosts, err := excludeHosts(hosts, unwanted, inventory)
+	hosts, err := intersectHosts(hosts, required, inventory)
+	if err != nil {
+		return nil, err
+	}
+	hosts, err = excludeHosts(hosts, unwanted, inventory)
 	disambiguateNames(hosts)
 	return hosts, err
 }
 
 func (h *Host) equal(other *Host) bool { return h.Member == other.Member && h.address == other.address }
+
+// overlaps reports whether two hosts are equal, or are different logins to one host of the inventory.
+func (h *Host) overlaps(other *Host) bool {
+	return h.equal(other) || (h.Member != nil && h.Member == other.Member)
+}
+
+// intersectHosts keeps the hosts that each of the words selects, too.
+func intersectHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
+	for _, word := range words {
+		named, err := resolveHosts(word, inventory)
+		if err != nil {
+			return nil, err
+		}
+		hosts = slices.DeleteFunc(hosts, func(h *Host) bool { return !slices.ContainsFunc(named, h.overlaps) })
+		if len(hosts) == 0 {
+			hint := "& keeps only the hosts that the other words name, too"
+			if named[0].SuggestedName != "" {
+				hint = "did you mean &" + named[0].SuggestedName + "?"
+			}
+			return nil, port.WithHint(fmt.Sprintf("--on &%s: no host is left", word), hint)
+		}
+	}
+	return hosts, nil
+}
 
 // excludeHosts removes the hosts that words select. An unknown name is an error, because a typo would otherwise change
 // the very host that the user meant to exclude.
@@ -89,7 +120,7 @@ func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) (
 				}
 				return nil, port.WithHint(fmt.Sprintf("--on !%s: there is no such host to leave out", h.Name), hint)
 			}
-			left = slices.DeleteFunc(left, func(other *Host) bool { return h.equal(other) || (h.Member != nil && h.Member == other.Member) })
+			left = slices.DeleteFunc(left, h.overlaps)
 		}
 	}
 	if len(left) == 0 {

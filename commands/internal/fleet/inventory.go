@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,13 +37,25 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
 		env = append(env, "LC_ALL=C.UTF-8")
 	}
-	out, err := runLocal(ctx, host.Command{
-		Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTimeout,
-	})
+	list := func(env []string) (host.Output, error) {
+		return runLocal(ctx, host.Command{
+			Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTimeout,
+		})
+	}
+	out, err := list(slices.Concat(env, verboseAnsibleEnv))
+	if errors.As(err, new(*exec.ExitError)) { // get the error without the verbose log and its stack traces
+		if quiet, quietErr := list(env); quietErr != nil {
+			out, err = quiet, quietErr
+		}
+	}
 	message := lastLines(string(out.Stderr))
 	switch {
 	case err == nil:
-		return scrolls.AnsibleInventory(path, out.Stdout)
+		inv, err := scrolls.AnsibleInventory(path, out.Stdout)
+		if err != nil {
+			return nil, err
+		}
+		return inv, markVaultVariables(ctx, inv, string(out.Stderr), env)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
