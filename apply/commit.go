@@ -125,7 +125,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 		if leaf.Gone {
 			continue
 		}
-		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.Needs}
+		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.DeclaredNeeds}
 		for _, c := range e.plan.ChecksOf(leaf.Path) {
 			d.Checks = append(d.Checks, c.Glyph)
 		}

@@ -102,9 +102,13 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 // becomes empty.
 func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) error {
 	for _, leaf := range pl.Scroll.Leaves { // one pass is enough: a leaf is declared after the leaves that it needs
-		at := slices.IndexFunc(leaf.Needs, func(need string) bool { return blocked[need] != nil })
+		needs := leaf.Needs
+		if i := slices.IndexFunc(pl.plan.Leaves, func(l *plan.Leaf) bool { return l.Path == leaf.Path }); i >= 0 {
+			needs = pl.plan.Leaves[i].Needs // includes the modules whose outputs change the leaf
+		}
+		at := slices.IndexFunc(needs, func(need string) bool { return blocked[need] != nil })
 		if at >= 0 && blocked[leaf.Path] == nil {
-			blocked[leaf.Path] = Bar{Reason: "it needs " + leaf.Needs[at] + ", which is left out"}
+			blocked[leaf.Path] = Bar{Reason: "it needs " + needs[at] + ", which is left out"}
 		}
 	}
 	var out, rest []string
@@ -261,7 +265,9 @@ func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string) (string, 
 		counted = append(counted, leaf.Needs...)
 		fmt.Fprintf(sum, "%s\n", host.Encode(leaf.Policy))
 		for _, g := range slices.Concat(leaf.Glyphs, leaf.Checks) {
-			text, err := g.MarshalStored()
+			declared := g.AsStored()
+			declared.Uses = nil // not part of the declaration, and absent from the hashes of older versions
+			text, err := declared.MarshalStored()
 			if err != nil {
 				return "", err
 			}

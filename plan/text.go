@@ -75,7 +75,7 @@ func (out *Printer) writeLeaf(b *layout.Page, leaf LeafView) {
 		title += " (no longer in the scroll)"
 	}
 	if len(leaf.Needs) > 0 {
-		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(leaf.Needs, ", ")))
+		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(truncateList(leaf.Needs), ", ")))
 	}
 	fmt.Fprintf(b, "\n%s\n", title)
 	width := layout.ColumnWidth(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
