@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -47,7 +48,7 @@ func Idle(ctx context.Context, w *port.World, u *Unit) (bool, error) {
 		return false, nil
 	}
 	const tested, exited, left = "ConditionTimestampMonotonic", "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic"
-	values, err := extraProperties(ctx, w, u.ID, tested, exited, left)
+	values, err := Properties(ctx, w.Host, u.ID, tested, exited, left)
 	if err != nil {
 		return false, err
 	}
@@ -60,9 +61,9 @@ func Idle(ctx context.Context, w *port.World, u *Unit) (bool, error) {
 	return skipped || hasFinished, nil
 }
 
-// extraProperties asks for properties that a Unit lacks. Few runs need them, and timestamps would void a remembered plan.
-func extraProperties(ctx context.Context, w *port.World, id string, names ...string) (map[string]string, error) {
-	out, err := Query(ctx, w.Host, "show", "--no-pager", "--property="+strings.Join(names, ","), "--", id)
+// Properties asks for properties that a Unit lacks. Few runs need them, and timestamps would void a remembered plan.
+func Properties(ctx context.Context, h *host.Host, id string, names ...string) (map[string]string, error) {
+	out, err := Query(ctx, h, "show", "--no-pager", "--property="+strings.Join(names, ","), "--", id)
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd about %s: %w", id, err)
 	}
@@ -74,13 +75,13 @@ func ReloadsWith(ctx context.Context, w *port.World, u *Unit) ([]string, error) 
 	if len(u.Parts) == 0 {
 		return nil, nil
 	}
-	values, err := extraProperties(ctx, w, u.ID, "PropagatesReloadTo")
+	values, err := Properties(ctx, w.Host, u.ID, "PropagatesReloadTo")
 	return slices.Sorted(slices.Values(words(values["PropagatesReloadTo"]))), err
 }
 
 // StopsWith lists the units that systemd stops directly with a unit.
 func StopsWith(ctx context.Context, w *port.World, u *Unit) ([]string, error) {
-	values, err := extraProperties(ctx, w, u.ID, "PropagatesStopTo")
+	values, err := Properties(ctx, w.Host, u.ID, "PropagatesStopTo")
 	return slices.Concat(u.RequiredBy, words(values["PropagatesStopTo"])), err
 }
 
@@ -102,7 +103,7 @@ func AwaitFollower(ctx context.Context, w *port.World, verb, id string) error {
 	}
 	failed := u.Active == "failed"
 	if verb == "reload" && !failed { // a unit stays active when its reload fails
-		values, err := extraProperties(ctx, w, id, "ReloadResult")
+		values, err := Properties(ctx, w.Host, id, "ReloadResult")
 		if err != nil {
 			return err
 		}

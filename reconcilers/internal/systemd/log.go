@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // logLines is how many lines of a unit's log a report shows.
@@ -18,31 +20,104 @@ const logLines = 10
 // golemStarted is the time at which this process began.
 var golemStarted = time.Now()
 
-// lastLog returns the last lines of a unit's log. A line in parentheses says why there are none.
-func (m *Manager) lastLog(ctx context.Context, w *port.World, id string) []string {
-	options := []string{fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet"}
+// maxStartLines limits how much of one start's log is searched for the cause of a failure.
+const maxStartLines = 20000
+
+// lastLog returns the lines of a unit's log that explain why an action failed. After a start, restart or reload they
+// are from that attempt alone. A line in parentheses says why there are none.
+func (m *Manager) lastLog(ctx context.Context, w *port.World, verb, id string) []string {
 	withheld := []string{"(its log is not shown, since it may hold a secret; read it with: journalctl -e -u " + id + ")"}
-	process := processOf(w, id)
-	sensitive := m == System && process != nil && port.Secret(process)
-	if sensitive && !canMask(process) {
+	if m == System && HidesLog(w, id) {
 		return withheld
 	}
-	if sensitive { // older lines may have secrets that golem no longer knows
-		options = append(options, fmt.Sprintf("--since=@%d.%06d", golemStarted.Unix(), golemStarted.Nanosecond()/1000))
+	process := processOf(w, id)
+	sensitive := m == System && process != nil && port.Secret(process)
+	selection := []string{fmt.Sprintf("--lines=%d", logLines)}
+	if verb == "start" || verb == "restart" || verb == "reload" {
+		selection = []string{fmt.Sprintf("--lines=%d", maxStartLines), Since(m.lastAction(w.Host, id))}
+	} else if sensitive { // older lines may have secrets that golem no longer knows
+		selection = append(selection, Since(golemStarted))
 	}
-	out, err := w.Host.Run(ctx, host.QueryTimeout, slices.Concat([]string{"journalctl"}, m.logMatches(id), options)...)
+	argv := slices.Concat([]string{"journalctl"}, m.logMatches(id), selection, []string{"--no-pager", "--output=cat", "--quiet"})
+	out, err := w.Host.Do(ctx, host.Command{Argv: argv, Timeout: host.QueryTimeout, ClipOutput: true})
 	if err != nil {
 		return []string{"(its log cannot be read: " + err.Error() + ")"}
 	}
-	text := string(out.Stdout)
+	text := PlainText(string(out.Stdout))
 	if sensitive {
 		text = w.Host.Secrets.RedactMessage(text, process.Key)
 	}
-	lines := host.LastLines(text)
+	lines := excerpt(strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }))
 	if sensitive && len(lines) == 0 {
 		return withheld
 	}
-	return lines
+	return host.LastLines(strings.Join(lines, "\n"))
+}
+
+var (
+	// endOfRun matches the line that systemd logs between two runs of a unit's program.
+	endOfRun   = pattern.Of(`^Stopped .*\.$|^\S+: Scheduled restart job`)
+	colourCode = pattern.Of(`\x1b\[[0-9;?]*[A-Za-z]`)
+)
+
+// excerpt returns logLines lines of a program's last run with output: the end, and the cause if that is further up.
+func excerpt(lines []string) []string {
+	for i, line := range slices.Backward(lines) {
+		if !endOfRun().MatchString(line) || !slices.ContainsFunc(lines[i:], isStart) {
+			continue
+		}
+		if host.CauseLine(lines[i:]) != "" || !slices.ContainsFunc(lines[:i], isStart) {
+			lines = lines[i+1:]
+			break
+		}
+	}
+	cause, tail := host.CauseLine(lines), max(0, len(lines)-logLines)
+	at := slices.IndexFunc(lines, func(line string) bool {
+		line = strings.TrimSpace(line)
+		return line != "" && (line == cause || (strings.HasSuffix(line, ":") && strings.HasPrefix(cause, line)))
+	})
+	if at < 0 || at >= tail {
+		return lines[tail:]
+	}
+	return slices.Concat(lines[at:at+logLines/2], []string{"…"}, lines[tail+logLines/2+1:])
+}
+
+func isStart(line string) bool { return strings.HasPrefix(line, "Start") }
+
+// PlainText makes a log readable: it drops colour codes, and replaces tabs, control characters and invalid UTF-8.
+func PlainText(log string) string {
+	return strings.Map(func(r rune) rune {
+		if r != '\n' && unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, colourCode().ReplaceAllString(log, ""))
+}
+
+// Since returns the option with which journalctl selects the lines from a time on.
+func Since(t time.Time) string { return fmt.Sprintf("--since=@%d.%06d", t.Unix(), t.Nanosecond()/1000) }
+
+// HidesLog reports whether a unit runs a process glyph with secrets that golem could not mask in the unit's log.
+func HidesLog(w *port.World, id string) bool {
+	process := processOf(w, id)
+	return process != nil && port.Secret(process) && !canMask(process)
+}
+
+var (
+	aboutConfig = pattern.Of(`(?i)config|\.(conf|cfg|cnf|ini|ya?ml|toml)\b|/etc/|syntax|\bdirective\b|(unknown|invalid|bad) (option|setting)`)
+	rejection   = pattern.Of(`(?i)error|emerg|fatal|fail|invalid|unknown|unrecogni|unexpected|\bbad\b|missing|illegal|cannot|can't|unable`)
+	temporary   = pattern.Of(`(?i)in use|refused|timed? ?out|unreachable|temporar|not found in upstream|resolve|\block|cannot assign`)
+)
+
+// RejectsConfig reports whether the unit's program failed because of its configuration, so that a retry will not help.
+func (e *Error) RejectsConfig() bool {
+	const exitConfig = "exit status 78" // EX_CONFIG in sysexits.h
+	cause := host.CauseLine(e.Lines)
+	rejects := func(line string) bool {
+		return aboutConfig().MatchString(line) && rejection().MatchString(line) && host.CauseLine([]string{line}) != ""
+	}
+	isRejected := slices.ContainsFunc(e.Lines, rejects) || strings.HasSuffix(e.Result, exitConfig)
+	return isRejected && !temporary().MatchString(cause)
 }
 
 // processOf returns the process glyph of a unit; nil for none. An undo has no scroll, and finds the glyph in the journal.

@@ -22,7 +22,7 @@ func TestALogThatCannotBeMaskedIsWithheldAlsoInAnUndo(t *testing.T) {
 			InForce: func(scrolls.Key) *scrolls.Glyph { return nil },
 			Records: map[string]*state.Record{host.RecordKey("process", "app"): {Layers: []state.Layer{{Glyph: g}}}},
 		}
-		if got := System.lastLog(t.Context(), w, "app.service"); len(got) != 1 || !strings.Contains(got[0], "journalctl -e -u app.service") {
+		if got := System.lastLog(t.Context(), w, "start", "app.service"); len(got) != 1 || !strings.Contains(got[0], "journalctl -e -u app.service") {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -64,7 +64,12 @@ func Change(ctx context.Context, w *port.World, args ...string) error {
 // Change has systemd change something, and drops the World's cached answers.
 func (m *Manager) Change(ctx context.Context, w *port.World, args ...string) error {
 	defer Invalidate(w)
-	return m.ChangeHost(ctx, w.Host, w.Timeout, args...)
+	observers := m.recordAction(w.Host, args)
+	err := m.ChangeHost(ctx, w.Host, w.Timeout, args...)
+	for _, done := range observers {
+		done(err)
+	}
+	return err
 }
 
 // ChangeHost is Change for callers without a World. It finishes even if ctx is canceled.

@@ -292,7 +292,7 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 	if u, err := m.Find(ctx, w, id); err == nil {
 		e.Result = resultText(u)
 	}
-	e.Lines = m.lastLog(ctx, w, id)
+	e.Lines = m.lastLog(ctx, w, verb, id)
 	return e
 }
 

@@ -1,0 +1,50 @@
+package systemd
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"golem/reconcilers/host"
+)
+
+// An Observer is called just before golem starts, stops, restarts or reloads a unit of System. The function that it
+// returns gets systemctl's result.
+type Observer func(verb, unit string) (done func(error))
+
+// actionLog records golem's actions on the units of one host.
+type actionLog struct {
+	observer Observer
+	times    sync.Map // the time of the latest action, by Manager.Label
+}
+
+func actionLogOf(h *host.Host) *actionLog {
+	return host.Remember(&h.Cache, "actions on units", func() *actionLog { return &actionLog{} })
+}
+
+// Observe sets the host's observer; nil removes it.
+func Observe(h *host.Host, o Observer) { actionLogOf(h).observer = o }
+
+// recordAction records a call of systemctl that acts on units, and notifies the observer.
+func (m *Manager) recordAction(h *host.Host, args []string) (done []func(error)) {
+	if !slices.Contains([]string{"start", "stop", "restart", "try-restart", "reload"}, args[0]) {
+		return nil
+	}
+	log := actionLogOf(h)
+	for _, unit := range args[max(slices.Index(args, "--"), 0)+1:] {
+		if m == System && log.observer != nil {
+			done = append(done, log.observer(args[0], unit))
+		}
+		log.times.Store(m.Label(unit), time.Now())
+	}
+	return done
+}
+
+// lastAction returns when golem last acted on a unit. For a unit that started with another one, it returns when golem
+// itself started.
+func (m *Manager) lastAction(h *host.Host, unit string) time.Time {
+	if at, isKnown := actionLogOf(h).times.Load(m.Label(unit)); isKnown {
+		return at.(time.Time)
+	}
+	return golemStarted
+}
