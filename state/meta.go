@@ -23,6 +23,9 @@ var (
 	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically
 	BaselineRow  = Row{"baseline"}   // the host's health before the newest run that checked it
 	RebootsRow   = Row{"reboots"}    // the newest reboots and their results
+
+	NotInEffectRow  = Row{"not_in_effect"} // the changed files that running services have not loaded
+	UndoneErrorsRow = Row{"undone_errors"} // hashes of the errors that services logged about changes which were undone
 )
 
 // AliasRow holds the inventory's name for the host with the given hostname.

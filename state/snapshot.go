@@ -32,7 +32,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
-			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs)
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect)
 		}
 		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readInterruptedRun, d.readPendingUndos) {
 			if err == nil {
@@ -85,6 +85,11 @@ func (s *store) Names() (*Snapshot, error) {
 		}
 		return (&decoder{c: c}).readLineages(snap)
 	})
+}
+
+func (d *decoder) readNotInEffect(snap *Snapshot) (err error) {
+	snap.NotInEffect, err = d.c.meta(NotInEffectRow.name)
+	return err
 }
 
 func (d *decoder) readLineages(snap *Snapshot) error {

@@ -275,6 +275,8 @@ type Snapshot struct {
 	Lost    int           // the number of runs that are missing because the journal was restored from a backup
 	// MovedDirs are the moves of directories that the records have followed, oldest first.
 	MovedDirs []MovedDir
+	// NotInEffect is the text of NotInEffectRow.
+	NotInEffect string
 }
 
 // InForce looks up a managed key in all lineages.

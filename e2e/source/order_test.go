@@ -29,7 +29,7 @@ var order = []string{
 	"golem/commands/internal/fleet", "golem/commands/internal/status", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
-	"golem/reconcilers/checks", "golem/reconcilers/internal/health", "golem/reconcilers/facts",
+	"golem/reconcilers/checks", "golem/reconcilers/internal/health", "golem/reconcilers/internal/effect", "golem/reconcilers/facts",
 	"a kind",
 	"golem/reconcilers/packages/internal/upgrade", "golem/reconcilers/packages/internal/scripts", "golem/reconcilers/packages/internal/apt",
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",

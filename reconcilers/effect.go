@@ -1,0 +1,40 @@
+package reconcilers
+
+import (
+	"context"
+	"errors"
+
+	"golem/reconcilers/internal/effect"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// These names let plan, apply and status ask whether a change takes effect. Package internal/effect has the details.
+type (
+	// A Forecast works out which changes of a plan will not take effect.
+	Forecast = effect.Forecast
+	// A Monitor finds out which changes of a run took effect.
+	Monitor = effect.Monitor
+	// A NotInEffect is a warning that a change is not in effect.
+	NotInEffect = effect.Finding
+	// A LoggedError is a new error in the log of a unit that golem started, restarted or reloaded.
+	LoggedError = effect.LoggedError
+	// A PortChange has the ports that a service opened or closed during a run.
+	PortChange = effect.PortChange
+)
+
+// NewForecast calls effect.NewForecast.
+func NewForecast(w *port.World, stored string, ignore []string, hasScroll bool) *Forecast {
+	return effect.NewForecast(w, stored, ignore, hasScroll)
+}
+
+// StillNotInEffect calls effect.Status.
+func StillNotInEffect(ctx context.Context, w *port.World, stored string, ignore []string) map[string][]NotInEffect {
+	return effect.Status(ctx, w, stored, ignore)
+}
+
+// ConfigRejected reports whether a start or reload failed because the program rejected its configuration.
+func ConfigRejected(err error) bool {
+	failed, isOfUnit := errors.AsType[*systemd.Error](err)
+	return isOfUnit && failed.RejectsConfig()
+}

@@ -1,0 +1,138 @@
+package effect
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/scrolls/pattern"
+)
+
+// These patterns classify a log line. They see the line in lower case, and without its paths.
+var (
+	anyPath   = pattern.Of(`(^|[\s"'=(\[:,])/[\w./@+~-]+`)
+	errorWord = pattern.Of(`(^|[^\w.-])(\w*error|err|fatal|emerg|crit|critical|panic|failed|cannot|can't|can not|` +
+		`could not|couldn't|unable to|due to errors|` +
+		`(unknown|invalid|bad|unrecogni[sz]ed) (config\w*|parameter|option|token|directive|setting|keyword))($|[^\w-])`)
+	// noError matches the phrases that have an error's words and report success.
+	noError = pattern.Of(`\b(no|0|without|on) (errors?|failed)\b|\b(err|error|failed)"?[=:] ?(0|null|nil|<nil>|none|false|"")([\s,}]|$)`)
+	// advice matches the remarks that servers log at each start with their default settings.
+	advice = pattern.Of(`to (suppress|avoid) this message|running without`)
+	// faultWord is enough for an error if the line also names a changed file.
+	faultWord = pattern.Of(`\b(unknown|invalid|bad|unexpected|missing|illegal|malformed|unrecogni[sz]ed|syntax|denied|` +
+		`not found|no such|errors)\b`)
+	logLevel     = pattern.Of(`(?:level"?[=:] ?"?|\b)(debug|info|note|notice|\w*warning|warn|error|err|fatal|emerg|crit|alert)\b`)
+	aboutRequest = pattern.Of(`(?i)(^|[\s\[(,])(client|request|query|statement)([\s:=]|$)|"(client|request)\w*":|` +
+		`\b(get|post|head|put|patch|delete|options) /|\bhttp/\d|` +
+		`\bpreauth\b|\bkex_|\b(rhost|rip|remote_\w+)\b|\b(from|by|with) \[?(\d+(\.\d+){3}|[\da-f]*:[\da-f]*:)|` +
+		`authentication fail|\bhandshake\b|\bresolving\b|\] \S+@\S+ (error|fatal):`)
+	aboutLoading = pattern.Of(`config|\bconf\b|load|pars(e|ing)|syntax|\b(re-?)?read|\bopen|\bline \d|/[:(] ?\d|` +
+		`directive|option|parameter|setting`)
+	// tolerated matches the errors after which a server says that it goes on as intended.
+	tolerated = pattern.Of(`deprecat|obsolete|no longer|will be removed|\boptional\b|\bretry|\bwrit(e|ing)\b`)
+	// variablePart matches the times, ids and counters by which two reports of one error differ.
+	variablePart = pattern.Of(`\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b|` +
+		`[[:xdigit:]]*\d[[:xdigit:]]*|\s`)
+	listenAddress = pattern.Of(`(?i)\b(?:bind|listen).*?(?::|port )(\d+)\b`)
+	// credential matches secrets that golem does not know, by the words before them.
+	credential = pattern.Of(`(?i)((?:pass(?:word|wd)?|secret|token|api.?key)"?(?:=|":) ?|password: |://[^/\s:@]*:)("[^"]*"|[^\s@(]+)`)
+)
+
+// errorHints has a part of each word in errorWord. Searching for these is much faster than the patterns.
+var errorHints = strings.Fields("err fatal emerg crit panic fail not n't unable unknown invalid bad unrecog")
+
+func (l logLine) words() string { return anyPath().ReplaceAllString(strings.ToLower(l.text), "$1/") }
+
+// hasLowLevel reports whether the server itself marks the line as less than an error.
+func (l logLine) hasLowLevel() bool {
+	level := logLevel().FindStringSubmatch(l.words())
+	return level != nil && !slices.Contains([]string{"error", "err", "fatal", "emerg", "crit", "alert"}, level[1])
+}
+
+// namedFile returns the first of some paths that the line names, or "".
+func (l logLine) namedFile(files []string) string {
+	if !strings.Contains(l.text, "/etc/") {
+		return ""
+	}
+	for _, file := range l.paths() {
+		if slices.Contains(files, file) {
+			return file
+		}
+	}
+	return ""
+}
+
+func (l logLine) paths() (all []string) {
+	for _, match := range anyPath().FindAllString(l.text, -1) {
+		all = append(all, strings.TrimRight(match[strings.IndexByte(match, '/'):], "."))
+	}
+	return all
+}
+
+// isError reports whether the line is worth quoting. A warning is, if it finds fault with a changed file.
+func (l logLine) isError(changed []string) bool {
+	lower, namesChange := strings.ToLower(l.text), l.namedFile(changed) != ""
+	hasHint := slices.ContainsFunc(errorHints, func(hint string) bool { return strings.Contains(lower, hint) })
+	if !hasHint && !l.isUrgent && !namesChange {
+		return false
+	}
+	words := l.words()
+	if strings.TrimSpace(words) == "" || advice().MatchString(words) || aboutRequest().MatchString(words) {
+		return false
+	}
+	if namesChange {
+		return l.isUrgent || l.hasErrorWord() || faultWord().MatchString(noError().ReplaceAllString(words, ""))
+	}
+	return (l.isUrgent || l.hasErrorWord()) && !l.hasLowLevel()
+}
+
+func (l logLine) hasErrorWord() bool {
+	return errorWord().MatchString(noError().ReplaceAllString(l.words(), ""))
+}
+
+// rejectedFile returns the changed file that an error says the server could not load, or "". The priority alone is no
+// proof, because some servers log everything as an error.
+func (l logLine) rejectedFile(changed []string) string {
+	words := l.words()
+	isCertain := l.hasErrorWord() || (l.isUrgent && faultWord().MatchString(words))
+	if !isCertain || l.hasLowLevel() || tolerated().MatchString(words) || !aboutLoading().MatchString(words) {
+		return ""
+	}
+	return l.namedFile(changed)
+}
+
+// fingerprint is equal for repetitions of one error. The journal may store it, so it is a hash.
+func (l logLine) fingerprint() string {
+	text := variablePart().ReplaceAllString(l.text, "")
+	if address := listenAddress().FindStringSubmatch(l.text); address != nil {
+		text += address[1]
+	}
+	for _, file := range l.paths() {
+		if strings.HasPrefix(file, "/etc/") {
+			text += file
+		}
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
+}
+
+// A LoggedError is a new error that a unit logged after golem started, restarted or reloaded it.
+type LoggedError struct {
+	Unit string `json:"unit"`
+	Line string `json:"line"`
+}
+
+// A rejectionError fails a leaf, because a server logged that it could not load a changed file.
+type rejectionError struct {
+	verb string
+	LoggedError
+}
+
+func (e *rejectionError) Error() string {
+	return fmt.Sprintf("%s %s: it rejects its new configuration: %s", e.verb, e.Unit, e.Line)
+}
+
+// Hint returns the next step.
+func (e *rejectionError) Hint() string {
+	return fmt.Sprintf("correct the file; if the error is harmless, add %q to the policy's ignore_checks", "log:"+e.Unit)
+}

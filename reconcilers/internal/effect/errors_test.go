@@ -1,0 +1,72 @@
+package effect
+
+import "testing"
+
+func TestOnlyAnErrorAboutLoadingAChangedFileFailsALeaf(t *testing.T) {
+	changed := []string{"/etc/app/a.conf"}
+	for want, lines := range map[string][]string{
+		"fails": {
+			`failed to load names from /etc/app/a.conf: Permission denied`,
+			`ERROR: Can not open file /etc/app/a.conf for reading`,
+			`level=error msg="Error reloading config" err="couldn't load configuration (--config.file=\"/etc/app/a.conf\")"`,
+			`2026/01/02 03:04:05 [emerg] 7#7: unknown directive "client_max" in /etc/app/a.conf:3`,
+			`error: /etc/app/a.conf:3: unknown option 'allow-query-x'`,
+			`Error found at /etc/app/a.conf:2.`,
+			`error: /etc/app/a.conf:3: unknown option "debug"`,
+		},
+		"quoted": {
+			`zone office.test/IN: not loaded due to errors.`,
+			`[emerg] 7#7: bind() to 0.0.0.0:22 failed (98: Address already in use)`,
+			`error: cannot parse /etc/app/a.conf.old`,
+			`error: cannot parse /srv/etc/app/a.conf`,
+			`error: /etc/app/a.conf:3: option x is deprecated`,
+			`/etc/app/a.conf: line 3: Warning: Unknown token: x.`,
+			`backup of /etc/app/a.conf failed`,
+			`error: the connection to 10.0.0.1:5432 failed`,
+		},
+		"silent": {
+			`loading configuration from '/etc/app/a.conf'`,
+			`read /etc/app/a.conf: 0 errors`,
+			`loaded /etc/app/a.conf without errors`,
+			`level=info msg="read /etc/app/a.conf" err=null`,
+			`logging to /var/log/error.log`,
+			`AH00558: Could not reliably determine the name. Set the 'ServerName' directive globally to suppress this message`,
+			`3 passed, 0 failed`,
+			`[Warning] could not raise the limit`,
+			`[error] 7#7: *1 open() "/etc/app/a.conf" failed (2: No such file or directory), client: 10.0.0.1, server: x`,
+			`10.0.0.1 - - "GET /etc/app/a.conf?config+error HTTP/1.1" 404`,
+			`Failed password for invalid user cannot load /etc/app/a.conf from 10.0.0.1 port 4 ssh2`,
+			`Invalid user cannot load /etc/app/a.conf from 2001:db8::1 port 4`,
+			`error: kex_exchange_identification: Connection closed by remote host`,
+			`2026-01-02 03:04:05 UTC [7] ann@shop ERROR:  could not open file "/etc/app/a.conf" for reading`,
+		},
+	} {
+		for _, text := range lines {
+			got, line := "silent", logLine{text: text}
+			if line.isError(changed) {
+				got = map[bool]string{true: "quoted", false: "fails"}[line.rejectedFile(changed) == ""]
+			}
+			if got != want {
+				t.Errorf("%s, want %s: %s", got, want, text)
+			}
+		}
+	}
+}
+
+func TestAnErrorRepeatsAtAnotherTimeButNotForAnotherPortOrFile(t *testing.T) {
+	for pair, want := range map[[2]string]bool{
+		{"Mon Jan  2 03:04 [71] no IPv6", "Tue Feb 13 13:14 [802] no IPv6"}: true,
+		{"bind() to 0.0.0.0:80 failed", "bind() to 0.0.0.0:81 failed"}:      false,
+		{"cannot read /etc/site1", "cannot read /etc/site2"}:                false,
+	} {
+		if got := (logLine{text: pair[0]}).fingerprint() == (logLine{text: pair[1]}).fingerprint(); got != want {
+			t.Errorf("%q: same is %t", pair, got)
+		}
+	}
+}
+
+func TestWithoutInotifyNoReloadCountsAsSkipped(t *testing.T) {
+	if detectOpens([]string{t.TempDir() + "/missing"}).sawNone() {
+		t.Error("a detector that watches nothing claims that nothing was opened")
+	}
+}

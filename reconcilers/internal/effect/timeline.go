@@ -1,0 +1,133 @@
+package effect
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+	"golem/state"
+)
+
+// A change is a file in /etc that a run writes or removes.
+type change struct {
+	path     string
+	key      scrolls.Key
+	step     *state.Step
+	at       time.Duration
+	from, to string // versions of the content; empty if a command changes the file
+}
+
+// version identifies the content of a file or link.
+func version(n host.Node) string { return string(n.Type) + ":" + n.Hash + string(n.Target) }
+
+// changesOf returns the files in /etc whose content a turn changes.
+func changesOf(t *port.Turn, at time.Duration) (all []change) {
+	if !t.Acts || t.Step == nil || len(t.Step.Glyphs) == 0 {
+		return nil
+	}
+	c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at}
+	if r := t.Replacement; isEtcTurn(t) && !r.From.SameContent(r.To) && r.From.Type != host.Dir && r.To.Type != host.Dir {
+		c.from, c.to = version(r.From), version(r.To)
+		return []change{c}
+	}
+	for _, c.path = range slices.Compact(slices.Sorted(slices.Values(t.Touches))) {
+		if c.key.Kind() == "command" && host.Beneath(c.path, "/etc") {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func isEtcTurn(t *port.Turn) bool {
+	return t.Sort == port.PathSort && t.Replacement != nil && host.Beneath(t.Resource, "/etc")
+}
+
+// changedKey returns the key of a glyph that a turn changes. It prefers a glyph that stays declared.
+func changedKey(t *port.Turn) scrolls.Key {
+	key := t.Step.Glyphs[0].Key
+	for _, part := range t.Step.Glyphs {
+		if part.Changed && part.New != nil {
+			return part.Key
+		}
+		if part.Changed {
+			key = part.Key
+		}
+	}
+	return key
+}
+
+// An action is a start, stop, restart or reload of a unit.
+type action struct {
+	verb, unit string
+	at         time.Duration
+}
+
+// A timeline has the changes and actions of a run. A plan numbers them; a run stamps them with the monotonic clock.
+type timeline struct {
+	host    *host.Host
+	ignore  []string // the patterns of ignore_checks
+	changes []change
+	actions []action
+	// handlers are the triggers of commands that reload a server by its own means.
+	handlers []port.Trigger
+	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
+	needsNoRestart map[string]bool
+	index          *readerIndex // nil until needed
+}
+
+func (l *timeline) readers() *readerIndex {
+	if l.index == nil {
+		l.index = newReaderIndex(l.host)
+	}
+	return l.index
+}
+
+// reloadCommand matches commands like `rndc reload`, `supervisorctl update` and `nft -f FILE`.
+var reloadCommand = pattern.Of(`(?i)reload|restart|reread|reconfig|graceful|\bkill|\bpkill|ctl update|\bnft -f`)
+
+func commandLine(g *scrolls.Glyph) string { return strings.Join(port.Strings(g.Attrs, "run"), " ") }
+
+// isLoaded reports whether the run acts on a file's reader after the file's change.
+func (l *timeline) isLoaded(p Pending) bool {
+	loads := func(a action) bool {
+		return (a.at > p.At || a.verb == "stop") && slices.Contains(p.candidates(), a.unit) && satisfies(a.verb, p.Needs)
+	}
+	return slices.ContainsFunc(l.actions, loads) ||
+		slices.ContainsFunc(l.handlers, func(t port.Trigger) bool { return t.Matches(p.Key) })
+}
+
+// pendingFiles returns an entry for each changed file and reader, whether or not the reader has loaded the file.
+// earlier has the entries of earlier runs: a file that returns to the version which its reader runs with is left out.
+func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
+	if len(l.changes) == 0 || len(l.readers().services) == 0 {
+		return nil
+	}
+	first, last := map[string]change{}, map[string]change{}
+	for i, c := range l.changes {
+		older := l.changes[len(l.changes)-1-i]
+		first[older.path], last[c.path] = older, c
+	}
+	for _, c := range l.changes {
+		if c != last[c.path] || l.needsNoRestart[c.path] {
+			continue
+		}
+		readers := l.readers().readersOf(c.path)
+		for _, r := range readers {
+			p := newPending(c, r, readers)
+			p.Loaded = first[c.path].from
+			if i := slices.IndexFunc(earlier, p.isSameFile); i >= 0 {
+				p.Loaded = earlier[i].Loaded
+			}
+			isRestored := c.to != "" && c.to == p.Loaded
+			isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
+			if !isRestored && !isByOwnTool && !p.isIgnored(l.ignore) {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
