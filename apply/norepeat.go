@@ -263,7 +263,9 @@ func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string) (string, 
 			continue
 		}
 		counted = append(counted, leaf.Needs...)
-		fmt.Fprintf(sum, "%s\n", host.Encode(leaf.Policy))
+		policy := leaf.Policy
+		policy.SetsRetry = false // the hashes that golem 1.1.0 stored lack this field
+		fmt.Fprintf(sum, "%s\n", host.Encode(policy))
 		for _, g := range slices.Concat(leaf.Glyphs, leaf.Checks) {
 			declared := g.AsStored()
 			declared.Uses = nil // not part of the declaration, and absent from the hashes of older versions

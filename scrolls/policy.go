@@ -20,6 +20,8 @@ type Policy struct {
 	OnWorse string `json:"OnWorse,omitempty"`
 	// IgnoreChecks has one pattern a line, so that policies stay comparable. Read it with IgnoredChecks.
 	IgnoreChecks string `json:"IgnoreChecks,omitempty"`
+	// SetsRetry reports that the scroll or the host has a retry block.
+	SetsRetry bool `json:"SetsRetry,omitempty"`
 }
 
 // IgnoredChecks returns the patterns of the built-in checks to ignore.

@@ -92,9 +92,9 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 			coversName := isWild && strings.HasPrefix(name, start)
 			return pattern == name || isOfFamily || coversName
 		}
-		names := []string{"unit:", "start:", "config:", "dpkg", "ca-bundle", "logins"}
+		names := []string{"unit:", "start:", "config:", "effect:", "log:", "dpkg", "ca-bundle", "logins"}
 		if strings.ContainsFunc(pattern, unicode.IsSpace) || !slices.ContainsFunc(names, canMatch) {
-			return "each pattern names built-in checks: unit:NAME, start:NAME, config:PROGRAM, dpkg, ca-bundle or logins"
+			return "each pattern names built-in checks: unit:NAME, start:NAME, config:PROGRAM, effect:UNIT, effect:PATH, log:UNIT, dpkg, ca-bundle or logins"
 		}
 	}
 	p.IgnoreChecks = strings.Join(patterns, "\n")
@@ -170,7 +170,7 @@ func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
 			l.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
 			continue
 		}
-		first = inner
+		first, policy.SetsRetry = inner, true
 		before := len(l.diags)
 		l.readSettings(inner.Body, "retry", retrySettings, policy)
 		base, most := inner.Body.Attributes["base_delay"], inner.Body.Attributes["max_delay"]

@@ -54,7 +54,7 @@ scroll "b" {
 }`, func(o *Options) { o.HostPolicy = host })
 	root := BuiltinPolicy
 	root.Timeout, root.MaxRemoves, root.OnExhaust = time.Minute, 7, "keep"
-	root.Retry.MaxAttempts, root.Retry.BaseDelay = 3, time.Second
+	root.Retry.MaxAttempts, root.Retry.BaseDelay, root.SetsRetry = 3, time.Second, true
 	a := root
 	a.Timeout, a.Retry.JitterFraction, a.Retry.BackoffMultiplier = 3*time.Minute, 0, 1.5
 	leaf := a
