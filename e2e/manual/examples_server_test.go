@@ -149,3 +149,18 @@ func tryModules(m *machine.Machine, all []module) {
 	}
 	m.SameButTimes("after destroy", found)
 }
+
+func TestExamplesPutANewProgramAndNewSettingsIntoEffect(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n}\n")
+	m.Must("systemctl", "start", "ssh")
+	harness.Says(t, m.Golem(0, "apply", "--auto-approve", m.Example("hardened-server")).Stdout, "reloaded service:ssh.service")
+
+	dir := m.Example("binary-service")
+	for _, version := range []string{"first", "second"} {
+		m.Write(dir+"/program", "#!/bin/sh\necho "+version+"\nexec sleep infinity\n")
+		m.Golem(0, "apply", "--auto-approve", dir, "--var", "program=program")
+		m.AwaitLog("hello", version, 1)
+	}
+}

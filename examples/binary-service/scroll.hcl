@@ -43,8 +43,8 @@ process "service" {
   user    = var.service
   command = concat(["/usr/local/bin/${var.service}"], var.arguments)
 
-  # A new program has another checksum: the service starts anew for it.
-  env = { PROGRAM = var.sha256 == null ? "local" : var.sha256 }
+  restart_on = ["file:/usr/local/bin/${var.service}"]
+
   settings = {
     NoNewPrivileges = "yes"
     ProtectSystem   = "strict"

@@ -45,6 +45,10 @@ scroll "ssh" {
     })
     mode = "0600"
   }
+  service "ssh.service" {
+    when      = host.init == "systemd"
+    reload_on = ["file:/etc/ssh/sshd_config.d/*"]
+  }
 }
 
 scroll "logs" {
