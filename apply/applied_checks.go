@@ -36,7 +36,7 @@ type storedLeafChecks struct {
 // keeps its earlier checks. isNew is false if the journal needs no update.
 func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string]bool) (text string, isNew bool, err error) {
 	was, err := state.ChecksRow.Of(p.Name).Text(j)
-	hasNone := was == "" && len(p.AllChecks) == 0
+	hasNone := was == "" && len(p.AllChecks) == 0 && p.PolicyAt("").IgnoreChecks == ""
 	isPart := p.LeftOut != nil || len(p.Unplanned) > 0
 	if err != nil || hasNone || revision == 0 {
 		return "", false, err
@@ -62,6 +62,9 @@ func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string
 	}
 	if err != nil {
 		return "", false, err
+	}
+	if policy := p.PolicyAt(""); len(recorded.Leaves) == 0 && policy.IgnoreChecks != "" { // golem status needs the patterns
+		recorded.Leaves = []storedLeafChecks{{Path: p.Name, Policy: policy}}
 	}
 	body, err := json.Marshal(recorded)
 	return string(body), err == nil && string(body) != was, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/state"
@@ -91,6 +92,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := e.checkBefore(ctx); err != nil {
 		return e.endEarly(err)
 	}
+	if err := e.startMonitor(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	defer e.monitor.Close()
 	if err := e.armRollback(ctx); err != nil {
 		return e.endEarly(err)
 	}
@@ -98,6 +103,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return e.end(ctx, err)
 	}
 	e.checkAfter(ctx)
+	e.reportEffects(ctx)
 	return e.end(ctx, e.commit())
 }
 
@@ -111,10 +117,11 @@ type engine struct {
 
 	saved           savedDiff // set by recover, like the next two
 	failedUndos     undoFailures
-	overdueRollback *Returned    // the rollback of an earlier run that nobody confirmed, or nil
-	planResult                   // set by makePlan
-	record          *runRecord   // set by start
-	guard           *healthGuard // set by checkBefore
+	overdueRollback *Returned            // the rollback of an earlier run that nobody confirmed, or nil
+	planResult                           // set by makePlan
+	record          *runRecord           // set by start
+	guard           *healthGuard         // set by checkBefore
+	monitor         *reconcilers.Monitor // set by startMonitor
 }
 
 func newEngine(o Options) *engine {
@@ -196,6 +203,7 @@ func (e *engine) checkBefore(ctx context.Context) error {
 // execute changes the host (executor.go), and undoes each leaf that fails (leaf_undo.go).
 func (e *engine) execute(ctx context.Context) error {
 	x := newExecutor(e.planResult, e.record, e.report, e.events, e.guard, e.store, e.writer)
+	x.monitor = e.monitor
 	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 	x.blockFailedUndos(e.failedUndos)
 	return x.run(ctx)

@@ -32,6 +32,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 	}
 	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
 	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
+	x.monitor.BeforeBatch(planned[0].Sort)
 	at, failure := x.applyWithRetries(ctx, b)
 	if journal, ok := errors.AsType[*journalError](failure); ok {
 		return nil, nil, journal.err
@@ -47,6 +48,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 		x.world.SetRecord(t.Step, t.Step.After)
 		x.shared.recordStep(x.plan, t.Step)
 		x.triggers.clearForStartedUnit(t)
+		x.monitor.AddTurn(t)
 		t.ReleaseMemory()
 	}
 	x.reportApplied(leaf, b.turns)

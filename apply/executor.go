@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -17,6 +18,7 @@ type executor struct {
 	report   *Report
 	events   *emitter
 	guard    *healthGuard
+	monitor  *reconcilers.Monitor
 	store    *store
 	writer   *journalWriter
 	retrier  *retrier

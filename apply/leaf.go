@@ -36,6 +36,7 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 	} else {
 		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeafGlyphs(x.plan, leaf)})
 	}
+	x.monitor.BeginLeaf()
 	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
 	x.beginUnitWatch(leaf.Policy)
 	defer x.endUnitWatch()
@@ -83,6 +84,9 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 // An error fails the leaf.
 func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.Step) error {
 	err := x.runTriggersAndChecks(ctx, leaf, done)
+	if err == nil {
+		err = x.checkUnitLogs(ctx)
+	}
 	if err == nil && x.record.hasBegun {
 		err = x.guard.checkAfterLeaf(ctx, leaf)
 	}

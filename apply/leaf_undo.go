@@ -61,6 +61,7 @@ func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*stat
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
 		x.guard.cached = checkResults{}
 	}
+	x.monitor.Undo(ctx, steps, failure)
 	u := &undo{steps: steps, cause: causeLeafFailed, failure: failure, finished: finished}
 	err := x.undoer.undoSteps(ctx, u)
 	for s := range u.failed {

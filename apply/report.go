@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -53,6 +54,11 @@ type Report struct {
 	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"`
 	// UndoComplete is false if the undo of any leaf is incomplete.
 	UndoComplete bool `json:"undo_complete"`
+
+	// LoggedErrors quotes at most three new errors of the units that the run started, restarted or reloaded.
+	LoggedErrors []reconcilers.LoggedError `json:"logged_errors,omitempty"`
+	// Ports has the ports that the run's services opened or closed.
+	Ports []reconcilers.PortChange `json:"ports,omitempty"`
 
 	Plan *plan.Plan `json:"-"`
 

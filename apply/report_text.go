@@ -41,6 +41,7 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s  %s in %s\n", out.Faint("unchanged  "), plan.Count(glyphs, "glyph", "glyphs"), plan.Count(leaves, "other leaf", "other leaves"))
 	}
 	r.writeUnits(out, b)
+	r.writeEffects(out, b)
 	for _, sentence := range r.LeftOut.Sentences() {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(plan.Printable(sentence), out.Columns(0)), "\n"))
 	}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -20,6 +21,7 @@ type retrier struct {
 	now          func() time.Time
 	leaf         string
 	policy       scrolls.Retry
+	isExplicit   bool      // the scroll or the host has a retry block
 	firstFailure time.Time // zero until an operation of the leaf fails
 }
 
@@ -29,7 +31,7 @@ func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 		policy.Retry = scrolls.BuiltinPolicy.Retry
 	}
 	w.Timeout, w.UpTime = cmp.Or(policy.Timeout, scrolls.BuiltinPolicy.Timeout), policy.UpTime()
-	r.leaf, r.policy, r.firstFailure = leaf, policy.Retry, time.Time{}
+	r.leaf, r.policy, r.isExplicit, r.firstFailure = leaf, policy.Retry, policy.SetsRetry, time.Time{}
 }
 
 // run calls attempt until it succeeds, fails permanently, or exhausts the policy. attempt returns the key that failed,
@@ -44,6 +46,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		}
 	}()
 	firstErrors := map[scrolls.Key]error{}
+	rejections := map[scrolls.Key]int{}
 	var networkDeadline time.Time // the deadline for a booting host's network
 	for {
 		key, last := attempt()
@@ -52,6 +55,12 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 			err = &retriesError{firstErrors[key], last}
 		}
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
+			return tries, err
+		}
+		if !r.isExplicit && reconcilers.ConfigRejected(last) {
+			rejections[key]++
+		}
+		if rejections[key] == 2 { // a third attempt would read the same files
 			return tries, err
 		}
 		now := r.now()

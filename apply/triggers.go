@@ -103,6 +103,7 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 		return nil, &stepError{t.Glyph.Key, err}
 	}
 	if ran {
+		x.monitor.AddTrigger(t.Trigger, t.Glyph, t.Resource)
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
@@ -171,6 +172,7 @@ func (x *executor) fireLateTriggers(ctx context.Context) {
 		if len(own) == 0 || leaf.GoesOn || !settled(leaf.Path) {
 			continue
 		}
+		x.monitor.BeginLeaf()
 		x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
 		var fired []plan.Trigger
 		for _, t := range own {
@@ -194,7 +196,7 @@ func (x *executor) fireLateTriggers(ctx context.Context) {
 			continue
 		}
 		x.triggers.repeatChecks(leaf.Path, fired)
-		if err := x.runChecks(ctx, leaf.Path); err != nil {
+		if err := cmp.Or(x.runChecks(ctx, leaf.Path), x.checkUnitLogs(ctx)); err != nil {
 			x.failFinishedLeaf(leaf.Path, err)
 		}
 	}

@@ -44,6 +44,8 @@ type Document struct {
 	Reboots       *Reboots      `json:"reboots,omitempty"`
 	Upgrade       *port.Upgrade `json:"upgrade,omitempty"`
 	Warnings      []Warning     `json:"warnings,omitempty"`
+
+	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
 }
 
 // A Remaining is a by-product, like a package's dependency, that golem no longer needs but keeps because others use it.
@@ -123,6 +125,7 @@ func (p *Plan) Outline() Document {
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
+		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...),
 	}
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back

@@ -124,7 +124,7 @@ func Make(in Input) (*Plan, error) {
 	// Each phase depends on the earlier ones, and starts only if they found no error.
 	for _, phase := range [][]func(){
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded},
-		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.planAllTurns},
+		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup},
 		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
 	} {
@@ -146,6 +146,7 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfNewSecrets()
 	pl.warnOfBlockedPurges()
 	pl.warnOfIneffectiveConfig()
+	pl.warnNotInEffect()
 	return pl.plan, nil
 }
 

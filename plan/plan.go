@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -44,6 +45,8 @@ type Head struct {
 	Unplanned []Unplanned `json:"Unplanned"`
 	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
+	// NotInEffect lists the changes that will not take effect.
+	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
 }
 
 // A Plan lists the changes that a run will make, leaf by leaf, in execution order.
@@ -77,6 +80,7 @@ type Plan struct {
 	completeLeaves   map[string]bool // leaves that fully match the scroll after the run
 	policies         map[string]scrolls.Policy
 	secrets          *scrolls.Secrets
+	forecast         *reconcilers.Forecast
 
 	// The state after the run, across all lineages.
 	neededPaths    []string // paths and other port.ResourceNames, sorted

@@ -144,6 +144,9 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 	layout.Section(b, out.Bold("Triggered"), runs)
 	layout.Section(b, out.Bold("Checks"), checks)
 	out.writeWarnings(b, v.Warnings)
+	if len(v.NotInEffect) > 0 {
+		b.WriteString("\n" + out.NotInEffect(v.NotInEffect))
+	}
 	out.writeBackups(b, v.Backups)
 	layout.Section(b, out.Warn("Cannot be undone"), warnings)
 	out.writeUnits(b, v.Effects)

@@ -90,7 +90,7 @@ func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, appl
 	if !env.Host.Booted {
 		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
 	}
-	ignored, err := ignoredChecks(env, applied)
+	ignored, err := IgnoredChecks(env, applied)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +107,8 @@ func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, appl
 	return results, ctx.Err()
 }
 
-// ignoredChecks returns the ignore_checks patterns of the host and of the given scrolls.
-func ignoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error) {
+// IgnoredChecks returns the ignore_checks patterns of the host and of the given scrolls.
+func IgnoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error) {
 	policies, err := env.HostPolicies()
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ type FailedUnit struct{ Name, Cause, Scroll string }
 
 // FailedUnits returns the failed units that no policy ignores. It may return units together with an error.
 func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, applied []*scrolls.Scroll) (units []FailedUnit, err error) {
-	ignored, policyErr := ignoredChecks(env, applied)
+	ignored, policyErr := IgnoredChecks(env, applied)
 	failed, err := checks.FailedUnits(ctx, w, ignored)
 	if len(failed) == 0 {
 		return units, cmp.Or(err, policyErr)

@@ -33,6 +33,7 @@ const (
 	Drift    Kind = "drift"
 
 	Confirm   Kind = "confirm"
+	Effect    Kind = "effect"
 	Paused    Kind = "paused"
 	Clock     Kind = "clock"
 	OtherUnit Kind = "host_unit"
@@ -41,7 +42,7 @@ const (
 	Note      Kind = "note"
 )
 
-var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
+var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
 
 func (k Kind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 

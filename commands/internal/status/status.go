@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/state"
 )
 
@@ -30,6 +31,8 @@ type Host struct {
 	PendingUndo   bool              `json:"pending_undo"`
 	Pending       *plan.PendingJSON `json:"pending"` // the run that waits to be confirmed
 	Busy          *state.Holder     `json:"busy"`
+	// NotInEffect lists the services that have not loaded a changed file.
+	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
 	// FailedFirstRun is the run that is stamped under NoScroll. In JSON it appears only as a problem.
 	FailedFirstRun *Run `json:"-"`
 }

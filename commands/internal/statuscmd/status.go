@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -67,6 +68,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	h := &status.Host{
 		FormatVersion: plan.FormatVersion, Name: facts.Hostname(env.Host), Paused: env.CurrentPause(),
 		Problems: []status.Problem{}, Scrolls: []status.Scroll{}, FailedUnits: []status.Finding{}, Reboot: []string{},
+		NotInEffect: []reconcilers.NotInEffect{},
 	}
 	err := env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
 	h.Time = status.NormalizeTime(command.Now())
@@ -135,6 +137,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	}
 	if c.env.Host.Booted {
 		c.addUnknown("failed units", c.addFailedUnits(ctx, applied))
+		c.addUnknown("changes that are not in effect", c.addNotInEffect(ctx, applied))
 		c.addUnknown("waiting upgrades", c.addUpgrades(ctx))
 		why, err := apply.RebootReasons(c.env.Host)
 		c.Reboot = append(c.Reboot, why...)
@@ -240,6 +243,22 @@ func (c *collector) addFailedUnits(ctx context.Context, applied []*scrolls.Scrol
 			list = &c.Scrolls[i].FailedUnits
 		}
 		*list = append(*list, status.Finding{Name: unit.Name, Cause: unit.Cause})
+	}
+	return err
+}
+
+// addNotInEffect lists the services that have not loaded a file which a scroll changed.
+func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scroll) error {
+	if c.snap.NotInEffect == "" {
+		return nil
+	}
+	ignored, err := checkcmd.IgnoredChecks(c.env, applied)
+	byScroll := reconcilers.StillNotInEffect(ctx, c.world, c.snap.NotInEffect, ignored)
+	for _, scroll := range c.Scrolls {
+		for _, f := range byScroll[scroll.Name] {
+			c.NotInEffect = append(c.NotInEffect, f)
+			c.AddProblem(status.Effect, scroll.Name, strings.TrimSuffix(f.Reason, ". Run: "+f.Fix), f.Fix)
+		}
 	}
 	return err
 }

@@ -1,0 +1,74 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/state"
+)
+
+// startMonitor starts to follow whether the run's changes take effect. A logged error fails no destroy or rollback.
+func (e *engine) startMonitor(ctx context.Context) error {
+	policy, err := runPolicy(e.Options, e.plan)
+	if err != nil {
+		return err
+	}
+	var undoneErrors []string
+	if err := state.UndoneErrorsRow.Load(e.Journal, &undoneErrors); err != nil {
+		return err
+	}
+	failsLeaves := policy.OnWorse != ignoreWorse && e.Back == nil && !e.Destroy
+	e.monitor = e.plan.Forecast().Monitor(ctx, e.world, policy.IgnoredChecks(), failsLeaves)
+	e.monitor.UndoneErrors = undoneErrors
+	return nil
+}
+
+// checkUnitLogs fails if a unit that the leaf started or reloaded has logged that it rejects a changed file.
+func (x *executor) checkUnitLogs(ctx context.Context) error {
+	if key, err := x.monitor.CheckUnits(ctx); err != nil {
+		return &stepError{key, err}
+	}
+	return nil
+}
+
+// reportEffects adds the monitor's result to the report, and to the run's last commit.
+func (e *engine) reportEffects(ctx context.Context) {
+	r, result := e.report, e.monitor.Result(context.WithoutCancel(ctx), e.guard.requiresRollback())
+	r.NotInEffect = append(r.NotInEffect[:0], result.NotInEffect...)
+	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports
+	if result.PendingChanged {
+		e.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, result.Pending) })
+	}
+	if len(result.LoggedErrors) > 0 {
+		e.writer.enqueue(func(tx *state.Tx) error { return state.UndoneErrorsRow.Store(tx, e.monitor.UndoneErrors) })
+	}
+}
+
+// writeEffects writes the ports that changed, the errors that units logged, and the changes that are not in effect.
+func (r *Report) writeEffects(out *plan.Printer, b *strings.Builder) {
+	heading := out.Bold("Ports") + "\n"
+	write := func(unit, text string) {
+		lines := plan.Wrap(plan.Printable(unit+": "+text), out.Columns(4))
+		fmt.Fprintf(b, "%s  %s\n", heading, strings.Join(lines, "\n    "))
+		heading = ""
+	}
+	for _, c := range r.Ports {
+		if len(c.Opened) > 0 {
+			write(c.Unit, "opened "+strings.Join(c.Opened, ", "))
+		}
+		if len(c.Closed) > 0 {
+			write(c.Unit, "closed "+strings.Join(c.Closed, ", "))
+		}
+	}
+	heading = out.Warn("Logged errors") + "\n"
+	for _, logged := range r.LoggedErrors {
+		quotes := func(f Failure) bool { return strings.Contains(f.Message, logged.Line) }
+		if !slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return slices.ContainsFunc(l.Failures, quotes) }) {
+			write(logged.Unit, logged.Line)
+		}
+	}
+	b.WriteString(out.NotInEffect(r.NotInEffect))
+}

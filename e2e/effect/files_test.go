@@ -1,0 +1,139 @@
+package effect
+
+import (
+	"fmt"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+)
+
+const sshdConf = "/etc/ssh/sshd_config.d/10-hard.conf"
+
+func TestChangedFiles(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Must("systemctl", "start", "ssh")
+	m.Rules(
+		machine.Rule{Name: "TheLineToAddFiresOnce", Test: testLineToAdd},
+		machine.Rule{Name: "StatusListsAServiceUntilAnybodyReloadsIt", Test: testStatus},
+		machine.Rule{Name: "AnEnvironmentFileNeedsARestart", Test: testEnvironmentFile},
+		machine.Rule{Name: "TheReportGoesByWhatACommandDid", Test: testCommand},
+		machine.Rule{Name: "AReloadThatOpensNoFileIsNamed", Test: testUnopened},
+		machine.Rule{Name: "AnUndoWarnsOnlyIfTheServiceLoadedTheChange", Test: testUndo},
+		machine.Rule{Name: "IgnoreChecksTakesUnitsAndPaths", Test: testIgnore},
+		machine.Rule{Name: "TryAndOnWarnToo", Test: testTryAndOn},
+	)
+}
+
+func testLineToAdd(t *testing.T, m *machine.Machine) {
+	conf := toy(m, "once")
+	files := file(conf, "echo x >>/run/loads") + "\n" + file("/etc/once/conf.d/more.conf", "")
+	declare(m, noWatch, files)
+	line := plan(m).warns("once.service").NotInEffect[0].Fix
+	harness.Says(t, m.Apply("--quiet").Stdout, "was not reloaded")
+	if a := m.Apply("--quiet"); a.Stdout+a.Stderr != "" {
+		t.Errorf("a run with nothing to do says: %s%s", a.Stdout, a.Stderr)
+	}
+	plan(m).warns()
+	status(m).warns("once.service")
+	declare(m, noWatch, files, line)
+	apply(m, 0).warns()
+	m.Settled()
+	m.Apply()
+	m.Holds("/run/loads", "x\n")
+	status(m).warns()
+}
+
+func testStatus(t *testing.T, m *machine.Machine) {
+	var changed string
+	for i, reload := range []string{"systemctl reload ssh", "systemctl restart ssh", "kill -HUP $(cat /run/sshd.pid)"} {
+		changed = file(sshdConf, fmt.Sprintf("MaxAuthTries 1%d\n", i))
+		declare(m, noWatch, changed)
+		apply(m, 0).warns("ssh.service")
+		m.Must("systemctl", "daemon-reload")
+		harness.SaysAll(t, m.Golem(0, "status").Stdout, "effect", "→ systemctl reload ssh.service")
+		m.Sh(reload + "; systemctl daemon-reload")
+		m.Until("status drops the service after "+reload, func() bool { return len(status(m).NotInEffect) == 0 })
+	}
+	declare(m, noWatch, changed, triggered("ssh", "reload", sshdConf))
+	lacks(t, m.Plan(), "pending")
+}
+
+func testEnvironmentFile(_ *testing.T, m *machine.Machine) {
+	const env = "/etc/settings.env"
+	toy(m, "env", "EnvironmentFile=-"+env)
+	declare(m, noWatch, file(env, "A=1\n"), triggered("env", "reload", env))
+	plan(m).warns(`restart_on = ["file:` + env + `"]`)
+	apply(m, 0).warns("not restarted")
+	m.Settled()
+	m.Must("systemctl", "reload", "env")
+	status(m).warns("systemctl restart env.service")
+	declare(m, noWatch, file(env, "A=2\n"), triggered("env", "restart", env))
+	plan(m).warns()
+	apply(m, 0).warns()
+	status(m).warns()
+}
+
+func testCommand(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "scripted")
+	command := fmt.Sprintf("command \"load\" {\n run = [\"sh\", \"/root/script\"]\n triggered_by = [\"file:%s\"]\n}", conf)
+	m.Write("/root/script", "systemctl reload scripted")
+	declare(m, noWatch, file(conf, "# 1"), command)
+	plan(m).warns("scripted.service")
+	apply(m, 0).warns()
+	m.Write("/root/script", "true")
+	declare(m, noWatch, file(conf, "# 2"), command)
+	apply(m, 0).warns("scripted.service")
+}
+
+func testUnopened(_ *testing.T, m *machine.Machine) {
+	deaf, good := toy(m, "deaf", "ExecReload=", "ExecReload=/bin/true"), toy(m, "good")
+	declare(m, fullWatch, file(deaf, "# 1"), file(good, "# 1"), triggered("deaf", "reload", deaf), triggered("good", "reload", good))
+	apply(m, 0).warns("The reload of deaf.service did not open " + deaf)
+	m.Settled()
+	status(m).warns("systemctl restart deaf.service")
+}
+
+func testUndo(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "undone")
+	declare(m, noWatch, file(conf, "# 1"))
+	m.Apply()
+	m.Must("systemctl", "reload", "undone")
+	declare(m, noWatch, file(conf, "# 2"))
+	m.Apply()
+	ask(m, 0, "report", "rollback", "--auto-approve").warns()
+	status(m).warns()
+	declare(m, "retry { max_attempts = 1 }", file(conf, "# 3"), `check "command" { run = ["false"] }`)
+	apply(m, 3).warns()
+	ask(m, 0, "report", machine.DestroySite...).warns("systemctl reload undone.service")
+	status(m).warns()
+}
+
+func testIgnore(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "ignored")
+	for _, pattern := range []string{"effect:ignored", "effect:ignored.service", "effect:" + conf, "effect:/etc/ign*"} {
+		declare(m, fmt.Sprintf("ignore_checks = [%q, \"effect:/etc/sysctl.d/x\"]", pattern), file(conf, "# "+pattern), file("/etc/sysctl.d/x", ""))
+		plan(m).warns()
+		apply(m, 0).warns()
+	}
+	declare(m, "", file(conf, "# new"))
+	apply(m, 0).warns("ignored.service")
+	declare(m, `ignore_checks = ["effect:ignored"]`, file(conf, "# new"))
+	m.Apply()
+	status(m).warns()
+}
+
+func testTryAndOn(t *testing.T, m *machine.Machine) {
+	conf := toy(m, "far")
+	harness.SaysAll(t, m.Try("edit", "echo '# 1' >"+conf).Stdout, "does not reload", "was not reloaded", "systemctl reload far.service")
+	m.Untry("edit")
+	lacks(t, m.Try("edit", "echo '# 2' >"+conf+"; systemctl reload far").Stdout, "Not in effect")
+	m.Untry("edit")
+
+	m.Sh("mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; " +
+		"echo StrictHostKeyChecking accept-new >config")
+	declare(m, noWatch, file(conf, "# 3"))
+	harness.SaysAll(t, m.Apply("--on", "127.0.0.1").Stdout, "does not reload", "was not reloaded", `reload_on = ["file:`+conf)
+	harness.Says(t, m.Golem(0, "--on", "127.0.0.1", "status").Stdout, "far.service has not been reloaded")
+}

@@ -1,0 +1,62 @@
+package plan
+
+import (
+	"strings"
+
+	"golem/reconcilers"
+	"golem/state"
+)
+
+// Forecast returns the plan's predictions of which changes take effect. The run follows them up.
+func (p *Plan) Forecast() *reconcilers.Forecast { return p.forecast }
+
+// addOverdueTriggers makes the triggers due that were added after their files had changed.
+func (pl *planner) addOverdueTriggers() {
+	isEditable := pl.Back == nil && len(pl.Scroll.Leaves) > 0 && pl.Scroll.Source != "golem try"
+	forecast := reconcilers.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
+	pl.plan.forecast = forecast
+	for _, t := range pl.plan.Triggers {
+		if !t.Left && t.Leaf != WaveLeaf && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
+			pl.carryOverPending(state.Due{Lineage: pl.Lineage}, t.Leaf, t.Name())
+			pl.pendingTriggers[t.ID()] = &Due{Trigger: t}
+		}
+	}
+}
+
+// warnNotInEffect lists the changed files that no service will load, or that their readers ignore.
+func (pl *planner) warnNotInEffect() {
+	p := pl.plan
+	for _, leaf := range p.leavesAndCleanup() {
+		for _, t := range leaf.Turns {
+			p.forecast.AddTurn(t)
+		}
+		for _, d := range p.Due {
+			firesAtLeafEnd := !d.Late && d.Leaf == leaf.Path && !leaf.GoesOn
+			if firesAtLeafEnd || (d.Late && leaf.Path == WaveLeaf) {
+				p.forecast.AddTrigger(d.Trigger.Trigger, d.Glyph, d.Effect)
+			}
+		}
+	}
+	p.NotInEffect = p.forecast.Findings(pl.Context, pl.World)
+}
+
+// NotInEffect formats the section "Not in effect" of a plan or report; "" for an empty list. A long fix is broken
+// only between the items of its list, so that it stays valid HCL.
+func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
+	if len(all) == 0 {
+		return ""
+	}
+	lines := []string{out.Warn("Not in effect")}
+	for _, f := range all {
+		reason := strings.TrimSuffix(f.Reason, " "+f.Fix)
+		lines = append(lines, "  "+out.width.LabeledText(Printable(f.Key), Printable(reason), 2))
+		fix := Printable(f.Fix)
+		if !out.width.Fits(6, fix) {
+			fix = strings.NewReplacer(`["`, "[\n        \"", `", "`, "\",\n        \"", `"]`, "\",\n      ]").Replace(fix)
+		}
+		if fix != "" {
+			lines = append(lines, "      "+fix)
+		}
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
