@@ -20,7 +20,7 @@ var (
 	// advice matches the remarks that servers log at each start with their default settings.
 	advice = pattern.Of(`to (suppress|avoid) this message|running without`)
 	// faultWord is enough for an error if the line also names a changed file.
-	faultWord = pattern.Of(`\b(unknown|invalid|bad|unexpected|missing|illegal|malformed|unrecogni[sz]ed|syntax|denied|` +
+	faultWord = pattern.Of(`\b(unknown|unused|invalid|bad|unexpected|missing|illegal|malformed|unrecogni[sz]ed|syntax|denied|` +
 		`not found|no such|errors)\b`)
 	logLevel     = pattern.Of(`(?:level"?[=:] ?"?|\b)(debug|info|note|notice|\w*warning|warn|error|err|fatal|emerg|crit|alert)\b`)
 	aboutRequest = pattern.Of(`(?i)(^|[\s\[(,])(client|request|query|statement)([\s:=]|$)|"(client|request)\w*":|` +

@@ -21,6 +21,7 @@ func TestOnlyAnErrorAboutLoadingAChangedFileFailsALeaf(t *testing.T) {
 			`error: cannot parse /srv/etc/app/a.conf`,
 			`error: /etc/app/a.conf:3: option x is deprecated`,
 			`/etc/app/a.conf: line 3: Warning: Unknown token: x.`,
+			`postconf: warning: /etc/app/a.conf: unused parameter: smtpd_baner=x`,
 			`backup of /etc/app/a.conf failed`,
 			`error: the connection to 10.0.0.1:5432 failed`,
 		},
