@@ -39,6 +39,8 @@ type Options struct {
 	Unattended bool
 	// NoRepeat skips the leaves that would repeat a rolled-back change. Again overrides that, and every other Bar.
 	NoRepeat, Again bool
+	// Blocked has the Blocks of the other hosts of a rollout.
+	Blocked Blocks
 	// Approve shows the plan and asks for approval. It is not called for an empty plan.
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event)    // receives each event; may be nil

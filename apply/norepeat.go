@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -26,7 +27,8 @@ type Bar struct {
 	Reason   string    `json:"reason"`
 	Until    time.Time `json:"until,omitzero"` // zero if the block does not expire
 
-	hint string
+	hint   string
+	undone []*state.Revision // the revisions that were rolled back
 	// refusal, if set, fails any unattended run that repeats the change. Otherwise the block applies only with
 	// Options.NoRepeat, and only skips leaves.
 	refusal error
@@ -48,7 +50,7 @@ func findRepeatBlocks(j journalReader, lineage string, all []*state.Revision, no
 	if lineage == port.UpgradeLineage {
 		return blockFailedUpgrades(j, all, log.Blameless)
 	}
-	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockFailedLeaves(lineage, log.Attempts, now)), nil
+	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockFailedLeaves(lineage, all, log.Attempts, now)), nil
 }
 
 // repeatBlocks returns the blocks that apply to this run, given its options.
@@ -77,25 +79,81 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	blocked := map[string]error{}
-	for _, block := range blocks {
-		leaves, err := block.repeatingLeaves(pl)
-		if err != nil {
-			return err
-		}
-		if len(leaves) > 0 && block.refusal != nil {
-			return block.refusal
-		}
-		for _, leaf := range leaves {
-			if blocked[leaf] == nil {
-				blocked[leaf] = block
-			}
+	blocked, err := pl.matchBlocks(blocks)
+	if err != nil {
+		return err
+	}
+	for c := range pl.plan.EachChange {
+		reason := cmp.Or(pl.Blocked[c.Leaf], pl.Blocked[allLeaves])
+		if reason != "" && c.Op != state.Repair && blocked[c.Leaf] == nil {
+			blocked[c.Leaf] = Bar{Reason: reason, hint: "revert or correct the change, or apply it with --again"}
 		}
 	}
 	if len(blocked) == 0 {
 		return nil
 	}
 	return pl.excludeLeaves(ctx, blocked)
+}
+
+// Blocks maps the leaves that --no-repeat leaves out on one host to the reasons, so that a rollout can leave them out
+// on its other hosts too.
+type Blocks map[string]string
+
+// allLeaves is the key of Blocks that stands for every leaf.
+const allLeaves = "/"
+
+// CoversScroll reports whether exactly this version of the scroll was rolled back, so that all its leaves are blocked.
+func (b Blocks) CoversScroll() bool { return b[allLeaves] != "" }
+
+// FindBlocks returns the Blocks that a run of the plan would report. It only reads the journal.
+func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.Time) (Blocks, error) {
+	all, err := j.Revisions(scroll.Name)
+	if err != nil {
+		return nil, err
+	}
+	blocks, err := findRepeatBlocks(j, scroll.Name, all, now)
+	if err != nil {
+		return nil, err
+	}
+	pl := &planner{Options: Options{Scroll: scroll, Run: state.Run{Digest: scroll.Digest}}, planResult: planResult{plan: p}, report: &Report{}}
+	if _, err := pl.matchBlocks(blocks); err != nil && !errors.As(err, new(*ReturnedError)) {
+		return nil, err
+	}
+	return pl.report.Blocks, nil
+}
+
+// matchBlocks returns the Bar of each leaf that would repeat a change, and fills in Report.Blocks.
+func (pl *planner) matchBlocks(blocks []Bar) (map[string]error, error) {
+	blocked, reasons := map[string]error{}, Blocks{}
+	pl.report.Blocks = reasons
+	isThisVersion := func(rev *state.Revision) bool { return rev.Run.Digest == pl.Run.Digest }
+	for _, block := range blocks {
+		leaves, err := block.repeatingLeaves(pl)
+		if err != nil {
+			return nil, err
+		}
+		if len(leaves) == 0 {
+			continue
+		}
+		if block.refusal != nil || slices.ContainsFunc(block.undone, isThisVersion) {
+			reasons[allLeaves] = block.Reason
+		}
+		if block.refusal != nil {
+			return nil, block.refusal
+		}
+		for _, leaf := range leaves {
+			if blocked[leaf] == nil {
+				blocked[leaf], reasons[leaf] = block, block.Reason
+			}
+		}
+	}
+	return blocked, nil
+}
+
+// IsOnlyBlocked reports whether --no-repeat left leaves out, and nothing else went wrong.
+func (r *Report) IsOnlyBlocked() bool {
+	hasFailedLeaf := slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome != Settled && !l.isBlocked() })
+	return !hasFailedLeaf && len(r.Worse)+len(r.RolledBackFor) == 0 && slices.ContainsFunc(r.Leaves, (*LeafReport).isBlocked)
 }
 
 // excludeLeaves plans again without the blocked leaves and the leaves that need them. If no work is left, the plan
@@ -231,7 +289,7 @@ func (a failedAttempt) leavesIn(s *scrolls.Scroll) []string {
 func (a failedAttempt) isRecent(now time.Time) bool { return now.Sub(a.At).Abs() < leafBlockDuration }
 
 // blockFailedLeaves returns a Bar for each recent failed attempt.
-func blockFailedLeaves(lineage string, attempts []failedAttempt, now time.Time) (blocks []Bar) {
+func blockFailedLeaves(lineage string, all []*state.Revision, attempts []failedAttempt, now time.Time) (blocks []Bar) {
 	for _, a := range attempts {
 		if !a.isRecent(now) {
 			continue
@@ -241,7 +299,8 @@ func blockFailedLeaves(lineage string, attempts []failedAttempt, now time.Time) 
 			Lineage: lineage, Revision: a.Revision, Leaves: a.Leaves, Until: until,
 			Reason: fmt.Sprintf("this change of %s was rolled back in %s@%d, so --no-repeat waits until %s. It failed with: %s",
 				port.AndList(a.Leaves), lineage, a.Revision, formatTime(until), a.Cause),
-			hint: "correct the scroll; or mend the host, and apply it with --again",
+			undone: slices.DeleteFunc(slices.Clone(all), func(rev *state.Revision) bool { return rev.Number != a.Revision }),
+			hint:   "correct the scroll; or mend the host, and apply it with --again",
 			repeatingLeaves: func(pl *planner) ([]string, error) {
 				leaves := a.leavesIn(pl.Scroll)
 				if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves); err != nil || sum != a.Sum {

@@ -59,7 +59,7 @@ func blockManualRollbacks(j history, all []*state.Revision) (blocks []Bar) {
 			Lineage: back.Lineage, Revision: back.Number,
 			Reason: fmt.Sprintf("somebody rolled this version back at %s (%s@%d), so --no-repeat does not bring it back",
 				formatTime(back.At), back.Lineage, back.Number),
-			hint: "revert or correct the change, or apply it with --again",
+			undone: undone, hint: "revert or correct the change, or apply it with --again",
 			repeatingLeaves: func(pl *planner) ([]string, error) {
 				leaves := editedLeaves(pl.plan)
 				if len(leaves) == 0 {
@@ -68,11 +68,12 @@ func blockManualRollbacks(j history, all []*state.Revision) (blocks []Bar) {
 				if repeats, err := repeatsUndoneVersion(j, pl.Scroll, pl.Run.Digest, undone, all[i:]); repeats || err != nil {
 					return leaves, err
 				}
-				uncorrected, err := uncorrectedLeaves(j, pl.Scroll, all[max(i-1, 0):])
+				uncorrected, err := uncorrectedLeaves(j, pl.Scroll, all[:i], all[i:])
 				return slices.DeleteFunc(leaves, func(leaf string) bool { return !slices.Contains(uncorrected, leaf) }), err
 			},
 		}
 		ofCommits := ofScroll
+		ofCommits.undone = nil // the scroll is not at fault
 		ofCommits.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneCommit(pl.plan, j, back) }
 		blocks = append(blocks, ofScroll, ofCommits)
 	}
@@ -123,15 +124,21 @@ func repeatsUndoneVersion(j history, scroll *scrolls.Scroll, digest string, undo
 }
 
 // uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and the leaves that
-// they need exactly as before the rollback. So an unrelated commit does not apply them again. revs holds the revision
-// before the rollback, the rollback, and all later revisions.
-func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision) ([]string, error) {
-	isPruned := len(revs) < 2 || revs[1].Run.Command != state.CommandRollback
-	if isPruned || revs[0].Outcome != Settled { // a failed run is corrected in a leaf that the rollback did not change
-		return nil, nil
+// they need exactly as before the rollback. So an unrelated commit does not apply them again. earlier holds the
+// revisions before the rollback, and since holds the rollback and all later ones.
+func uncorrectedLeaves(j history, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
+	revs := revisionList{j, earlier}
+	runs, err := revs.undoableRuns(1)
+	release := cmp.Or(ChooseRollback([]*PastRuns{{Undoable: runs}}, nil).Release...)
+	if err != nil || release == nil {
+		return nil, err
 	}
-	undone, err1 := readLeafVersions(j, revs[0])
-	present, err2 := readLeafVersions(j, revs[1])
+	isFailed := func(l state.LeafOutcome) bool { return l.Outcome != Settled && l.Outcome != Skipped }
+	if slices.ContainsFunc(revs.get(release.Revision).Leaves, isFailed) {
+		return nil, nil // the correction may be in the failed leaf, which the rollback did not change
+	}
+	undone, err1 := readLeafVersions(j, earlier[len(earlier)-1])
+	present, err2 := readLeafVersions(j, since[0])
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
 	}
@@ -147,7 +154,7 @@ func uncorrectedLeaves(j history, scroll *scrolls.Scroll, revs []*state.Revision
 	if len(changed) == 0 || !wanted.equalFor(undone, counted...) {
 		return nil, nil
 	}
-	for _, rev := range revs[2:] {
+	for _, rev := range since[1:] {
 		next, err := readLeafVersions(j, rev)
 		if hasGoneOn := !rev.Run.GoesBack() && !next.equalFor(present, changed...); hasGoneOn || err != nil {
 			return nil, err

@@ -1,22 +1,27 @@
 package apply
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
-// PastRuns lists one host's recent runs, from which a rollback of several hosts chooses the run to undo.
+// PastRuns lists one host's recent runs, from which ChooseRollback chooses the release to undo.
 type PastRuns struct {
 	// Newest has the run of each scroll's newest revision.
 	Newest []PastRun
-	// Undoable has the run that a rollback of each scroll would undo. If it changed nothing, earlier runs follow.
+	// Undoable has each scroll's last changes that are still in effect, newest first. If the scroll's newest run failed
+	// without a change, that run precedes them.
 	Undoable []PastRun
-	// Undone has the ids of the runs that were rolled back lately.
+	// Undone has the ids of the runs that somebody rolled back lately.
 	Undone []string
 }
 
@@ -30,10 +35,21 @@ type PastRun struct {
 	Origin   state.Origin
 	// Stays is the reason why the run cannot be rolled back automatically, or "".
 	Stays string `json:",omitempty"`
+
+	Commit, Digest string // of the scroll
+	Versions       string // the commits of checkouts and the "latest" package versions that the run chose
+	FollowsSource  bool   // the run chose a new version for an unchanged glyph
+	IsRollback     bool   // somebody ran golem rollback
+	IsFirst        bool   // no earlier run has changed the scroll
+	IsInterrupted  bool   // the run awaits recovery
+	HasWrongClock  bool   // set by the caller if Started cannot be compared with other hosts' times
 }
 
-// maxUndone bounds PastRuns.Undone for each scroll.
-const maxUndone = 100
+// maxUndone and maxUndoable bound the lists of PastRuns for each scroll.
+const (
+	maxUndone   = 100
+	maxUndoable = 10
+)
 
 // ReadPastRuns reads the runs of one scroll, or of all scrolls if name is empty. It reads upgrades only if name is
 // their lineage.
@@ -50,31 +66,56 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 		if lineage == port.UpgradeLineage || (name != "" && lineage != name) {
 			continue
 		}
-		all, err := journal.Revisions(lineage)
-		if err != nil {
-			return nil, err
-		}
-		revs := revisionList{journal, all}
-		for _, rev := range all[max(len(all)-maxUndone, 0):] {
-			if id := rev.Run.Origin.Undoes; id != "" {
-				past.Undone = append(past.Undone, id)
-			}
-		}
-		if len(all) > 0 {
-			past.Newest = append(past.Newest, newPastRun(all[len(all)-1], 0))
-		}
-		if dead := snap.Dead; dead != nil && dead.Run.Lineage == lineage {
-			run := PastRun{Lineage: lineage, Revision: revs.newest() + 1, Changed: true, Started: dead.Run.Started, Origin: dead.Run.Origin}
-			run.Before, err = revs.defaultTarget(true)
-			past.Undoable = append(past.Undoable, run)
-		} else {
-			past.Undoable, err = revs.appendUndoable(past.Undoable)
-		}
-		if err != nil {
+		if err := past.addScroll(journal, lineage, snap.Dead); err != nil {
 			return nil, err
 		}
 	}
 	return past, nil
+}
+
+// addScroll adds the runs of one scroll. dead is the journal's interrupted run, or nil.
+func (past *PastRuns) addScroll(journal history, lineage string, dead *state.Dead) error {
+	all, err := journal.Revisions(lineage)
+	if err != nil {
+		return err
+	}
+	revs := revisionList{journal, all}
+	for _, rev := range all[max(len(all)-maxUndone, 0):] {
+		if id := rev.Run.Origin.Undoes; id != "" && !isAutoRollback(rev) {
+			past.Undone = append(past.Undone, id)
+		}
+	}
+	if len(all) > 0 {
+		last := all[len(all)-1]
+		run := newPastRun(last)
+		hasSteps := last.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(last.Counts)), func(n int) bool { return n > 0 })
+		run.Changed = hasSteps && last.Run.Command != state.CommandReturn // an automatic rollback only undoes its own run
+		past.Newest = append(past.Newest, run)
+	}
+	isInterrupted := dead != nil && dead.Run.Lineage == lineage
+	if isInterrupted {
+		revs.all = append(all, revisionAfterRecovery(dead, revs.newest()+1))
+	}
+	runs, err := revs.undoableRuns(maxUndoable)
+	if err != nil {
+		return err
+	}
+	if len(runs) > 0 {
+		runs[0].IsInterrupted = isInterrupted
+	}
+	past.Undoable = append(past.Undoable, runs...)
+	return nil
+}
+
+// revisionAfterRecovery predicts the revision that the recovery of an interrupted run will add.
+func revisionAfterRecovery(dead *state.Dead, number int) *state.Revision {
+	rev := &state.Revision{Lineage: dead.Run.Lineage, Number: number, Run: dead.Run, Outcome: outcomeRecovered, Counts: map[state.Op]int{}}
+	for _, step := range dead.Settled {
+		for _, g := range step.Glyphs {
+			rev.Counts[g.Op]++
+		}
+	}
+	return rev
 }
 
 // readPastUpgrades returns the run that rollback --upgrade would undo, as Undoable.
@@ -113,24 +154,111 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 	return &PastRuns{Undoable: []PastRun{run}}, nil
 }
 
-func newPastRun(rev *state.Revision, before int) PastRun {
-	changed := rev.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(rev.Counts)), func(n int) bool { return n > 0 })
-	changed = changed && rev.Run.Command != state.CommandReturn // an automatic rollback only undoes its own run
-	return PastRun{Lineage: rev.Lineage, Revision: rev.Number, Before: before, Changed: changed, Started: rev.Run.Started, Origin: rev.Run.Origin}
+func newPastRun(rev *state.Revision) PastRun {
+	return PastRun{
+		Lineage: rev.Lineage, Revision: rev.Number, Started: rev.Run.Started, Origin: rev.Run.Origin,
+		Commit: rev.Run.Checkout.Commit, Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !isAutoRollback(rev),
+	}
 }
 
-// appendUndoable appends the runs that led to the current state, newest first, up to the first that changed something.
-func (r revisionList) appendUndoable(runs []PastRun) ([]PastRun, error) {
-	for {
-		at, err := r.current()
-		rev := r.get(at)
-		if err != nil || rev == nil || rev.Run.Origin.Undoes != "" { // a destroy that undid the first run
-			return runs, err
+// isAutoRollback reports whether a revision undid its own run, because of a check, a missing confirmation or
+// --rollback-all.
+func isAutoRollback(rev *state.Revision) bool {
+	origin := rev.Run.Origin
+	return rev.Run.Command == state.CommandReturn || (origin.Undoes != "" && origin.Undoes == origin.Run)
+}
+
+// hasFailed reports whether a revision's run failed wholly or partly, or left the host worse.
+func hasFailed(rev *state.Revision) bool {
+	return rev.Outcome != Settled || slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return len(l.Worse) > 0 })
+}
+
+// undoableRuns returns the runs for PastRuns.Undoable, with at most limit changes. It skips repairs, rollbacks, and
+// the runs that were rolled back.
+func (r revisionList) undoableRuns(limit int) (runs []PastRun, err error) {
+	at, unreachedTarget := r.newest(), 0
+	switch last := r.get(at); {
+	case last == nil:
+	case last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil:
+		at, unreachedTarget = at-1, last.Run.Target
+	case isAutoRollback(last):
+		failure := newPastRun(cmp.Or(r.get(at-1), last))
+		if failure.Before, err = r.revisionBefore(at + 1); err != nil {
+			return nil, err
 		}
-		before, err := r.defaultTarget(false)
-		if runs = append(runs, newPastRun(rev, before)); err != nil || runs[len(runs)-1].Changed {
-			return runs, err
-		}
-		r.all = r.all[:slices.Index(r.all, rev)]
+		runs = append(runs, failure)
 	}
+	for ; at > 0 && limit > 0; at-- {
+		if at, err = r.followRollbacks(at); err != nil {
+			return nil, err
+		}
+		rev := r.get(at)
+		if rev == nil || rev.Run.GoesBack() { // pruned, or a partial rollback
+			continue
+		}
+		if rev.Run.Origin.Undoes != "" { // a destroy that undid the first release
+			break
+		}
+		run, err := r.describeRun(rev)
+		if err != nil {
+			return nil, err
+		}
+		if isNewestFailure := at == r.newest() && hasFailed(rev); run.Changed || isNewestFailure {
+			runs = append(runs, run)
+		}
+		if run.Changed {
+			limit--
+		}
+	}
+	if unreachedTarget > 0 && len(runs) > 0 { // the last rollback failed, so try its target again
+		runs[0].Before = unreachedTarget
+	}
+	return runs, nil
+}
+
+// describeRun reads what a revision changed, and which revision its rollback restores.
+func (r revisionList) describeRun(rev *state.Revision) (PastRun, error) {
+	run := newPastRun(rev)
+	steps, err := r.StepsOf(rev.Run.ID)
+	if err != nil {
+		return run, err
+	}
+	attemptedChange := false
+	for _, s := range steps {
+		for _, g := range s.Glyphs {
+			attemptedChange = attemptedChange || (g.Op != state.Repair && g.Op != state.Noop)
+			was, err1 := resolvedVersion(g.Old, s.Before)
+			is, err2 := resolvedVersion(g.New, s.After)
+			if err := cmp.Or(err1, err2); err != nil {
+				return run, fmt.Errorf("read the version of %s: %w", g.Key, err)
+			}
+			if is != "" && is != was && s.Status == state.Done {
+				run.Versions += is + " "
+				run.FollowsSource = run.FollowsSource || (was != "" && reconcilers.CID(g.Old) == reconcilers.CID(g.New))
+			}
+		}
+	}
+	run.Changed = rev.ChangesScroll() || run.FollowsSource
+	if !run.Changed && !attemptedChange {
+		run.Commit = "" // a failed repair is no part of its commit's release
+	}
+	run.Before, err = r.revisionBefore(rev.Number)
+	run.IsFirst = run.Before == 0 && r.get(1) != nil
+	return run, err
+}
+
+// resolvedVersion returns the commit of a checkout or the version of a "latest" package, and "" for any other glyph.
+func resolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
+	if g == nil || record == nil || len(record.After) == 0 {
+		return "", nil
+	}
+	if isLatest := record.Sort == port.PackageSort && g.Attrs["version"] == "latest"; !isLatest && g.Kind != "git" {
+		return "", nil
+	}
+	var resolved struct {
+		Commit string                   // of a checkout
+		Left   struct{ Version string } // of a package
+	}
+	err := json.Unmarshal(record.After, &resolved)
+	return resolved.Commit + resolved.Left.Version, err
 }

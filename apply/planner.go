@@ -64,6 +64,7 @@ func (pl *planner) planOnce(ctx context.Context) error {
 			return err
 		}
 		pl.Scroll = target.Scroll
+		pl.NoObserve = pl.NoObserve || target.failureNote != "" // a repair would hide the failed run from golem status
 		if pl.Loaded != nil {
 			pl.Loaded(pl.Scroll)
 		}
@@ -136,6 +137,9 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	pl.world.Applying = true
 	if target != nil {
 		pl.world.RollsBack, pl.world.TakenBack = true, target.Since
+		if note := target.failureNote; note != "" {
+			p.Notes, pl.report.Notes = append(p.Notes, note), []string{note}
+		}
 	}
 	if pl.Try {
 		pl.Try = false

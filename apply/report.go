@@ -46,6 +46,7 @@ type Report struct {
 	Elapsed       float64       `json:"elapsed"` // seconds since the plan was approved
 	Recovered     *Recovered    `json:"recovered"`
 	Notes         []string      `json:"notes,omitempty"` // remarks for the user
+	Blocks        Blocks        `json:"-"`
 	Kept          []state.Kept  `json:"-"`
 
 	// Worse has the checks that passed before the run, and fail at its very end.

@@ -10,7 +10,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -162,12 +161,8 @@ func rollbackHints(name string, revision int, leaves []*LeafReport) (ways []stri
 		changes += l.count(func(g GlyphReport) bool { return g.Changed })
 		repairs += l.count(func(g GlyphReport) bool { return g.Changed && g.Op == state.Repair })
 	}
-	command := []string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision - 1)}
-	if revision == 1 {
-		command = []string{"golem", "destroy", "--name", name}
-	}
 	if changes > repairs {
-		ways = append(ways, "to roll the run back: "+host.CommandText(command))
+		ways = append(ways, "to roll the run back: "+undoCommand(name, revision-1))
 	}
 	if repairs > 0 {
 		ways = append(ways, "a rollback undoes no repair: correct the scroll; golem backups list has the files that were overwritten")

@@ -10,6 +10,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -17,7 +18,7 @@ import (
 
 // Back selects the revision that a rollback restores.
 type Back struct {
-	To int // 0 selects the last successful revision before the current one
+	To int // 0 selects the revision before the newest release: see ChooseRollback
 }
 
 // A Target is the revision that a rollback restores.
@@ -25,6 +26,8 @@ type Target struct {
 	Revision int
 	Scroll   *scrolls.Scroll // the state that the revision declares
 	Since    []*state.Step   // the later steps that the rollback needs, oldest first
+
+	failureNote string // set if the rollback undoes nothing, because the newest run failed without a change
 }
 
 // Back converts the target for package plan. It returns nil if t is nil.
@@ -61,9 +64,9 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 		return &NoTargetError{lineage, why, "golem history lists the revisions there are"}
 	}
 	revs := revisionList{h, all}
-	to := back.To
+	to, failureNote := back.To, ""
 	if to == 0 {
-		if to, err = revs.defaultTarget(interrupted); err != nil {
+		if to, failureNote, err = revs.defaultTarget(interrupted); err != nil {
 			return nil, err
 		}
 		if to == 0 {
@@ -83,7 +86,7 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 	if err != nil {
 		return nil, err
 	}
-	t := &Target{Revision: to}
+	t := &Target{Revision: to, failureNote: failureNote}
 	if t.Scroll, err = scrollFromRevision(rev); err != nil {
 		return nil, err
 	}
@@ -139,41 +142,69 @@ func (r revisionList) newest() int {
 	return r.all[len(r.all)-1].Number
 }
 
-// defaultTarget returns the last successful revision before the current one, or 0. It skips rollbacks and the revisions
-// that they undid. After a partial rollback, it returns the revision that a full one would have restored.
-func (r revisionList) defaultTarget(interrupted bool) (int, error) {
-	at := r.newest()
-	var err error
+// defaultTarget returns the revision before the newest change, or 0. If the newest run failed without a change, it
+// returns the revision before that run instead, with a note for the user.
+func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote string, err error) {
 	if interrupted {
-		at++ // the recovery will add this revision
-	} else if at > 0 {
-		last := r.get(at)
-		if last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil {
-			return last.Run.Target, nil // the last rollback failed, so try its target again
-		}
-		if at, err = r.current(); err != nil {
-			return 0, err
-		}
+		to, err = r.revisionBefore(r.newest() + 1)
+		return to, "", err
 	}
-	for at--; at > 0; at-- {
+	runs, err := r.undoableRuns(1)
+	if err != nil || len(runs) == 0 {
+		return 0, "", err
+	}
+	choice := ChooseRollback([]*PastRuns{{Undoable: runs}}, nil)
+	release := cmp.Or(choice.Release...)
+	switch {
+	case release == nil: // pruned, if there was one
+		return runs[0].Before, "The newest run failed and changed nothing that is declared, so it left nothing to roll back.", nil
+	case choice.Failed == nil:
+		return release.Before, "", nil
+	}
+	return choice.Failed[0].Before, choice.FailureNote(undoCommand(release.Lineage, release.Before)), nil
+}
+
+// undoCommand returns the command that brings a scroll back to a revision. Revision 0 is the empty scroll.
+func undoCommand(name string, revision int) string {
+	if revision == 0 {
+		return host.CommandText([]string{"golem", "destroy", "--name", name})
+	}
+	return host.CommandText([]string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision)})
+}
+
+// revisionBefore returns the revision whose state the host had before the given one, or 0.
+func (r revisionList) revisionBefore(number int) (at int, err error) {
+	for at = number - 1; at > 0; at-- {
 		back := r.get(at) // a rollback's revision replaces its target if that was pruned
-		if at, err = r.followRollbacks(at); err != nil {
+		if at, err = r.followRollbacks(at); err != nil || at == 0 {
 			return 0, err
 		}
-		if rev := cmp.Or(r.get(at), back); rev != nil && rev.Outcome == Settled {
+		rev := cmp.Or(r.get(at), back)
+		isOldestAfterPrune := at > 1 && rev == r.all[0]
+		if rev != nil && (!failedEntirely(rev) || isOldestAfterPrune) {
 			return rev.Number, nil
 		}
 	}
 	return 0, nil
 }
 
-// current returns the number of the revision that the present state comes from; 0 for none.
-func (r revisionList) current() (int, error) {
-	at, err := r.followRollbacks(r.newest())
-	for rev := r.get(at); err == nil && rev != nil && rev.Run.GoesBack(); rev = r.get(at) {
-		at, err = r.followRollbacks(at - 1)
+// failedEntirely reports whether a revision failed, and none of its steps remain.
+func failedEntirely(rev *state.Revision) bool {
+	return rev.Outcome != Settled && !rev.ChangesScroll() && rev.Counts[state.Repair] == 0
+}
+
+// UndoneRevisions returns the changes that a rollback to the given revision undoes, newest first.
+func UndoneRevisions(h history, lineage string, to int) (undone []*state.Revision, err error) {
+	all, err := h.Revisions(lineage)
+	revs := revisionList{h, all}
+	for at := revs.newest(); at > to && err == nil; at-- {
+		at, err = revs.followRollbacks(at)
+		rev := revs.get(at)
+		if isChange := rev != nil && rev.ChangesScroll() && !rev.Run.GoesBack(); isChange && at > to {
+			undone = append(undone, rev)
+		}
 	}
-	return at, err
+	return undone, err
 }
 
 // followRollbacks follows a chain of rollbacks to the revision whose state they restored. It stops at a partial
@@ -194,6 +225,9 @@ func (r revisionList) followRollbacks(at int) (int, error) {
 // isFullRollback reports whether a rollback's revision declares the same glyphs as its target. If not, --target or
 // --exclude limited it.
 func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
+	if rev.Run.Command == state.CommandRollback && failedEntirely(rev) {
+		return false, nil // equal glyphs may still stand for different commits
+	}
 	is, err := r.Revision(rev.Lineage, rev.Number)
 	if err != nil {
 		return false, err

@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// goBack rolls a lineage back; 0 is the settled revision before the current one.
+// goBack rolls a lineage back; 0 is the revision before the newest change.
 func goBack(h *applytest.TempHost, lineage string, to int) (*apply.Report, error) {
 	return h.ApplyAs(context.Background(), apply.Options{Lineage: lineage, Back: &apply.Back{To: to}}, nil)
 }
@@ -46,8 +46,8 @@ func (h fakeHistory) Revision(_ string, n int) (*state.Revision, error) {
 // What a rollback without a revision goes to: history is written as a (apply), p
 // (partial), r (rolled back whole), c (recovered), d (destroy), and a digit for a rollback
 // to that revision; B and the like for one that came to no good end; v and w for a part that
-// went back to 2 and to 3. An x was pruned.
-func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
+// went back to 2 and to 3. An x was pruned, an m only repaired, and a u rolled its own run back.
+func TestRollbackGoesToTheRevisionBeforeTheNewestChange(t *testing.T) {
 	for _, c := range []struct {
 		history     string
 		interrupted bool
@@ -57,12 +57,18 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 		{"a", false, 0},
 		{"aa", false, 1},
 		{"aaa", false, 2},
-		{"apa", false, 1}, // a revision that did not settle is no place to go back to
+		{"apa", false, 2}, // the partly done release stays
+		{"ara", false, 1},
+		{"aamm", false, 1},
+		{"aarm", false, 1},
+		{"am", false, 0},
+		{"aaau", false, 2}, // apply || rollback
+		{"aua", false, 0},
 		{"aap", false, 2},
 		{"aar", false, 2},
 		{"aac", false, 2},
 		{"paa", false, 2},
-		{"pp", false, 0},
+		{"pp", false, 1},
 		{"aaa2", false, 1}, // again: one further back, and not to what was taken back
 		{"aaa21", false, 0},
 		{"aaa2a", false, 2},
@@ -88,19 +94,24 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 		{"axxa", false, 1},
 		{"xxa", false, 0},
 		{"axa1", false, 0},
-		{"axaa2", false, 1}, // 2 was pruned since
-		{"axaav", false, 1},
+		{"xxaa2", false, 0}, // 2 was pruned since
+		{"xxaav", false, 0},
 		{"xxaaB", false, 0},
 		{"axa", true, 3},
 	} {
 		var h fakeHistory
 		for i, r := range c.history {
 			rev := &state.Revision{Lineage: "web", Number: i + 1, Outcome: apply.Settled, Run: state.Run{ID: int64(i + 1), Command: "apply"}}
+			rev.Counts = map[state.Op]int{state.Replace: 1}
 			switch {
+			case r == 'm':
+				rev.Counts = map[state.Op]int{state.Repair: 1}
+			case r == 'u':
+				rev.Run.Command, rev.Run.Target, rev.Outcome = state.CommandReturn, i-1, apply.RolledBack
 			case r == 'p':
 				rev.Outcome = "partial"
 			case r == 'r':
-				rev.Outcome = apply.RolledBack
+				rev.Outcome, rev.Counts = apply.RolledBack, nil
 			case r == 'c':
 				rev.Outcome = "recovered"
 			case r == 'd':

@@ -17,6 +17,8 @@ type Checkout struct {
 	// Root is the repository's first commit, which a shallow clone lacks. Remote is a hash of the address of its origin.
 	Root   string `json:"root,omitempty"`
 	Remote string `json:"remote,omitempty"`
+	// Partial is set if --target or --exclude limited the run, so that the host may not match Commit.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // A storedOrigin is the value of a run's row in the meta table.
@@ -33,7 +35,9 @@ func (tx *Tx) storeOrigin(run *Run) error {
 		if err != nil {
 			return err
 		}
+		isPartial := run.Checkout.Partial
 		run.Checkout = cmp.Or(target, &Revision{}).Run.Checkout
+		run.Checkout.Partial = isPartial
 	}
 	stored := storedOrigin{run.Origin, run.Checkout}
 	if stored == (storedOrigin{}) {

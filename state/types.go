@@ -221,6 +221,11 @@ type Revision struct {
 	Counts   map[Op]int // how many glyphs had each op
 }
 
+// ChangesScroll reports whether the revision added, replaced or removed a glyph, rather than only repairing drift.
+func (r *Revision) ChangesScroll() bool {
+	return r.Counts[Install]+r.Counts[Replace]+r.Counts[Remove] > 0
+}
+
 // A Kept is a backup of something that golem overwrote or deleted, like a manual edit, or of an original that
 // could not be restored.
 type Kept struct {

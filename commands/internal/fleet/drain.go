@@ -108,7 +108,7 @@ func (t *target) isConsistent() bool {
 		return false
 	case t.reboot != nil:
 		return t.reboot.isHealthy()
-	case o.Code == exitOK:
+	case o.Code == exitOK, t.isOnlyBlocked():
 		return true
 	case !o.Ran:
 		return o.Code != exitPartial

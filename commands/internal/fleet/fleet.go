@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -27,6 +28,7 @@ type Fleet struct {
 	// LoadScroll returns a host's scroll. It is nil, or returns nil, if the command needs none.
 	LoadScroll func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
 
+	Dir             string   // the directory of the inventory, or else ".", where git is asked about commits
 	Version         string   // golem's version
 	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
 	ConnectionFlags []string // the same flags without --on
@@ -44,6 +46,7 @@ type Fleet struct {
 	programs  programCache
 	progress  *progressView
 	origin    state.Origin
+	notes     []string // remarks about all hosts, printed below their plans
 	sudo      sudoPassword
 	sudoTrial sudoTrial
 	isHalted  atomic.Bool // an "after" hook failed, so no further host is started
@@ -51,6 +54,7 @@ type Fleet struct {
 	mu         sync.Mutex
 	sources    scrolls.Scroll           // holds only the Files of all hosts' scrolls, for source snippets in errors
 	clones     map[string]func() Clone  // cached git results, by directory or by directory and applied commit
+	ancestry   map[string]func() bool   // cached results of isAncestor
 	fileHashes map[string]func() string // cached hashes of the source files of saved plans, by path
 }
 
@@ -69,6 +73,7 @@ type Command struct {
 	UndoesNewestRun bool          // a rollback without --to
 	IsUndo          bool          // a destroy or a rollback, or the plan of one
 	IsUpgrade       bool          // the command acts on upgrades rather than a scroll
+	NoRepeat        bool          // --no-repeat
 	Reboots         bool          // --reboot
 	NamesScroll     bool          // the scroll comes from the command line, not from the inventory
 	ReadOnly        bool
@@ -126,6 +131,7 @@ type target struct {
 	scroll       *packedScroll // nil if the command needs no scroll
 	origin       state.Origin
 	clone        Clone
+	blocked      apply.Blocks  // the leaves that other hosts block
 	planDownload *planDownload // nil without --out
 	class        *hostClass
 
@@ -138,7 +144,7 @@ type target struct {
 	reboot *rebootStatus // nil unless a reboot was requested
 
 	hasStarted   bool // a command that may change the host was sent
-	isUnaffected bool // the run that is rolled back did not change this host
+	isUnaffected bool // the release that is rolled back did not change this host
 	isConfirmed  bool
 	isDrained    atomic.Bool // the "before" hooks have run, and the "after" hooks have not
 }
@@ -276,6 +282,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, ac
 	o.Origin, o.Live = t.origin, f.progress.isDrawing()
 	o.Clone, o.Assigned = t.clone, t.Member != nil && len(t.Member.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
+	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.Log = !o.Live && !c.Quiet && c.Format == Text
 	if o.Saved != "" && !t.conn.hasPlan {

@@ -156,3 +156,18 @@ func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clon
 	}
 	return memoize(f, &f.clones, dir+"\x00"+a.Commit, func() Clone { return c.Compare(ctx, dir, a.Commit) }), nil
 }
+
+// isAncestor reports whether the local clone knows older as an ancestor of a different commit newer.
+func (f *Fleet) isAncestor(ctx context.Context, older, newer string) bool {
+	return memoize(f, &f.ancestry, older+" "+newer, func() bool { return IsAncestor(ctx, f.Dir, older, newer) })
+}
+
+// IsAncestor reports whether the clone at dir knows older as an ancestor of a different commit newer.
+func IsAncestor(ctx context.Context, dir, older, newer string) bool {
+	older, newer = strings.TrimSuffix(older, "-dirty"), strings.TrimSuffix(newer, "-dirty")
+	if older == newer || !isCommitID(older) || !isCommitID(newer) {
+		return false
+	}
+	_, err := runGit(ctx, dir, "merge-base", "--is-ancestor", older, newer)
+	return err == nil
+}

@@ -267,6 +267,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	o.LacksSources = r.LacksOnlySources()
+	o.Scroll, o.Blocks, o.OnlyBlocked = r.Name, r.Blocks, r.IsOnlyBlocked()
 	if held {
 		j.RecordPlanSummary(r.Plan)
 		j.planned.Recovered = r.Recovered

@@ -55,7 +55,23 @@ func (t *target) isPaused() bool {
 }
 
 // stopsRollout reports whether the host counts as failed for --max-failures and --rollback-all.
-func (t *target) stopsRollout() bool { return t.hasFailed() && !t.isPaused() }
+func (t *target) stopsRollout() bool { return t.hasFailed() && !t.isPaused() && !t.isOnlyBlocked() }
+
+// isOnlyBlocked reports whether the host did everything except for the leaves that --no-repeat left out.
+func (t *target) isOnlyBlocked() bool {
+	o := t.lastOutcome()
+	hasOtherError := t.err != nil || len(t.postRunErrors) > 0 || t.reboot.hasFailed()
+	return !hasOtherError && o != nil && o.OnlyBlocked && len(o.Faults) == 0
+}
+
+// stopsDependents reports whether the hosts that need this one must be skipped. A blocked leaf does not stop them, but
+// a wholly blocked release does.
+func (t *target) stopsDependents() bool {
+	if t.isOnlyBlocked() {
+		return t.lastOutcome().Blocks.CoversScroll() || t.blocked.CoversScroll()
+	}
+	return t.hasFailed()
+}
 
 // exitCode returns the command's exit code for this host.
 func (t *target) exitCode() int {

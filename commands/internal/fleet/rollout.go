@@ -59,9 +59,14 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	if f.Command.Words[0] == "rollback" {
-		f.prepareRollback(ctx)
+		if err := f.prepareRollback(ctx); err != nil {
+			return 0, err
+		}
 	}
 	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return t.err == nil && !t.isUnaffected }), nil, func(t *target) { f.planHost(ctx, t) })
+	if f.Command.NoRepeat {
+		f.shareBlocks(ctx)
+	}
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
@@ -113,6 +118,28 @@ func (f *Fleet) planHost(ctx context.Context, t *target) {
 	} else if t.scroll != nil {
 		t.origin.Commit, t.err = t.clone.Commit, t.scroll.compress()
 	}
+}
+
+// shareBlocks plans hosts again without the leaves that another host of their scroll blocks. Otherwise a host that
+// missed a release would get it after its rollback.
+func (f *Fleet) shareBlocks(ctx context.Context) {
+	pending := f.filterTargets((*target).hasPendingPlan)
+	for _, t := range pending {
+		t.blocked = apply.Blocks{}
+		for _, other := range f.targets {
+			if other.firstOutcome == nil || other.firstOutcome.Scroll != t.firstOutcome.Scroll {
+				continue
+			}
+			for leaf, reason := range other.firstOutcome.Blocks {
+				if t.firstOutcome.Blocks[leaf] == "" && t.blocked[leaf] == "" {
+					t.blocked[leaf] = "on " + other.Name + ", " + reason
+				}
+			}
+		}
+	}
+	f.forEachParallel(ctx, pending, func(t *target) bool { return len(t.blocked) > 0 }, func(t *target) {
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Hold: true, Shown: t.firstOutcome.Shown}), "planning")
+	})
 }
 
 func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int) error {
@@ -171,7 +198,7 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 			}
 		})
 		for _, t := range batch {
-			notDone[t.class] = notDone[t.class] || t.hasFailed()
+			notDone[t.class] = notDone[t.class] || t.stopsDependents()
 		}
 	}
 	if f.RollbackAll && failures.Load() > 0 {

@@ -174,6 +174,7 @@ func handleQuery(here Local, r request, a *response) (readErr, failed error) {
 		}
 	case r.Runs != nil:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
+			a.Now = time.Now()
 			a.Runs, err = apply.ReadPastRuns(journal, *r.Runs)
 			return err
 		})

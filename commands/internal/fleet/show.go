@@ -116,6 +116,9 @@ func (f *Fleet) showPlans() error {
 	if spared := f.filterTargets(func(t *target) bool { return t.isUnaffected }); len(spared) > 0 && !f.Command.Quiet {
 		err = errors.Join(err, showBlock(out, spared, "No changes. The newest run changed nothing here."))
 	}
+	for _, note := range f.notes {
+		err = errors.Join(err, out.Say("%s", plan.Printable(note)), out.Printf("\n"))
+	}
 	return err
 }
 
@@ -306,6 +309,9 @@ func (f *Fleet) showJSON() error {
 	doc := map[string]any{"format_version": plan.FormatVersion, "hosts": hosts}
 	if slices.ContainsFunc(f.targets, func(t *target) bool { return t.hasStarted }) {
 		doc["run"] = f.origin.Run
+	}
+	if len(f.notes) > 0 {
+		doc["notes"] = f.notes
 	}
 	return plan.WriteJSON(f.Screen.Out, doc)
 }

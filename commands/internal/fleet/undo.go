@@ -6,15 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golem/apply"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-// queryPastRuns asks a host for the runs that it can roll back. name selects a scroll; "" selects all.
+// queryPastRuns asks a host for the runs that it can roll back. name selects a scroll; "" selects all. Runs of --on
+// get the start time of their controller.
 func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
+	asked := time.Now()
 	a, err := f.query(ctx, t, request{Runs: &name})
 	if err == nil && a.Runs == nil {
 		err = errProtocol
@@ -22,17 +26,30 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 	if err != nil {
 		return nil, err
 	}
+	isClockWrong := a.Now.Before(asked.Add(-maxClockSkew)) || a.Now.After(time.Now().Add(maxClockSkew))
+	for _, runs := range [][]apply.PastRun{a.Runs.Newest, a.Runs.Undoable} {
+		for i, run := range runs {
+			if at, ok := RunStartTime(run.Origin.Run); ok {
+				runs[i].Started = at
+			} else {
+				runs[i].HasWrongClock = isClockWrong || run.Started.After(a.Now.Add(maxClockSkew))
+			}
+		}
+	}
 	return a.Runs, nil
 }
 
-// prepareRollback sets each host's command so that all hosts roll back the same run.
-func (f *Fleet) prepareRollback(ctx context.Context) {
+// maxClockSkew is how far a host's clock may be off before golem stops ordering releases by it.
+const maxClockSkew = time.Minute
+
+// prepareRollback sets each host's command so that all hosts roll back the same release.
+func (f *Fleet) prepareRollback(ctx context.Context) error {
 	if f.Command.IsUpgrade {
 		f.prepareUpgradeRollback(ctx)
-		return
+		return nil
 	}
 	if f.LoadScroll == nil && !f.Command.UndoesNewestRun {
-		return
+		return nil
 	}
 	pasts := make([]*apply.PastRuns, len(f.targets))
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
@@ -44,27 +61,84 @@ func (f *Fleet) prepareRollback(ctx context.Context) {
 			pasts[slices.Index(f.targets, t)], t.err = f.queryPastRuns(ctx, t, t.command.Name)
 		}
 	})
-	runs := newestRun(pasts)
-	if runs == nil {
-		return // each host reports why there is nothing to roll back
+	choice := apply.ChooseRollback(pasts, func(older, newer string) bool { return f.isAncestor(ctx, older, newer) })
+	if choice.Release == nil {
+		return nil // each host reports why there is nothing to roll back
 	}
-	// As on a single host, a rollback never removes a scroll everywhere. But if some hosts have an earlier revision,
-	// the scroll is destroyed on the hosts that the run added.
-	hasEarlierRevision := slices.ContainsFunc(runs, func(r *apply.PastRun) bool { return r != nil && r.Before > 0 })
+	hasEarlierRelease := slices.ContainsFunc(choice.Release, func(r *apply.PastRun) bool { return r != nil && r.Before > 0 })
+	canOffer := hasEarlierRelease && !f.Command.Unattended && isTerminal(f.Screen.Stdin)
+	undone := choice.Release
+	switch {
+	case choice.Failed != nil && !canOffer:
+		f.notes, undone = append(f.notes, choice.FailureNote(f.undoCommands(choice.Release))), choice.Failed
+	case choice.IsAmbiguous:
+		return port.WithHint("roll back: the hosts have different releases and a wrong clock, so golem cannot tell which is the newest",
+			"golem "+f.HostFlags+" history lists them; roll back only the hosts that have the bad one")
+	case choice.Failed != nil:
+		f.notes = append(f.notes, choice.FailureNote(""))
+	}
 	for i, t := range f.targets {
-		r := runs[i]
-		if t.isUnaffected = r == nil && t.err == nil; r == nil {
-			continue
+		if pasts[i] != nil {
+			t.setUndoCommand(cmp.Or(undone[i], interruptedAttempt(pasts[i])), hasEarlierRelease)
 		}
-		t.command.Name, t.origin.Undoes = r.Lineage, r.Origin.Run
-		switch {
-		case r.Before > 0:
-			t.command.Flags = append(slices.Clip(t.command.Flags), fmt.Sprint("--to=", r.Before))
-		case hasEarlierRevision && r.Revision > 1: // no earlier run fully succeeded
-			t.command.Flags = append(slices.Clip(t.command.Flags), fmt.Sprint("--to=", r.Revision-1))
-		case hasEarlierRevision:
-			t.command.Words = []string{"destroy"}
+	}
+	f.noteUncertainHosts(cmp.Or(undone...))
+	return nil
+}
+
+// interruptedAttempt returns a host's run that needs only a recovery, or nil.
+func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
+	if i := slices.IndexFunc(past.Undoable, func(r apply.PastRun) bool { return r.IsInterrupted && !r.Changed }); i >= 0 {
+		return &past.Undoable[i]
+	}
+	return nil
+}
+
+// setUndoCommand makes the host undo a run, or nothing if r is nil. A rollback never removes a scroll everywhere, so
+// it destroys a host's first release only if some host has an earlier one.
+func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
+	if r == nil || (!r.Changed && !r.IsInterrupted && r.Before == 0) {
+		t.isUnaffected = true
+		return
+	}
+	t.command.Name, t.origin.Undoes = r.Lineage, r.Origin.Run
+	if isRepairable := !r.Changed && !slices.Contains(t.command.Flags, "--no-observe=true"); isRepairable {
+		t.command.Flags = append(slices.Clip(t.command.Flags), "--no-observe") // a repair would hide the failure from status
+	}
+	if r.Before > 0 {
+		t.command.Flags = append(slices.Clip(t.command.Flags), fmt.Sprint("--to=", r.Before))
+	} else if hasEarlierRelease && r.IsFirst {
+		t.command.Words, t.origin.Undoes = []string{"destroy"}, cmp.Or(r.Origin.Run, "local")
+	}
+}
+
+// undoCommands returns a shell line that undoes a release. Each host counts its own revisions, so it may need several
+// commands.
+func (f *Fleet) undoCommands(release []*apply.PastRun) string {
+	var commands []string
+	for _, g := range groupBy(f.targets, func(t *target) string {
+		switch r := release[slices.Index(f.targets, t)]; {
+		case r == nil:
+			return ""
+		case r.Before == 0:
+			return host.CommandText([]string{"destroy", "--name", r.Lineage})
+		default:
+			return host.CommandText([]string{"rollback", "--name", r.Lineage, "--to", fmt.Sprint(r.Before)})
 		}
+	}) {
+		commands = append(commands, "golem "+f.hostFlagsFor(g.targets)+" "+g.key)
+	}
+	return strings.Join(commands, "; ")
+}
+
+// noteUncertainHosts adds notes about the hosts that may keep the bad release, given one of the undone runs.
+func (f *Fleet) noteUncertainHosts(undone *apply.PastRun) {
+	if away := f.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
+		f.notes = append(f.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
+	}
+	spared := f.filterTargets(func(t *target) bool { return t.isUnaffected })
+	if undone.Changed && !isCommitID(undone.Commit) && len(spared) > 0 {
+		f.notes = append(f.notes, "This release has no commit, or uncommitted changes, so golem cannot tell whether another run brought it to "+joinNames(spared)+".")
 	}
 }
 
@@ -80,7 +154,7 @@ func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 	})
 	var newest *apply.PastRun
 	for _, r := range runs {
-		if r != nil && (newest == nil || startTime(r).After(startTime(newest))) {
+		if r != nil && (newest == nil || r.Started.After(newest.Started)) {
 			newest = r
 		}
 	}
@@ -91,53 +165,6 @@ func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
 		t.isUnaffected, t.origin.Undoes = t.err == nil && !isChanged, newest.Origin.Run
 	}
-}
-
-// newestRun finds the newest run that is not rolled back yet, and returns each host's record of it, or nil for a host
-// that it did not change. The result is nil if there is no such run.
-func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
-	var undone []string
-	for _, past := range pasts {
-		if past != nil {
-			undone = append(undone, past.Undone...)
-		}
-	}
-	var newest *apply.PastRun
-	for _, past := range pasts {
-		for i := 0; past != nil && i < len(past.Undoable); i++ {
-			r := &past.Undoable[i]
-			// If a run changed nothing on this host, only the other hosts know whether it was rolled back.
-			isInEffect := r.Changed || !slices.Contains(undone, r.Origin.Run)
-			if isInEffect && (newest == nil || startTime(r).After(startTime(newest))) {
-				newest = r
-			}
-		}
-	}
-	if newest == nil {
-		return nil
-	}
-	runs := make([]*apply.PastRun, len(pasts))
-	changed := false
-	for h, past := range pasts {
-		for i := 0; past != nil && i < len(past.Undoable); i++ {
-			if r := &past.Undoable[i]; r == newest || (r.Origin.Run != "" && r.Origin.Run == newest.Origin.Run) {
-				runs[h], changed = r, changed || r.Changed
-			}
-		}
-	}
-	for h, r := range runs {
-		if r != nil && changed && !r.Changed {
-			runs[h] = nil
-		}
-	}
-	return runs
-}
-
-func startTime(r *apply.PastRun) time.Time {
-	if at, ok := RunStartTime(r.Origin.Run); ok {
-		return at
-	}
-	return r.Started
 }
 
 // rollBackHost rolls this run back on one host, for --rollback-all.

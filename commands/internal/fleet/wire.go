@@ -123,6 +123,7 @@ type response struct {
 	Commit  string                `json:",omitempty"`
 	Clones  AppliedClones         `json:",omitempty"`
 	Runs    *apply.PastRuns       `json:",omitempty"`
+	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`
 }
@@ -132,6 +133,9 @@ type Order struct {
 	Origin   state.Origin
 	Clone    Clone `json:",omitzero"`
 	Assigned bool  `json:",omitempty"` // the inventory names the scroll for this host
+	// Blocked lists the leaves that other hosts block. IsPlainRollback is true if golem, not the user, chose --to.
+	Blocked         apply.Blocks `json:",omitempty"`
+	IsPlainRollback bool         `json:",omitempty"`
 	// Hold stops the run after planning. Shown is the Outcome.Shown of such a run, and restricts this run to that plan.
 	Hold  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
@@ -181,6 +185,10 @@ type Outcome struct {
 	// LacksSources is true if an upgrade succeeded although some apt sources failed. The rollout continues, and exits
 	// 3.
 	LacksSources bool `json:",omitempty"`
+	// Blocks lists the leaves of Scroll that --no-repeat blocks here. OnlyBlocked is true if nothing else went wrong.
+	Scroll      string       `json:",omitempty"`
+	Blocks      apply.Blocks `json:",omitempty"`
+	OnlyBlocked bool         `json:",omitempty"`
 
 	Paused   *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
 	Hostname string      `json:",omitempty"` // the name that appears in the output

@@ -56,8 +56,26 @@ func listRevisions(env *command.Env, r *state.Reader) error {
 		return plan.WriteJSON(env.UI.Stdout, map[string]any{"format_version": plan.FormatVersion, "revisions": rows, "reboots": reboots})
 	}
 	return env.UI.PrintResult("revisions", rows, func(out *plan.Printer) error {
-		return errors.Join(plan.RevisionTable(out, rows), printReboots(out, reboots))
+		return errors.Join(plan.RevisionTable(out, rows), printReboots(out, reboots), printNewestRelease(out, r, revisions))
 	})
+}
+
+// printNewestRelease names the release that golem rollback would undo, if that is not simply the last row. It prints
+// only to a terminal, so that a pipe gets nothing but rows.
+func printNewestRelease(out *plan.Printer, r *state.Reader, revisions []*state.Revision) error {
+	if len(revisions) == 0 || out.Columns(0) == 0 {
+		return nil
+	}
+	last := revisions[len(revisions)-1]
+	if last.Lineage == port.UpgradeLineage || (last.ChangesScroll() && !last.Run.GoesBack()) {
+		return nil
+	}
+	past, err := apply.ReadPastRuns(r, last.Lineage)
+	release := cmp.Or(apply.ChooseRollback([]*apply.PastRuns{past}, nil).Release...)
+	if err != nil || release == nil || release.Before == 0 {
+		return err
+	}
+	return errors.Join(out.Printf("\n"), out.Say("The newest release is %s@%d. A rollback to %d undoes it.", plan.Printable(last.Lineage), release.Revision, release.Before))
 }
 
 // printReboots prints the reboots below the revisions of golem history.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"golem/commands/internal/command"
@@ -65,6 +66,10 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: newScreen(env.UI),
 		State: env.Global.State, Root: env.Global.Root, HostFlags: env.HostFlagsText(), ConnectionFlags: env.AccessFlags(),
 		Parallel: env.Global.Parallel, MaxFailures: -1, // no limit
+	}
+	f.Dir = "."
+	if loader.Inventory != nil {
+		f.Dir = filepath.Dir(loader.Inventory.Path)
 	}
 	if need == NoScroll || need == ScrollInPlan {
 		return f, nil

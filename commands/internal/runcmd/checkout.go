@@ -23,6 +23,9 @@ import (
 type historyReader interface {
 	LastApplied(lineage string) (*state.Revision, error)
 	Names() (*state.Snapshot, error)
+	Revisions(lineage string) ([]*state.Revision, error)
+	Revision(lineage string, number int) (*state.Revision, error)
+	StepsOf(run int64) ([]*state.Step, error)
 }
 
 // readCheckout returns the last applied revision, which is empty if there is none, and the git state of g's scroll
@@ -88,11 +91,11 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	if clone.IsSameScroll(last.Run.Checkout) {
 		p.Source, p.LastSource = "", ""
 	}
-	isShared := last.Run.Checkout.Commit != "" || pl.env.UserOf(last.Run) != pl.env.UserOf(pl.env.NewRun("", nil))
-	if g.rollbackTo != nil && last.Number > p.Back && isShared {
-		p.Notes = append(p.Notes, "This rolls back "+describeRevision(pl.env, last)+".")
+	if g.rollbackTo != nil {
+		p.Notes = append(p.Notes, g.notes...)
+		return describeRollback(pl.env, journal, p)
 	}
-	if g.rollbackTo != nil || g.destroy {
+	if g.destroy {
 		return nil
 	}
 	if old := checkAncestor(pl.env, last, clone); old != nil && pl.opts.ffOnly {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/status"
 	"golem/plan"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // pauseOptions holds the flags of golem pause.
@@ -99,6 +101,9 @@ func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
 	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
 		err = command.PausedError{Pause: p}
+		if blocksErr := r.reportBlocksWhilePaused(ctx); blocksErr != nil {
+			r.env.UI.PrintError(fmt.Errorf("find the changes that were rolled back here: %w", blocksErr))
+		}
 	} else {
 		err = run(ctx)
 	}
@@ -111,4 +116,26 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 		return errors.Join(err, plan.WriteJSONLine(r.env.UI.Stdout, line))
 	}
 	return err
+}
+
+// reportBlocksWhilePaused sends a paused host's blocks to the controller, since people often pause a host after its
+// rollback. It changes nothing.
+func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
+	isNeeded := r.env.Job != nil && r.opts.noRepeat && !r.opts.again && r.opts.planFile == ""
+	if !isNeeded {
+		return nil
+	}
+	g, err := r.planner.loadGoal(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := r.planner.plan(ctx, g)
+	if err != nil {
+		return err
+	}
+	return r.env.WithReader(func(journal *state.Reader) (err error) {
+		r.env.Job.Outcome.Scroll = g.lineage
+		r.env.Job.Outcome.Blocks, err = apply.FindBlocks(journal, g.scroll, p, command.Now())
+		return err
+	})
 }

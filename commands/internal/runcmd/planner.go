@@ -69,6 +69,7 @@ type goal struct {
 	policies   map[string]scrolls.Policy // used if there is no desired scroll
 	destroy    bool
 	rollbackTo *apply.Back // nil unless the run is a rollback
+	notes      []string    // for the plan of a rollback
 
 	isTry, isLiveTry bool // golem try, and its --live
 

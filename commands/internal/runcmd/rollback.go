@@ -14,7 +14,9 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/load"
 	"golem/commands/internal/remote"
+	"golem/plan"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // rollbackOptions holds the flags of golem rollback.
@@ -29,10 +31,10 @@ func RollbackCommand() *command.Spec {
 	opts.rollback = true
 	return &command.Spec{
 		Name: "rollback", Usage: "roll back to an earlier revision", ArgsUsage: "[PATH]",
-		Description: "Shows the plan and asks for approval first. Without --to it goes to the revision\nbefore the current one, " +
-			"ignoring rollbacks and what they undid. The scroll is\nthat of PATH, of --name, the only one, or that of the " +
-			"current directory. Its files do\nnot change: the next apply of them brings the newer version back.\nExit codes are those " +
-			"of apply.",
+		Description: "Shows the plan and asks for approval first. Without --to it undoes the newest\nrelease, skipping repairs, " +
+			"rollbacks and what they undid. After a failed run\nthat changed nothing, it does so only at a terminal. The scroll is " +
+			"that of\nPATH, of --name, the only one, or that of the current directory. Its files do\nnot change: the next apply of " +
+			"them brings the newer version back.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
@@ -53,8 +55,46 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 		if g.policies, err = env.HostPolicies(); err != nil {
 			env.UI.PrintError(err) // a broken golem.hcl must not block the rollback that would repair it
 		}
-		return r.execute(ctx, g)
+		r.isPlainRollback = g.rollbackTo != nil && (!opts.to.IsSet || (env.Job != nil && env.Job.IsPlainRollback))
+		if isAtTerminal := env.Job == nil && !opts.isUnattended() && env.UI.CanAsk(); isAtTerminal && r.isPlainRollback {
+			if err := offerEarlierRelease(env, &g); err != nil {
+				return err
+			}
+		}
+		if err := r.execute(ctx, g); err != nil {
+			return err
+		}
+		if isSilent := env.UI.Quiet && !env.UI.JSON && !r.report.Ran(); isSilent && len(r.report.Notes) > 0 {
+			env.UI.Warn("golem: ", strings.Join(r.report.Notes, " "))
+		}
+		return nil
 	})
+}
+
+// offerEarlierRelease makes g undo the newest release even if a run has failed since. A person will review that plan.
+func offerEarlierRelease(env *command.Env, g *goal) error {
+	return env.WithReader(func(journal *state.Reader) error {
+		past, err := apply.ReadPastRuns(journal, g.lineage)
+		if choice := apply.ChooseRollback([]*apply.PastRuns{past}, nil); choice.Failed != nil && choice.Release[0].Before > 0 {
+			g.rollbackTo.To, g.notes = choice.Release[0].Before, []string{choice.FailureNote("")}
+		}
+		return err
+	})
+}
+
+// describeRollback adds a note that names each commit that p undoes. It omits the user's own runs without a commit.
+func describeRollback(env *command.Env, journal historyReader, p *plan.Plan) error {
+	undone, err := apply.UndoneRevisions(journal, p.Name, p.Back)
+	var texts []string
+	for _, rev := range undone {
+		if rev.Run.Checkout.Commit != "" || env.UserOf(rev.Run) != env.UserOf(env.NewRun("", nil)) {
+			texts = append(texts, describeRevision(env, rev))
+		}
+	}
+	if len(texts) > 0 {
+		p.Notes = append(p.Notes, "This rolls back "+strings.Join(slices.Compact(texts), "; and ")+".")
+	}
+	return err
 }
 
 func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) error {

@@ -69,6 +69,7 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 		return nil, err
 	}
 	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
+	f.Command.NoRepeat = opts.noRepeat
 	f.Batch, f.RollbackAll, f.RebootTimeout = batch, rollout.rollbackAll, opts.reboot.timeout
 	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll { // the last two imply --max-failures 0
 		f.MaxFailures = rollout.maxFailures.Value

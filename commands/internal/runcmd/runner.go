@@ -24,8 +24,9 @@ type runner struct {
 	planner *planner
 	cache   *planCache
 
-	lineage string        // the scroll's name, once it is known
-	report  *apply.Report // nil if the run ended before apply.Run
+	lineage         string        // the scroll's name, once it is known
+	isPlainRollback bool          // golem chose the revision to restore
+	report          *apply.Report // nil if the run ended before apply.Run
 }
 
 func newRunner(env *command.Env, opts *runOptions) *runner {
@@ -119,6 +120,9 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		NoObserve: r.opts.noObserve, Choice: r.opts.choice(), Unattended: r.opts.autoApprove, Confirm: confirm,
 		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.Shown != nil,
 		Tell: events.ShowEvent, Watch: events.SetActivity, Loaded: paceGCForScroll,
+	}
+	if r.env.Job != nil {
+		o.Blocked = r.env.Job.Blocked
 	}
 	if g.saved != nil { // a person has seen this plan, and its flags were saved with it
 		o.Saved, o.NoObserve, o.Choice, o.Unattended = g.expected, g.saved.Body.NoObserve, g.saved.Body.Choice, false

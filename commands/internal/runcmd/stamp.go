@@ -53,13 +53,13 @@ func (r *runner) writeStamp(runErr error) {
 }
 
 // affectsStatus reports whether the run's result says something about the state of its scroll. Errors that a person saw
-// do not, nor does a locked journal. An empty run with --target must not hide a failure of the whole scroll.
+// do not, nor does a locked journal. An empty rollback or an empty run with --target must not hide a failure.
 func (r *runner) affectsStatus(runErr error) bool {
 	switch {
 	case r.report != nil && r.report.Ran():
 		return true
 	case runErr == nil:
-		return r.opts.choice() == nil
+		return r.opts.choice() == nil && !r.isPlainRollback
 	case r.opts.isUndo():
 		return false
 	case errors.Is(runErr, fleet.ErrAwaitingApproval), errors.As(runErr, new(*command.UsageError)):

@@ -1,0 +1,194 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/plan"
+)
+
+// A Rollback says what a rollback without --to undoes (ADR 0121). Its slices have an element for each host.
+type Rollback struct {
+	// Release has each host's last run of the newest release, with Before set to the revision before the whole release.
+	// An element is nil if the host lacks the release. The slice is nil if no host has any release.
+	Release []*PastRun
+	// Failed has the runs that failed after that release without changing it, and is nil if there are none. An
+	// unattended rollback must then keep the release, because scripts say "apply || rollback".
+	Failed []*PastRun
+	// IsAmbiguous is true if another release may be newer, and only a wrong clock could tell.
+	IsAmbiguous bool
+}
+
+// ChooseRollback finds the newest release in the histories of one or more hosts. The history of an unreachable host is
+// nil. isAncestor compares two git commits, and may be nil. ChooseRollback does no I/O.
+func ChooseRollback(hosts []*PastRuns, isAncestor func(older, newer string) bool) Rollback {
+	var current, failures []*release
+	for host, past := range hosts {
+		for _, r := range groupReleases(host, past) {
+			if !r.Changed {
+				if !isSuperseded(r, hosts) {
+					failures = append(failures, r)
+				}
+				r = r.previous
+			}
+			if r != nil {
+				current = append(current, r)
+			}
+		}
+	}
+	if len(current) == 0 {
+		return Rollback{}
+	}
+	newest, isAmbiguous := newestRelease(current, isAncestor)
+	chosen := slices.DeleteFunc(current, func(r *release) bool { return !r.isSame(newest) })
+	failures = slices.DeleteFunc(failures, func(f *release) bool { return !f.failedAfter(chosen) })
+	return Rollback{runsByHost(chosen, len(hosts)), runsByHost(failures, len(hosts)), isAmbiguous}
+}
+
+// A release is one version of a scroll on one host. A failed attempt has the same form, with Changed unset.
+type release struct {
+	PastRun  // the last run
+	host     int
+	runIDs   []string
+	previous *release // of the same scroll on the same host
+}
+
+// groupReleases returns the last release of each scroll of a host. Consecutive runs of one commit are one release,
+// unless they applied different variables or versions.
+func groupReleases(host int, past *PastRuns) (last []*release) {
+	for _, run := range slices.Backward(cmp.Or(past, &PastRuns{}).Undoable) {
+		r := &release{PastRun: run, host: host, runIDs: []string{run.Origin.Run}}
+		if n := len(last) - 1; n >= 0 && last[n].Lineage == run.Lineage {
+			r.previous, last = last[n], last[:n]
+		}
+		if p := r.previous; p != nil && r.completes(p) {
+			r.Before, r.runIDs, r.previous = p.Before, append(r.runIDs, p.runIDs...), p.previous
+		}
+		last = append(last, r)
+	}
+	return last
+}
+
+// completes reports whether r only applied more of an earlier release, as after --target or a failed leaf.
+func (r *release) completes(earlier *release) bool {
+	return r.Changed && !r.FollowsSource && r.sharesCommit(earlier) && r.Digest == earlier.Digest
+}
+
+// sharesCommit reports whether two releases come from the same commit of a scroll, without uncommitted changes.
+func (r *release) sharesCommit(other *release) bool {
+	isCommitted := r.Commit != "" && !strings.HasSuffix(r.Commit, "-dirty")
+	return isCommitted && r.Commit == other.Commit && r.Lineage == other.Lineage
+}
+
+func (r *release) sharesRun(other *release) bool {
+	return slices.ContainsFunc(r.runIDs, func(id string) bool { return id != "" && slices.Contains(other.runIDs, id) })
+}
+
+func (r *release) sharesInputs(other *release) bool {
+	return r.sharesCommit(other) && r.Digest == other.Digest && r.Versions == other.Versions
+}
+
+// countEarlier counts the host's earlier releases that match.
+func (r *release) countEarlier(matches func(*release) bool) (n int) {
+	for p := r.previous; p != nil; p = p.previous {
+		if matches(p) {
+			n++
+		}
+	}
+	return n
+}
+
+// isSame reports whether two hosts have the same release. The commit decides, unless one of the hosts has several
+// releases of it. Digests alone cannot decide, since each host may have its own variables.
+func (r *release) isSame(other *release) bool {
+	own, others := r.countEarlier(r.sharesCommit), other.countEarlier(r.sharesCommit)
+	switch {
+	case r == other, r.sharesRun(other):
+		return true
+	case !r.sharesCommit(other), r.countEarlier(other.sharesRun)+other.countEarlier(r.sharesRun) > 0:
+		return false
+	case own+others == 0:
+		return true
+	case r.sharesInputs(other):
+		return r.countEarlier(r.sharesInputs) == other.countEarlier(r.sharesInputs)
+	case r.FollowsSource || other.FollowsSource:
+		return r.Versions == other.Versions
+	}
+	return own == others && r.countEarlier(other.sharesInputs)+other.countEarlier(r.sharesInputs) == 0
+}
+
+// newestRelease picks the newest of the hosts' current releases. It prefers the order in the journals and in git to
+// clocks, because a host may catch up on an old release late.
+func newestRelease(current []*release, isAncestor func(older, newer string) bool) (newest *release, isAmbiguous bool) {
+	candidates := slices.DeleteFunc(slices.Clone(current), func(r *release) bool {
+		return slices.ContainsFunc(current, func(other *release) bool { return other.countEarlier(r.isSame) > 0 })
+	})
+	if len(candidates) == 0 { // the hosts got the releases in different orders
+		candidates = current
+	} else if isAncestor != nil {
+		candidates = slices.DeleteFunc(slices.Clone(candidates), func(r *release) bool {
+			return slices.ContainsFunc(candidates, func(other *release) bool {
+				usesHostClock := r.Origin.Run == "" || other.Origin.Run == ""
+				return usesHostClock && r.Lineage == other.Lineage && isAncestor(r.Commit, other.Commit)
+			})
+		})
+	}
+	newest = slices.MaxFunc(candidates, compareStart)
+	return newest, slices.ContainsFunc(candidates, func(r *release) bool {
+		return (r.HasWrongClock || newest.HasWrongClock) && r.host != newest.host && !r.isSame(newest)
+	})
+}
+
+func compareStart(a, b *release) int { return a.Started.Compare(b.Started) }
+
+// isSuperseded reports whether somebody has rolled another host back since a run failed.
+func isSuperseded(failure *release, hosts []*PastRuns) bool {
+	isLaterRollback := func(run PastRun) bool {
+		isLater := run.Started.After(failure.Started) && !run.HasWrongClock && !failure.HasWrongClock
+		return run.IsRollback && isLater
+	}
+	return slices.ContainsFunc(hosts, func(past *PastRuns) bool {
+		return past != nil && (slices.Contains(past.Undone, failure.Origin.Run) || slices.ContainsFunc(past.Newest, isLaterRollback))
+	})
+}
+
+// failedAfter reports whether the failed attempt r may have come after the chosen release, and is no part of it.
+func (r *release) failedAfter(chosen []*release) bool {
+	switch {
+	case slices.ContainsFunc(chosen, r.sharesRun):
+		return false
+	case slices.Contains(chosen, r.previous):
+		return true
+	case slices.ContainsFunc(chosen, r.isSame):
+		return false
+	}
+	last := slices.MaxFunc(chosen, compareStart)
+	return r.HasWrongClock || last.HasWrongClock || r.Started.After(last.Started)
+}
+
+func runsByHost(releases []*release, hosts int) []*PastRun {
+	if len(releases) == 0 {
+		return nil
+	}
+	runs := make([]*PastRun, hosts)
+	for _, r := range releases {
+		runs[r.host] = &r.PastRun
+	}
+	return runs
+}
+
+// FailureNote explains why the release is not simply undone, if Failed is set. goFurther is the command that undoes it,
+// or "" if a person is offered that plan.
+func (r Rollback) FailureNote(goFurther string) string {
+	subject := "the release before it"
+	if commit := cmp.Or(r.Release...).Commit; commit != "" {
+		subject += " (commit " + plan.ShortCommit(commit) + ")"
+	}
+	note := fmt.Sprintf("The newest run of %s failed and changed nothing that is declared, so it left nothing to roll back.", cmp.Or(r.Failed...).Lineage)
+	if goFurther == "" {
+		return fmt.Sprintf("%s This plan goes further back, and undoes %s.", note, subject)
+	}
+	return fmt.Sprintf("%s To undo %s: %s", note, subject, goFurther)
+}
