@@ -46,7 +46,7 @@ func (s server) Look(ctx context.Context, args []string, do func(fleet.Local) er
 		loader := load.New(env)
 		err := do(fleet.Local{
 			Facts: func() map[string]any { return facts.Of(env.Host) }, PolicyPath: env.SettingsPath(),
-			ReadData: loader.DataReader(ctx), Journal: env.WithReader,
+			ReadData: loader.DataReader(ctx), Journal: env.WithReader, JournalPath: env.JournalPath,
 		})
 		return cmp.Or(err, loader.SecretKeyErr())
 	}

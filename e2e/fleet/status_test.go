@@ -14,9 +14,10 @@ import (
 
 // A scrollStatus is a scroll of golem status --json.
 type scrollStatus struct {
-	Revision int
-	Commit   string
-	LastRun  struct {
+	Revision      int
+	Commit        string
+	MatchesCommit string `json:"matches_commit"`
+	LastRun       struct {
 		At      time.Time
 		Outcome string
 	} `json:"last_run"`

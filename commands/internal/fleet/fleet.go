@@ -282,6 +282,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, ac
 	o.Origin, o.Live = t.origin, f.progress.isDrawing()
 	o.Clone, o.Assigned = t.clone, t.Member != nil && len(t.Member.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
+	o.Watched = o.Watched || o.LoadError != "" // the controller reports that error, so on_failure need not
 	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.Log = !o.Live && !c.Quiet && c.Format == Text

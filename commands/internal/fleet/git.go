@@ -12,13 +12,18 @@ import (
 	"strings"
 	"time"
 
+	"golem/commands/internal/status"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
 // A Clone describes the git clone that contains a scroll.
 type Clone struct {
 	state.Checkout
+	status.Ancestry
+	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the commit that the host matches.
+	IsOlder bool `json:",omitempty"`
 	Shallow bool `json:",omitempty"`
 	// Compare stores the applied commit in Has if the clone's history contains it, and in Lacks if it does not.
 	Has   string `json:",omitempty"`
@@ -50,31 +55,34 @@ func gitErrorText(err error) string {
 	return "git says: " + strings.TrimPrefix(line, "fatal: ")
 }
 
-// isInRepository reports whether a directory has a .git at or above it.
-func isInRepository(dir string) bool {
-	dir, err := filepath.EvalSymlinks(dir)
+// findGitDir returns the path of the .git at or above a directory, or "".
+func findGitDir(dir string) string {
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
 	for last := ""; err == nil && dir != last; last, dir = dir, filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
-			return true
+			return filepath.Join(dir, ".git")
 		}
 	}
-	return false
+	return ""
 }
 
 // ReadClone asks git about a scroll's directory.
 func ReadClone(ctx context.Context, dir string) Clone {
-	if !isInRepository(dir) {
+	if findGitDir(dir) == "" {
 		return Clone{Unknown: "the scroll is in no git repository"}
 	}
 	if _, err := exec.LookPath("git"); err != nil {
 		return Clone{Unknown: "git is not installed"}
 	}
-	status, err := runGit(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind")
+	changes, err := runGit(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind")
 	if err != nil {
 		return Clone{Unknown: gitErrorText(err)}
 	}
 	commit, dirty := "", ""
-	for line := range strings.Lines(status) {
+	for line := range strings.Lines(changes) {
 		if id, ok := strings.CutPrefix(line, "# branch.oid "); ok {
 			commit = strings.TrimSpace(id)
 		} else if !strings.HasPrefix(line, "#") {
@@ -96,7 +104,72 @@ func ReadClone(ctx context.Context, dir string) Clone {
 	if address, err := runGit(ctx, dir, "config", "remote.origin.url"); err == nil {
 		c.Remote = hashRemote(address)
 	}
+	if log, err := runGit(ctx, dir, "rev-list", "--timestamp", fmt.Sprint("--max-count=", maxAncestors), commit, "--"); err == nil {
+		c.Ancestry = parseAncestry(log, c.Shallow)
+	}
 	return c
+}
+
+// maxAncestors bounds the commits that a status.Ancestry lists.
+const maxAncestors = 200
+
+// parseAncestry parses the output of git rev-list --timestamp.
+func parseAncestry(log string, isShallow bool) (a status.Ancestry) {
+	var ids []string
+	for line := range strings.Lines(log) {
+		var id string
+		if _, err := fmt.Sscan(line, &a.CutAt, &id); err == nil && len(id) >= status.AncestorLength {
+			ids, a.Time = append(ids, id[:status.AncestorLength]), cmp.Or(a.Time, a.CutAt)
+		}
+	}
+	if !isShallow && len(ids) < maxAncestors {
+		a.CutAt = 0
+	}
+	a.Ancestors = strings.Join(ids[min(1, len(ids)):], " ") // the first is the commit itself
+	return a
+}
+
+// HeadCommit returns the commit that is checked out at dir, or "". It is much faster than ReadClone, since it starts
+// git only for a packed branch or a linked worktree.
+func HeadCommit(ctx context.Context, dir string) string {
+	gitDir := findGitDir(dir)
+	if gitDir == "" {
+		return ""
+	}
+	head, err := os.ReadFile(filepath.Join(gitDir, "HEAD"))
+	if ref, isBranch := strings.CutPrefix(strings.TrimSpace(string(head)), "ref: "); isBranch {
+		head, err = os.ReadFile(filepath.Join(gitDir, ref))
+	}
+	if err == nil {
+		return strings.TrimSpace(string(head))
+	}
+	commit, _ := runGit(ctx, dir, "rev-parse", "--quiet", "--verify", "HEAD") // prints nothing if it fails
+	return commit
+}
+
+// ResolveCommit returns the id of the commit that name stands for in the first clone that knows it, or "" for an empty
+// name. An id needs no clone.
+func ResolveCommit(ctx context.Context, name string, dirs ...string) (id string, err error) {
+	if name == "" {
+		return "", nil
+	}
+	for _, dir := range dirs {
+		if id, err = runGit(ctx, dir, "rev-parse", "--verify", "--end-of-options", name+"^{commit}"); err == nil {
+			return id, nil
+		}
+	}
+	if isCommitID(name) && len(name) >= 7 {
+		return name, nil
+	}
+	return "", port.WithHint(fmt.Sprintf("find the commit %q: %s", name, gitErrorText(err)), "run this in a clone that has it, or give the commit's id")
+}
+
+// ScrollDir returns the directory of a scroll, given the path of that directory or of a single file.
+func ScrollDir(path string) string {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return filepath.Dir(path)
+	}
+	return path
 }
 
 func isCommitID(id string) bool { return id != "" && strings.Trim(id, "0123456789abcdef") == "" }
@@ -136,6 +209,17 @@ func (c Clone) Compare(ctx context.Context, dir, applied string) Clone {
 	return c
 }
 
+// CompareWithHost is like Compare, but the clone also has the applied changes if it contains the commit that the host
+// matches. That is so after a squash merge.
+func (c Clone) CompareWithHost(ctx context.Context, dir, applied, matched string) Clone {
+	if matched != "" && c.Compare(ctx, dir, matched).Has == matched {
+		c.Has = applied
+		return c
+	}
+	c.IsOlder = IsAncestor(ctx, dir, c.Commit, matched)
+	return c.Compare(ctx, dir, applied)
+}
+
 // IsSameScroll reports whether an applied scroll has the same path in a clone of the same repository.
 func (c Clone) IsSameScroll(applied state.Checkout) bool {
 	same := func(a, b string) bool { return a != "" && a == b }
@@ -154,7 +238,7 @@ func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clon
 	if err != nil {
 		return c, err
 	}
-	return memoize(f, &f.clones, dir+"\x00"+a.Commit, func() Clone { return c.Compare(ctx, dir, a.Commit) }), nil
+	return memoize(f, &f.clones, dir+"\x00"+a.Commit+" "+a.Matched, func() Clone { return c.CompareWithHost(ctx, dir, a.Commit, a.Matched) }), nil
 }
 
 // isAncestor reports whether the local clone knows older as an ancestor of a different commit newer.

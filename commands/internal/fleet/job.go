@@ -213,6 +213,9 @@ func (s frameWriter) Write(p []byte) (int, error) {
 
 // Scroll returns the scroll that was loaded for this host; scrolls.ErrNoScroll if none was.
 func (j *Job) Scroll() (*scrolls.Scroll, error) {
+	if j.LoadError != "" {
+		return nil, errors.New(j.LoadError)
+	}
 	if j.server.scroll == nil {
 		return nil, scrolls.ErrNoScroll
 	}

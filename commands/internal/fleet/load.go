@@ -150,6 +150,16 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	return err
 }
 
+// recordLoadError records on the host that the scroll of an unattended apply did not load, as a local run would.
+func (f *Fleet) recordLoadError(ctx context.Context, t *target) {
+	if f.Command.Unattended && !f.Command.IsUndo && errors.As(t.err, new(*scrolls.Diagnostics)) {
+		o := Order{Hold: true, LoadError: f.Screen.Secrets.RedactMessage(t.err.Error())}
+		if _, err := f.runRemote(ctx, t, t.command, o, "recording the failure"); err != nil {
+			t.postRunErrors = append(t.postRunErrors, fmt.Errorf("record the failure for golem status: %w", err))
+		}
+	}
+}
+
 // compress gzips the scroll to save memory, since every host's scroll is kept until its plan is approved.
 func (p *packedScroll) compress() (err error) {
 	p.data, err = compress(bytes.NewReader(p.data))

@@ -106,6 +106,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 func (f *Fleet) planHost(ctx context.Context, t *target) {
 	if f.Command.Words[0] != "rollback" {
 		t.err = f.packScroll(ctx, t)
+		f.recordLoadError(ctx, t)
 	}
 	if t.err == nil {
 		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Hold: true}), "planning")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/status"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -27,10 +28,11 @@ type CommandRunner interface {
 
 // A Local gives the remote golem access to the host that it runs on.
 type Local struct {
-	Facts      func() map[string]any
-	PolicyPath string // the path of golem.hcl
-	ReadData   func(*scrolls.Glyph) (map[string]string, error)
-	Journal    func(do func(*state.Reader) error) error
+	Facts       func() map[string]any
+	PolicyPath  string // the path of golem.hcl
+	ReadData    func(*scrolls.Glyph) (map[string]string, error)
+	JournalPath string
+	Journal     func(do func(*state.Reader) error) error
 }
 
 // A server is the remote side of a connection.
@@ -181,9 +183,11 @@ func handleQuery(here Local, r request, a *response) (readErr, failed error) {
 	case r.Commit != nil:
 		failed = here.Journal(func(journal *state.Reader) error {
 			last, err := journal.LastApplied(*r.Commit)
-			if last != nil {
-				a.Commit = last.Run.Checkout.Commit
+			if err != nil || last == nil {
+				return err
 			}
+			match, err := status.ReadMatch(here.JournalPath, journal, *r.Commit)
+			a.Commit, a.Matched = last.Run.Checkout.Commit, match.Commit
 			return err
 		})
 	case r.Clones:

@@ -1,17 +1,27 @@
 package fleet
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golem/commands/internal/status"
+	"golem/plan"
+	"golem/scrolls"
 )
 
-// Status asks each host for its status, and prints them as one table, one document, or metrics.
-func (f *Fleet) Status(ctx context.Context) (int, error) {
+// An OfflineLoader loads a scroll for an inventory host without connecting to it.
+type OfflineLoader func(m *scrolls.Member, path string) (*scrolls.Scroll, error)
+
+// Status asks each host for its status, and prints them as one table, one document, or metrics. It compares the hosts'
+// commits with expected or, if that is empty, with each other.
+func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		t.command.Flags = []string{"--json"}
@@ -23,6 +33,11 @@ func (f *Fleet) Status(ctx context.Context) (int, error) {
 	hosts := make([]*status.Host, len(f.targets))
 	for i, t := range f.targets {
 		hosts[i] = f.statusOf(t)
+	}
+	if err := f.compareCommits(ctx, hosts, expected, load); err != nil {
+		return 0, err
+	}
+	for i, t := range f.targets {
 		hosts[i].Name = t.Name
 	}
 	code := exitOK
@@ -50,7 +65,81 @@ func (f *Fleet) statusOf(t *target) *status.Host {
 		t.err = errProtocol
 		return status.UnreachableHost(t.err.Error(), "")
 	}
+	for i, s := range h.Scrolls {
+		h.Scrolls[i].Origin = t.firstOutcome.Origins[s.Name]
+	}
 	return &h
+}
+
+// RecordOrigins sends the origins of a host's scrolls to the controller.
+func (j *Job) RecordOrigins(h *status.Host) {
+	j.Outcome.Origins = map[string]status.Origin{}
+	for _, s := range h.Scrolls {
+		j.Outcome.Origins[s.Name] = s.Origin
+	}
+}
+
+// compareCommits adds the problems that only the controller can see to each host's status, JSON and exit code.
+func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expected string, load OfflineLoader) (err error) {
+	isAncestor := func(older, newer string) bool { return f.isAncestor(ctx, older, newer) }
+	for i, t := range f.targets {
+		if t.Member != nil && f.Command.Name == "" && !hosts[i].Time.IsZero() {
+			f.markAssigned(ctx, hosts[i], t.Member, load)
+		}
+	}
+	if expected == "" {
+		status.MarkBehind(hosts, isAncestor)
+	}
+	for i, h := range hosts {
+		if h.Time.IsZero() { // no answer
+			continue
+		}
+		if expected != "" {
+			h.Expect(expected, isAncestor)
+		}
+		o := f.targets[i].firstOutcome
+		if !h.OK {
+			o.Code = exitPartial
+		}
+		var doc bytes.Buffer
+		err = errors.Join(err, plan.WriteJSON(&doc, h))
+		o.Stdout = doc.Bytes()
+	}
+	return err
+}
+
+// markAssigned marks the scrolls that the inventory names for a host, and adds a problem for each one that is missing.
+// Status needs no scroll and no key, so it loads a scroll for its name only if no applied scroll has its path.
+func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
+	for _, path := range m.Scrolls {
+		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })
+		if at < 0 && len(h.Scrolls) > 0 {
+			scroll, err := load(m, path)
+			if err != nil {
+				h.AddProblem(status.Note, "", "golem cannot tell whether the host has the scroll "+path+", which does not load here", "golem plan")
+				continue
+			}
+			at = slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return s.Name == scroll.Name })
+		}
+		if at >= 0 {
+			h.Scrolls[at].IsAssigned = true
+		} else {
+			h.AddProblem(status.NotApplied, "", fmt.Sprintf("the host lacks the inventory's scroll %q", path), "golem plan")
+		}
+	}
+}
+
+// isAppliedFrom reports whether a scroll was applied from a local path, or from that path in another clone.
+func (f *Fleet) isAppliedFrom(ctx context.Context, applied status.Origin, path string) bool {
+	if full, err := scrolls.Abs(path); err == nil && applied.Source == machineName()+":"+full {
+		return true
+	}
+	isFile := strings.HasSuffix(path, ".hcl") || strings.HasSuffix(applied.Source, ".hcl")
+	if isFile && filepath.Base(path) != filepath.Base(applied.Source) {
+		return false
+	}
+	dir := ScrollDir(path)
+	return memoize(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) }).IsSameScroll(applied.Checkout)
 }
 
 // adaptNextStep rewrites the hosts' suggested command so that it works from the local machine. If only some hosts are

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/status"
 	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
@@ -121,6 +122,7 @@ type response struct {
 	Values  map[string]string     `json:",omitempty"`
 	Lacks   []string              `json:",omitempty"`
 	Commit  string                `json:",omitempty"`
+	Matched string                `json:",omitempty"` // the commit that the host matches, sent with Commit
 	Clones  AppliedClones         `json:",omitempty"`
 	Runs    *apply.PastRuns       `json:",omitempty"`
 	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
@@ -136,6 +138,8 @@ type Order struct {
 	// Blocked lists the leaves that other hosts block. IsPlainRollback is true if golem, not the user, chose --to.
 	Blocked         apply.Blocks `json:",omitempty"`
 	IsPlainRollback bool         `json:",omitempty"`
+	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
+	LoadError string `json:",omitempty"`
 	// Hold stops the run after planning. Shown is the Outcome.Shown of such a run, and restricts this run to that plan.
 	Hold  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
@@ -189,6 +193,8 @@ type Outcome struct {
 	Scroll      string       `json:",omitempty"`
 	Blocks      apply.Blocks `json:",omitempty"`
 	OnlyBlocked bool         `json:",omitempty"`
+	// Origins accompanies the output of golem status, by the scrolls' names.
+	Origins map[string]status.Origin `json:",omitempty"`
 
 	Paused   *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
 	Hostname string      `json:",omitempty"` // the name that appears in the output

@@ -48,6 +48,7 @@ var examples = []struct {
 	}},
 	{"golem status", []string{
 		"golem status",
+		"golem --on @all status --expect HEAD",
 		"golem status --prometheus > golem.prom",
 	}},
 	{"golem pause", []string{

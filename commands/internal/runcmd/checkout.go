@@ -10,6 +10,7 @@ import (
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
+	"golem/commands/internal/status"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -42,10 +43,20 @@ func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g go
 	case pl.env.Job != nil:
 		c = pl.env.Job.Clone
 	default:
-		c = fleet.ReadClone(ctx, g.scroll.Dir).Compare(ctx, g.scroll.Dir, last.Run.Checkout.Commit)
+		var match status.Match
+		match, err = status.ReadMatch(pl.env.JournalPath, journal, g.lineage)
+		c = fleet.ReadClone(ctx, g.scroll.Dir).CompareWithHost(ctx, g.scroll.Dir, last.Run.Checkout.Commit, match.Commit)
 	}
 	pl.clone = c
 	return last, c, cmp.Or(err, ctx.Err())
+}
+
+// loadClone sets pl.clone, for a plan that was not annotated.
+func (pl *planner) loadClone(ctx context.Context, g goal) error {
+	return pl.env.WithReader(func(journal *state.Reader) error {
+		_, _, err := pl.readCheckout(ctx, journal, g)
+		return err
+	})
 }
 
 // checkScrollName is like checkDefaultName, but accepts the same scroll from another clone of its repository.
@@ -88,6 +99,7 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 		return err
 	}
 	p.Checkout = clone.Checkout
+	p.Checkout.Partial = p.LeftOut != nil
 	if clone.IsSameScroll(last.Run.Checkout) {
 		p.Source, p.LastSource = "", ""
 	}

@@ -98,7 +98,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
 	if err == nil && opts.out.IsSet && len(p.Unplanned) == 0 {
-		err = pl.savePlan(opts.out.Value, g, p, key)
+		err = pl.savePlan(ctx, opts.out.Value, g, p, key)
 	}
 	if err != nil {
 		return err

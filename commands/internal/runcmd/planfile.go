@@ -41,7 +41,7 @@ func ensureSealKey(ctx context.Context, env *command.Env) (key plan.SealKey, err
 }
 
 // savePlan writes p to a file, with everything needed to apply it.
-func (pl *planner) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) error {
+func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Plan, key plan.SealKey) error {
 	if p.Busy != nil {
 		return port.WithHint("save the plan: another golem is running; try again when it has ended", "plan again once it has")
 	}
@@ -70,6 +70,11 @@ func (pl *planner) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey)
 		own := *scroll
 		own.Files = nil // the source text is only needed for snippets in diagnostics
 		body.Scroll = &own
+	}
+	if p.Empty() { // annotate has not read the commit, which applying this plan records
+		if err := pl.loadClone(ctx, g); err != nil {
+			return err
+		}
 	}
 	if body.Clone, err = json.Marshal(pl.clone); err != nil {
 		return err

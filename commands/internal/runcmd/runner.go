@@ -24,7 +24,7 @@ type runner struct {
 	planner *planner
 	cache   *planCache
 
-	lineage         string        // the scroll's name, once it is known
+	goal            goal          // zero until execute is called
 	isPlainRollback bool          // golem chose the revision to restore
 	report          *apply.Report // nil if the run ended before apply.Run
 }
@@ -39,7 +39,7 @@ func newRunner(env *command.Env, opts *runOptions) *runner {
 func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
 	err := r.runUnlessPaused(ctx, run)
 	if !errors.As(err, new(command.PausedError)) {
-		r.writeStamp(err)
+		r.writeStamp(ctx, err)
 		r.notifyFailureHook(ctx, err)
 	}
 	return err
@@ -64,7 +64,7 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	if err := r.planner.checkLineage(ctx, g); err != nil {
 		return err
 	}
-	r.lineage = g.lineage
+	r.goal = g
 	a := &approval{env: r.env, opts: r.opts, planner: r.planner, goal: g, events: events, reboot: reboot, confirmErr: confirmErr}
 	if err := a.checkTerminal(ctx); err != nil {
 		return err

@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,7 +20,7 @@ import (
 
 // writeStamp records the run's result for golem status, in a small file beside the journal. Runs that were refused or
 // had nothing to do leave no revision, so the journal alone is not enough.
-func (r *runner) writeStamp(runErr error) {
+func (r *runner) writeStamp(ctx context.Context, runErr error) {
 	if !r.affectsStatus(runErr) {
 		return
 	}
@@ -34,6 +35,9 @@ func (r *runner) writeStamp(runErr error) {
 	}
 	if r.report != nil && r.report.Plan != nil && stamp.Revision > r.report.Plan.Revision {
 		stamp.Outcome = "" // the new revision records the outcome
+	}
+	if runErr == nil && r.hasAppliedWholeScroll() {
+		stamp.Match, err = r.matchAfterRun(ctx)
 	}
 	isFailedFirstApply := r.opts.appliesScroll() && runErr != nil && stamp.Revision == 0
 	switch {
@@ -50,6 +54,63 @@ func (r *runner) writeStamp(runErr error) {
 	if err != nil && runErr == nil { // a failed run has already reported the likely cause, such as a full disk
 		r.env.UI.PrintError(fmt.Errorf("note this run for golem status: %w", err))
 	}
+}
+
+func (r *runner) hasAppliedWholeScroll() bool {
+	isApply := r.opts.appliesScroll() && !r.goal.destroy && !r.goal.isTry
+	return isApply && r.report != nil && r.report.Plan != nil && r.report.Plan.LeftOut == nil
+}
+
+// matchAfterRun returns the commit that the host matches after a successful apply of the whole scroll. A run with
+// nothing to do stays cheap: while the commit is the stamped one, it neither starts git nor opens the journal.
+func (r *runner) matchAfterRun(ctx context.Context) (status.Match, error) {
+	p, g := r.report.Plan, r.goal
+	before := cmp.Or(status.ReadStamp(r.env.JournalPath, p.Name), &status.Stamp{}).Match
+	switch {
+	case !p.Empty(): // annotate has read the clone
+	case r.env.Job != nil && g.saved == nil:
+		r.planner.clone = r.env.Job.Clone
+	default:
+		if g.scroll == nil { // the plan came from the cache
+			path, _, err := r.planner.loader.LocalScroll(ctx)
+			if err != nil {
+				return before, err
+			}
+			g = goal{lineage: p.Name, scroll: &scrolls.Scroll{Dir: fleet.ScrollDir(path)}}
+		}
+		if g.saved == nil {
+			if head := fleet.HeadCommit(ctx, g.scroll.Dir); head == "" || (head == before.Commit && before.Revision == p.Revision) {
+				return before, nil
+			}
+		}
+		if err := r.planner.loadClone(ctx, g); err != nil {
+			return before, err
+		}
+	}
+	return r.advanceMatch(before)
+}
+
+// advanceMatch returns the match of the run's clone. If the run changed no declaration, the host also still matches its
+// earlier commit, and the newer of the two counts.
+func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
+	p, clone := r.report.Plan, r.planner.clone
+	next := status.Match{Commit: clone.Commit, Revision: r.report.Revision, Ancestry: clone.Ancestry}
+	for c := range p.EachChange {
+		if c.Op != state.Repair {
+			return next, nil
+		}
+	}
+	if clone.IsOlder {
+		next.Commit = ""
+	}
+	if before.Revision != p.Revision {
+		err = r.env.WithReader(func(journal *state.Reader) error {
+			all, err := journal.Revisions(p.Name)
+			before = status.FindMatch(before, slices.DeleteFunc(all, func(rev *state.Revision) bool { return rev.Number > p.Revision }))
+			return err
+		})
+	}
+	return before.Advance(next), err
 }
 
 // affectsStatus reports whether the run's result says something about the state of its scroll. Errors that a person saw
@@ -78,7 +139,7 @@ func (r *runner) identifyScroll(stamp *status.Stamp, runErr error) (name string,
 		stamp.Revision = r.report.Revision
 		return r.report.Name, nil
 	}
-	name = cmp.Or(r.lineage, r.env.Global.Name)
+	name = cmp.Or(r.goal.lineage, r.env.Global.Name)
 	if r.opts.upgrade.enabled {
 		name = port.UpgradeLineage
 	}

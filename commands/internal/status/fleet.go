@@ -19,10 +19,12 @@ func UnreachableHost(why, next string) *Host {
 // to the hosts with the given indexes.
 func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, hosts []int) string) error {
 	var rows []row
-	failing := 0
+	failing, outdated := 0, 0
 	for _, h := range hosts {
 		if !h.OK {
 			failing++
+		} else if h.isOutdated() {
+			outdated++
 		}
 		scrolls := h.Scrolls
 		if len(scrolls) == 0 {
@@ -45,8 +47,10 @@ func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, host
 	verdict := out.Good("OK") + ": " + all + "."
 	if failing > 0 {
 		verdict = fmt.Sprintf("%s: %d of %s.", out.Bad("Not OK"), failing, all)
+	} else if outdated > 0 {
+		verdict = fmt.Sprintf("%s: %d of %s.", out.Warn("Not up to date"), outdated, all)
 	}
-	return errors.Join(showTable(out, rows, "HOST"), showProblems(out, problems), out.Printf("\n%s\n", verdict))
+	return errors.Join(showTable(out, rows, "HOST"), showCheckouts(out, hosts), showProblems(out, problems), out.Printf("\n%s\n", verdict))
 }
 
 // A sharedProblem is a problem with the indexes of the hosts that have it.

@@ -39,6 +39,7 @@ func (g gaugeWriter) addHost(h *Host) {
 	if p := h.Paused; p != nil {
 		g.withLabel("by", p.By).withLabel("reason", p.Reason).add("pause_timestamp_seconds", "When the pause began.", p.At.Unix())
 	}
+	g.add("not_applied", "Whether the host lacks a scroll that it should have.", boolToInt(slices.Contains(h.problemKinds(""), NotApplied)))
 	g.add("undo_pending", "Whether a run still has to be undone.", boolToInt(h.PendingUndo))
 	g.add("confirmation_pending", "Whether a run waits for golem confirm.", boolToInt(h.Pending != nil))
 	g.add("reboot_wanted", "Whether the host wants a reboot.", boolToInt(len(h.Reboot) > 0))
@@ -52,15 +53,17 @@ func (g gaugeWriter) addHost(h *Host) {
 		g.add("last_upgrade_failed", "Whether the last upgrade failed.", boolToInt(r.Failed))
 	}
 	for _, s := range h.Scrolls {
-		g.withLabel("scroll", s.Name).addScroll(s)
+		g.withLabel("scroll", s.Name).addScroll(s, h.problemKinds(s.Name))
 	}
 }
 
-func (g gaugeWriter) addScroll(s Scroll) {
+func (g gaugeWriter) addScroll(s Scroll, problems []Kind) {
 	g.add("revision", "The number of the newest revision.", int64(s.Revision))
 	if !s.AppliedAt.IsZero() {
 		g.withLabel("commit", s.Commit).withLabel("by", s.AppliedBy).add("applied_timestamp_seconds", "When the scroll last changed the host.", s.AppliedAt.Unix())
 	}
+	g.withLabel("commit", s.MatchesCommit).add("matches_commit", "Whether the host has the whole scroll of a commit.", boolToInt(s.MatchesCommit != ""))
+	g.add("behind", "Whether another host, or --expect, has a newer commit.", boolToInt(slices.Contains(problems, Behind)))
 	g.add("last_run_timestamp_seconds", "When the last run ended, also one with nothing to do.", s.LastRun.At.Unix())
 	g.add("last_run_failed", "Whether the last run failed.", boolToInt(s.LastRun.Failed))
 	if s.Drift != nil {

@@ -23,7 +23,8 @@ type Problem struct {
 // A Kind is a category of problems. Its value is also the label in text output.
 type Kind string
 
-// The kinds of problems, worst first. Those up to Drift make golem status exit with code 3.
+// The kinds of problems, worst first. Those up to Drift make golem status exit with code 3. With --expect, so do the
+// next three.
 const (
 	NoAnswer Kind = "no_answer"
 	Undo     Kind = "undo"
@@ -31,6 +32,10 @@ const (
 	Unit     Kind = "unit"
 	Failed   Kind = "failed"
 	Drift    Kind = "drift"
+
+	NotApplied Kind = "not_applied"
+	Behind     Kind = "behind"
+	Differs    Kind = "differs"
 
 	Confirm   Kind = "confirm"
 	Effect    Kind = "effect"
@@ -42,11 +47,13 @@ const (
 	Note      Kind = "note"
 )
 
-var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
+var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
 
 func (k Kind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 
 func (k Kind) isFailure() bool { return k.rank() <= Drift.rank() }
+
+func (k Kind) isOutdated() bool { return k == NotApplied || k == Behind || k == Differs }
 
 func (k Kind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
 
@@ -93,8 +100,12 @@ func (h *Host) DeriveProblems() {
 	if slices.ContainsFunc(h.Scrolls, isAhead) {
 		h.AddProblem(Clock, "", "the last run lies in the future: the host's clock is wrong, or was wrong then", "timedatectl")
 	}
-	slices.SortStableFunc(h.Problems, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
+	h.sortProblems()
 	h.OK = len(h.Problems) == 0 || !h.Problems[0].Kind.isFailure()
+}
+
+func (h *Host) sortProblems() {
+	slices.SortStableFunc(h.Problems, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
 }
 
 func (h *Host) addScrollProblems(s Scroll) {

@@ -26,7 +26,8 @@ type Stamp struct {
 	// Revision is the scroll's newest revision after the run. It orders the stamp against the journal without relying
 	// on the clock.
 	Revision int    `json:"revision"`
-	Source   string `json:"source"` // the scroll's path in the last local apply
+	Source   string `json:"source"`         // the scroll's path in the last local apply
+	Match    Match  `json:"match,omitzero"` // from the last successful apply of the whole scroll
 }
 
 // NoScroll is the scroll name under which a failed apply is stamped if it matches no applied scroll: either the scroll
@@ -46,11 +47,10 @@ func stampFile(journal, scroll string) string {
 	return fmt.Sprintf("%s%s/run-%x", journal, state.StatusSuffix, name[:8])
 }
 
-// Write stores the stamp beside the journal.
+// Write stores the stamp beside the journal. An empty Source or Match keeps its earlier value.
 func (s Stamp) Write(journal, scroll string, now time.Time) error {
-	if s.Source == "" {
-		s.Source = cmp.Or(ReadStamp(journal, scroll), &s).Source
-	}
+	old := cmp.Or(ReadStamp(journal, scroll), &s)
+	s.Source, s.Match = cmp.Or(s.Source, old.Source), cmp.Or(s.Match, old.Match)
 	return writeStatusFile(journal, stampFile(journal, scroll), s, now)
 }
 

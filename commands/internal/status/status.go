@@ -3,7 +3,8 @@
 //
 // status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several
 // hosts, and metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available
-// upgrades, and pause.go stores the pause (ADR 0105).
+// upgrades, and pause.go stores the pause (ADR 0105). match.go finds the commit that a host matches, and compare.go
+// compares it with other hosts or with --expect.
 package status
 
 import (
@@ -50,6 +51,18 @@ type Scroll struct {
 	Checks        int       `json:"checks"`
 	FailingChecks []Finding `json:"failing_checks"`
 	FailedUnits   []Finding `json:"failed_units"`
+	// MatchesCommit is the commit whose whole scroll the host has, even if its run had nothing to do. It may be empty.
+	MatchesCommit string     `json:"matches_commit"`
+	Checkouts     []Checkout `json:"checkouts"`
+
+	Origin     Origin `json:"-"`
+	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
+}
+
+// A Checkout is a git glyph, with the application's commit that golem last checked out.
+type Checkout struct {
+	Path   string `json:"path"`
+	Commit string `json:"commit"`
 }
 
 // A Finding is a drifted key, a failing check or a failed unit.

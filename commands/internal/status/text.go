@@ -22,10 +22,10 @@ func (h *Host) Text(out *plan.Printer) error {
 	}
 	verdict := out.Good("OK") + ": no scroll has failed or drifted."
 	if !h.OK {
-		failing := slices.DeleteFunc(slices.Clone(h.Problems), func(p Problem) bool { return !p.Kind.isFailure() })
+		failing := slices.DeleteFunc(slices.Clone(h.Problems), func(p Problem) bool { return !p.Kind.isFailure() && !p.Kind.isOutdated() })
 		verdict = out.Bad("Not OK") + ": " + plan.Count(len(failing), "problem", "problems") + "."
 	}
-	return errors.Join(err, showTable(out, rows), showProblems(out, h.Problems), out.Printf("\n%s\n", verdict))
+	return errors.Join(err, showTable(out, rows), showCheckouts(out, []*Host{h}), showProblems(out, h.Problems), out.Printf("\n%s\n", verdict))
 }
 
 // A row is one scroll in a table, with the rank of its worst problem.
@@ -54,10 +54,12 @@ func (h *Host) scrollRow(s Scroll) row {
 	if s.Name == "" {
 		return row{rank, []string{"-", state, "-", "-", "-", "-"}}
 	}
-	commit, isDirty := strings.CutSuffix(s.Commit, "-dirty")
+	commit, isDirty := strings.CutSuffix(s.MatchesCommit, "-dirty")
 	commit = runewidth.Truncate(plan.Printable(commit), 7, "")
 	if isDirty {
 		commit += "*"
+	} else if commit == "" && s.Commit != "" {
+		commit = "partial"
 	}
 	person, _, _ := strings.Cut(s.AppliedBy, "@")
 	return row{rank, []string{
@@ -95,12 +97,36 @@ func showTable(out *plan.Printer, rows []row, extraHeaders ...string) error {
 	return out.Table(append(extraHeaders, "SCROLL", "STATE", "LAST RUN", "COMMIT", "APPLIED", "BY"), cells, "No scroll is applied here.")
 }
 
+// showCheckouts prints the applications' own commits, each once with the hosts that have it.
+func showCheckouts(out *plan.Printer, hosts []*Host) error {
+	hostsOf := map[Checkout][]int{}
+	for i, h := range hosts {
+		for _, s := range h.Scrolls {
+			for _, c := range s.Checkouts {
+				hostsOf[c] = append(hostsOf[c], i)
+			}
+		}
+	}
+	if len(hostsOf) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for c, indexes := range hostsOf {
+		rows = append(rows, []string{plan.Printable(c.Path), plan.Printable(plan.ShortCommit(c.Commit)), plan.Printable(abbreviateHostNames(hosts, indexes))})
+	}
+	slices.SortFunc(rows, slices.Compare)
+	return errors.Join(out.Printf("\n"), out.Table([]string{"CHECKOUT", "COMMIT", "ON"}, rows, ""))
+}
+
 // maxProblemsPerKind limits the printed problems of each kind, so that the other kinds stay on the screen.
 const maxProblemsPerKind = 5
 
 // showProblems prints a sorted list of problems, each with its next step.
 func showProblems(out *plan.Printer, problems []Problem) error {
-	const width = len(NoAnswer) + 2
+	width := len(NoAnswer) + 2
+	for _, p := range problems {
+		width = max(width, len(p.Kind)+2)
+	}
 	indent := strings.Repeat(" ", width)
 	total, shown := map[Kind]int{}, map[Kind]int{}
 	for _, p := range problems {

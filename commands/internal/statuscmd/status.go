@@ -5,7 +5,9 @@ package statuscmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -31,7 +33,10 @@ import (
 )
 
 // statusOptions holds the flags of golem status.
-type statusOptions struct{ prometheus bool }
+type statusOptions struct {
+	prometheus bool
+	expect     command.Optional[string]
+}
 
 // StatusCommand defines golem status.
 func StatusCommand() *command.Spec {
@@ -39,9 +44,12 @@ func StatusCommand() *command.Spec {
 	return &command.Spec{
 		Name: "status", Usage: "show how each scroll and the host are, the worst first",
 		Description: "Needs no scroll, takes no lock and changes nothing. Exits 3 for a failed last\nrun, drift, a failing check, " +
-			"a failed unit of a scroll, a pending undo, or a host\nthat does not answer.",
-		Flags: []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0")},
-		Args:  command.NoArgs, ReadOnly: true, WithoutSudo: command.Refuse,
+			"a failed unit of a scroll, a pending undo, or a host\nthat does not answer. With --on, it also shows the hosts that are behind.",
+		Flags: []cli.Flag{
+			command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0"),
+			command.OptionalFlag(&opts.expect, "expect", "exit 3 unless each host matches `COMMIT`, like HEAD"),
+		},
+		Args: command.NoArgs, ReadOnly: true, WithoutSudo: command.Refuse,
 		Prepare: opts.checkFlags, Run: opts.run, RunRemote: opts.runRemote,
 	}
 }
@@ -50,29 +58,49 @@ func (opts *statusOptions) checkFlags(env *command.Env) error {
 	if env.UI.JSON && opts.prometheus {
 		return env.Usagef("--prometheus does not go with --json")
 	}
+	if opts.expect.IsSet && opts.expect.Value == "" {
+		return env.Usagef("--expect needs a commit, like HEAD")
+	}
 	return nil
 }
 
 func (opts *statusOptions) runRemote(ctx context.Context, env *command.Env) error {
-	f, err := remote.NewFleet(ctx, env, load.New(env), remote.NoScroll)
+	loader := load.New(env)
+	f, err := remote.NewFleet(ctx, env, loader, remote.NoScroll)
 	if err != nil {
 		return err
 	}
 	if opts.prometheus {
 		f.Command.Format = fleet.Prometheus
 	}
-	return remote.ExitError(f.Status(ctx))
+	expected, err := fleet.ResolveCommit(ctx, opts.expect.Value, f.Dir, ".")
+	if err != nil {
+		return err
+	}
+	return remote.ExitError(f.Status(ctx, expected, func(m *scrolls.Member, path string) (*scrolls.Scroll, error) {
+		return scrolls.Load(path, loader.OfflineOptions(ctx, m))
+	}))
 }
 
 func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
+	expected, err := fleet.ResolveCommit(ctx, opts.expect.Value, ".")
+	if err != nil {
+		return err
+	}
 	h := &status.Host{
 		FormatVersion: plan.FormatVersion, Name: facts.Hostname(env.Host), Paused: env.CurrentPause(),
 		Problems: []status.Problem{}, Scrolls: []status.Scroll{}, FailedUnits: []status.Finding{}, Reboot: []string{},
 		NotInEffect: []reconcilers.NotInEffect{},
 	}
-	err := env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
+	err = env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
 	h.Time = status.NormalizeTime(command.Now())
 	h.DeriveProblems()
+	if expected != "" {
+		h.Expect(expected, func(older, newer string) bool { return fleet.IsAncestor(ctx, ".", older, newer) })
+	}
+	if env.Job != nil {
+		env.Job.RecordOrigins(h)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -177,7 +205,9 @@ func (c *collector) lastRun(name string) (run *status.Run, err error) {
 func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error {
 	run, err1 := c.lastRun(scroll.Name)
 	last, err2 := c.journal.LastApplied(scroll.Name)
-	if err := cmp.Or(err1, err2); err != nil {
+	match, err3 := status.ReadMatch(c.env.JournalPath, c.journal, scroll.Name)
+	checkouts, err4 := c.checkoutsOf(scroll.Name)
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	hasGlyphs := slices.ContainsFunc(c.snap.Applied, func(a state.Applied) bool { return a.Lineage == scroll.Name })
@@ -187,9 +217,11 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	}
 	own := status.Scroll{
 		Name: scroll.Name, Revision: c.snap.Revision(scroll.Name), LastRun: *run, Drift: c.driftOf(ctx, scroll.Name),
-		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{},
+		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{}, MatchesCommit: match.Commit, Checkouts: checkouts,
+		Origin: status.Origin{Source: c.snap.Lineages[scroll.Name].Source, Ancestry: match.Ancestry},
 	}
 	if last != nil {
+		own.Origin.Checkout = last.Run.Checkout
 		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.NormalizeTime(last.At)
 	}
 	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, scroll) {
@@ -202,6 +234,24 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	}
 	c.Scrolls = append(c.Scrolls, own)
 	return nil
+}
+
+// checkoutsOf returns the git glyphs of a scroll with their recorded commits.
+func (c *collector) checkoutsOf(name string) ([]status.Checkout, error) {
+	all := []status.Checkout{}
+	for _, a := range c.snap.Applied {
+		if a.Lineage != name || a.Key.Kind() != "git" {
+			continue
+		}
+		checkout := status.Checkout{Path: a.Resource}
+		if record := c.snap.Records[a.Sort+":"+a.Resource]; record != nil && len(record.After) > 0 {
+			if err := json.Unmarshal(record.After, &checkout); err != nil {
+				return nil, fmt.Errorf("read the commit of %s: %w", a.Key, err)
+			}
+		}
+		all = append(all, checkout)
+	}
+	return all, nil
 }
 
 // driftOf returns the glyphs of a scroll that changed on the host, or nil if that cannot be determined.

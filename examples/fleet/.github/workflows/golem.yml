@@ -73,7 +73,9 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # to tell an older commit from an unrelated one
       - run: sh .github/setup.sh
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
-      - run: golem --on @all status
+      - run: golem --on @all status --expect HEAD

@@ -1,0 +1,104 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/state"
+)
+
+// An Origin says where an applied scroll came from. A host sends it to the controller beside its status.
+type Origin struct {
+	Source   string // the scroll's path
+	Checkout state.Checkout
+	Ancestry // of the commit that the host matches
+}
+
+// MarkBehind adds a problem for each scroll whose commit is an ancestor of that scroll's commit on another host.
+// isAncestor asks the local clone.
+func MarkBehind(hosts []*Host, isAncestor func(older, newer string) bool) {
+	distinct := map[string][]Scroll{} // by name, one for each commit
+	for _, h := range hosts {
+		for _, s := range h.Scrolls {
+			isListed := slices.ContainsFunc(distinct[s.Name], func(other Scroll) bool {
+				return other.lastCommit() == s.lastCommit() && other.Origin.Ancestry == s.Origin.Ancestry
+			})
+			if s.lastCommit() != "" && !isListed {
+				distinct[s.Name] = append(distinct[s.Name], s)
+			}
+		}
+	}
+	precedes := func(a, b Scroll) bool {
+		return b.Origin.HasAncestor(a.lastCommit()) || isAncestor(a.lastCommit(), b.lastCommit())
+	}
+	for _, h := range hosts {
+		for _, s := range h.Scrolls {
+			h.compareWithOthers(s, distinct[s.Name], precedes)
+		}
+		h.sortProblems()
+	}
+}
+
+func (h *Host) compareWithOthers(s Scroll, others []Scroll, precedes func(a, b Scroll) bool) {
+	own, newest, unrelated := s.lastCommit(), s, ""
+	for _, other := range others {
+		switch {
+		case own == "" || other.lastCommit() == own:
+		case precedes(newest, other):
+			newest = other
+		case !precedes(other, s):
+			unrelated = other.lastCommit()
+		}
+	}
+	if newer := newest.lastCommit(); newer != own {
+		h.AddProblem(Behind, s.Name, fmt.Sprintf("it has commit %s, and another host the newer %s", plan.ShortCommit(own), plan.ShortCommit(newer)), "golem plan")
+	} else if unrelated != "" {
+		h.AddProblem(Note, s.Name, fmt.Sprintf("golem cannot tell whether commit %s is older than another host's %s", plan.ShortCommit(own), plan.ShortCommit(unrelated)), "golem status --expect HEAD")
+	}
+}
+
+// lastCommit returns the commit that the host has all or part of, without "-dirty".
+func (s Scroll) lastCommit() string {
+	return strings.TrimSuffix(cmp.Or(s.MatchesCommit, s.Commit), "-dirty")
+}
+
+// Expect clears OK unless the host matches the commit, which may be abbreviated. It compares the scrolls that the
+// inventory assigns to the host or, without any, those that came from git.
+func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) {
+	compared := slices.DeleteFunc(slices.Clone(h.Scrolls), func(s Scroll) bool { return !s.IsAssigned })
+	if len(compared) == 0 {
+		compared = slices.DeleteFunc(slices.Clone(h.Scrolls), func(s Scroll) bool { return s.lastCommit() == "" })
+	}
+	if len(compared) == 0 {
+		compared = h.Scrolls
+	}
+	if len(compared) == 0 && !h.isOutdated() {
+		h.AddProblem(NotApplied, "", "the host has no scroll", "golem plan")
+	}
+	for _, s := range compared {
+		kind, text := Differs, "it matches commit "+plan.ShortCommit(s.MatchesCommit)
+		switch {
+		case s.lastCommit() == "":
+			text = "it has no commit, since it was not applied from a git clone"
+		case s.MatchesCommit == "":
+			text = "it has only a part of commit " + plan.ShortCommit(s.Commit)
+		case s.MatchesCommit != s.lastCommit():
+			text = "it has commit " + plan.ShortCommit(s.lastCommit()) + " with uncommitted changes"
+		case strings.HasPrefix(s.MatchesCommit, commit):
+			continue
+		case isAncestor(s.MatchesCommit, commit):
+			kind = Behind
+		}
+		h.AddProblem(kind, s.Name, text+"; expected "+plan.ShortCommit(commit), "golem plan")
+	}
+	h.sortProblems()
+	h.OK = h.OK && !h.isOutdated()
+}
+
+// isOutdated reports whether the host lacks a scroll or a commit that it should have.
+func (h *Host) isOutdated() bool {
+	return slices.ContainsFunc(h.Problems, func(p Problem) bool { return p.Kind.isOutdated() })
+}

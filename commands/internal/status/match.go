@@ -1,0 +1,85 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"golem/state"
+)
+
+// A Match is the git commit whose whole scroll a host has (ADR 0121).
+type Match struct {
+	Commit   string `json:"commit"`   // with "-dirty" if files differed from it; empty if the host matches none
+	Revision int    `json:"revision"` // the scroll's newest revision when the match was recorded
+	Ancestry
+}
+
+// An Ancestry is the recent history of a commit. It lets golem order commits that the local clone lacks.
+type Ancestry struct {
+	Ancestors string `json:"ancestors,omitempty"` // ids of AncestorLength digits, separated by spaces
+	Time      int64  `json:"time,omitempty"`      // of the commit, in Unix seconds
+	// CutAt is the time of the oldest listed commit if Ancestors is incomplete, and otherwise 0.
+	CutAt int64 `json:"cut_at,omitempty"`
+}
+
+// AncestorLength is the length of the abbreviated ids in Ancestry.Ancestors.
+const AncestorLength = 12
+
+// HasAncestor reports whether the commit is among the listed ancestors.
+func (a Ancestry) HasAncestor(commit string) bool {
+	return len(commit) >= AncestorLength && strings.Contains(a.Ancestors, commit[:AncestorLength])
+}
+
+// Advance returns the match after a run of next that found the same declarations. It never moves to an ancestor.
+func (m Match) Advance(next Match) Match {
+	mayBeAncestor := m.HasAncestor(next.Commit) || (next.Time < m.CutAt && !next.HasAncestor(m.Commit))
+	if next.Commit == "" || next.Commit == m.Commit+"-dirty" || mayBeAncestor {
+		m.Revision = next.Revision
+		return m
+	}
+	return next
+}
+
+// A RevisionLister is a state.Reader or a state.Journal.
+type RevisionLister interface {
+	Names() (*state.Snapshot, error)
+	Revisions(lineage string) ([]*state.Revision, error)
+}
+
+// ReadMatch returns the commit that a scroll matches now. path is the journal's.
+func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error) {
+	stamped := cmp.Or(ReadStamp(path, scroll), &Stamp{}).Match
+	if snap, err := journal.Names(); err != nil || stamped.Revision == snap.Revision(scroll) {
+		return stamped, err
+	}
+	all, err := journal.Revisions(scroll)
+	return FindMatch(stamped, all), err
+}
+
+// FindMatch returns the commit that a scroll matches after the given revisions. The stamped match counts until a later
+// revision changes the scroll. A run that changed only a part leaves the host between two commits.
+func FindMatch(stamped Match, revisions []*state.Revision) Match {
+	var rollback *state.Revision
+	for _, rev := range slices.Backward(revisions) {
+		if rollback != nil && rev.Number > rollback.Run.Target {
+			continue
+		}
+		rollback = nil
+		isWhole := rev.Outcome == state.Settled && !rev.Run.Checkout.Partial
+		switch {
+		case rev.Number == stamped.Revision:
+			return stamped
+		case rev.Run.Command == state.CommandReturn, rev.Run.GoesBack() && isWhole:
+			rollback = rev
+		case rev.Run.Command == "apply" && isWhole:
+			return Match{Commit: rev.Run.Checkout.Commit}
+		case rev.ChangesScroll():
+			return Match{}
+		}
+	}
+	if rollback != nil { // its target was pruned
+		return Match{Commit: rollback.Run.Checkout.Commit}
+	}
+	return Match{}
+}
