@@ -55,8 +55,23 @@ func TakeBack(ctx context.Context, w *port.World, store port.Store, steps []*sta
 	}
 	if len(stuck) > 0 {
 		maps.Copy(stuck, gone)
+		addEnclosingDirs(stuck, steps)
 	}
 	return stuck
+}
+
+// addEnclosingDirs adds the steps whose new directory stayed because it holds the path of a stuck step. The next run tries both
+// again.
+func addEnclosingDirs(stuck map[*state.Step]error, steps []*state.Step) {
+	for _, dir := range steps {
+		isStuckInside := func(s *state.Step) bool { return stuck[s] != nil && host.Beneath(s.Resource, dir.Resource) }
+		if dir.Sort != port.PathSort || dir.Stays == "" {
+			continue
+		}
+		if i := slices.IndexFunc(steps, isStuckInside); i >= 0 {
+			stuck[dir] = stuck[steps[i]]
+		}
+	}
 }
 
 // undo undoes a step, and reads the result back.

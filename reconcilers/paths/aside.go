@@ -29,16 +29,19 @@ func (t *turn) moveAside() error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	dir, name := host.Split(t.Resource)
-	beside, err := t.w.Host.ReadDir(dir)
-	if err != nil {
-		return err
+	t.now.Aside, err = freeAsideName(t.w, t.Resource)
+	return err
+}
+
+// freeAsideName returns an unused name beside a directory.
+func freeAsideName(w *port.World, dir string) (string, error) {
+	parent, name := host.Split(dir)
+	taken, err := w.Host.ReadDir(parent)
+	aside := asidePrefix + name
+	for n := 2; slices.Contains(taken, aside); n++ {
+		aside = fmt.Sprintf("%s%s-%d", asidePrefix, name, n)
 	}
-	t.now.Aside = asidePrefix + name
-	for n := 2; slices.Contains(beside, t.now.Aside); n++ {
-		t.now.Aside = fmt.Sprintf("%s%s-%d", asidePrefix, name, n)
-	}
-	return nil
+	return aside, err
 }
 
 // noteAside makes a directory that golem managed or created, and now moves aside, the one that comes back.

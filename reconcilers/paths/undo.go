@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -46,7 +47,60 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 			return err
 		}
 	}
+	if createsDir(before, exp.Node) {
+		return undoNewDir(ctx, w, store, s, u)
+	}
 	return swap.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, s), u)
+}
+
+// createsDir reports whether a step puts a new directory at its path.
+func createsDir(before, after host.Node) bool {
+	return before.Type != host.Dir && after.Type == host.Dir && after.Aside == ""
+}
+
+// undoNewDir undoes a step that created a directory. If programs have written into the directory, it stays, as in a destroy.
+// If a file or link has to come back in its place, the directory moves aside with its contents.
+func undoNewDir(ctx context.Context, w *port.World, store port.Store, s *state.Step, u swap.Reversal) error {
+	keep := port.KeeperFor(store, s)
+	b := swap.NewBatch(w.Host, w.Blobs, keep, 1)
+	defer b.Close()
+	if err := b.ClearTemp(u); err != nil { // an earlier attempt may have left the directory under its temporary name
+		return err
+	}
+	w.Forget()
+	switch why, err := whyDirStays(w, u.Path); {
+	case err != nil:
+		return err
+	case why != "" && u.Before.Type == host.Absent:
+		s.Stays = "the directory stays: " + why
+		return nil
+	case why != "":
+		move := swap.Reversal{Path: u.Path, Before: host.Nothing(), After: u.After, Temp: u.Temp}
+		if move.After.Aside, err = freeAsideName(w, u.Path); err != nil {
+			return err
+		}
+		if err := swap.Undo(ctx, w.Host, w.Blobs, keep, move); err != nil {
+			return err
+		}
+		s.Stays = "the directory moved to " + host.Quoted(path.Join(path.Dir(u.Path), move.After.Aside)) + ": " + why
+	}
+	return swap.Undo(ctx, w.Host, w.Blobs, keep, u)
+}
+
+// whyDirStays returns why an undo cannot remove the directory at a path; "" if it can, or if there is no directory.
+func whyDirStays(w *port.World, dir string) (string, error) {
+	now, err := w.Host.Observe(w.Dirs, dir, 0)
+	if err != nil || now.Type != host.Dir {
+		return "", err
+	}
+	if now.Mount {
+		return "a file system is mounted on it", nil
+	}
+	names, err := w.Names(dir)
+	if err != nil || len(names) == 0 {
+		return "", err
+	}
+	return "it holds " + port.SomeNames(names), nil
 }
 
 // restoreDist puts back the file that a step took its original from; nil for none.
@@ -83,6 +137,14 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	}
 	if exp.Dist != nil {
 		w.SetPlanned(string(exp.Dist.Path), exp.Dist.Node.Whole())
+	}
+	if exp.Temp != "" {
+		w.SetPlanned(path.Join(path.Dir(s.Resource), exp.Temp), host.Nothing())
+	}
+	if before.Type == host.Absent && createsDir(before, exp.Node) {
+		if why, err := whyDirStays(w, s.Resource); err != nil || why != "" {
+			return err
+		}
 	}
 	if before.Type == host.File && before.Hash == exp.Node.Hash && exp.Node.Type == host.File {
 		return nil // the file on the host has these bytes, and can be read there
