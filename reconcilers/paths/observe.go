@@ -18,6 +18,9 @@ func (t *turn) observe() error {
 		t.now = n
 		return errors.Join(t.moveAside(), t.recall())
 	}
+	if err := t.refuseLargeFile(); err != nil {
+		return err
+	}
 	keep := int64(host.InlineSize)
 	if len(t.edits)+len(t.surface.edits) > 0 {
 		keep = host.MaxEditSize

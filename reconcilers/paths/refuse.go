@@ -126,7 +126,23 @@ func (t *turn) refuseEdits(p string) error {
 		}
 		return fmt.Errorf("%s became a link while golem looked", p)
 	case on.Type == host.File && on.Size > host.MaxEditSize:
-		return fmt.Errorf("%s is too large to be edited (%d bytes; the limit is %d MiB)", p, on.Size, host.MaxEditSize>>20)
+		return errTooLarge(t.Resource, on.Size)
 	}
 	return nil
+}
+
+// refuseLargeFile refuses to edit a file by its size alone, before golem spends minutes on its hash.
+func (t *turn) refuseLargeFile() error {
+	if len(t.edits) == 0 || t.base != nil || t.surface.base != nil {
+		return nil
+	}
+	n, err := t.w.Lstat(t.Resource)
+	if err == nil && n.Type == host.File && n.Size > host.MaxEditSize {
+		return errTooLarge(t.Resource, n.Size)
+	}
+	return err
+}
+
+func errTooLarge(file string, size int64) error {
+	return fmt.Errorf("%s is too large to be edited (%d bytes; the limit is %d MiB)", host.Quoted(file), size, host.MaxEditSize>>20)
 }
