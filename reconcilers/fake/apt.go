@@ -99,7 +99,7 @@ func (m *Machine) query(format string, names []string) Answer {
 			"${Package}", i.Name, "${Architecture}", i.Arch, "${Version}", version, "${Status}", want + " ok " + i.Status,
 			"${Essential}", map[bool]string{true: "yes", false: "no"}[i.Essential], "${Provides}", i.Provides,
 			"${Depends}", i.Depends, "${Recommends}", i.Recommends, "${Conflicts}", i.Conflicts, "${Conffiles}", strings.TrimPrefix(i.conffileLines(), "\n"),
-			"${Priority}", "optional", "${Protected}", "no", "${Pre-Depends}", "", "${Suggests}", "", "${Breaks}", "", "${Replaces}", i.Replaces, `\n`, "\n", `\t`, "\t",
+			"${Priority}", "optional", "${Protected}", "no", "${Important}", "", "${Pre-Depends}", "", "${Suggests}", "", "${Breaks}", "", "${Replaces}", i.Replaces, `\n`, "\n", `\t`, "\t",
 		}
 		out.WriteString(strings.NewReplacer(fields...).Replace(format))
 	}

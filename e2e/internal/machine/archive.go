@@ -26,6 +26,7 @@ type Package struct {
 	Breaks, Replaces    string
 	Essential           bool
 	Protected           bool              // which apt guards as it does what is essential
+	Important           bool              // the older name of Protected
 	Files               map[string]string // by absolute path
 	Conffiles           []string
 	Preinst, Postinst   string
@@ -62,6 +63,7 @@ func (p Package) control() string {
 		{"Architecture", p.arch()},
 		{"Essential", yes[p.Essential]},
 		{"Protected", yes[p.Protected]},
+		{"Important", yes[p.Important]},
 		{"Maintainer", "Nobody <nobody@localhost>"},
 		{"Pre-Depends", p.PreDepends},
 		{"Depends", p.Depends},

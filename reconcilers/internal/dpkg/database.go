@@ -23,7 +23,7 @@ type Database struct {
 var QueryInputs = []string{StatusFile, UpdatesDir, archFile}
 
 var queryFields = []string{
-	"Package", "Architecture", "Version", "Status", "Essential", "Protected", "Provides",
+	"Package", "Architecture", "Version", "Status", "Essential", "Protected", "Important", "Provides",
 	"Pre-Depends", "Depends", "Recommends", "Suggests", "Conffiles", "Priority",
 }
 

@@ -57,7 +57,7 @@ func newPackage(fields map[string]string) *Package {
 		State:      parseState(fields["Status"], fields["Version"]),
 		Name:       fields["Package"],
 		Arch:       fields["Architecture"],
-		Essential:  fields["Essential"] == "yes" || fields["Protected"] == "yes",
+		Essential:  fields["Essential"] == "yes" || fields["Protected"] == "yes" || fields["Important"] == "yes",
 		Priority:   fields["Priority"],
 		Provides:   slices.Concat(parseRelations(fields["Provides"])...),
 		Replaces:   slices.Concat(parseRelations(fields["Replaces"])...),
