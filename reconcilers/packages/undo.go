@@ -75,7 +75,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	err = r.rescue(s, r.run())
 	s.Ledger = append(s.Ledger, r.brought(s)...)
 	if err != nil {
-		return err
+		return errors.Join(err, r.session.Abort())
 	}
 	if err := w.PutFiles(ctx, r.keep, r.filesToPut(), r.isKnown); err != nil {
 		return err

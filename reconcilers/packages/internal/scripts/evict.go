@@ -108,3 +108,14 @@ func restoreEvicted(w *port.World, store port.Store, step *state.Step) ([]string
 	}
 	return dirs, nil
 }
+
+// Abort implements Session. The packages are still installed, so they need their data.
+func (t *watcher) Abort() error {
+	for _, data := range t.evicted {
+		backup := state.Kept{Path: string(data.Path), Node: host.Encode(data.Node), Blob: data.Backup}
+		if err := port.RefillTree(t.w.Host, t.w.Blobs, &backup); err != nil {
+			return fmt.Errorf("restore the data in %s from the backups: %w", host.Quoted(backup.Path), err)
+		}
+	}
+	return nil
+}

@@ -33,6 +33,8 @@ type Session interface {
 	Unseen(p *dpkg.Package) ([]state.Kept, error)
 	// Finish undoes what the scripts of packages that went have left, and records the changes of the others.
 	Finish() error
+	// Abort is called in place of Finish if apt refuses an undo. It restores the data that the undo moved to the backups.
+	Abort() error
 }
 
 // A Batch is a transaction with the turns that it is planned for.

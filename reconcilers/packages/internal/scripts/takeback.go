@@ -199,7 +199,7 @@ func (t *takeBack) evictNewData() error {
 		return err
 	}
 	t.leaving = leaving
-	_, err = r.evict(t.store, t.step, born, true)
+	t.evicted, err = r.evict(t.store, t.step, born, true)
 	return err
 }
 

@@ -43,10 +43,9 @@ type transaction struct {
 	// undone has the first layer that is undone, by package.
 	undone map[string]int
 
-	// departures are the packages that go, shippedSums the checksums of their files, and evicted their data in the backups.
+	// departures are the packages that go, and shippedSums the checksums of their files.
 	departures  []*departure
 	shippedSums map[string]bool
-	evicted     []tree
 	// returning is what a rollback brings back with the packages that arrive.
 	returning []*comeback
 }

@@ -51,6 +51,9 @@ func (u unwatched) Run(c host.Command) (host.Output, error) { return u.w.Host.Do
 // Finish implements Session.
 func (unwatched) Finish() error { return nil }
 
+// Abort implements Session.
+func (unwatched) Abort() error { return nil }
+
 // Unseen implements Session. It returns the files in /etc that the removal script deletes, and that are not the package's.
 func (u unwatched) Unseen(p *dpkg.Package) ([]state.Kept, error) {
 	script, err := p.Info().Script(u.w.Host, "postrm")

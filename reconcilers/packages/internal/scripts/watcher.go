@@ -45,6 +45,8 @@ type watcher struct {
 	unlogged bool
 	// backedUp has the paths that went to the backups.
 	backedUp map[string]bool
+	// evicted has the data of purged packages that went to the backups.
+	evicted []tree
 	// stored has the hashes of the originals that the journal got. queued is the size of the small ones, which it writes later.
 	stored map[string]bool
 	queued int64
