@@ -32,6 +32,9 @@ func (t *turn) decide() error {
 	slices.SortStableFunc(t.acts, func(a, b action) int {
 		return slices.Index(actionOrder, a.do) - slices.Index(actionOrder, b.do)
 	})
+	if t.isMaskWithoutFile() && len(t.acts) > 0 {
+		return nil // Prepare knows whether the run installs the unit's package
+	}
 	return t.refuseMasked()
 }
 

@@ -36,7 +36,7 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 	if t.Step == nil || t.ByProduct() {
 		return nil
 	}
-	if !t.unit.Known() {
+	if !t.unit.Known() || t.awaitsPackage() {
 		t.tellComing()
 	}
 	if rewritten(w, t.unit.ID) {

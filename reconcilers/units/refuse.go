@@ -1,7 +1,9 @@
 package units
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
@@ -92,8 +94,21 @@ func (t *turn) refuseMasked() error {
 		}
 		attr, what = "enabled", "enabled"
 	}
-	return refusal(attr, "Unit is masked", "%s is masked by %s and cannot be %s; write masked = false to lift the mask",
+	return refusal(attr, "Unit is masked", "%s is masked by %s and cannot be %s; write masked = false to lift the mask, or run: systemctl unmask %[1]s",
 		t.unit.ID, host.Quoted(masks[0].Path), what)
+}
+
+// isMaskWithoutFile reports whether a mask is all that exists of the unit. The removal scripts of some packages leave one.
+func (t *turn) isMaskWithoutFile() bool {
+	return len(t.masks()) > 0 && !slices.ContainsFunc(host.UnitDirs, func(dir string) bool {
+		n, err := t.w.Dirs.Look(dir + "/" + cmp.Or(systemd.TemplateOf(t.unit.ID), t.unit.ID))
+		return err == nil && n.Type == host.File
+	})
+}
+
+// awaitsPackage reports whether the plan installs a package that may lift the unit's mask. The run judges the mask afterwards.
+func (t *turn) awaitsPackage() bool {
+	return !t.w.Applying && t.isMaskWithoutFile() && packagesBringing(t.w, t.unit.ID) != ""
 }
 
 // refuseHere says what the run does before this turn that prevents it.
@@ -102,6 +117,12 @@ func (t *turn) refuseHere() error {
 		return nil
 	}
 	w, id := t.w, t.unit.ID
+	if t.awaitsPackage() {
+		return nil
+	}
+	if err := t.refuseMasked(); err != nil {
+		return err
+	}
 	if !t.unit.Known() {
 		if comesWith(w, id) == "" && !port.Absent(t.glyph.Attrs) {
 			return refusal("unit", "Unknown unit",
