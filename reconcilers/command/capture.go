@@ -16,6 +16,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // This file records the steps of captured commands. Such a command runs on a copy of the host before its step's intent,
@@ -144,6 +145,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 		keepOwners(set, was)
 		out.Held = capture.PathsOf(changeset.Compose(w.Host, w.Blobs, was.paths(), set))
 	}
+	keepDeclaredMetadata(w, set)
 	if step, err = stepOf(ctx, w, g, out, c.To.found); err != nil {
 		return nil, err
 	}
@@ -311,11 +313,13 @@ func runOver(ctx context.Context, w *port.World, resource string, g *scrolls.Gly
 
 // managedElsewhere refuses a capture that changes a file which another glyph declares as a whole.
 func managedElsewhere(w *port.World, paths []changeset.Path) error {
-	for _, at := range changeset.Names(paths) {
+	for _, p := range paths {
+		at := string(p.Path)
 		var holder scrolls.Key
 		if rec := w.Record(port.PathSort, at); rec != nil {
 			for _, l := range rec.Layers {
-				if l.Glyph.Kind == "file" || l.Glyph.Kind == "link" {
+				isCompatible := declaresOnlyMetadata(l.Glyph) && p.After.Type == host.File
+				if (l.Glyph.Kind == "file" || l.Glyph.Kind == "link") && !isCompatible {
 					holder = l.Key
 				}
 			}
@@ -330,6 +334,35 @@ func managedElsewhere(w *port.World, paths []changeset.Path) error {
 		}
 	}
 	return nil
+}
+
+// declaresOnlyMetadata reports whether a glyph is a file that leaves its content to others.
+func declaresOnlyMetadata(g *scrolls.Glyph) bool {
+	hasContent := slices.ContainsFunc([]string{"content", "content_base64", "source"}, func(attr string) bool { return g.Attrs[attr] != nil })
+	return g.Kind == "file" && !hasContent && !port.Absent(g.Attrs)
+}
+
+// keepDeclaredMetadata gives the files that a command wrote anew the mode, owner and group that a file glyph has set there.
+func keepDeclaredMetadata(w *port.World, set []changeset.Path) {
+	for i := range set {
+		p := &set[i]
+		rec := w.Record(port.PathSort, string(p.Path))
+		if rec == nil || p.Before.Type != host.File || p.After.Type != host.File {
+			continue
+		}
+		declares := func(attr string) bool {
+			return slices.ContainsFunc(rec.Layers, func(l state.Layer) bool { return l.Glyph.Kind == "file" && l.Glyph.Attrs[attr] != nil })
+		}
+		if declares("mode") {
+			p.After.Mode = p.Before.Mode
+		}
+		if declares("owner") {
+			p.After.UID = p.Before.UID
+		}
+		if declares("group") {
+			p.After.GID = p.Before.GID
+		}
+	}
 }
 
 // A PutError says that what a command changed could not be put in place. The layers are gone, so that only a new run
