@@ -33,6 +33,33 @@ type Resource[S any] interface {
 	Show(s S) map[string]any
 }
 
+// ByProduct is embedded by a Resource that no glyph declares. Such a Resource only has to implement Enact.
+type ByProduct[S any] struct{}
+
+// Name implements Resource.
+func (ByProduct[S]) Name(*scrolls.Glyph) string { return "" }
+
+// Preload implements Resource.
+func (ByProduct[S]) Preload(context.Context, *port.World, []*scrolls.Glyph, []string) ([]port.Mistake, error) {
+	return nil, nil
+}
+
+// Look implements Resource.
+func (ByProduct[S]) Look(context.Context, *port.World, string) (none S, _ error) { return none, nil }
+
+// Want implements Resource.
+func (ByProduct[S]) Want(context.Context, *port.World, View[S]) (Target[S], error) {
+	return Target[S]{}, nil
+}
+
+// Undeclare implements Resource.
+func (ByProduct[S]) Undeclare(context.Context, *port.World, View[S]) (Target[S], error) {
+	return Target[S]{}, nil
+}
+
+// Show implements Resource.
+func (ByProduct[S]) Show(S) map[string]any { return nil }
+
 // A View is all there is to know of a thing when a turn is worked out.
 type View[S any] struct {
 	port.Request

@@ -111,24 +111,8 @@ func connectAgain(ctx context.Context, w *port.World, at address) (*server, erro
 	return connect(ctx, w, at.withoutPort(), at.Port)
 }
 
-// asides implements single.Resource. No glyph declares one, so only Enact and Show are called.
-type asides struct{}
-
-func (asides) Name(*scrolls.Glyph) string { return "" }
-
-func (asides) Preload(context.Context, *port.World, []*scrolls.Glyph, []string) ([]port.Mistake, error) {
-	return nil, nil
-}
-
-func (asides) Look(context.Context, *port.World, string) (aside, error) { return aside{}, nil }
-
-func (asides) Want(context.Context, *port.World, single.View[aside]) (single.Target[aside], error) {
-	return single.Target[aside]{}, nil
-}
-
-func (asides) Undeclare(context.Context, *port.World, single.View[aside]) (single.Target[aside], error) {
-	return single.Target[aside]{}, nil
-}
+// asides implements single.Resource.
+type asides struct{ single.ByProduct[aside] }
 
 func (asides) Show(db aside) map[string]any {
 	if db.Aside == "" {
