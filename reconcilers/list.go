@@ -51,6 +51,7 @@ var list = []port.Reconciler{
 	units.UserReconciler,
 	processes.Reconciler,
 	command.Reconciler,
+	command.GeneratedReconciler,
 	git.Reconciler,
 	containers.Reconciler,
 	containers.NetworkReconciler,

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -37,7 +38,9 @@ func TakeBack(ctx context.Context, w *port.World, store port.Store, steps []*sta
 	var runs []*state.Step // newest first
 	order := slices.Clone(steps)
 	slices.Reverse(order)
-	for _, s := range SortUndos(order, undoOfStep) {
+	order = SortUndos(order, undoOfStep)
+	regenerated := map[*state.Step][]string{}
+	for _, s := range order {
 		rec := OfStep(s)
 		if rec == nil {
 			stuck[s] = fmt.Errorf("undo %s: this golem does not know how to undo a %q", s.Resource, s.Sort)
@@ -48,7 +51,14 @@ func TakeBack(ctx context.Context, w *port.World, store port.Store, steps []*sta
 			do(s, func() error { return h.Halt(ctx, w, s) })
 			continue
 		}
+		w.Host.Regenerated = nil
 		do(s, func() error { return undo(ctx, w, store, s) })
+		regenerated[s] = w.Host.Regenerated
+	}
+	for i, s := range order { // a tool that ran for one step may have read files that later undos have changed
+		if files := regenerated[s]; len(files) > 0 && i < len(order)-1 {
+			do(s, func() error { return changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, s), files) })
+		}
 	}
 	for _, s := range runs { // not read back: an older step's undo may have removed the program that could tell
 		do(s, func() error { return OfStep(s).Undo(ctx, w, store, s) })

@@ -13,7 +13,6 @@ import (
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
-	"golem/reconcilers/swap"
 	"golem/scrolls"
 )
 
@@ -66,7 +65,7 @@ func putCaptured(ctx context.Context, w *port.World, store port.Store, m change)
 	_ = out.Close() // what is left of the layers, the next run clears
 	w.Host.ForgetNames()
 	if err == nil {
-		err = regenerate(ctx, w, port.KeeperFor(store, m.Step), step)
+		err = changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, m.Step), step.Regenerated)
 	}
 	if err == nil && actsOnUnits(m.Glyph) {
 		err = createRuntimeFiles(ctx, w, step.paths())
@@ -115,8 +114,10 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 	if unlock(); err != nil {
 		return err
 	}
-	if err := regenerate(ctx, w, keep, s.step); err != nil {
-		return err
+	if s.Ran != "" || len(s.actions) > 0 { // programs start before the last wave, and must not read the stale file
+		if err := changeset.RegenerateUnwatched(ctx, w, keep, s.step.Regenerated); err != nil {
+			return err
+		}
 	}
 	return afterFiles(ctx, w, s.step, s.step.Parameters, s.actions, true)
 }
@@ -171,7 +172,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	if unlock(); err != nil {
 		return err
 	}
-	if err := regenerate(ctx, w, port.KeeperFor(store, m.Step), held); err != nil {
+	if err := changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, m.Step), held.Regenerated); err != nil {
 		m.Step.Stays = err.Error() // the same tool may be why the step failed
 	}
 	if err := afterFiles(ctx, w, held, reverseParameters(held.Parameters), actions, true); err != nil {
@@ -182,11 +183,6 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 		m.Step.Stays = port.JoinReasons(m.Step.Stays, stays[0])
 	}
 	return err
-}
-
-// regenerate runs the tools whose files follow from the paths of a step.
-func regenerate(ctx context.Context, w *port.World, keep swap.Keeper, step *Held) error {
-	return changeset.Regenerate(w, keep, step.Regenerated, func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
 }
 
 // lockDpkg takes dpkg's locks, if some changes include its status.

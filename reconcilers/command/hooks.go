@@ -13,6 +13,9 @@ var (
 	_ port.FoundRedactor  = reconciler{}
 	_ port.Teller         = reconciler{}
 
+	_ port.ByProductTeller = generatedReconciler{}
+	_ single.Ranker        = generators{}
+
 	_ single.Verifier[State]   = commands{}
 	_ single.ViewLooker[State] = commands{}
 	_ single.Replanner[State]  = commands{}

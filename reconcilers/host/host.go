@@ -101,6 +101,8 @@ type Host struct {
 	UnitFiles []string
 	// UserUnitFiles are the files of users' units that golem changed, and that their systemd has not read since.
 	UserUnitFiles []string
+	// Regenerated lists the generated files, like the CA bundle, whose tools golem has run.
+	Regenerated []string
 
 	changes atomic.Int64 // counts what golem changed
 	mu      sync.Mutex

@@ -2,6 +2,7 @@ package changeset
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path"
@@ -160,6 +161,12 @@ func Regenerate(w *port.World, keep swap.Keeper, files []string, run func(host.C
 		if _, err := run(host.Command{Argv: g.argv, Changes: true, ClipOutput: true, DefaultUmask: true, Timeout: w.Timeout}); err != nil {
 			return fmt.Errorf("generate %s anew: %w", host.Quoted(at), err)
 		}
+		w.Host.Regenerated = append(w.Host.Regenerated, at)
 	}
 	return nil
+}
+
+// RegenerateUnwatched is Regenerate for a caller that does not record the changes of the tools.
+func RegenerateUnwatched(ctx context.Context, w *port.World, keep swap.Keeper, files []string) error {
+	return Regenerate(w, keep, files, func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
 }

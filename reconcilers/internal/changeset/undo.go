@@ -149,7 +149,7 @@ func Undo(ctx context.Context, w *port.World, keep swap.Keeper, set []Path, rule
 	if err := r.Do(ctx, w, keep); err != nil {
 		return err
 	}
-	return Regenerate(w, keep, r.StaleFiles(), func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
+	return RegenerateUnwatched(ctx, w, keep, r.StaleFiles())
 }
 
 // Prepare is Plan for an undo that follows at once. It stops the services whose files go before it looks at the files.
