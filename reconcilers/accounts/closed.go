@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -51,6 +52,22 @@ func closeUser(w *port.World, v userView, jobs []swap.PathNode) (userTarget, err
 	t.to.Revoked = slices.Concat(keys, jobs)
 	t.to.Closed = &closedUser{Found: v.Found, Left: v.Left, Open: v.Now, Keys: t.to.Keys, Files: t.to.Revoked}
 	return userTarget{To: t.to, Effect: port.EffectWrite, Verb: "close", Reason: strings.Join(t.said, ", ") + revokedText(t.to.Revoked)}, nil
+}
+
+// warnOfCronJobs names the system's cron jobs that stop when a user is closed.
+func warnOfCronJobs(w *port.World, m userChange) (warnings []port.Warning) {
+	expires := (m.To.Closed != nil || m.To.mayStay) && m.From.Shadow != ""
+	if w.Applying || !expires {
+		return nil
+	}
+	for _, use := range uses.NamingUser(w, m.Resource, m.From.uid()) {
+		if use.File == "/etc/crontab" || host.Beneath(use.File, "/etc/cron.d") {
+			warnings = append(warnings, port.Warning{Message: fmt.Sprintf(
+				"The job of %s in %s will stop: cron runs nothing for an expired account. Give the job another user, or keep this one.",
+				m.Resource, use.Who)})
+		}
+	}
+	return warnings
 }
 
 func isKeysFile(f swap.PathNode) bool { return path.Base(f.Path) == keysName }

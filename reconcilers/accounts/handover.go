@@ -225,7 +225,7 @@ func dirNode(mode, uid, gid int) host.Node {
 // Prepare updates the ledger's lines about parent directories and closed users.
 func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
 	noteClosed(w, t, m)
-	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, m))
+	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, m), warnOfCronJobs(w, m))
 	for _, up := range m.To.Parents {
 		if countsAsMade(w, up.Path) {
 			t.SetLedger(w, up.Path, &port.LedgerBody{Made: true, Node: up.Node})
