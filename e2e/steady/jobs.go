@@ -22,6 +22,7 @@ const (
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
 	Debian12To13 Job = "debian12to13" // hosts that are upgraded to the next release
+	Failures     Job = "failures"     // every module and twenty servers after a failed run and after a destroy
 	Large        Job = "large"        // gigabytes and thousands of runs, on an idle machine
 )
 
@@ -29,7 +30,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Programs, Upgrades, Debian12To13, Large}
+var releaseParts = []Job{Qemu, Packages, Programs, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))

@@ -100,6 +100,15 @@ func MailAndWebHost(t testing.TB) *Machine {
 	return bootForServers(t, mailAndWebTree, nil)
 }
 
+// HostWithArchive is ServerHost with the given packages in the archive.
+func HostWithArchive(t testing.TB, names []string) *Machine {
+	t.Helper()
+	fill := func(base, tree string) error {
+		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
+	}
+	return bootForServers(t, func() (string, error) { return CachedOver("archive", fill, names) }, nil)
+}
+
 func bootForServers(t testing.TB, cached func() (string, error), args []string) *Machine {
 	t.Helper()
 	Need(t)
