@@ -88,6 +88,9 @@ func (pl *planner) warnOfExposedSecrets() {
 			}
 		}
 	}
+	for _, t := range pl.plan.Wave {
+		pl.addTurnWarnings(t.Leaf, t)
+	}
 	for _, d := range pl.plan.Due {
 		if d.Effect != nil && d.Effect.Unit == "" { // the trigger reruns a command
 			pl.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
