@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"golem/reconcilers/port"
 )
 
 // An Age compares the module version that a copy was made from with the version in this golem.
@@ -117,7 +119,7 @@ func readDiskFiles(dir string, names []string) (diskFiles, error) {
 			c.files[name] = "" // a directory or a dangling symlink differs from every file of a module
 			continue
 		}
-		data, err := os.ReadFile(file)
+		data, err := readSmallFile(file)
 		if err != nil {
 			return c, err
 		}
@@ -125,4 +127,16 @@ func readDiskFiles(dir string, names []string) (diskFiles, error) {
 		c.usesCRLF[name] = len(c.files[name]) < len(data)
 	}
 	return c, nil
+}
+
+// maxFileSize is the limit for a file of a copy. The largest file of a module has a few kilobytes.
+const maxFileSize = 16 << 20
+
+// readSmallFile reads a file of a copy, unless it is too large to be one.
+func readSmallFile(name string) ([]byte, error) {
+	if info, err := os.Stat(name); err == nil && info.Size() > maxFileSize {
+		return nil, port.WithHint(fmt.Sprintf("read %s: it is too large for a module (%d bytes; the limit is %d MiB)", name, info.Size(), maxFileSize>>20),
+			"restore that file from git, or move the copy away and add the module again")
+	}
+	return os.ReadFile(name)
 }

@@ -10,7 +10,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,7 +59,7 @@ func (m Module) Origin(version string) (File, error) {
 
 // readOrigin reads the OriginFile of a directory; nil if it has none.
 func readOrigin(dir string) (*origin, error) {
-	data, err := os.ReadFile(filepath.Join(dir, OriginFile))
+	data, err := readSmallFile(filepath.Join(dir, OriginFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

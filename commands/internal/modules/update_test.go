@@ -162,3 +162,15 @@ func TestACopyWithoutAnOriginIsKnownByItsLines(t *testing.T) {
 		t.Error("the user's own module of that name is taken for a copy")
 	}
 }
+
+func TestAHugeFileInACopyIsRefusedByItsSize(t *testing.T) {
+	files := fileContents{"main.hcl": "a\n"}
+	for _, name := range []string{"main.hcl", OriginFile} {
+		dir := copyOf(t, files, files)
+		must(t, os.Truncate(filepath.Join(dir, name), 8<<30))
+		_, err := ReadCopy([]Module{{Name: "site", files: files}}, dir, "1.2.0")
+		if err == nil || !strings.Contains(err.Error(), name+": it is too large") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
