@@ -16,6 +16,7 @@ import (
 // LearnSecrets adds the sensitive values of a scroll, a snapshot and some steps to secrets. Each of them may be nil.
 func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.Snapshot, steps []*state.Step) {
 	if scroll != nil {
+		secrets.AllowPathsOf(scroll)
 		for _, leaf := range scroll.Leaves {
 			addGlyphSecrets(secrets, leaf.Glyphs...)
 			addGlyphSecrets(secrets, leaf.Checks...)

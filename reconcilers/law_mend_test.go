@@ -132,7 +132,7 @@ func addFailingProgram(t *rapid.T, h *TempHost) *[]string {
 			if c.Argv[0] != "write-and-fail" && others != nil {
 				return others(ctx, c)
 			} else if c.Argv[0] != "write-and-fail" {
-				return host.Output{}, os.ErrNotExist
+				return host.Output{}, nil // the drawn validate commands accept every file
 			}
 			if err := filepath.WalkDir(h.RootDir, write); err != nil {
 				t.Errorf("write the program's files: %v", err)

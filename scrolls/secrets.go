@@ -27,6 +27,20 @@ type Secrets struct {
 	values  mask.Set // the sensitive values themselves
 	context mask.Set // the lines of the arguments that contain those values; other glyphs may have the same lines
 	glyphs  map[Key][]*Glyph
+	scroll  *Scroll // its paths are public; may be nil
+}
+
+// AllowPathsOf keeps the paths that a scroll declares readable where they are only an argument beside a secret. The plan
+// shows them in its keys anyway.
+func (s *Secrets) AllowPathsOf(scroll *Scroll) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scroll = scroll
+}
+
+func (s *Secrets) isDeclaredPath(text string) bool {
+	return s.scroll != nil && strings.HasPrefix(text, "/") &&
+		slices.ContainsFunc(s.scroll.Glyphs(), func(g *Glyph) bool { return g.Key == MakeKey(g.Kind, text) })
 }
 
 // Add registers the sensitive arguments of g, which may be nil.
@@ -88,7 +102,8 @@ func (s *Secrets) RedactMessage(text string, about ...Key) string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	clippedLines := slices.DeleteFunc(s.context.FindClipped(text), func(at mask.Span) bool { return plainWord().MatchString(text[at.From:at.To]) })
-	found := slices.Concat(s.values.Find(text), s.values.FindClipped(text), s.context.Find(text), clippedLines)
+	lines := slices.DeleteFunc(append(s.context.Find(text), clippedLines...), func(at mask.Span) bool { return s.isDeclaredPath(text[at.From:at.To]) })
+	found := slices.Concat(s.values.Find(text), s.values.FindClipped(text), lines)
 	return s.replace(text, found, about, (*Glyph).secretValues)
 }
 

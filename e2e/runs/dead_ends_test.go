@@ -15,6 +15,7 @@ func TestNothingGetsStuck(t *testing.T) {
 		machine.Rule{Name: "DataComesBackIfAptRefusesAPurge", Test: testDataComesBackIfAptRefuses},
 		machine.Rule{Name: "AMaskIsJudgedAfterItsPackageIsInstalled", Test: testAMaskIsJudgedAfterItsPackage},
 		machine.Rule{Name: "AFileWithoutContentLetsACommandRewriteIt", Test: testAFileWithoutContentLetsACommandRewriteIt},
+		machine.Rule{Name: "ADeclaredPathIsNoSecret", Test: testADeclaredPathIsNoSecret},
 		machine.Rule{Name: "ThePlanWarnsThatAClosedUsersCronJobStops", Test: testThePlanWarnsOfAStoppedCronJob},
 	)
 }
@@ -117,6 +118,20 @@ file "/etc/broker.passwd" {
 	has("first")
 	m.Destroy()
 	m.Same("after destroy", found)
+}
+
+func testADeclaredPathIsNoSecret(t *testing.T, m *machine.Machine) {
+	m.Declare(`file "/etc/broker/passwd" { content = "" }
+command "password" {
+  run     = ["sh", "-c", "echo $1 >$0", "/etc/broker/passwd", sensitive("correct-horse")]
+  capture = true
+}
+`)
+	said := m.ApplyFails(3)
+	harness.Says(t, said, "it changes /etc/broker/passwd, which file:/etc/broker/passwd manages")
+	if strings.Contains(said, "correct-horse") {
+		t.Errorf("the run shows the password:\n%s", said)
+	}
 }
 
 func testThePlanWarnsOfAStoppedCronJob(t *testing.T, m *machine.Machine) {
