@@ -120,6 +120,9 @@ func (x *executor) journalIntents(tx *state.Tx, turns []*port.Turn, steps []*sta
 		t.Step.Run = x.record.ID
 		x.plan.RedactTurn(t)
 	}
+	if err := x.dropReplacedUndos(tx, turns); err != nil {
+		return err
+	}
 	if err := tx.Intend(steps); err != nil {
 		return err
 	}
@@ -331,15 +334,11 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	if r.Shares {
 		x.changes.latestTurns[name] = t
 	}
+	if err := x.checkNotBlocked(t); err != nil { // first, because the plan took the pending undo for done
+		return t, err
+	}
 	if !isSubstitute && x.changes.changedExternally(x.plan, planned, t) {
 		return t, fmt.Errorf("apply %s: %w", keyOfTurn(planned), swap.ErrMoved)
-	}
-	if leaf, blocked := x.blockedResources[name]; blocked {
-		subject := planned.Resource
-		if !reconcilers.Shared(planned.Sort) {
-			subject = string(keyOfTurn(planned))
-		}
-		return t, fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
 	}
 	return t, b.reconciler.Prepare(x.world, t)
 }

@@ -6,7 +6,6 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -31,6 +30,7 @@ type executor struct {
 
 	unfinishedLeaves  map[string]*leafProgress // leaves that have run one part, and have another to come
 	blockedResources  map[string]string        // for each resource whose undo failed, by record key: the leaf that changed it
+	failedUndos       undoFailures             // the pending undos of earlier runs; shared with the engine, which reports them
 	commandUndoLeaves []*plan.Leaf             // the leaves that undo a command; computed on first use
 	mayRollBack       bool                     // the whole run may be rolled back after its commit
 	isRefiring        bool                     // triggers are firing after the undo of their leaf
@@ -86,17 +86,6 @@ func (x *executor) runOrSkipLeaf(ctx context.Context, leaf *plan.Leaf, isLast bo
 	}
 	x.paths.keep(leaf.Turns)
 	return nil
-}
-
-// blockFailedUndos keeps the run from changing resources that an earlier run failed to undo.
-func (x *executor) blockFailedUndos(notUndone undoFailures) {
-	for _, s := range notUndone.steps() {
-		for _, dir := range x.plan.MovedDirs {
-			s.Follow(dir)
-		}
-		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
-		x.paths.remaining = append(x.paths.remaining, port.ResourceName(s.Sort, s.Resource))
-	}
 }
 
 // retry retries an operation under the leaf's policy, and records the attempts in the report.

@@ -26,6 +26,7 @@ type Recovery struct {
 	keepReason     error    // why the interrupted upgrade is not undone; nil if it is
 	mayConvertData bool     // the unfinished upgrade has a server that may convert its data
 	mayRollBackAll bool     // the policy may roll back the completed leaves, too
+	mayDropUndo    bool     // running a command again would replace its pending undo
 	otherLineages  []string // the lineages whose undo failed; empty if this lineage is among them
 }
 
@@ -41,7 +42,11 @@ func (r *Recovery) describe() string {
 		return fmt.Sprintf("%s could not undo %s yet; golem recover says why.", who, joinKeys(r.Keys))
 	}
 	if r.Owed {
-		return fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", glyphs, strings.Join(r.Leaves, ", "))
+		text := fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", glyphs, strings.Join(r.Leaves, ", "))
+		if r.mayDropUndo {
+			text += " If a command's undo still fails, golem gives it up when it runs that command again."
+		}
+		return text
 	}
 	if r.keepReason != nil {
 		return fmt.Sprintf("The %s of %s was interrupted, and its checks did not end: %v.", r.Command, r.Started, r.keepReason)
@@ -115,6 +120,7 @@ func (pl *planner) simulateRecovery() error {
 		for _, change := range step.Ledger {
 			setOrDelete(pl.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
 		}
+		recovery.mayDropUndo = recovery.mayDropUndo || reconcilers.RerunReplacesUndo(step)
 		parts := reconcilers.PartsOf(step)
 		if recovery.Owed && len(parts) == 0 { // a by-product
 			recovery.Keys = append(recovery.Keys, scrolls.Key(step.Resource))

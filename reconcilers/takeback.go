@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/command"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -108,4 +110,16 @@ func Stays(s *state.Step, whole bool) string {
 		return own.Stays(s, whole)
 	}
 	return ""
+}
+
+// RerunReplacesUndo reports whether the pending undo of a step may be given up when its command runs again. That is so if only the
+// scroll's own script undoes the command: the journal has no original to lose, and the new run brings its own undo.
+func RerunReplacesUndo(s *state.Step) bool {
+	if s.Sort != command.Sort || len(s.Glyphs) != 1 || s.Glyphs[0].New == nil {
+		return false
+	}
+	recordsOriginals := func(g *scrolls.Glyph) bool {
+		return g != nil && (g.Attrs["found"] != nil || (g.Attrs["capture"] != nil && g.Attrs["capture"] != false))
+	}
+	return !recordsOriginals(s.Glyphs[0].Old) && !recordsOriginals(s.Glyphs[0].New)
 }

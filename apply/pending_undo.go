@@ -1,0 +1,66 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// blockFailedUndos keeps the run from changing resources that an earlier run failed to undo.
+func (x *executor) blockFailedUndos(notUndone undoFailures) {
+	x.failedUndos = notUndone
+	for _, s := range notUndone.steps() {
+		for _, dir := range x.plan.MovedDirs {
+			s.Follow(dir)
+		}
+		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
+		x.paths.remaining = append(x.paths.remaining, port.ResourceName(s.Sort, s.Resource))
+	}
+}
+
+// checkNotBlocked refuses a turn whose resource waits for an undo.
+func (x *executor) checkNotBlocked(t *port.Turn) error {
+	leaf, isBlocked := x.blockedResources[host.RecordKey(t.Sort, t.Resource)]
+	if !isBlocked || x.undoReplacedBy(t) != nil {
+		return nil
+	}
+	subject := t.Resource
+	if !reconcilers.Shared(t.Sort) {
+		subject = string(keyOfTurn(t))
+	}
+	return fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
+}
+
+// undoReplacedBy returns the step whose pending undo is given up because a turn runs its command again; nil for none.
+// Otherwise a mistake in a command's undo would block the corrected scroll for ever.
+func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
+	if len(x.failedUndos) == 0 || !t.Acts || len(t.Set) == 0 {
+		return nil
+	}
+	pending := slices.DeleteFunc(x.failedUndos.steps(), func(s *state.Step) bool { return s.Sort != t.Sort || s.Resource != t.Resource })
+	if len(pending) == 1 && pending[0].Lineage == x.record.Lineage && reconcilers.RerunReplacesUndo(pending[0]) {
+		return pending[0]
+	}
+	return nil
+}
+
+// dropReplacedUndos ends the pending undos that some turns replace, in the transaction of their intents.
+func (x *executor) dropReplacedUndos(tx *state.Tx, turns []*port.Turn) error {
+	for _, t := range turns {
+		s := x.undoReplacedBy(t)
+		if s == nil {
+			continue
+		}
+		if err := tx.Reverse(s, "its undo failed, and the command ran again"); err != nil {
+			return err
+		}
+		delete(x.failedUndos, s)
+		delete(x.blockedResources, host.RecordKey(s.Sort, s.Resource))
+		t.Remains = append(t.Remains, port.Remain{Name: string(keyOfStep(s)), Why: "the undo of its earlier run failed, so that run's changes stay"})
+	}
+	return nil
+}
