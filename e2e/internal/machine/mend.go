@@ -26,7 +26,8 @@ exit 1
 
 const (
 	failingCommand = "command \"fails\" {\nrun = [\"sh\", \"/run/mend/fail\"]\nretry = false\n}\n"
-	failingCheck   = "check \"command\" {\nrun = [\"sh\", \"/run/mend/fail\"]\n}\n"
+	// A check runs only if its leaf changes something.
+	failingCheck = "file \"/etc/mend-changed\" { content = \"\" }\ncheck \"command\" {\nrun = [\"sh\", \"/run/mend/fail\"]\n}\n"
 )
 
 // labelledBlock matches the first line of a block with a label.
