@@ -51,7 +51,7 @@ func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, nam
 			other = w.Host.NSSName(n.database, id)
 		}
 		if other != "" && other != name {
-			return 0, attrError(n.attr, "Number is taken", "the %s %d is that of the %s %s", n.attr, id, n.sort, other)
+			return 0, attrError(n.attr, "Number is taken", "the %s %d is that of the %s %s; choose another number, or remove that %[3]s first", n.attr, id, n.sort, other)
 		}
 		return id, nil
 	case left >= 0 && all.NameOf(n.file, left) == "":

@@ -83,7 +83,7 @@ func (t *turn) refuse() error {
 	case t.beneath.Type == host.Special:
 		return fmt.Errorf("%s was a device, a socket or a pipe; golem replaces none", p)
 	case want != host.Dir && t.beneath.Type == host.Dir, want != host.Dir && t.now.Type == host.Dir && !ownDir:
-		return fmt.Errorf("%s is a directory; a %s is declared there. Golem replaces no directory that was there, or that holds something; declare another path", p, kind.Name)
+		return fmt.Errorf("%s is a directory; a %s is declared there. Golem replaces no directory that was there, or that holds something; declare another path, or move it away", p, kind.Name)
 	case want == host.Dir && (t.beneath.Type == host.File || t.beneath.Type == host.Link):
 		return fmt.Errorf("%s is a %s; a directory is declared there. Move it away, or declare another path", p, t.beneath.Type)
 	case want == host.Link && t.beneath.Type == host.File && t.beneath.Links > 1:
