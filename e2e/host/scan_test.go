@@ -59,6 +59,7 @@ stat -c '%n %a %U:%G' /etc/ticker/env /etc/redis/redis.conf /var/www/shop/index.
 // scanInto scans a host into Site, and returns what golem said and the scroll. The plan of that scroll must change nothing.
 func scanInto(m *machine.Machine) (said, scroll string) {
 	m.T.Helper()
+	m.WantsEffect = true
 	said = m.Golem(0, "adopt", "--scan", "--out", machine.Site).Stdout
 	changes, _ := m.PlanJSON()["changes"].([]any)
 	for _, c := range changes {
@@ -96,6 +97,7 @@ func onlyInTheSecretsFile(m *machine.Machine, texts string, secrets ...string) {
 
 // copySite gives another host the scroll, which then waits for no unit to stay up.
 func copySite(from, to *machine.Machine) {
+	to.WantsEffect = true
 	to.CopyTree(from.Inside(machine.Site), machine.Site)
 	for _, m := range []*machine.Machine{from, to} {
 		m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n}\n")

@@ -9,6 +9,7 @@ import (
 // Example copies an example into the machine, and says where it lies there.
 func (m *Machine) Example(name string) string {
 	m.T.Helper()
+	m.WantsEffect = true
 	return m.ExampleFrom("../../examples", name)
 }
 

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -41,6 +42,8 @@ func (m *Machine) Declare(text string) {
 	m.Write(Site+"/main.hcl", "name = \"web\"\n"+text)
 }
 
+var effectWarning = regexp.MustCompile(`(?m)^Not in effect$|^Logged errors$|"(not_in_effect|logged_errors)": ?\[\s*\{`)
+
 // Golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
 func (m *Machine) Golem(code int, args ...string) harness.Answer {
 	m.T.Helper()
@@ -54,6 +57,9 @@ func (m *Machine) Golem(code int, args ...string) harness.Answer {
 		m.T.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 	}
 	m.checkAgreement(a)
+	if m.WantsEffect && code == 0 && slices.Contains(args, "apply") && effectWarning.MatchString(a.Stdout) {
+		m.T.Errorf("golem %s warns:\n%s", strings.Join(args, " "), a.Stdout)
+	}
 	return a
 }
 

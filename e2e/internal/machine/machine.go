@@ -34,7 +34,9 @@ type Machine struct {
 	ended  chan struct{} // closed when nspawn has ended
 	Leader int           // its process 1, as seen from here
 
-	HasRefused bool // a scroll, before (refused)
+	// WantsEffect makes a test fail if a successful apply warns that a change is not in effect, or quotes a logged error.
+	WantsEffect bool
+	HasRefused  bool // a scroll, before (refused)
 }
 
 var machines atomic.Int64

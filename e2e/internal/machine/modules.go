@@ -11,6 +11,7 @@ const ModulesDir = "../../commands/internal/modules"
 // AddModules puts modules that come with golem beside the scroll that Declare writes, into Site/modules.
 func (m *Machine) AddModules(names ...string) {
 	m.T.Helper()
+	m.WantsEffect = true
 	for _, name := range names {
 		m.Check(os.CopyFS(m.Inside(filepath.Join(Site, "modules", name)), os.DirFS(filepath.Join(ModulesDir, name))))
 	}

@@ -60,6 +60,11 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 	for _, u := range t.Units {
 		f.addEffect(u)
 	}
+	for _, g := range t.Drop { // the undo of a triggered command runs after its files are gone
+		if undo := port.Strings(g.Attrs, "undo"); len(undo) > 0 && reloadCommand().MatchString(strings.Join(undo, " ")) {
+			f.handlers = append(f.handlers, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")})
+		}
+	}
 	if !t.Acts || !isEtcTurn(t) {
 		return
 	}
