@@ -33,7 +33,7 @@ func (pl *planner) warnNotInEffect() {
 		for _, d := range p.Due {
 			firesAtLeafEnd := !d.Late && d.Leaf == leaf.Path && !leaf.GoesOn
 			if firesAtLeafEnd || (d.Late && leaf.Path == WaveLeaf) {
-				p.forecast.AddTrigger(d.Trigger.Trigger, d.Glyph, d.Effect)
+				p.forecast.AddTrigger(d.Glyph, d.Effect)
 			}
 		}
 	}

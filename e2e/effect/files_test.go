@@ -22,6 +22,8 @@ func TestChangedFiles(t *testing.T) {
 		machine.Rule{Name: "AReloadThatOpensNoFileIsNamed", Test: testUnopened},
 		machine.Rule{Name: "AnUndoWarnsOnlyIfTheServiceLoadedTheChange", Test: testUndo},
 		machine.Rule{Name: "IgnoreChecksTakesUnitsAndPaths", Test: testIgnore},
+		machine.Rule{Name: "AnUndoWhoseReloadSkipsTheOlderFileWarns", Test: testStaleAfterUndo},
+		machine.Rule{Name: "TheAdviceFitsHandlersSocketsTheBusAndOtherScrolls", Test: testAdvice},
 		machine.Rule{Name: "TryAndOnWarnToo", Test: testTryAndOn},
 	)
 }
@@ -93,6 +95,8 @@ func testUnopened(_ *testing.T, m *machine.Machine) {
 	apply(m, 0).warns("The reload of deaf.service did not open " + deaf)
 	m.Settled()
 	status(m).warns("systemctl restart deaf.service")
+	m.Must("systemctl", "reload", "deaf")
+	status(m).warns()
 }
 
 func testUndo(_ *testing.T, m *machine.Machine) {
@@ -122,6 +126,28 @@ func testIgnore(_ *testing.T, m *machine.Machine) {
 	declare(m, `ignore_checks = ["effect:ignored"]`, file(conf, "# new"))
 	m.Apply()
 	status(m).warns()
+}
+
+func testStaleAfterUndo(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "zone", "ExecReload=", "ExecReload=/usr/bin/find /etc/zone -type f -mtime -1 -exec cat {} +")
+	m.Must("touch", "-d", "2020-01-01", conf)
+	declare(m, fullWatch+"retry { max_attempts = 1 }", file(conf, "# 1"), triggered("zone", "reload", conf), `check "command" { run = ["false"] }`)
+	apply(m, 3).warns("did not open the restored " + conf)
+}
+
+func testAdvice(_ *testing.T, m *machine.Machine) {
+	handled, foreign := toy(m, "handled"), toy(m, "foreign")
+	m.Write("/root/other/main.hcl", `service "foreign" { state = "running" }`)
+	m.Golem(0, "apply", "--auto-approve", "/root/other")
+	m.Unit("door.service", "[Service]\nExecStart=/bin/true\n")
+	m.Unit("door.socket", "[Socket]\nListenStream=7001\n")
+	m.Must("systemctl", "start", "door.socket")
+	declare(m, noWatch, file(handled, "# 1"), file(foreign, "# 1"),
+		fmt.Sprintf("command \"load\" {\n run = [\"true\", \"reload\"]\n triggered_by = [\"file:%s\"]\n}", handled),
+		file("/etc/systemd/system/handled.service.d/a.conf", "# why\n[Unit]\nAfter=network.target\n"),
+		file("/etc/systemd/system/dbus.service.d/a.conf", "[Service]\nNice=1\n"),
+		file("/etc/systemd/system/door.socket.d/a.conf", "[Socket]\nListenStream=\nListenStream=7002\n"))
+	apply(m, 0).warns("systemctl reload foreign.service", "systemctl reboot", "until restarted")
 }
 
 func testTryAndOn(t *testing.T, m *machine.Machine) {

@@ -20,6 +20,8 @@ func TestLoggedErrors(t *testing.T) {
 		machine.Rule{Name: "AFailureShowsItsCauseFromThisStartAlone", Test: testCause},
 		machine.Rule{Name: "ASecretIsNotQuoted", Test: testSecrets},
 		machine.Rule{Name: "AFloodWithColoursAndBinaryDataFailsNoRun", Test: testFlood},
+		machine.Rule{Name: "AWordOfASecretIsNotQuoted", Test: testSecretWord},
+		machine.Rule{Name: "WithoutTheOlderJournalAnErrorIsOnlyQuoted", Test: testShortJournal},
 		machine.Rule{Name: "WithoutRootOrJournalNoRunFails", Test: testBlind},
 	)
 }
@@ -116,6 +118,21 @@ func testFlood(t *testing.T, m *machine.Machine) {
 	d := apply(m, 0)
 	harness.SaysAll(t, fmt.Sprint(d.LoggedErrors), "ERROR bad", "job 1 failed")
 	lacks(t, fmt.Sprint(d.LoggedErrors), "\x1b", "\x01", "job 2 failed")
+}
+
+func testSecretWord(t *testing.T, m *machine.Machine) {
+	const included = "/etc/word/conf.d/a.conf"
+	m.Write(toy(m, "word"), "echo error: $(cut -d' ' -f1 "+included+")")
+	declare(m, shortWatch, "variable \"p\" {\n default = \"Zq8horse battery9Staple\"\n sensitive = true\n}",
+		file(included, "${var.p}\n"), triggered("word", "reload", included))
+	lacks(t, apply(m, 0).quotes("may hold a secret").text, "Zq8horse")
+}
+
+func testShortJournal(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "aged")
+	m.Sh("journalctl --sync; journalctl --rotate; journalctl --quiet --vacuum-size=1")
+	declare(m, shortWatch, file(conf, rejects(conf)), triggered("aged", "reload", conf))
+	apply(m, 0).quotes("cannot parse")
 }
 
 func testBlind(t *testing.T, m *machine.Machine) {

@@ -71,6 +71,12 @@ func neededAction(files []Pending) string {
 	return reload
 }
 
+// needsReboot reports whether the files need a restart that would end the host's sessions.
+func needsReboot(files []Pending) bool {
+	name, _ := splitUnit(files[0].Unit)
+	return neededAction(files) == restart && slices.Contains([]string{"dbus", "dbus-broker", "user"}, name)
+}
+
 // describe returns the finding for one unit's files, with a command as its fix. The format gets the unit, the files
 // and the needed action.
 func describe(files []Pending, format string) Finding {
@@ -81,9 +87,13 @@ func describe(files []Pending, format string) Finding {
 	if slices.ContainsFunc(files, func(p Pending) bool { return p.ReloadSkipped }) {
 		format = "The reload of %[1]s did not open %[2]s: the service needs a restart, or does not use that file."
 	}
+	command := []string{action, unit}
+	if needsReboot(files) {
+		command = []string{"reboot"}
+	}
 	return Finding{
 		Key: string(files[0].Key), Unit: unit, Reason: fmt.Sprintf(format, unit, subject, action),
-		Fix: "systemctl " + host.CommandText([]string{action, unit}),
+		Fix: "systemctl " + host.CommandText(command),
 	}
 }
 

@@ -134,5 +134,5 @@ func (e *rejectionError) Error() string {
 
 // Hint returns the next step.
 func (e *rejectionError) Hint() string {
-	return fmt.Sprintf("correct the file; if the error is harmless, add %q to the policy's ignore_checks", "log:"+e.Unit)
+	return fmt.Sprintf("correct the file, or use restart_on if a reload cannot apply it; if the error is harmless, add %q to the policy's ignore_checks", "log:"+e.Unit)
 }

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -56,14 +57,9 @@ func (f *Forecast) IsOverdue(ctx context.Context, w *port.World, t port.Trigger,
 // AddTurn adds a turn's changes, and its effects on units.
 func (f *Forecast) AddTurn(t *port.Turn) {
 	f.clock++
-	f.changes = append(f.changes, changesOf(t, f.clock)...)
+	f.addChanges(t, f.clock)
 	for _, u := range t.Units {
 		f.addEffect(u)
-	}
-	for _, g := range t.Drop { // the undo of a triggered command runs after its files are gone
-		if undo := port.Strings(g.Attrs, "undo"); len(undo) > 0 && reloadCommand().MatchString(strings.Join(undo, " ")) {
-			f.handlers = append(f.handlers, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")})
-		}
 	}
 	if !t.Acts || !isEtcTurn(t) {
 		return
@@ -80,10 +76,8 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 }
 
 // AddTrigger adds a trigger that will fire. effect is nil for a command.
-func (f *Forecast) AddTrigger(t port.Trigger, g *scrolls.Glyph, effect *port.UnitEffect) {
-	if reloadCommand().MatchString(commandLine(g)) {
-		f.handlers = append(f.handlers, t)
-	}
+func (f *Forecast) AddTrigger(g *scrolls.Glyph, effect *port.UnitEffect) {
+	f.addHandler(g, "run")
 	if effect != nil {
 		f.addEffect(*effect)
 	}
@@ -105,20 +99,24 @@ func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) 
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
 			return f.isLoaded(p) || systemd.RemovedWith(w, p.Unit) != ""
 		})
-		all = advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
+		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
 	}
 	return append(all, sortedValues(f.ignoredFiles)...)
 }
 
 // advise returns a finding for each unit. The fix is a trigger if one would fire for any of the files, else a command.
-func advise(w *port.World, pending []Pending, format string, canTrigger func(Pending) bool) (all []Finding) {
+func (l *timeline) advise(w *port.World, pending []Pending, format string, canTrigger func(Pending) bool) (all []Finding) {
 	pending = slices.DeleteFunc(slices.Clone(pending), func(p Pending) bool { // prefer the reader that a scroll declares
 		return declaringGlyph(w, p.units()) == nil && declaringGlyph(w, p.Others) != nil
 	})
 	for _, files := range groupByUnit(pending) {
 		f := describe(files, format)
 		instruction, fix := triggerLine(w, files)
-		if fix == "" || !slices.ContainsFunc(files, canTrigger) {
+		isOfOtherScroll := slices.ContainsFunc(files[0].units(), func(unit string) bool {
+			record := cmp.Or(w.Record(port.UnitSort, unit), w.Record("process", strings.TrimSuffix(unit, ".service")))
+			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage
+		})
+		if fix == "" || isOfOtherScroll || needsReboot(files) || !slices.ContainsFunc(files, canTrigger) {
 			instruction, fix = "To load the change, run:", f.Fix
 		}
 		all = append(all, f.withFix(w.Host, instruction, fix))
@@ -131,7 +129,7 @@ func sortedValues(byPath map[string]Finding) []Finding {
 }
 
 // managerSetting matches the lines of a unit file that concern only systemd, and not the running process.
-var managerSetting = pattern.Of(`(?m)^\s*(\[\w+\]|(Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|OnFailure|` +
+var managerSetting = pattern.Of(`(?m)^(\s*#.*\n)*\s*(\[\w+\]|(Wants|Requires|After|Before|PartOf|BindsTo|Conflicts|OnFailure|` +
 	`WantedBy|RequiredBy|ExecStartPost|ExecReload|ExecStop|ExecStopPost)\s*=.*)$`)
 
 // keepsProcessSettings reports whether two versions of a unit file differ only in settings that need no restart.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"golem/reconcilers/host"
@@ -30,18 +29,20 @@ type Monitor struct {
 	// UndoneErrors has the fingerprints of logged errors whose cause golem undid. The journal stores them.
 	UndoneErrors []string
 
-	forecast     *Forecast
-	world        *port.World
-	root         rootfs.Root
-	failsLeaves  bool
-	began        time.Duration
-	batchBegan   time.Duration
-	earlier      []Pending
-	fired        []func(Pending) bool // for each fired trigger, whether it is meant to load a file
-	skipped      []Pending            // the files that a reload did not open
-	unitFiles    []change
-	ignoredFiles map[*state.Step]string // the path of each step that wrote a file which its reader ignores
-	ports        portTracker
+	forecast       *Forecast
+	world          *port.World
+	root           rootfs.Root
+	failsLeaves    bool
+	began          time.Duration
+	batchBegan     time.Duration
+	earlier        []Pending
+	fired          []func(Pending) bool // for each fired trigger, whether it is meant to load a file
+	skipped        []Pending            // the files that a reload did not open
+	restored       []Pending            // the files that a service had loaded when the current leaf was undone
+	staleAfterUndo []Finding            // for the restored files that the reload of an undo did not open
+	unitFiles      []change
+	ignoredFiles   map[*state.Step]string // the path of each step that wrote a file which its reader ignores
+	ports          portTracker
 
 	watches       []*watch
 	firstLogSizes map[string]int64 // before the run's first action on each log's unit
@@ -53,7 +54,9 @@ type Monitor struct {
 // Monitor starts to follow the run of the forecast's plan. Call Close at the run's end.
 func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, failsLeaves bool) *Monitor {
 	m := &Monitor{
-		timeline: timeline{host: w.Host, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index},
+		timeline: timeline{
+			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
+		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), ignoredFiles: map[*state.Step]string{}, firstLogSizes: map[string]int64{},
 	}
@@ -79,7 +82,7 @@ func (m *Monitor) Close() {
 func (m *Monitor) BeforeBatch(sort string) {
 	m.batchBegan = monotonicNow()
 	if sort != port.PathSort && m.isLive() { // a program may start or stop any service
-		m.index = nil
+		m.index, m.ports.tracksNewUnits = nil, true
 		m.ports.start()
 	}
 }
@@ -95,7 +98,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 	} else {
 		m.index = nil
 	}
-	m.changes = append(m.changes, changesOf(t, at)...)
+	m.addChanges(t, at)
 	if _, isIgnoredFile := m.forecast.ignoredFiles[file]; isIgnoredFile {
 		m.ignoredFiles[t.Step] = file
 	}
@@ -110,9 +113,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 // AddTrigger records a trigger that has fired. A command that reloads a server by the server's own tool leaves no
 // reliable trace, so it is trusted.
 func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) {
-	if line := commandLine(g); reloadCommand().MatchString(line) && !strings.Contains(line, "systemctl re") {
-		m.handlers = append(m.handlers, t)
-	}
+	m.addHandler(g, "run")
 	m.fired = append(m.fired, func(p Pending) bool { return p.isLoadedBy(t, g, resource) })
 }
 
@@ -150,7 +151,7 @@ func (m *Monitor) followers(unit string) (ids []string) {
 }
 
 func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
-	u := &watch{action: action{verb, unit, monotonicNow()}, logSizes: logSizes(m.root, unit, open)}
+	u := &watch{action: action{verb, unit, monotonicNow()}, wasRunning: len(open) > 0, logSizes: logSizes(m.root, unit, open)}
 	for file, size := range u.logSizes {
 		if _, isKnown := m.firstLogSizes[file]; !isKnown {
 			m.firstLogSizes[file] = size
@@ -160,7 +161,7 @@ func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 		return u
 	}
 	var paths []string
-	for _, p := range slices.Concat(m.pendingFiles(m.earlier), m.untouchedEarlier()) {
+	for _, p := range slices.Concat(m.pendingFiles(m.earlier), m.untouchedEarlier(), m.restored) {
 		if p.Unit == unit && p.Needs == reload && !m.isLoaded(p) {
 			u.files, paths = append(u.files, p), append(paths, p.Path)
 		}
@@ -193,7 +194,10 @@ func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	defer cancel()
 	for _, u := range m.watches {
 		if u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
-			m.skipped = append(m.skipped, u.files...)
+			for _, p := range u.files {
+				p.At = monotonicNow() // only a later reload or restart counts
+				m.skipped = append(m.skipped, p)
+			}
 		}
 	}
 	for _, u := range m.watches {
@@ -228,15 +232,30 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 		delete(m.ignoredFiles, s)
 	}
 	byUndoneStep := func(c change) bool { return isUndone[c.step] }
+	for _, p := range m.pendingFiles(m.earlier) {
+		isRestored := slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path && byUndoneStep(c) })
+		if isRestored && m.isLoaded(p) && !slices.ContainsFunc(m.skipped, p.isSameFile) {
+			p.At, p.Needs = monotonicNow(), reload
+			m.restored = append(m.restored, p)
+		}
+	}
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
 	m.UndoneErrors = appendNew(m.UndoneErrors, m.leafErrors...)
 	m.UndoneErrors = m.UndoneErrors[max(0, len(m.UndoneErrors)-maxUndoneErrors):]
 }
 
 // BeginLeaf drops the watches that the undo of the previous leaf has started, so that they do not count against this one.
+// It warns of restored files that the undo's reload skipped, as bind does with a zone that is older than the loaded one.
 func (m *Monitor) BeginLeaf() {
+	for _, u := range m.watches {
+		if len(m.restored) > 0 && u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
+			u.files[0].Needs = restart
+			f := describe(u.files, "%s did not open the restored %s, so it may use the undone change until a %s.")
+			m.staleAfterUndo = append(m.staleAfterUndo, f.withFix(m.host, "Run:", f.Fix))
+		}
+	}
 	m.dropWatches(func(*watch) bool { return true })
-	m.leafErrors = nil
+	m.leafErrors, m.restored = nil, nil
 }
 
 // A Result is the part of a run's report that a Monitor contributes.
@@ -257,10 +276,11 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	if isRolledBack {
 		return r
 	}
+	m.BeginLeaf()
 	var unloaded, own, stored []Pending
 	for _, p := range slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier)) {
-		if slices.ContainsFunc(m.skipped, p.isSameFile) {
-			p.Needs, p.ReloadSkipped = restart, true
+		if i := slices.IndexFunc(m.skipped, p.isSameFile); i >= 0 {
+			p.Needs, p.ReloadSkipped, p.At = restart, true, max(p.At, m.skipped[i].At)
 		}
 		if !m.isLoaded(p) {
 			unloaded = append(unloaded, p)
@@ -287,8 +307,8 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 		ignored[file] = m.forecast.ignoredFiles[file]
 	}
 	canTrigger := func(p Pending) bool { return m.forecast.hasScroll && isDeclared(p) }
-	services := advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	r.NotInEffect = slices.Concat(services, sortedValues(ignored), m.unitFileWarnings(ctx))
+	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
+	r.NotInEffect = slices.Concat(services, m.staleAfterUndo, sortedValues(ignored), m.unitFileWarnings(ctx))
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r
 }

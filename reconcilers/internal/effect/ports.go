@@ -22,6 +22,8 @@ type portTracker struct {
 	before  map[string]string   // the host's ports, by socket
 	ofUnit  map[string][]string // the ports of each tracked unit; nil until start
 	actedAt map[string]time.Duration
+	// tracksNewUnits is set once the run has run programs, which may start any service.
+	tracksNewUnits bool
 }
 
 // start lists the host's ports, the first time that it is called.
@@ -59,7 +61,7 @@ func (t *portTracker) changes(root rootfs.Root, began time.Time) (all []PortChan
 		return nil
 	}
 	for _, link := range root.Glob(invocationPrefix + "*.service") {
-		if info, err := os.Lstat(root.Path(link)); err == nil && info.ModTime().After(began) {
+		if info, err := os.Lstat(root.Path(link)); err == nil && t.tracksNewUnits && info.ModTime().After(began) {
 			t.track(strings.TrimPrefix(link, invocationPrefix), nil)
 		}
 	}

@@ -22,7 +22,7 @@ var (
 	notServerSettings = pattern.Of(`(?i)(passwd|htdigest|htaccess|readme|banner)[^/]*$|` +
 		`(~|\.(html?|md|bak|old|orig|disabled|example|sample|dpkg-\w+|sh))$|` +
 		`^/etc/(ssl|letsencrypt|network|ufw/applications\.d|docker/certs\.d|apparmor\.d|vsftpd[^/]*)/|` +
-		`^/etc/(ldap/ldap\.conf|snmp/snmp\.conf|mysql/.*(debian|client|dump)[^/]*|dovecot/users|` +
+		`^/etc/(ldap/ldap\.conf|snmp/snmp\.conf|mysql/.*(debian|client|dump)[^/]*|dovecot/users|redis/sentinel\.conf|` +
 		`prometheus/.*(targets|file_sd).*)$`)
 	// systemdSettings matches the settings of systemd's own daemons.
 	systemdSettings = pattern.Of(`^/etc/systemd/(\w+d)\.conf($|\.d/)`)

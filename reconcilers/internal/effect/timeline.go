@@ -70,6 +70,8 @@ type action struct {
 type timeline struct {
 	host    *host.Host
 	ignore  []string // the patterns of ignore_checks
+	lineage string
+	isRun   bool // false for a plan
 	changes []change
 	actions []action
 	// handlers are the triggers of commands that reload a server by its own means.
@@ -89,7 +91,28 @@ func (l *timeline) readers() *readerIndex {
 // reloadCommand matches commands like `rndc reload`, `supervisorctl update` and `nft -f FILE`.
 var reloadCommand = pattern.Of(`(?i)reload|restart|reread|reconfig|graceful|\bkill|\bpkill|ctl update|\bnft -f`)
 
-func commandLine(g *scrolls.Glyph) string { return strings.Join(port.Strings(g.Attrs, "run"), " ") }
+// addHandler trusts a command that looks like a reload to load the files that trigger it.
+func (l *timeline) addHandler(g *scrolls.Glyph, argument string) {
+	line := strings.Join(port.Strings(g.Attrs, argument), " ")
+	isVerifiable := l.isRun && strings.Contains(line, "systemctl re")
+	if line != "" && reloadCommand().MatchString(line) && !isVerifiable {
+		l.handlers = append(l.handlers, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")})
+	}
+}
+
+// addChanges records the files that a turn changes, and the commands that it runs or undoes.
+func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
+	if !t.Acts {
+		return
+	}
+	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
+	for _, g := range t.Set {
+		l.addHandler(g, "run")
+	}
+	for _, g := range t.Drop {
+		l.addHandler(g, "undo")
+	}
+}
 
 // isLoaded reports whether the run acts on a file's reader after the file's change.
 func (l *timeline) isLoaded(p Pending) bool {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/configtest"
@@ -17,9 +18,10 @@ import (
 // A watch follows one service from golem's latest action on it until the end of the leaf.
 type watch struct {
 	action
-	logSizes map[string]int64 // just before the action
-	files    []Pending        // the files that a reload should open
-	opens    *openDetector    // nil without files, or without inotify
+	wasRunning bool
+	logSizes   map[string]int64 // just before the action
+	files      []Pending        // the files that a reload should open
+	opens      *openDetector    // nil without files, or without inotify
 }
 
 // newErrors returns the distinct errors that a unit has logged since the action, and had not logged before the run.
@@ -54,8 +56,18 @@ func (m *Monitor) newErrors(ctx context.Context, u *watch, changed []string) (fo
 }
 
 func (m *Monitor) journalBeforeRun(ctx context.Context, unit string, more ...string) ([]logLine, bool) {
-	until := strings.Replace(systemd.Since(wallTime(m.began)), "since", "until", 1)
-	return readJournal(ctx, m.host, append(more, "_SYSTEMD_UNIT="+unit, until, "--reverse", "--lines=1000")...)
+	return readJournal(ctx, m.host, append(more, "_SYSTEMD_UNIT="+unit, until(m.began), "--reverse", "--lines=1000")...)
+}
+
+func until(at time.Duration) string {
+	return strings.Replace(systemd.Since(wallTime(at)), "since", "until", 1)
+}
+
+// hasLogOfLastLoad reports whether the journal reaches back to the unit's previous start or reload. If not, an error
+// may be an old one.
+func (m *Monitor) hasLogOfLastLoad(ctx context.Context, u *watch) bool {
+	lines, _ := readJournal(ctx, m.host, "_PID=1", "UNIT="+u.unit, until(u.at), "--reverse", "--lines=1") // no answer is a no
+	return !u.wasRunning || len(lines) > 0
 }
 
 // withoutOld drops the errors that are among the old lines. An error that an undone change caused stays, since the
@@ -91,7 +103,7 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 			if len(m.withoutOld([]logLine{line}, old, changed)) == 0 {
 				continue
 			}
-			if isComplete {
+			if isComplete && m.hasLogOfLastLoad(ctx, u) {
 				rejection = &rejectionError{u.verb, quote}
 			}
 		}
@@ -111,19 +123,32 @@ func (m *Monitor) redact(unit string, line logLine, about []scrolls.Key) string 
 	if at := slices.IndexFunc(line.paths(), isPrivate); at >= 0 && quotesContent(line, m.root, line.paths()[at]) {
 		return "an error about " + m.host.Secrets.Redact(line.paths()[at]) + " " + withheld
 	}
-	for _, s := range m.readers().filter(func(s *service) bool { return s.ID == unit }) {
-		for _, file := range slices.Concat(s.environmentFiles(), s.arguments, s.DropIns) {
-			if configtest.MayHoldSecrets(m.host, file) && quotesContent(line, m.root, file) {
-				return "an error " + withheld
-			}
-		}
+	mayLeak := func(file string) bool {
+		return quotesContent(line, m.root, file) && configtest.MayHoldSecrets(m.host, file)
 	}
-	if systemd.HidesLog(m.world, unit) {
+	if systemd.HidesLog(m.world, unit) || slices.ContainsFunc(m.quotableFiles(unit), mayLeak) {
 		return "an error " + withheld
 	}
 	about = append(slices.Clip(about), scrolls.MakeKey("process", strings.TrimSuffix(unit, ".service")))
 	text := credential().ReplaceAllString(m.host.Secrets.RedactMessage(line.text, about...), "$1(hidden)")
 	return host.ShortenLine(strings.TrimSpace(text))
+}
+
+// quotableFiles returns the files that a unit's log may quote: its own, and the changed ones that no other unit reads.
+func (m *Monitor) quotableFiles(unit string) (files []string) {
+	for _, s := range m.readers().filter(func(s *service) bool { return s.ID == unit }) {
+		files = slices.Concat(s.environmentFiles(), s.arguments, s.DropIns)
+	}
+	for _, p := range m.earlier {
+		files = append(files, p.Path)
+	}
+	for _, c := range m.changes {
+		readers := m.readers().readersOf(c.path)
+		if len(readers) == 0 || slices.ContainsFunc(readers, func(r reader) bool { return r.ID == unit }) {
+			files = append(files, c.path)
+		}
+	}
+	return files
 }
 
 // quotesContent reports whether a line has a word from a setting in a file.
@@ -154,7 +179,10 @@ func (m *Monitor) unitFileWarnings(ctx context.Context) (all []Finding) {
 		var quotes []string
 		for _, line := range lines {
 			isAboutFile := line.at > c.at && strings.Contains(line.text, c.path+":")
-			if isAboutFile && strings.Contains(strings.ToLower(line.text), "ignoring") && len(quotes) < maxQuotes {
+			isIgnoredLine := isAboutFile && strings.Contains(strings.ToLower(line.text), "ignoring")
+			isDeadSocket := strings.HasPrefix(line.text, unit+":") && strings.Contains(line.text, "until restarted") &&
+				readLoadTimes(ctx, m.host, unit, line.at).started < c.at
+			if (isIgnoredLine || isDeadSocket) && len(quotes) < maxQuotes {
 				quotes = appendNew(quotes, m.redact(unit, line, []scrolls.Key{c.key}))
 			}
 		}
