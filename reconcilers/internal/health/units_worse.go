@@ -323,12 +323,19 @@ func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (st
 	for _, id := range c.counted() {
 		hasFailed := (v.states[id].active == "failed" && !c.isRetired(id)) || v.states[id].sub == systemd.AutoRestart
 		wentAlong := !v.isActive(id) && c.lostNeed(id, map[string]bool{}) != ""
-		isDown := hasFailed || wentAlong
+		// The unit of an init script stays active after its server has died, so a start would do nothing.
+		was := h.Units[id]
+		hasLostProcess := was.HasProcess && v.states[id].sub == "exited" && host.Beneath(was.File, "/etc/init.d")
+		isDown := hasFailed || wentAlong || hasLostProcess
 		if !isDown || c.needsStopped(id, map[string]bool{}) || c.successor(id) != id {
 			continue
 		}
 		systemd.Invalidate(w)
-		if systemd.Start(ctx, w, id) == nil {
+		start := systemd.Start
+		if hasLostProcess {
+			start = systemd.Restart
+		}
+		if start(ctx, w, id) == nil {
 			started = append(started, id)
 		}
 	}
