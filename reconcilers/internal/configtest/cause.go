@@ -3,7 +3,10 @@ package configtest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -14,8 +17,10 @@ import (
 var (
 	namedFile = pattern.Of(`(/[^\s:"',\]]+)(?::(\d+))?`)
 	// logStamp is the time and process in nginx's log. With it, one fault would read as two.
-	logStamp  = pattern.Of(`^\d{4}/\d\d/\d\d [\d:]+ (\[\w+\]) \d+#\d+:`)
-	namedLine = pattern.Of(`\b(?:line|entry) (\d+)`)
+	logStamp    = pattern.Of(`^\d{4}/\d\d/\d\d [\d:]+ (\[\w+\]) \d+#\d+:`)
+	namedLine   = pattern.Of(`\b(?:line|entry):? (\d+)`)
+	longWord    = pattern.Of(`[\pL\d]{4,}`)
+	commentLine = pattern.Of(`(?m)^\s*#.*`)
 )
 
 // causeIn returns the line of a test's output that matters, redacted. Of a fault in a file with secrets it gives only the place,
@@ -37,10 +42,48 @@ func (t Test) causeIn(h *host.Host, output string) string {
 		if strings.Contains(strings.ToLower(line), "syntax error") {
 			what = "syntax error"
 		}
-		command := strings.TrimSpace(host.CommandText(t.command) + " " + t.row.fallback)
-		return fmt.Sprintf("%s:%s: %s; the file may hold secrets, so see: %s", file, number, what, command)
+		return t.withheldCause(file+":"+number, what)
 	}
 	return host.ShortenLine(causeLine(h.Secrets.RedactMessage(output))) // in this order, since a cut could leave half a secret
+}
+
+// withheldCause names a fault's place and the command that shows the fault.
+func (t Test) withheldCause(place, summary string) string {
+	command := strings.TrimSpace(host.CommandText(t.command) + " " + cmp.Or(t.row.fallback, t.row.operand))
+	return fmt.Sprintf("%s: %s; the file may hold secrets, so see: %s", place, summary, command)
+}
+
+// matchCause returns the first group of a row's pattern in a test's output, as one redacted line; "" if there is none.
+func (t Test) matchCause(h *host.Host, fault func() *regexp.Regexp, out host.Output) string {
+	if fault == nil {
+		return ""
+	}
+	match := fault().FindStringSubmatch(h.Secrets.RedactMessage(string(out.Stdout) + "\n" + string(out.Stderr)))
+	if match == nil {
+		return ""
+	}
+	line := strings.Join(strings.Fields(match[1]), " ")
+	if file := t.quotedSecretFile(h, line); file != "" {
+		return t.withheldCause(file, "error")
+	}
+	return t.causeIn(h, line)
+}
+
+// quotedSecretFile returns a configuration file that may hold secrets, and shares a word with a message; "" for none. Many
+// programs quote a faulty line without naming its file.
+func (t Test) quotedSecretFile(h *host.Host, message string) string {
+	root, words := rootfs.Root(h.Root), longWord().FindAllString(strings.ToLower(message), -1)
+	_, files := t.scanConfig(root)
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		if !MayHoldSecrets(h, file) {
+			continue
+		}
+		settings := commentLine().ReplaceAllString(strings.ToLower(root.Read(file)), "")
+		if slices.ContainsFunc(longWord().FindAllString(settings, -1), func(word string) bool { return slices.Contains(words, word) }) {
+			return file
+		}
+	}
+	return ""
 }
 
 func causeLine(output string) string {

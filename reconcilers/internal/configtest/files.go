@@ -35,7 +35,8 @@ func (t Test) AffectedBy(h *host.Host, changed []string) bool {
 		return true
 	}
 	root := rootfs.Root(h.Root)
-	for named, isIncluded := range t.namedPaths(root) {
+	paths, _ := t.scanConfig(root)
+	for named, isIncluded := range paths {
 		for _, p := range []string{named, root.Real(named)} {
 			if isChanged(p) || (isIncluded && holdsChange(p)) {
 				return true
@@ -45,11 +46,11 @@ func (t Test) AffectedBy(h *host.Host, changed []string) bool {
 	return false
 }
 
-// namedPaths returns the absolute paths that the configuration names or links to, like certificates and logs. The value is
-// true for a path that it includes.
-func (t Test) namedPaths(root rootfs.Root) map[string]bool {
+// scanConfig returns the absolute paths that the configuration names or links to, like certificates and logs. The value is
+// true for a path that it includes. seen has the files and directories of the configuration itself.
+func (t Test) scanConfig(root rootfs.Root) (named, seen map[string]bool) {
 	const mostFiles, mostBytes = 5000, 1 << 20
-	named, seen := map[string]bool{}, map[string]bool{}
+	named, seen = map[string]bool{}, map[string]bool{}
 	for queue := slices.Clone(t.reads); len(queue) > 0 && len(seen) < mostFiles; queue = queue[1:] {
 		at := queue[0]
 		if seen[at] || strings.HasSuffix(at, "-available") { // a link in "-enabled" leads to each such file that is read
@@ -86,7 +87,7 @@ func (t Test) namedPaths(root rootfs.Root) map[string]bool {
 			}
 		}
 	}
-	return named
+	return named, seen
 }
 
 // noteCreations looks at the paths that the test may create or chown: nginx opens its logs, and gives its directories to the
@@ -95,7 +96,8 @@ func (t Test) noteCreations(root rootfs.Root) (cleanUp func() error) {
 	if len(t.creates) == 0 {
 		return func() error { return nil }
 	}
-	paths := slices.AppendSeq(slices.Clone(t.creates), maps.Keys(t.namedPaths(root)))
+	named, _ := t.scanConfig(root)
+	paths := slices.AppendSeq(slices.Clone(t.creates), maps.Keys(named))
 	for _, pattern := range t.creates {
 		paths = append(paths, root.Glob(pattern)...)
 	}

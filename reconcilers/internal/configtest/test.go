@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/user"
 	"path"
 	"slices"
@@ -35,8 +36,9 @@ func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.part }
 
 // A memory is what this package knows of a host for as long as golem runs.
 type memory struct {
-	ignored []string
-	hung    sync.Map // the error of each test that ran out of time, by its command
+	ignored     []string
+	hung        sync.Map // the error of each test that ran out of time, by its command
+	passedFirst sync.Map // whether each test passed when it first ran, by its ID
 }
 
 func memoryOf(h *host.Host) *memory {
@@ -76,7 +78,7 @@ func Installed(h *host.Host) (all []Test) {
 	root := rootfs.Root(h.Root)
 	for i := range table {
 		r := &table[i]
-		if Matches(memoryOf(h).ignored, "config:"+r.name) {
+		if Matches(memoryOf(h).ignored, "config:"+r.name) || (r.unless != "" && !root.Lacks(r.unless)) {
 			continue
 		}
 		for _, match := range root.Glob(cmp.Or(r.each, "/")) {
@@ -99,73 +101,139 @@ func Installed(h *host.Host) (all []Test) {
 	return all
 }
 
+// IsShippedFault reports whether a test finds a fault in its package's own configuration. A run that installs the package has
+// not caused that fault.
+func IsShippedFault(fault string) bool {
+	return slices.ContainsFunc(table, func(r row) bool { return r.shippedFault != "" && strings.Contains(fault, r.shippedFault) })
+}
+
 // Run runs the test. fault is "" if the program accepts its configuration. An error says why the test gave no answer.
 func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
+	fault, _, err = t.run(ctx, h)
+	memoryOf(h).passedFirst.LoadOrStore(t.ID(), fault == "" && err == nil)
+	return fault, err
+}
+
+// RunBeforeRestart is Run, but omits a fault that the server tolerates, unless the test passed before golem's changes. So one
+// zone that has long been broken does not block the reload of the others.
+func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host) (fault string, err error) {
+	fault, isTolerated, err := t.run(ctx, h)
+	if passed, _ := memoryOf(h).passedFirst.Load(t.ID()); isTolerated && passed != true {
+		return "", err
+	}
+	return fault, err
+}
+
+func (t Test) run(ctx context.Context, h *host.Host) (fault string, isTolerated bool, err error) {
+	out, err := t.execute(ctx, h)
+	if err != nil && !errors.As(err, new(*host.CommandError)) {
+		return "", false, err
+	}
+	r, hasFailed := t.row, err != nil
+	if r.judge != nil && (!hasFailed || r.anyExit) {
+		return t.causeIn(h, r.judge(rootfs.Root(h.Root), out)), false, nil
+	}
+	if !hasFailed && !r.anyExit {
+		return "", false, nil
+	}
+	said := cmp.Or(strings.TrimSpace(string(out.Stderr)), string(out.Stdout))
+	isHarmless := !hasFailed || saysAny(said, r.harmless)
+	if !isHarmless {
+		if fatal := t.matchCause(h, r.fatal, out); fatal != "" {
+			return fatal, false, nil
+		}
+	}
+	switch tolerated := t.matchCause(h, r.tolerated, out); {
+	case tolerated != "":
+		return tolerated, true, nil
+	case isHarmless:
+		return "", false, nil
+	case saysAny(said, r.unable):
+		return "", false, errors.New(t.causeIn(h, said))
+	}
+	return cmp.Or(t.causeIn(h, said), t.causeIn(h, err.Error())), false, nil
+}
+
+// execute runs the test's command, and cleans up after it. The error is a *host.CommandError if the command ran and failed.
+func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err error) {
 	if h.UID != 0 {
-		return "", errors.New("that takes root")
+		return out, errors.New("that takes root")
 	}
 	root, hung, key := rootfs.Root(h.Root), &memoryOf(h).hung, host.CommandText(t.command)
 	if err, did := hung.Load(key); did {
-		return "", err.(error)
+		return out, err.(error)
 	}
 	c, err := t.asItsUnit(root)
 	if err != nil {
-		return "", err
+		return out, err
+	}
+	tempDir := ""
+	if t.row.needsTempDir {
+		if tempDir, err = os.MkdirTemp(root.Path("/run"), "golem-configtest-"); err != nil {
+			return out, err
+		}
+		c.Env = append(c.Env, "HOME="+tempDir, "TMPDIR="+tempDir)
 	}
 	cleanUp, began := t.noteCreations(root), time.Now()
-	out, err := h.Do(ctx, c)
-	if err := cleanUp(); err != nil {
-		return "", fmt.Errorf("clean up after %s: %w", key, err)
+	out, err = h.Do(ctx, c)
+	if err := errors.Join(cleanUp(), os.RemoveAll(tempDir)); err != nil {
+		return out, fmt.Errorf("clean up after %s: %w", key, err)
 	}
 	if err != nil && time.Since(began) >= timeout {
 		err = fmt.Errorf("%s was still running after %s", key, timeout)
 		hung.Store(key, err)
-		return "", err
 	}
-	if err != nil && !errors.As(err, new(*host.CommandError)) {
-		return "", err
-	}
-	said := cmp.Or(strings.TrimSpace(string(out.Stderr)), string(out.Stdout))
-	switch {
-	case t.row.judge != nil && (err == nil || t.row.anyExit):
-		return t.causeIn(h, t.row.judge(root, out)), nil
-	case err == nil || saysAny(said, t.row.harmless):
-		return "", nil
-	case saysAny(said, t.row.unable):
-		return "", errors.New(t.causeIn(h, said))
-	}
-	return cmp.Or(t.causeIn(h, said), t.causeIn(h, err.Error())), nil
+	return out, err
 }
 
 // asItsUnit returns the test's command, with the configuration and the variables that the server's unit gives the server.
 func (t Test) asItsUnit(root rootfs.Root) (c host.Command, err error) {
-	c = host.Command{Dir: "/", Stdin: []byte(t.row.stdin), Timeout: timeout, ClipOutput: true, DefaultUmask: true}
+	r := t.row
+	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: timeout, ClipOutput: true, DefaultUmask: true}
 	c.Unset = []string{"PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE", "PGUSER"} // they would lead psql to another server
-	var server, chosen []string
+	var server []string
 	if t.Unit != "" {
 		files := unitfiles.Read(root)
 		server, c.Env = files.Command(files.Unit(t.Unit))
 	}
-	options := strings.Fields(t.row.options)
-	if len(options) > 0 && len(server) > 0 && path.Base(server[0]) != path.Base(t.command[0]) {
-		return c, fmt.Errorf("%s runs another program than %s", t.Unit, t.command[0])
-	}
-	for i := 1; i+1 < len(server); i++ {
-		if slices.Contains(options, server[i]) {
-			chosen = append(chosen, server[i], server[i+1])
+	if len(server) > 0 && r.options+r.operandOptions != "" {
+		program := cmp.Or(r.server, t.command[0])
+		if path.Base(server[0]) != path.Base(program) {
+			return c, fmt.Errorf("%s runs another program than %s", t.Unit, program)
+		}
+		if r.server == "" {
+			c.Argv[0] = server[0] // perhaps a build of the operator's
 		}
 	}
-	if chosen == nil {
-		chosen = strings.Fields(t.row.fallback)
+	if saysAny(strings.Join(server, " "), r.unsupported) {
+		return c, fmt.Errorf("%s has a configuration that %s cannot read", t.Unit, host.CommandText(t.command))
 	}
-	c.Argv, c.Secret = slices.Concat(t.command, chosen), len(chosen) > 0
-	if len(options) > 0 && len(server) > 0 {
-		c.Argv[0] = server[0] // perhaps a build of the operator's
+	options, operand := pickOptions(server, r.options), strings.Fields(r.operand)
+	if options == nil {
+		options = strings.Fields(r.fallback)
 	}
-	if t.row.user != "" {
-		c.As, err = credentialsOf(t.row.user)
+	if picked := pickOptions(server, r.operandOptions); picked != nil {
+		operand = picked[len(picked)-1:]
+	}
+	c.Argv, c.Secret = slices.Concat(c.Argv, options, operand), len(options) > 0
+	if r.user != "" {
+		c.As, err = credentialsOf(r.user)
 	}
 	return c, err
+}
+
+// pickOptions returns the named options of a command, each followed by its value.
+func pickOptions(argv []string, names string) (picked []string) {
+	for i, arg := range argv {
+		switch name, value, isJoined := strings.Cut(arg, "="); {
+		case !slices.Contains(strings.Fields(names), name):
+		case isJoined:
+			picked = append(picked, name, value)
+		case i+1 < len(argv):
+			picked = append(picked, name, argv[i+1])
+		}
+	}
+	return picked
 }
 
 func credentialsOf(name string) (*host.Credentials, error) {

@@ -72,3 +72,13 @@ func TestAnIgnoredTestThatDoesNotExistIsNamed(t *testing.T) {
 		t.Errorf("golem says %q", said)
 	}
 }
+
+func TestAFaultThatAPackageShipsCountsOnlyIfItsTestPassedBefore(t *testing.T) {
+	h := newHost(t)
+	without := h.look(anything)
+	h.write("/usr/bin/fail2ban-client", "")
+	passing := h.look(anything)
+	h.write("/etc/fail2ban/fault", "fail2ban [1234]: ERROR   Failed during configuration: Have not found any log file for sshd jail\n")
+	h.wants(without, Expected{})
+	h.wants(passing, Expected{}, "config:fail2ban Failed during configuration")
+}

@@ -125,7 +125,10 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 		}
 	}
 	beside.Wait()
-	results = slices.DeleteFunc(results, func(r result) bool { return c.view != nil && c.isSwitchedOff(r.unit) })
+	results = slices.DeleteFunc(results, func(r result) bool {
+		isAsShipped := !h.Passed[r.key()] && configtest.IsShippedFault(r.fault)
+		return isAsShipped || (c.view != nil && c.isSwitchedOff(r.unit))
+	})
 	results = append(results, starts...)
 	if slices.ContainsFunc(results, result.failed) && w.Host.Wait(ctx, secondLook) == nil {
 		probes := hostProbes(w.Host, h.Scope)

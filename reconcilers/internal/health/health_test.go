@@ -20,7 +20,10 @@ import (
 	"golem/reconcilers/suite"
 )
 
-// A testHost has a fake systemd, and an sshd whose test prints /etc/ssh/fault, if that exists.
+// faultFiles has a file for each fake configuration test. If the file exists, the test prints it and fails.
+var faultFiles = map[string]string{"/usr/sbin/sshd": "/etc/ssh/fault", "/usr/bin/fail2ban-client": "/etc/fail2ban/fault"}
+
+// A testHost has a fake systemd, and the programs of faultFiles.
 type testHost struct {
 	*testing.T
 	*fake.Systemd
@@ -41,8 +44,8 @@ func newHost(t *testing.T) *testHost {
 		one.Lock()
 		defer one.Unlock()
 		h.calls = append(h.calls, strings.Join(c.Argv[:2], " "))
-		if c.Argv[0] == "/usr/sbin/sshd" {
-			fault, _ := os.ReadFile(h.Root + "/etc/ssh/fault")
+		if file := faultFiles[c.Argv[0]]; file != "" {
+			fault, _ := os.ReadFile(h.Root + file)
 			return fake.Answer{Err: string(fault), Code: min(len(fault), 255)}, true, nil
 		}
 		a, found := h.Systemd.Run(c.Argv...)

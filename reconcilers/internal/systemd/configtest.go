@@ -51,7 +51,7 @@ func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 		if t.Unit != u.ID && !isFollower && !goesAlong {
 			continue
 		}
-		fault, unanswered := t.Run(ctx, w.Host)
+		fault, unanswered := t.RunBeforeRestart(ctx, w.Host)
 		if unanswered != nil || fault == "" {
 			continue
 		}
