@@ -28,5 +28,8 @@ func installServers(tree, mirror string) error {
 // InstalledServersHost boots a host that has the servers and clients of tree_installed.sh. Only sshd is enabled.
 func InstalledServersHost(t testing.TB) *Machine {
 	t.Helper()
-	return bootForServers(t, installedServersTree, nil)
+	m := bootForServers(t, installedServersTree, nil)
+	// `systemctl enable` fails for an init script that has only its stop links. The reload generates the scripts' units.
+	m.Sh("rm -f /etc/rc[016].d/K*; systemctl daemon-reload")
+	return m
 }
