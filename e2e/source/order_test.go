@@ -39,7 +39,7 @@ var order = []string{
 	"golem/reconcilers/internal/restart", "golem/reconcilers/internal/changeset", "golem/reconcilers/internal/uses",
 	"golem/reconcilers/internal/original", "golem/reconcilers/internal/dpkg",
 	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",
-	"golem/reconcilers/internal/configtest", "golem/reconcilers/internal/unitfiles", "golem/reconcilers/internal/rootfs",
+	"golem/reconcilers/internal/configtest", "golem/reconcilers/internal/unitfiles", "golem/reconcilers/internal/unitsyntax", "golem/reconcilers/internal/rootfs",
 	"golem/reconcilers/internal/moves", "golem/reconcilers/internal/watch", "golem/reconcilers/internal/devices",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/linux", "golem/reconcilers/internal/mountinfo",

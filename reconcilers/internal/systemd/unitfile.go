@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/unitfiles"
+	"golem/reconcilers/internal/unitsyntax"
 	"golem/reconcilers/port"
 )
 
@@ -72,9 +72,9 @@ func CommandLine(argv []string) string {
 func NamesIn(w *port.World, unit, section string, keys ...string) []string {
 	var names []string
 	for _, text := range textsOf(w, unit) {
-		for s := range unitfiles.Parse(text) {
+		for s := range unitsyntax.Parse(text) {
 			if s.Section == section && slices.Contains(keys, s.Key) {
-				names = append(names, strings.Fields(unitfiles.Expand(s.Value, unit))...)
+				names = append(names, strings.Fields(unitsyntax.Expand(s.Value, unit))...)
 			}
 		}
 	}

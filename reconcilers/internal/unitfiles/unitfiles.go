@@ -5,7 +5,6 @@ package unitfiles
 import (
 	"cmp"
 	"io/fs"
-	"iter"
 	"maps"
 	"os"
 	"path"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/rootfs"
+	"golem/reconcilers/internal/unitsyntax"
 )
 
 // searchPath has the directories with unit files, the strongest first (systemd.unit(5)).
@@ -124,52 +124,14 @@ func (x *Index) beside(u *Unit, suffix string) map[string]string {
 	return found
 }
 
-// A Setting is one assignment in a unit file.
-type Setting struct{ Section, Key, Value string }
-
-// Parse yields the settings of a unit file or drop-in, in order (systemd.syntax(7)).
-func Parse(text string) iter.Seq[Setting] {
-	return func(yield func(Setting) bool) {
-		section, pending := "", ""
-		for line := range strings.Lines(text) {
-			line = strings.TrimSpace(line)
-			if strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
-				continue
-			}
-			if start, isContinued := strings.CutSuffix(line, `\`); isContinued {
-				pending += start + " "
-				continue
-			}
-			line, pending = pending+line, ""
-			key, value, isSetting := strings.Cut(line, "=")
-			if strings.HasPrefix(line, "[") {
-				section = strings.Trim(line, "[]")
-			} else if isSetting && !yield(Setting{section, strings.TrimSpace(key), strings.TrimSpace(value)}) {
-				return
-			}
-		}
-	}
-}
-
 func (u *Unit) parse(text string) {
-	for s := range Parse(text) {
+	for s := range unitsyntax.Parse(text) {
 		if s.Value == "" {
 			delete(u.settings, s.Key)
 		} else {
-			u.settings[s.Key] = append(u.settings[s.Key], Expand(s.Value, u.ID))
+			u.settings[s.Key] = append(u.settings[s.Key], unitsyntax.Expand(s.Value, u.ID))
 		}
 	}
-}
-
-// Expand replaces the specifiers that follow from a unit's name. Other specifiers stay.
-func Expand(value, id string) string {
-	if !strings.Contains(value, "%") {
-		return value
-	}
-	stem := strings.TrimSuffix(id, path.Ext(id))
-	prefix, instance, _ := strings.Cut(stem, "@")
-	last := prefix[strings.LastIndexByte(prefix, '-')+1:]
-	return strings.NewReplacer("%%", "%%", "%n", id, "%N", stem, "%p", prefix, "%i", instance, "%j", last).Replace(value)
 }
 
 // Values returns each assignment to some settings.
@@ -269,7 +231,7 @@ func (x *Index) Boot() map[string][]Pull {
 		}
 		for _, suffix := range []string{".wants", ".requires", ".upholds"} {
 			for other, link := range x.beside(u, suffix) {
-				visit(Expand(strings.Replace(other, "@.", "@%i.", 1), u.ID), Pull{u.ID, link})
+				visit(unitsyntax.Expand(strings.Replace(other, "@.", "@%i.", 1), u.ID), Pull{u.ID, link})
 			}
 		}
 	}
