@@ -42,6 +42,8 @@ func TestSites(t *testing.T) {
 	}
 	const application = `proxy = "http://127.0.0.1:8000"`
 	unchanged := use(m, "moved", "site", `domains = ["old.test"]`, `root = "/srv"`, `extra = "return 301 http://a.test$request_uri;"`) +
+		use(m, "www", "site", `domains = ["www.test"]`, `redirect = "https://a.test/"`) +
+		use(m, "files", "site", `domains = ["files.test"]`, `root = "/srv"`, `extra = "if (-e /run/no-files) { return 503; }"`) +
 		use(m, "first", "site", `domains = ["first.test"]`, `root = "/var/www/html"`)
 	declare := func(domainsOfB, domainsOfA string, inputsOfA ...string) {
 		m.Declare(shortWaits + unchanged + use(m, "b", "site", "domains = "+domainsOfB, application, "health = null", `extra = <<-END
@@ -63,10 +65,16 @@ func TestSites(t *testing.T) {
 		{"the application gets its own paths with dots", "a.test", "/code/.gitignore", "path=/code/.gitignore"},
 		{"a header in extra reaches the application", "b.test", "/", "host=inner.test tenant=b;} inner= proto=http."},
 		{"extra can redirect the whole site", "old.test", "/a?b", "Location: http://a.test/a?b"},
+		{"a redirect needs no root", "www.test", "/a?b", "Location: https://a.test/a?b"},
 		{"a redirect spares the challenges of ACME", "old.test", "/.well-known/acme-challenge/a", "404 Not Found"},
 	} {
 		siteRule(t, m, c.rule, func(t *testing.T) { harness.Says(t, ask(m, 80, c.domain, c.path), c.want) })
 	}
+	siteRule(t, m, "health counts beside root", func(*testing.T) {
+		m.Write("/run/no-files", "")
+		defer m.Must("rm", "/run/no-files")
+		failsCheck(m, "503")
+	})
 	siteRule(t, m, "a domain moves to a site above in one run", func(*testing.T) {
 		declare(`["b.test", "c.test"]`, `["a.test"]`, application)
 		m.Apply()

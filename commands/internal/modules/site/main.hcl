@@ -15,24 +15,32 @@ locals {
     Connection        = "$websocket_connection"
   }
 
+  root = try(var.app.root, var.root)
+
   settings = {
     domains       = var.domains
-    root          = var.root
-    proxy         = var.proxy
+    root          = local.root
+    proxy         = try(var.app.url, var.proxy)
+    redirect      = var.redirect
+    has_app       = var.app != null
+    fastcgi       = try(var.app.fastcgi, null)
+    instances     = try(var.app.instances, [])
+    upstream      = "golem-${local.name}"
+    host          = local.headers.Host
     certificate   = var.certificate
     port          = var.port
     tls_port      = var.tls_port
     addresses     = var.ipv6 ? ["", "[::]:"] : [""]
     max_body_size = var.max_body_size
     extra         = trimspace(var.extra)
-    static        = var.static
+    static        = merge(try(var.app.static, {}), var.static)
 
     # nginx ignores a server's proxy_set_header in a location that has its own. So the location repeats those of extra.
     headers = concat(
       [for name, value in local.headers : "proxy_set_header ${name} ${value};" if !contains(local.extra_header_names, lower(name))],
       local.extra_headers,
     )
-    serves_files       = var.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
+    serves_files       = local.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
     shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")
   }
   # A name that only this version of the site answers to: nginx reports no reload that failed.
@@ -86,7 +94,7 @@ check "http" {
 
 check "http" {
   for_each     = toset(var.domains)
-  when         = var.proxy != null && var.health != null
+  when         = var.health != null
   url          = "${local.scheme}://${replace(each.key, "*", "any")}:${local.public_port}${var.health}"
   resolve      = "127.0.0.1"
   verify       = false

@@ -25,8 +25,8 @@ variable "root" {
   default     = null
 
   validation {
-    condition     = (var.root == null) != (var.proxy == null)
-    error_message = "Write either root, for a static site, or proxy."
+    condition     = length([for input in [var.root, var.proxy, var.app, var.redirect] : true if input != null]) == 1
+    error_message = "Write either root, for a static site, or one of app, proxy and redirect."
   }
   validation {
     condition     = var.root == null || can(regex("^/[^\"$\\\\\\n]+$", var.root))
@@ -45,6 +45,35 @@ variable "proxy" {
   }
 }
 
+variable "app" {
+  description = "The application that the site serves: the output site of the module app or python-app."
+  type = object({
+    url     = optional(string)
+    root    = optional(string)
+    fastcgi = optional(string)
+    static  = optional(map(string), {})
+    # The main and the spare instance. An instance takes requests while its file "ready" exists.
+    instances = optional(list(object({ address = string, ready = string })), [])
+  })
+  default = null
+
+  validation {
+    condition     = var.app == null ? true : var.app.url != null || var.app.root != null
+    error_message = "Write app = scroll.NAME.site. An application with a command needs a port."
+  }
+}
+
+variable "redirect" {
+  description = "The URL to which the site redirects every request, with the request's path appended."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.redirect == null || can(regex("^https?://[^\\s\"';{}$?#\\\\]+$", var.redirect))
+    error_message = "Write a URL without a query, like https://example.org."
+  }
+}
+
 variable "static" {
   description = "Directories that nginx serves itself, by their path in the URL, like an application's static files and uploads."
   type        = map(string)
@@ -58,7 +87,7 @@ variable "static" {
 }
 
 variable "health" {
-  description = "The path at which golem asks the application through the site. Any status below 500 passes. With null, golem does not ask."
+  description = "The path at which golem asks the site. Any status below 500 passes. With null, golem does not ask."
   type        = string
   default     = "/"
 
