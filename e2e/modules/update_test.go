@@ -1,7 +1,9 @@
 package modules
 
 import (
+	"archive/zip"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -112,4 +114,36 @@ func countStarts(m *machine.Machine, units []string) map[string]int {
 		}
 	}
 	return starts
+}
+
+func TestADjangoSiteOfTheSecondModulesIsUpdatedWithoutARestart(t *testing.T) {
+	const release = "3ab9d3d7"
+	machine.NeedCommit(t, release)
+	s := bootShop(t)
+	s.declare("app", shopReleaseInputs, shopEnv)
+	copies, err := zip.OpenReader("../testdata/released/" + release + "/modules.zip")
+	s.Check(err)
+	defer copies.Close()
+	s.Must("rm", "-r", machine.Site+"/modules")
+	s.Check(os.CopyFS(s.Inside(machine.Site+"/modules"), copies))
+	s.CopyIn(machine.ReleasedGolem(t, release), "/root/released")
+	s.Sh("chmod +x /root/released; /root/released apply --auto-approve " + machine.Site + "; shop-run sh -c 'echo picture >$UPLOADS/a.txt'")
+	s.SQL("postgresql", "shop", "CREATE TABLE kept AS SELECT 'a row'")
+	s.Settled()
+	pid, site := s.PID("shop"), s.Read("/etc/nginx/conf.d/shop.test.conf")
+
+	s.Must("env", "-C", machine.Site, "golem", "add", "--update")
+	harness.Says(t, s.Apply().Stdout, "file:"+shopDir+"/release")
+	s.Settled()
+	s.Holds("/etc/nginx/conf.d/shop.test.conf", site)
+	if s.PID("shop") != pid {
+		t.Error("the application was restarted")
+	}
+
+	s.Must("sed", "-i", "s/^proxy = .*/app = scroll.app.site/; /^static = try/d", machine.Site+"/main.hcl")
+	s.commit(nil)
+	s.visit(func() { s.Apply() })
+	s.serves(2)
+	harness.Says(t, ask(s.Machine, 80, "shop.test", "/media/a.txt"), "picture")
+	harness.Says(t, s.SQL("postgresql", "shop", "TABLE kept"), "a row")
 }

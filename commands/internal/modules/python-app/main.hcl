@@ -9,6 +9,11 @@ locals {
   start   = "${local.dir}/start"
   url     = var.port == null ? null : "http://127.0.0.1:${var.port}"
 
+  static = merge(
+    { for url, path in var.static : url => "${local.current}/static/${path}" },
+    var.uploads == null ? {} : { (var.uploads) = local.uploads },
+  )
+
   # The steps of a release are commands. They run when the code or the module's own files change.
   step     = "python-app-${var.name}"
   code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
@@ -94,11 +99,10 @@ file "settings" {
   mode = "0600"
   diff = "brief"
   content = templatefile("settings.sh.tftpl", {
-    name                 = var.name
-    keep                 = var.keep_releases
-    system_site_packages = var.system_site_packages
-    lists                = { requirements = [coalesce(var.requirements, "/dev/null")], static = values(var.static) }
-    steps                = { build = var.build, migrate = var.migrate, before_switch = var.before_switch != null ? var.before_switch : local.import_test }
+    name   = var.name
+    values = { keep = var.keep_releases, system_site_packages = var.system_site_packages }
+    lists  = { requirements = [coalesce(var.requirements, "/dev/null")], static = values(var.static) }
+    steps  = { build = var.build, migrate = var.migrate, before_switch = var.before_switch != null ? var.before_switch : local.import_test }
   })
 }
 
@@ -244,8 +248,10 @@ output "url" {
 
 output "static" {
   description = "The directories with static files and uploads by URL path, for the static of a site."
-  value = merge(
-    { for url, path in var.static : url => "${local.current}/static/${path}" },
-    var.uploads == null ? {} : { (var.uploads) = local.uploads },
-  )
+  value       = local.static
+}
+
+output "site" {
+  description = "All that a site needs to serve the application, for its input app."
+  value       = { url = local.url, static = local.static }
 }

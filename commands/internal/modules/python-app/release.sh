@@ -2,12 +2,14 @@
 # Managed by golem. Makes a release from the code in /srv/NAME, beside the release that runs.
 #
 #   release build | migrate | switch    does this step and those before it, unless they are done
-#   release needs migrate | switch      exits 0 if the step has work to do
-#   release link                        points "current" at the release, if that is ready
+#   release stage                       does the steps before the switch, and points "next" at the release, for a spare instance
+#   release needs STEP                  exits 0 if migrate, stage or switch has work to do
+#   release link [next]                 points "current" or "next" at the release, if that is ready
 #   release run PROGRAM [ARGUMENT...]   runs a program as the application
 #   release remove                      deletes all releases
 #
 # The code and the inputs give a release its name. So when golem restores them, the same steps lead back to the old release.
+# shellcheck disable=SC2154 # the file "settings" sets the inputs
 set -euo pipefail
 shopt -s nullglob inherit_errexit
 umask 022
@@ -18,6 +20,9 @@ dir=$PWD
 . ./settings
 source=/srv/$name
 
+# The modules python-app and app share this script.
+is_python() { [[ -v requirements ]]; }
+
 # These tests for find select the paths that a release links to and does not copy: .git, and all that may hold data.
 linked=(-name .git -o ! -type l '(' ! -uid 0 -o -perm -002 -o ! -gid 0 -perm -020 ')')
 find_linked() { find . -mindepth 1 -name __pycache__ -prune -o '(' "${linked[@]}" ')' -prune "$@"; }
@@ -27,7 +32,7 @@ digest() { sha256sum | cut -c -12; }
 
 describe_release() {
   cd "$source"
-  readlink -f /usr/bin/python3
+  if is_python; then readlink -f /usr/bin/python3; else cat "$dir/env"; fi
   grep -v '^keep=' "$dir/settings"
   find_linked -print0 -o -printf '%p %y %m %G %l\0' | LC_ALL=C sort -z
   find_copied -type f -exec cksum {} + | LC_ALL=C sort
@@ -45,7 +50,7 @@ find_release() {
 as_app() {
   env -i -C "$release/code" USER="$name" LOGNAME="$name" ${TERM:+"TERM=$TERM"} \
     setpriv --reuid "$name" --regid "$(id -g "$name")" --init-groups --no-new-privs \
-    sh -c 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<"$dir/env"
+    sh -ac 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<"$dir/env"
 }
 
 step() { as_app "$@" >&2 || fail "$*: exit status $?"; }
@@ -60,7 +65,7 @@ end_list() {
 # prune VENV deletes old and failed releases, and then each unused environment but VENV. A release in which a program runs stays.
 prune() {
   local kept old
-  kept=$(tail -n "$keep" history; readlink current /proc/[0-9]*/cwd || true)
+  kept=$(tail -n "$keep" history; readlink current next /proc/[0-9]*/cwd || true)
   for old in releases/*; do
     [[ $kept != *"${old#*/}"* ]] || continue
     rm -f "$old/built"
@@ -77,7 +82,6 @@ prune() {
 copy_code() (
   cd "$source"
   mkdir -p "$release/code"
-  [[ $(stat -c %A .) = *[xt] ]] || install -d -m 750 -g "$(id -g "$name")" "$release/code" # private code stays private
   find_copied -print0 | tar --create --null --no-recursion --files-from - | tar --extract --directory "$release/code" 2>&1 | sed -n 1p >&2
   find_linked -printf '%P\0' | xargs -0 -I '{}' ln -s "$source/{}" "$release/code/{}"
 )
@@ -110,11 +114,22 @@ keep_current_static() {
 
 make_venv() { (cd "$1" && "$dir/make-venv" "$2" "${requirements[0]}" "$system_site_packages" "${@:3}"); }
 
-is_built() { [[ -e $release/built && -e $release/venv/made-from && -x $release/venv/bin/python ]]; }
+is_built() { [ -e "$release/built" ] && { ! is_python || [[ -e $release/venv/made-from && -x $release/venv/bin/python ]]; }; }
 
 discard() {
   (($(df -k --output=avail . | tail -n 1) > 1024)) || echo "the disk of $dir is full" >&2
   rm -rf "$release"
+}
+
+# assemble_python VENV fills a new release of python-app.
+assemble_python() {
+  mkdir -p venvs "$release"
+  [[ $(stat -Lc %A "$source") = *[xt] ]] || install -d -m 750 -g "$(id -g "$name")" "$release/code" # private code stays private
+  copy_code
+  make_venv "$release/code" "$dir/$1"
+  ln -s "../../$1" "$release/venv"
+  build_code
+  publish_static
 }
 
 build() {
@@ -124,25 +139,21 @@ build() {
     make_venv "$release/code" "$(readlink -m "$release/venv")"
     return
   fi
-  local venv
-  venv=venvs/$(make_venv "$source" "$id" describe | digest)
-  mkdir -p releases venvs
+  local venv=
+  ! is_python || venv=venvs/$(make_venv "$source" "$id" describe | digest)
+  mkdir -p releases
   touch history
   prune "$venv"
   rm -rf "$release"
   trap discard EXIT
-  copy_code
-  make_venv "$release/code" "$dir/$venv"
-  ln -s "../../$venv" "$release/venv"
-  build_code
-  publish_static
+  if is_python; then assemble_python "$venv"; else . ./assemble; fi
   sync --file-system "$release"
   touch "$release/built"
   trap - EXIT
 }
 
 # A new env may name another database, so it counts as a new migration.
-migration() { echo "$id $(digest <env)"; }
+migration() { echo "$id $(digest <./env)"; }
 is_migrated() { grep -qsxF "$(migration)" migrated; }
 
 migrate() {
@@ -156,30 +167,40 @@ migrate() {
 forget_later_migrations() { truncate --size "$(sed "/^$(migration)\$/q" migrated | wc -c)" migrated; }
 
 # A new env can break the application as new code can, so a release is tested with each env.
-is_tested() { grep -qsxF "$(digest <env)" "$release/tested"; }
+is_tested() { grep -qsxF "$(digest <./env)" "$release/tested"; }
 
 is_ready() { is_built && is_tested && is_migrated; }
+is_staged() { is_ready && [ next -ef "$release" ]; }
 is_switched() { is_ready && [ current -ef "$release" ] && [ "$(tail -n 1 history)" = "$id" ]; }
 
 link() {
-  [ ! current -ef "$release" ] || return 0
-  keep_current_static
+  [ ! "$1" -ef "$release" ] || return 0
+  [ "$1" = next ] || keep_current_static
   ln -sfn "releases/$id" "current.$$"
-  mv -T "current.$$" current
+  mv -T "current.$$" "$1"
 }
 
-switch() {
+make_ready() {
   migrate
   if ! is_tested; then
     run_before_switch
-    end_list "$release/tested" "$(digest <env)"
+    end_list "$release/tested" "$(digest <./env)"
   fi
+}
+
+stage() {
+  make_ready
+  link next
+}
+
+switch() {
+  make_ready
   # The module of golem 1.0.0 had its one environment at "venv". The application runs from there until the first switch is over.
-  if [[ ! -L venv && (! -e venv || -L current) ]]; then
+  if is_python && [[ ! -L venv && (! -e venv || -L current) ]]; then
     rm -rf venv
     ln -s current/venv venv
   fi
-  link # first, so that the way back works on a full disk
+  link current # first, so that the way back works on a full disk
   forget_later_migrations
   end_list history "$id"
 }
@@ -189,19 +210,23 @@ build)
   find_release
   if is_switched; then forget_later_migrations; else build; fi # after a failed release, golem runs only this step for the old one
   ;;
-migrate | switch)
+migrate | stage | switch)
   find_release
   "$1"
   ;;
-"needs migrate" | "needs switch")
+"needs migrate" | "needs stage" | "needs switch")
   trap 'exit 0' EXIT # after an error, too: the step then says what is wrong
   find_release
   trap - EXIT
-  if [ "$2" = migrate ]; then ! is_migrated; else ! is_switched; fi
+  case $2 in
+  migrate) ! is_migrated ;;
+  stage) ! is_staged ;;
+  switch) ! is_switched ;;
+  esac
   ;;
-link)
+link | "link next")
   find_release
-  if is_ready; then link; fi
+  if is_ready; then link "${2:-current}"; fi
   ;;
 "run "*)
   release=$dir/current
@@ -209,7 +234,7 @@ link)
   ;;
 remove)
   [ ! -L venv ] || rm venv
-  rm -rf current current.[0-9]* history{,.new} migrated{,.new} releases venvs
+  rm -rf next current current.[0-9]* history{,.new} migrated{,.new} releases venvs
   ;;
 *) fail "usage: $name-run PROGRAM [ARGUMENT...]" ;;
 esac

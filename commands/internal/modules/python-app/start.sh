@@ -2,5 +2,5 @@
 # Managed by golem. start PROGRAM [ARGUMENT...]
 # Runs a program in the release of the working directory. Links are resolved first, so the program keeps this release after a switch.
 cd -P . || exit
-PATH=$(cd -P ../venv && pwd)/bin:$PATH || exit
+[ ! -L ../venv ] || PATH=$(cd -P ../venv && pwd)/bin:$PATH || exit
 exec "$@"
