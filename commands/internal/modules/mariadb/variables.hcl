@@ -1,0 +1,73 @@
+variable "name" {
+  description = "The name of the database, and of the user that owns it."
+  type        = string
+
+  validation {
+    condition     = can(regex("^[A-Za-z_][A-Za-z0-9_-]{0,62}$", var.name))
+    error_message = "A name has at most 63 letters, digits, _ and -, and begins with a letter or _."
+  }
+  validation {
+    condition     = !can(regex("^(root|mysql|sys|(information|performance)_schema)$", var.name))
+    error_message = "That name belongs to MariaDB itself. Choose another."
+  }
+}
+
+variable "encoding" {
+  description = "The database's character set. It cannot change later. With null, a new database has the server's, and an existing one any."
+  type        = string
+  default     = "utf8mb4"
+}
+
+variable "collation" {
+  description = "How the database orders text, like utf8mb4_unicode_ci. It cannot change later. By default the encoding's."
+  type        = string
+  default     = null
+}
+
+variable "password" {
+  description = "Whether the user gets a generated password. Without, an existing user keeps its own, and a new one logs in from the local account of its name."
+  type        = bool
+  default     = true
+  nullable    = false
+}
+
+variable "password_version" {
+  description = "Raise it to get a new password."
+  type        = number
+  default     = 1
+  nullable    = false
+}
+
+variable "settings" {
+  description = "Settings of the whole server, like innodb_buffer_pool_size. A change restarts it."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for key, value in var.settings : can(regex("^[A-Za-z_][A-Za-z0-9_-]*$", key)) && !strcontains(value, "\n")])
+    error_message = "A setting has a name like max_connections, and a value of one line."
+  }
+  validation {
+    condition     = !contains(keys(var.settings), "port")
+    error_message = "The module needs the server on port 3306."
+  }
+}
+
+variable "dump_schedule" {
+  description = "When to dump the database, like systemd's OnCalendar. null means never."
+  type        = string
+  default     = "*-*-* 03:30"
+}
+
+variable "dumps_kept" {
+  description = "How many dumps to keep. Older ones go only after a new one has succeeded."
+  type        = number
+  default     = 14
+  nullable    = false
+
+  validation {
+    condition     = var.dumps_kept >= 1 && floor(var.dumps_kept) == var.dumps_kept
+    error_message = "Keep at least one dump. For none, write dump_schedule = null."
+  }
+}
