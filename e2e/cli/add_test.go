@@ -82,6 +82,9 @@ func TestAddSaysWhatIsWrongWithItsArguments(t *testing.T) {
 	before, _ := os.ReadDir(b.Dir)
 	for args, want := range map[string]string{
 		"ssh":            `there is no module "ssh" hint: did you mean sshd?`,
+		"php":            "hint: the module app does that: golem add app",
+		"Node.js":        "golem add app",
+		"mysql":          "golem add mariadb",
 		"sshd a/web.hcl": "hint: golem add sshd a >> a/web.hcl",
 		"sshd firewall":  "it takes one module at a time",
 		"sshd a b":       "it takes one module and one directory",

@@ -10,11 +10,38 @@ package modules
 import (
 	"embed"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 )
 
-//go:embed */*
+//go:embed admins app auto-updates certificate compose firewall mariadb postgresql pull python-app site sshd
 var embeddedModules embed.FS
+
+// linkedFiles lists, by module, the files of other modules that its folder has as symbolic links. Go embeds no links.
+var linkedFiles = map[string][]string{
+	"app": {"python-app/release.sh", "python-app/settings.sh.tftpl", "python-app/start.sh"},
+}
+
+// keywords lists, by module, the other names under which people look for it.
+var keywords = map[string]string{
+	"app": "php php-fpm wordpress laravel symfony node nodejs npm express next nextjs javascript typescript deno bun " +
+		"ruby rails puma go golang rust java dotnet elixir binary static hugo",
+	"mariadb":    "mysql",
+	"python-app": "python django flask fastapi gunicorn",
+	"site":       "nginx",
+}
+
+// ForKeyword returns the name of the module for a language or program, like "php" or "node-app"; "" if there is none.
+func ForKeyword(word string) string {
+	word = strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(word), "-app"), ".js")
+	for name, words := range keywords {
+		if slices.Contains(strings.Fields(words), word) {
+			return name
+		}
+	}
+	return ""
+}
 
 // Readme is the file in which a module describes itself.
 const Readme = "README.md"
@@ -52,6 +79,13 @@ func readModule(name string) (Module, error) {
 	files, err := readTree(embeddedModules, name)
 	if err != nil {
 		return Module{}, err
+	}
+	for _, target := range linkedFiles[name] {
+		data, err := embeddedModules.ReadFile(target)
+		if err != nil {
+			return Module{}, err
+		}
+		files[path.Base(target)] = string(data)
 	}
 	readme := files[Readme]
 	return Module{

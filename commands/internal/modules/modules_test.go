@@ -1,7 +1,10 @@
 package modules
 
 import (
+	"maps"
+	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -32,6 +35,18 @@ func TestEachModuleDescribesItselfAndHasACheck(t *testing.T) {
 			if !strings.Contains(v[2], "  type ") || !strings.Contains(v[2], "  description ") {
 				t.Errorf("%s: the variable %s lacks a type or a description", m.Name, v[1])
 			}
+		}
+	}
+}
+
+func TestEachModuleHasTheFilesOfItsFolderAndItsLinks(t *testing.T) {
+	all, err := All()
+	must(t, err)
+	for _, m := range all {
+		inSource, err := readTree(os.DirFS("."), m.Name)
+		must(t, err)
+		if !maps.Equal(m.files, inSource) {
+			t.Errorf("%s has %v, and its folder %v", m.Name, slices.Sorted(maps.Keys(m.files)), slices.Sorted(maps.Keys(inSource)))
 		}
 	}
 }

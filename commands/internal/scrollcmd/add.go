@@ -55,7 +55,11 @@ func (opts *addOptions) run(env *command.Env, release string) error {
 		listed := inspectCopies(all, release)
 		return env.UI.PrintResult("modules", listed, func(out *plan.Printer) error { return listModules(out, listed) })
 	case at < 0:
-		return port.WithHint(fmt.Sprintf("add: there is no module %q", name), command.DidYouMean(name, names, "golem add lists the modules"))
+		hint := command.DidYouMean(name, names, "golem add lists the modules")
+		if module := modules.ForKeyword(name); module != "" {
+			hint = fmt.Sprintf("the module %s does that: golem add %[1]s", module)
+		}
+		return port.WithHint(fmt.Sprintf("add: there is no module %q", name), hint)
 	case strings.HasSuffix(dir, ".hcl"):
 		return port.WithHint("add: it takes the scroll's directory, not a file", plan.Printable(
 			fmt.Sprintf("golem add %s %s >> %s", name, filepath.Dir(dir), dir)))

@@ -1,0 +1,59 @@
+#!/bin/bash
+# Managed by golem. Fills a new release. The script "release" sources this file.
+# shellcheck disable=SC2154 # that script sets the variables
+
+code=$(realpath -m "$release/code")
+is_in_code() { [[ $(realpath -m "$code/$1")/ = "$code"/* ]]; }
+
+# create_target PATH TARGET starts the lasting data as a copy of the code's path, or as an empty directory. A name with a dot
+# stands for a file, which the application creates. The application owns the place, so root does not write there.
+create_target() {
+  [[ ! -e $2 && ! -L $2 ]] || return 0
+  step mkdir -p "$(dirname "$2")"
+  if [ -e "$code/$1" ]; then
+    step rm -rf "$2.unfinished"
+    step cp -RH -- "$1" "$2.unfinished"
+    step mv -T "$2.unfinished" "$2"
+  elif [[ ${1##*/} != *.* ]]; then
+    step mkdir "$2"
+  fi
+}
+
+link_shared() {
+  local i path target
+  for i in "${!shared_paths[@]}"; do
+    path=${shared_paths[i]%/} target=${shared_targets[i]%/}
+    is_in_code "$(dirname -- "$path")" || fail "the shared path $path leaves the code: a directory above it is a link, or is shared"
+    create_target "${shared_paths[i]}" "$target"
+    mkdir -p "$(dirname "$code/$path")"
+    rm -rf "${code:?}/$path"
+    ln -s "$target" "$code/$path"
+    [ -e "$target" ] || chown -h "$name" "$code/$path"
+  done
+}
+
+# nginx follows a link only if the link and its target have one owner.
+chown_links_to_data() {
+  find "$release" -type l -exec sh -c 'find -H "$@" -maxdepth 0 -user "$0" -exec chown -h "$0" "{""}" +' "$name" {} +
+}
+
+link_public() {
+  local page
+  [ -d "$code/$public" ] || fail "static names $public, but neither the code nor its build has that directory"
+  is_in_code "$public" || fail "the document root $public leaves the code: it is a link, or is shared"
+  ln -s "code/$public" "$release/public"
+  for page in "${pages[@]}"; do
+    [[ -f $release/public$page || -f $release/public$page/index.html ]] || fail "health names $page, but the release has no such page"
+  done
+}
+
+copy_code
+install -m 600 env "$release/env"
+link_shared
+build_code
+chmod -R g+rX,go-w "$code" # root owns the built files now; the application must read them, and must not write beside them
+link_shared                # the build may have replaced a link
+publish_static
+chown_links_to_data
+link_public
+as_app "$dir/instance" find "${programs[@]}"

@@ -1,0 +1,214 @@
+locals {
+  code = "/srv/${var.name}"
+  data = "/var/lib/${var.name}"
+  dir  = "/opt/app/${var.name}"
+
+  uploads  = "${local.data}-uploads"
+  current  = "${local.dir}/current"
+  release  = "${local.dir}/release"
+  start    = "${local.dir}/start"
+  instance = "${local.dir}/instance"
+  url      = var.port == null ? null : "http://127.0.0.1:${var.port}"
+
+  has_command = length(var.command) > 0
+  has_spare   = var.spare_port != null
+  has_socket  = var.socket || var.php
+  php_socket  = "/run/app-${var.name}.sock"
+  socket_name = var.port == null ? "php" : var.port
+  socket      = "${var.name}-${local.socket_name}.socket"
+
+  # ssh chooses a key by the server's name. So each application has an alias for its server.
+  has_key    = nonsensitive(var.deploy_key != null)
+  ssh_alias  = "${var.name}.deploy-key"
+  ssh_parts  = try(regex("^((?:ssh://)?(?:[^@/]+@)?)([^:/]+)(.*)$", var.repository), ["", "", ""])
+  repository = local.has_key ? "${local.ssh_parts[0]}${local.ssh_alias}${local.ssh_parts[2]}" : var.repository
+
+  # A shared path that the site serves at the URL of the uploads leads to the uploads.
+  public       = lookup(var.static, "/", ".")
+  uploads_path = var.uploads == null ? null : trimsuffix(trimprefix("${local.public}${var.uploads}", "./"), "/")
+  shared = can(keys(var.shared)) ? tomap(var.shared) : tomap({
+    for path in toset(var.shared) : path => trimsuffix(path, "/") == local.uploads_path ? local.uploads : "${local.data}-shared/${path}"
+  })
+
+  # A release has a copy of each static directory, unless the directory holds shared data.
+  static = { for url, path in var.static : url => path if url != "/" }
+  copied_static = [
+    for path in values(local.static) : path
+    if !anytrue([for shared in keys(local.shared) : startswith("${path}/", "${trimsuffix(shared, "/")}/")])
+  ]
+
+  # The steps of a release are commands. They run when the code or the module's own files change.
+  step     = "app-${var.name}"
+  code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
+  kinds    = ["file", "directory", "link", "line", "region", "entry"]
+  sources  = concat([local.code_key, "file:${local.dir}/*"], formatlist("%s:${local.code}/**", local.kinds))
+
+  # The arguments of a health request: the path, the host, and the lowest status that fails.
+  request = [coalesce(var.health, "/"), coalesce(var.domain, "localhost"), var.health == null ? "500" : "400"]
+
+  env = merge(
+    { HOME = local.data, PATH = "/usr/local/bin:/usr/bin:/bin" },
+    var.port == null ? {} : { PORT = var.port },
+    var.uploads == null ? {} : { UPLOADS = local.uploads },
+    var.env,
+  )
+
+  php_pool = merge(
+    {
+      pm                               = "dynamic"
+      "pm.max_children"                = 10
+      "pm.min_spare_servers"           = 1
+      "pm.max_spare_servers"           = try(min(3, var.php_pool["pm.max_children"]), 3)
+      "php_value[post_max_size]"       = "1G" # the site's max_body_size is the limit
+      "php_value[upload_max_filesize]" = "1G"
+    },
+    var.php_pool,
+  )
+}
+
+claims = concat(["app:${var.name}"], [for port in [var.port, var.spare_port] : "tcp:${port}" if port != null])
+
+# This comes first: without it, a package that needs PHP would install Apache.
+apt "php-fpm" { when = var.php }
+
+apt "packages" {
+  for_each = setunion(var.packages, var.repository != null ? ["git"] : [], local.has_key ? ["openssh-client"] : [])
+  name     = each.key
+}
+
+user "app" {
+  name   = var.name
+  system = true
+}
+
+directory "data" {
+  path  = local.data
+  owner = var.name
+  mode  = "0750"
+}
+
+directory "uploads" {
+  when  = var.uploads != null
+  path  = local.uploads
+  owner = var.name
+  group = "www-data"
+  mode  = "2750"
+}
+
+directory "shared" {
+  when  = anytrue([for target in values(local.shared) : startswith(target, "${local.data}-shared/")])
+  path  = "${local.data}-shared"
+  owner = var.name
+  group = "www-data"
+  mode  = "2750"
+}
+
+# The code and its build may hold secrets, so only the application and nginx can enter.
+directory "private" {
+  for_each = toset([local.code, local.dir])
+  path     = each.key
+  group    = var.name
+  mode     = "0750"
+}
+
+access "nginx" {
+  path  = local.dir
+  user  = "www-data"
+  perms = "x"
+}
+
+file "deploy-key" {
+  when    = local.has_key
+  path    = "${local.dir}/.ssh/key"
+  mode    = "0600"
+  content = "${trimspace(var.deploy_key)}\n"
+}
+
+file "known-hosts" {
+  when    = var.known_hosts != null
+  path    = "${local.dir}/.ssh/known_hosts"
+  content = "${trimspace(var.known_hosts)}\n"
+}
+
+file "ssh-alias" {
+  when    = local.has_key
+  path    = "/etc/ssh/ssh_config.d/app-${var.name}.conf"
+  diff    = "brief"
+  content = <<-END
+    # Managed by golem.
+    Host ${local.ssh_alias}
+      HostName ${local.ssh_parts[1]}
+      IdentityFile ${local.dir}/.ssh/key
+      IdentitiesOnly yes
+      UpdateHostKeys no
+      UserKnownHostsFile ${var.known_hosts == null ? "~" : local.dir}/.ssh/known_hosts
+  END
+}
+
+git "code" {
+  when    = var.repository != null
+  path    = local.code
+  source  = local.repository
+  version = var.revision
+}
+
+archive "code" {
+  when   = var.archive != null
+  path   = local.code
+  source = can(regex("^(/|https://)", var.archive.source)) ? var.archive.source : "${path.root}/${var.archive.source}"
+  sha256 = var.archive.sha256
+  strip  = var.archive.strip
+}
+
+file "scripts" {
+  for_each = setunion(["assemble.sh", "instance.sh", "release.sh", "start.sh"], var.php ? ["pool.sh", "request.php"] : [])
+  path     = "${local.dir}/${trimsuffix(each.key, ".sh")}"
+  source   = each.key
+  mode     = "0755"
+  diff     = "brief"
+}
+
+file "pool" {
+  when    = var.php
+  path    = "${local.dir}/pool.conf"
+  diff    = "brief"
+  content = templatefile("pool.conf.tftpl", { name = var.name, settings = local.php_pool })
+}
+
+file "settings" {
+  path = "${local.dir}/settings"
+  mode = "0600"
+  diff = "brief"
+  content = templatefile("settings.sh.tftpl", {
+    name   = var.name
+    values = { keep = var.keep_releases, public = local.public, pool = var.php ? sha1(jsonencode(local.php_pool)) : "" }
+    lists = {
+      static         = local.copied_static
+      shared_paths   = keys(local.shared)
+      shared_targets = values(local.shared)
+      programs       = distinct([for words in concat([var.command], values(var.workers), values(var.jobs)[*].command) : words[0] if length(words) > 0])
+      pages          = local.has_command || var.php ? [] : compact([var.health])
+    }
+    steps = {
+      build   = var.build
+      migrate = var.migrate
+      # An application may need its before_start in order to answer.
+      before_switch = concat(var.before_switch, var.php && length(var.before_start) == 0 ? [concat(["${local.dir}/pool", "try"], local.request)] : [])
+    }
+  })
+}
+
+# Both sh and systemd read this file.
+file "env" {
+  path    = "${local.dir}/env"
+  mode    = "0600"
+  diff    = "brief"
+  content = join("", [for name, value in local.env : value == null ? "" : "${name}=\"${replace(value, "/[\"$`\\\\]/", "\\$0")}\"\n"])
+}
+
+file "run" {
+  path    = "/usr/local/sbin/${var.name}-run"
+  mode    = "0755"
+  diff    = "brief"
+  content = "#!/bin/sh\n# Managed by golem. Runs a program as the application.\nexec ${local.release} run \"$@\"\n"
+}

@@ -1,0 +1,183 @@
+# The steps of a release, in their order, and the services that run it.
+locals {
+  # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
+  link    = "-+${local.release} link"
+  job     = { NoNewPrivileges = "yes", EnvironmentFile = "${local.current}/env" }
+  service = merge(local.job, { RestartSec = "2", StartLimitIntervalSec = "0" })
+  before_start = [
+    for words in var.before_start :
+    join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
+  ]
+
+  # With a spare, the start of an instance waits for its first good answer, and its stop waits for its requests.
+  ports = local.has_spare ? [var.port, var.spare_port] : []
+  instances = [
+    for port in local.ports : {
+      RuntimeDirectory = "app-${var.name}-${port}"
+      ExecStartPost    = "${local.instance} await ${port} ${replace(replace(join(" ", local.request), "%", "%%"), "$", "$$")}"
+      ExecStop         = "${local.instance} drain ${port}"
+    }
+  ]
+
+  php_sources = concat(formatlist("%s:/etc/php/**", local.kinds), [for name in var.packages : "apt:${name}" if startswith(name, "php")])
+}
+
+command "build" {
+  name         = "${local.step}-build"
+  global       = true
+  run          = [local.release, "build"]
+  undo         = [local.release, "remove"]
+  on_change    = "rerun"
+  retry        = false
+  triggered_by = local.sources
+}
+
+command "migrate" {
+  when         = length(var.migrate) > 0
+  name         = "${local.step}-migrate"
+  global       = true
+  run          = [local.release, "migrate"]
+  onlyif       = [local.release, "needs", "migrate"]
+  retry        = false
+  triggered_by = local.sources
+}
+
+command "stage" {
+  when         = local.has_spare
+  name         = "${local.step}-stage"
+  global       = true
+  run          = [local.release, "stage"]
+  undo         = ["rm", "-f", "${local.dir}/next"]
+  onlyif       = [local.release, "needs", "stage"]
+  on_change    = "rerun"
+  retry        = false
+  triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+}
+
+# The spare runs a release before any visitor sees it: golem runs the command below only once this unit has stayed up.
+process "spare" {
+  when       = local.has_spare
+  name       = "${var.name}-spare"
+  command    = concat([local.start, "env", "PORT=${var.spare_port}"], var.command)
+  dir        = "${local.dir}/next/code"
+  user       = var.name
+  after      = var.after
+  restart    = "always"
+  restart_on = ["command:${local.step}-stage"]
+
+  # golem starts a changed unit ahead of all plain restarts. So this unit changes with the units below, and stays the first.
+  env = { GOLEM_UNITS = substr(sha1(jsonencode([var.port, var.workers])), 0, 8) }
+
+  settings = merge(local.service, local.instances[1], {
+    SyslogIdentifier = "${var.name}-spare"
+    EnvironmentFile  = "${local.dir}/next/env"
+    ExecStartPre     = concat(["${local.link} next", "${local.instance} free ${var.spare_port}"], local.before_start)
+  })
+}
+
+command "switch" {
+  name         = "${local.step}-switch"
+  global       = true
+  run          = [local.release, "switch"]
+  undo         = [local.release, "remove"]
+  onlyif       = [local.release, "needs", "switch"]
+  on_change    = "rerun"
+  retry        = false
+  triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+}
+
+# Requests wait in the socket while the service restarts. The socket starts and stops with the service.
+file "socket" {
+  when    = local.has_socket
+  path    = "/etc/systemd/system/${local.socket}"
+  diff    = "brief"
+  content = <<-END
+    # Managed by golem.
+    [Unit]
+    StopWhenUnneeded=yes
+
+    [Socket]
+    ListenStream=${var.php ? local.php_socket : "127.0.0.1:${local.socket_name}"}
+    SocketGroup=www-data
+    SocketMode=0660
+    RemoveOnStop=yes
+    Service=${var.name}.service
+  END
+}
+
+# A socket whose file goes would stay active without listening. No "service" can own it: the port is free only during the restart.
+command "socket" {
+  when   = local.has_socket
+  name   = "${local.step}-socket-${local.socket_name}"
+  global = true
+  run    = ["true"]
+  undo   = ["systemctl", "stop", local.socket]
+}
+
+process "app" {
+  when       = local.has_command || var.php
+  name       = var.name
+  command    = concat([local.start], var.php ? ["${local.dir}/pool", "serve", local.php_socket] : var.command)
+  dir        = "${local.current}/code"
+  user       = var.name
+  after      = var.after
+  restart    = "always"
+  restart_on = concat(["command:${local.step}-switch"], var.php ? local.php_sources : [])
+  settings = merge(
+    local.service,
+    { SyslogIdentifier = var.name, ExecStartPre = concat([local.link], local.before_start) },
+    local.has_spare ? local.instances[0] : {},
+    local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
+    var.php ? { KillSignal = "SIGQUIT" } : {},
+  )
+}
+
+process "workers" {
+  for_each   = var.workers
+  name       = "${var.name}-${each.key}"
+  command    = concat([local.start], each.value)
+  dir        = "${local.current}/code"
+  user       = var.name
+  after      = var.after
+  restart    = "always"
+  restart_on = ["command:${local.step}-switch"]
+  settings   = merge(local.service, { SyslogIdentifier = "${var.name}-${each.key}", ExecStartPre = local.link, KillMode = "mixed" })
+}
+
+process "jobs" {
+  for_each = var.jobs
+  name     = "${var.name}-${each.key}"
+  schedule = each.value.schedule
+  command  = concat([local.start], each.value.command)
+  dir      = "${local.current}/code"
+  user     = var.name
+  after    = var.after
+  settings = merge(local.job, { SyslogIdentifier = "${var.name}-${each.key}" })
+}
+
+check "unit" {
+  for_each = toset(concat(
+    [for name in keys(var.workers) : "${var.name}-${name}"],
+    local.has_spare ? ["${var.name}-spare"] : [],
+    local.has_command && var.health == null ? [var.name] : [],
+  ))
+  unit = each.key
+  for  = "1ms" # the policy's stays_up watches each start
+}
+
+check "tcp" {
+  when    = var.port != null && var.health == null
+  address = "127.0.0.1:${var.port}"
+}
+
+check "http" {
+  when = var.port != null && var.health != null
+  url  = "${local.url}${var.health}"
+
+  headers = var.domain == null ? null : { Host = var.domain, X-Forwarded-Proto = "https" }
+}
+
+check "command" {
+  when = var.php
+  run  = concat(["php", "-n", "${local.dir}/request.php", local.php_socket, "${local.current}/public"], local.request)
+}
