@@ -2,17 +2,23 @@ package main
 
 import "fmt"
 
-// releaseTable measures a release of the module python-app with unchanged requirements, beside the same steps by hand.
+// releaseTable measures a release by the modules python-app and app, beside the same steps by hand.
 func releaseTable() (string, error) {
-	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkRelease$", "-benchtime", "7x")
-	if err != nil {
-		return "", err
-	}
-	golem, hand := medianOf(said, "Release", "golem-ms"), medianOf(said, "Release", "hand-ms")
-	if hand == 0 {
-		return "A release is not measured: that needs " + needsHost + ".\n", nil
-	}
 	const most = 1.5
-	return "| python-app | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n" +
-		fmt.Sprintf("| a release of a Django site, without `stays_up` | %.0f | %.0f | %.2f | ≤ %g | %s |\n", golem, hand, golem/hand, most, yesNo(golem/hand <= most)), nil
+	table := "| a release, without `stays_up` | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	for _, row := range []struct{ benchmark, title string }{
+		{"Release", "python-app: Django"},
+		{"ExpressRelease", "app: Express, with a spare port"},
+	} {
+		said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^Benchmark"+row.benchmark+"$", "-benchtime", "7x")
+		if err != nil {
+			return "", err
+		}
+		golem, hand := medianOf(said, row.benchmark, "golem-ms"), medianOf(said, row.benchmark, "hand-ms")
+		if hand == 0 {
+			return "A release is not measured: that needs " + needsHost + ".\n", nil
+		}
+		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, hand, golem/hand, most, yesNo(golem/hand <= most))
+	}
+	return table, nil
 }

@@ -2,11 +2,9 @@ package modules
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
@@ -349,20 +347,5 @@ func BenchmarkRelease(b *testing.B) {
 	s.declare("app", shopReleaseInputs, shopEnv, `policy { stays_up = "0s" }`)
 	s.Apply()
 	s.Must("git", "clone", "-q", shopRepository, "/srv/by-hand")
-	took := map[string][]time.Duration{}
-	measure := func(unit string, argv ...string) {
-		began := time.Now()
-		s.Must(argv...)
-		s.serves(s.newest)
-		took[unit] = append(took[unit], time.Since(began))
-	}
-	for b.Loop() {
-		s.commit(nil)
-		measure("golem-ms", append([]string{"golem"}, machine.ApplySite...)...)
-		measure("hand-ms", "sh", "-ec", releaseByHand)
-	}
-	for unit, all := range took {
-		slices.Sort(all)
-		b.ReportMetric(float64(all[len(all)/2].Milliseconds()), unit)
-	}
+	compareReleases(b, s.Machine, releaseByHand, func() { s.commit(nil) }, func() { s.serves(s.newest) })
 }

@@ -78,6 +78,19 @@ func TestTheWebModulesRefuseBadInputs(t *testing.T) {
 		{"python-app", app, "either repository or archive"},
 		{"python-app", app + "repository = \"/a\"\nhealth = \"/\"", "needs a port"},
 		{"python-app", app + "repository = \"/a\"\nport = 80", "does not run as root"},
+		{"site", "domains = [\"a.test\"]\nredirect = \"b.test\"", "Write a URL"},
+		{"site", "domains = [\"a.test\"]\nredirect = \"http://b.test\"\nroot = \"/a\"", "either root"},
+		{"site", "domains = [\"a.test\"]\napp = {}", "needs a port"},
+		{"mariadb", `name = "mysql"`, "belongs to MariaDB"},
+		{"app", app, "either repository or archive"},
+		{"app", app + "repository = \"/a\"\nshared = [\"a/../../b\"]", "stays inside the code"},
+		{"app", app + "repository = \"/a\"\nshared = { \"/etc\" = \"/b\" }", "stays inside the code"},
+		{"app", app + "repository = \"/a\"\nshared = { a = \"b\" }", "is absolute"},
+		{"app", app + "repository = \"/a\"\nport = 3000\nspare_port = 3000", "differs from it"},
+		{"app", app + "repository = \"/a\"\nspare_port = 3000", "needs a port"},
+		{"app", app + "repository = \"/a\"\nphp = true", "either php or command"},
+		{"app", app + "repository = \"https://a.test/a\"\ndeploy_key = \"xyzzy\"", "reached by ssh"},
+		{"app", "name = \"a\"\nrepository = \"/a\"\ncommand = [\"puma\", \"-p\", \"3000\"]\n" + withSpare, "cannot name the port"},
 	} {
 		b.Declare(fmt.Sprintf("scroll \"a\" {\nsource = %q\n%s\n}\n", modules+"/"+c.module, c.inputs))
 		said := harness.Call{}.Must(t, 1, "validate", b.Scroll).Stderr

@@ -1,0 +1,12 @@
+const fs = require('fs'), app = require('./node_modules/express')()
+const release = fs.readFileSync('public/release', 'utf8'), fault = process.env.FAULT || fs.readFileSync('fault', 'utf8')
+if (fault == 'crash') throw new Error('planted crash')
+app.get('/secret', (request, answer) => answer.send(process.env.SECRET))
+app.all('/', (request, answer) => {
+  if (fault == 'late') setTimeout(() => { throw new Error('planted crash') }, 500)
+  if (request.method == 'POST') fs.appendFileSync(`${process.env.HOME}/posts`, request.url.slice(2) + '\n')
+  setTimeout(() => answer.status(fault == '500' ? 500 : 200).send(release), 50)
+})
+const server = app.listen(process.env.PORT, '127.0.0.1')
+server.on('upgrade', (request, socket) => socket.end('HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: upgrade\r\n\r\n'))
+process.on('SIGTERM', () => server.close())
