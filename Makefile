@@ -17,7 +17,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows
+.PHONY: build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck
 
 build: ## bin/golem
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/golem .
@@ -94,7 +94,14 @@ api-baseline: ## record the exported Go names of the release COMMIT, for make ap
 workflows: ## check GitHub's workflows, with the same result whether shellcheck is installed or not
 	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml examples/fleet/.github/workflows/*.yml
 
-lint: api cross workflows ## the released Go names, other systems, the workflows, golangci-lint with .golangci.yml, and gofumpt's layout
+# These released scripts match patterns and split words on purpose. A directive in one of them would change every host that has it.
+LOOSE_SCRIPTS := $(addprefix commands/internal/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh sshd/check.sh)
+
+shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shellcheck if that is missing
+	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh))
+	@.ci/shellcheck --severity=warning --exclude=SC2046,SC2125,SC2154,SC2174,SC2254 $(LOOSE_SCRIPTS)
+
+lint: api cross workflows shellcheck ## the released Go names, other systems, the workflows, the modules' scripts, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 
@@ -110,7 +117,7 @@ fuzz: ## every fuzz target for a minute
 	  done; \
 	done
 
-bench: build ## what golem costs beside the bare system calls and other tools; BENCH=server is only the real server, BENCH=lists only nginx with Debian's lists, BENCH=purge only a destroy with data, BENCH=upgrade only an upgrade and its way back, BENCH=release only a release of a Django site, BENCH=health only the built-in checks, BENCH=growth only many leaves on one file and many hosts, BENCH=big has 100,000 files, too
+bench: build ## what golem costs beside the bare system calls and other tools; BENCH=server is only the real server, BENCH=lists only nginx with Debian's lists, BENCH=purge only a destroy with data, BENCH=upgrade only an upgrade and its way back, BENCH=release only a release of a Django site and of an Express one, BENCH=health only the built-in checks, BENCH=growth only many leaves on one file and many hosts, BENCH=big has 100,000 files, too
 	@$(GO) run ./e2e/bench bin/golem
 
 bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packages and units on a booted host, too
