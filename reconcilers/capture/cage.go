@@ -54,6 +54,8 @@ type report struct {
 	Ended []string `json:"ended,omitempty"`
 	// Units has what the command asked systemd for, a line for each.
 	Units []string `json:"units,omitempty"`
+	// HookPeriods are the times in which apt's hooks ran.
+	HookPeriods []period `json:"hook_periods,omitempty"`
 }
 
 // A cage is the place where one command runs. It implements host.Cage.
@@ -170,7 +172,7 @@ func (c *cage) listen() error {
 	if r, _, err = receive(c.ours); err != nil {
 		return err
 	}
-	c.last.Err, c.last.Ended, c.last.Units = r.Err, r.Ended, r.Units
+	c.last.Err, c.last.Ended, c.last.Units, c.last.HookPeriods = r.Err, r.Ended, r.Units, r.HookPeriods
 	return nil
 }
 

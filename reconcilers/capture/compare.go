@@ -42,11 +42,13 @@ type comparison struct {
 	// lost has directories of the layers without inode flags that they have on the host. What is new in them lacks
 	// the flags, too.
 	lost map[string]int
+	// byHook has the paths that were written only while apt's hooks ran.
+	byHook map[string]bool
 }
 
 func newComparison(ctx context.Context, h *host.Host, out *Outcome, opts Options) *comparison {
 	c := &comparison{ctx: ctx, h: h, opts: opts, out: out, dirs: h.NewDirs(), found: map[string]*Path{}, kept: map[inode]string{}, lost: map[string]int{}}
-	c.shown = map[inode]inode{}
+	c.shown, c.byHook = map[inode]inode{}, map[string]bool{}
 	c.earlier = changeset.Index(Set(opts.Replaces))
 	for i, view := range out.cage.views {
 		c.view, c.upper = append(c.view, view.NewDirs()), append(c.upper, out.cage.uppers[i].NewDirs())
@@ -274,6 +276,9 @@ func (c *comparison) add(i int, rel, at string, before, after host.Node, in *tre
 			p.Take, p.Staged = c.upperFile(i, rel, after), staged{in, path.Join(view.Root, rel)}
 		}
 	}
+	if after.Type != host.Absent && c.isWrittenByHook(i, rel) {
+		c.byHook[at] = true
+	}
 	c.found[at], c.order = p, append(c.order, at)
 	return nil
 }
@@ -335,7 +340,7 @@ func (c *comparison) finish() error {
 			return err
 		}
 	}
-	c.out.Held = c.out.Paths
+	c.out.Held, c.out.ByHooks = c.out.Paths, c.hookPaths()
 	if len(c.opts.Replaces) > 0 {
 		c.out.Held = PathsOf(changeset.Compose(c.h, c.opts.Blobs, Set(c.opts.Replaces), Set(c.out.Paths)))
 	}

@@ -12,7 +12,8 @@
 //   - standin.go puts golem's own systemctl (systemctl.go) in front of the real one. unitcalls.go turns its notes into one
 //     action for each unit.
 //   - compare.go lists what differs between the layers and the host. names.go finds the other names of
-//     files, and exempt.go says what is nobody's change. packages.go finds the packages that changed.
+//     files, and exempt.go says what is nobody's change. packages.go finds the packages that changed, and
+//     apt_hooks.go the files that apt's hooks wrote.
 //   - trees.go moves new directories in place. Package changeset puts the other paths in place, and undoes them all.
 //
 // live.go is the other way to the same Outcome: the command runs on the real host, and package watch records it. session.go

@@ -107,7 +107,7 @@ func obey(o order, tty *os.File) (report, int) {
 	if err := errors.Join(limit(), serveLog()); err != nil {
 		return report{Err: err.Error()}, 1
 	}
-	env, unlink := linkStandIn(o.Env)
+	env, unlink := linkStandIn(withHookConfig(o.Env))
 	cmd := &exec.Cmd{Path: o.Argv[0], Args: o.Argv, Env: env, Dir: o.Dir, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
 	if _, err := os.Lstat(standIn); err == nil && filepath.Base(cmd.Path) == "systemctl" {
 		cmd.Path = standIn
@@ -128,7 +128,7 @@ func obey(o order, tty *os.File) (report, int) {
 	if tty != nil {
 		_ = tty.Close() // what shows the output waits for its end
 	}
-	said := report{Ended: running(), Units: unitCalls()}
+	said := report{Ended: running(), Units: unitCalls(), HookPeriods: readHookPeriods()}
 	_ = unix.Kill(-1, unix.SIGKILL) // an error says that there was nobody
 	for {
 		if _, err := unix.Wait4(-1, nil, 0, nil); err != nil && !errors.Is(err, unix.EINTR) {

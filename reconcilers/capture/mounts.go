@@ -298,7 +298,7 @@ func (m *mounter) mountDev() error {
 	shm, pts := filepath.Join(at, "shm"), filepath.Join(at, "pts")
 	errs = append(errs, os.Mkdir(shm, 0o755), os.Chmod(shm, 0o777|os.ModeSticky), os.Mkdir(pts, 0o755),
 		linux.Mount("devpts", pts, "devpts", linux.MS_NOSUID|linux.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5"),
-		m.placeStandIn())
+		m.placeStandIn(), m.placeHookConfig())
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("make /dev: %w", err)
 	}

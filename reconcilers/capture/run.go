@@ -54,6 +54,8 @@ type Outcome struct {
 	// Held is what there is to undo: Paths, or where the command replaces an earlier version, all that differs from
 	// the host without either.
 	Held []Path `json:"Held"`
+	// ByHooks are the Paths that the host's hooks of apt wrote, sorted. They are put in place, and never undone.
+	ByHooks []host.Bytes `json:"ByHooks,omitempty"`
 	// Rewritten are the files that the command wrote again just as they were.
 	Rewritten []Path `json:"Rewritten,omitempty"`
 	// Closed are the file systems that the command could only read.

@@ -179,7 +179,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 // for none.
 func stepOf(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome, found *changeset.Return) (step *Held, err error) {
 	set := capture.Set(out.Paths)
-	step = &Held{Libraries: out.Libraries, Packages: out.Versions, Ran: true, Since: fileTimeNow()}
+	step = &Held{Libraries: out.Libraries, Packages: out.Versions, ByHooks: out.ByHooks, Ran: true, Since: fileTimeNow()}
 	if actsOnUnits(g) {
 		step.Units = out.Actions
 		if step.Parameters, err = newParameters(w, set); err != nil {
@@ -218,7 +218,7 @@ func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changese
 		if err != nil {
 			return nil, err
 		}
-		if there {
+		if _, isHooks := slices.BinarySearch(out.ByHooks, p.Path); there && !isHooks {
 			all = append(all, p)
 		}
 	}

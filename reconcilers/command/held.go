@@ -39,6 +39,8 @@ type Held struct {
 	// before the undo that a step is.
 	Packages   []capture.PackageChange `json:"packages,omitempty"`
 	DpkgWorked bool                    `json:"dpkg_worked,omitempty"`
+	// ByHooks are the paths of a step that the host's hooks of apt wrote, sorted.
+	ByHooks []host.Bytes `json:"by_hooks,omitempty"`
 	// Kernel has the original state of what a live command changed in the kernel. An undo only names it.
 	Kernel capture.Kernel `json:"kernel,omitempty"`
 	// Ran says that a step ran the command.
@@ -139,6 +141,7 @@ func rulesFor(w *port.World, resource string, held *Held, mode changeset.Mode) (
 	if err != nil || held == nil {
 		return rules, err
 	}
+	rules.Leave(held.belongsToHook)
 	for _, dir := range held.Data {
 		rules.Data = append(rules.Data, string(dir))
 	}

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -41,6 +42,16 @@ func dpkgWorkedSince(h *host.Host, held *Held) (bool, error) {
 	defer dirs.Close()
 	now, err := changeset.Look(h, dirs, dpkg.StatusFile)
 	return !now.SameContent(held.paths()[i].After), err
+}
+
+// belongsToHook reports whether an undo leaves a path to the host's hooks of apt.
+func (h *Held) belongsToHook(p *changeset.Path) bool {
+	if len(h.Packages) > 0 && pathclass.IsEtcHistory(string(p.Path)) {
+		addsOrRemovesEtckeeper := func(c dpkg.Change) bool { return c.Name == "etckeeper" && (c.From == "" || c.To == "") }
+		return !slices.ContainsFunc(h.Packages, addsOrRemovesEtckeeper)
+	}
+	_, found := slices.BinarySearch(h.ByHooks, p.Path)
+	return found
 }
 
 // composePackages returns the changes of two runs as one.

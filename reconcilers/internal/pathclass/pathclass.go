@@ -103,6 +103,14 @@ func (c Class) Paths() (paths []string) {
 	return paths
 }
 
+// IsEtcHistory reports whether a path belongs to etckeeper's repository. Later commits build on earlier ones, so the
+// undo of packages leaves all of it, even if the record does not show that a hook wrote it.
+func IsEtcHistory(at string) bool {
+	rest, isInEtc := strings.CutPrefix(at, "/etc/")
+	top, _, _ := strings.Cut(rest, "/")
+	return isInEtc && slices.Contains([]string{".git", ".hg", ".bzr", "_darcs", ".etckeeper"}, top)
+}
+
 // HasElement reports whether a path, or a directory above it, has one of some names.
 func HasElement(at string, names ...string) bool {
 	for name := range strings.SplitSeq(at, "/") {

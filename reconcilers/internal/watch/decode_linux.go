@@ -162,15 +162,31 @@ func (r *recorder) originals(p process, targets []target, writers *writers) erro
 			continue
 		}
 		_, seen := r.authors[t.path]
-		if err := r.original(t.path, author()); err != nil {
+		by := author()
+		if by == "" && r.isHook(p) {
+			by = HookAuthor
+		}
+		if err := r.original(t.path, by); err != nil {
 			return err
 		}
-		if err := r.secureName(t.path, author()); err != nil {
+		if err := r.secureName(t.path, by); err != nil {
 			return err
 		}
 		writers.add(t.path, p, seen)
 	}
 	return r.log.sync()
+}
+
+// isHook caches process.isHook. The cache is small, so that an entry is gone before the kernel reuses its id.
+func (r *recorder) isHook(p process) bool {
+	const maxCached = 32
+	if _, isCached := r.hooks[int(p)]; !isCached {
+		if r.hooks == nil || len(r.hooks) >= maxCached {
+			r.hooks = map[int]bool{}
+		}
+		r.hooks[int(p)] = p.isHook(process(r.PID))
+	}
+	return r.hooks[int(p)]
 }
 
 func (n *notification) flagsOf(c call) (uint64, error) {

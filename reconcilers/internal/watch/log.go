@@ -36,9 +36,10 @@ type Change struct {
 
 // A Log is what watched commands changed.
 type Log struct {
-	// Changes are in the order of their first calls. Paths that ended as they began are left out.
+	// Changes are in the order of their first calls. Paths that ended as they began are left out, and so are the
+	// changes of the host's hooks (SplitHooks).
 	Changes []Change
-	// Others are the paths that were left out there, and those without a result.
+	// Others are the paths that ended as they began, and those without a result.
 	Others []Change
 	// Gaps say what could not be recorded.
 	Gaps []string
@@ -196,6 +197,7 @@ func assemble(file string, entries []entry) *Log {
 		}
 		return isUntouched
 	})
+	l.Changes, _ = SplitHooks(l.Changes)
 	return l
 }
 

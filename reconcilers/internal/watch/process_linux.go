@@ -123,6 +123,27 @@ func (p process) inherited(name string, top process) string {
 	return ""
 }
 
+// isHook reports whether the process runs for a hook of apt or dpkg that started below top. apt sets
+// DPKG_FRONTEND_LOCKED for its hooks and for dpkg, and dpkg sets DPKG_HOOK_ACTION for its own hooks.
+func (p process) isHook(top process) bool {
+	const lockedByApt = "DPKG_FRONTEND_LOCKED"
+	isBelowApt := false
+	for ; p > 1; p = p.parent() {
+		name, _ := os.ReadFile(p.file("comm")) // a process that has ended has none
+		switch {
+		// The prefix also matches dpkg-preconfigure, the hook that runs the packages' config scripts.
+		case bytes.HasPrefix(name, []byte("dpkg")), p.variable("DPKG_MAINTSCRIPT_PACKAGE") != "":
+			return false
+		case p == top:
+			return isBelowApt && p.variable(lockedByApt) == ""
+		case p.variable("DPKG_HOOK_ACTION") != "":
+			return true
+		}
+		isBelowApt = isBelowApt || p.variable(lockedByApt) != ""
+	}
+	return isBelowApt // a hook's background job, like git gc
+}
+
 // parent returns the parent of the process; 0 if it has ended.
 func (p process) parent() (parent process) {
 	stat, _ := os.ReadFile(p.file("stat"))

@@ -37,6 +37,8 @@ type recorder struct {
 	gaps            map[string]bool
 	// linked has, by inode, the paths to which the command gave another name.
 	linked map[uint64][]string
+	// hooks caches, by process id, whether a process runs for a hook of apt or dpkg.
+	hooks map[int]bool
 	// unlogged reports that even a gap could not be written.
 	unlogged bool
 }

@@ -39,7 +39,7 @@ func inOrderOnce(all []watch.Change) []watch.Change {
 	return slices.CompactFunc(all, func(a, b watch.Change) bool { return a.Number == b.Number })
 }
 
-// sort returns the changes of each package. A change that belongs to no package was made by a trigger or a hook of a package
+// sort returns the changes of each package. A change that belongs to no package was made by a trigger of a package
 // that stays, and that tool will make it anew.
 func (a attribution) sort(changes []watch.Change) byPackage {
 	by := byPackage{}

@@ -181,7 +181,7 @@ func (r *restorer) loggedChanges() (all []changeset.Path, err error) {
 	logged := map[string]bool{dpkg.StatusFile: true}
 	for _, c := range r.log.Changes {
 		logged[c.Path] = true
-		if c.Path != dpkg.StatusFile && !r.isOfTheMoment(c) {
+		if c.Path != dpkg.StatusFile && !r.isOfTheMoment(c) && !pathclass.IsEtcHistory(c.Path) {
 			add(c)
 		}
 	}

@@ -1,0 +1,97 @@
+package capture
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/watch"
+)
+
+// An overlay does not record which process wrote a file. So apt logs when its hooks start and end, and a file that was
+// written only at those times is a hook's (ADR 0119).
+const (
+	hookConfig = "/dev/golem-apt.conf"
+	hookLog    = "/dev/golem-apt.log"
+)
+
+// A period is a span of time, in nanoseconds.
+type period struct{ Start, End int64 }
+
+// placeHookConfig writes the settings that make apt log its hooks. apt reads them before the host's settings, but
+// applies those under "Binary" last.
+func (m *mounter) placeHookConfig() error {
+	const logTime = `%sDPkg::%s:: "date +%s=%%s%%N 2>/dev/null >>%s && sleep 0.01 || true";` + "\n" // file times lag by a tick
+	var text []byte
+	for _, list := range []string{"Pre-Invoke", "Post-Invoke"} {
+		text = fmt.Appendf(text, logTime, "", list, "start", hookLog)
+		text = fmt.Appendf(text, logTime, "Binary::apt::", list, "end", hookLog)
+		text = fmt.Appendf(text, logTime, "Binary::apt-get::", list, "end", hookLog)
+	}
+	return errors.Join(os.WriteFile(m.all+hookConfig, text, 0o644), os.Chmod(m.all+hookConfig, 0o644))
+}
+
+// withHookConfig points apt to hookConfig. An APT_CONFIG in env wins.
+func withHookConfig(env []string) []string {
+	if _, err := os.Lstat(hookConfig); err != nil || !isDir("/etc/apt") {
+		return env
+	}
+	return append([]string{"APT_CONFIG=" + hookConfig}, env...)
+}
+
+// readHookPeriods returns the periods in which apt's hooks ran to their end.
+func readHookPeriods() (all []period) {
+	text, _ := os.ReadFile(hookLog) // missing unless apt ran dpkg
+	var start int64
+	for line := range strings.FieldsSeq(string(text)) {
+		event, number, _ := strings.Cut(line, "=")
+		switch at, err := strconv.ParseInt(number, 10, 64); {
+		case err == nil && event == "start":
+			start = at
+		case err == nil && start != 0:
+			all, start = append(all, period{start, at}), 0
+		}
+	}
+	return all
+}
+
+// isWrittenByHook reports whether a path entered its layer, and was last changed, while hooks ran.
+func (c *comparison) isWrittenByHook(layer int, rel string) bool {
+	periods, upper := c.out.cage.last.HookPeriods, c.out.cage.uppers[layer]
+	isDuringHook := func(at int64) bool {
+		return slices.ContainsFunc(periods, func(p period) bool { return p.Start <= at && at <= p.End })
+	}
+	var st unix.Stat_t
+	if len(periods) == 0 || unix.Lstat(path.Join(upper.Root, rel), &st) != nil {
+		return false
+	}
+	return isDuringHook(st.Ctim.Nano()) && isDuringHook(watch.Born(upper, rel))
+}
+
+// hookPaths returns the changed paths that belong to the host's hooks.
+func (c *comparison) hookPaths() (all []host.Bytes) {
+	if len(c.byHook) == 0 {
+		return nil
+	}
+	changes := make([]watch.Change, len(c.out.Paths))
+	for i, p := range c.out.Paths {
+		at := string(p.Path)
+		changes[i] = watch.Change{Path: at, Before: p.Before}
+		if c.byHook[at] && p.Package == "" && c.earlier[at] == nil {
+			changes[i].Author = watch.HookAuthor
+		}
+	}
+	_, hooks := watch.SplitHooks(changes)
+	for _, change := range hooks {
+		all = append(all, host.Bytes(change.Path))
+	}
+	slices.Sort(all)
+	return all
+}

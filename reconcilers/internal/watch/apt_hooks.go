@@ -1,0 +1,33 @@
+package watch
+
+import (
+	"slices"
+
+	"golem/reconcilers/host"
+)
+
+// HookAuthor is the author of a change made by a hook of apt or dpkg. No package can have this name.
+const HookAuthor = "(hook)"
+
+// SplitHooks separates a command's changes from those of the host's hooks, which no undo takes back (ADR 0119).
+// A hook's change belongs to the command only at or below a path that the command created earlier in the list.
+func SplitHooks(changes []Change) (own, hooks []Change) {
+	if !slices.ContainsFunc(changes, func(c Change) bool { return c.Author == HookAuthor }) {
+		return changes, nil
+	}
+	created := map[string]bool{}
+	isCreated := func(at string) bool { return created[at] }
+	for _, c := range changes {
+		switch {
+		case c.Author != HookAuthor:
+			created[c.Path] = created[c.Path] || c.Before.Type == host.Absent
+		case isCreated(c.Path) || slices.ContainsFunc(host.Ancestors(c.Path), isCreated):
+			c.Author = ""
+		default:
+			hooks = append(hooks, c)
+			continue
+		}
+		own = append(own, c)
+	}
+	return own, hooks
+}
