@@ -11,11 +11,17 @@ import (
 // wrappers run another program, which follows their own arguments.
 var wrappers = []string{"env", "exec", "nice", "ionice", "nohup", "flock", "timeout", "chronic", "sudo", "runuser", "setsid", "systemd-cat"}
 
-// commands splits a line of the shell into commands, each as its words without the leading variables.
+// keywords are the words of the shell that a command may follow.
+var keywords = []string{"if", "then", "elif", "else", "while", "until", "do", "time", "!", "{"}
+
+// commands splits a line of the shell into commands, each as its words without the leading variables and keywords.
 func commands(line string) (all [][]string) {
-	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";|&", r) }) {
+	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";|&(`", r) }) {
 		fields := strings.Fields(command)
-		first := slices.IndexFunc(fields, func(field string) bool { return !strings.Contains(field, "=") })
+		first := slices.IndexFunc(fields, func(field string) bool {
+			isCaseLabel := field == fields[0] && len(fields) > 1 && strings.HasSuffix(field, ")")
+			return !strings.Contains(field, "=") && !slices.Contains(keywords, field) && !isCaseLabel
+		})
 		if first < 0 {
 			continue
 		}
@@ -42,6 +48,9 @@ func (f *finder) inCommand(u Use, line string) {
 			if program := f.program(dir, word); isProgram || f.isExecutable(program) {
 				f.inProgram(u, program)
 				isWrapped = slices.Contains(wrappers, path.Base(word))
+				if script := scriptArgument(dir, argv[i:]); script != "" {
+					f.inScript(u, script)
+				}
 			}
 		}
 	}
@@ -50,17 +59,22 @@ func (f *finder) inCommand(u Use, line string) {
 	}
 }
 
-// inProgram notes a program, and the interpreter of a script.
+// inProgram notes a program, the interpreter of a script, and the commands of a shell script.
 func (f *finder) inProgram(u Use, program string) {
 	const longestShebang = 256
 	f.note(u, "runs", program)
 	f.inVirtualEnv(u, program)
 	first, _, _ := strings.Cut(f.head(program, longestShebang), "\n")
-	if interpreter, isScript := strings.CutPrefix(first, "#!"); isScript {
+	interpreter, isScript := strings.CutPrefix(first, "#!")
+	if isScript {
 		for _, name := range words(interpreter) {
 			f.note(u, "runs", f.program("/", name))
 			f.inVirtualEnv(u, name)
 		}
+	}
+	runsByDefaultShell := !isScript && first != "" && f.isExecutable(program)
+	if runsByDefaultShell || (isScript && slices.ContainsFunc(words(interpreter), isShell)) {
+		f.inScript(u, program)
 	}
 }
 

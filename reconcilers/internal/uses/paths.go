@@ -49,6 +49,11 @@ func OfPackages(w *port.World, files map[string][]string, going Going) map[strin
 			all[name] = addUse(all[name], u)
 		}
 	})
+	for name, own := range files {
+		for _, at := range f.addedDropIns(name, own) {
+			all[name] = addUse(all[name], Use{Way: Configured, Who: host.Quoted(at), Why: host.Quoted(at) + " configures it"})
+		}
+	}
 	return all
 }
 
@@ -90,12 +95,17 @@ type finder struct {
 	// hits has the wanted paths that each name leads through, and seen the configuration files that were read.
 	hits map[string][]string
 	seen map[string]bool
+	// scripts has the shell scripts that were read for each job, and script is the one that is being read.
+	scripts map[string][]string
+	script  string
+	// isOldJob reports that the job and its scripts so far are older than the thing. isMuted makes note report nothing.
+	isOldJob, isMuted bool
 }
 
 func newFinder(w *port.World, going Going, isWanted func(string) bool) *finder {
 	has := going.Has
 	going.Has = func(at string) bool { return isWanted(at) || goesLater(w, at) || (has != nil && has(at)) }
-	return &finder{view: newView(w, going), isWanted: isWanted, hits: map[string][]string{}, seen: map[string]bool{}}
+	return &finder{view: newView(w, going), isWanted: isWanted, hits: map[string][]string{}, seen: map[string]bool{}, scripts: map[string][]string{}}
 }
 
 // goesLater reports whether a path is that of a file or process glyph which a later turn of the run removes.
@@ -113,20 +123,9 @@ func goesLater(w *port.World, at string) bool {
 // find calls found for each use, with the wanted path.
 func (f *finder) find(found func(at string, u Use)) {
 	f.found = found
-	for _, at := range f.files("/etc", crontabsDir, "/usr/local/etc", "/usr/local/lib/systemd/system") {
-		switch {
-		case within(at, catalogs) || within(at, f.w.Host.OwnFiles):
-		case within(at, host.UnitDirs):
-			f.inUnit(at)
-		case isCrontab(at):
-			for line := range settings(f.read(at)) {
-				_, command := cronJob(at, line)
-				f.inCommand(Use{Way: Named, Who: host.Quoted(at), File: at}, command)
-			}
-		case strings.HasPrefix(at, "/etc/cron.") && !f.goes(at): // a script in cron.daily or its like
-			f.inProgram(Use{Way: Named, Who: host.Quoted(at), File: at}, at)
-			f.inConfiguration(at)
-		default:
+	for _, at := range f.filesSince(0, "/etc", crontabsDir, "/usr/local/etc", "/usr/local/lib/systemd/system") {
+		isIgnored := within(at, catalogs) || within(at, f.w.Host.OwnFiles)
+		if !isIgnored && !f.inJob(at) && f.isWrittenSince(at) {
 			f.inConfiguration(at)
 		}
 	}
@@ -138,7 +137,7 @@ func (f *finder) find(found func(at string, u Use)) {
 
 // note reports the use if a name leads to a wanted path, or through one.
 func (f *finder) note(u Use, verb, name string) {
-	if !path.IsAbs(name) {
+	if !path.IsAbs(name) || f.isMuted {
 		return
 	}
 	if _, known := f.hits[name]; !known {
@@ -147,6 +146,9 @@ func (f *finder) note(u Use, verb, name string) {
 		f.hits[name] = slices.DeleteFunc(append(links, end), func(at string) bool { return !f.isWanted(at) })
 	}
 	u.Why = u.Who + " " + verb + " " + host.Quoted(name)
+	if f.script != "" && f.script != u.Who {
+		u.Why += " in " + f.script
+	}
 	for _, at := range f.hits[name] {
 		f.found(at, u)
 	}

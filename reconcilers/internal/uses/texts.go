@@ -27,7 +27,7 @@ const (
 func (v *view) read(name string) string { return v.head(name, maxText) }
 
 func (v *view) head(name string, size int64) string {
-	if v.goes(name) {
+	if v.goes(name) || (v.IsUnread != nil && v.IsUnread(name)) {
 		return ""
 	}
 	_, at := v.resolve(name)
@@ -92,7 +92,9 @@ type listing map[string]int64
 
 // files lists the files at or beneath some paths that were written since the thing came, and those that the run writes there. The
 // administrator's units count at any age.
-func (v *view) files(tops ...string) (all []string) {
+func (v *view) files(tops ...string) []string { return v.filesSince(v.Since, tops...) }
+
+func (v *view) filesSince(since int64, tops ...string) (all []string) {
 	for _, top := range tops {
 		_, top = v.resolve(top)
 		present := port.Remember(v.w, "files in "+top, func() listing { return v.list(top, listing{}) })
@@ -100,7 +102,7 @@ func (v *view) files(tops ...string) (all []string) {
 			if n, changes := v.w.Planned(at); changes && n.Mtime != 0 {
 				mtime = n.Mtime
 			}
-			if mtime >= v.Since || host.Beneath(at, ownUnitDir) {
+			if mtime >= since || host.Beneath(at, ownUnitDir) {
 				all = append(all, at)
 			}
 		}

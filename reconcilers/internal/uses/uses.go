@@ -1,7 +1,8 @@
 // Package uses answers one question before golem removes something: who uses this account, path or package?
 //
 // account.go and paths.go ask the question. texts.go reads the units, cron jobs and configuration files, search.go finds the files
-// of accounts, and disks.go knows the file systems that must not be touched.
+// of accounts, and disks.go knows the file systems that must not be touched. scripts.go follows jobs into their
+// shell scripts, and dropins.go finds the files that were added to a package's .d directories.
 //
 // No function fails or waits for long. A place that cannot be searched counts as a use, so the thing stays and the plan says why.
 // A plan takes the turns before this one for done. The deep tests are in e2e/inuse.
@@ -23,11 +24,12 @@ import (
 type Way int
 
 const (
-	Declared Way = iota // by a glyph of any scroll
-	Running             // by a process
-	Owning              // as the owner or group of a file
-	Named               // in an ACL, a unit, a cron job or another text
-	Unknown             // golem could not look
+	Declared   Way = iota // by a glyph of any scroll
+	Running               // by a process
+	Owning                // as the owner or group of a file
+	Named                 // in an ACL, a unit, a cron job or another text
+	Unknown               // golem could not look
+	Configured            // by a file in a package's .d directory; it keeps a dependency, and is worth no warning
 )
 
 // A Use is one reason why a thing is needed.
@@ -45,6 +47,8 @@ type Going struct {
 	Since int64
 	// Has reports whether a path goes, or counts for nothing.
 	Has func(path string) bool
+	// IsUnread reports whether a file stays, but only programs that go would read it.
+	IsUnread func(path string) bool
 	// After returns a path as the removal leaves it; false for a path that the removal does not touch.
 	After func(path string) (host.Node, bool)
 }
@@ -74,7 +78,9 @@ func Warn(t *port.Turn, thing string, all []Use) {
 func Warnings(thing string, all []Use) []port.Warning {
 	var reasons []string
 	for _, u := range all {
-		reasons = append(reasons, u.Why)
+		if u.Way != Configured {
+			reasons = append(reasons, u.Why)
+		}
 	}
 	if len(reasons) == 0 {
 		return nil

@@ -34,12 +34,12 @@ func UsesOf(ctx context.Context, w *port.World, db *dpkg.Database, asked []strin
 		}
 	}
 	written := s.writtenByScripts()
-	isPackages := func(at string) bool {
-		// The configuration of a program that goes is no use, even if it stays. A drop-in belongs to its unit.
-		isConfiguration := host.Beneath(at, "/etc") && !host.HoldsUnits(at) && liesIn(at, goes)
-		return goes[at] || written[at] || isConfiguration
-	}
-	return uses.OfPackages(w, files, uses.Going{Since: since, Has: isPackages}), nil
+	return uses.OfPackages(w, files, uses.Going{
+		Since: since,
+		Has:   func(at string) bool { return goes[at] || written[at] },
+		// A unit's drop-in is read by systemd, which stays.
+		IsUnread: func(at string) bool { return host.Beneath(at, "/etc") && !host.HoldsUnits(at) && liesIn(at, goes) },
+	}), nil
 }
 
 // ownPaths lists the paths that a package ships or created, and that no package which stays ships.

@@ -1,0 +1,82 @@
+package uses
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+)
+
+// These limit how much golem reads of each shell script, and how many scripts it reads for one unit or crontab.
+const (
+	maxScriptSize = 128 << 10
+	maxScripts    = 64
+)
+
+func isShell(program string) bool {
+	return slices.Contains([]string{"sh", "bash", "dash", "ksh", "zsh", ".", "source"}, path.Base(program))
+}
+
+// scriptArgument returns the file that a command like "sh -e job.sh" runs in dir; "" for any other command.
+func scriptArgument(dir string, argv []string) string {
+	at := 1 + slices.IndexFunc(argv[1:], func(word string) bool { return !strings.HasPrefix(word, "-") })
+	switch {
+	case !isShell(argv[0]) || at == 0 || argv[at-1] == "-c":
+		return ""
+	case path.IsAbs(argv[at]):
+		return argv[at]
+	}
+	return path.Join(dir, argv[at])
+}
+
+// inScript notes the commands of a shell script that a job runs. They count only if the script, the job or a script
+// between them was written since the thing came. A package's own script is covered by that package's dependencies.
+func (f *finder) inScript(u Use, script string) {
+	_, at := f.resolve(script)
+	read := f.scripts[u.Who]
+	if isPackaged(at) || slices.Contains(read, at) || len(read) == maxScripts {
+		return
+	}
+	f.scripts[u.Who] = append(read, at)
+	inner := *f
+	inner.isOldJob = f.isOldJob && !f.isWrittenSince(at)
+	inner.isMuted, inner.script = inner.isOldJob, host.Quoted(script)
+	var lines []string
+	for line := range settings(f.head(script, maxScriptSize)) {
+		line, _, _ = strings.Cut(line, " #")
+		lines = append(lines, line)
+	}
+	inner.inCommand(u, strings.Join(lines, ";"))
+}
+
+// inJob notes the uses by a unit file, a crontab, or a script in cron.daily or its like. It reports whether that
+// was all there is to find in the file.
+func (f *finder) inJob(at string) bool {
+	job, u := *f, Use{Way: Named, Who: host.Quoted(at), File: at}
+	job.isOldJob = !f.isWrittenSince(at)
+	job.isMuted = job.isOldJob && !host.Beneath(at, ownUnitDir) // the administrator's units count at any age
+	switch {
+	case within(at, host.UnitDirs):
+		job.inUnit(at)
+	case isCrontab(at):
+		for line := range settings(f.read(at)) {
+			_, command := cronJob(at, line)
+			job.inCommand(u, command)
+		}
+	case strings.HasPrefix(at, "/etc/cron.") && !f.goes(at):
+		job.inProgram(u, at)
+		return false // a script in any language may name paths
+	default:
+		return false
+	}
+	return true
+}
+
+// isWrittenSince reports whether a file was written since the thing came, or will be written by this run.
+func (v *view) isWrittenSince(at string) bool {
+	if n, changes := v.w.Planned(at); changes {
+		return n.Mtime == 0 || n.Mtime >= v.Since
+	}
+	return v.lstat(at).Mtime >= v.Since
+}
