@@ -2,6 +2,7 @@ package packages
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 
@@ -78,4 +79,19 @@ func (b *batch) warnOfUsers() error {
 		uses.Warn(b.out[slices.Index(b.turns, t)], "The package "+resource, found[resource])
 	}
 	return err
+}
+
+// OnlyFrom lists the packages that stay installed, and that get their updates only from some suites of one archive.
+func OnlyFrom(ctx context.Context, w *port.World, url string, suites []string) ([]string, error) {
+	v, err := look(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	unneeded, err := v.unneededWithout(nil)
+	if err != nil {
+		return nil, err
+	}
+	staying := slices.DeleteFunc(v.db.Installed(), func(name string) bool { return unneeded[name] || !v.state(name).Installed() })
+	offers, err := v.apt().Offers(staying...)
+	return slices.DeleteFunc(staying, func(name string) bool { return !offers[name].IsOnlyFrom(url, suites, v.state(name).Version) }), err
 }

@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -168,7 +169,7 @@ func target(v single.View[Archive], effect port.Effect, to Archive, reason strin
 	return single.Target[Archive]{To: to, Effect: effect, Reason: reason, Touches: []string{sourceFile(v.Resource), keyFile(v.Resource), authFile(v.Resource)}, SawBeyond: true}
 }
 
-func (archives) Undeclare(_ context.Context, _ *port.World, v single.View[Archive]) (single.Target[Archive], error) {
+func (archives) Undeclare(ctx context.Context, w *port.World, v single.View[Archive]) (single.Target[Archive], error) {
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Archive]{Forget: true, Reason: "it was there before golem; left as it is"}, nil
 	}
@@ -178,7 +179,23 @@ func (archives) Undeclare(_ context.Context, _ *port.World, v single.View[Archiv
 	if v.Found.Source.There() {
 		return target(v, port.EffectRestore, v.Found, "the original source comes back"), nil
 	}
-	return target(v, port.EffectDelete, v.Found, "golem created it; its key and apt's lists of it go, too"), nil
+	t := target(v, port.EffectDelete, v.Found, "golem created it; its key and apt's lists of it go, too")
+	if w.Host.Booted && !w.Applying && len(v.Now.Lists) > 0 {
+		t.Warnings = warnOfLostUpdates(ctx, w, v.Glyph)
+	}
+	return t, nil
+}
+
+// warnOfLostUpdates names the packages that stay installed without a source. A broken apt does not stop the removal,
+// which may be its cure.
+func warnOfLostUpdates(ctx context.Context, w *port.World, g *scrolls.Glyph) []port.Warning {
+	switch names, err := packages.OnlyFrom(ctx, w, publicURL(g.Attrs), port.Strings(g.Attrs, "suites")); {
+	case err != nil:
+		return []port.Warning{{Message: fmt.Sprintf("golem cannot tell which packages lose their updates with %s: %v.", g.Key, err)}}
+	case len(names) > 0:
+		return []port.Warning{{Message: fmt.Sprintf("Without %s, these packages stay installed and get no more updates: %s.", g.Key, port.AndList(names))}}
+	}
+	return nil
 }
 
 // Prepare makes sure that the files can be written.

@@ -1,8 +1,10 @@
 package apt
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +56,25 @@ type Offer struct {
 	// Priority and Sources have the pin priority of each version, and the package files that list it.
 	Priority map[string]int
 	Sources  map[string][]string
+}
+
+// IsOnlyFrom reports whether some suites of an archive have the package, and no other source has the installed version
+// or a newer one. o may be nil.
+func (o *Offer) IsOnlyFrom(url string, suites []string, installed string) (found bool) {
+	for version, files := range cmp.Or(o, &Offer{}).Sources {
+		for _, file := range files {
+			address, rest, _ := strings.Cut(file, " ")
+			isSuite := func(suite string) bool {
+				return strings.HasPrefix(rest, suite+"/") || strings.HasPrefix(rest, strings.TrimPrefix(suite, "/")+" ")
+			}
+			if path.Clean(address) == path.Clean(url) && slices.ContainsFunc(suites, isSuite) { // apt drops spare slashes
+				found = true
+			} else if file != dpkg.StatusFile && dpkg.CompareVersions(version, installed) >= 0 {
+				return false
+			}
+		}
+	}
+	return found
 }
 
 // Offers asks apt about names, in one call. A name that apt does not know has no offer: nil.
