@@ -167,7 +167,11 @@ func TestAPackageIsNotPurgedBesideASuccessorThatStays(t *testing.T) {
 			h := watchedHost(t, Pkg("app", "1.0").With(keeper...), next)
 			h.MustApply(t, WantsOf("app"))
 			byHand(t, h, "install", "next")
-			Says(t, destroy(t, h), "next took its place")
+			want := "next may use its files"
+			if name == "it provides it" {
+				want = "next took its place"
+			}
+			Says(t, destroy(t, h), want)
 			h.Content(t, "/etc/app.d/key", "key 1\n")
 		})
 	}

@@ -25,7 +25,11 @@ func (v view) stayingSuccessor(resource string) purge.Successor {
 	all, err := v.successors(resource)
 	for _, other := range all {
 		if !v.isFollower(other) {
-			return purge.Successor{Name: other}
+			p := v.db.Packages[other]
+			name, _ := v.db.Split(resource)
+			replaced, err := scripts.Replaced(v.w, p)
+			takesOver := slices.Contains(replaced, name) || p.Satisfies(dpkg.Relation{Name: name})
+			return purge.Successor{Name: other, OnlySharesFiles: !takesOver && v.db.State(resource).Installed(), Err: err}
 		}
 	}
 	return purge.Successor{Err: err}

@@ -58,6 +58,8 @@ type Package struct {
 type Successor struct {
 	// Name is "" for none.
 	Name string
+	// OnlySharesFiles reports that it neither replaces nor provides the package, which is still installed beside it.
+	OnlySharesFiles bool
 	// Err is why golem could not look for one.
 	Err error
 }
@@ -79,6 +81,8 @@ func Decide(p Package) (Action, Reason) {
 		return Remove, Forbidden
 	case p.Successor.Err != nil:
 		return Remove, UnknownSuccessor + ": " + Reason(p.Successor.Err.Error())
+	case p.Successor.OnlySharesFiles:
+		return Remove, Reason(p.Successor.Name + " may use its files")
 	case p.Successor.Name != "":
 		return Remove, Reason(p.Successor.Name + " took its place, and keeps its files")
 	case p.HoldsData && p.Mode == Always:

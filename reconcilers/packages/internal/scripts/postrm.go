@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -115,6 +116,21 @@ func scriptPaths(script string) []string {
 		paths = append(paths, strings.TrimRight(p, "/"))
 	}
 	return paths
+}
+
+// filesDeletedBy returns the arguments of a script's plain rm commands, with the script's own variables expanded.
+func filesDeletedBy(script string) (files []string) {
+	variables := map[string]string{}
+	for line := range strings.Lines(strings.NewReplacer("\\\n", " ", `"`, "").Replace(script)) {
+		words := strings.Fields(os.Expand(line, func(name string) string { return variables[name] }))
+		if len(words) == 1 {
+			name, value, _ := strings.Cut(words[0], "=")
+			variables[name] = value
+		} else if len(words) > 1 && words[0] == "rm" {
+			files = append(files, words[1:]...)
+		}
+	}
+	return files
 }
 
 // isFree reports whether nothing is at a path.

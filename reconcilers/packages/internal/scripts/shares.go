@@ -26,6 +26,8 @@ type share struct {
 	users    []string
 	// undecided are the paths that a removal script may yet empty or write anew.
 	undecided []string
+	// deleted are the edited files that a removal script names in an rm command.
+	deleted []string
 	// generated are the generated files that go to the backups. The journal has the unlisted ones for a rollback only.
 	generated []string
 	unlisted  int
@@ -92,8 +94,11 @@ func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[stri
 		}
 	}
 	for at, isUndecided := range undecided {
-		if own := s.of(s.changerOf(at)); isUndecided {
-			own.undecided = append(own.undecided, at)
+		if !isUndecided {
+			continue
+		}
+		if err := s.shareUndecided(at); err != nil {
+			return nil, err
 		}
 	}
 	for _, d := range r.Data {
@@ -109,6 +114,19 @@ func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[stri
 		own.backsUp = append(own.backsUp, k)
 	}
 	return s.shares, nil
+}
+
+// shareUndecided gives a path to the package whose removal script decides whether it stays.
+func (s *sharer) shareUndecided(at string) error {
+	resource := s.changerOf(at)
+	own := s.of(resource)
+	script, err := s.db.Packages[resource].Info().Script(s.w.Host, "postrm")
+	if host.Beneath(at, "/etc") && !s.isDir(at) && slices.Contains(filesDeletedBy(script), at) {
+		own.deleted = append(own.deleted, at)
+	} else {
+		own.undecided = append(own.undecided, at)
+	}
+	return err
 }
 
 // shareAccounts gives each account to the package that created it.
@@ -185,6 +203,9 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 	}
 	if s.unlisted > 0 {
 		n.Reason += "; the journal keeps " + port.Counted(s.unlisted, "more generated file") + " for a rollback"
+	}
+	if len(s.deleted) > 0 {
+		n.Reason += "; edited files that its removal script deletes go to the backups: " + quotedList(s.deleted)
 	}
 	if len(s.undecided) > 0 {
 		n.Reason += "; may stay as a removal script leaves it: " + quotedList(s.undecided)
