@@ -160,7 +160,12 @@ func (k *work) tellServices(ctx context.Context, r *restorer) error {
 		return err
 	}
 	services, err := restart.Find(ctx, r.w.Host, r.affected(false))
+	if err != nil {
+		return err
+	}
+	reconfigured, err := r.reconfigured(ctx, services, starts)
 	k.planRestarts(slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) }))
+	k.planReloads(reconfigured)
 	key := k.turn.Changes[0].Key
 	for _, unit := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(stops, starts)))) {
 		e := port.UnitEffect{Do: "restart", Unit: unit, Key: key, Reason: "its unit file came with the upgrade"}

@@ -11,7 +11,7 @@
 //   - back.go plans and carries out the way back, unless obstacles.go refuses it; moved_on.go leaves newer packages, and used.go
 //     new ones that are in use. undo.go undoes either step.
 //   - restore.go puts the files back. paths.go, layers.go and data.go work out which, and status.go which of dpkg's entries. regenerate.go has tools make anew what
-//     others have changed since, and services.go restarts what runs.
+//     others have changed since, and services.go restarts what runs. reload.go reloads the services whose configuration comes back.
 //   - bootloader.go decides whether a boot loader is rolled back, and installs the old GRUB.
 //
 // What always holds:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -101,9 +102,18 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err != nil {
 		return err
 	}
-	failed, err := restart.All(ctx, w, services)
+	failed := map[string]error{}
+	started, err := k.startLeftStopped(ctx, w, failed)
 	if err != nil {
 		return err
+	}
+	notRestarted, err := restart.All(ctx, w, services)
+	if err != nil {
+		return err
+	}
+	maps.Copy(failed, notRestarted)
+	for _, unit := range started {
+		services = append(services, restart.Service{Unit: unit})
 	}
 	kept := k.record
 	kept.Number, kept.At = t.Step.ID, time.Now().Unix()

@@ -84,7 +84,8 @@ func (k *work) reportServices(t *port.Turn, services []restart.Service, restarte
 	for _, planned := range k.turn.Units {
 		isTold := slices.ContainsFunc(done, func(e port.UnitEffect) bool { return e.Unit == planned.Unit })
 		isStarted := k.wish.Back && slices.Contains(restarted, planned.Unit) && failed[planned.Unit] == nil
-		if planned.Do == "stop" || isStarted {
+		isReloaded := planned.Do == "reload" && failed[planned.Unit] == nil
+		if planned.Do == "stop" || isStarted || isReloaded {
 			done = append(done, planned)
 		} else if !isTold && !k.wish.Back && slices.Contains(restarted, planned.Unit) {
 			planned.Do, planned.Done = "restart", restartedByPackage
@@ -189,6 +190,11 @@ func (r *restorer) revive(ctx context.Context, starts []string) (services []rest
 	}
 	notStarted, err := startAnew(ctx, w, starts)
 	maps.Copy(failed, notStarted)
+	if err != nil {
+		return nil, nil, err
+	}
+	reconfigured, err := r.reconfigured(ctx, services, starts)
+	r.reload(ctx, reconfigured, failed)
 	return services, failed, err
 }
 
@@ -214,6 +220,28 @@ func (r *Record) startStopped(ctx context.Context, w *port.World) error {
 	}
 	failed, err := startAnew(ctx, w, ids)
 	return errors.Join(append(slices.Collect(maps.Values(failed)), err)...)
+}
+
+// startLeftStopped starts the services that a package's script has stopped and not started again. It returns them, and
+// adds the errors of those that are down to failed.
+func (k *work) startLeftStopped(ctx context.Context, w *port.World, failed map[string]error) (ids []string, err error) {
+	down, err := k.record.downSince(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range down {
+		isPlanned := slices.ContainsFunc(k.turn.Units, func(e port.UnitEffect) bool { return e.Unit == u.Name && e.Do == "restart" })
+		isSpared := slices.ContainsFunc(k.turn.Upgrade.NotRestarted, func(s port.NotRestarted) bool { return s.Unit == u.Name })
+		isUpgraded := slices.ContainsFunc(k.record.Packages, func(p Package) bool { return p.To != "" && slices.Contains(k.units[p.Name], u.Name) })
+		isStopped := u.Active == "inactive" && u.Known() && u.File != "disabled"
+		shouldRun := isPlanned || (isUpgraded && !isSpared && u.File == "enabled")
+		if isStopped && shouldRun {
+			ids = append(ids, u.Name)
+		}
+	}
+	notStarted, err := restart.Together(ctx, w, "start", ids)
+	maps.Copy(failed, notStarted)
+	return ids, err
 }
 
 // askForReboot makes the host want a reboot for some packages, as Debian's packages do.
