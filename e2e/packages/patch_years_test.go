@@ -23,6 +23,8 @@ func TestAHostIsPatchedYearAfterYear(t *testing.T) {
 		machine.Rule{Name: "AHostNamesItsOwnServersThatConvertData", Test: testOwnConverter},
 		machine.Rule{Name: "SmallDataOfAServerGoesToTheBackupsFirst", Test: testSmallDataIsSaved},
 		machine.Rule{Name: "AUnitThatAScriptDisabledGetsItsOwnLinkBack", Test: testDisabledByScript},
+		machine.Rule{Name: "AServiceThatAScriptLeftStoppedIsStarted", Test: testLeftStopped},
+		machine.Rule{Name: "AServerReloadsTheConfigurationThatARollbackRestores", Test: testReloadOnTheWayBack},
 	)
 }
 
@@ -190,4 +192,25 @@ func testDisabledByScript(_ *testing.T, m *machine.Machine) {
 	patch(m, 0)
 	unpatch(m, 0)
 	m.Same("after the way back", before)
+}
+
+func testLeftStopped(t *testing.T, m *machine.Machine) {
+	withFile(t, m, hostSettings, briefWatch)
+	m.Repo(with(worker("1", worksOn), func(p *machine.Package) { p.Prerm = "systemctl stop fan || true\n" }))
+	byHand(m, "install worker")
+	withService(t, m, "fan.service", "ExecStart=/usr/bin/worker")
+	m.Repo(worker("2", worksOn))
+	harness.SaysAll(t, patch(m, 0), "restart fan.service", "fan.service restarted")
+	m.Is("fan.service active")
+}
+
+func testReloadOnTheWayBack(t *testing.T, m *machine.Machine) {
+	withFile(t, m, hostSettings, briefWatch)
+	outdated(m, "site")
+	withFile(t, m, "/etc/proxy/site", "on\n")
+	withService(t, m, "proxy.service", "ExecStart=/bin/sleep infinity\nExecReload=/bin/cp /etc/proxy/site /run/proxy.site")
+	m.Repo(with(release("site", "2"), func(p *machine.Package) { p.Postinst = "echo off >/etc/proxy/site; systemctl reload proxy\n" }))
+	patch(m, 0)
+	harness.SaysAll(t, unpatch(m, 0), "reload proxy.service", "proxy.service reloaded")
+	m.Holds("/run/proxy.site", "on\n")
 }

@@ -155,3 +155,21 @@ func TestCommonPackagesComeBackExactly(t *testing.T) {
 		})
 	}
 }
+
+func TestARealDependencyStaysForAScriptOrADropIn(t *testing.T) {
+	steady.Packages.Only(t, "it needs Debian's packages")
+	for _, c := range []struct{ declared, later, stays, reason string }{
+		{"iotop", `printf '#!/bin/sh\npython3 r.py\n' >/etc/cron.daily/report`, "python3", "/etc/cron.daily/report runs /usr/bin/python3"},
+		{"rsyslog", "apt-get -y install nginx", "logrotate", "/etc/logrotate.d/nginx configures it"},
+	} {
+		t.Run(c.declared, func(t *testing.T) {
+			m := machine.ServerHost(t)
+			m.Declare(aptBlock(c.declared, false))
+			m.Apply()
+			m.Sh(c.later)
+			harness.Says(t, m.Destroy().Stdout, c.reason)
+			harness.Says(t, m.Must("apt-mark", "showauto", c.stays), c.stays)
+			m.Must(c.stays, "--version")
+		})
+	}
+}

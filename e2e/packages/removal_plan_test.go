@@ -18,6 +18,8 @@ func TestThePlanOfARemovalIsTrue(t *testing.T) {
 		machine.Rule{Name: "ADirectoryWithAManagedConffileIsNotSaidToStay", Test: testADirectoryWithAManagedConffileIsNotSaidToStay},
 		machine.Rule{Name: "EachNoteStandsAtItsPackage", Test: testEachNoteStandsAtItsPackage},
 		machine.Rule{Name: "CannotBeUndoneHasOnlyWhatWillStay", Test: testCannotBeUndoneHasOnlyWhatWillStay},
+		machine.Rule{Name: "AnEditedFileThatAScriptDeletesIsNotSaidToStay", Test: testAnEditedFileThatAScriptDeletes},
+		machine.Rule{Name: "APackageThatLosesItsArchiveIsNamed", Test: testAPackageThatLosesItsArchive},
 	)
 }
 
@@ -123,4 +125,36 @@ func testCannotBeUndoneHasOnlyWhatWillStay(t *testing.T, m *machine.Machine) {
 	if n := strings.Count(plan, "/var/lib/nginx"); n > 1 {
 		t.Errorf("the plan speaks of /var/lib/nginx %d times:\n%s", n, plan)
 	}
+}
+
+func testAnEditedFileThatAScriptDeletes(t *testing.T, m *machine.Machine) {
+	m.Repo(machine.Package{
+		Name: "wall", Postinst: "echo default >/etc/wall.rules\n",
+		Postrm: "DIR=\"/etc\"\nif [ $1 = purge ]; then\n  rm -f $DIR/wall.rules\nfi\n",
+	})
+	m.Declare(aptBlock("wall", false))
+	m.Apply()
+	m.Sh("echo mine >>/etc/wall.rules")
+	said := m.Destroy().Stdout
+	saysNot(t, said, "may stay")
+	harness.Says(t, said, "deletes go to the backups: /etc/wall.rules")
+	m.BackedUp("/etc/wall.rules", "default\nmine\n")
+}
+
+func testAPackageThatLosesItsArchive(t *testing.T, m *machine.Machine) {
+	key, _ := m.SignedRepo("/srv/repo/vendor", machine.Package{Name: "far", Depends: "farther"}, machine.Package{Name: "farther"},
+		machine.Package{Name: "extra"}, machine.Package{Name: "common"})
+	m.Repo(machine.Package{Name: "common"})
+	m.Write(machine.Site+"/vendor.asc", key)
+	m.Declare(`repository "vendor" {
+  url    = "file:///srv/repo/vendor/"
+  suites = ["./"]
+  key    = file("vendor.asc")
+}
+apt "far" {}`)
+	m.Apply()
+	saysNot(t, m.Plan("--destroy"), "updates")
+	byHand(m, "install extra common")
+	a := m.Destroy()
+	harness.Says(t, a.Stdout+a.Stderr, "get no more updates: extra.")
 }
