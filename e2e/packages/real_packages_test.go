@@ -173,3 +173,15 @@ func TestARealDependencyStaysForAScriptOrADropIn(t *testing.T) {
 		})
 	}
 }
+
+func TestRealEditedFilesThatAPurgeTakesAreNotSaidToStay(t *testing.T) {
+	steady.Packages.Only(t, "it needs Debian's packages")
+	for name, file := range map[string]string{"ufw": "/etc/ufw/user.rules", "locales": "/etc/locale.gen"} {
+		m := machine.ServerHost(t)
+		m.Declare(aptBlock(name, false))
+		m.Apply()
+		edited := m.Sh("echo '# mine' >>" + file + "; cat " + file)
+		saysNot(t, m.Destroy().Stdout, "may stay")
+		m.BackedUp(file, edited)
+	}
+}

@@ -129,16 +129,16 @@ func testCannotBeUndoneHasOnlyWhatWillStay(t *testing.T, m *machine.Machine) {
 
 func testAnEditedFileThatAScriptDeletes(t *testing.T, m *machine.Machine) {
 	m.Repo(machine.Package{
-		Name: "wall", Postinst: "echo default >/etc/wall.rules\n",
-		Postrm: "DIR=\"/etc\"\nif [ $1 = purge ]; then\n  rm -f $DIR/wall.rules\nfi\n",
+		Name: "wall", Postinst: "echo default >/etc/user.rules\n",
+		Postrm: "DIR=\"/etc\"\nif [ $1 = purge ]; then\n  rm -f $DIR/user.rules\nfi\n",
 	})
 	m.Declare(aptBlock("wall", false))
 	m.Apply()
-	m.Sh("echo mine >>/etc/wall.rules")
+	m.Sh("echo mine >>/etc/user.rules")
 	said := m.Destroy().Stdout
 	saysNot(t, said, "may stay")
-	harness.Says(t, said, "deletes go to the backups: /etc/wall.rules")
-	m.BackedUp("/etc/wall.rules", "default\nmine\n")
+	harness.Says(t, said, "deletes go to the backups: /etc/user.rules")
+	m.BackedUp("/etc/user.rules", "default\nmine\n")
 }
 
 func testAPackageThatLosesItsArchive(t *testing.T, m *machine.Machine) {

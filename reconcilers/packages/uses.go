@@ -87,7 +87,14 @@ func OnlyFrom(ctx context.Context, w *port.World, url string, suites []string) (
 	if err != nil {
 		return nil, err
 	}
-	unneeded, err := v.unneededWithout(nil)
+	var undeclared []string // their removal may not be planned yet
+	for _, r := range w.RecordsOf(port.PackageSort) {
+		found := cmp.Or(journaledOf(w, r.Resource).record, &record{}).found
+		if found != nil && !found.Installed() && !isDeclared(w, r.Resource) {
+			undeclared = append(undeclared, r.Resource)
+		}
+	}
+	unneeded, err := v.unneededWithout(nil, undeclared...)
 	if err != nil {
 		return nil, err
 	}
