@@ -158,6 +158,9 @@ func (e *engine) recover(ctx context.Context) (err error) {
 
 // makePlan compares the scroll with the journal and the host. See planner.go.
 func (e *engine) makePlan(ctx context.Context) error {
+	if err := e.addUpgradeBlocks(); err != nil {
+		return err
+	}
 	pl := newPlanner(e.Options, e.events, e.store, e.report, e.saved)
 	err := pl.run(ctx)
 	if err != nil && pl.world != nil {

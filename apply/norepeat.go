@@ -13,6 +13,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -48,7 +49,7 @@ func findRepeatBlocks(j journalReader, lineage string, all []*state.Revision, no
 		return nil, err
 	}
 	if lineage == port.UpgradeLineage {
-		return blockFailedUpgrades(j, all, log.Blameless)
+		return blockLegacyUpgrades(j, all, log.Blameless)
 	}
 	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockFailedLeaves(lineage, all, log.Attempts, now)), nil
 }
@@ -234,6 +235,8 @@ type failureLog struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
+	// Blocks has the blocked package versions. They outlive the revisions that they come from.
+	Blocks []packages.UpgradeBlock `json:"blocks,omitempty"`
 }
 
 func readFailureLog(j metaReader, lineage string) (log failureLog, err error) {
@@ -250,8 +253,8 @@ func (e *engine) updateFailureLog() error {
 	needsWrite := len(log.Attempts) > 0
 	if e.plan.Upgrade == nil {
 		log.Attempts, err = e.failedAttempts(log.Attempts)
-	} else if e.report.failsWithOldVersions() {
-		log.Blameless, needsWrite = append(lastN(log.Blameless, upgradeSearchDepth), e.plan.Revision+1), true
+	} else {
+		needsWrite, err = true, e.logUpgrade(&log)
 	}
 	if needsWrite || len(log.Attempts) > 0 {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, log) })

@@ -1,13 +1,16 @@
 package apply
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -15,19 +18,29 @@ import (
 // upgradeSearchDepth is the number of recent upgrades that are searched for one that was rolled back.
 const upgradeSearchDepth = 20
 
-// blockFailedUpgrades blocks the package versions of upgrades that were rolled back. It skips interrupted upgrades, and
-// the revisions in blameless, whose failure was not caused by the new versions.
-func blockFailedUpgrades(j journalReader, all []*state.Revision, blameless []int) (blocks []Bar, err error) {
+// A pastUpgrade is an upgrade in the history, with its fate.
+type pastUpgrade struct {
+	*reconcilers.UpgradeRecord
+	revision *state.Revision
+	// undone lists the packages that were rolled back, and rebootFailures the checks that failed after the reboot.
+	undone, rebootFailures []string
+}
+
+// recentUpgrades returns the newest upgrades, newest first. It skips interrupted upgrades, and the revisions in
+// blameless, whose failure was not caused by the new versions.
+func recentUpgrades(j journalReader, all []*state.Revision, blameless []int) (upgrades []pastUpgrade, err error) {
 	reboots, err := readRebootLog(j)
 	if err != nil {
 		return nil, err
 	}
+	rebootFailures, undone := map[int][]string{}, map[int64][]string{}
 	for _, r := range reboots {
 		if r.Lineage == port.UpgradeLineage && r.failsAfterRollbackToo() {
 			blameless = append(blameless, r.RolledBackAs-1)
+		} else if r.Lineage == port.UpgradeLineage {
+			rebootFailures[r.RolledBackAs-1] = r.Failures
 		}
 	}
-	upgradedSince, rolledBack := map[string]bool{}, map[int64][]string{}
 	for _, rev := range slices.Backward(lastN(all, upgradeSearchDepth)) {
 		steps, err := j.StepsOf(rev.Run.ID)
 		if err != nil {
@@ -40,20 +53,108 @@ func blockFailedUpgrades(j journalReader, all []*state.Revision, blameless []int
 				return nil, err
 			case was == nil, cause == causeCrash, cause == causeInterrupt:
 			case was.Back && s.Status == state.Done:
-				rolledBack[was.Number] = was.Names()
+				undone[was.Number] = was.Names()
 			case was.Back, slices.Contains(blameless, rev.Number):
+			case s.Status == state.Done:
+				upgrades = append(upgrades, pastUpgrade{was, rev, undone[s.ID], nil})
 			default:
-				for _, name := range was.Names() {
-					isApplied := s.Status == state.Done && !slices.Contains(rolledBack[s.ID], name)
-					upgradedSince[name] = upgradedSince[name] || isApplied
-				}
-				if was.Repeats(*was, upgradedSince) {
-					blocks = append(blocks, blockUpgrade(rev, was, maps.Clone(upgradedSince)))
-				}
+				upgrades = append(upgrades, pastUpgrade{was, rev, was.Names(), rebootFailures[rev.Number]})
 			}
 		}
 	}
-	return blocks, nil
+	return upgrades, nil
+}
+
+// UpgradeBlocks returns the package versions that unattended upgrades leave out under a policy's timeout.
+func UpgradeBlocks(j journalReader, timeout time.Duration) ([]packages.UpgradeBlock, error) {
+	log, err := readFailureLog(j, port.UpgradeLineage)
+	if err == nil {
+		err = log.refreshBlocks(j)
+	}
+	return slices.DeleteFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return !b.IsActive(timeout) }), err
+}
+
+// refreshBlocks adds a block for each upgrade that was rolled back after its run, and drops the versions that later
+// upgrades have reached.
+func (log *failureLog) refreshBlocks(j journalReader) error {
+	all, err := j.Revisions(port.UpgradeLineage)
+	if err != nil {
+		return err
+	}
+	upgrades, err := recentUpgrades(j, all, log.Blameless)
+	isRecent := map[int]bool{}
+	for _, u := range slices.Backward(upgrades) {
+		number := u.revision.Number
+		isRecent[number] = true
+		for i, b := range log.Blocks {
+			if b.Revision < number {
+				log.Blocks[i].Lift(u.UpgradeRecord, u.undone)
+			}
+		}
+		hasBlock := slices.ContainsFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return b.Revision == number })
+		if len(u.undone) > 0 && u.Suspects != nil && !hasBlock {
+			log.Blocks = append(log.Blocks, u.Block(number, u.rebootFailures, nil, nil))
+		}
+	}
+	// An empty block stays while its upgrade is recent, or the loop above would add it again.
+	log.Blocks = slices.DeleteFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return len(b.Versions) == 0 && !isRecent[b.Revision] })
+	return err
+}
+
+// addUpgradeBlocks passes the blocks to an upgrade before it is planned. Only an unattended run leaves them out.
+func (e *engine) addUpgradeBlocks() error {
+	if e.Lineage != port.UpgradeLineage || e.Scroll == nil || e.Again {
+		return nil
+	}
+	blocks, err := UpgradeBlocks(e.Journal, e.Scroll.Policies[""].Timeout)
+	if err == nil {
+		e.Scroll, err = packages.WithUpgradeBlocks(e.Scroll, blocks, e.Unattended)
+	}
+	return err
+}
+
+// logUpgrade adds the failure of this run's upgrade to the log, and names the blocked packages in the report.
+func (e *engine) logUpgrade(log *failureLog) error {
+	upgrade, number := upgradeOf(e.plan), e.plan.Revision+1
+	if err := log.refreshBlocks(e.Journal); err != nil || upgrade == nil || upgrade.Back {
+		return err
+	}
+	leaf := e.report.Leaves[0]
+	if len(leaf.Failures) == 0 || errors.Is(leaf.Failures[0].err, context.Canceled) {
+		return nil
+	}
+	if e.report.failsWithOldVersions() {
+		log.Blameless = append(lastN(log.Blameless, upgradeSearchDepth), number)
+		return nil
+	}
+	failure, failed := &leaf.Failures[0], &brokenChecksError{}
+	brokeChecks := errors.As(failure.err, &failed)
+	upgrade.Suspects = e.plan.Upgrade.Suspects
+	block := upgrade.Block(number, failureLines(failed.broken), failure.err, log.Blocks)
+	log.Blocks = append(log.Blocks, block)
+	if leaf.Outcome == RolledBack && !block.IsWholeSet && !block.IsFirstTimeout {
+		if brokeChecks {
+			failure.Hint = "" // it explains how to find the package
+		}
+		failure.Hint = port.JoinReasons("the next unattended upgrade leaves out "+port.SomeNames(block.Names()), failure.Hint)
+	}
+	return nil
+}
+
+// blockLegacyUpgrades returns a Bar for each rolled-back upgrade of a golem before 1.2.0. It refuses an upgrade that
+// repeats the whole set of versions.
+func blockLegacyUpgrades(j journalReader, all []*state.Revision, blameless []int) (blocks []Bar, err error) {
+	upgrades, err := recentUpgrades(j, all, blameless)
+	upgradedSince := map[string]bool{}
+	for _, u := range upgrades {
+		for _, name := range u.Names() {
+			upgradedSince[name] = upgradedSince[name] || !slices.Contains(u.undone, name)
+		}
+		if u.Suspects == nil && u.Repeats(*u.UpgradeRecord, upgradedSince) {
+			blocks = append(blocks, blockUpgrade(u.revision, u.UpgradeRecord, maps.Clone(upgradedSince)))
+		}
+	}
+	return blocks, err
 }
 
 func blockUpgrade(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedSince map[string]bool) Bar {

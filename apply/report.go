@@ -70,7 +70,7 @@ type Report struct {
 	isCommitted   bool             // the journal has the run's revision
 	wroteNothing  bool             // neither the host nor the journal changed
 	rebootReasons []string
-	// lacksOnlySources reports that the Outcome of an upgrade is partial only because of its failed sources.
+	// lacksOnlySources reports that the Outcome of an upgrade is partial only because of its upgradeGaps.
 	lacksOnlySources bool
 	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
 	substitutes map[*port.Turn]*port.Turn

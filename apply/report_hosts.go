@@ -151,9 +151,7 @@ func (run *HostRun) fillFrom(last jsonMessage) {
 			run.Failures = append(run.Failures, failure)
 		}
 	}
-	for _, failed := range failedSources(last.Upgrade) {
-		run.Failures = append(run.Failures, HostFailure{Cause: failed.String(), Hint: "mend it, or remove it from apt's sources"})
-	}
+	run.Failures = append(run.Failures, upgradeGaps(last.Upgrade)...)
 	run.addBrokenChecks(last)
 }
 

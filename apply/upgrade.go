@@ -31,15 +31,22 @@ func (e *irreversibleError) Error() string { return errorMessage(e.failure) + "\
 // Hint lists the user's options.
 func (e *irreversibleError) Hint() string { return port.HintOf(e.why) }
 
-// failedSources returns the apt sources that an upgrade had to skip. u may be nil.
-func failedSources(u *port.Upgrade) []port.FailedSource {
+// upgradeGaps returns a failure for each apt source and each group of packages that an upgrade left out. u may be nil.
+func upgradeGaps(u *port.Upgrade) (all []HostFailure) {
 	if u == nil {
 		return nil
 	}
-	return u.FailedSources
+	for _, failed := range u.FailedSources {
+		all = append(all, HostFailure{Cause: failed.String(), Hint: "mend it, or remove it from apt's sources"})
+	}
+	for _, reason := range u.LeftOut {
+		all = append(all, HostFailure{Cause: reason})
+	}
+	return all
 }
 
-// LacksOnlySources reports whether an upgrade is done, except for the packages of sources that failed.
+// LacksOnlySources reports whether an upgrade is done, except for the packages of sources that failed, and those
+// in port.Upgrade.LeftOut.
 func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
 
 // reportUpgrade completes the report of an upgrade with its failed apt sources, its purged packages, and the warnings
@@ -51,9 +58,10 @@ func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	}
 	for _, failed := range r.Plan.Upgrade.FailedSources {
 		r.Notes = append(r.Notes, fmt.Sprintf("Updates may be missing, because %s.", failed))
-		if r.Outcome == Settled {
-			r.Outcome, r.lacksOnlySources = outcomePartial, true
-		}
+	}
+	r.Notes = append(r.Notes, r.Plan.Upgrade.LeftOut...)
+	if r.Outcome == Settled && len(upgradeGaps(r.Plan.Upgrade)) > 0 {
+		r.Outcome, r.lacksOnlySources = outcomePartial, true
 	}
 	for _, part := range upgrade.Parts() {
 		if slices.Contains(r.Plan.Upgrade.Purged, strings.Join(part.Key.Parts(), ":")) {

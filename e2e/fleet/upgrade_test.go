@@ -158,6 +158,19 @@ func TestARolloutGoesOnPastADeadSourceAndHeedsBars(t *testing.T) {
 	web1.Has("app=2")
 	web2.Has("app=2")
 
+	t.Log("a blocked version stops no rollout either")
+	web1.Must("rm", "/etc/apt/sources.list.d/gone.list")
+	withToy(web1, "bad")
+	web1.Repo(machine.Package{Name: "bad", Version: "2", Postinst: "exit 1\n"}, toy("app", "3", ""))
+	web2.Repo(toy("app", "3", ""))
+	harness.Says(t, on(3, "web1,web2", "upgrade", "--batch", "1"), "leaves out bad")
+	web2.Has("app=2")
+	said = on(3, "web1,web2", "upgrade", "--batch", "1")
+	harness.Says(t, said, "these versions of bad")
+	saysNot(t, said, "Left drained")
+	web1.Has("app=3", "bad=1")
+	web2.Has("app=3")
+
 	for _, version := range []string{"one", "two"} {
 		write("main.hcl", "name = \"web\"\nfile \"/etc/app.conf\" { content = \""+version+"\" }\n")
 		on(0, "web2", "apply", "main.hcl")

@@ -113,7 +113,15 @@ func testUpgradeOfAHalfDoneHost(t *testing.T, m *machine.Machine) {
 	outdated(m, "tool")
 	m.Repo(release("half", "1"))
 	m.Must("dpkg", "--unpack", "/srv/repo/half_1_all.deb")
+	harness.SaysAll(t, patch(m, 1, "--exclude", "tool"), "half done: half", "dpkg --configure -a")
+	before := m.Print()
+	harness.Says(t, patch(m, 0), "dpkg has not set up half")
+	m.Has("tool=2", "half=1")
+	harness.Says(t, unpatch(m, 3), "That state comes back")
+	m.Same("after the way back", before)
+	m.Must("sed", "-i", "s/install ok unpacked/install reinstreq half-installed/", "/var/lib/dpkg/status")
 	refusesUpgrade(t, m, "half done: half", "dpkg --configure -a")
+	m.Must("dpkg", "--install", "/srv/repo/half_1_all.deb")
 }
 
 func testUpgradeWithABadScript(t *testing.T, m *machine.Machine) {

@@ -220,6 +220,10 @@ printf 'SHA256:\n %s %s Packages\n' "$(sha256sum <Packages | cut -c-64)" "$(stat
 	withFile(t, m, "/etc/apt/sources.list.d/security.list", sources)
 	m.Must("apt-get", "update")
 	harness.Says(t, m.Golem(3, "status").Stdout, "3 upgrades wait, 2 for security") // 3: the last upgrade was refused
+	m.Must("apt-mark", "hold", "debian", "feature")
+	harness.Says(t, m.Golem(3, "status").Stdout, "1 upgrade is kept back, 1 for security; debian stays 1: it is on hold")
+	harness.SaysAll(t, m.Golem(0, "status", "--prometheus").Stdout, "golem_security_upgrades_waiting 1", "golem_security_upgrades_kept_back 1")
+	m.Must("apt-mark", "unhold", "debian", "feature")
 	harness.Says(t, patch(m, 0, "--security"), "Without --security, golem upgrade has newer versions for 1 more package")
 	m.Has("debian=1.1", "ubuntu=1.1", "feature=1")
 }

@@ -16,6 +16,8 @@ type (
 	UpgradeWish = upgrade.Wish
 	// An UpgradeRecord is what the journal has of either.
 	UpgradeRecord = upgrade.Record
+	// An UpgradeBlock keeps unattended upgrades from installing versions that were rolled back.
+	UpgradeBlock = upgrade.Block
 )
 
 var (
@@ -35,7 +37,18 @@ func UpgradesKey(w *port.World) (key string, hasApt bool) { return upgrade.Waiti
 
 // CountUpgrades calls upgrade.CountWaiting.
 func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err error) {
-	return upgrade.CountWaiting(ctx, w)
+	waiting, err := upgrade.CountWaiting(ctx, w, nil)
+	return waiting.All, waiting.Security, err
+}
+
+// WaitingUpgrades is CountUpgrades with the packages that are kept back.
+func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (upgrade.Waiting, error) {
+	return upgrade.CountWaiting(ctx, w, blocks)
+}
+
+// WithUpgradeBlocks returns an UpgradeScroll that names the blocked versions, and with enforce leaves them out.
+func WithUpgradeBlocks(s *scrolls.Scroll, blocks []UpgradeBlock, enforce bool) (*scrolls.Scroll, error) {
+	return upgrade.WithBlocks(s, blocks, enforce)
 }
 
 // UpgradeOf returns the record of a step of the sort port.UpgradeSort.

@@ -18,6 +18,10 @@ type Upgrade struct {
 	Notes []string `json:"notes"`
 	// FailedSources are the sources of apt that did not answer. The upgrade takes no version that only they have.
 	FailedSources []FailedSource `json:"failed_sources,omitempty"`
+	// LeftOut has a sentence for each reason why packages were left out: their versions are blocked, or dpkg cannot set them up.
+	LeftOut []string `json:"left_out,omitempty"`
+	// Suspects has the packages that the failure of each unit or check would point to, once the upgrade has begun.
+	Suspects map[string][]string `json:"-"`
 	// Purged has the packages of unused kernels, once they are gone. No rollback brings them back.
 	Purged []string `json:"-"`
 	// Successors has the service that runs in the place of one that went, once the upgrade is done.

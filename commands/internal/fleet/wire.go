@@ -186,7 +186,7 @@ type Outcome struct {
 	// reboot.
 	Packages     []string `json:",omitempty"`
 	RebootLikely bool     `json:",omitempty"`
-	// LacksSources is true if an upgrade succeeded although some apt sources failed. The rollout continues, and exits
+	// LacksSources is true if an upgrade succeeded without some sources or packages. The rollout continues, and exits
 	// 3.
 	LacksSources bool `json:",omitempty"`
 	// Blocks lists the leaves of Scroll that --no-repeat blocks here. OnlyBlocked is true if nothing else went wrong.

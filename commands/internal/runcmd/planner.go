@@ -14,6 +14,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -193,6 +194,15 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 		}
 		paceGCForScroll(t.Scroll)
 		in.Scroll, in.Back = t.Scroll, t.Back()
+	}
+	if g.lineage == port.UpgradeLineage && g.scroll != nil {
+		blocks, err := apply.UpgradeBlocks(journal, g.scroll.Policies[""].Timeout)
+		if err != nil {
+			return nil, err
+		}
+		if in.Scroll, err = packages.WithUpgradeBlocks(g.scroll, blocks, false); err != nil {
+			return nil, err
+		}
 	}
 	w := port.NewWorld(pl.env.Host, journal)
 	defer w.Close()

@@ -211,7 +211,7 @@ func (r *runner) finish(ctx context.Context, reboot *reboot) error {
 		return r.env.UI.Printer().Printf("There is nothing to confirm.\n")
 	}
 	if r.report.LacksOnlySources() {
-		return r.finishWithFailedSources(ctx, reboot)
+		return r.finishIncompleteUpgrade(ctx, reboot)
 	}
 	return reboot.startIfDue(ctx)
 }

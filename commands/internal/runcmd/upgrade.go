@@ -150,9 +150,9 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 // errUpgradeLineage rejects a scroll command whose --name is the name under which upgrades are recorded.
 var errUpgradeLineage = port.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
 
-// finishWithFailedSources ends an upgrade that succeeded although some apt sources failed. It notifies on_failure
+// finishIncompleteUpgrade ends an upgrade that succeeded without some apt sources or packages. It notifies on_failure
 // before the host reboots. Under --on the host counts as done, and the controller exits 3.
-func (r *runner) finishWithFailedSources(ctx context.Context, reboot *reboot) error {
+func (r *runner) finishIncompleteUpgrade(ctx context.Context, reboot *reboot) error {
 	r.notifyFailureHook(ctx, command.ExitPartial)
 	if err := reboot.startIfDue(ctx); err != nil || r.env.Job != nil {
 		return err

@@ -65,7 +65,7 @@ func mergeProblems(hosts []*Host) (all []*sharedProblem) {
 	var sum Upgrades
 	for _, h := range hosts {
 		if h.Upgrades != nil {
-			sum = Upgrades{sum.Waiting + h.Upgrades.Waiting, sum.Security + h.Upgrades.Security}
+			sum = Upgrades{Waiting: sum.Waiting + h.Upgrades.Waiting, Security: sum.Security + h.Upgrades.Security}
 		}
 	}
 	byGist := map[Problem]*sharedProblem{}

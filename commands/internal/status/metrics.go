@@ -47,6 +47,7 @@ func (g gaugeWriter) addHost(h *Host) {
 	if u := h.Upgrades; u != nil {
 		g.add("upgrades_waiting", "Packages that golem upgrade would upgrade.", int64(u.Waiting))
 		g.add("security_upgrades_waiting", "Waiting upgrades with a security update.", int64(u.Security))
+		g.add("security_upgrades_kept_back", "Security updates that an unattended upgrade does not install.", int64(u.SecurityKeptBack))
 	}
 	if r := h.LastUpgrade; r != nil {
 		g.add("last_upgrade_timestamp_seconds", "When golem upgrade last ended.", r.At.Unix())

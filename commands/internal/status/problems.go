@@ -43,11 +43,12 @@ const (
 	Clock     Kind = "clock"
 	OtherUnit Kind = "host_unit"
 	Reboot    Kind = "reboot"
+	KeptBack  Kind = "kept_back"
 	Upgrade   Kind = "upgrades"
 	Note      Kind = "note"
 )
 
-var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
+var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note}
 
 func (k Kind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 
@@ -92,6 +93,9 @@ func (h *Host) DeriveProblems() {
 	}
 	if u := h.Upgrades; u != nil && u.Waiting > 0 {
 		h.AddProblem(Upgrade, "", u.describe(), "golem upgrade")
+	}
+	if u := h.Upgrades; u != nil && len(u.KeptBack) > 0 {
+		h.AddProblem(KeptBack, "", u.describeKeptBack(), "golem plan --upgrade")
 	}
 	if h.Busy != nil {
 		h.AddProblem(Note, "", "another golem is running, so drift is not known", "")
@@ -140,6 +144,15 @@ func (h *Host) addFailedUnits(kind Kind, scroll string, units ...Finding) {
 
 func (u Upgrades) describe() string {
 	return fmt.Sprintf("%s, %d for security", plan.Count(u.Waiting, "upgrade waits", "upgrades wait"), u.Security)
+}
+
+func (u Upgrades) describeKeptBack() string {
+	const maxNamed = 3
+	text := fmt.Sprintf("%s kept back, %d for security", plan.Count(len(u.KeptBack), "upgrade is", "upgrades are"), u.SecurityKeptBack)
+	for _, p := range u.KeptBack[:min(maxNamed, len(u.KeptBack))] {
+		text += fmt.Sprintf("; %s stays %s: %s", p.Name, p.Version, p.Reason)
+	}
+	return text
 }
 
 // problemKinds returns the kinds of the problems that affect the scroll or the whole host, worst first.

@@ -12,6 +12,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -91,6 +92,10 @@ const (
 type Upgrades struct {
 	Waiting  int `json:"waiting"`
 	Security int `json:"security"`
+	// KeptBack lists the blocked packages, and the security updates that an unattended upgrade does not install.
+	// SecurityKeptBack counts those security updates.
+	KeptBack         []port.KeptBack `json:"kept_back,omitempty"`
+	SecurityKeptBack int             `json:"security_kept_back"`
 }
 
 // NormalizeTime converts t to UTC with whole seconds, as in all JSON output.

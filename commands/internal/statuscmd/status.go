@@ -5,6 +5,7 @@ package statuscmd
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -318,12 +320,20 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	if !hasApt {
 		return nil
 	}
+	policies, policyErr := c.env.HostPolicies() // the counts are still useful without it
+	blocks, err := apply.UpgradeBlocks(c.journal, policies[""].Timeout)
+	if err != nil {
+		return err
+	}
+	if key != "" {
+		key += fmt.Sprintf(" %x", sha256.Sum256(host.Encode(blocks)))
+	}
 	c.world.Timeout = host.QueryTimeout
-	c.Upgrades, err = status.CountUpgrades(c.env.JournalPath, key, func() (u status.Upgrades, err error) {
-		u.Waiting, u.Security, err = reconcilers.CountUpgrades(ctx, c.world)
-		return u, err
+	c.Upgrades, err = status.CountUpgrades(c.env.JournalPath, key, func() (status.Upgrades, error) {
+		u, err := packages.WaitingUpgrades(ctx, c.world, blocks)
+		return status.Upgrades{Waiting: u.All, Security: u.Security, SecurityKeptBack: u.SecurityKeptBack, KeptBack: u.KeptBack}, err
 	})
-	return err
+	return errors.Join(err, policyErr)
 }
 
 // addPending lists the runs that still have to be undone or confirmed.

@@ -89,6 +89,32 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 	return all, nil
 }
 
+// UsedFiles returns, for each running service, all of some files that it uses or may have loaded as modules.
+func UsedFiles(h *host.Host, files []string) (map[string][]string, error) {
+	if !h.Systemd() {
+		return nil, nil
+	}
+	running, err := listProcesses(h)
+	all, f := map[string][]string{}, newFinder(Query{Files: files})
+	for unit, processes := range running {
+		var uses []use
+		for _, p := range slices.DeleteFunc(processes, func(p process) bool { return p.isGuest }) {
+			uses = append(uses, p.uses()...)
+		}
+		for _, u := range uses {
+			if file := f.names[u.file]; file != "" {
+				all[unit] = append(all[unit], file)
+			}
+		}
+		for _, i := range interpreters {
+			if i.runsIn(uses) {
+				all[unit] = append(all[unit], i.modulesAmong(files)...)
+			}
+		}
+	}
+	return all, err
+}
+
 // Started returns the services that run, each with the start of its oldest process, in nanoseconds.
 func Started(h *host.Host) (map[string]int64, error) {
 	if !h.Systemd() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -57,12 +58,18 @@ func (k *work) findWayBack(ctx context.Context, w *port.World) (*restorer, error
 	if !slices.ContainsFunc(all, func(r Record) bool { return r.Number == k.wish.Number }) {
 		return nil, overtaken
 	}
-	if _, err := readWhole(ctx, w.Host); err != nil {
+	_, unconfigured, err := readPackages(ctx, w.Host)
+	if err != nil {
 		return nil, err
 	}
 	const nothing = "none of its packages can be rolled back"
 	for i, upgrade := range slices.Backward(all) {
 		k.undone = upgrade
+		for _, name := range slices.Sorted(maps.Keys(unconfigured)) {
+			if upgrade.Unconfigured[name] != unconfigured[name] {
+				return nil, port.WrapWithHint(halfDoneError([]string{name}), finishDpkgHint)
+			}
+		}
 		switch r, err := k.openWayBack(w); {
 		case err != nil:
 			return nil, err
@@ -88,7 +95,11 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 		return err
 	}
 	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings, GRUB: k.undone.GRUB}
+	k.record.Unconfigured = k.undone.Unconfigured
 	k.note("This rolls back the upgrade of %s. Data stays as it is.", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"))
+	if len(k.undone.Unconfigured) > 0 {
+		k.note("Before that upgrade, dpkg had not set up %s. That state comes back.", port.AndList(slices.Sorted(maps.Keys(k.undone.Unconfigured))))
+	}
 	k.tellMovedOn(r)
 	for _, p := range r.Packages {
 		k.tellBack(r, p)

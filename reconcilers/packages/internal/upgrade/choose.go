@@ -24,12 +24,17 @@ type chooser struct {
 	apt    apt.Client
 	db     *dpkg.Database
 	offers map[string]*apt.Offer // of the installed packages
+	// unconfigured has the version of each package that dpkg has not set up. db calls them installed.
+	unconfigured map[string]string
 	// declared has the packages of all scrolls.
 	declared map[string]state.Layer
 	asked    []string // the packages of the command line; nil for all
 
 	call     apt.Upgrade
 	packages []Package
+	// unblocked is packages as it would be without Blocks, and refusals has an error for each block that left some out.
+	unblocked []Package
+	refusals  []error
 	// stanzas has the control fields of each version that comes.
 	stanzas map[string]string
 	// limits says why golem keeps a package from a version, by "name=version".
@@ -38,8 +43,11 @@ type chooser struct {
 	successors map[string]string
 }
 
-// notSecurity is the limit of a version that --security leaves out.
-const notSecurity = "it is no security update"
+// These are the limits of a version that --security leaves out, and of one that only failed sources have.
+const (
+	notSecurity = "it is no security update"
+	deadSource  = "its source does not answer"
+)
 
 func choose(ctx context.Context, w *port.World, wish Wish) (*chooser, error) {
 	c := &chooser{
@@ -47,31 +55,18 @@ func choose(ctx context.Context, w *port.World, wish Wish) (*chooser, error) {
 		call: apt.Upgrade{Full: wish.Full},
 	}
 	var err error
-	if c.db, err = readWhole(ctx, w.Host); err != nil {
+	if c.db, c.unconfigured, err = readPackages(ctx, w.Host); err != nil {
 		return nil, err
 	}
 	if c.offers, err = c.apt.Offers(c.db.Installed()...); err != nil {
 		return nil, err
 	}
-	for _, phase := range []func() error{c.limitToScrolls, c.limitToSecurity, c.limitToLiveSources, c.limitToNames, c.simulate, c.keepDeclared} {
+	for _, phase := range []func() error{c.limitToScrolls, c.limitToSecurity, c.limitToLiveSources, c.limitToNames, c.simulate, c.keepDeclared, c.leaveOutBlocked} {
 		if err := phase(); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
-}
-
-// readWhole reads the packages, and refuses a host on which dpkg has work left.
-func readWhole(ctx context.Context, h *host.Host) (*dpkg.Database, error) {
-	db, err := apt.ReadDpkg(ctx, h)
-	if err != nil || (len(db.Unfinished()) == 0 && !dpkg.HasUpdates(h)) {
-		return db, err
-	}
-	if locked := apt.Locked(h); locked != nil {
-		return nil, locked
-	}
-	return nil, port.WithHint(strings.TrimSuffix("dpkg has left packages half done: "+strings.Join(db.Unfinished(), ", "), ": "),
-		"finish its work with dpkg --configure -a, then run golem again")
 }
 
 // declaredPackages returns the packages that the scrolls of the host manage, by resource.
@@ -273,6 +268,8 @@ func (c *chooser) whyKept(name, version string) string {
 		return "it is on hold"
 	case c.limits[name+"="+version] != "":
 		return c.limits[name+"="+version]
+	case slices.Contains(namesOf(c.unblocked), name):
+		return "it needs a version that is blocked"
 	case !c.Full:
 		return "it needs a removal, which --full allows, or a package that is kept back"
 	}

@@ -6,6 +6,8 @@
 //   - reconciler.go is the contract with the engine. record.go has what the journal keeps, and originals.go the logs beside it.
 //   - choose.go asks apt what to upgrade, within the scrolls' limits (declared.go). turn.go tells that, with the risks of risks.go. room.go
 //     checks the disks, and enact.go runs apt under package watch, while progress.go tells how far it is.
+//   - suspects.go finds the packages that a failure points to, and blocks.go leaves their versions out of later upgrades.
+//     unconfigured.go goes on beside a package that dpkg cannot set up.
 //   - sources.go does without failed sources, kernels.go purges unused kernels, converted.go saves the small data of servers, and
 //     spared.go asks for a reboot for the services that go on running replaced files.
 //   - back.go plans and carries out the way back, unless obstacles.go refuses it; moved_on.go leaves newer packages, and used.go

@@ -23,7 +23,7 @@ import (
 
 // checkUnmoved refuses a step if the packages, or apt's answer, are no longer as planned.
 func (k *work) checkUnmoved(ctx context.Context, w *port.World) error {
-	db, err := readWhole(ctx, w.Host)
+	db, _, err := readPackages(ctx, w.Host)
 	if err != nil {
 		return err
 	}
@@ -140,6 +140,7 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 
 // runApt runs the upgrade, watched if the host allows that.
 func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg.Database, files []string) error {
+	timeout, exceeded := w.Timeout, time.Duration(0)
 	defer k.bePatient(w)()
 	defer w.Host.ForgetNames()
 	defer k.showProgress(w.Host)()
@@ -161,7 +162,11 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 		if err := k.checkUnmoved(ctx, w); err != nil { // golem may have waited for another apt
 			return host.Output{}, err
 		}
+		began := time.Now()
 		out, err := k.run(ctx, w, t, c, ahead)
+		if killed, ok := errors.AsType[*host.CommandError](err); ok && killed.Code < 0 && time.Since(began) >= c.Timeout {
+			exceeded = timeout
+		}
 		if err != nil && apt.WasLockedOut(w.Host, out) {
 			// Another apt held the lock. Drop the log, or an undo would revert that apt's changes.
 			err = errors.Join(err, w.Logs().Drop(k.record.logName(t.Step.ID)))
@@ -171,10 +176,13 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 	if err != nil && strings.Contains(err.Error(), "No space left on device") {
 		return port.WrapWithHint(err, k.roomHint()+"; then run golem upgrade --again")
 	}
+	if err := k.tolerateUnconfigured(ctx, w, err); err != nil {
+		return k.record.blameApt(w.Host, err, exceeded)
+	}
 	// apt marks a package as manually installed if the command line names it.
 	automatic := slices.DeleteFunc(slices.Clone(k.call.Only), func(name string) bool { return !db.State(name).Auto })
-	if err != nil || len(automatic) == 0 {
-		return err
+	if len(automatic) == 0 {
+		return nil
 	}
 	return k.watchedApt(ctx, w, t).Mark("auto", automatic)
 }
@@ -220,8 +228,8 @@ func (k *work) verify(ctx context.Context, w *port.World) error {
 	if err != nil {
 		return err
 	}
-	if left := db.Unfinished(); len(left) > 0 {
-		return fmt.Errorf("dpkg has left packages half done: %s", strings.Join(left, ", "))
+	if left := asInstalled(db, k.record.Unconfigured).Unfinished(); len(left) > 0 {
+		return halfDoneError(left)
 	}
 	for _, p := range k.record.Packages {
 		if is := db.State(p.Name).InstalledVersion(); is != p.To {

@@ -76,7 +76,7 @@ func (r *restorer) checkOvertaken() error {
 // checkRelations refuses a way back after which a package would lack a dependency, or conflict with another.
 func (r *restorer) checkRelations() error {
 	today := r.db.Faults()
-	for _, f := range r.status.merged(r.back, r.stay).Database(r.Native).Faults() {
+	for _, f := range asInstalled(r.status.merged(r.back, r.stay).Database(r.Native), r.Unconfigured).Faults() {
 		switch {
 		case slices.Contains(today, f):
 		case f.Clashes:

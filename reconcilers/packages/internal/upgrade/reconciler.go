@@ -23,6 +23,9 @@ type Wish struct {
 	Settings           scrolls.UpgradeSettings
 	// FailedSources did not answer the run that showed the plan. This run does not update the lists again.
 	FailedSources []port.FailedSource
+	// Blocks are the versions to leave out, the oldest first. With OverridesBlocks, the plan only names them.
+	Blocks          []Block `json:",omitempty"`
+	OverridesBlocks bool    `json:",omitempty"`
 	// Kept is how many upgrades keep their originals.
 	Kept int
 
@@ -118,7 +121,8 @@ type work struct {
 	sizes  sizes
 	edited []string            // the configuration files that are not as shipped
 	units  map[string][]string // of each package, before the upgrade
-	// shippers has the packages of each file that the upgrade replaces.
+	// files are the files that the upgrade replaces, and shippers has the packages of each.
+	files    []string
 	shippers map[string][]string
 	// data are the files of servers that go to the backups first.
 	data []string
@@ -195,6 +199,10 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, _ port.Store, turn
 	err := k.checkUnmoved(ctx, w)
 	if err == nil && !k.wish.Back && len(k.record.Packages) > 0 {
 		err = k.fetch(ctx, w)
+	}
+	if err == nil && !k.wish.Back {
+		k.record.Suspects, err = k.findSuspects(w.Host)
+		k.turn.Upgrade.Suspects = k.record.Suspects
 	}
 	if err == nil {
 		k.record.Boot = w.Host.BootID()

@@ -24,6 +24,8 @@ type Record struct {
 	Packages []Package `json:"packages"`
 	// UnusedKernels are the packages that the step purges first. They are in no log, and never come back.
 	UnusedKernels []Package `json:"unused_kernels,omitempty"`
+	// Unconfigured has the version of each package that dpkg had unpacked, and not set up, before the step.
+	Unconfigured map[string]string `json:"unconfigured,omitempty"`
 	// Settings are the host's at the time of the step.
 	Settings scrolls.UpgradeSettings `json:"settings,omitzero"`
 	// Back reports that the step is a way back.
@@ -41,6 +43,8 @@ type Record struct {
 	Ran  []string `json:"ran,omitempty"`
 	// Daemons are the services that had a process then.
 	Daemons []string `json:"daemons,omitempty"`
+	// Suspects has the packages that the failure of each unit or check would point to. It is nil before golem 1.2.0.
+	Suspects map[string][]string `json:"suspects,omitzero"`
 	// Only the ledger has what follows: the services that the step restarted, the paths that were diverted after it, and its time
 	// in seconds.
 	Diverted  []string `json:"diverted,omitempty"`

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -24,7 +26,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if err != nil {
 		return err
 	}
-	k.call, k.record = c.call, Record{Native: c.db.Native, Packages: c.packages, Settings: k.wish.Settings}
+	k.call, k.record = c.call, Record{Native: c.db.Native, Packages: c.packages, Unconfigured: c.unconfigured, Settings: k.wish.Settings}
 	var others int
 	if k.turn.Upgrade.KeptBack, others = c.keptBack(); others > 0 {
 		k.note("Without --security, golem upgrade has newer versions for %s.", port.Counted(others, "more package"))
@@ -39,6 +41,9 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 		k.note("apt has no package lists yet. golem upgrade fetches them first.")
 	case !apt.ListsOf(w.Host).Updated && w.Host.Scratch == "":
 		k.note("This plan rests on apt's lists as they are. golem upgrade updates them first.")
+	}
+	if err := k.planLeftOut(c); err != nil {
+		return err
 	}
 	if len(c.packages) == 0 {
 		return cmp.Or(failedUpdate(w.Host).Err, k.planKernels(w, c))
@@ -66,12 +71,33 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if err != nil {
 		return err
 	}
-	k.sizes = sizesOf(w.Host, files, c.stanzas)
+	k.files, k.sizes = files, sizesOf(w.Host, files, c.stanzas)
 	if err := k.checkRoom(w.Host); err != nil {
 		return err
 	}
 	k.tellOverwritten(w, c.db, files)
 	return k.planUnits(ctx, w, c.db, files)
+}
+
+// planLeftOut names the blocked and the unconfigured packages. They are an error if no other package waits.
+func (k *work) planLeftOut(c *chooser) error {
+	for _, refusal := range c.refusals {
+		switch {
+		case len(c.packages) == 0:
+			return refusal
+		case c.OverridesBlocks:
+			k.note("%v.", refusal)
+		default:
+			k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", refusal, port.HintOf(refusal)))
+		}
+	}
+	if names := slices.Sorted(maps.Keys(c.unconfigured)); len(names) > 0 {
+		if len(c.packages) == 0 {
+			return port.WrapWithHint(halfDoneError(names), finishDpkgHint)
+		}
+		k.note("dpkg has not set up %s. apt tries that again.", port.AndList(names))
+	}
+	return nil
 }
 
 // tellOverwritten names the files that a scroll manages and that dpkg replaces.

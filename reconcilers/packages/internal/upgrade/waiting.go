@@ -29,27 +29,52 @@ func WaitingKey(w *port.World) (key string, hasApt bool) {
 	return fmt.Sprintf("%x", sha256.Sum256(inputs)), true
 }
 
-// CountWaiting counts the packages that a plain upgrade would upgrade, and those of them that would get a security update.
-func CountWaiting(ctx context.Context, w *port.World) (all, security int, err error) {
+// Waiting describes the upgrades that a host lacks.
+type Waiting struct {
+	// All counts the packages that a plain upgrade at a terminal would upgrade, and Security those with a security update.
+	All, Security int
+	// KeptBack are the packages that an unattended upgrade leaves, and that are blocked or have a security update.
+	// SecurityKeptBack counts the latter.
+	KeptBack         []port.KeptBack
+	SecurityKeptBack int
+}
+
+// CountWaiting asks apt what waits, by its present lists.
+func CountWaiting(ctx context.Context, w *port.World, blocks []Block) (waiting Waiting, err error) {
 	if !plainApt(ctx, w).HasLists() {
-		return 0, 0, port.WithHint("apt has no lists", "golem upgrade")
+		return waiting, port.WithHint("apt has no lists", "golem upgrade")
 	}
-	c, err := choose(ctx, w, Wish{})
-	if err != nil || len(c.packages) == 0 {
-		return 0, 0, err
+	c, err := choose(ctx, w, Wish{Blocks: blocks})
+	if err != nil {
+		return waiting, err
+	}
+	keptBack, _ := c.keptBack()
+	if len(c.unblocked)+len(keptBack) == 0 {
+		return waiting, nil
 	}
 	archives, err := c.apt.SecuritySources()
 	isSecurityArchive := func(source string) bool { return slices.Contains(archives, source) }
-	for _, p := range c.packages {
-		if p.From == "" {
-			continue
+	hasSecurityUpdate := func(name, upTo string) bool {
+		return slices.ContainsFunc(c.newer(name), func(version string) bool {
+			return dpkg.CompareVersions(version, upTo) <= 0 && slices.ContainsFunc(c.offers[name].Sources[version], isSecurityArchive)
+		})
+	}
+	for _, p := range c.unblocked {
+		if p.From != "" {
+			waiting.All++
 		}
-		all++
-		if slices.ContainsFunc(c.newer(p.Name), func(version string) bool {
-			return dpkg.CompareVersions(version, p.To) <= 0 && slices.ContainsFunc(c.offers[p.Name].Sources[version], isSecurityArchive)
-		}) {
-			security++
+		if hasSecurityUpdate(p.Name, p.To) {
+			waiting.Security++
 		}
 	}
-	return all, security, err
+	for _, kept := range keptBack {
+		isSecurity := hasSecurityUpdate(kept.Name, kept.Available)
+		if isSecurity {
+			waiting.SecurityKeptBack++
+		}
+		if isSecurity || slices.Contains(namesOf(c.unblocked), kept.Name) {
+			waiting.KeptBack = append(waiting.KeptBack, kept)
+		}
+	}
+	return waiting, err
 }

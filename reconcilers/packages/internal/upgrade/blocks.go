@@ -1,0 +1,104 @@
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A Block keeps unattended upgrades from installing versions that were rolled back. The journal stores it.
+type Block struct {
+	Revision int       `json:"revision"`
+	Versions []Package `json:"versions"`
+	// IsWholeSet reports that the failure pointed to no package.
+	IsWholeSet bool `json:"whole_set,omitempty"`
+	// Timeout is the policy's timeout, if apt exceeded it. A first timeout is only remembered, and blocks nothing.
+	Timeout        time.Duration `json:"timeout,omitempty"`
+	IsFirstTimeout bool          `json:"first_timeout,omitempty"`
+}
+
+func (b Block) has(p Package) bool {
+	return slices.ContainsFunc(b.Versions, func(blocked Package) bool { return blocked.pinned() == p.pinned() })
+}
+
+// Names lists the blocked packages.
+func (b Block) Names() []string { return namesOf(b.Versions) }
+
+// IsActive reports whether the block holds under a policy's timeout.
+func (b Block) IsActive(timeout time.Duration) bool {
+	return len(b.Versions) > 0 && !b.IsFirstTimeout && (b.Timeout == 0 || b.Timeout == timeout)
+}
+
+// Lift drops the versions that a later upgrade has installed or passed, except for the packages that it lost again.
+func (b *Block) Lift(later *Record, rolledBack []string) {
+	b.Versions = slices.DeleteFunc(slices.Clone(b.Versions), func(blocked Package) bool {
+		return !slices.Contains(rolledBack, blocked.Name) && slices.ContainsFunc(later.Packages, func(p Package) bool {
+			return p.Name == blocked.Name && dpkg.CompareVersions(p.To, blocked.To) >= 0
+		})
+	})
+}
+
+// refusal explains why some packages of the block are left out.
+func (b Block) refusal(names []string) error {
+	hint := "wait for newer versions, or run golem upgrade --again"
+	if b.Timeout != 0 {
+		hint = timeoutHint + ", or run golem upgrade --again"
+	} else if b.IsWholeSet {
+		hint = "wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade --again"
+	}
+	return port.WithHint(fmt.Sprintf("%s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
+		port.UpgradeLineage, b.Revision, port.SomeNames(names)), hint)
+}
+
+// WithBlocks returns the scroll of the same upgrade, which names the blocked versions, and with enforce leaves them out.
+func WithBlocks(s *scrolls.Scroll, blocks []Block, enforce bool) (*scrolls.Scroll, error) {
+	wish, err := wishOf(s.Glyphs()[0])
+	wish.Blocks, wish.OverridesBlocks = blocks, !enforce
+	return Scroll(wish, s.Policies[leaf]), err
+}
+
+// isNarrowed reports whether a person has taken a package out of a blocked set, as with a hold or --exclude. That names
+// the bad package, so the others may go on.
+func (c *chooser) isNarrowed(b Block) bool {
+	return b.IsWholeSet && slices.ContainsFunc(b.Versions, func(p Package) bool {
+		isPassed := dpkg.CompareVersions(c.db.State(p.Name).InstalledVersion(), p.To) >= 0
+		isOutAnyway := c.limits[p.pinned()] == notSecurity || c.limits[p.pinned()] == deadSource
+		return !isPassed && !isOutAnyway && !slices.Contains(namesOf(c.packages), p.Name)
+	})
+}
+
+// leaveOutBlocked asks apt again without the blocked versions, so that apt also keeps back the packages that need them.
+func (c *chooser) leaveOutBlocked() error {
+	c.unblocked = c.packages
+	for _, b := range slices.Backward(c.Blocks) {
+		blocked := slices.DeleteFunc(slices.Clone(c.packages), func(p Package) bool { return !b.has(p) || c.limits[p.pinned()] != "" })
+		if len(blocked) == 0 || c.isNarrowed(b) {
+			continue
+		}
+		c.refusals = append(c.refusals, b.refusal(namesOf(blocked)))
+		if c.OverridesBlocks {
+			continue
+		}
+		for _, p := range blocked {
+			for _, version := range append(c.newer(p.Name), p.To) { // apt must not fall back to a version in between
+				c.bar(p.Name, version, fmt.Sprintf("it is blocked, since %s@%d was rolled back", port.UpgradeLineage, b.Revision))
+			}
+		}
+	}
+	if len(c.refusals) == 0 || c.OverridesBlocks {
+		return nil
+	}
+	c.packages = nil
+	err := errors.Join(c.limitToNames(), c.simulate())
+	removesMore := slices.ContainsFunc(c.packages, func(p Package) bool { return p.To == "" && !slices.Contains(c.unblocked, p) })
+	if removesMore || errors.As(err, new(*apt.Error)) || len(c.findSuccessors()) > 0 {
+		c.packages, err = nil, nil // the rest cannot be upgraded without the blocked versions
+	}
+	return err
+}

@@ -1,0 +1,109 @@
+package upgrade
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/configtest"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/restart"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// This file finds the packages that a failure points to.
+
+const timeoutHint = "if apt needs more time, raise timeout in the policy block of /etc/golem/golem.hcl"
+
+// findSuspects returns Record.Suspects, from the processes that run before the upgrade.
+func (k *work) findSuspects(h *host.Host) (map[string][]string, error) {
+	used, err := restart.UsedFiles(h, k.files)
+	all := map[string][]string{}
+	add := func(key string, names ...string) {
+		for _, name := range names {
+			if !slices.Contains(all[key], name) {
+				all[key] = append(all[key], name)
+			}
+		}
+	}
+	for unit, files := range used {
+		for _, file := range files {
+			add(unit, k.shippers[file]...)
+		}
+	}
+	for _, name := range k.record.Names() {
+		for _, unit := range k.units[name] {
+			add(unit, name)
+		}
+		if isKernel(name) {
+			add("kernel", name)
+		}
+	}
+	for _, test := range configtest.Installed(h) {
+		add(test.Check, all[test.Unit]...)
+	}
+	return all, err
+}
+
+// An aptFailure is a failed call of apt, with the packages that dpkg was working on.
+type aptFailure struct {
+	error
+	suspects []string
+	timeout  time.Duration // the policy's, if apt exceeded it
+}
+
+func (e *aptFailure) Unwrap() error { return e.error }
+
+// blameApt adds the suspects to an error of apt. timeout is 0 unless apt exceeded it.
+func (r *Record) blameApt(h *host.Host, failure error, timeout time.Duration) error {
+	entries, _, err := dpkg.ReadEntries(h, r.Native)
+	if err != nil {
+		return errors.Join(failure, err)
+	}
+	blamed := &aptFailure{error: failure, timeout: timeout}
+	for _, p := range r.Packages {
+		name, _, _ := strings.Cut(p.Name, ":")
+		is := entries.Package(p.Name)
+		isStuck := (is.Status == halfConfigured || is.Status == dpkg.HalfInstalled) && is.Version != r.Unconfigured[p.Name]
+		// After a failed unpack, dpkg restores the old version, and names only the package's file.
+		notUnpacked := regexp.MustCompile(`error processing archive \S*/(\d+-)?` + regexp.QuoteMeta(name) + `_`)
+		if isStuck || notUnpacked.MatchString(failure.Error()) {
+			blamed.suspects = append(blamed.suspects, p.Name)
+		}
+	}
+	if timeout != 0 {
+		return port.WrapWithHint(blamed, timeoutHint)
+	}
+	return blamed
+}
+
+// Block returns the block for an upgrade that was rolled back. failedChecks has a line "CHECK: CAUSE" for each check
+// that it broke, and failure is the error of its step. Both may be nil.
+func (r *Record) Block(revision int, failedChecks []string, failure error, earlier []Block) Block {
+	ofApt := &aptFailure{}
+	errors.As(failure, &ofApt)
+	suspects := slices.Clone(ofApt.suspects)
+	for _, line := range failedChecks {
+		check, _, _ := strings.Cut(line, " ") // like "config:nginx:" or "kernel"
+		suspects = append(suspects, r.Suspects[strings.TrimSuffix(check, ":")]...)
+		for word := range strings.FieldsFuncSeq(line, func(c rune) bool { return c == ' ' || c == ':' }) {
+			if strings.HasSuffix(word, ".service") {
+				suspects = append(suspects, r.Suspects[word]...)
+			}
+		}
+	}
+	b := Block{Revision: revision, Timeout: ofApt.timeout}
+	b.Versions = slices.DeleteFunc(slices.Clone(r.Packages), func(p Package) bool { return p.To == "" || !slices.Contains(suspects, p.Name) })
+	if len(b.Versions) == 0 { // a new package comes only with an upgraded one, whose next version may need it, too
+		b.Versions, b.IsWholeSet = slices.DeleteFunc(slices.Clone(r.Packages), func(p Package) bool { return p.op() != state.Replace }), true
+	}
+	timedOutBefore := func(was Block) bool { return was.Timeout == b.Timeout && slices.ContainsFunc(b.Versions, was.has) }
+	if b.Timeout != 0 && !slices.ContainsFunc(earlier, timedOutBefore) {
+		b.Versions, b.IsFirstTimeout = r.Packages, true
+	}
+	return b
+}
