@@ -58,11 +58,12 @@ func TestWhatTheHostsHooksWroteStays(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/etc/apt/apt.conf.d/50audit", `DPkg::Pre-Invoke { "mktemp /etc/audit-XXXXXX"; };
-DPkg::Post-Invoke { "d=$(mktemp -d /etc/audit-XXXXXX); echo done >$d/note"; };`)
+DPkg::Post-Invoke { "d=$(mktemp -d /etc/audit-XXXXXX); cat /etc/audit.last >$d/previous; echo $d >/etc/audit.last"; };`)
+	m.Write("/etc/audit.last", "")
 	eachUndoOfAPackage(m, func(way string, undo func()) {
 		written := strings.Fields(m.Sh("find /etc/audit-*"))
 		undo()
-		for _, at := range written {
+		for _, at := range append(written, strings.Fields(m.Sh("cat /etc/audit-*/previous"))...) {
 			if !m.Exists(at) {
 				t.Errorf("%s: the undo took %s", way, at)
 			}
@@ -76,7 +77,7 @@ DPkg::Post-Invoke { "d=$(mktemp -d /etc/audit-XXXXXX); echo done >$d/note"; };`)
 func TestNoUndoTakesAPartOfEtckeepersRepository(t *testing.T) {
 	steady.Packages.Only(t, "it needs Debian's etckeeper")
 	m := machine.ServerHost(t)
-	byHand(m, "install etckeeper")
+	byHand(m, "install --no-install-recommends etckeeper")
 	check := func(way string, undo func()) {
 		head := strings.TrimSpace(m.Sh("date +%N >/etc/note; etckeeper commit daily >/dev/null; git -C /etc rev-parse HEAD"))
 		undo()

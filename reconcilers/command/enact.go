@@ -14,7 +14,6 @@ import (
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
 
 // Enact undoes what ran before, if that is no longer what is declared, and runs what is.
@@ -157,8 +156,8 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 			return err
 		}}
 	}
-	if m.Step.Status == state.Done { // an unfinished step may have put only half of a hook's files in place
-		rules.Leave(held.belongsToHook)
+	if err := held.leaveHookFiles(w.Host, &rules); err != nil {
+		return err
 	}
 	actions := reverseActions(slices.Concat(stops(held.Stopped), held.Units))
 	if err := stopAsked(ctx, w, unitsWith(actions, "stop")); err != nil {

@@ -54,6 +54,32 @@ func (h *Held) belongsToHook(p *changeset.Path) bool {
 	return found
 }
 
+// leaveHookFiles keeps the undo of a step away from the hooks' files. The exception is a step that put only some of
+// them in place, if nobody has changed them since: half a commit would damage a repository.
+func (h *Held) leaveHookFiles(on *host.Host, rules *changeset.Rules) error {
+	dirs := on.NewDirs()
+	defer dirs.Close()
+	isIncomplete, isChangedSince := false, false
+	for _, p := range h.paths() {
+		if !h.belongsToHook(&p) {
+			continue
+		}
+		switch now, err := changeset.Look(on, dirs, string(p.Path)); {
+		case err != nil:
+			return err
+		case now.SameContent(p.After):
+		case now.SameContent(p.Before):
+			isIncomplete = true
+		default:
+			isChangedSince = true
+		}
+	}
+	if !isIncomplete || isChangedSince {
+		rules.Leave(h.belongsToHook)
+	}
+	return nil
+}
+
 // composePackages returns the changes of two runs as one.
 func composePackages(earlier, later []dpkg.Change) []dpkg.Change {
 	before, after := map[string]string{}, map[string]string{}
