@@ -13,7 +13,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -236,7 +235,7 @@ type failureLog struct {
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
 	// Blocks has the blocked package versions. They outlive the revisions that they come from.
-	Blocks []packages.UpgradeBlock `json:"blocks,omitempty"`
+	Blocks []reconcilers.UpgradeBlock `json:"blocks,omitempty"`
 }
 
 func readFailureLog(j metaReader, lineage string) (log failureLog, err error) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"golem/reconcilers"
-	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -66,12 +65,12 @@ func recentUpgrades(j journalReader, all []*state.Revision, blameless []int) (up
 }
 
 // UpgradeBlocks returns the package versions that unattended upgrades leave out under a policy's timeout.
-func UpgradeBlocks(j journalReader, timeout time.Duration) ([]packages.UpgradeBlock, error) {
+func UpgradeBlocks(j journalReader, timeout time.Duration) ([]reconcilers.UpgradeBlock, error) {
 	log, err := readFailureLog(j, port.UpgradeLineage)
 	if err == nil {
 		err = log.refreshBlocks(j)
 	}
-	return slices.DeleteFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return !b.IsActive(timeout) }), err
+	return slices.DeleteFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return !b.IsActive(timeout) }), err
 }
 
 // refreshBlocks adds a block for each upgrade that was rolled back after its run, and drops the versions that later
@@ -91,13 +90,13 @@ func (log *failureLog) refreshBlocks(j journalReader) error {
 				log.Blocks[i].Lift(u.UpgradeRecord, u.undone)
 			}
 		}
-		hasBlock := slices.ContainsFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return b.Revision == number })
+		hasBlock := slices.ContainsFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return b.Revision == number })
 		if len(u.undone) > 0 && u.Suspects != nil && !hasBlock {
 			log.Blocks = append(log.Blocks, u.Block(number, u.rebootFailures, nil, nil))
 		}
 	}
 	// An empty block stays while its upgrade is recent, or the loop above would add it again.
-	log.Blocks = slices.DeleteFunc(log.Blocks, func(b packages.UpgradeBlock) bool { return len(b.Versions) == 0 && !isRecent[b.Revision] })
+	log.Blocks = slices.DeleteFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return len(b.Versions) == 0 && !isRecent[b.Revision] })
 	return err
 }
 
@@ -108,7 +107,7 @@ func (e *engine) addUpgradeBlocks() error {
 	}
 	blocks, err := UpgradeBlocks(e.Journal, e.Scroll.Policies[""].Timeout)
 	if err == nil {
-		e.Scroll, err = packages.WithUpgradeBlocks(e.Scroll, blocks, e.Unattended)
+		e.Scroll, err = reconcilers.WithUpgradeBlocks(e.Scroll, blocks, e.Unattended)
 	}
 	return err
 }

@@ -17,11 +17,23 @@ type (
 	UpgradeWish = packages.UpgradeWish
 	// An UpgradeRecord is what the journal has of either.
 	UpgradeRecord = packages.UpgradeRecord
+	// An UpgradeBlock keeps unattended upgrades from installing versions that were rolled back.
+	UpgradeBlock = packages.UpgradeBlock
 )
 
 // UpgradeScroll returns the scroll whose run carries a wish out.
 func UpgradeScroll(wish UpgradeWish, policy scrolls.Policy) *scrolls.Scroll {
 	return packages.UpgradeScroll(wish, policy)
+}
+
+// WithUpgradeBlocks returns an UpgradeScroll that names the blocked versions, and with enforce leaves them out.
+func WithUpgradeBlocks(s *scrolls.Scroll, blocks []UpgradeBlock, enforce bool) (*scrolls.Scroll, error) {
+	return packages.WithUpgradeBlocks(s, blocks, enforce)
+}
+
+// WaitingUpgrades is CountUpgrades with the packages that are kept back.
+func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (packages.UpgradeCounts, error) {
+	return packages.WaitingUpgrades(ctx, w, blocks)
 }
 
 // Upgrades returns the upgrades that can be taken back, the oldest first.

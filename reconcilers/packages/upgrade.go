@@ -18,6 +18,8 @@ type (
 	UpgradeRecord = upgrade.Record
 	// An UpgradeBlock keeps unattended upgrades from installing versions that were rolled back.
 	UpgradeBlock = upgrade.Block
+	// UpgradeCounts describes the upgrades that a host lacks.
+	UpgradeCounts = upgrade.Waiting
 )
 
 var (
@@ -42,7 +44,7 @@ func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err e
 }
 
 // WaitingUpgrades is CountUpgrades with the packages that are kept back.
-func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (upgrade.Waiting, error) {
+func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (UpgradeCounts, error) {
 	return upgrade.CountWaiting(ctx, w, blocks)
 }
 

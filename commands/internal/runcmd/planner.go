@@ -14,7 +14,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
-	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -200,7 +199,7 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 		if err != nil {
 			return nil, err
 		}
-		if in.Scroll, err = packages.WithUpgradeBlocks(g.scroll, blocks, false); err != nil {
+		if in.Scroll, err = reconcilers.WithUpgradeBlocks(g.scroll, blocks, false); err != nil {
 			return nil, err
 		}
 	}

@@ -28,7 +28,6 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -330,7 +329,7 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	}
 	c.world.Timeout = host.QueryTimeout
 	c.Upgrades, err = status.CountUpgrades(c.env.JournalPath, key, func() (status.Upgrades, error) {
-		u, err := packages.WaitingUpgrades(ctx, c.world, blocks)
+		u, err := reconcilers.WaitingUpgrades(ctx, c.world, blocks)
 		return status.Upgrades{Waiting: u.All, Security: u.Security, SecurityKeptBack: u.SecurityKeptBack, KeptBack: u.KeptBack}, err
 	})
 	return errors.Join(err, policyErr)
