@@ -131,7 +131,7 @@ func (e *engine) logUpgrade(log *failureLog) error {
 	upgrade.Suspects = e.plan.Upgrade.Suspects
 	block := upgrade.Block(number, failureLines(failed.broken), failure.err, log.Blocks)
 	log.Blocks = append(log.Blocks, block)
-	if leaf.Outcome == RolledBack && !block.IsWholeSet && !block.IsFirstTimeout {
+	if leaf.Outcome == RolledBack && !block.IsWholeSet && block.IsActive(block.Timeout) {
 		if brokeChecks {
 			failure.Hint = "" // it explains how to find the package
 		}

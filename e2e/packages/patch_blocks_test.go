@@ -17,6 +17,7 @@ func TestPatchingGoesOnAroundOneBadPackage(t *testing.T) {
 		machine.Rule{Name: "AServiceGoesDownOnceForEachBadVersion", Test: testWeeksWithABadPackage},
 		machine.Rule{Name: "AFailedScriptBlocksItsPackageAndWhatNeedsIt", Test: testBlockedByScript},
 		machine.Rule{Name: "ARollbackBlocksItsWholeSetAndNoNewerVersion", Test: testBlockedByRollback},
+		machine.Rule{Name: "AHookThatRefusesBlocksNothing", Test: testRefusingHook},
 		machine.Rule{Name: "AHalfConfiguredPackageStopsNoUpgrade", Test: testHalfConfigured},
 		machine.Rule{Name: "OnlyASecondTimeoutBlocksAndOnlyUntilTheSettingChanges", Test: testBlockedByTimeout},
 	)
@@ -73,6 +74,15 @@ func testBlockedByRollback(t *testing.T, m *machine.Machine) {
 	harness.Says(t, patch(m, 3), "these versions of tool")
 	m.Has("tool=1", "fix=3")
 	patch(m, 0, "--again")
+	m.Has("tool=2")
+}
+
+func testRefusingHook(t *testing.T, m *machine.Machine) {
+	outdated(m, "tool")
+	withFile(t, m, "/etc/apt/apt.conf.d/refuse", `DPkg::Pre-Invoke { "false"; };`)
+	saysNot(t, patch(m, 3), "leaves out")
+	m.Must("rm", "/etc/apt/apt.conf.d/refuse")
+	patch(m, 0)
 	m.Has("tool=2")
 }
 

@@ -54,6 +54,8 @@ type aptFailure struct {
 	error
 	suspects []string
 	timeout  time.Duration // the policy's, if apt exceeded it
+	// changedNothing reports that apt gave up with all packages in their old versions, as when a hook refuses.
+	changedNothing bool
 }
 
 func (e *aptFailure) Unwrap() error { return e.error }
@@ -64,10 +66,13 @@ func (r *Record) blameApt(h *host.Host, failure error, timeout time.Duration) er
 	if err != nil {
 		return errors.Join(failure, err)
 	}
-	blamed := &aptFailure{error: failure, timeout: timeout}
+	blamed := &aptFailure{error: failure, timeout: timeout, changedNothing: timeout == 0}
 	for _, p := range r.Packages {
 		name, _, _ := strings.Cut(p.Name, ":")
 		is := entries.Package(p.Name)
+		if is.HasFiles() && is.Version != p.From {
+			blamed.changedNothing = false
+		}
 		isStuck := (is.Status == halfConfigured || is.Status == dpkg.HalfInstalled) && is.Version != r.Unconfigured[p.Name]
 		// After a failed unpack, dpkg restores the old version, and names only the package's file.
 		notUnpacked := regexp.MustCompile(`error processing archive \S*/(\d+-)?` + regexp.QuoteMeta(name) + `_`)
@@ -98,7 +103,7 @@ func (r *Record) Block(revision int, failedChecks []string, failure error, earli
 	}
 	b := Block{Revision: revision, Timeout: ofApt.timeout}
 	b.Versions = slices.DeleteFunc(slices.Clone(r.Packages), func(p Package) bool { return p.To == "" || !slices.Contains(suspects, p.Name) })
-	if len(b.Versions) == 0 { // a new package comes only with an upgraded one, whose next version may need it, too
+	if len(b.Versions) == 0 && !ofApt.changedNothing { // a new package comes only with an upgraded one, whose next version may need it, too
 		b.Versions, b.IsWholeSet = slices.DeleteFunc(slices.Clone(r.Packages), func(p Package) bool { return p.op() != state.Replace }), true
 	}
 	timedOutBefore := func(was Block) bool { return was.Timeout == b.Timeout && slices.ContainsFunc(b.Versions, was.has) }
