@@ -1,6 +1,8 @@
 package uses
 
 import (
+	"cmp"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 const (
 	maxScriptSize = 128 << 10
 	maxScripts    = 64
+	maxValueSize  = 128 // of a variable that golem expands
 )
 
 func isShell(program string) bool {
@@ -43,8 +46,13 @@ func (f *finder) inScript(u Use, script string) {
 	inner.isOldJob = f.isOldJob && !f.isWrittenSince(at)
 	inner.isMuted, inner.script = inner.isOldJob, host.Quoted(script)
 	var lines []string
+	variables := map[string]string{}
 	for line := range settings(f.head(script, maxScriptSize)) {
 		line, _, _ = strings.Cut(line, " #")
+		line = os.Expand(line, func(name string) string { return cmp.Or(variables[name], "$"+name) })
+		if name, value, isSet := strings.Cut(line, "="); isSet && len(value) <= maxValueSize {
+			variables[name] = strings.Trim(value, `"'`)
+		}
 		lines = append(lines, line)
 	}
 	inner.inCommand(u, strings.Join(lines, ";"))

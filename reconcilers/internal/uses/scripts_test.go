@@ -31,7 +31,7 @@ func TestAJobUsesTheProgramsThatItsScriptCalls(t *testing.T) {
 	for script, want := range map[string]bool{
 		"/usr/bin/tool r.py": true, "if ! tool; then exit; fi": true, "x=$(tool)": true, "x=`tool a`": true, "case $1 in\nall) tool;;\nesac": true,
 		". /opt/library": true, "cd /opt\nbash -e library": true, "/opt/job\ntool": true,
-		"# tool": false, "echo tool # ; tool": false, "cat /opt/library": false, "packaged": false,
+		"X=tool\n$X a": true, "X=tool\necho $X": false, "# tool": false, "echo tool # ; tool": false, "cat /opt/library": false, "packaged": false,
 	} {
 		tr.write("/opt/job", "#!/usr/bin/env bash\n"+script+"\n")
 		if got := tr.usesOfTool("/usr/bin/tool"); (got != "") != want {
