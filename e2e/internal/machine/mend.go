@@ -49,7 +49,7 @@ func (m *Machine) FailMendApply(file string, kinds []string) {
 		if i > 0 && random.IntN(2) == 0 {
 			step = failingCommand
 		}
-		m.T.Logf("%s fails, before %s", strings.Fields(step)[0], mended[glyphs[i][0]:glyphs[i][1]])
+		m.T.Logf("before %s, this fails:\n%s", mended[glyphs[i][0]:glyphs[i][1]], step)
 		m.Write(file, mended[:glyphs[i][0]]+step+mended[glyphs[i][0]:])
 		said := m.ApplyFails(3)
 		harness.Says(m.T, said, "the drawn step fails")
