@@ -324,6 +324,11 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	r := planned.Request
 	r.Record, r.Previous, r.Planned = x.world.Records[name], x.changes.latestTurns[name], planned
 	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.canReuseObservations()
+	if s := x.undoReplacedBy(planned); s != nil { // as in the plan, the remains of the failed run do not satisfy the command's guards
+		if err := b.reconciler.Foresee(x.world, s); err != nil {
+			return nil, err
+		}
+	}
 	t, err := b.reconciler.Turn(ctx, x.world, r)
 	if err != nil {
 		return t, err

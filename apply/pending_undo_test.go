@@ -50,3 +50,17 @@ func TestAPendingUndoIsNotBlamedOnAHostThatMoved(t *testing.T) {
 		t.Error(said)
 	}
 }
+
+func TestTheRemainsOfAFailedCommandDoNotSatisfyItsGuard(t *testing.T) {
+	h := applytest.NewProgramHost(t)
+	scroll := func(run, undo string) *scrolls.Scroll {
+		return applytest.Once(applytest.Command("setup", "run", run, "undo", undo, "creates", "/etc/x"))
+	}
+	if _, err := h.Apply(scroll("half /etc/x half", "fail typo"), "run"); err != nil {
+		t.Fatal(err)
+	}
+	h.MustApply(t, scroll("put /etc/x whole", "take /etc/x"))
+	h.Content(t, "/etc/x", "whole")
+	h.MustApply(t, nil)
+	h.Content(t, "/etc/x", "")
+}
