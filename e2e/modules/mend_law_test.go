@@ -44,8 +44,8 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 		return []string{`name = "shop"`, `repository = "/srv/repo/shop"`, `command = ["python", "app.py"]`, "port = 8000", `health = "/"`}
 	},
 	"pull": func(m *machine.Machine) []string {
-		commit(m, "/srv/repo/scroll", map[string]string{"main.hcl": "name = \"web\"\n"})
-		return []string{`repository = "/srv/repo/scroll"`, `keys = ["` + newDesk(m).key("ada") + `"]`, `schedule = "2199-01-01"`}
+		newPulledRepo(m).commit("1", "-S/root/ada")
+		return []string{`repository = "` + pulledFrom + `"`, `keys = [file("key")]`, `schedule = "2199-01-01"`}
 	},
 }
 
