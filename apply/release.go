@@ -78,8 +78,22 @@ func (r *release) completes(earlier *release) bool {
 
 // sharesCommit reports whether two releases come from the same commit of a scroll, without uncommitted changes.
 func (r *release) sharesCommit(other *release) bool {
-	isCommitted := r.Commit != "" && !strings.HasSuffix(r.Commit, "-dirty")
-	return isCommitted && r.Commit == other.Commit && r.Lineage == other.Lineage
+	return r.isCommitted() && r.Commit == other.Commit && r.Lineage == other.Lineage
+}
+
+func (r *release) isCommitted() bool { return r.Commit != "" && !strings.HasSuffix(r.Commit, "-dirty") }
+
+// isMergeOf reports whether two commits brought exactly the same scroll, like a canary's branch and its squash merge.
+// A scroll that one of the hosts had before is a revert instead.
+func (r *release) isMergeOf(other *release) bool {
+	hasSameScroll := func(o *release) bool {
+		return o.Lineage == r.Lineage && o.Digest == r.Digest && o.Versions == r.Versions
+	}
+	isRevert := r.countEarlier(hasSameScroll)+other.countEarlier(hasSameScroll) > 0
+	areCommitted := r.isCommitted() && other.isCommitted()
+	areUpdates := r.previous != nil && other.previous != nil // a new host's first apply is a release of its own
+	isComparable := areCommitted && areUpdates && r.Digest != ""
+	return isComparable && hasSameScroll(other) && !isRevert
 }
 
 func (r *release) sharesRun(other *release) bool {
@@ -107,8 +121,10 @@ func (r *release) isSame(other *release) bool {
 	switch {
 	case r == other, r.sharesRun(other):
 		return true
-	case !r.sharesCommit(other), r.countEarlier(other.sharesRun)+other.countEarlier(r.sharesRun) > 0:
+	case r.countEarlier(other.sharesRun)+other.countEarlier(r.sharesRun) > 0:
 		return false
+	case !r.sharesCommit(other):
+		return r.isMergeOf(other)
 	case own+others == 0:
 		return true
 	case r.sharesInputs(other):

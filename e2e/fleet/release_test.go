@@ -140,6 +140,29 @@ func TestRunsOfOneCommitAreOneReleaseUnlessVariablesDiffer(t *testing.T) {
 	o.runs("web3", absent)
 }
 
+func TestACanarysBranchAndItsSquashMergeAreOneRelease(t *testing.T) {
+	o := releasedPair(t)
+	o.git("repo", "checkout", "-qb", "canary")
+	o.commit("app", "bad")
+	o.apply(0, "web1")
+	o.git("repo", "checkout", "-q", "main")
+	o.commit("app", "bad", "README", "squashed")
+	o.apply(0, pair)
+	o.rollBack(0, pair)
+	o.runs(pair, "good")
+}
+
+func TestARevertIsNotTheReleaseThatItRestores(t *testing.T) {
+	o := releasedPair(t)
+	for _, release := range [][2]string{{"two", pair}, {"three", "web1"}, {"two", pair}} {
+		o.commit("app", release[0])
+		o.apply(0, release[1])
+	}
+	o.rollBack(0, pair)
+	o.runs("web1", "three")
+	o.runs("web2", "two")
+}
+
 func TestRollbackDoesNotJoinRunsWithUncommittedChanges(t *testing.T) {
 	o := releasedPair(t)
 	for _, host := range []string{"web1", "web2"} {
