@@ -224,7 +224,7 @@ func TestStatusShowsAHostThatMissedARelease(t *testing.T) {
 	o.want(3, pair, "status", "--expect", "HEAD")
 	o.apply(0, "web1")
 	said := o.want(0, "@all", "status").Stdout
-	harness.SaysAll(t, said, "web1 web@2 ok", "web2 web@1 behind", "web3 - not applied", "Not up to date: 2 of 3 hosts.")
+	harness.SaysAll(t, said, "web1 web@2 ok", "web2 web@1 behind", "web3 - not applied", "Not in sync: 2 of 3 hosts.")
 	saysNot(t, said, "OK")
 	harness.SaysAll(t, o.want(0, "@all", "status", "--prometheus").Stdout, `golem_behind{host="web2",scroll="web"} 1`, `golem_not_applied{host="web3"} 1`)
 	for i, h := range hostResults(t, o.want(3, "@all", "status", "--json", "--expect", "HEAD")) {
@@ -242,6 +242,17 @@ func TestStatusShowsAHostThatMissedARelease(t *testing.T) {
 	o.apply(0, "web3", o.Dir+"/other")
 	o.repo = o.Dir + "/old" // this clone lacks the newest commit
 	harness.SaysAll(t, o.want(0, "@all", "status").Stdout, "web2 web@1 behind", "web3 one@1 not applied")
+}
+
+func TestStatusIsNotOKForCommitsThatAShallowCloneCannotOrder(t *testing.T) {
+	o := releasedPair(t)
+	o.commit("app", "new")
+	o.git(".", "clone", "-q", "--depth=1", "file://"+o.repo, "shallow")
+	o.repo = o.Dir + "/shallow"
+	o.apply(0, "web1")
+	said := o.want(0, pair, "status").Stdout
+	harness.SaysAll(t, said, "cannot tell whether commit", "Not in sync")
+	saysNot(t, said, "OK")
 }
 
 func TestARunWithNothingToDoRecordsItsCommitButNoAncestor(t *testing.T) {

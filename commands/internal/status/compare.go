@@ -56,7 +56,7 @@ func (h *Host) compareWithOthers(s Scroll, others []Scroll, precedes func(a, b S
 	if newer := newest.lastCommit(); newer != own {
 		h.AddProblem(Behind, s.Name, fmt.Sprintf("it has commit %s, and another host the newer %s", plan.ShortCommit(own), plan.ShortCommit(newer)), "golem plan")
 	} else if unrelated != "" {
-		h.AddProblem(Note, s.Name, fmt.Sprintf("golem cannot tell whether commit %s is older than another host's %s", plan.ShortCommit(own), plan.ShortCommit(unrelated)), "golem status --expect HEAD")
+		h.AddProblem(Differs, s.Name, fmt.Sprintf("golem cannot tell whether commit %s is older than another host's %s", plan.ShortCommit(own), plan.ShortCommit(unrelated)), "golem status --expect HEAD")
 	}
 }
 

@@ -48,7 +48,7 @@ func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, host
 	if failing > 0 {
 		verdict = fmt.Sprintf("%s: %d of %s.", out.Bad("Not OK"), failing, all)
 	} else if outdated > 0 {
-		verdict = fmt.Sprintf("%s: %d of %s.", out.Warn("Not up to date"), outdated, all)
+		verdict = fmt.Sprintf("%s: %d of %s.", out.Warn("Not in sync"), outdated, all)
 	}
 	return errors.Join(showTable(out, rows, "HOST"), showCheckouts(out, hosts), showProblems(out, problems), out.Printf("\n%s\n", verdict))
 }
