@@ -32,7 +32,7 @@ var internalWords = map[string]string{
 }
 
 // notOurs are phrases of others that hold such a word, and one that programs read.
-var notOurs = regexp.MustCompile(`writable layer|\(last wave\)|reverse prox|[Rr]everse Provides|golem\.cid`)
+var notOurs = regexp.MustCompile(`writable layer|\(last wave\)|reverse prox|[Rr]everse Provides|golem\.cid|\|due to errors\|`)
 
 // code is what a page or a help text quotes: commands, keys and output, with whatever words.
 var code = regexp.MustCompile("(?ms)^```.*?^```$|`[^`]*`|\\]\\([^)]*\\)")
