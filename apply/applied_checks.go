@@ -15,7 +15,7 @@ import (
 
 // A journalReader reads revisions, steps and the meta table.
 type journalReader interface {
-	history
+	historyReader
 	metaReader
 }
 

@@ -117,7 +117,7 @@ type engine struct {
 	store  *store
 	writer *journalWriter
 
-	saved           savedDiff // set by recover, like the next two
+	savedPlanDiff   savedDiff // set by recover, like the next two
 	failedUndos     undoFailures
 	overdueRollback *Returned            // the rollback of an earlier run that nobody confirmed, or nil
 	planResult                           // set by makePlan
@@ -141,7 +141,7 @@ func (e *engine) recover(ctx context.Context) (err error) {
 		e.Journal.Expect(e.Scroll.Glyphs())
 	}
 	if e.Saved != nil {
-		if e.saved, err = checkSaved(e.Journal, e.Lineage, e.Saved); err != nil {
+		if e.savedPlanDiff, err = checkSaved(e.Journal, e.Lineage, e.Saved); err != nil {
 			return err
 		}
 	}
@@ -161,7 +161,7 @@ func (e *engine) makePlan(ctx context.Context) error {
 	if err := e.addUpgradeBlocks(); err != nil {
 		return err
 	}
-	pl := newPlanner(e.Options, e.events, e.store, e.report, e.saved)
+	pl := newPlanner(e.Options, e.events, e.store, e.report, e.savedPlanDiff)
 	err := pl.run(ctx)
 	if err != nil && pl.world != nil {
 		pl.world.Close()

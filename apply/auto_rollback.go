@@ -29,7 +29,7 @@ type Returned struct {
 	// Worse has the checks that passed before the run, and fail after its rollback.
 	Worse []checks.Failure `json:"worse,omitempty"`
 
-	undo           undo
+	undo           undoRequest
 	health         healthAfterUndo
 	failedTriggers []failedTrigger
 	backups        []state.Kept
@@ -187,7 +187,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !isToUndo(s) && !wasUndoneAfterRun(s) })
 	steps := slices.DeleteFunc(slices.Clone(all), wasUndoneAfterRun)
 	rc.backups = nil
-	u := &undo{steps: steps, cause: causeOfPending(p)}
+	u := &undoRequest{steps: steps, cause: causeOfPending(p)}
 	failed, err := rc.undoEarlierRun(context.Background(), snap, p.Lineage, u)
 	if err != nil {
 		return nil, err

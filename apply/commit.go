@@ -144,7 +144,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 }
 
 // readLeafSettings returns the leaf settings of a revision. Revision 0 has none.
-func readLeafSettings(h history, lineage string, revision int) (leafSettings, error) {
+func readLeafSettings(h historyReader, lineage string, revision int) (leafSettings, error) {
 	all := leafSettings{}
 	if revision == 0 {
 		return all, nil

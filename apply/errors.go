@@ -67,8 +67,8 @@ func errorMessage(err error) string {
 	return err.Error()
 }
 
-// diagnose splits an error into a short cause and its diagnostics, like program output and logs.
-func diagnose(err error) (string, []host.Diagnostic) {
+// splitDiagnostics splits an error into a short cause and its diagnostics, like program output and logs.
+func splitDiagnostics(err error) (string, []host.Diagnostic) {
 	found := []host.Diagnostic{}
 	if Interrupted(err) {
 		return WasInterrupted, found
@@ -81,7 +81,7 @@ func diagnose(err error) (string, []host.Diagnostic) {
 }
 
 func firstLineOf(err error) string {
-	cause, _ := diagnose(err)
+	cause, _ := splitDiagnostics(err)
 	first, _, _ := strings.Cut(cause, "\n")
 	return first
 }
@@ -98,7 +98,7 @@ func findLogCause(all []host.Diagnostic) (log int, why string) {
 
 // logCause returns the log line that explains an error, prefixed with its unit or container, or "".
 func logCause(err error) string {
-	_, all := diagnose(err)
+	_, all := splitDiagnostics(err)
 	if log, why := findLogCause(all); why != "" {
 		return all[log].Of + ": " + why
 	}
@@ -220,7 +220,7 @@ type attemptUndoError struct {
 
 // Error has only one line of a unit's log, since the report shows the log of the attempt.
 func (e *attemptUndoError) Error() string {
-	cause, found := diagnose(e.err)
+	cause, found := splitDiagnostics(e.err)
 	if log, why := findLogCause(found); log >= 0 {
 		return e.prefix() + appendLineOnce(cause, why)
 	}
@@ -237,7 +237,7 @@ func (e *attemptUndoError) Unwrap() error { return e.err }
 func joinUndoFailures(failures []Failure) (joined []Failure) {
 	stopped := map[string][]*undoError{} // by error message
 	for _, f := range failures {
-		if undo := f.undo; undo != nil {
+		if undo := f.undoErr; undo != nil {
 			stopped[undo.err.Error()] = append(stopped[undo.err.Error()], undo)
 		}
 	}
@@ -245,7 +245,7 @@ func joinUndoFailures(failures []Failure) (joined []Failure) {
 		if attempt, ok := errors.AsType[*attemptUndoError](f.err); ok && stopped[attempt.err.Error()] != nil {
 			f.Cause = f.attemptCause
 		}
-		if undo := f.undo; undo != nil {
+		if undo := f.undoErr; undo != nil {
 			all := stopped[undo.err.Error()]
 			if undo != all[0] {
 				continue

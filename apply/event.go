@@ -42,7 +42,7 @@ type Event struct {
 
 // An emitter sends the events and activities of a run to the caller's listeners.
 type emitter struct {
-	progress
+	activityTracker
 	host *host.Host
 	now  func() time.Time
 
@@ -71,7 +71,7 @@ func (e *emitter) emit(ev Event) {
 // leafFailed adds a leaf's error to the report, and emits it.
 func (e *emitter) leafFailed(r *Report, leaf string, err error) {
 	r.addFailure(leaf, err)
-	cause, _ := diagnose(err)
+	cause, _ := splitDiagnostics(err)
 	e.emit(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: errorMessage(err), Cause: cause, Why: logCause(err)})
 }
 
@@ -96,8 +96,8 @@ const (
 	maxHeartbeatDelay   = 5 * time.Minute
 )
 
-// progress tracks the current activities of a run, and sends a heartbeat when no event has been emitted for a while.
-type progress struct {
+// activityTracker tracks the current activities of a run, and sends a heartbeat when no event has been emitted for a while.
+type activityTracker struct {
 	mu          sync.Mutex
 	activities  []*Activity // the innermost last
 	timer       *time.Timer
@@ -108,7 +108,7 @@ type progress struct {
 
 // beginActivity starts an activity, and returns the function that ends it. An activity without a leaf or key inherits
 // them from the enclosing one.
-func (p *progress) beginActivity(d Activity) (end func()) {
+func (p *activityTracker) beginActivity(d Activity) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := len(p.activities); n > 0 {
@@ -140,26 +140,26 @@ func (p *progress) beginActivity(d Activity) (end func()) {
 }
 
 // notifyChange passes the innermost activity to the listener.
-func (p *progress) notifyChange() {
+func (p *activityTracker) notifyChange() {
 	if p.onChange != nil {
 		p.onChange(p.innermost())
 	}
 }
 
-func (p *progress) innermost() Activity {
+func (p *activityTracker) innermost() Activity {
 	if n := len(p.activities); n > 0 {
 		return *p.activities[n-1]
 	}
 	return Activity{}
 }
 
-func (p *progress) currentActivity() Activity {
+func (p *activityTracker) currentActivity() Activity {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.innermost()
 }
 
-func (p *progress) delayHeartbeat(gap time.Duration) {
+func (p *activityTracker) delayHeartbeat(gap time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.timer != nil {
@@ -170,7 +170,7 @@ func (p *progress) delayHeartbeat(gap time.Duration) {
 
 // sendHeartbeat reports the innermost activity that has lasted a while. Half the delay is enough, because an activity
 // usually starts a little after the last event.
-func (p *progress) sendHeartbeat() {
+func (p *activityTracker) sendHeartbeat() {
 	p.mu.Lock()
 	var long Activity
 	for _, d := range slices.Backward(p.activities) {
@@ -238,8 +238,8 @@ func (f *Failure) redact(s *scrolls.Secrets) {
 	key := scrolls.Key(f.Key)
 	f.Message, f.Cause, f.Hint = s.RedactMessage(f.Message, key), s.RedactMessage(f.Cause, key), s.RedactMessage(f.Hint, key)
 	f.attemptCause = s.RedactMessage(f.attemptCause, key)
-	if f.undo != nil && s.RedactMessage(f.undo.prefix(), key) != f.undo.prefix() {
-		f.undo = nil
+	if f.undoErr != nil && s.RedactMessage(f.undoErr.prefix(), key) != f.undoErr.prefix() {
+		f.undoErr = nil
 	}
 	for i := range f.Diagnostics {
 		d := &f.Diagnostics[i]

@@ -149,7 +149,7 @@ func (g *healthGuard) isOnlyChangingLeaf(leaf string) bool {
 // compare returns the baseline's checks that fail now, using cached results where possible. It includes the scrolls'
 // checks only if all is set.
 func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
-	var open health
+	var open passedChecks
 	if !g.cached.ranBuiltIn {
 		open.BuiltIn = g.baseline.Before.BuiltIn
 	}

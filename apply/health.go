@@ -20,14 +20,14 @@ import (
 	"golem/state"
 )
 
-// health lists the checks that passed at one moment, both from scrolls and built in. The journal stores it.
-type health struct {
+// passedChecks lists the checks that passed at one moment, both from scrolls and built in. The journal stores it.
+type passedChecks struct {
 	Checks  []appliedCheck `json:"checks,omitempty"`
 	BuiltIn *checks.Health `json:"built_in,omitempty"`
 }
 
 // withoutReplaced returns h without the checks that a run changed or removed. leaves holds the run's outcomes.
-func (h health) withoutReplaced(leaves []state.LeafOutcome) health {
+func (h passedChecks) withoutReplaced(leaves []state.LeafOutcome) passedChecks {
 	isAsBefore := func(leaf string) bool {
 		return !slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Leaf == leaf && (l.Outcome == Settled || l.Outcome == Kept) })
 	}
@@ -117,7 +117,7 @@ func (c healthChecker) newWorld() *port.World {
 }
 
 // passingChecks tries each check once, and returns those that pass.
-func (c healthChecker) passingChecks(ctx context.Context, all []appliedCheck, scope checks.Scope) (now health) {
+func (c healthChecker) passingChecks(ctx context.Context, all []appliedCheck, scope checks.Scope) (now passedChecks) {
 	w := c.newWorld()
 	defer w.Close()
 	now.BuiltIn = checks.Look(ctx, w, scope)
@@ -130,7 +130,7 @@ func (c healthChecker) passingChecks(ctx context.Context, all []appliedCheck, sc
 }
 
 // brokenChecks returns the checks that passed before and now fail repeatedly, and remarks for the user.
-func (c healthChecker) brokenChecks(ctx context.Context, before health, expected checks.Expected) (worse []checks.Failure, notes []string) {
+func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, expected checks.Expected) (worse []checks.Failure, notes []string) {
 	w, until := c.newWorld(), checks.Uptime(c.host)+c.warmUp
 	defer w.Close()
 	worse, notes = before.BuiltIn.Worse(ctx, w, expected)
@@ -147,7 +147,7 @@ func (c healthChecker) brokenChecks(ctx context.Context, before health, expected
 
 // restartFailedUnits tries once to start each unit that was running before and has failed since. It returns a message
 // that names them.
-func (c healthChecker) restartFailedUnits(ctx context.Context, before health, expected checks.Expected) (notes []string) {
+func (c healthChecker) restartFailedUnits(ctx context.Context, before passedChecks, expected checks.Expected) (notes []string) {
 	w := c.newWorld()
 	defer w.Close()
 	if started := before.BuiltIn.StartFailed(ctx, w, expected); len(started) > 0 {
@@ -224,7 +224,7 @@ type baseline struct {
 	Run      int64           `json:"run"`
 	Boot     string          `json:"boot"`
 	OnWorse  string          `json:"on_worse,omitempty"`
-	Before   health          `json:"before"`
+	Before   passedChecks    `json:"before"`
 	Expected checks.Expected `json:"expected"` // the effects of the whole plan
 }
 

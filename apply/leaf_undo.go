@@ -56,13 +56,13 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 
 // undoLeafSteps undoes steps of the running leaf, and reports the result. finished counts the leading steps that
 // completed.
-func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undo {
+func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
 	if len(steps) > 0 {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
 		x.guard.cached = checkResults{}
 	}
 	x.monitor.Undo(ctx, steps, failure)
-	u := &undo{steps: steps, cause: causeLeafFailed, failure: failure, finished: finished}
+	u := &undoRequest{steps: steps, cause: causeLeafFailed, failure: failure, finishedSteps: finished}
 	err := x.undoer.undoSteps(ctx, u)
 	for s := range u.failed {
 		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf

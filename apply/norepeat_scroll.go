@@ -49,7 +49,7 @@ func blockAutoRollback(rev *state.Revision) Bar {
 }
 
 // blockManualRollbacks blocks the scroll versions and git commits that "golem rollback" has undone.
-func blockManualRollbacks(j history, all []*state.Revision) (blocks []Bar) {
+func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar) {
 	for i, back := range slices.Backward(all) {
 		if back.Run.Command != state.CommandRollback || back.Outcome == RolledBack {
 			continue
@@ -82,7 +82,7 @@ func blockManualRollbacks(j history, all []*state.Revision) (blocks []Bar) {
 
 // leavesWithUndoneCommit lists the leaves in which a git checkout would follow its branch to a commit that was rolled
 // back.
-func leavesWithUndoneCommit(p *plan.Plan, j history, back *state.Revision) (leaves []string, err error) {
+func leavesWithUndoneCommit(p *plan.Plan, j historyReader, back *state.Revision) (leaves []string, err error) {
 	for c := range p.EachChange {
 		if !c.FollowsSource {
 			continue
@@ -109,7 +109,7 @@ func leavesWithUndoneCommit(p *plan.Plan, j history, back *state.Revision) (leav
 
 // repeatsUndoneVersion reports whether the scroll matches one of the undone revisions, and has not been applied since.
 // Comparing digests is not enough: editing a comment changes the digest, but creates no revision.
-func repeatsUndoneVersion(j history, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
+func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string, undone, since []*state.Revision) (bool, error) {
 	wanted := map[scrolls.Key]scrolls.ContentID{}
 	for _, g := range scroll.Glyphs() {
 		wanted[g.Key] += reconcilers.CID(g)
@@ -126,7 +126,7 @@ func repeatsUndoneVersion(j history, scroll *scrolls.Scroll, digest string, undo
 // uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and the leaves that
 // they need exactly as before the rollback. So an unrelated commit does not apply them again. earlier holds the
 // revisions before the rollback, and since holds the rollback and all later ones.
-func uncorrectedLeaves(j history, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
+func uncorrectedLeaves(j historyReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
 	revs := revisionList{j, earlier}
 	runs, err := revs.undoableRuns(1)
 	release := cmp.Or(ChooseRollback([]*PastRuns{{Undoable: runs}}, nil).Release...)
@@ -167,7 +167,7 @@ func uncorrectedLeaves(j history, scroll *scrolls.Scroll, earlier, since []*stat
 // leafVersions maps the path of each leaf to the content ids of its glyphs.
 type leafVersions map[string]map[scrolls.Key]scrolls.ContentID
 
-func readLeafVersions(j history, listed *state.Revision) (leafVersions, error) {
+func readLeafVersions(j historyReader, listed *state.Revision) (leafVersions, error) {
 	rev, err := j.Revision(listed.Lineage, listed.Number)
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (v leafVersions) equalFor(other leafVersions, leaves ...string) bool {
 }
 
 // findRevision loads the revisions in full, newest first, and returns the first match, or nil.
-func findRevision(j history, all []*state.Revision, matches func(*state.Revision) bool) (*state.Revision, error) {
+func findRevision(j historyReader, all []*state.Revision, matches func(*state.Revision) bool) (*state.Revision, error) {
 	for _, listed := range slices.Backward(all) {
 		if rev, err := j.Revision(listed.Lineage, listed.Number); err != nil || matches(rev) {
 			return rev, err

@@ -74,7 +74,7 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 }
 
 // addScroll adds the runs of one scroll. dead is the journal's interrupted run, or nil.
-func (past *PastRuns) addScroll(journal history, lineage string, dead *state.Dead) error {
+func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *state.Dead) error {
 	all, err := journal.Revisions(lineage)
 	if err != nil {
 		return err

@@ -252,10 +252,10 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 
 // healthBeforeReboot returns the checks that pass just before a reboot. It includes the units that a boot would have
 // started before the run.
-func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (health, error) {
+func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (passedChecks, error) {
 	all, err := listChecks(r.Journal, r.Host, "")
 	if err != nil {
-		return health{}, err
+		return passedChecks{}, err
 	}
 	now := healthChecker{host: r.Host}.passingChecks(ctx, all, checks.Scope{All: true, Ignore: due.Ignore})
 	earlier, err := readBaseline(r.Journal, due.Run)
@@ -267,7 +267,7 @@ func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (he
 
 // brokenChecks runs the checks after a boot. It returns the failures, and the number of the scrolls' checks that
 // passed. Failures while the host shuts down count as an interrupt.
-func (r *Rebooter) brokenChecks(ctx context.Context, before health) (failures []checks.Failure, passed int, err error) {
+func (r *Rebooter) brokenChecks(ctx context.Context, before passedChecks) (failures []checks.Failure, passed int, err error) {
 	snap, err := r.Journal.Snapshot()
 	if err != nil {
 		return nil, 0, err
@@ -275,8 +275,8 @@ func (r *Rebooter) brokenChecks(ctx context.Context, before health) (failures []
 	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
 	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
-	builtIn, _ := c.brokenChecks(ctx, health{BuiltIn: before.BuiltIn}, expected) // no user is present to read the remarks
-	own, _ := c.brokenChecks(ctx, health{Checks: before.Checks}, expected)
+	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // no user is present to read the remarks
+	own, _ := c.brokenChecks(ctx, passedChecks{Checks: before.Checks}, expected)
 	failures = slices.Concat(builtIn, own)
 	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
 		return nil, 0, context.Canceled

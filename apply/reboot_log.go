@@ -46,11 +46,11 @@ type Reboot struct {
 // A rebootEntry is a Reboot as the journal stores it, with the state that the Rebooter's next step needs.
 type rebootEntry struct {
 	Reboot
-	Run         int64    `json:"run,omitempty"` // the id of the run that made Revision
-	Boot        string   `json:"boot"`          // the boot id before the reboot
-	Before      health   `json:"before,omitzero"`
-	Ignore      []string `json:"ignore,omitempty"` // the run's ignore_checks
-	WasReported bool     `json:"told,omitempty"`   // a later run has printed the result
+	Run         int64        `json:"run,omitempty"` // the id of the run that made Revision
+	Boot        string       `json:"boot"`          // the boot id before the reboot
+	Before      passedChecks `json:"before,omitzero"`
+	Ignore      []string     `json:"ignore,omitempty"` // the run's ignore_checks
+	WasReported bool         `json:"told,omitempty"`   // a later run has printed the result
 	// FailedChecks and StillFailingChecks name the check of each line in Failures and StillFailing.
 	FailedChecks       []string `json:"failed_checks,omitempty"`
 	StillFailingChecks []string `json:"still_failing_checks,omitempty"`
@@ -69,7 +69,7 @@ func readRebootLog(j metaReader) (log rebootLog, err error) {
 func (log rebootLog) write(tx *state.Tx) error {
 	for _, r := range log {
 		if r.IsOver() {
-			r.Before = health{}
+			r.Before = passedChecks{}
 		}
 	}
 	return state.RebootsRow.Store(tx, lastN(log, maxLoggedReboots))

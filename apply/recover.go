@@ -133,7 +133,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 // recoverCrashedRun undoes the unfinished leaf of a crashed run, and commits the run's revision.
 func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead
-	u := &undo{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
+	u := &undoRequest{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
 	failed, err := rc.undoEarlierRun(ctx, snap, dead.Run.Lineage, u)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (rc *recoverer) retryFailedUndos(ctx context.Context, snap *state.Snapshot,
 		if len(steps) == 0 {
 			continue
 		}
-		u := &undo{steps: steps, cause: causeEarlierUndoFailed}
+		u := &undoRequest{steps: steps, cause: causeEarlierUndoFailed}
 		_, err := rc.undoEarlierRun(ctx, snap, lineage, u)
 		if err == nil {
 			err = rc.writer.commit(noExtraWrite)
@@ -205,7 +205,7 @@ func newRecovered(lineage string) *Recovered {
 }
 
 // describeRecovery summarizes the undo of a crashed run.
-func describeRecovery(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered {
+func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) *Recovered {
 	r := newRecovered(dead.Run.Lineage)
 	r.Command, r.Started, r.UndoComplete = dead.Run.Command, formatTime(dead.Run.Started), u.isComplete()
 	r.Leaves = append(r.Leaves, dead.Leaves...)

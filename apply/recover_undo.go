@@ -18,7 +18,7 @@ const CommandRollbackUpgrade = "rollback --upgrade"
 
 // undoEarlierRun undoes steps of a run that has ended or crashed, and fires the triggers that they had requested. It
 // returns the failed triggers, which stay due.
-func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, lineage string, u *undo) ([]failedTrigger, error) {
+func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, lineage string, u *undoRequest) ([]failedTrigger, error) {
 	plan.LearnSecrets(&rc.host.Secrets, rc.scroll, snap, u.steps)
 	triggers, due := triggersFromJournal(snap, lineage, u.steps), newDueSet(lineage, snap.Due, rc.writer)
 	store := &store{rc.journal, rc.host, &rc.backups}

@@ -126,8 +126,8 @@ type Failure struct {
 	Hint        string            `json:"hint,omitempty"` // advice for the user
 
 	err error
-	// undo is err if an undo failed. It is nil if the step's name contains a secret.
-	undo *undoError
+	// undoErr is err if an undo failed. It is nil if the step's name contains a secret.
+	undoErr *undoError
 	// attemptCause is Cause without the failed undo that followed the attempt. It is set if err has an attemptError.
 	attemptCause string
 }
@@ -238,10 +238,10 @@ func (r *Report) leaf(path string) *LeafReport {
 // addFailure adds an error to a leaf's report, redacted and with a hint.
 func (r *Report) addFailure(leaf string, err error) {
 	f := Failure{Key: string(failedKey(err)), Message: errorMessage(err), err: err}
-	f.Cause, f.Diagnostics = diagnose(err)
-	f.undo, _ = errors.AsType[*undoError](err)
+	f.Cause, f.Diagnostics = splitDiagnostics(err)
+	f.undoErr, _ = errors.AsType[*undoError](err)
 	if attempt, ok := errors.AsType[*attemptUndoError](err); ok {
-		f.attemptCause, _ = diagnose(attempt.failure)
+		f.attemptCause, _ = splitDiagnostics(attempt.failure)
 	}
 	if !Interrupted(err) {
 		f.Hint = port.HintOf(err)

@@ -116,7 +116,7 @@ func (l *LeafReport) wasInterruptedEarly() bool {
 
 // summary describes the leaf's outcome in one line.
 func (l *LeafReport) summary() string {
-	did := l.tally()
+	did := l.countByVerb()
 	text := did.Done()
 	end := "it failed"
 	if l.rolledBackWithRun {
@@ -185,8 +185,8 @@ func (l *LeafReport) summary() string {
 	return text
 }
 
-// tally counts the applied glyphs by verb.
-func (l *LeafReport) tally() plan.Tally {
+// countByVerb counts the applied glyphs by verb.
+func (l *LeafReport) countByVerb() plan.Tally {
 	t := plan.Tally{}
 	for _, g := range l.Glyphs {
 		if g.Outcome == Applied {
@@ -334,7 +334,7 @@ func (r *Report) summary(out *plan.Printer) string {
 	}
 	did := plan.Tally{}
 	for _, l := range r.Leaves {
-		for verb, n := range l.tally() {
+		for verb, n := range l.countByVerb() {
 			did[verb] += n
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // addUndoResult reports each step that was not undone completely.
-func (r *Report) addUndoResult(u *undo) {
+func (r *Report) addUndoResult(u *undoRequest) {
 	for _, s := range u.steps {
 		switch {
 		case u.irreversible[s] != nil:

@@ -92,7 +92,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		if firstErrors[key] == nil {
 			firstErrors[key] = last
 		}
-		cause, _ := diagnose(last)
+		cause, _ := splitDiagnostics(last)
 		r.events.emit(Event{
 			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logCause(last),
 			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*notReadyError)),

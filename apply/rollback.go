@@ -38,8 +38,8 @@ func (t *Target) Back() *plan.Back {
 	return &plan.Back{Revision: t.Revision, Since: t.Since}
 }
 
-// A history reads revisions and steps from the journal.
-type history interface {
+// A historyReader reads revisions and steps from the journal.
+type historyReader interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 	Revision(lineage string, number int) (*state.Revision, error)
 	StepsOf(run int64) ([]*state.Step, error)
@@ -55,7 +55,7 @@ func (e *NoTargetError) Hint() string { return e.Way }
 
 // FindTarget finds the revision that a rollback restores, and rebuilds its scroll. interrupted is true if the lineage's
 // last run still awaits recovery, which will add a revision before the rollback.
-func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target, error) {
+func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*Target, error) {
 	all, err := h.Revisions(lineage)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func isNeededForRollback(s *state.Step) bool {
 
 // A revisionList holds the revisions of one lineage in ascending order. Pruning may have left gaps.
 type revisionList struct {
-	history
+	historyReader
 	all []*state.Revision
 }
 
@@ -194,7 +194,7 @@ func failedEntirely(rev *state.Revision) bool {
 }
 
 // UndoneRevisions returns the changes that a rollback to the given revision undoes, newest first.
-func UndoneRevisions(h history, lineage string, to int) (undone []*state.Revision, err error) {
+func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.Revision, err error) {
 	all, err := h.Revisions(lineage)
 	revs := revisionList{h, all}
 	for at := revs.newest(); at > to && err == nil; at-- {

@@ -15,13 +15,13 @@ import (
 	"golem/state"
 )
 
-// An undo is a request to undo steps without a plan (ADR 0097). undoSteps fills in the result.
-type undo struct {
+// An undoRequest is a request to undo steps without a plan (ADR 0097). undoSteps fills in the result.
+type undoRequest struct {
 	steps   []*state.Step // oldest first
 	cause   undoCause
 	failure error // the leaf's error, if the cause is within a leaf
-	// finished counts the leading steps that ran to their end, though the journal may not say so yet.
-	finished int
+	// finishedSteps counts the leading steps that ran to their end, though the journal may not say so yet.
+	finishedSteps int
 	// hasRebooted reports that the host booted after the run died.
 	hasRebooted bool
 
@@ -41,7 +41,7 @@ type undoer struct {
 
 // undoSteps undoes steps, newest first, and queues the result for the caller's next commit. Only a recovery can be
 // interrupted: it then queues nothing, and the next recovery starts over.
-func (d *undoer) undoSteps(ctx context.Context, u *undo) error {
+func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
 	if u.cause != causeCrash && u.cause != causeEarlierUndoFailed {
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -66,11 +66,13 @@ func (d *undoer) undoSteps(ctx context.Context, u *undo) error {
 	return err
 }
 
-func (u *undo) isFinished(i int) bool { return i < u.finished || u.steps[i].Status == state.Done }
+func (u *undoRequest) isFinished(i int) bool {
+	return i < u.finishedSteps || u.steps[i].Status == state.Done
+}
 
 // undoWithRetries runs act, which is part of a step's undo. An undo that already failed in an earlier run gets only one
 // attempt.
-func (d *undoer) undoWithRetries(ctx context.Context, u *undo, s *state.Step, act func() error) error {
+func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.Step, act func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -88,7 +90,7 @@ func (d *undoer) undoWithRetries(ctx context.Context, u *undo, s *state.Step, ac
 //
 // Undoing the removal of a command runs that command again, which may need resources that other leaves have removed
 // since. Such a step is irreversible, unless it was unfinished: half a step is always retried.
-func (u *undo) classify(errs map[*state.Step]error) {
+func (u *undoRequest) classify(errs map[*state.Step]error) {
 	for i, s := range u.steps {
 		err := errs[s]
 		stands, cannotComeBack := errors.AsType[*port.StandsError](err)
@@ -109,23 +111,23 @@ func (u *undo) classify(errs map[*state.Step]error) {
 	}
 }
 
-func (u *undo) undoneSteps() []*state.Step {
+func (u *undoRequest) undoneSteps() []*state.Step {
 	return slices.DeleteFunc(slices.Clone(u.steps), func(s *state.Step) bool { return u.failed[s] != nil || u.irreversible[s] != nil })
 }
 
 // isCompleteFor reports whether a step was undone, apart from exceptions that the plan announced, like a command
 // without an undo.
-func (u *undo) isCompleteFor(s *state.Step) bool {
+func (u *undoRequest) isCompleteFor(s *state.Step) bool {
 	return u.failed[s] == nil && u.irreversible[s] == nil && !s.NotRestored
 }
 
-func (u *undo) isComplete() bool {
+func (u *undoRequest) isComplete() bool {
 	return !slices.ContainsFunc(u.steps, func(s *state.Step) bool { return !u.isCompleteFor(s) })
 }
 
 // describeLeftover describes the part of a step that can never be undone, with a hint if there is one. It returns "" if
 // there is no such part.
-func (u *undo) describeLeftover(s *state.Step) string {
+func (u *undoRequest) describeLeftover(s *state.Step) string {
 	switch why := u.irreversible[s]; {
 	case why != nil && port.HintOf(why) != "":
 		return why.Error() + "; " + port.HintOf(why)
@@ -138,7 +140,7 @@ func (u *undo) describeLeftover(s *state.Step) string {
 }
 
 // addToOutcome adds the result of a step's undo to the outcome of its leaf.
-func (u *undo) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
+func (u *undoRequest) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 	if leaf.UndoComplete == nil || *leaf.UndoComplete {
 		leaf.UndoComplete = new(u.isCompleteFor(s))
 	}
@@ -153,7 +155,7 @@ func (u *undo) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 }
 
 // journalResult journals each step as undone, as irreversible, or as awaiting another undo.
-func (u *undo) journalResult(tx *state.Tx) error {
+func (u *undoRequest) journalResult(tx *state.Tx) error {
 	detail := encodeCause(u.cause, u.failure)
 	for _, s := range slices.Backward(u.steps) {
 		var err error
@@ -205,7 +207,7 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 
 // restoreRecords resets the in-memory records of undone steps. If a step's undo failed, its by-products stay in the
 // ledger.
-func (d *undoer) restoreRecords(u *undo) {
+func (d *undoer) restoreRecords(u *undoRequest) {
 	for _, s := range slices.Backward(u.steps) {
 		switch {
 		case u.irreversible[s] != nil:

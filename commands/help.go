@@ -34,13 +34,13 @@ func init() {
 func (a *app) versionCommand() *command.Spec {
 	return &command.Spec{
 		Name: "version", Usage: "say which golem this is", Flags: []cli.Flag{command.JSONFlag()},
-		Args: command.NoArgs, NoHost: true,
+		CheckArgs: command.NoArgs, NoHost: true,
 		Run: func(context.Context, *command.Env) error { return a.printVersion() },
 	}
 }
 
 func (a *app) printVersion() error {
-	return a.ui.PrintResult("version", version, display.Sentence("golem "+version))
+	return a.ui.PrintResult("version", version, display.SentencePrinter("golem "+version))
 }
 
 func completionCommand() *command.Spec {
@@ -89,7 +89,7 @@ func (a *app) completeCommand() *command.Spec {
 func (a *app) manualCommand() *command.Spec {
 	return &command.Spec{
 		Name: "manual", Hidden: true, Usage: "write golem's manual pages", ArgsUsage: "DIR",
-		Args: command.ExactArgs(1, "it needs a directory"), NoHost: true,
+		CheckArgs: command.ExactArgs(1, "it needs a directory"), NoHost: true,
 		Run: func(_ context.Context, env *command.Env) error {
 			for name, text := range help.Manual(a.newRoot(""), version) {
 				if err := os.WriteFile(filepath.Join(env.Args.First(), name+".1"), []byte(text), 0o644); err != nil {
@@ -139,7 +139,7 @@ func schemaCommand() *command.Spec {
 		Flags: []cli.Flag{
 			command.BoolFlag(&opts.snippets, "snippets", "print snippets, as VS Code and Neovim take them"),
 		},
-		Args: command.NoArgs, NoHost: true,
+		CheckArgs: command.NoArgs, NoHost: true,
 		Run: func(_ context.Context, env *command.Env) error {
 			if !opts.snippets {
 				return plan.WriteJSON(env.UI.Stdout, help.Schema())

@@ -40,11 +40,11 @@ func serveCommand() *command.Spec {
 type server struct{ stderr *os.File }
 
 // Look implements fleet.CommandRunner. It opens the host and journal that args name, and calls do instead of the command.
-func (s server) Look(ctx context.Context, args []string, do func(fleet.Local) error) *fleet.Outcome {
+func (s server) Look(ctx context.Context, args []string, do func(fleet.LocalHost) error) *fleet.Outcome {
 	a := &app{ui: &ui.UI{Stdout: s.stderr, Stderr: s.stderr}}
 	a.runOverride = func(ctx context.Context, env *command.Env) error {
 		loader := load.New(env)
-		err := do(fleet.Local{
+		err := do(fleet.LocalHost{
 			Facts: func() map[string]any { return facts.Of(env.Host) }, PolicyPath: env.SettingsPath(),
 			ReadData: loader.DataReader(ctx), Journal: env.WithReader, JournalPath: env.JournalPath,
 		})
@@ -66,9 +66,9 @@ func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
 		return
 	}
 	if err != nil {
-		o.Code, o.Held = int(command.ExitCodeOf(err)), job.Hold && (errors.Is(err, fleet.ErrAwaitingApproval) || errors.Is(err, ui.ErrNoTerminal))
+		o.Code, o.AwaitsApproval = int(command.ExitCodeOf(err)), job.StopAfterPlan && (errors.Is(err, fleet.ErrAwaitingApproval) || errors.Is(err, ui.ErrNoTerminal))
 	}
-	if err != nil && !o.Held && o.Code != int(command.ExitInterrupted) {
+	if err != nil && !o.AwaitsApproval && o.Code != int(command.ExitInterrupted) {
 		o.Faults = a.encodeError(err)
 	}
 }
@@ -86,7 +86,7 @@ func (a *app) runNested(ctx context.Context, args []string) error {
 }
 
 // encodeError converts err into redacted faults, for the controller to print.
-func (a *app) encodeError(err error) (all []fleet.Fault) {
+func (a *app) encodeError(err error) (all []fleet.RemoteError) {
 	if joined := ui.SplitJoined(err); len(joined) > 0 {
 		for _, one := range joined {
 			all = append(all, a.encodeError(one)...)
@@ -94,16 +94,16 @@ func (a *app) encodeError(err error) (all []fleet.Fault) {
 		return all
 	}
 	redactor := a.ui.Redactor()
-	fault := fleet.Fault{Text: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(port.HintOf(err))}
-	fault.Usage = errors.As(err, new(*command.UsageError))
+	fault := fleet.RemoteError{Text: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(port.HintOf(err))}
+	fault.IsUsageError = errors.As(err, new(*command.UsageError))
 	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
-		fault.Mistakes = diags.Told()
+		fault.Diagnostics = diags.Told()
 		for name, file := range diags.Files { // the host's own golem.hcl
 			fault.Sources = append(fault.Sources, scrolls.SourceText{Name: name, Text: file.Bytes})
 		}
-		for i, m := range fault.Mistakes {
-			fault.Mistakes[i].Summary, fault.Mistakes[i].Detail = redactor.Redact(m.Summary), redactor.Redact(m.Detail)
+		for i, m := range fault.Diagnostics {
+			fault.Diagnostics[i].Summary, fault.Diagnostics[i].Detail = redactor.Redact(m.Summary), redactor.Redact(m.Detail)
 		}
 	}
-	return []fleet.Fault{fault}
+	return []fleet.RemoteError{fault}
 }

@@ -85,7 +85,7 @@ func (a *app) buildCommand(spec *command.Spec) *cli.Command {
 		},
 	}
 	for _, sub := range spec.Subcommands {
-		sub.WithoutSudo = spec.WithoutSudo
+		sub.OnForgottenSudo = spec.OnForgottenSudo
 		c.Commands, c.Action = append(c.Commands, a.buildCommand(sub)), listSubcommands
 	}
 	return c
@@ -119,7 +119,7 @@ func (a *app) dispatch(ctx context.Context, env *command.Env) error {
 func checkForgottenSudo(env *command.Env) error {
 	const rootJournalDir = "/var/lib/golem"
 	namesJournal := env.Global.Root != "" || env.Global.State != ""
-	if env.Spec.WithoutSudo == command.Proceed || os.Geteuid() == 0 || namesJournal {
+	if env.Spec.OnForgottenSudo == command.Proceed || os.Geteuid() == 0 || namesJournal {
 		return nil
 	}
 	_, ownErr := os.Lstat(env.JournalPath)
@@ -130,7 +130,7 @@ func checkForgottenSudo(env *command.Env) error {
 	if env.Job != nil {
 		hint = "add --sudo"
 	}
-	if env.Spec.WithoutSudo == command.Refuse {
+	if env.Spec.OnForgottenSudo == command.Refuse {
 		return port.WithHint(env.Spec.Name+": "+problem, hint)
 	}
 	env.UI.Warn("note: ", problem+". To work with that, "+hint)

@@ -82,4 +82,4 @@ func Printable(s string) string { return layout.Printable(s) }
 func Wrap(text string, width int) []string { return layout.Wrap(text, width) }
 
 // Lines splits text into escaped and wrapped lines, ignoring trailing newlines.
-func Lines(text string, width int) []string { return layout.Lines(text, width) }
+func Lines(text string, width int) []string { return layout.WrapLines(text, width) }

@@ -66,7 +66,7 @@ func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 }
 
 // writeLeaf writes one leaf's changes. It writes nothing for a leaf without changes.
-func (out *Printer) writeLeaf(b *layout.Page, leaf LeafView) {
+func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
 	}

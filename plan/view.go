@@ -84,7 +84,7 @@ func (p *Plan) Text(out *Printer) error { return p.View().Text(out) }
 
 // Text prints the view as human-readable text.
 func (v *View) Text(out *Printer) error {
-	p := &layout.Page{Output: out.w}
+	p := &layout.TextBuffer{Output: out.w}
 	p.WriteString(v.heading(out) + "\n")
 	v.writeBody(out, p)
 	p.WriteString("\n" + v.summaryLine(out) + "\n")
@@ -94,12 +94,12 @@ func (v *View) Text(out *Printer) error {
 
 // bodyText returns the text between the heading and the summary line.
 func (v *View) bodyText(out *Printer) string {
-	var p layout.Page
+	var p layout.TextBuffer
 	v.writeBody(out, &p)
 	return p.String()
 }
 
-func (v *View) writeBody(out *Printer, p *layout.Page) {
+func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	b := &p.Builder
 	if v.LastSource != "" && !v.Empty {
 		text := fmt.Sprintf("%q was last applied from %s, but this is %s. If they are two scrolls, give this one another name.",

@@ -74,7 +74,7 @@ func (l *loader) readFile(name string) ([]byte, error) {
 }
 
 func (l *loader) fileExistsFunc() function.Function {
-	return funcs.Returning(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
+	return funcs.WithReturnType(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		answer, err := l.queryDisk(diskExists, name, "")
 		if err != nil {
@@ -87,7 +87,7 @@ func (l *loader) fileExistsFunc() function.Function {
 
 // fileSetFunc returns the function fileset, which lists the regular files under a directory that match a pattern.
 func (l *loader) fileSetFunc() function.Function {
-	return funcs.Returning(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
+	return funcs.WithReturnType(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
 		answer, err := l.queryDisk(diskGlob, dir, pattern)
 		switch {

@@ -166,7 +166,7 @@ func subtractSize(v cty.Value, left int) int {
 
 // countDeclared counts n more glyphs or instances, and reports whether the total is still within the limit.
 func (l *loader) countDeclared(n int, at hcl.Range) bool {
-	if l.declared += n; l.declared <= l.limits.declared {
+	if l.declarationCount += n; l.declarationCount <= l.limits.declared {
 		return true
 	}
 	if !l.isOverLimit {

@@ -124,11 +124,11 @@ type loader struct {
 	renames     []rename
 	formerPaths map[string][]string
 
-	limits      loadLimits
-	position    atomic.Pointer[loadPosition] // read by runWithLimits
-	isHashing   atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
-	declared    int                          // number of glyphs, instances and modules
-	isOverLimit bool                         // declared has exceeded its limit, and the error is recorded
+	limits           loadLimits
+	position         atomic.Pointer[loadPosition] // read by runWithLimits
+	isHashing        atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
+	declarationCount int                          // number of glyphs, instances and modules
+	isOverLimit      bool                         // declared has exceeded its limit, and the error is recorded
 }
 
 // kindInfo is a kind with its attributes by name.

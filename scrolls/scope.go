@@ -45,7 +45,7 @@ func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsynta
 	}
 	var functions map[string]function.Function
 	if parent == nil {
-		functions = funcs.Linear(l.functions())
+		functions = funcs.WithFastConversion(l.functions())
 	} else {
 		functions = parent.root().ctx.Functions
 	}

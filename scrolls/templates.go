@@ -18,7 +18,7 @@ import (
 func (l *loader) templateFuncs(all map[string]function.Function) (file, text function.Function) {
 	inner := maps.Clone(all)
 	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: l.opts.Validating, AllowDynamicType: l.opts.Validating}
-	file = funcs.Returning(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
+	file = funcs.WithReturnType(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		data, err := l.readFile(name)
 		if err != nil {
@@ -30,7 +30,7 @@ func (l *loader) templateFuncs(all map[string]function.Function) (file, text fun
 		}
 		return l.renderTemplate(text, name, args[1], inner)
 	})
-	text = funcs.Returning(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
+	text = funcs.WithReturnType(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
 		return l.renderTemplate(args[0].AsString(), "the template", args[1], inner)
 	})
 	return file, text

@@ -291,7 +291,7 @@ func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 // checkKeys rejects duplicate keys in a leaf, conflicts between leaves, and two glyphs that both declare the whole
 // object at one path. Identical glyphs in one leaf are merged.
 func (l *loader) checkKeys() {
-	byKey, bases := make(map[Key]*Glyph, l.declared), make(map[string]*Glyph, l.declared) // byKey has each key's latest glyph
+	byKey, bases := make(map[Key]*Glyph, l.declarationCount), make(map[string]*Glyph, l.declarationCount) // byKey has each key's latest glyph
 	var sharedKeys []Key
 	shared := map[Key][]*Glyph{}
 	for _, leaf := range l.result.Leaves {

@@ -53,8 +53,8 @@ func NewEnv(spec *Spec, c *cli.Command, u *ui.UI, version string) *Env {
 
 // Prepare validates the arguments and the global flags, and then calls Spec.Prepare.
 func (env *Env) Prepare() (err error) {
-	if env.Spec.Args != nil {
-		err = env.Spec.Args(env)
+	if env.Spec.CheckArgs != nil {
+		err = env.Spec.CheckArgs(env)
 	}
 	if err == nil && !env.Spec.NoHost {
 		err = CheckGlobalFlags(env)
@@ -199,8 +199,10 @@ func (env *Env) Snapshot() (*state.Snapshot, error) {
 	return readJournal(env, (*state.Reader).Snapshot)
 }
 
-// Outline is like Snapshot, but does not load the glyphs.
-func (env *Env) Outline() (*state.Snapshot, error) { return readJournal(env, (*state.Reader).Outline) }
+// SnapshotWithoutGlyphs is like Snapshot, but does not load the glyphs.
+func (env *Env) SnapshotWithoutGlyphs() (*state.Snapshot, error) {
+	return readJournal(env, (*state.Reader).Outline)
+}
 
 // ReadRow returns one value of the journal's meta table, or "" if it is not set.
 func (env *Env) ReadRow(row state.Row) (string, error) {

@@ -24,16 +24,16 @@ type Spec struct {
 	Flags                               []cli.Flag
 	Subcommands                         []*Spec
 
-	NoHost           bool       // Run always executes locally: no host is opened, and --on is not forwarded
-	TakesScroll      bool       // the command line may name a scroll
-	ReadOnly         bool       // the command never writes, so --on may stream its output and need not report it as partly done
-	ReadsStdin       bool       // --on forwards stdin to the host
-	SingleHost       bool       // --on may name only one host
-	CreatesSecretKey bool       // generated secrets will reach the host, so a missing key is created and stored
-	WithoutSudo      SudoPolicy // subcommands inherit it
+	NoHost           bool                // Run always executes locally: no host is opened, and --on is not forwarded
+	TakesScroll      bool                // the command line may name a scroll
+	ReadOnly         bool                // the command never writes, so --on may stream its output and need not report it as partly done
+	ReadsStdin       bool                // --on forwards stdin to the host
+	SingleHost       bool                // --on may name only one host
+	CreatesSecretKey bool                // generated secrets will reach the host, so a missing key is created and stored
+	OnForgottenSudo  ForgottenSudoAction // subcommands inherit it
 
-	// Args checks the number of arguments. If it is nil, Run has to.
-	Args func(*Env) error
+	// CheckArgs checks the number of arguments. If it is nil, Run has to.
+	CheckArgs func(*Env) error
 	// Prepare, if set, runs before Run or RunRemote. It validates flags, and sets the fields above that depend on them.
 	Prepare func(*Env) error
 	// Run runs the command on this host.
@@ -42,16 +42,16 @@ type Spec struct {
 	RunRemote RunFunc
 }
 
-// A SudoPolicy says how a command reacts if the user has no journal but root has one, so sudo was probably forgotten.
-type SudoPolicy int
+// A ForgottenSudoAction says how a command reacts if the user has no journal but root has one, so sudo was probably forgotten.
+type ForgottenSudoAction int
 
 const (
-	Proceed SudoPolicy = iota
-	Warn               // the command's result could mislead
-	Refuse             // the command would succeed and mean nothing
+	Proceed ForgottenSudoAction = iota
+	Warn                        // the command's result could mislead
+	Refuse                      // the command would succeed and mean nothing
 )
 
-// NoArgs is a Spec.Args that rejects any argument.
+// NoArgs is a Spec.CheckArgs that rejects any argument.
 func NoArgs(env *Env) error {
 	if env.Args.Present() {
 		return env.Usagef("it takes no arguments, but got %q", env.Args.First())
@@ -59,7 +59,7 @@ func NoArgs(env *Env) error {
 	return nil
 }
 
-// ExactArgs returns a Spec.Args that fails with message unless there are n arguments.
+// ExactArgs returns a Spec.CheckArgs that fails with message unless there are n arguments.
 func ExactArgs(n int, message string) func(*Env) error {
 	return func(env *Env) error {
 		if env.Args.Len() != n {

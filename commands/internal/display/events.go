@@ -88,7 +88,7 @@ func (w *Run) ShowEvent(ev apply.Event) {
 		_ = w.writeJSONLine(ev)
 	case ev.Type == "recovered", ev.Type == "returned":
 		w.Close()
-		_ = Sentence(ev.Message)(w.Printer())
+		_ = SentencePrinter(ev.Message)(w.Printer())
 		_ = w.Printer().Printf("\n")
 	case w.Quiet, ev.Type == "alive" && w.SharesTerminal && (!w.planShown || w.terminalReleased):
 	case w.live != nil:

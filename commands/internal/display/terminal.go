@@ -18,8 +18,8 @@ func TerminalSize(f *os.File) (columns, rows int) {
 	return int(got.Col), int(got.Row)
 }
 
-// Sentence returns a function that prints text, escaped and wrapped to the terminal's width.
-func Sentence(text string) func(*plan.Printer) error {
+// SentencePrinter returns a function that prints text, escaped and wrapped to the terminal's width.
+func SentencePrinter(text string) func(*plan.Printer) error {
 	return func(out *plan.Printer) error {
 		return out.Printf("%s\n", strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n"))
 	}

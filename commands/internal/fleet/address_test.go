@@ -51,7 +51,7 @@ func TestTheUsersConnectTimeoutWinsAndNoPortIsForwarded(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &Fleet{Hosts: []*Host{{Name: "a", address: address{host: "a"}}}, Version: "dev", Command: Command{Quiet: true}}
-	said := f.WithFirstHost(context.Background(), func(*Host, Remote) error { return nil }).Error()
+	said := f.WithFirstHost(context.Background(), func(*Host, RemoteSource) error { return nil }).Error()
 	if !strings.Contains(said, "it got there") || !strings.Contains(said, "ClearAllForwardings=yes") || strings.Contains(said, "ConnectTimeout") {
 		t.Errorf("ssh: %.300s", said)
 	}

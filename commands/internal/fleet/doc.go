@@ -3,7 +3,7 @@
 // Each host has one OpenSSH connection to a remote golem, which runs the ordinary command. The scroll is loaded on the
 // local machine, once per host, with facts, data and files that are queried from that host.
 //
-// An apply takes two remote runs. The first only plans (Order.Hold). After the user has approved all plans, the second
+// An apply takes two remote runs. The first only plans (JobOptions.StopAfterPlan). After the user has approved all plans, the second
 // plans again and applies the result if it is still the same.
 //
 // The local side:

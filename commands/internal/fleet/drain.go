@@ -24,10 +24,10 @@ import (
 var hookTimeout = 10 * time.Minute
 
 func (h *Host) rolloutConfig() scrolls.Rollout {
-	if h.Member == nil {
+	if h.InventoryEntry == nil {
 		return scrolls.Rollout{}
 	}
-	return h.Member.Rollout
+	return h.InventoryEntry.Rollout
 }
 
 // checkHooksExist returns an error if a hook's program is missing, so that no host is drained that cannot be undrained.
@@ -91,11 +91,11 @@ func (f *Fleet) runHooks(ctx context.Context, t *target, argument string, comman
 
 // hookEnv returns the environment variables that identify the host to a hook.
 func (h *Host) hookEnv() []string {
-	address := h.Member.Address
+	address := h.InventoryEntry.Address
 	if h.overridesUser {
 		address = h.address.String()
 	}
-	return []string{"GOLEM_HOST=" + h.Member.Name, "GOLEM_ADDRESS=" + address}
+	return []string{"GOLEM_HOST=" + h.InventoryEntry.Name, "GOLEM_ADDRESS=" + address}
 }
 
 // isConsistent reports whether the run is fully applied, fully rolled back, or never started on the host.
@@ -104,7 +104,7 @@ func (t *target) isConsistent() bool {
 	switch {
 	case !t.hasStarted:
 		return true
-	case t.err != nil || (o.Pending && !t.isConfirmed), t.isDamaged():
+	case t.err != nil || (o.AwaitsConfirmation && !t.isConfirmed), t.isDamaged():
 		return false
 	case t.reboot != nil:
 		return t.reboot.isHealthy()

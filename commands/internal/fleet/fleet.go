@@ -26,15 +26,15 @@ type Fleet struct {
 	Command Command
 	Screen  Screen
 	// LoadScroll returns a host's scroll. It is nil, or returns nil, if the command needs none.
-	LoadScroll func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
+	LoadScroll func(context.Context, *Host, RemoteSource) (*scrolls.Scroll, error)
 
 	Dir             string   // the directory of the inventory, or else ".", where git is asked about commits
 	Version         string   // golem's version
 	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
 	ConnectionFlags []string // the same flags without --on
-	State, Root     string   // --state and --root, which are paths on the hosts
+	StatePath, Root string   // --state and --root, which are paths on the hosts
 	Parallel        int      // maximum number of simultaneous connections
-	Batch           Batch
+	Batch           BatchSize
 	MaxFailures     int // if more hosts fail, the rest are skipped; negative means no limit
 	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
@@ -43,7 +43,7 @@ type Fleet struct {
 	SavedPlan     *PlanFile // the saved plan that the command names, or nil
 
 	targets   []*target
-	programs  programCache
+	programs  binaryCache
 	progress  *progressView
 	origin    state.Origin
 	notes     []string // remarks about all hosts, printed below their plans
@@ -103,8 +103,8 @@ func (c Command) argv() []scrolls.ExactText {
 	return toExactTexts(line)
 }
 
-// derive returns a different command with the same journal flags and output format as c.
-func (c Command) derive(word string, flags ...string) Command {
+// withOtherCommand returns a different command with the same journal flags and output format as c.
+func (c Command) withOtherCommand(word string, flags ...string) Command {
 	if c.Format == JSON {
 		flags = append(flags, "--json")
 	}
@@ -273,20 +273,20 @@ func (e *remoteError) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-// runRemote runs a command on a host. If the order has a Ticket and the connection is lost, it reconnects and fetches
+// runRemote runs a command on a host. If the options have an OutcomeID and the connection is lost, it reconnects and fetches
 // the outcome.
-func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, activity string) (*Outcome, error) {
+func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOptions, activity string) (*Outcome, error) {
 	if err := f.connect(ctx, t); err != nil {
 		return nil, err
 	}
-	o.Origin, o.Live = t.origin, f.progress.isDrawing()
-	o.Clone, o.Assigned = t.clone, t.Member != nil && len(t.Member.Scrolls) > 0 && !c.NamesScroll
-	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
-	o.Watched = o.Watched || o.LoadError != "" // the controller reports that error, so on_failure need not
+	o.Origin, o.SendProgress = t.origin, f.progress.isDrawing()
+	o.Clone, o.IsScrollAssigned = t.clone, t.InventoryEntry != nil && len(t.InventoryEntry.Scrolls) > 0 && !c.NamesScroll
+	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
+	o.IsAttended = o.IsAttended || o.LoadError != "" // the controller reports that error, so on_failure need not
 	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
-	o.Log = !o.Live && !c.Quiet && c.Format == Text
-	if o.Saved != "" && !t.conn.hasPlan {
+	o.SendEventLog = !o.SendProgress && !c.Quiet && c.Format == Text
+	if o.SavedPlanName != "" && !t.conn.hasPlan {
 		f.progress.setActivity(t.Host, "sending the plan")
 		if err := t.conn.sendBytes(ctx, planFileName, f.SavedPlan.planFor(t.Name).newReader()); err != nil {
 			return nil, err
@@ -305,15 +305,15 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, ac
 		return nil, ctx.Err()
 	}
 	f.progress.setActivity(t.Host, activity)
-	t.hasStarted = t.hasStarted || o.Ticket != ""
+	t.hasStarted = t.hasStarted || o.OutcomeID != ""
 	wanted := make(chan struct{}, inputWindow)
 	defer close(wanted)
-	if o.Piped {
+	if o.ForwardStdin {
 		go t.conn.sendInput(f.Screen.Stdin, wanted)
 	}
 	a, err := t.conn.call(ctx, r, func(got frame) bool { return f.handleFrame(t, o, got, wanted) })
-	if _, lost := errors.AsType[*connLostError](err); lost && o.Ticket != "" {
-		return f.fetchOutcome(ctx, t, o.Ticket, err)
+	if _, lost := errors.AsType[*connLostError](err); lost && o.OutcomeID != "" {
+		return f.fetchOutcome(ctx, t, o.OutcomeID, err)
 	}
 	if err == nil && a.Outcome == nil {
 		err = errProtocol
@@ -326,14 +326,14 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, ac
 
 // handleFrame processes a frame that arrives while a command runs, and reports whether the order allows that kind of
 // frame. It forwards requests for standard input to wanted.
-func (f *Fleet) handleFrame(t *target, o Order, got frame, wanted chan<- struct{}) bool {
+func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- struct{}) bool {
 	switch {
-	case got.kind == frameInputRequest && o.Piped:
+	case got.kind == frameInputRequest && o.ForwardStdin:
 		select {
 		case wanted <- struct{}{}:
 		default: // the input has ended
 		}
-	case got.kind == framePlanFile && o.Save:
+	case got.kind == framePlanFile && o.SavePlan:
 		if err := t.planDownload.write(got.body); err != nil {
 			t.conn.abort(err)
 		}
@@ -341,8 +341,8 @@ func (f *Fleet) handleFrame(t *target, o Order, got frame, wanted chan<- struct{
 		f.progress.setActivity(t.Host, string(got.body))
 	case got.kind == frameLog:
 		f.progress.log(t.Name + ": " + plan.Printable(string(got.body)))
-	case got.kind == frameOutput && (o.Stream || o.Terminal != nil):
-		if _, err := f.Screen.Out.Write(got.body); err != nil && o.Ticket == "" {
+	case got.kind == frameOutput && (o.StreamStdout || o.Terminal != nil):
+		if _, err := f.Screen.Out.Write(got.body); err != nil && o.OutcomeID == "" {
 			t.conn.abort(err) // the output is this command's only effect, and nobody reads it
 		}
 	default:
@@ -364,7 +364,7 @@ func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost
 		return nil, port.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
 	}
 	f.progress.setActivity(t.Host, "waiting for the run, over a new connection")
-	a, err := t.conn.call(ctx, request{Fetch: ticket}, nil)
+	a, err := t.conn.call(ctx, request{QueryOutcome: ticket}, nil)
 	switch {
 	case err != nil:
 		return nil, port.WithHint(err.Error(), hint)

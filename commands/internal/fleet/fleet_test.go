@@ -61,7 +61,7 @@ func TestALineThatGoesSilentIsGivenUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := &Fleet{Hosts: []*Host{{Name: "a", address: address{host: "a"}}}, Version: "dev", Command: Command{Quiet: true}}
-		err := f.WithFirstHost(context.Background(), func(*Host, Remote) error { return nil })
+		err := f.WithFirstHost(context.Background(), func(*Host, RemoteSource) error { return nil })
 		if err == nil || !strings.Contains(err.Error(), "went silent") || errors.As(err, new(*connLostError)) != lost || errors.As(err, new(unreachableError)) == lost {
 			t.Errorf("%s: %v", script, err)
 		}

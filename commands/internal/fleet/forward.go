@@ -22,11 +22,11 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	single := len(f.targets) == 1 && f.Command.Format != JSON
 	// Output for a terminal must be sanitized first, so it is not streamed.
-	o := Order{Stream: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out), Piped: f.Command.ReadsInput}
+	o := JobOptions{StreamStdout: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out), ForwardStdin: f.Command.ReadsInput}
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		own := f.withSavedPlan(t, o)
 		if !f.Command.ReadOnly {
-			own.Ticket = newTicket()
+			own.OutcomeID = newTicket()
 		}
 		if t.err = f.packScroll(ctx, t); t.err == nil {
 			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, own, "working")
@@ -42,16 +42,16 @@ func (f *Fleet) Try(ctx context.Context) (int, error) {
 	t := f.targets[0]
 	if t.err = f.connect(ctx, t); t.err == nil {
 		f.progress.stop()
-		o := Order{Ticket: newTicket(), Stream: f.Command.Format != JSON, Piped: !isTerminal(f.Screen.Stdin)}
+		o := JobOptions{OutcomeID: newTicket(), StreamStdout: f.Command.Format != JSON, ForwardStdin: !isTerminal(f.Screen.Stdin)}
 		keyboard, release := f.Screen.openTTY()
 		defer release()
-		if o.Stream && isTerminal(keyboard) && isTerminal(f.Screen.Out) {
+		if o.StreamStdout && isTerminal(keyboard) && isTerminal(f.Screen.Out) {
 			t.firstOutcome, t.err = f.runInteractive(ctx, t, o, keyboard)
 		} else {
 			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, o, "")
 		}
 	}
-	if t.err == nil && t.firstOutcome.Pending {
+	if t.err == nil && t.firstOutcome.AwaitsConfirmation {
 		f.confirmHost(ctx, t)
 	}
 	if f.Command.Format == JSON {
@@ -63,7 +63,7 @@ func (f *Fleet) Try(ctx context.Context) (int, error) {
 }
 
 // runInteractive runs a remote command with the local terminal in raw mode, forwarding keystrokes and resizes.
-func (f *Fleet) runInteractive(ctx context.Context, t *target, o Order, keyboard *os.File) (*Outcome, error) {
+func (f *Fleet) runInteractive(ctx context.Context, t *target, o JobOptions, keyboard *os.File) (*Outcome, error) {
 	stdin, c := int(keyboard.Fd()), t.conn
 	modes, err := term.MakeRaw(stdin)
 	if err != nil {
@@ -101,7 +101,7 @@ func (f *Fleet) runInteractive(ctx context.Context, t *target, o Order, keyboard
 func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
-	if t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, Order{}, "working"); t.exitCode() != exitOK {
+	if t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, JobOptions{}, "working"); t.exitCode() != exitOK {
 		return f.showOutputs(ctx)
 	}
 	f.progress.stop()
@@ -110,10 +110,10 @@ func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error)
 }
 
 // WithFirstHost connects to the first host, and calls do with a Remote for it.
-func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, Remote) error) error {
+func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, RemoteSource) error) error {
 	defer f.setUp()()
 	t := f.targets[0]
-	err := f.withRemote(ctx, t, func(r Remote) error {
+	err := f.withRemote(ctx, t, func(r RemoteSource) error {
 		f.progress.stop()
 		return do(t.Host, r)
 	})

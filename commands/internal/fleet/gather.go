@@ -6,14 +6,14 @@ import (
 	"io"
 )
 
-// Gather computes a result for each host on the local machine, and prints the results like the output of a forwarded
+// PrintPerHost computes a result for each host on the local machine, and prints the results like the output of a forwarded
 // command. read may query the host. write is called only if read and the connection succeeded. Both are called
 // concurrently for different hosts.
-func Gather[T any](ctx context.Context, f *Fleet, read func(*Host, Remote) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
+func PrintPerHost[T any](ctx context.Context, f *Fleet, read func(*Host, RemoteSource) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		var answer T
-		t.err = f.withRemote(ctx, t, func(r Remote) (err error) {
+		t.err = f.withRemote(ctx, t, func(r RemoteSource) (err error) {
 			answer, err = read(t.Host, r)
 			return err
 		})

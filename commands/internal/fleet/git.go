@@ -234,7 +234,7 @@ func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clon
 	if c.Commit == "" {
 		return c, nil
 	}
-	a, err := f.query(ctx, t, request{Commit: &name})
+	a, err := f.query(ctx, t, request{QueryCommit: &name})
 	if err != nil {
 		return c, err
 	}

@@ -30,10 +30,10 @@ func (f *Fleet) hostFlagsFor(targets []*target) string {
 // onFlagValue returns the value of --on that selects h.
 func (h *Host) onFlagValue() string {
 	switch {
-	case h.Member == nil:
+	case h.InventoryEntry == nil:
 		return h.address.String()
 	case h.overridesUser:
-		return h.user + "@" + h.Member.Name
+		return h.user + "@" + h.InventoryEntry.Name
 	}
-	return h.Member.Name
+	return h.InventoryEntry.Name
 }

@@ -13,9 +13,9 @@ import (
 
 // A Host is a remote host that --on selects.
 type Host struct {
-	Name   string          // display name, unique within one command
-	Member *scrolls.Member // the inventory entry, or nil
-	Sudo   bool
+	Name           string          // display name, unique within one command
+	InventoryEntry *scrolls.Member // the inventory entry, or nil
+	Sudo           bool
 	// SuggestedName is the inventory host or @GROUP that Name may be a misspelling of, or "".
 	SuggestedName string
 	// IsImplicitLocal is true for the local control machine of an Ansible inventory, if only a group or pattern selected it.
@@ -77,11 +77,13 @@ func SelectHosts(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host,
 	return hosts, err
 }
 
-func (h *Host) equal(other *Host) bool { return h.Member == other.Member && h.address == other.address }
+func (h *Host) equal(other *Host) bool {
+	return h.InventoryEntry == other.InventoryEntry && h.address == other.address
+}
 
 // overlaps reports whether two hosts are equal, or are different logins to one host of the inventory.
 func (h *Host) overlaps(other *Host) bool {
-	return h.equal(other) || (h.Member != nil && h.Member == other.Member)
+	return h.equal(other) || (h.InventoryEntry != nil && h.InventoryEntry == other.InventoryEntry)
 }
 
 // intersectHosts keeps the hosts that each of the words selects, too.
@@ -113,7 +115,7 @@ func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) (
 			return nil, err
 		}
 		for _, h := range named {
-			if h.Member == nil && !slices.ContainsFunc(hosts, h.equal) {
+			if h.InventoryEntry == nil && !slices.ContainsFunc(hosts, h.equal) {
 				hint := "name a host of the inventory, or one as --on has it"
 				if h.SuggestedName != "" {
 					hint = "did you mean !" + h.SuggestedName + "?"
@@ -263,7 +265,7 @@ func disambiguateNames(hosts []*Host) {
 			count[h.Name]++
 		}
 		for _, h := range hosts {
-			if count[h.Name] > 1 && (h.Member == nil || h.overridesUser) {
+			if count[h.Name] > 1 && (h.InventoryEntry == nil || h.overridesUser) {
 				h.Name = longer(h)
 			}
 		}

@@ -99,5 +99,5 @@ func hostFromMember(m *scrolls.Member) (*Host, error) {
 	if m.KeyFile != "" {
 		options = append(options, "-i", m.KeyFile)
 	}
-	return &Host{Name: m.Name, Member: m, Sudo: m.Sudo, address: a, sshOptions: options}, nil
+	return &Host{Name: m.Name, InventoryEntry: m, Sudo: m.Sudo, address: a, sshOptions: options}, nil
 }

@@ -21,18 +21,18 @@ import (
 
 // A Job is one command that the remote golem runs, with its options, streams and outcome.
 type Job struct {
-	Order
+	JobOptions
 	Stdin, Stdout, Stderr *os.File
-	// Input is the forwarded standard input if Order.Piped is set. Without a Terminal, it is the same file as Stdin.
+	// Input is the forwarded standard input if JobOptions.ForwardStdin is set. Without a Terminal, it is the same file as Stdin.
 	Input *os.File
-	// PlanFile is the plan file's path on this host, if Order.Save or Order.Saved is set.
+	// PlanFile is the plan file's path on this host, if JobOptions.SavePlan or JobOptions.SavedPlanName is set.
 	PlanFile string
 	Outcome  Outcome
 
 	server  *server
 	planned plannedRun
-	// Document, if set, is returned instead of the command's standard output.
-	Document []byte
+	// ResultJSON, if set, is returned instead of the command's standard output.
+	ResultJSON []byte
 }
 
 // A plannedRun is the state that the planning run passes to the run that applies the plan.
@@ -50,22 +50,22 @@ func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSourc
 var ErrAwaitingApproval = errors.New("the plan waits for approval")
 
 // runJob runs a command to completion, even if the connection is lost.
-func (s *server) runJob(ctx context.Context, args []string, o Order) *Outcome {
-	j := &Job{Order: o, server: s}
-	keep := s.store.reserveOutcome(o.Ticket)
+func (s *server) runJob(ctx context.Context, args []string, o JobOptions) *Outcome {
+	j := &Job{JobOptions: o, server: s}
+	keep := s.store.reserveOutcome(o.OutcomeID)
 	err := s.store.finishUploads()
-	if err == nil && o.Shown != nil {
-		err = json.Unmarshal(o.Shown, &j.planned)
+	if err == nil && o.ApprovedPlan != nil {
+		err = json.Unmarshal(o.ApprovedPlan, &j.planned)
 	}
 	if err == nil {
 		err = j.run(ctx, args)
 	}
 	if err != nil {
-		j.Outcome = Outcome{Code: exitError, Faults: []Fault{{Text: err.Error()}}}
+		j.Outcome = Outcome{Code: exitError, Faults: []RemoteError{{Text: err.Error()}}}
 	}
-	j.Outcome.User = os.Geteuid() != 0
-	if out := bytes.TrimSpace(j.Outcome.Stdout); j.Document != nil {
-		j.Outcome.Stdout = j.Document
+	j.Outcome.IsUnprivileged = os.Geteuid() != 0
+	if out := bytes.TrimSpace(j.Outcome.Stdout); j.ResultJSON != nil {
+		j.Outcome.Stdout = j.ResultJSON
 	} else if j.Outcome.Run != nil && bytes.HasPrefix(out, []byte("{")) { // JSON lines: keep only the last, which is the report
 		j.Outcome.Stdout = out[bytes.LastIndexByte(out, '\n')+1:]
 	}
@@ -75,15 +75,15 @@ func (s *server) runJob(ctx context.Context, args []string, o Order) *Outcome {
 
 // run runs the command with its streams and its plan file.
 func (j *Job) run(ctx context.Context, args []string) (err error) {
-	if j.Save || j.Saved != "" {
+	if j.SavePlan || j.SavedPlanName != "" {
 		if j.PlanFile, err = j.server.store.planFile(); err != nil {
 			return err
 		}
 	}
-	if j.Saved != "" {
+	if j.SavedPlanName != "" {
 		args = append(args, j.PlanFile)
 	}
-	if j.Piped {
+	if j.ForwardStdin {
 		end, err := j.openInput(ctx)
 		if err != nil {
 			return err
@@ -97,11 +97,11 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 	j.server.golem.Run(ctx, args, j)
 	end()
 	for i, fault := range j.Outcome.Faults {
-		if j.Saved != "" {
-			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.Saved)
+		if j.SavedPlanName != "" {
+			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.SavedPlanName)
 		}
 	}
-	if j.Save && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
+	if j.SavePlan && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
 		return j.sendPlanFile()
 	}
 	return nil
@@ -133,7 +133,7 @@ func (j *Job) openStreams() (end func(), err error) {
 	j.Stdin, j.Stdout, j.Stderr = cmp.Or(j.Input, stdin), outW, errW
 	var stdout, stderr bytes.Buffer
 	var to io.Writer = &stdout
-	if j.Stream {
+	if j.StreamStdout {
 		to = frameWriter{j.server.out, frameOutput}
 	}
 	endOut, endErr := startCopy(outR, outW, to), startCopy(errR, errW, &stderr)
@@ -225,7 +225,7 @@ func (j *Job) Scroll() (*scrolls.Scroll, error) {
 // PackedScroll returns the encoded scroll as it was received. Equal scrolls have equal encodings.
 func (j *Job) PackedScroll() []byte { return j.server.scroll }
 
-// Approve replaces the approval prompt on a remote host. With Order.Hold, it records the plan and returns ErrAwaitingApproval.
+// Approve replaces the approval prompt on a remote host. With JobOptions.StopAfterPlan, it records the plan and returns ErrAwaitingApproval.
 // Otherwise it rejects a plan that differs from the one that the user approved.
 func (j *Job) Approve(p *plan.Plan) (err error) {
 	prints, err := p.Prints()
@@ -236,7 +236,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 		p := &prints[i]
 		p.Seen, p.Record, p.Does = truncateHash(p.Seen), truncateHash(p.Record), truncateHash(p.Does)
 	}
-	if j.Hold {
+	if j.StopAfterPlan {
 		j.planned.Prints, j.planned.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
 		return ErrAwaitingApproval
 	}
@@ -267,7 +267,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 		return nil
 	}
 	o := &j.Outcome
-	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
+	o.Run, o.Ran, o.AwaitsConfirmation = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	o.LacksSources = r.LacksOnlySources()
 	o.Scroll, o.Blocks, o.OnlyBlocked = r.Name, r.Blocks, r.IsOnlyBlocked()
@@ -291,16 +291,16 @@ func (j *Job) RecordPlanSummary(p *plan.Plan) {
 	}
 }
 
-// LogLine sends a log line to the local golem, if Order.Log is set.
+// LogLine sends a log line to the local golem, if JobOptions.SendEventLog is set.
 func (j *Job) LogLine(text string) {
-	if j.Log {
+	if j.SendEventLog {
 		j.server.out.enqueue(frame{frameLog, []byte(text)})
 	}
 }
 
-// SendActivity sends the run's current activity to the local golem, if Order.Live is set.
+// SendActivity sends the run's current activity to the local golem, if JobOptions.SendProgress is set.
 func (j *Job) SendActivity(d apply.Doing) {
-	if !j.Live {
+	if !j.SendProgress {
 		return
 	}
 	text := apply.About(string(d.Key), cmp.Or(d.Command, d.What))

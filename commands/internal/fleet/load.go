@@ -19,8 +19,8 @@ import (
 	"golem/scrolls"
 )
 
-// A Remote gives the scroll loader access to a remote host's facts, files and data.
-type Remote struct {
+// A RemoteSource gives the scroll loader access to a remote host's facts, files and data.
+type RemoteSource struct {
 	Facts      map[string]any
 	PolicyPath string // the path of the host's golem.hcl
 	Disk       func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
@@ -46,7 +46,7 @@ func (e localError) Unwrap() error { return e.error }
 
 // withRemote calls do with a Remote for the host. A connection failure overrides do's result, because the scroll's try
 // and default would treat a failed read as a missing file.
-func (f *Fleet) withRemote(ctx context.Context, t *target, do func(Remote) error) error {
+func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource) error) error {
 	first, err := f.query(ctx, t, request{Facts: true})
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(Remote) error
 		}
 		return a, a.err()
 	}
-	err = do(Remote{
+	err = do(RemoteSource{
 		Facts: first.Facts, PolicyPath: string(first.Policy),
 		Disk: func(q scrolls.DiskQuery) (scrolls.DiskAnswer, error) {
 			if q.Op == scrolls.DiskPolicy {
@@ -80,7 +80,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(Remote) error
 		},
 		DefaultName: func(source string) string {
 			return NameInOtherClone(ctx, source, func() AppliedClones {
-				a, _ := ask(request{Clones: true}) // withRemote reports a broken connection, and the run reports a damaged journal
+				a, _ := ask(request{QueryClones: true}) // withRemote reports a broken connection, and the run reports a damaged journal
 				return a.Clones
 			})
 		},
@@ -114,7 +114,7 @@ func (f *Fleet) loadScroll(ctx context.Context, t *target) (scroll *scrolls.Scro
 	if f.LoadScroll == nil {
 		return nil, nil
 	}
-	err = f.withRemote(ctx, t, func(r Remote) (err error) {
+	err = f.withRemote(ctx, t, func(r RemoteSource) (err error) {
 		f.progress.setActivity(t.Host, "loading the scroll")
 		if t.planDownload != nil {
 			r.RecordSourceFile = t.planDownload.addSourceFile
@@ -153,7 +153,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 // recordLoadError records on the host that the scroll of an unattended apply did not load, as a local run would.
 func (f *Fleet) recordLoadError(ctx context.Context, t *target) {
 	if f.Command.Unattended && !f.Command.IsUndo && errors.As(t.err, new(*scrolls.Diagnostics)) {
-		o := Order{Hold: true, LoadError: f.Screen.Secrets.RedactMessage(t.err.Error())}
+		o := JobOptions{StopAfterPlan: true, LoadError: f.Screen.Secrets.RedactMessage(t.err.Error())}
 		if _, err := f.runRemote(ctx, t, t.command, o, "recording the failure"); err != nil {
 			t.postRunErrors = append(t.postRunErrors, fmt.Errorf("record the failure for golem status: %w", err))
 		}
@@ -203,7 +203,7 @@ func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFil
 	for i, file := range files {
 		hashes[i] = file.SHA256
 	}
-	a, err := f.query(ctx, t, request{Lacks: hashes})
+	a, err := f.query(ctx, t, request{QueryMissingFiles: hashes})
 	if err != nil {
 		return nil, err
 	}

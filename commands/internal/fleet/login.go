@@ -69,15 +69,15 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if h.Member != nil && h.Member.Unsupported != "" {
-		return nil, port.WithHint(h.Member.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
+	if h.InventoryEntry != nil && h.InventoryEntry.Unsupported != "" {
+		return nil, port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
 	f.progress.setActivity(h, "logging in")
 	args := baseSSHOptions
 	if fresh {
 		args = slices.Concat(args, noMultiplexOptions)
 	}
-	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startCommand(h.Sudo, f.State, f.Root)}))
+	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startCommand(h.Sudo, f.StatePath, f.Root)}))
 	if err != nil {
 		return nil, unreachableError{err}
 	}
@@ -154,7 +154,7 @@ func (f *Fleet) handshake(h *Host, c *conn) error {
 }
 
 // upload sends the compressed binary, preceded by a line with its size.
-func (c *conn) upload(p *program) error {
+func (c *conn) upload(p *golemBinary) error {
 	packed, err := p.gzipped()
 	if err == nil {
 		err = c.write(fmt.Appendf(nil, "%d\n", len(packed)))

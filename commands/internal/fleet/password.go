@@ -54,7 +54,7 @@ func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
 	modes, err := term.GetState(fd)
 	if err != nil {
 		hint := "set " + passwordEnvVar + ", or allow the user to run sh by sudo without one"
-		if h.Member != nil && h.Member.HasBecomePassword {
+		if h.InventoryEntry != nil && h.InventoryEntry.HasBecomePassword {
 			hint = "set " + passwordEnvVar + ": golem does not read ansible_become_password"
 		}
 		return "", port.WithHint("sudo wants a password, and there is no terminal to ask at", hint)

@@ -25,18 +25,18 @@ func IsUploadedBinary(path string) bool {
 	return ok && len(hash) == hex.EncodedLen(sha256.Size)
 }
 
-// A program is golem's binary for one CPU architecture.
-type program struct {
+// A golemBinary is golem's binary for one CPU architecture.
+type golemBinary struct {
 	name    string
 	size    int64
 	gzipped func() ([]byte, error) // computed when the first host needs an upload
 }
 
-// A programCache finds and hashes golem's binary once per architecture.
-type programCache struct {
+// A binaryCache finds and hashes golem's binary once per architecture.
+type binaryCache struct {
 	version string
 	mu      sync.Mutex
-	byArch  map[string]func() (*program, error)
+	byArch  map[string]func() (*golemBinary, error)
 }
 
 // goArch converts the output of uname -m to a GOARCH. It returns "" for an unsupported architecture.
@@ -59,7 +59,7 @@ func goArch(machine string) string {
 }
 
 // forSystem returns the binary for a host, given its output of uname -s -m.
-func (p *programCache) forSystem(system string) (*program, error) {
+func (p *binaryCache) forSystem(system string) (*golemBinary, error) {
 	kernel, machine, _ := strings.Cut(system, " ")
 	if kernel != "Linux" || goArch(machine) == "" {
 		return nil, fmt.Errorf("it is %.60s, and golem has no build for that", system)
@@ -67,14 +67,14 @@ func (p *programCache) forSystem(system string) (*program, error) {
 	return p.forArch(goArch(machine))()
 }
 
-func (p *programCache) forArch(arch string) func() (*program, error) {
+func (p *binaryCache) forArch(arch string) func() (*golemBinary, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byArch == nil {
-		p.byArch = map[string]func() (*program, error){}
+		p.byArch = map[string]func() (*golemBinary, error){}
 	}
 	if p.byArch[arch] == nil {
-		p.byArch[arch] = sync.OnceValues(func() (*program, error) {
+		p.byArch[arch] = sync.OnceValues(func() (*golemBinary, error) {
 			path, err := p.find(arch)
 			if err != nil {
 				return nil, err
@@ -86,7 +86,7 @@ func (p *programCache) forArch(arch string) func() (*program, error) {
 }
 
 // find returns the path of the Linux binary for arch: the running executable, or one that was installed with it.
-func (p *programCache) find(arch string) (string, error) {
+func (p *binaryCache) find(arch string) (string, error) {
 	if runtime.GOOS == "linux" && runtime.GOARCH == arch {
 		return "/proc/self/exe", nil
 	}
@@ -113,7 +113,7 @@ func (p *programCache) find(arch string) (string, error) {
 
 // readProgram hashes a binary. The file stays open, so that the upload matches the hash even if golem is upgraded
 // meanwhile.
-func readProgram(path string) (*program, error) {
+func readProgram(path string) (*golemBinary, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read golem's binary: %w", err)
@@ -124,7 +124,7 @@ func readProgram(path string) (*program, error) {
 		f.Close()
 		return nil, fmt.Errorf("read golem's binary: %w", err)
 	}
-	return &program{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
+	return &golemBinary{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
 		defer f.Close()
 		packed, err := compress(io.NewSectionReader(f, 0, size))
 		if err != nil {

@@ -39,7 +39,7 @@ func (f *Fleet) rebootIfRequested(ctx context.Context, t *target, run *Outcome) 
 		return false
 	}
 	f.reportActivity(t, "rebooting")
-	o, err := f.runRemote(ctx, t, t.command.derive("begin-reboot"), Order{}, "rebooting")
+	o, err := f.runRemote(ctx, t, t.command.withOtherCommand("begin-reboot"), JobOptions{}, "rebooting")
 	if err == nil && len(o.Faults) > 0 {
 		err = &remoteError{o}
 	}
@@ -139,7 +139,7 @@ func (f *Fleet) queryRebootProgress(ctx context.Context, t *target, deadline tim
 	}
 	c := t.conn
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	a, err := f.query(ctx, t, request{Reboot: true})
+	a, err := f.query(ctx, t, request{QueryReboot: true})
 	if err == nil && (a.Reboot == nil || a.Reboot.Last == nil) {
 		err = errors.New("its journal knows of no reboot")
 	}

@@ -32,7 +32,7 @@ func (t *target) lastOutcome() *Outcome { return cmp.Or(t.applyOutcome, t.firstO
 
 // hasPendingPlan reports whether the host has a plan that waits to be applied.
 func (t *target) hasPendingPlan() bool {
-	return t.err == nil && t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.Held
+	return t.err == nil && t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.AwaitsApproval
 }
 
 // wasSkipped reports whether the command was cancelled or stopped before it ran on the host.
@@ -115,7 +115,7 @@ func (f *Fleet) errorsOf(t *target) []error {
 	}
 	for _, o := range append(outcomes, t.rollbackOutcome) {
 		for i := 0; o != nil && i < len(o.Faults); i++ {
-			all = append(all, f.faultToError(o.Faults[i], o.User))
+			all = append(all, f.faultToError(o.Faults[i], o.IsUnprivileged))
 		}
 	}
 	return append(all, t.postRunErrors...)
@@ -137,22 +137,22 @@ func flattenErrors(err error) []error {
 	return all
 }
 
-// faultToError converts a Fault to an error. If the remote golem did not run as root, it suggests --sudo where that
+// faultToError converts a RemoteError to an error. If the remote golem did not run as root, it suggests --sudo where that
 // helps.
-func (f *Fleet) faultToError(fault Fault, isUnprivileged bool) error {
+func (f *Fleet) faultToError(fault RemoteError, isUnprivileged bool) error {
 	if isUnprivileged {
-		for i, m := range fault.Mistakes {
+		for i, m := range fault.Diagnostics {
 			if needsRoot(m.Detail) {
-				fault.Mistakes = slices.Clone(fault.Mistakes)
-				fault.Mistakes[i].Detail += " On another host, --sudo does that."
+				fault.Diagnostics = slices.Clone(fault.Diagnostics)
+				fault.Diagnostics[i].Detail += " On another host, --sudo does that."
 			}
 		}
 		if needsRoot(fault.Text + fault.Hint) {
 			fault.Hint = sudoHint
 		}
 	}
-	if len(fault.Mistakes) > 0 {
-		return f.sources.Retell(fault.Mistakes, fault.Sources)
+	if len(fault.Diagnostics) > 0 {
+		return f.sources.Retell(fault.Diagnostics, fault.Sources)
 	}
 	return port.WithHint(fault.Text, fault.Hint)
 }
@@ -188,7 +188,7 @@ func (f *Fleet) commonLocalError() error {
 		}
 		if local, ok := errors.AsType[localError](t.err); ok && !errors.As(local, new(*scrolls.Diagnostics)) {
 			own = local.error
-		} else if o != nil && len(o.Faults) == 1 && o.Faults[0].Usage {
+		} else if o != nil && len(o.Faults) == 1 && o.Faults[0].IsUsageError {
 			own = f.faultToError(o.Faults[0], false)
 		}
 		if own == nil || (common != nil && common.Error() != own.Error()) {
@@ -220,7 +220,7 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	}
 	run.File, run.Host, run.Failures = t.Name, t.Name, slices.Clone(run.Failures)
 	for i, failure := range run.Failures {
-		if o.User && needsRoot(failure.Cause+failure.Hint) {
+		if o.IsUnprivileged && needsRoot(failure.Cause+failure.Hint) {
 			run.Failures[i].Hint = sudoHint
 		}
 	}
@@ -253,7 +253,7 @@ func (t *target) classifyOutcome(reported state.Outcome, ran bool) state.Outcome
 		return outcomeCutShort
 	case errors.As(t.err, new(unreachableError)), errors.As(t.err, new(*connLostError)):
 		return outcomeNotReached
-	case ran && t.lastOutcome().Pending && !t.isConfirmed:
+	case ran && t.lastOutcome().AwaitsConfirmation && !t.isConfirmed:
 		return outcomeUnconfirmed
 	case ran && reported == apply.Settled && len(t.postRunErrors) > 0:
 		return "partial"

@@ -109,7 +109,7 @@ func (f *Fleet) planHost(ctx context.Context, t *target) {
 		f.recordLoadError(ctx, t)
 	}
 	if t.err == nil {
-		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Hold: true}), "planning")
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{StopAfterPlan: true}), "planning")
 	}
 	if t.hasPendingPlan() {
 		t.err = t.checkHooksExist()
@@ -139,7 +139,7 @@ func (f *Fleet) shareBlocks(ctx context.Context) {
 		}
 	}
 	f.forEachParallel(ctx, pending, func(t *target) bool { return len(t.blocked) > 0 }, func(t *target) {
-		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Hold: true, Shown: t.firstOutcome.Shown}), "planning")
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{StopAfterPlan: true, ApprovedPlan: t.firstOutcome.Shown}), "planning")
 	})
 }
 
@@ -226,9 +226,9 @@ func (f *Fleet) applyHost(ctx context.Context, t *target) {
 	if t.err = f.drain(ctx, t); t.err != nil {
 		return
 	}
-	t.applyOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Shown: t.firstOutcome.Shown, Ticket: newTicket()}), "applying")
+	t.applyOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{ApprovedPlan: t.firstOutcome.Shown, OutcomeID: newTicket()}), "applying")
 	t.scroll, t.firstOutcome.Shown = nil, nil
-	if t.err == nil && t.applyOutcome.Pending {
+	if t.err == nil && t.applyOutcome.AwaitsConfirmation {
 		f.confirmHost(ctx, t)
 	}
 	if succeeded := t.err == nil && len(t.postRunErrors) == 0; succeeded {
@@ -251,7 +251,7 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
 		return
 	}
-	o, err := f.runRemote(ctx, t, t.command.derive("confirm"), Order{Ticket: newTicket()}, "confirming")
+	o, err := f.runRemote(ctx, t, t.command.withOtherCommand("confirm"), JobOptions{OutcomeID: newTicket()}, "confirming")
 	if err == nil && o.Code != exitOK {
 		err = &remoteError{o}
 	}

@@ -71,17 +71,17 @@ func (s *planDownload) write(chunk []byte) error {
 	return nil
 }
 
-// planOptions returns the Order for golem plan, which requests the plan file if --out is set. The scroll must be
+// planOptions returns the JobOptions for golem plan, which requests the plan file if --out is set. The scroll must be
 // loaded.
-func (f *Fleet) planOptions(t *target) Order {
+func (f *Fleet) planOptions(t *target) JobOptions {
 	s := t.planDownload
 	if s == nil {
-		return Order{}
+		return JobOptions{}
 	}
 	if t.scroll != nil {
 		s.Commit, s.Sources = t.clone.Commit, toExactTexts(slices.Sorted(maps.Keys(s.sourceFiles)))
 	}
-	return Order{Save: true, Sources: f.digestOf(s.Sources)}
+	return JobOptions{SavePlan: true, Sources: f.digestOf(s.Sources)}
 }
 
 // savePlans writes the file of --out, if every host has a plan.
@@ -105,10 +105,10 @@ func (f *Fleet) savePlans() error {
 }
 
 // withSavedPlan adds the host's saved plan to o, if the command names a plan file.
-func (f *Fleet) withSavedPlan(t *target, o Order) Order {
+func (f *Fleet) withSavedPlan(t *target, o JobOptions) JobOptions {
 	if f.SavedPlan != nil {
 		h := f.SavedPlan.planFor(t.Name)
-		o.Saved, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
+		o.SavedPlanName, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
 	}
 	return o
 }

@@ -21,13 +21,13 @@ import (
 type CommandRunner interface {
 	// Look opens the host that the flags in args select, and calls do instead of running the command. It returns the
 	// outcome of a failure, or nil.
-	Look(ctx context.Context, args []string, do func(Local) error) *Outcome
+	Look(ctx context.Context, args []string, do func(LocalHost) error) *Outcome
 	// Run runs a command line, and fills in the job's Outcome.
 	Run(ctx context.Context, args []string, job *Job)
 }
 
-// A Local gives the remote golem access to the host that it runs on.
-type Local struct {
+// A LocalHost gives the remote golem access to the host that it runs on.
+type LocalHost struct {
 	Facts       func() map[string]any
 	PolicyPath  string // the path of golem.hcl
 	ReadData    func(*scrolls.Glyph) (map[string]string, error)
@@ -38,7 +38,7 @@ type Local struct {
 // A server is the remote side of a connection.
 type server struct {
 	golem        CommandRunner
-	store        *store
+	store        *uploadDir
 	out          *outbox
 	interrupt    context.CancelFunc
 	disconnected chan struct{} // closed when nothing more will arrive
@@ -145,12 +145,12 @@ func (s *server) handleRequest(ctx context.Context, r request) (a response) {
 			s.scroll = r.Scroll
 		}
 		a.Outcome = s.runJob(ctx, args, *r.Order)
-	case r.Fetch != "":
-		a.Outcome = s.store.awaitOutcome(ctx, r.Fetch, s.disconnected)
+	case r.QueryOutcome != "":
+		a.Outcome = s.store.awaitOutcome(ctx, r.QueryOutcome, s.disconnected)
 	case r.Disk != nil:
 		a.Disk, err = r.Disk.Answer()
 	default:
-		a.Failed = s.golem.Look(ctx, args, func(here Local) (failed error) {
+		a.Failed = s.golem.Look(ctx, args, func(here LocalHost) (failed error) {
 			err, failed = handleQuery(here, r, &a)
 			return failed
 		})
@@ -163,7 +163,7 @@ func (s *server) handleRequest(ctx context.Context, r request) (a response) {
 
 // handleQuery answers a request that needs the host or its journal. readErr is an error that the scroll may handle, for
 // example with a default.
-func handleQuery(here Local, r request, a *response) (readErr, failed error) {
+func handleQuery(here LocalHost, r request, a *response) (readErr, failed error) {
 	switch {
 	case r.Facts:
 		a.Facts, a.Policy = here.Facts(), scrolls.ExactText(here.PolicyPath)
@@ -174,35 +174,35 @@ func handleQuery(here Local, r request, a *response) (readErr, failed error) {
 			g.Label = r.Data.Label
 			a.Values, readErr = here.ReadData(g)
 		}
-	case r.Runs != nil:
+	case r.QueryRuns != nil:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
 			a.Now = time.Now()
-			a.Runs, err = apply.ReadPastRuns(journal, *r.Runs)
+			a.Runs, err = apply.ReadPastRuns(journal, *r.QueryRuns)
 			return err
 		})
-	case r.Commit != nil:
+	case r.QueryCommit != nil:
 		failed = here.Journal(func(journal *state.Reader) error {
-			last, err := journal.LastApplied(*r.Commit)
+			last, err := journal.LastApplied(*r.QueryCommit)
 			if err != nil || last == nil {
 				return err
 			}
-			match, err := status.ReadMatch(here.JournalPath, journal, *r.Commit)
+			match, err := status.ReadMatch(here.JournalPath, journal, *r.QueryCommit)
 			a.Commit, a.Matched = last.Run.Checkout.Commit, match.Commit
 			return err
 		})
-	case r.Clones:
+	case r.QueryClones:
 		readErr = here.Journal(func(journal *state.Reader) (err error) {
 			a.Clones, err = ReadAppliedClones(journal)
 			return err
 		})
-	case r.Reboot:
+	case r.QueryReboot:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
 			a.Reboot, err = apply.ReadRebootProgress(journal)
 			return err
 		})
-	case r.Lacks != nil:
+	case r.QueryMissingFiles != nil:
 		failed = here.Journal(func(journal *state.Reader) error {
-			for _, hash := range r.Lacks {
+			for _, hash := range r.QueryMissingFiles {
 				if blob, _, err := journal.OpenBlob(hash); err != nil || blob.Close() != nil {
 					a.Lacks = append(a.Lacks, hash)
 				}

@@ -298,7 +298,7 @@ func (f *Fleet) showJSON() error {
 		}
 		r := t.rolloutConfig()
 		h.Drained, h.Needs, h.Before, h.After = t.isDrained.Load(), r.Needs, r.Before, r.After
-		hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.Held && t.applyOutcome.jsonOutput() == nil
+		hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.AwaitsApproval && t.applyOutcome.jsonOutput() == nil
 		if planning || hasOnlyPlan {
 			h.Plan = t.firstOutcome.jsonOutput()
 		} else if o := t.lastOutcome(); o != nil && o.Run != nil {

@@ -9,30 +9,30 @@ import (
 
 // This file orders a rollout: into stages by the inventory's needs, and each stage into batches.
 
-// A Batch is the number or percentage of hosts that are applied together. The zero value means no batching.
-type Batch struct {
+// A BatchSize is the number or percentage of hosts that are applied together. The zero value means no batching.
+type BatchSize struct {
 	hosts, percent int
 }
 
 // ParseBatch parses the value of --batch: a number of hosts, or a percentage like 25%.
-func ParseBatch(text string) (Batch, error) {
+func ParseBatch(text string) (BatchSize, error) {
 	digits, isShare := strings.CutSuffix(text, "%")
 	n, err := strconv.Atoi(digits)
 	isInRange := n >= 1 && (!isShare || n <= 100)
 	switch {
 	case err != nil || !isInRange:
-		return Batch{}, errors.New("--batch is how many hosts are applied at a time, 1 or more, or a share like 25%")
+		return BatchSize{}, errors.New("--batch is how many hosts are applied at a time, 1 or more, or a share like 25%")
 	case isShare:
-		return Batch{percent: n}, nil
+		return BatchSize{percent: n}, nil
 	}
-	return Batch{hosts: n}, nil
+	return BatchSize{hosts: n}, nil
 }
 
 // IsSet reports whether batching is enabled.
-func (b Batch) IsSet() bool { return b != Batch{} }
+func (b BatchSize) IsSet() bool { return b != BatchSize{} }
 
 // sizeFor returns the batch size for a number of hosts. A percentage is rounded down, but gives at least one host.
-func (b Batch) sizeFor(hosts int) int {
+func (b BatchSize) sizeFor(hosts int) int {
 	switch {
 	case b.hosts > 0:
 		return b.hosts
@@ -57,10 +57,10 @@ func assignStages(targets []*target, undoes bool) {
 	byGroups := map[string]*hostClass{}
 	for _, t := range targets {
 		own := &hostClass{}
-		if t.Member != nil {
-			own.groups, own.needs = t.Member.Groups, t.Member.Rollout.Needs
+		if t.InventoryEntry != nil {
+			own.groups, own.needs = t.InventoryEntry.Groups, t.InventoryEntry.Rollout.Needs
 		}
-		key := strings.Join(append([]string{strconv.FormatBool(t.Member != nil)}, own.groups...), ",")
+		key := strings.Join(append([]string{strconv.FormatBool(t.InventoryEntry != nil)}, own.groups...), ",")
 		if byGroups[key] == nil {
 			byGroups[key], classes = own, append(classes, own)
 		}

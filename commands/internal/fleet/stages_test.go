@@ -43,7 +43,7 @@ func drawInventory(t *rapid.T, path string) *scrolls.Inventory {
 func needs(p, other *target, all []*target, seen map[*target]bool) bool {
 	seen[p] = true
 	return slices.ContainsFunc(all, func(next *target) bool {
-		direct := slices.ContainsFunc(p.Member.Rollout.Needs, func(g string) bool { return slices.Contains(next.Member.Groups, g) })
+		direct := slices.ContainsFunc(p.InventoryEntry.Rollout.Needs, func(g string) bool { return slices.Contains(next.InventoryEntry.Groups, g) })
 		return direct && (next == other || (!seen[next] && needs(next, other, all, seen)))
 	})
 }
@@ -107,7 +107,7 @@ func TestABeforeThatHangsFailsItsHost(t *testing.T) {
 	hookTimeout = 50 * time.Millisecond
 	f := &Fleet{Command: Command{Quiet: true}}
 	f.progress = newProgressView(f)
-	p := &target{Host: &Host{Member: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
+	p := &target{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
 	if f.applyHost(t.Context(), p); p.hasStarted || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
 		t.Errorf("begun: %v; error: %v", p.hasStarted, p.err)
 	}

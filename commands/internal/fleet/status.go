@@ -25,7 +25,7 @@ func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader)
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		t.command.Flags = []string{"--json"}
-		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, Order{}, "looking")
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, JobOptions{}, "looking")
 	})
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
@@ -83,8 +83,8 @@ func (j *Job) RecordOrigins(h *status.Host) {
 func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expected string, load OfflineLoader) (err error) {
 	isAncestor := func(older, newer string) bool { return f.isAncestor(ctx, older, newer) }
 	for i, t := range f.targets {
-		if t.Member != nil && f.Command.Name == "" && !hosts[i].Time.IsZero() {
-			f.markAssigned(ctx, hosts[i], t.Member, load)
+		if t.InventoryEntry != nil && f.Command.Name == "" && !hosts[i].Time.IsZero() {
+			f.markAssigned(ctx, hosts[i], t.InventoryEntry, load)
 		}
 	}
 	if expected == "" {

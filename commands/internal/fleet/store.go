@@ -28,8 +28,8 @@ const (
 	outcomeRetention  = time.Hour // for an outcome that nobody has fetched
 )
 
-// A store manages the remote golem's files in the directory of its binary.
-type store struct {
+// An uploadDir manages the remote golem's files in the directory of its binary.
+type uploadDir struct {
 	dir           string
 	filesLock     *os.File // filesDir, open and locked; nil until a file arrives
 	filesDir      string
@@ -41,7 +41,7 @@ type store struct {
 
 // openStore removes old binaries and the leftovers of earlier connections. It ignores errors, since the next call tries
 // again.
-func openStore(dir string) *store {
+func openStore(dir string) *uploadDir {
 	entries, _ := os.ReadDir(dir)
 	var programs []fs.FileInfo
 	for _, entry := range entries {
@@ -64,7 +64,7 @@ func openStore(dir string) *store {
 			os.Remove(filepath.Join(dir, old.Name()))
 		}
 	}
-	return &store{dir: dir, receivedFiles: map[string]bool{}}
+	return &uploadDir{dir: dir, receivedFiles: map[string]bool{}}
 }
 
 func tryLock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
@@ -80,7 +80,7 @@ func removeIfUnlocked(path string) {
 
 // makeFilesDir creates the directory for uploads. It locks the directory before giving it its final name, so that
 // another process cannot remove it as unused.
-func (s *store) makeFilesDir() error {
+func (s *uploadDir) makeFilesDir() error {
 	fresh, err := os.MkdirTemp(s.dir, tempPrefix)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (s *store) makeFilesDir() error {
 	return err
 }
 
-func (s *store) beginFile(hash string) {
+func (s *uploadDir) beginFile(hash string) {
 	if s.finishUploads() == nil && s.filesLock == nil {
 		s.err = s.makeFilesDir()
 	}
@@ -109,14 +109,14 @@ func (s *store) beginFile(hash string) {
 	}
 }
 
-func (s *store) writeFile(data []byte) {
+func (s *uploadDir) writeFile(data []byte) {
 	if s.err == nil {
 		_, s.err = s.currentFile.Write(data)
 	}
 }
 
 // finishUploads closes the current file, and returns an error if any received file could not be stored.
-func (s *store) finishUploads() error {
+func (s *uploadDir) finishUploads() error {
 	if s.currentFile != nil {
 		s.err, s.currentFile = errors.Join(s.err, s.currentFile.Close()), nil
 	}
@@ -127,7 +127,7 @@ func (s *store) finishUploads() error {
 }
 
 // pathOf returns the path of a file by its hash; "" if it was not sent, because the journal has it.
-func (s *store) pathOf(hash string) string {
+func (s *uploadDir) pathOf(hash string) string {
 	if !s.receivedFiles[hash] {
 		return ""
 	}
@@ -138,7 +138,7 @@ func (s *store) pathOf(hash string) string {
 const planFileName = "plan"
 
 // planFile returns the path of the plan file that was sent, or is to be written.
-func (s *store) planFile() (string, error) {
+func (s *uploadDir) planFile() (string, error) {
 	if s.filesLock == nil {
 		if err := s.makeFilesDir(); err != nil {
 			return "", fmt.Errorf("store the plan in %s: %w", s.dir, err)
@@ -148,20 +148,20 @@ func (s *store) planFile() (string, error) {
 }
 
 // close removes the scroll's files.
-func (s *store) close() {
+func (s *uploadDir) close() {
 	if s.filesDir != "" {
 		os.RemoveAll(s.filesDir)
 		s.filesLock.Close()
 	}
 }
 
-func (s *store) outcomePath(ticket string) string {
+func (s *uploadDir) outcomePath(ticket string) string {
 	return filepath.Join(s.dir, outcomePrefix+filepath.Base(ticket))
 }
 
 // reserveOutcome creates and locks the outcome file of a ticket; keep writes and unlocks it. The file matters only if
 // the connection is lost, so errors like a full disk are ignored.
-func (s *store) reserveOutcome(ticket string) (keep func(*Outcome)) {
+func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	if ticket == "" {
 		return func(*Outcome) {}
 	}
@@ -179,7 +179,7 @@ func (s *store) reserveOutcome(ticket string) (keep func(*Outcome)) {
 
 // awaitOutcome waits for another process to finish the order with the given ticket. It returns nil if that process died
 // or never received the order.
-func (s *store) awaitOutcome(ctx context.Context, ticket string, gone <-chan struct{}) *Outcome {
+func (s *uploadDir) awaitOutcome(ctx context.Context, ticket string, gone <-chan struct{}) *Outcome {
 	f, err := os.Open(s.outcomePath(ticket))
 	if err != nil {
 		return nil
@@ -203,7 +203,7 @@ func (s *store) awaitOutcome(ctx context.Context, ticket string, gone <-chan str
 }
 
 // removeOutcomes deletes the outcome files, once the local golem has received their content.
-func (s *store) removeOutcomes() {
+func (s *uploadDir) removeOutcomes() {
 	for _, path := range s.outcomePaths {
 		os.Remove(path)
 	}

@@ -19,7 +19,7 @@ import (
 // get the start time of their controller.
 func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
 	asked := time.Now()
-	a, err := f.query(ctx, t, request{Runs: &name})
+	a, err := f.query(ctx, t, request{QueryRuns: &name})
 	if err == nil && a.Runs == nil {
 		err = errProtocol
 	}
@@ -170,7 +170,7 @@ func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 // rollBackHost rolls this run back on one host, for --rollback-all.
 func (f *Fleet) rollBackHost(ctx context.Context, t *target) {
 	isUntouched := t.applyOutcome != nil && !t.applyOutcome.Ran
-	isUnconfirmed := t.applyOutcome != nil && t.applyOutcome.Pending && !t.isConfirmed
+	isUnconfirmed := t.applyOutcome != nil && t.applyOutcome.AwaitsConfirmation && !t.isConfirmed
 	if isUntouched || isUnconfirmed || t.reboot.hasFailed() {
 		return // an unconfirmed run or a failed reboot is rolled back by the host itself, if at all
 	}
@@ -188,14 +188,14 @@ func (f *Fleet) rollBackHost(ctx context.Context, t *target) {
 
 func (f *Fleet) runRollback(ctx context.Context, t *target) error {
 	run := func(c Command, activity string) (*Outcome, error) {
-		o, err := f.runRemote(ctx, t, c, Order{Ticket: newTicket()}, activity)
+		o, err := f.runRemote(ctx, t, c, JobOptions{OutcomeID: newTicket()}, activity)
 		if err == nil && o.Code != exitOK && !o.Ran {
 			return nil, &remoteError{o}
 		}
 		return o, err
 	}
 	if t.applyOutcome == nil || len(t.applyOutcome.Faults) > 0 { // the run did not finish
-		if _, err := run(t.command.derive("recover"), "recovering"); err != nil {
+		if _, err := run(t.command.withOtherCommand("recover"), "recovering"); err != nil {
 			return err
 		}
 	}
@@ -241,9 +241,9 @@ func (f *Fleet) scrollUndoCommand(ctx context.Context, t *target) (*Command, err
 	case i < 0 || !past.Newest[i].Changed:
 		return nil, nil
 	}
-	c := t.command.derive("destroy", "--auto-approve")
+	c := t.command.withOtherCommand("destroy", "--auto-approve")
 	if before := past.Newest[i].Revision - 1; before > 0 {
-		c = t.command.derive(state.CommandRollback, "--auto-approve", fmt.Sprint("--to=", before))
+		c = t.command.withOtherCommand(state.CommandRollback, "--auto-approve", fmt.Sprint("--to=", before))
 	}
 	c.Name = name
 	return &c, nil
@@ -265,5 +265,5 @@ func (f *Fleet) upgradeUndoCommand(ctx context.Context, t *target) (*Command, er
 	case past.Undoable[0].Stays != "":
 		return nil, port.WithHint(past.Undoable[0].Stays, "if its data allows that: golem rollback --upgrade")
 	}
-	return new(t.command.derive(state.CommandRollback, "--upgrade", "--auto-approve")), nil
+	return new(t.command.withOtherCommand(state.CommandRollback, "--upgrade", "--auto-approve")), nil
 }

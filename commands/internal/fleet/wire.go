@@ -37,9 +37,9 @@ const (
 	frameBye        = 'x' // all responses were received
 
 	frameResponse     = 'A' // a response, as JSON
-	frameOutput       = 'O' // standard output, for Order.Stream
+	frameOutput       = 'O' // standard output, for JobOptions.StreamStdout
 	frameInputRequest = 'W' // asks for the next frameInput
-	framePlanFile     = 'S' // a chunk of the plan file, for Order.Save
+	framePlanFile     = 'S' // a chunk of the plan file, for JobOptions.SavePlan
 	frameLog          = 'L' // a log line
 	frameActivity     = 'D' // the run's current activity
 )
@@ -91,16 +91,16 @@ type request struct {
 	// Args is the command line. Its flags name the host's root and journal.
 	Args []scrolls.ExactText `json:",omitempty"`
 
-	Facts  bool               `json:",omitempty"`
-	Disk   *scrolls.DiskQuery `json:",omitempty"`
-	Data   *dataQuery         `json:",omitempty"`
-	Lacks  []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
-	Runs   *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
-	Commit *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
-	Clones bool               `json:",omitempty"` // asks for the AppliedClones
-	Reboot bool               `json:",omitempty"` // asks for the progress of the last reboot
-	Fetch  string             `json:",omitempty"` // asks for the outcome of an earlier order, by its ticket
-	Order  *Order             `json:",omitempty"`
+	Facts             bool               `json:",omitempty"`
+	Disk              *scrolls.DiskQuery `json:",omitempty"`
+	Data              *dataQuery         `json:",omitempty"`
+	QueryMissingFiles []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
+	QueryRuns         *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
+	QueryCommit       *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
+	QueryClones       bool               `json:",omitempty"` // asks for the AppliedClones
+	QueryReboot       bool               `json:",omitempty"` // asks for the progress of the last reboot
+	QueryOutcome      string             `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
+	Order             *JobOptions        `json:",omitempty"`
 	// Scroll is the encoded scroll for this and all later commands on the connection.
 	Scroll json.RawMessage `json:",omitempty"`
 }
@@ -130,36 +130,36 @@ type response struct {
 	Outcome *Outcome              `json:",omitempty"`
 }
 
-// An Order holds the options with which the remote golem runs a command.
-type Order struct {
-	Origin   state.Origin
-	Clone    Clone `json:",omitzero"`
-	Assigned bool  `json:",omitempty"` // the inventory names the scroll for this host
+// JobOptions holds the options with which the remote golem runs a command.
+type JobOptions struct {
+	Origin           state.Origin
+	Clone            Clone `json:",omitzero"`
+	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
 	// Blocked lists the leaves that other hosts block. IsPlainRollback is true if golem, not the user, chose --to.
 	Blocked         apply.Blocks `json:",omitempty"`
 	IsPlainRollback bool         `json:",omitempty"`
 	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
 	LoadError string `json:",omitempty"`
-	// Hold stops the run after planning. Shown is the Outcome.Shown of such a run, and restricts this run to that plan.
-	Hold  bool            `json:",omitempty"`
-	Shown json.RawMessage `json:",omitempty"`
-	// Ticket, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
-	Ticket string `json:",omitempty"`
-	// Save asks for the plan file that --out writes. Saved is the local name of an uploaded plan file, which becomes
+	// StopAfterPlan stops the run after planning. ApprovedPlan is the Outcome.Shown of such a run, and restricts this run to that plan.
+	StopAfterPlan bool            `json:",omitempty"`
+	ApprovedPlan  json.RawMessage `json:",omitempty"`
+	// OutcomeID, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
+	OutcomeID string `json:",omitempty"`
+	// SavePlan asks for the plan file that --out writes. SavedPlanName is the local name of an uploaded plan file, which becomes
 	// the command's argument. Sources is the digest of the scroll's files, or "" if they are missing.
-	Save    bool   `json:",omitempty"`
-	Saved   string `json:",omitempty"`
-	Sources string `json:",omitempty"`
-	// Piped forwards the local standard input to the command.
-	Piped bool `json:",omitempty"`
+	SavePlan      bool   `json:",omitempty"`
+	SavedPlanName string `json:",omitempty"`
+	Sources       string `json:",omitempty"`
+	// ForwardStdin forwards the local standard input to the command.
+	ForwardStdin bool `json:",omitempty"`
 
-	CanAsk  bool // a user is present to approve the plan
-	Watched bool // a user sees any failure, so on_failure need not run
-	Color   bool
-	Columns int
-	Log     bool // send a line for each event
-	Live    bool // send progress updates (apply.Activity)
-	Stream  bool // stream standard output instead of collecting it
+	CanAsk       bool // a user is present to approve the plan
+	IsAttended   bool // a user sees any failure, so on_failure need not run
+	Color        bool
+	Columns      int
+	SendEventLog bool // send a line for each event
+	SendProgress bool // send progress updates (apply.Activity)
+	StreamStdout bool // stream standard output instead of collecting it
 	// Terminal gives the command a terminal of this size, of the type Term. It implies Stream.
 	Terminal *TerminalSize `json:",omitempty"`
 	Term     string        `json:",omitempty"`
@@ -171,17 +171,17 @@ type TerminalSize struct{ Columns, Rows int }
 // An Outcome is the result of a command on a host.
 type Outcome struct {
 	Code           int
-	Faults         []Fault `json:",omitempty"`
-	Stdout, Stderr []byte  `json:",omitempty"`
-	// Held is true if the run has changes and stopped for approval. Pass Shown in the Order that applies them.
-	Held  bool            `json:",omitempty"`
-	Shown json.RawMessage `json:",omitempty"`
+	Faults         []RemoteError `json:",omitempty"`
+	Stdout, Stderr []byte        `json:",omitempty"`
+	// AwaitsApproval is true if the run has changes and stopped for approval. To apply them, pass Shown as ApprovedPlan.
+	AwaitsApproval bool            `json:",omitempty"`
+	Shown          json.RawMessage `json:",omitempty"`
 	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
-	Run     *apply.HostRun `json:",omitempty"`
-	Ran     bool           `json:",omitempty"` // the run started to apply its plan
-	Undone  bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
-	Pending bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
-	Reboots *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
+	Run                *apply.HostRun `json:",omitempty"`
+	Ran                bool           `json:",omitempty"` // the run started to apply its plan
+	Undone             bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
+	AwaitsConfirmation bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
+	Reboots            *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
 	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if one of them may need a
 	// reboot.
 	Packages     []string `json:",omitempty"`
@@ -196,18 +196,18 @@ type Outcome struct {
 	// Origins accompanies the output of golem status, by the scrolls' names.
 	Origins map[string]status.Origin `json:",omitempty"`
 
-	Paused   *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
-	Hostname string      `json:",omitempty"` // the name that appears in the output
-	User     bool        `json:",omitempty"` // golem did not run as root
+	Paused         *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
+	Hostname       string      `json:",omitempty"` // the name that appears in the output
+	IsUnprivileged bool        `json:",omitempty"` // golem did not run as root
 }
 
-// A Fault is one error of a command, redacted by the host.
-type Fault struct {
-	Text, Hint string
-	Usage      bool `json:",omitempty"` // the command line is invalid, regardless of the host
-	// Mistakes holds diagnostics without source snippets, because the host does not have the scroll's text.
-	Mistakes []scrolls.Told       `json:",omitempty"`
-	Sources  []scrolls.SourceText `json:",omitempty"` // source text for diagnostics in the host's own files
+// A RemoteError is one error of a command, redacted by the host.
+type RemoteError struct {
+	Text, Hint   string
+	IsUsageError bool `json:",omitempty"` // the command line is invalid, regardless of the host
+	// Diagnostics holds diagnostics without source snippets, because the host does not have the scroll's text.
+	Diagnostics []scrolls.Told       `json:",omitempty"`
+	Sources     []scrolls.SourceText `json:",omitempty"` // source text for diagnostics in the host's own files
 }
 
 // The exit codes of a command, as docs/commands.md lists them.

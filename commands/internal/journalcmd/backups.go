@@ -39,7 +39,7 @@ func BackupsCommand(name string) *command.Spec {
 		Subcommands: []*command.Spec{
 			{
 				Name: "list", Usage: "list the backups", Flags: []cli.Flag{command.JSONFlag()},
-				Args: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(listBackups),
+				CheckArgs: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(listBackups),
 			},
 			{
 				Name: "show", Usage: "print the content of a backup", ArgsUsage: "ID",
@@ -59,7 +59,7 @@ func BackupsCommand(name string) *command.Spec {
 				Flags:       []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.all, "all", "delete every backup")},
 			},
 		},
-		WithoutSudo: command.Warn,
+		OnForgottenSudo: command.Warn,
 	}
 }
 
@@ -127,7 +127,7 @@ func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) err
 	if result.InHistory > 0 {
 		text += fmt.Sprintf(" The history still has the content of %d, for a rollback. golem state prune drops that once there is a newer revision.", result.InHistory)
 	}
-	return env.UI.PrintResult("deleted", result, display.Sentence(text))
+	return env.UI.PrintResult("deleted", result, display.SentencePrinter(text))
 }
 
 func deleteBackups(ctx context.Context, env *command.Env, backups []*state.Kept) (result deleteResult, err error) {

@@ -28,7 +28,7 @@ const historyHint = "golem history lists the revisions there are"
 func HistoryCommand() *command.Spec {
 	return &command.Spec{
 		Name: "history", Usage: "list what was applied, as revisions", Flags: []cli.Flag{command.JSONFlag()},
-		Args: command.NoArgs, ReadOnly: true, WithoutSudo: command.Warn, Run: command.ReadsJournal(listRevisions),
+		CheckArgs: command.NoArgs, ReadOnly: true, OnForgottenSudo: command.Warn, Run: command.ReadsJournal(listRevisions),
 	}
 }
 
@@ -112,7 +112,7 @@ func ShowCommand() *command.Spec {
 			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(),
 			command.OptionalFlag(&opts.against, "against", "compare with revision `REV` of the same scroll; 0: empty"),
 		},
-		ReadOnly: true, WithoutSudo: command.Warn, Run: opts.run, RunRemote: showRemote,
+		ReadOnly: true, OnForgottenSudo: command.Warn, Run: opts.run, RunRemote: showRemote,
 	}
 }
 

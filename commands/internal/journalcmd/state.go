@@ -32,25 +32,25 @@ func StateCommand() *command.Spec {
 		Subcommands: append([]*command.Spec{
 			{
 				Name: "list", Usage: "list the keys that golem manages", Flags: []cli.Flag{command.JSONFlag()},
-				Args: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(listKeys),
+				CheckArgs: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(listKeys),
 			},
 			{
 				Name: "show", Usage: "show what the journal holds of a key", ArgsUsage: "KEY", Flags: []cli.Flag{command.JSONFlag()},
-				Args: oneKey, ReadOnly: true, Run: command.ReadsJournal(showKey),
+				CheckArgs: oneKey, ReadOnly: true, Run: command.ReadsJournal(showKey),
 			},
 			{
 				Name: "forget", Usage: "drop a key from the journal and leave the host as it is", ArgsUsage: "KEY",
-				Args: oneKey, Run: opts.forgetKey,
+				CheckArgs: oneKey, Run: opts.forgetKey,
 				Description: "What an earlier run could not undo of it is given up, too. A package or\n" +
 					"directory that golem brought along is forgotten by its name.",
 				Flags: []cli.Flag{command.BoolFlag(&opts.found, "found", "forget only what was there before it")},
 			},
 			{
 				Name: "check", Usage: "verify the journal", Flags: []cli.Flag{command.JSONFlag()},
-				Args: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(checkJournal),
+				CheckArgs: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(checkJournal),
 			},
 		}, opts.maintenanceCommands()...),
-		WithoutSudo: command.Warn,
+		OnForgottenSudo: command.Warn,
 	}
 }
 
@@ -58,37 +58,37 @@ func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 	return []*command.Spec{
 		{
 			Name: "rename", Usage: "give a scroll another name", ArgsUsage: "OLD NEW",
-			Args: command.ExactArgs(2, "it needs the scroll's name and the new one"), Run: renameScroll,
+			CheckArgs: command.ExactArgs(2, "it needs the scroll's name and the new one"), Run: renameScroll,
 			Description: "Then write name = \"NEW\" in the scroll. The host stays as it is.",
 		},
 		{
 			Name: "move", Usage: "move a key to another scroll", ArgsUsage: "KEY NAME",
-			Args: command.ExactArgs(2, "it needs a key and the name of a scroll"), Run: moveKey,
+			CheckArgs: command.ExactArgs(2, "it needs a key and the name of a scroll"), Run: moveKey,
 			Description: "Then take the glyph to the other scroll. The host stays as it is.",
 		},
 		{
-			Name: "rebind", Usage: "make a copied journal belong to this host", Args: command.NoArgs, Run: rebindJournal,
+			Name: "rebind", Usage: "make a copied journal belong to this host", CheckArgs: command.NoArgs, Run: rebindJournal,
 			Description: "For a clone of the host: what the journal says must be true of this one, too.",
 		},
 		{
 			Name: "export", Usage: "print the journal as JSON, without secrets",
-			Args: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(exportJournal),
+			CheckArgs: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(exportJournal),
 			Description: "docs/export.schema.json describes it.",
 		},
 		{
 			Name: "backup", Usage: "copy the whole journal to a file, also while golem runs", ArgsUsage: "FILE",
-			Args:    command.ExactArgs(1, "it needs the file to write"),
-			Prepare: prepareBackup, Run: backUpJournal, Flags: []cli.Flag{command.JSONFlag()},
+			CheckArgs: command.ExactArgs(1, "it needs the file to write"),
+			Prepare:   prepareBackup, Run: backUpJournal, Flags: []cli.Flag{command.JSONFlag()},
 			Description: "The file holds the old contents of files, secrets among them: keep it as safe as\nthe journal. An earlier copy there is replaced. - is standard output.",
 		},
 		{
 			Name: "restore", Usage: "bring back a journal that is lost, from a backup", ArgsUsage: "FILE",
-			Args:    command.ExactArgs(1, "it needs a file that golem state backup wrote"),
-			Prepare: prepareRestore, Run: restoreJournal,
+			CheckArgs: command.ExactArgs(1, "it needs a file that golem state backup wrote"),
+			Prepare:   prepareRestore, Run: restoreJournal,
 			Description: "The host stays as it is. What golem did after the backup was made is not in it.\n- is standard input.",
 		},
 		{
-			Name: "prune", Usage: "drop old history that nothing needs any more", Args: command.NoArgs, Run: opts.pruneHistory,
+			Name: "prune", Usage: "drop old history that nothing needs any more", CheckArgs: command.NoArgs, Run: opts.pruneHistory,
 			Flags: []cli.Flag{
 				command.OptionalFlag(&opts.keep, "keep", "keep what is younger than `TIME`, like 720h or 30d"),
 				command.JSONFlag(),

@@ -27,17 +27,17 @@ import (
 
 // A Loader loads scrolls for one command. It reads the inventory and each pipe only once.
 type Loader struct {
-	Paths       []string           // the arguments that name a scroll; more than one is a usage error
-	Choice      *plan.Choice       // --target and --exclude
-	Validating  bool               // the scroll is only checked, and will not be planned
-	SkipOutputs bool               // do not read the inventory's saved outputs
-	OnRead      func(path string)  // if set, is called for each file that a local load depends on
-	Inventory   *scrolls.Inventory // nil until one has been read
+	Paths        []string           // the arguments that name a scroll; more than one is a usage error
+	Choice       *plan.Choice       // --target and --exclude
+	ValidateOnly bool               // the scroll is only checked, and will not be planned
+	SkipOutputs  bool               // do not read the inventory's saved outputs
+	OnRead       func(path string)  // if set, is called for each file that a local load depends on
+	Inventory    *scrolls.Inventory // nil until one has been read
 
-	env          *command.Env
-	secretKey    secrets.Key
-	piped        map[string][]byte      // the content of each --var-file that is a pipe
-	readIdentity func() ([]byte, error) // set by BufferPipes; if nil, each load reads --identity itself
+	env           *command.Env
+	secretKey     secrets.Key
+	pipedVarFiles map[string][]byte      // the content of each --var-file that is a pipe
+	readIdentity  func() ([]byte, error) // set by BufferPipes; if nil, each load reads --identity itself
 }
 
 // New returns a Loader for the running command.
@@ -110,7 +110,7 @@ func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
 		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Environ: os.Environ(),
 		Name: l.env.Global.Name, Vars: l.env.Global.Vars, VarFiles: l.env.Global.VarFiles, Piped: l.readPipe,
 		Identity: l.env.Global.Identity, ReadIdentity: l.readIdentity, LeftOut: l.Choice.LeavesOut,
-		Interrupt: ctx.Done(), Validating: l.Validating,
+		Interrupt: ctx.Done(), Validating: l.ValidateOnly,
 	}
 }
 
@@ -142,9 +142,9 @@ func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.
 }
 
 // RemoteOptions returns the options for loading a scroll for a host of --on.
-func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
+func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) scrolls.Options {
 	o := l.baseOptions(ctx)
-	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.PolicyPath, r.Disk, l.Inventory, h.Member
+	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.PolicyPath, r.Disk, l.Inventory, h.InventoryEntry
 	o.DefaultName = r.DefaultName
 	if r.RecordSourceFile != nil {
 		o.Note = l.trackSources(r.RecordSourceFile)
@@ -172,8 +172,8 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 // CheckAgeKey returns an error if the scrolls of all hosts need an age key and none was given.
 func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err error) {
 	for _, h := range slices.Backward(hosts) {
-		path, _ := l.ScrollPathFor(h.Member) // the caller has checked this error
-		if err = scrolls.CheckKey(path, l.OfflineOptions(ctx, h.Member)); err == nil {
+		path, _ := l.ScrollPathFor(h.InventoryEntry) // the caller has checked this error
+		if err = scrolls.CheckKey(path, l.OfflineOptions(ctx, h.InventoryEntry)); err == nil {
 			break
 		}
 	}
@@ -182,9 +182,9 @@ func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err erro
 
 // Inputs returns the variables and paths needed to repeat the load of the scroll at path.
 func (l *Loader) Inputs(path string) plan.SavedInputs {
-	in := plan.SavedInputs{Path: path, Name: l.env.Global.Name, Vars: l.env.Global.Vars, Environ: os.Environ(), Piped: l.piped}
+	in := plan.SavedInputs{Path: path, Name: l.env.Global.Name, Vars: l.env.Global.Vars, Environ: os.Environ(), Piped: l.pipedVarFiles}
 	for _, file := range l.env.Global.VarFiles {
-		if full, err := scrolls.Abs(file); err == nil && l.piped[file] == nil {
+		if full, err := scrolls.Abs(file); err == nil && l.pipedVarFiles[file] == nil {
 			file = full
 		}
 		in.VarFiles = append(in.VarFiles, file)
@@ -211,7 +211,7 @@ func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string 
 			return nil
 		}
 	}
-	l.piped = in.Piped
+	l.pipedVarFiles = in.Piped
 	o := l.LocalOptions(ctx)
 	o.Environ, o.VarFiles, o.Vars, o.Name = in.Environ, in.VarFiles, in.Vars, in.Name
 	o.LeftOut = saved.Body.Choice.LeavesOut

@@ -85,7 +85,7 @@ func IsPipe(name string) bool {
 
 // readPipe returns the content of a --var-file that is a pipe, or nil for an ordinary file. It reads each pipe once.
 func (l *Loader) readPipe(name string) ([]byte, error) {
-	if text, ok := l.piped[name]; ok || !IsPipe(name) {
+	if text, ok := l.pipedVarFiles[name]; ok || !IsPipe(name) {
 		return text, nil
 	}
 	in := l.env.UI.Stdin
@@ -106,10 +106,10 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 	case len(text) == 0: // a decryption that failed must not apply the defaults
 		return nil, port.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
 	}
-	if l.piped == nil {
-		l.piped = map[string][]byte{}
+	if l.pipedVarFiles == nil {
+		l.pipedVarFiles = map[string][]byte{}
 	}
-	l.piped[name] = text
+	l.pipedVarFiles[name] = text
 	return text, nil
 }
 

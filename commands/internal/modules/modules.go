@@ -51,8 +51,8 @@ type Module struct {
 	Name string `json:"name"`
 	// Summary describes the module in one sentence.
 	Summary string `json:"summary"`
-	// Block is a scroll block that uses the module.
-	Block string `json:"block"`
+	// ExampleBlock is a scroll block that uses the module.
+	ExampleBlock string `json:"block"`
 
 	// Readme is the content of README.md.
 	Readme string `json:"-"`
@@ -90,8 +90,8 @@ func readModule(name string) (Module, error) {
 	readme := files[Readme]
 	return Module{
 		Name: name, Readme: readme, files: files,
-		Summary: strings.Join(strings.Fields(textBetween(readme, "\n\n", "\n\n")), " "),
-		Block:   textBetween(readme, "```hcl\n", "```\n"),
+		Summary:      strings.Join(strings.Fields(textBetween(readme, "\n\n", "\n\n")), " "),
+		ExampleBlock: textBetween(readme, "```hcl\n", "```\n"),
 	}, nil
 }
 

@@ -19,8 +19,8 @@ func TestEachModuleDescribesItselfAndHasACheck(t *testing.T) {
 		if !strings.HasSuffix(m.Summary, ".") || len(m.Summary) > 65 {
 			t.Errorf("%s: the first paragraph of its README is no sentence that fits the list: %q", m.Name, m.Summary)
 		}
-		if !strings.HasPrefix(m.Block, `scroll "`) || !strings.Contains(m.Block, `"./modules/`+m.Name+`"`) {
-			t.Errorf("%s: the first hcl block of its README does not use it:\n%s", m.Name, m.Block)
+		if !strings.HasPrefix(m.ExampleBlock, `scroll "`) || !strings.Contains(m.ExampleBlock, `"./modules/`+m.Name+`"`) {
+			t.Errorf("%s: the first hcl block of its README does not use it:\n%s", m.Name, m.ExampleBlock)
 		}
 		var source string
 		for name, text := range m.files {

@@ -64,7 +64,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	}
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: newScreen(env.UI),
-		State: env.Global.State, Root: env.Global.Root, HostFlags: env.HostFlagsText(), ConnectionFlags: env.AccessFlags(),
+		StatePath: env.Global.State, Root: env.Global.Root, HostFlags: env.HostFlagsText(), ConnectionFlags: env.AccessFlags(),
 		Parallel: env.Global.Parallel, MaxFailures: -1, // no limit
 	}
 	f.Dir = "."
@@ -75,7 +75,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 		return f, nil
 	}
 	source := scrollSource{loader: loader, need: need, commandName: env.Spec.Name}
-	f.LoadScroll = func(_ context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
+	f.LoadScroll = func(_ context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
 		return source.load(ctx, h, r)
 	}
 	return f, source.check(ctx, hosts)
@@ -104,7 +104,7 @@ func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) 
 	}
 	for _, h := range hosts {
 		if h.IsImplicitLocal && !env.UI.Quiet {
-			env.UI.Warn("golem: ", h.Name+" is left out: "+h.Member.Unsupported)
+			env.UI.Warn("golem: ", h.Name+" is left out: "+h.InventoryEntry.Unsupported)
 		}
 	}
 	return others, nil
@@ -124,14 +124,14 @@ func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 	}
 	checked := map[string]bool{}
 	for _, h := range hosts {
-		path, err := s.loader.ScrollPathFor(h.Member)
+		path, err := s.loader.ScrollPathFor(h.InventoryEntry)
 		if err != nil {
 			return err
 		}
 		if !checked[path] && s.need != OptionalScroll {
 			checked[path], err = true, scrolls.CheckPath(path)
 		}
-		isUnlisted := h.Member == nil && s.loader.Inventory != nil
+		isUnlisted := h.InventoryEntry == nil && s.loader.Inventory != nil
 		if errors.Is(err, scrolls.ErrNoScroll) && isUnlisted && len(s.loader.Paths) == 0 {
 			return notInInventoryError(h, s.loader.Inventory)
 		}
@@ -145,8 +145,8 @@ func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 	return nil
 }
 
-func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
-	path, _ := s.loader.ScrollPathFor(h.Member) // check has ruled this error out
+func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
+	path, _ := s.loader.ScrollPathFor(h.InventoryEntry) // check has ruled this error out
 	o := s.loader.RemoteOptions(ctx, h, r)
 	if s.need != ScrollName {
 		o.Read = r.ReadData

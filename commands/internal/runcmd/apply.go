@@ -78,7 +78,7 @@ func DestroyCommand() *command.Spec {
 	return &command.Spec{
 		Name: "destroy", Usage: "undo everything that a scroll did", ArgsUsage: "[PATH]",
 		Description: "Shows the plan and asks for approval first. With --name it needs no scroll file.\nExit codes are those of apply.",
-		Flags:       opts.commonFlags(), TakesScroll: true, WithoutSudo: command.Warn,
+		Flags:       opts.commonFlags(), TakesScroll: true, OnForgottenSudo: command.Warn,
 		Run: opts.runApply, RunRemote: opts.applyRemote,
 	}
 }

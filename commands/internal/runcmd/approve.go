@@ -96,7 +96,7 @@ func (a *approval) showPlan(p *plan.Plan) error {
 	if !a.env.UI.InRollout() {
 		return a.events.ShowPlan(p)
 	}
-	if a.env.Job.Hold {
+	if a.env.Job.StopAfterPlan {
 		if err := a.events.ShowPlan(p); err != nil {
 			return err
 		}

@@ -116,7 +116,7 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 		prependWarning(p, "git", port.Sentence(fmt.Errorf("%s. The plan may undo that work; %s", old.why, old.advice)))
 	}
 	isNewHere := last.Number == 0 || last.Run.Command == "destroy"
-	if isNewHere && pl.env.Job != nil && pl.env.Job.Assigned {
+	if isNewHere && pl.env.Job != nil && pl.env.Job.IsScrollAssigned {
 		return warnOfOtherScrolls(journal, p)
 	}
 	return nil

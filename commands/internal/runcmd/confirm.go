@@ -52,7 +52,7 @@ func ConfirmCommand() *command.Spec {
 		Name: "confirm", Usage: "keep the changes of a run with --confirm-within",
 		Description: "Without it, golem rolls the run back when the time is over, or at the next boot.\n" +
 			"Run it from a new login: only that shows that you can still get in.\nExits 1 if no run is waiting for confirmation.",
-		Flags: []cli.Flag{command.JSONFlag()}, Args: command.NoArgs, WithoutSudo: command.Warn, Run: confirmRun,
+		Flags: []cli.Flag{command.JSONFlag()}, CheckArgs: command.NoArgs, OnForgottenSudo: command.Warn, Run: confirmRun,
 	}
 }
 
@@ -106,10 +106,10 @@ func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journ
 		return err
 	}
 	if r == nil {
-		return env.UI.PrintResult("returned", r, display.Sentence("Nothing to roll back: no run is waiting for confirmation."))
+		return env.UI.PrintResult("returned", r, display.SentencePrinter("Nothing to roll back: no run is waiting for confirmation."))
 	}
 	isClean := r.UndoComplete && len(r.Worse) == 0
-	if err := env.UI.WarnIfPrintFailed(env.UI.PrintResult("returned", r, display.Sentence(r.Sentence()))); err != nil || isClean {
+	if err := env.UI.WarnIfPrintFailed(env.UI.PrintResult("returned", r, display.SentencePrinter(r.Sentence()))); err != nil || isClean {
 		return err
 	}
 	if fromUnit { // exit 0, or systemd would restart the unit
@@ -166,7 +166,7 @@ func shouldWaitForLock(locked *state.LockedError, unfinished *state.Dead) bool {
 // readPendingRun returns the journal's outline, or an error unless a run is pending and matches --name. It neither
 // creates nor locks the journal.
 func readPendingRun(env *command.Env) (*state.Snapshot, error) {
-	snap, err := env.Outline()
+	snap, err := env.SnapshotWithoutGlyphs()
 	if err != nil {
 		return nil, err
 	}

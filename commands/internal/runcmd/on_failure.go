@@ -38,7 +38,7 @@ func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
 		return
 	}
-	if r.env.Job != nil && (r.env.Job.Watched || errors.Is(runErr, fleet.ErrAwaitingApproval)) {
+	if r.env.Job != nil && (r.env.Job.IsAttended || errors.Is(runErr, fleet.ErrAwaitingApproval)) {
 		return
 	}
 	if runErr == nil {

@@ -27,8 +27,8 @@ func PauseCommand() *command.Spec {
 		Name: "pause", Usage: "stop unattended runs on this host", ArgsUsage: "REASON",
 		Description: "Until golem resume, a run with --auto-approve or a saved plan changes nothing,\nprints the reason and exits 4. " +
 			"A typed \"yes\" still applies, and rollback, recover\nand confirm always work.",
-		Flags:       []cli.Flag{command.JSONFlag(), command.OptionalFlag(&opts.duration, "for", "end the pause after `TIME`, like 2h or 3d")},
-		WithoutSudo: command.Refuse, Run: opts.run,
+		Flags:           []cli.Flag{command.JSONFlag(), command.OptionalFlag(&opts.duration, "for", "end the pause after `TIME`, like 2h or 3d")},
+		OnForgottenSudo: command.Refuse, Run: opts.run,
 	}
 }
 
@@ -36,7 +36,7 @@ func PauseCommand() *command.Spec {
 func ResumeCommand() *command.Spec {
 	return &command.Spec{
 		Name: "resume", Usage: "allow unattended runs again", Flags: []cli.Flag{command.JSONFlag()},
-		Args: command.NoArgs, WithoutSudo: command.Refuse, Run: resume,
+		CheckArgs: command.NoArgs, OnForgottenSudo: command.Refuse, Run: resume,
 	}
 }
 

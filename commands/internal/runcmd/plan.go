@@ -44,7 +44,7 @@ func PlanCommand() *command.Spec {
 			command.BoolFlag(&opts.detailedExitCode, "detailed-exitcode", "exit 2 when there are changes"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "show what golem upgrade would do"),
 		}, opts.upgrade.flags()...),
-		TakesScroll: true, WithoutSudo: command.Warn,
+		TakesScroll: true, OnForgottenSudo: command.Warn,
 		Prepare: opts.prepare, Run: opts.run, RunRemote: opts.runRemote,
 	}
 }

@@ -48,7 +48,7 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 	if p.Terse().Recovers != nil {
 		return port.WithHint("save the plan: an earlier run must be recovered first", "run golem recover")
 	}
-	snap, err := pl.env.Outline()
+	snap, err := pl.env.SnapshotWithoutGlyphs()
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func RecoverCommand() *command.Spec {
 			command.JSONFlag(),
 			command.BoolFlag(&opts.unconfirmed, "unconfirmed", "roll back a run that is waiting for confirmation"),
 		},
-		Args: command.NoArgs, WithoutSudo: command.Warn, Run: opts.run,
+		CheckArgs: command.NoArgs, OnForgottenSudo: command.Warn, Run: opts.run,
 	}
 }
 
@@ -67,7 +67,7 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 
 func printRecovered(env *command.Env, r *apply.Recovered) error {
 	if r == nil {
-		return env.UI.PrintResult("recovered", r, display.Sentence("Nothing to recover: no run was interrupted."))
+		return env.UI.PrintResult("recovered", r, display.SentencePrinter("Nothing to recover: no run was interrupted."))
 	}
-	return env.UI.WarnIfPrintFailed(env.UI.PrintResult("recovered", r, display.Sentence(r.Sentence())))
+	return env.UI.WarnIfPrintFailed(env.UI.PrintResult("recovered", r, display.SentencePrinter(r.Sentence())))
 }

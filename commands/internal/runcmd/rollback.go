@@ -39,7 +39,7 @@ func RollbackCommand() *command.Spec {
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
 		}, opts.commonFlags(), opts.reboot.flags()),
-		TakesScroll: true, WithoutSudo: command.Warn,
+		TakesScroll: true, OnForgottenSudo: command.Warn,
 		Prepare: opts.prepareUpgrade, Run: opts.run, RunRemote: opts.runRemote,
 	}
 }
@@ -156,7 +156,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if g.lineage != "" {
 		return g, nil
 	}
-	snap, err := env.Outline()
+	snap, err := env.SnapshotWithoutGlyphs()
 	if err != nil {
 		return g, err
 	}

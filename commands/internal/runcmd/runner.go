@@ -118,7 +118,7 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		Journal: journal, Host: r.env.Host, HostName: facts.Hostname(r.env.Host), Run: r.env.NewRun(g.command, g.scroll),
 		Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Back: g.rollbackTo, Destroy: g.destroy,
 		NoObserve: r.opts.noObserve, Choice: r.opts.choice(), Unattended: r.opts.autoApprove, Confirm: confirm,
-		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.Shown != nil,
+		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.ApprovedPlan != nil,
 		Tell: events.ShowEvent, Watch: events.SetActivity, Loaded: paceGCForScroll,
 	}
 	if r.env.Job != nil {
@@ -163,9 +163,9 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 	if held && events.JSON {
 		var doc bytes.Buffer
 		jobErr = errors.Join(jobErr, r.report.Plan.JSON(&doc))
-		r.env.Job.Document = doc.Bytes()
+		r.env.Job.ResultJSON = doc.Bytes()
 	}
-	if r.env.Job.Outcome.Pending && !events.JSON {
+	if r.env.Job.Outcome.AwaitsConfirmation && !events.JSON {
 		r.report.Pending = nil // the controller confirms the run and reports the result
 	}
 	return jobErr

@@ -71,7 +71,7 @@ func (opts *addOptions) run(env *command.Env, release string) error {
 		return err
 	}
 	// The leading newline lets users append the block to a scroll that does not end in one.
-	return env.UI.PrintResult("module", m, func(out *plan.Printer) error { return out.Printf("\n%s", m.Block) })
+	return env.UI.PrintResult("module", m, func(out *plan.Printer) error { return out.Printf("\n%s", m.ExampleBlock) })
 }
 
 // A listedModule is one row of the module list. Copy is empty if ./modules has no copy of the module.

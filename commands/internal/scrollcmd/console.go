@@ -41,8 +41,8 @@ func runConsoleRemote(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return f.WithFirstHost(ctx, func(h *fleet.Host, r fleet.Remote) error {
-		path, err := loader.ScrollPathFor(h.Member)
+	return f.WithFirstHost(ctx, func(h *fleet.Host, r fleet.RemoteSource) error {
+		path, err := loader.ScrollPathFor(h.InventoryEntry)
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ func LSPCommand() *command.Spec {
 		Name: "lsp", Usage: "answer an editor: completion, descriptions, and what is wrong",
 		Description: "An editor starts it, and talks to it by the Language Server Protocol on standard\ninput and output.",
 		Flags:       []cli.Flag{&cli.BoolFlag{Name: "stdio", Hidden: true, Usage: "as editors ask for it; there is no other way"}},
-		Args:        command.NoArgs, NoHost: runtime.GOOS != "linux",
+		CheckArgs:   command.NoArgs, NoHost: runtime.GOOS != "linux",
 		Prepare: command.CheckGlobalFlags, Run: serveEditor, RunRemote: command.LocalOnly,
 	}
 }
@@ -52,7 +52,7 @@ func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts m
 		return err
 	}
 	loader := load.New(env) // a new one each time, because the inventory may have been edited
-	loader.Validating = true
+	loader.ValidateOnly = true
 	members, err := loader.HostsForScroll(ctx, scroll)
 	if err != nil {
 		return err

@@ -188,20 +188,20 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 		return err
 	}
 	for _, h := range f.Hosts {
-		if opts.save && h.Member == nil {
+		if opts.save && h.InventoryEntry == nil {
 			return port.WithHint("save the outputs of "+h.Name+": no inventory has this host", "add it to "+scrolls.InventoryFile)
 		}
 	}
 	var mu sync.Mutex
 	byHost := map[string][]scrolls.Output{}
-	code, err := fleet.Gather(ctx, f, func(h *fleet.Host, r fleet.Remote) ([]scrolls.Output, error) {
-		path, _ := loader.ScrollPathFor(h.Member) // NewFleet has ruled this error out
+	code, err := fleet.PrintPerHost(ctx, f, func(h *fleet.Host, r fleet.RemoteSource) ([]scrolls.Output, error) {
+		path, _ := loader.ScrollPathFor(h.InventoryEntry) // NewFleet has ruled this error out
 		return readOutputs(env, path, loader.RemoteOptions(ctx, h, r), r.ReadData)
 	}, func(w io.Writer, h *fleet.Host, outputs []scrolls.Output) error {
 		if opts.save {
 			mu.Lock()
 			defer mu.Unlock()
-			byHost[h.Member.Name] = outputs
+			byHost[h.InventoryEntry.Name] = outputs
 		}
 		return opts.writeOutputs(env, w, outputs)
 	})

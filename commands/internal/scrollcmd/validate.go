@@ -36,7 +36,7 @@ type validator struct {
 // validate checks the scroll for each host of --on or of the inventory. If there are none, it checks it for this host.
 func validate(ctx context.Context, env *command.Env) error {
 	v := &validator{env: env, loader: load.New(env)}
-	v.loader.Validating = true
+	v.loader.ValidateOnly = true
 	switch hosts, err := v.selectHosts(ctx); {
 	case err != nil:
 		return v.printResult(nil, err)
@@ -151,7 +151,7 @@ func (v *validator) selectHosts(ctx context.Context) ([]*fleet.Host, error) {
 	members, err := v.loader.HostsForScroll(ctx, v.env.Args.First())
 	hosts := make([]*fleet.Host, len(members))
 	for i, m := range members {
-		hosts[i] = &fleet.Host{Name: m.Name, Member: m}
+		hosts[i] = &fleet.Host{Name: m.Name, InventoryEntry: m}
 	}
 	return hosts, err
 }
@@ -168,7 +168,7 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 	doc := fleetValidationJSON{validationJSON: validationJSON{FormatVersion: plan.FormatVersion, Valid: true, Diagnostics: []scrolls.Told{}}}
 	for _, h := range hosts {
 		c := hostResult{name: h.Name}
-		if c.scroll, c.err = v.loader.LoadOffline(ctx, h.Member); errors.Is(c.err, context.Canceled) {
+		if c.scroll, c.err = v.loader.LoadOffline(ctx, h.InventoryEntry); errors.Is(c.err, context.Canceled) {
 			return c.err
 		}
 		var hostWarnings *scrolls.Diagnostics

@@ -117,7 +117,7 @@ func Command() *command.Spec {
 	return &command.Spec{
 		Name: "secret", Usage: "print a secret that a scroll generated", ArgsUsage: "[NAME]",
 		Description: "NAME is the id or the label of a data \"secret\" block that was applied on this host.\nWithout NAME, it lists the ids.",
-		ReadOnly:    true, WithoutSudo: command.Warn, Run: command.ReadsJournal(printSecret),
+		ReadOnly:    true, OnForgottenSudo: command.Warn, Run: command.ReadsJournal(printSecret),
 	}
 }
 

@@ -62,10 +62,10 @@ type sharedProblem struct {
 // mergeProblems lists the distinct problems of all hosts, worst first. All pending upgrades become one problem, and so
 // do all pending reboots.
 func mergeProblems(hosts []*Host) (all []*sharedProblem) {
-	var sum Upgrades
+	var sum UpgradeCounts
 	for _, h := range hosts {
 		if h.Upgrades != nil {
-			sum = Upgrades{Waiting: sum.Waiting + h.Upgrades.Waiting, Security: sum.Security + h.Upgrades.Security}
+			sum = UpgradeCounts{Waiting: sum.Waiting + h.Upgrades.Waiting, Security: sum.Security + h.Upgrades.Security}
 		}
 	}
 	byGist := map[Problem]*sharedProblem{}

@@ -58,7 +58,7 @@ func (g gaugeWriter) addHost(h *Host) {
 	}
 }
 
-func (g gaugeWriter) addScroll(s Scroll, problems []Kind) {
+func (g gaugeWriter) addScroll(s Scroll, problems []ProblemKind) {
 	g.add("revision", "The number of the newest revision.", int64(s.Revision))
 	if !s.AppliedAt.IsZero() {
 		g.withLabel("commit", s.Commit).withLabel("by", s.AppliedBy).add("applied_timestamp_seconds", "When the scroll last changed the host.", s.AppliedAt.Unix())

@@ -14,52 +14,52 @@ import (
 
 // A Problem is an issue that needs the user's attention, with a suggested next step.
 type Problem struct {
-	Kind   Kind   `json:"kind"`
-	Scroll string `json:"scroll,omitempty"`
-	Text   string `json:"text"`
-	Next   string `json:"next,omitempty"`
+	Kind   ProblemKind `json:"kind"`
+	Scroll string      `json:"scroll,omitempty"`
+	Text   string      `json:"text"`
+	Next   string      `json:"next,omitempty"`
 }
 
-// A Kind is a category of problems. Its value is also the label in text output.
-type Kind string
+// A ProblemKind is a category of problems. Its value is also the label in text output.
+type ProblemKind string
 
 // The kinds of problems, worst first. Those up to Drift make golem status exit with code 3. With --expect, so do the
 // next three.
 const (
-	NoAnswer Kind = "no_answer"
-	Undo     Kind = "undo"
-	Check    Kind = "check"
-	Unit     Kind = "unit"
-	Failed   Kind = "failed"
-	Drift    Kind = "drift"
+	NoAnswer ProblemKind = "no_answer"
+	Undo     ProblemKind = "undo"
+	Check    ProblemKind = "check"
+	Unit     ProblemKind = "unit"
+	Failed   ProblemKind = "failed"
+	Drift    ProblemKind = "drift"
 
-	NotApplied Kind = "not_applied"
-	Behind     Kind = "behind"
-	Differs    Kind = "differs"
+	NotApplied ProblemKind = "not_applied"
+	Behind     ProblemKind = "behind"
+	Differs    ProblemKind = "differs"
 
-	Confirm   Kind = "confirm"
-	Effect    Kind = "effect"
-	Paused    Kind = "paused"
-	Clock     Kind = "clock"
-	OtherUnit Kind = "host_unit"
-	Reboot    Kind = "reboot"
-	KeptBack  Kind = "kept_back"
-	Upgrade   Kind = "upgrades"
-	Note      Kind = "note"
+	Confirm   ProblemKind = "confirm"
+	Effect    ProblemKind = "effect"
+	Paused    ProblemKind = "paused"
+	Clock     ProblemKind = "clock"
+	OtherUnit ProblemKind = "host_unit"
+	Reboot    ProblemKind = "reboot"
+	KeptBack  ProblemKind = "kept_back"
+	Upgrade   ProblemKind = "upgrades"
+	Note      ProblemKind = "note"
 )
 
-var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note}
+var kindsBySeverity = [...]ProblemKind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note}
 
-func (k Kind) rank() int { return slices.Index(kindsBySeverity[:], k) }
+func (k ProblemKind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 
-func (k Kind) isFailure() bool { return k.rank() <= Drift.rank() }
+func (k ProblemKind) isFailure() bool { return k.rank() <= Drift.rank() }
 
-func (k Kind) isOutdated() bool { return k == NotApplied || k == Behind || k == Differs }
+func (k ProblemKind) isOutdated() bool { return k == NotApplied || k == Behind || k == Differs }
 
-func (k Kind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
+func (k ProblemKind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
 
 // AddProblem records a problem. scroll is "" if the problem affects the whole host.
-func (h *Host) AddProblem(kind Kind, scroll, text, next string) {
+func (h *Host) AddProblem(kind ProblemKind, scroll, text, next string) {
 	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
 }
 
@@ -135,18 +135,18 @@ func (h *Host) addFailedRun(scroll string, r Run, show string) {
 	}
 }
 
-func (h *Host) addFailedUnits(kind Kind, scroll string, units ...Finding) {
+func (h *Host) addFailedUnits(kind ProblemKind, scroll string, units ...Finding) {
 	for _, u := range units {
 		cause, _, _ := strings.Cut(u.Cause, "; see journalctl")
 		h.AddProblem(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))
 	}
 }
 
-func (u Upgrades) describe() string {
+func (u UpgradeCounts) describe() string {
 	return fmt.Sprintf("%s, %d for security", plan.Count(u.Waiting, "upgrade waits", "upgrades wait"), u.Security)
 }
 
-func (u Upgrades) describeKeptBack() string {
+func (u UpgradeCounts) describeKeptBack() string {
 	const maxNamed = 3
 	text := fmt.Sprintf("%s kept back, %d for security", plan.Count(len(u.KeptBack), "upgrade is", "upgrades are"), u.SecurityKeptBack)
 	for _, p := range u.KeptBack[:min(maxNamed, len(u.KeptBack))] {
@@ -156,7 +156,7 @@ func (u Upgrades) describeKeptBack() string {
 }
 
 // problemKinds returns the kinds of the problems that affect the scroll or the whole host, worst first.
-func (h *Host) problemKinds(scroll string) (kinds []Kind) {
+func (h *Host) problemKinds(scroll string) (kinds []ProblemKind) {
 	for _, p := range h.Problems {
 		if p.Scroll == scroll || p.Scroll == "" {
 			kinds = append(kinds, p.Kind)

@@ -102,22 +102,22 @@ func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run 
 	return r
 }
 
-// CountUpgrades returns the result of count, cached under key. The key must change whenever the count may change. An
+// CachedUpgradeCount returns the result of count, cached under key. The key must change whenever the count may change. An
 // empty key never matches the cache.
-func CountUpgrades(journal, key string, count func() (Upgrades, error)) (*Upgrades, error) {
+func CachedUpgradeCount(journal, key string, count func() (UpgradeCounts, error)) (*UpgradeCounts, error) {
 	var cached struct {
-		Upgrades
+		UpgradeCounts
 		Key string `json:"key"`
 	}
 	file := filepath.Join(journal+state.StatusSuffix, "upgrades")
 	if readJSON(file, &cached) == nil && key != "" && cached.Key == key {
-		return &cached.Upgrades, nil
+		return &cached.UpgradeCounts, nil
 	}
 	counted, err := count()
 	if err != nil {
 		return nil, err
 	}
-	cached.Upgrades, cached.Key = counted, key
+	cached.UpgradeCounts, cached.Key = counted, key
 	_ = writeStatusFile(journal, file, cached, time.Now()) // best effort: on a read-only disk, apt is queried each time
 	return &counted, nil
 }

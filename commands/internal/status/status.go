@@ -26,7 +26,7 @@ type Host struct {
 	Problems      []Problem         `json:"problems"` // worst first
 	Scrolls       []Scroll          `json:"scrolls"`
 	FailedUnits   []Finding         `json:"failed_units"` // only units that belong to no scroll
-	Upgrades      *Upgrades         `json:"upgrades"`     // nil if apt could not count them
+	Upgrades      *UpgradeCounts    `json:"upgrades"`     // nil if apt could not count them
 	LastUpgrade   *Run              `json:"last_upgrade"`
 	Reboot        []string          `json:"reboot"` // the reasons why the host needs a reboot
 	Paused        *plan.Pause       `json:"paused"`
@@ -88,8 +88,8 @@ const (
 	Refused   state.Outcome = "failed"
 )
 
-// Upgrades counts the packages that golem upgrade would upgrade.
-type Upgrades struct {
+// UpgradeCounts counts the packages that golem upgrade would upgrade.
+type UpgradeCounts struct {
 	Waiting  int `json:"waiting"`
 	Security int `json:"security"`
 	// KeptBack lists the blocked packages, and the security updates that an unattended upgrade does not install.

@@ -54,7 +54,7 @@ func TestTwoHundredHostsFitEightyColumnsAndTheirProblemsOneScreen(t *testing.T) 
 	now := time.Now()
 	var hosts []*Host
 	for i := range 200 {
-		h := &Host{Name: fmt.Sprintf("web%d.fra", i), Time: now, Upgrades: &Upgrades{Waiting: i, Security: i % 2}, Reboot: []string{fmt.Sprint("kernel ", i)}}
+		h := &Host{Name: fmt.Sprintf("web%d.fra", i), Time: now, Upgrades: &UpgradeCounts{Waiting: i, Security: i % 2}, Reboot: []string{fmt.Sprint("kernel ", i)}}
 		h.Scrolls = []Scroll{{
 			Name: "webshop", Revision: 1000 + i, MatchesCommit: strings.Repeat("a", 40) + "-dirty", AppliedBy: "deploy@runner.example.org", AppliedAt: now.Add(-3000 * time.Hour),
 			LastRun: Run{At: now, Command: "apply", Failed: i >= 100, Cause: strings.Repeat("long ", 30)}, Drift: []Finding{{Name: fmt.Sprint("file:/", i)}},

@@ -13,8 +13,8 @@ import (
 	"golem/plan"
 )
 
-// Text prints the status of one host.
-func (h *Host) Text(out *plan.Printer) error {
+// PrintText prints the status of one host.
+func (h *Host) PrintText(out *plan.Printer) error {
 	err := out.Printf("%s · %s\n\n", out.Bold("golem status"), plan.Printable(h.Name))
 	var rows []row
 	for _, s := range h.Scrolls {
@@ -41,7 +41,7 @@ func (h *Host) scrollRow(s Scroll) row {
 	if len(kinds) > 0 {
 		rank = kinds[0].rank()
 	}
-	kinds = slices.DeleteFunc(kinds, func(k Kind) bool { return k.rank() > Paused.rank() })
+	kinds = slices.DeleteFunc(kinds, func(k ProblemKind) bool { return k.rank() > Paused.rank() })
 	switch len(kinds) {
 	case 0:
 	case 1:
@@ -128,7 +128,7 @@ func showProblems(out *plan.Printer, problems []Problem) error {
 		width = max(width, len(p.Kind)+2)
 	}
 	indent := strings.Repeat(" ", width)
-	total, shown := map[Kind]int{}, map[Kind]int{}
+	total, shown := map[ProblemKind]int{}, map[ProblemKind]int{}
 	for _, p := range problems {
 		total[p.Kind]++
 	}

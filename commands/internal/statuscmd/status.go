@@ -50,7 +50,7 @@ func StatusCommand() *command.Spec {
 			command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0"),
 			command.OptionalFlag(&opts.expect, "expect", "exit 3 unless each host matches `COMMIT`, like HEAD"),
 		},
-		Args: command.NoArgs, ReadOnly: true, WithoutSudo: command.Refuse,
+		CheckArgs: command.NoArgs, ReadOnly: true, OnForgottenSudo: command.Refuse,
 		Prepare: opts.checkFlags, Run: opts.run, RunRemote: opts.runRemote,
 	}
 }
@@ -115,7 +115,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	case env.UI.JSON:
 		err = plan.WriteJSON(env.UI.Stdout, h)
 	default:
-		err = h.Text(env.UI.Printer())
+		err = h.PrintText(env.UI.Printer())
 	}
 	if err == nil && !h.OK {
 		return command.ExitPartial
@@ -328,9 +328,9 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 		key += fmt.Sprintf(" %x", sha256.Sum256(host.Encode(blocks)))
 	}
 	c.world.Timeout = host.QueryTimeout
-	c.Upgrades, err = status.CountUpgrades(c.env.JournalPath, key, func() (status.Upgrades, error) {
+	c.Upgrades, err = status.CachedUpgradeCount(c.env.JournalPath, key, func() (status.UpgradeCounts, error) {
 		u, err := reconcilers.WaitingUpgrades(ctx, c.world, blocks)
-		return status.Upgrades{Waiting: u.All, Security: u.Security, SecurityKeptBack: u.SecurityKeptBack, KeptBack: u.KeptBack}, err
+		return status.UpgradeCounts{Waiting: u.All, Security: u.Security, SecurityKeptBack: u.SecurityKeptBack, KeptBack: u.KeptBack}, err
 	})
 	return errors.Join(err, policyErr)
 }

@@ -26,7 +26,9 @@ var ErrNoTerminal = port.WithHint(
 )
 
 // InRollout reports whether this host is one of several whose plans the user approves together, under --on.
-func (u *UI) InRollout() bool { return u.Job != nil && (u.Job.Hold || u.Job.Shown != nil) }
+func (u *UI) InRollout() bool {
+	return u.Job != nil && (u.Job.StopAfterPlan || u.Job.ApprovedPlan != nil)
+}
 
 // CanAsk reports whether a person is there to approve a plan.
 func (u *UI) CanAsk() bool {

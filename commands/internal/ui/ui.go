@@ -122,7 +122,7 @@ func (u *UI) Printer() *plan.Printer {
 }
 
 // PrintSentence writes a sentence to stdout, wrapped to the terminal's width.
-func (u *UI) PrintSentence(text string) error { return display.Sentence(text)(u.Printer()) }
+func (u *UI) PrintSentence(text string) error { return display.SentencePrinter(text)(u.Printer()) }
 
 // PrintResult prints a command's result. With --json it writes value under the key name, and otherwise it calls text.
 func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error) error {
@@ -144,7 +144,7 @@ func (u *UI) WarnIfPrintFailed(err error) error {
 // NewDisplay returns a display that shows a run's progress on stdout.
 func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
 	o := display.Options{Out: u.Stdout, Printer: u.Printer, Warn: func(text string) { u.Warn("golem: ", text) }, Quiet: quiet, JSON: asJSON}
-	if j := u.Job; j != nil && !j.Stream { // the controller shows the progress of all hosts together
+	if j := u.Job; j != nil && !j.StreamStdout { // the controller shows the progress of all hosts together
 		o.Log, o.OnActivity, o.Warn = j.LogLine, j.SendActivity, func(string) {}
 	}
 	return display.New(o)

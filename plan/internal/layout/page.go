@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A Page buffers text that may be very long.
-type Page struct {
+// A TextBuffer buffers text that may be very long.
+type TextBuffer struct {
 	strings.Builder
 	Output io.Writer // if nil, the page keeps all text in memory
 	Err    error     // the first write error
@@ -17,7 +17,7 @@ type Page struct {
 const pageSize = 64 << 10
 
 // FlushIfFull writes the buffered text once it reaches pageSize.
-func (p *Page) FlushIfFull() {
+func (p *TextBuffer) FlushIfFull() {
 	if p.Output != nil && p.Len() >= pageSize {
 		p.Flush()
 		p.Grow(pageSize + pageSize/8)
@@ -25,7 +25,7 @@ func (p *Page) FlushIfFull() {
 }
 
 // Flush writes the page's text.
-func (p *Page) Flush() {
+func (p *TextBuffer) Flush() {
 	if p.Err == nil {
 		_, p.Err = io.WriteString(p.Output, p.String())
 	}

@@ -44,8 +44,8 @@ func Wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// Lines splits text into escaped and wrapped lines, ignoring trailing newlines.
-func Lines(text string, width int) []string {
+// WrapLines splits text into escaped and wrapped lines, ignoring trailing newlines.
+func WrapLines(text string, width int) []string {
 	var lines []string
 	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
 		lines = append(lines, Wrap(Printable(line), width)...)

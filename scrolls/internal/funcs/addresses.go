@@ -17,7 +17,7 @@ func cidrFunc(numbers []string, fn func(netip.Prefix, []int64) (string, error)) 
 	for _, name := range numbers {
 		params = append(params, function.Parameter{Name: name, Type: cty.Number})
 	}
-	return Returning(cty.String, params, func(args []cty.Value) (cty.Value, error) {
+	return WithReturnType(cty.String, params, func(args []cty.Value) (cty.Value, error) {
 		network, err := netip.ParsePrefix(args[0].AsString())
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, `it is not a network like "10.0.0.0/8"`)

@@ -12,7 +12,7 @@ import (
 // boolListFunc builds alltrue (want is true) or anytrue (want is false). The function returns want if all elements
 // equal want.
 func boolListFunc(want bool) function.Function {
-	return Returning(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
+	return WithReturnType(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
 		for it := args[0].ElementIterator(); it.Next(); {
 			_, value := it.Element()
 			if !value.IsKnown() { // any error behind the unknown value is reported at its source
@@ -46,7 +46,7 @@ var distinctFunc = function.New(&function.Spec{
 })
 
 // indexFunc returns the index of the first list element that equals a value.
-var indexFunc = Returning(cty.Number, params{
+var indexFunc = WithReturnType(cty.Number, params{
 	{Name: "list", Type: cty.DynamicPseudoType}, {Name: "value", Type: cty.DynamicPseudoType},
 }, func(args []cty.Value) (cty.Value, error) {
 	if t := args[0].Type(); !t.IsListType() && !t.IsTupleType() {
@@ -100,7 +100,7 @@ var matchKeysFunc = function.New(&function.Spec{
 })
 
 // transposeFunc turns a map of lists of words into a map from each word to the keys that had it, sorted.
-var transposeFunc = Returning(cty.Map(cty.List(cty.String)), params{
+var transposeFunc = WithReturnType(cty.Map(cty.List(cty.String)), params{
 	{Name: "map", Type: cty.Map(cty.List(cty.String))},
 }, func(args []cty.Value) (cty.Value, error) {
 	turned := map[string][]cty.Value{}
@@ -125,7 +125,7 @@ var transposeFunc = Returning(cty.Map(cty.List(cty.String)), params{
 })
 
 // timeCompareFunc is -1, 0 or 1 as the first time is before, at or after the second.
-var timeCompareFunc = Returning(cty.Number, StringParams("a", "b"), func(args []cty.Value) (cty.Value, error) {
+var timeCompareFunc = WithReturnType(cty.Number, StringParams("a", "b"), func(args []cty.Value) (cty.Value, error) {
 	var times [2]time.Time
 	for i := range times {
 		t, err := time.Parse(time.RFC3339, args[i].AsString())

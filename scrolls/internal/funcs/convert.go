@@ -71,9 +71,9 @@ func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, 
 	return converted, true
 }
 
-// Linear wraps each function that takes a collection, so that Convert converts its arguments. HCL would take quadratic
+// WithFastConversion wraps each function that takes a collection, so that Convert converts its arguments. HCL would take quadratic
 // time. The wrappers declare no parameter types, so editor support uses the unwrapped functions.
-func Linear(all map[string]function.Function) map[string]function.Function {
+func WithFastConversion(all map[string]function.Function) map[string]function.Function {
 	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
 	for name, fn := range all {
 		params, rest := fn.Params(), fn.VarParam()

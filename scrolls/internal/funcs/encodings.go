@@ -35,7 +35,7 @@ func lookupCharset(arg cty.Value) (encoding.Encoding, error) {
 
 // charsetFunc builds a function that takes a string and the name of a character encoding.
 func charsetFunc(name string, fn func(text string, in encoding.Encoding) (string, error)) function.Function {
-	return Returning(cty.String, StringParams(name, "encoding"), func(args []cty.Value) (cty.Value, error) {
+	return WithReturnType(cty.String, StringParams(name, "encoding"), func(args []cty.Value) (cty.Value, error) {
 		in, err := lookupCharset(args[1])
 		if err != nil {
 			return cty.NilVal, err
@@ -76,7 +76,7 @@ var namespaces = map[string]uuid.UUID{
 }
 
 // uuidFunc is uuidv5, which derives a UUID from a namespace and a name.
-var uuidFunc = Returning(cty.String, StringParams("namespace", "name"), func(args []cty.Value) (cty.Value, error) {
+var uuidFunc = WithReturnType(cty.String, StringParams("namespace", "name"), func(args []cty.Value) (cty.Value, error) {
 	space, ok := namespaces[args[0].AsString()]
 	if !ok {
 		var err error

@@ -104,8 +104,8 @@ func StringParams(names ...string) params {
 	return all
 }
 
-// Returning builds a function with the fixed return type t.
-func Returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
+// WithReturnType builds a function with the fixed return type t.
+func WithReturnType(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: takes, Type: function.StaticReturnType(t),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return fn(args) },
@@ -117,7 +117,7 @@ func stringFunc(fn func(string) (string, error)) function.Function { return OfSt
 
 // OfString builds a function from string to string. name is the parameter's name in error messages.
 func OfString(name string, fn func(string) (string, error)) function.Function {
-	return Returning(cty.String, StringParams(name), func(args []cty.Value) (cty.Value, error) {
+	return WithReturnType(cty.String, StringParams(name), func(args []cty.Value) (cty.Value, error) {
 		out, err := fn(args[0].AsString())
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
@@ -146,7 +146,7 @@ func decodeBase64(s string) (string, error) {
 }
 
 // replaceFunc is terraform's replace: a pattern between slashes is a regular expression, anything else is literal.
-var replaceFunc = Returning(cty.String, StringParams("text", "old", "new"), func(args []cty.Value) (cty.Value, error) {
+var replaceFunc = WithReturnType(cty.String, StringParams("text", "old", "new"), func(args []cty.Value) (cty.Value, error) {
 	old := args[1].AsString()
 	if len(old) > 1 && old[0] == '/' && old[len(old)-1] == '/' {
 		return replacePattern(args[0], old[1:len(old)-1], args[2])
@@ -159,13 +159,13 @@ var replaceFunc = Returning(cty.String, StringParams("text", "old", "new"), func
 
 // stringPredicate builds a function that takes two strings and returns a bool.
 func stringPredicate(fn func(text, part string) bool) function.Function {
-	return Returning(cty.Bool, StringParams("text", "part"), func(args []cty.Value) (cty.Value, error) {
+	return WithReturnType(cty.Bool, StringParams("text", "part"), func(args []cty.Value) (cty.Value, error) {
 		return cty.BoolVal(fn(args[0].AsString(), args[1].AsString())), nil
 	})
 }
 
 // lengthFunc counts elements of a collection or characters of a string.
-var lengthFunc = Returning(cty.Number, params{
+var lengthFunc = WithReturnType(cty.Number, params{
 	{Name: "value", Type: cty.DynamicPseudoType, AllowDynamicType: true, AllowMarked: true},
 }, func(args []cty.Value) (cty.Value, error) {
 	value, marks := args[0].Unmark()
@@ -183,7 +183,7 @@ var lengthFunc = Returning(cty.Number, params{
 })
 
 // oneFunc is the only element of a list, or null for none.
-var oneFunc = Returning(cty.DynamicPseudoType, params{{Name: "list", Type: cty.DynamicPseudoType}}, func(args []cty.Value) (cty.Value, error) {
+var oneFunc = WithReturnType(cty.DynamicPseudoType, params{{Name: "list", Type: cty.DynamicPseudoType}}, func(args []cty.Value) (cty.Value, error) {
 	if !args[0].CanIterateElements() {
 		return cty.NilVal, function.NewArgErrorf(0, "it is not a list, set or tuple")
 	}
@@ -199,7 +199,7 @@ var oneFunc = Returning(cty.DynamicPseudoType, params{{Name: "list", Type: cty.D
 	return cty.NilVal, function.NewArgErrorf(0, "it has more than one element")
 })
 
-var sumFunc = Returning(cty.Number, params{{Name: "list", Type: cty.List(cty.Number)}}, func(args []cty.Value) (cty.Value, error) {
+var sumFunc = WithReturnType(cty.Number, params{{Name: "list", Type: cty.List(cty.Number)}}, func(args []cty.Value) (cty.Value, error) {
 	if args[0].LengthInt() == 0 {
 		return cty.NilVal, function.NewArgErrorf(0, "it is empty. Where it may be, add a 0: sum(concat([0], …))")
 	}

@@ -42,7 +42,7 @@ var setProductFunc = function.New(&function.Spec{
 })
 
 // indentFunc is terraform's indent, limited to maxIndent spaces.
-var indentFunc = Returning(cty.String, params{
+var indentFunc = WithReturnType(cty.String, params{
 	{Name: "spaces", Type: cty.Number}, {Name: "text", Type: cty.String},
 }, func(args []cty.Value) (cty.Value, error) {
 	var spaces int
