@@ -13,46 +13,50 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // TestLawFailMendApply is the law of machine.FailMendApply on drawn hosts and scrolls.
 func TestLawFailMendApply(t *testing.T) {
 	t.Run("paths", func(t *testing.T) {
-		TryLaw(t, HowMuch(8, 100), func(t *rapid.T) { failMendApply(t, DrawHost(t), DrawScroll(t, "scroll", Everything)) })
+		applytest.TryLaw(t, applytest.HowMuch(8, 100), func(t *rapid.T) {
+			failMendApply(t, applytest.DrawHost(t), applytest.DrawScroll(t, "scroll", applytest.Everything))
+		})
 	})
 	t.Run("packages", func(t *testing.T) {
-		TryLaw(t, HowMuch(2, 50), func(t *rapid.T) {
-			h := NewPkgHost(t)
+		applytest.TryLaw(t, applytest.HowMuch(2, 50), func(t *rapid.T) {
+			h := applytest.NewPkgHost(t)
 			h.DrawPackages(t, true)
-			failMendApply(t, h.TempHost, h.DrawPackageScroll(t, "scroll", Everything))
+			failMendApply(t, h.TempHost, h.DrawPackageScroll(t, "scroll", applytest.Everything))
 		})
 	})
 	t.Run("units", func(t *testing.T) {
-		TryLaw(t, HowMuch(2, 50), func(t *rapid.T) { failMendApply(t, LawUnitHost(t, DrawFound(t)).TempHost, DrawUnitScroll(t)) })
+		applytest.TryLaw(t, applytest.HowMuch(2, 50), func(t *rapid.T) {
+			failMendApply(t, applytest.LawUnitHost(t, applytest.DrawFound(t)).TempHost, applytest.DrawUnitScroll(t))
+		})
 	})
 	t.Run("archives and commands", func(t *testing.T) {
-		TryLaw(t, HowMuch(2, 50), func(t *rapid.T) {
-			failMendApply(t, ProgramsAt(NewTempHost(t)).TempHost, drawLeaf(t,
-				Glyph("directory", scrolls.Attrs{"path": "/opt/site"}),
-				Archive("/opt/site/app", rapid.SampledFrom(LawArchives).Draw(t, "archive"), nil),
-				Command("setup", "run", "put /done yes", "undo", "take /done"),
+		applytest.TryLaw(t, applytest.HowMuch(2, 50), func(t *rapid.T) {
+			failMendApply(t, applytest.ProgramsAt(applytest.NewTempHost(t)).TempHost, drawLeaf(t,
+				applytest.Glyph("directory", scrolls.Attrs{"path": "/opt/site"}),
+				applytest.Archive("/opt/site/app", rapid.SampledFrom(applytest.LawArchives).Draw(t, "archive"), nil),
+				applytest.Command("setup", "run", "put /done yes", "undo", "take /done"),
 			))
 		})
 	})
 	t.Run("accounts", func(t *testing.T) {
-		UserLaw(t, func(t *rapid.T) {
-			h := NewUserHost(t)
-			if err := DrawUsers(t)(h); err != nil {
+		applytest.UserLaw(t, func(t *rapid.T) {
+			h := applytest.NewUserHost(t)
+			if err := applytest.DrawUsers(t)(h); err != nil {
 				t.Fatal(err)
 			}
 			failMendApply(t, h.TempHost, drawLeaf(t,
-				Glyph("group", scrolls.Attrs{"name": "crew"}),
-				Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": []any{LawKeyText + "desk"}}),
-				Glyph("user", scrolls.Attrs{"name": "bob", "system": true, "groups": []any{"crew"}}),
-				Glyph("directory", scrolls.Attrs{"path": "/srv/uploads", "owner": "bob", "group": "crew"}),
-				Glyph("directory", scrolls.Attrs{"path": "/home/ada/app", "owner": "ada"}),
+				applytest.Glyph("group", scrolls.Attrs{"name": "crew"}),
+				applytest.Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": []any{applytest.LawKeyText + "desk"}}),
+				applytest.Glyph("user", scrolls.Attrs{"name": "bob", "system": true, "groups": []any{"crew"}}),
+				applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/uploads", "owner": "bob", "group": "crew"}),
+				applytest.Glyph("directory", scrolls.Attrs{"path": "/home/ada/app", "owner": "ada"}),
 			))
 		})
 	})
@@ -60,17 +64,17 @@ func TestLawFailMendApply(t *testing.T) {
 
 // drawLeaf returns a scroll with the first few of some glyphs.
 func drawLeaf(t *rapid.T, glyphs ...*scrolls.Glyph) *scrolls.Scroll {
-	return Once(glyphs[:rapid.IntRange(1, len(glyphs)).Draw(t, "glyphs")]...)
+	return applytest.Once(glyphs[:rapid.IntRange(1, len(glyphs)).Draw(t, "glyphs")]...)
 }
 
-func failMendApply(t *rapid.T, h *TempHost, mended *scrolls.Scroll) {
+func failMendApply(t *rapid.T, h *applytest.TempHost, mended *scrolls.Scroll) {
 	defer h.Remove()
 	written := addFailingProgram(t, h)
 	if _, _, err := h.Planned(mended, "run"); err != nil || len(mended.Glyphs()) == 0 {
 		t.Skip("the scroll is empty, or the host refuses it")
 	}
 	broken := withFailingStep(t, mended)
-	t.Log(Describe(broken))
+	t.Log(applytest.Describe(broken))
 	if _, _, err := h.Planned(broken, "run"); err != nil {
 		t.Skip("the step splits glyphs that only apply together")
 	}
@@ -87,7 +91,7 @@ func failMendApply(t *rapid.T, h *TempHost, mended *scrolls.Scroll) {
 	}
 	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
 	if err != nil || report.Partial() {
-		t.Fatalf("roll the destroy back: %v %+v", err, Failures(report))
+		t.Fatalf("roll the destroy back: %v %+v", err, applytest.Failures(report))
 	}
 	h.Settled(t, mended, "run")
 	kept := strings.Join(slices.Concat(h.Contents(t), h.Backups(t)), "")
@@ -101,7 +105,7 @@ func failMendApply(t *rapid.T, h *TempHost, mended *scrolls.Scroll) {
 // withFailingStep returns a copy of a scroll that runs the failing program at a drawn place.
 func withFailingStep(t *rapid.T, s *scrolls.Scroll) *scrolls.Scroll {
 	broken, i := *s, rapid.IntRange(0, len(s.Leaves)-1).Draw(t, "failing leaf")
-	leaf, step := *s.Leaves[i], Command("fails", "run", "write-and-fail", "retry", false)
+	leaf, step := *s.Leaves[i], applytest.Command("fails", "run", "write-and-fail", "retry", false)
 	step.Leaf = leaf.Path
 	leaf.Glyphs = slices.Insert(slices.Clone(leaf.Glyphs), len(leaf.Glyphs)-rapid.IntRange(0, len(leaf.Glyphs)).Draw(t, "steps after it"), step)
 	broken.Leaves = slices.Clone(s.Leaves)
@@ -110,7 +114,7 @@ func withFailingStep(t *rapid.T, s *scrolls.Scroll) *scrolls.Scroll {
 }
 
 // addFailingProgram gives a host a program that writes a file into each new directory, and fails. It returns the files' texts.
-func addFailingProgram(t *rapid.T, h *TempHost) *[]string {
+func addFailingProgram(t *rapid.T, h *applytest.TempHost) *[]string {
 	var written []string
 	found, arrange := h.Fingerprint(t, false), h.Arrange
 	write := func(dir string, entry fs.DirEntry, err error) error {

@@ -13,12 +13,12 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/e2e/steady"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestMain(m *testing.M) {
-	Main(m, func(_ *TempHost, act string) *scrolls.Scroll { return grantStory(act) })
+	applytest.Main(m, func(_ *applytest.TempHost, act string) *scrolls.Scroll { return grantStory(act) })
 }
 
 // access is a grant to a user by number.
@@ -28,13 +28,13 @@ func access(path, who, perms string, attrs ...any) *scrolls.Glyph {
 	for i := 0; i+1 < len(attrs); i += 2 {
 		a[attrs[i].(string)] = attrs[i+1]
 	}
-	return Glyph("access", a)
+	return applytest.Glyph("access", a)
 }
 
 // drawGrants draws a scroll of grants on /d, what is in it and what golem declares there, in
 // any order and in two leaves.
 func drawGrants(t *rapid.T) *scrolls.Scroll {
-	leaves := []*scrolls.Leaf{LeafOf("one"), LeafOf("two")}
+	leaves := []*scrolls.Leaf{applytest.LeafOf("one"), applytest.LeafOf("two")}
 	var all []*scrolls.Glyph
 	maybe := func(name string, g func() *scrolls.Glyph) {
 		if rapid.Bool().Draw(t, name) {
@@ -48,11 +48,13 @@ func drawGrants(t *rapid.T) *scrolls.Scroll {
 		return a
 	}
 	perms := rapid.SampledFrom([]string{"r", "rx", "rwx", "w"})
-	maybe("directory", func() *scrolls.Glyph { return Glyph("directory", mode("d", scrolls.Attrs{"path": "/d"})) })
+	maybe("directory", func() *scrolls.Glyph { return applytest.Glyph("directory", mode("d", scrolls.Attrs{"path": "/d"})) })
 	maybe("file", func() *scrolls.Glyph {
-		return Glyph("file", mode("it", scrolls.Attrs{"path": "/d/it", "content": rapid.SampledFrom([]string{"it", "x", "y"}).Draw(t, "content")}))
+		return applytest.Glyph("file", mode("it", scrolls.Attrs{"path": "/d/it", "content": rapid.SampledFrom([]string{"it", "x", "y"}).Draw(t, "content")}))
 	})
-	maybe("line", func() *scrolls.Glyph { return Glyph("line", scrolls.Attrs{"path": "/d/in/deep", "line": "more"}) })
+	maybe("line", func() *scrolls.Glyph {
+		return applytest.Glyph("line", scrolls.Attrs{"path": "/d/in/deep", "line": "more"})
+	})
 	for _, who := range []string{"user:1001", "user:1002", "group:1001"} {
 		maybe(who+" on /d", func() *scrolls.Glyph {
 			return access("/d", who, perms.Draw(t, "perms"), "default", rapid.Bool().Draw(t, "default"), "recursive", rapid.Bool().Draw(t, "recursive"))
@@ -72,7 +74,7 @@ func drawGrants(t *rapid.T) *scrolls.Scroll {
 		g.Leaf = leaf.Path
 		leaf.Glyphs = append(leaf.Glyphs, g)
 	}
-	return ScrollOf(slices.DeleteFunc(leaves, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })...)
+	return applytest.ScrollOf(slices.DeleteFunc(leaves, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })...)
 }
 
 // listOf is an ACL as its attribute has it: entries of tag, permissions and id.
@@ -113,8 +115,8 @@ func drawLists(t *rapid.T) []byte {
 }
 
 // grantHost is a host with a tree whose lists are these.
-func grantHost(t Tester, lists map[string][]byte) *TempHost {
-	h := NewTempHost(t)
+func grantHost(t applytest.Tester, lists map[string][]byte) *applytest.TempHost {
+	h := applytest.NewTempHost(t)
 	err := errors.Join(os.MkdirAll(h.RootDir+"/d/in", 0o755), os.WriteFile(h.RootDir+"/d/it", []byte("it"), 0o644), os.WriteFile(h.RootDir+"/d/in/deep", []byte("deep\n"), 0o644))
 	for _, path := range []string{"/d/in", "/d/it", "/d"} {
 		if data := lists[path]; data != nil {
@@ -142,20 +144,20 @@ func drawGrantHost(t *rapid.T) map[string][]byte {
 }
 
 // grantsOn applies a scroll, and once more, which has to find nothing to do.
-func grantsOn(h *TempHost, t *rapid.T, s *scrolls.Scroll) {
+func grantsOn(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) {
 	if s != nil && len(s.Leaves) == 0 {
 		s = nil
 	}
-	t.Logf("apply %s", Describe(s))
+	t.Logf("apply %s", applytest.Describe(s))
 	h.MustApply(t, s)
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
-		t.Fatalf("a second run finds something to do:\n%s", PlanText(t, r.Plan))
+		t.Fatalf("a second run finds something to do:\n%s", applytest.PlanText(t, r.Plan))
 	}
 }
 
 func TestLawGrantsAreTakenBack(t *testing.T) {
 	steady.NeedRoot(t, "enter a directory of any mode")
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		h := grantHost(t, drawGrantHost(t))
 		defer h.Remove()
 		found := h.Fingerprint(t, true)
@@ -163,7 +165,7 @@ func TestLawGrantsAreTakenBack(t *testing.T) {
 			grantsOn(h, t, drawGrants(t))
 		}
 		grantsOn(h, t, nil)
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy does not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -172,7 +174,7 @@ func TestLawGrantsAreTakenBack(t *testing.T) {
 
 func TestLawGrantsDependOnTheLastScrollAlone(t *testing.T) {
 	steady.NeedRoot(t, "enter a directory of any mode")
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		lists := drawGrantHost(t)
 		a, b := grantHost(t, lists), grantHost(t, lists)
 		defer a.Remove()
@@ -183,7 +185,7 @@ func TestLawGrantsDependOnTheLastScrollAlone(t *testing.T) {
 		last := drawGrants(t)
 		grantsOn(a, t, last)
 		grantsOn(b, t, last)
-		if diff := Compare(b.Fingerprint(t, false), a.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(b.Fingerprint(t, false), a.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}
 	})
@@ -193,7 +195,7 @@ func TestLawGrantsDependOnTheLastScrollAlone(t *testing.T) {
 // rest comes to its end.
 func TestLawGrantsWithSomebodyInBetween(t *testing.T) {
 	steady.NeedRoot(t, "enter a directory of any mode")
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		h := grantHost(t, drawGrantHost(t))
 		defer h.Remove()
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
@@ -229,14 +231,14 @@ func TestLawGrantsWithSomebodyInBetween(t *testing.T) {
 func TestAListThatWasTakenAwayIsRepairedOnce(t *testing.T) {
 	h := grantHost(t, map[string][]byte{"/d/it": listOf([3]uint32{1, 6, noOne}, [3]uint32{2, 0, 1003}, [3]uint32{4, 1, noOne}, [3]uint32{16, 1, noOne}, [3]uint32{32, 0, noOne})})
 	defer h.Remove()
-	s := ScrollOf(LeafOf("one", Glyph("file", scrolls.Attrs{"path": "/d/it", "content": "it", "mode": "0700"}), access("/d/it", "user:1001", "rx")))
+	s := applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("file", scrolls.Attrs{"path": "/d/it", "content": "it", "mode": "0700"}), access("/d/it", "user:1001", "rx")))
 	h.MustApply(t, s)
 	if err := unix.Removexattr(h.RootDir+"/d/it", "system.posix_acl_access"); err != nil {
 		t.Fatal(err)
 	}
 	h.MustApply(t, s)
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
-		t.Fatalf("it does not come to rest:\n%s", PlanText(t, r.Plan))
+		t.Fatalf("it does not come to rest:\n%s", applytest.PlanText(t, r.Plan))
 	}
 }
 
@@ -244,22 +246,22 @@ func TestAGrantOnANewFileOutlastsTheGrantThatWidenedItsMask(t *testing.T) {
 	h := grantHost(t, nil)
 	defer h.Remove()
 	narrow := func() *scrolls.Glyph { return access("/d", "group:1001", "w", "default", true, "recursive", true) }
-	both := ScrollOf(LeafOf("one", access("/d", "user:1002", "rwx", "recursive", true), narrow()))
+	both := applytest.ScrollOf(applytest.LeafOf("one", access("/d", "user:1002", "rwx", "recursive", true), narrow()))
 	h.MustApply(t, both)
 	if err := os.WriteFile(h.RootDir+"/d/in/new", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	h.MustApply(t, both)
-	h.MustApply(t, ScrollOf(LeafOf("one", narrow())))
-	if r := h.MustApply(t, ScrollOf(LeafOf("one", narrow()))); !r.Plan.Empty() {
-		t.Fatalf("it does not come to rest:\n%s", PlanText(t, r.Plan))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", narrow())))
+	if r := h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", narrow()))); !r.Plan.Empty() {
+		t.Fatalf("it does not come to rest:\n%s", applytest.PlanText(t, r.Plan))
 	}
 }
 
 func TestARemovalThatStopsBetweenTheTwoListsIsUndone(t *testing.T) {
 	h := grantHost(t, nil)
 	defer h.Remove()
-	h.MustApply(t, ScrollOf(LeafOf("one", access("/d", "user:1001", "rwx", "default", true))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", access("/d", "user:1001", "rwx", "default", true))))
 	was := h.Fingerprint(t, false)
 	r, err := h.ApplyWith(nil, "run", func(op, _ string) error {
 		if op == "default acl" {
@@ -267,8 +269,8 @@ func TestARemovalThatStopsBetweenTheTwoListsIsUndone(t *testing.T) {
 		}
 		return nil
 	})
-	if diff := Compare(was, h.Fingerprint(t, false)); err != nil || !r.Partial() || diff != "" {
-		t.Fatalf("%v %+v\n%s", err, Failures(r), diff)
+	if diff := applytest.Compare(was, h.Fingerprint(t, false)); err != nil || !r.Partial() || diff != "" {
+		t.Fatalf("%v %+v\n%s", err, applytest.Failures(r), diff)
 	}
 }
 
@@ -276,13 +278,13 @@ func TestARemovalThatStopsBetweenTheTwoListsIsUndone(t *testing.T) {
 func grantStory(act string) *scrolls.Scroll {
 	switch act {
 	case "access one":
-		return ScrollOf(
-			LeafOf("one", access("/d", "user:1001", "rx", "default", true, "recursive", true), Glyph("file", scrolls.Attrs{"path": "/d/it", "content": "one", "mode": "0600"})),
-			LeafOf("two", access("/d/it", "group:1002", "rw"), access("/d/in", "user:1003", "rwx", "default", true)))
+		return applytest.ScrollOf(
+			applytest.LeafOf("one", access("/d", "user:1001", "rx", "default", true, "recursive", true), applytest.Glyph("file", scrolls.Attrs{"path": "/d/it", "content": "one", "mode": "0600"})),
+			applytest.LeafOf("two", access("/d/it", "group:1002", "rw"), access("/d/in", "user:1003", "rwx", "default", true)))
 	case "access two":
-		return ScrollOf(
-			LeafOf("one", access("/d", "user:1001", "r"), Glyph("directory", scrolls.Attrs{"path": "/d", "mode": "0750"})),
-			LeafOf("two", access("/d/it", "group:1002", "r"), Glyph("line", scrolls.Attrs{"path": "/d/it", "line": "two"})))
+		return applytest.ScrollOf(
+			applytest.LeafOf("one", access("/d", "user:1001", "r"), applytest.Glyph("directory", scrolls.Attrs{"path": "/d", "mode": "0750"})),
+			applytest.LeafOf("two", access("/d/it", "group:1002", "r"), applytest.Glyph("line", scrolls.Attrs{"path": "/d/it", "line": "two"})))
 	}
 	return nil
 }
@@ -298,7 +300,7 @@ var grantActs = []struct {
 	{"Destroy", []string{"access one", "access two"}, "access none", 10},
 }
 
-func stageGrants(t *testing.T, before []string) (h *TempHost, found map[string]string) {
+func stageGrants(t *testing.T, before []string) (h *applytest.TempHost, found map[string]string) {
 	h = grantHost(t, map[string][]byte{
 		"/d":      listOf([3]uint32{1, 7, noOne}, [3]uint32{2, 6, 1001}, [3]uint32{4, 5, noOne}, [3]uint32{16, 4, noOne}, [3]uint32{32, 0, noOne}),
 		"/d/in":   listOf([3]uint32{1, 7, noOne}, [3]uint32{4, 1, noOne}, [3]uint32{32, 0, noOne}),
@@ -307,25 +309,25 @@ func stageGrants(t *testing.T, before []string) (h *TempHost, found map[string]s
 	found = h.Fingerprint(t, true)
 	for _, act := range before {
 		if r, err := h.Apply(grantStory(act), "crash"); err != nil || r.Partial() {
-			t.Fatalf("%s: %v %+v", act, err, Failures(r))
+			t.Fatalf("%s: %v %+v", act, err, applytest.Failures(r))
 		}
 	}
 	return h, found
 }
 
-func settlesGrants(h *TempHost, t *testing.T, when, act string, want, found map[string]string) {
+func settlesGrants(h *applytest.TempHost, t *testing.T, when, act string, want, found map[string]string) {
 	t.Helper()
 	r, err := h.Apply(grantStory(act), "crash")
 	if err != nil || r.Partial() {
-		t.Fatalf("%s, the next run does not settle: %v %+v", when, err, Failures(r))
+		t.Fatalf("%s, the next run does not settle: %v %+v", when, err, applytest.Failures(r))
 	}
-	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("%s, the next run leaves another host:\n%s", when, diff)
 	}
 	if r, err := h.Apply(nil, "crash"); err != nil || r.Partial() {
-		t.Fatalf("%s, destroy: %v %+v", when, err, Failures(r))
+		t.Fatalf("%s, destroy: %v %+v", when, err, applytest.Failures(r))
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("%s, destroy does not give the host back:\n%s", when, diff)
 	}
 	h.CheckJournal(t)
@@ -345,7 +347,7 @@ func TestGrantsCrashAndFailAtEveryCall(t *testing.T) {
 			if all < a.least {
 				t.Fatalf("only %d changes were counted", all)
 			}
-			for _, n := range SomeOf(t, all, 20) {
+			for _, n := range applytest.SomeOf(t, all, 20) {
 				h, found := stageGrants(t, a.before)
 				h.MustDie(t, a.act, n)
 				settlesGrants(h, t, fmt.Sprintf("killed at %d", n), a.act, want, found)
@@ -360,7 +362,7 @@ func TestGrantsCrashAndFailAtEveryCall(t *testing.T) {
 				})
 				when := fmt.Sprintf("failed at %d", n)
 				if err == nil && r.Outcome == "rolled_back" {
-					if diff := Compare(was, h.Fingerprint(t, false)); diff != "" {
+					if diff := applytest.Compare(was, h.Fingerprint(t, false)); diff != "" {
 						t.Fatalf("%s, it is rolled back to another host:\n%s", when, diff)
 					}
 				}

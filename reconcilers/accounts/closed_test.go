@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -16,15 +16,15 @@ func TestClosingAndOpeningAUserSurviveEveryKill(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	defer h.Remove()
 	apply := func(s *scrolls.Scroll) {
 		t.Helper()
 		if r, err := h.Apply(s, "run"); err != nil || r.Partial() {
-			t.Fatalf("%v %+v", err, Failures(r))
+			t.Fatalf("%v %+v", err, applytest.Failures(r))
 		}
 	}
-	ada := ScrollOf(LeafOf("accounts", Glyph("user", scrolls.Attrs{"name": "ada", "groups": []any{"sudo"}, "authorized_keys": []any{LawKeyText + "ada"}})))
+	ada := applytest.ScrollOf(applytest.LeafOf("accounts", applytest.Glyph("user", scrolls.Attrs{"name": "ada", "groups": []any{"sudo"}, "authorized_keys": []any{applytest.LawKeyText + "ada"}})))
 	apply(ada)
 	const crontabs = "/var/spool/cron/crontabs"
 	if err := errors.Join(
@@ -55,11 +55,11 @@ func TestAKeyMayEndWithTheLineBreakOfItsFile(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	defer h.Remove()
-	const key = LawKeyText + "ada"
+	const key = applytest.LawKeyText + "ada"
 	for i, keys := range [][]any{{key + "\n"}, {key + "\r\n", key}, {key}} {
-		r, err := h.Apply(ScrollOf(LeafOf("accounts", Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": keys}))), "run")
+		r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("accounts", applytest.Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": keys}))), "run")
 		if err != nil || r.Partial() || r.Plan.Empty() != (i > 0) {
 			t.Fatalf("%q: %v %+v", keys, err, r)
 		}

@@ -19,14 +19,14 @@ import (
 	"golem/e2e/steady"
 	"golem/plan"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // printUsers is the fingerprint, without the times of what the tools rewrite, which tell their
 // text instead.
-func printUsers(h *UserHost, t Tester) map[string]string {
+func printUsers(h *applytest.UserHost, t applytest.Tester) map[string]string {
 	prints := h.Fingerprint(t, true)
 	for name, text := range prints {
 		if accountFile.MatchString(name) {
@@ -47,7 +47,7 @@ var (
 
 // drawUserScroll draws users, groups and files that belong to them, in one leaf or two.
 func drawUserScroll(t *rapid.T) *scrolls.Scroll {
-	one, two := LeafOf("one"), LeafOf("two")
+	one, two := applytest.LeafOf("one"), applytest.LeafOf("two")
 	add := func(g *scrolls.Glyph) {
 		leaf := one
 		if rapid.Bool().Draw(t, "leaf of "+string(g.Key)) {
@@ -58,7 +58,7 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 	}
 	groups := []any{"sudo", "users"}
 	if rapid.Bool().Draw(t, "declares crew") {
-		g := Glyph("group", scrolls.Attrs{"name": "crew"})
+		g := applytest.Glyph("group", scrolls.Attrs{"name": "crew"})
 		g.Leaf = one.Path
 		one.Glyphs = append(one.Glyphs, g)
 		groups = append(groups, "crew")
@@ -72,7 +72,7 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 		there = append(there, name)
 		attrs := drawUserAttrs(t, name, 600+i, groups)
 		catLives = catLives || name == "cat" && attrs["ensure"] == nil
-		add(Glyph("user", attrs))
+		add(applytest.Glyph("user", attrs))
 	}
 	for _, p := range []string{"/srv/x", "/srv/deep/y", "/home/ada/notes", "/home/cat/.profile", "/home/cat/.config/deep/z"} {
 		// What stands in the place of the skeleton's goes with its user: it would be found
@@ -88,13 +88,13 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 			if rapid.Bool().Draw(t, "grouped") {
 				a["group"] = rapid.SampledFrom(groups).Draw(t, "group")
 			}
-			g := Glyph("file", a)
+			g := applytest.Glyph("file", a)
 			g.Leaf = two.Path
 			two.Glyphs = append(two.Glyphs, g)
 		}
 	}
 	leaves := slices.DeleteFunc([]*scrolls.Leaf{one, two}, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })
-	return ScrollOf(leaves...)
+	return applytest.ScrollOf(leaves...)
 }
 
 func drawUserAttrs(t *rapid.T, name string, uid int, groups []any) scrolls.Attrs {
@@ -120,43 +120,43 @@ func drawUserAttrs(t *rapid.T, name string, uid int, groups []any) scrolls.Attrs
 		a["home"] = "/srv/deep/homes/dan" // below what golem makes on the way
 	}
 	if name == "cat" { // whose home golem makes
-		maybe("authorized_keys", []any{LawKeyText + "one"}, []any{LawKeyText + "one", LawKeyText + "two"})
+		maybe("authorized_keys", []any{applytest.LawKeyText + "one"}, []any{applytest.LawKeyText + "one", applytest.LawKeyText + "two"})
 	}
 	return a
 }
 
 // runUsers applies a scroll; what is refused, or rolled back, must leave no trace.
-func runUsers(h *UserHost, t *rapid.T, s *scrolls.Scroll) bool {
-	t.Logf("apply %s", Describe(s))
+func runUsers(h *applytest.UserHost, t *rapid.T, s *scrolls.Scroll) bool {
+	t.Logf("apply %s", applytest.Describe(s))
 	was := printUsers(h, t)
 	r, err := h.Apply(s, "run")
 	var wrong *scrolls.Diagnostics
 	switch {
 	case errors.As(err, &wrong):
-		if diff := Compare(was, printUsers(h, t)); diff != "" {
+		if diff := applytest.Compare(was, printUsers(h, t)); diff != "" {
 			t.Fatalf("refused, and changed:\n%v\n%s", err, diff)
 		}
 		return false
 	case err != nil || r.Partial():
-		t.Fatalf("%v %+v\n%s", err, Failures(r), PlanText(t, r.Plan))
+		t.Fatalf("%v %+v\n%s", err, applytest.Failures(r), applytest.PlanText(t, r.Plan))
 	}
 	if again, err := h.Apply(s, "run"); err != nil || !again.Plan.Empty() {
-		t.Fatalf("a second run finds something to do: %v\n%s", err, PlanText(t, again.Plan))
+		t.Fatalf("a second run finds something to do: %v\n%s", err, applytest.PlanText(t, again.Plan))
 	}
 	return true
 }
 
-func sameUsers(h *UserHost, t Tester, what string, want map[string]string) {
-	if diff := Compare(want, printUsers(h, t)); diff != "" {
+func sameUsers(h *applytest.UserHost, t applytest.Tester, what string, want map[string]string) {
+	if diff := applytest.Compare(want, printUsers(h, t)); diff != "" {
 		t.Fatalf("%s:\n%s", what, diff)
 	}
 }
 
 func TestLawUsersExactReturn(t *testing.T) {
-	UserLaw(t, func(t *rapid.T) {
-		h := NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
-		if err := DrawUsers(t)(h); err != nil {
+		if err := applytest.DrawUsers(t)(h); err != nil {
 			t.Fatal(err)
 		}
 		found := printUsers(h, t)
@@ -170,9 +170,9 @@ func TestLawUsersExactReturn(t *testing.T) {
 }
 
 func TestLawUsersDependOnTheLastScrollAlone(t *testing.T) {
-	UserLaw(t, func(t *rapid.T) {
-		before := DrawUsers(t)
-		a, b := NewUserHost(t), NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		before := applytest.DrawUsers(t)
+		a, b := applytest.NewUserHost(t), applytest.NewUserHost(t)
 		defer a.Remove()
 		defer b.Remove()
 		if err := errors.Join(before(a), before(b)); err != nil {
@@ -185,7 +185,7 @@ func TestLawUsersDependOnTheLastScrollAlone(t *testing.T) {
 		if !runUsers(a, t, last) || !runUsers(b, t, last) {
 			t.Skip("refused")
 		}
-		if diff := Compare(anyOrder(printUsers(b, t)), anyOrder(printUsers(a, t))); diff != "" {
+		if diff := applytest.Compare(anyOrder(printUsers(b, t)), anyOrder(printUsers(a, t))); diff != "" {
 			t.Fatalf("what came before it shows:\n%s", diff)
 		}
 	})
@@ -216,14 +216,14 @@ func anyOrder(prints map[string]string) map[string]string {
 
 // What somebody does to a user beside golem stays when golem's part goes.
 func TestLawUsersHumansBetween(t *testing.T) {
-	UserLaw(t, func(t *rapid.T) {
-		h := NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
-		before := DrawUsers(t)
+		before := applytest.DrawUsers(t)
 		if err := before(h); err != nil {
 			t.Fatal(err)
 		}
-		twin := NewUserHost(t)
+		twin := applytest.NewUserHost(t)
 		defer twin.Remove()
 		if err := before(twin); err != nil {
 			t.Fatal(err)
@@ -231,7 +231,7 @@ func TestLawUsersHumansBetween(t *testing.T) {
 		if !runUsers(h, t, drawUserScroll(t)) {
 			t.Skip("refused")
 		}
-		for _, host := range []*UserHost{h, twin} {
+		for _, host := range []*applytest.UserHost{h, twin} {
 			for _, argv := range [][]string{{"groupadd", "--gid", "900", "theirs"}, {"useradd", "--system", "--uid", "900", "--gid", "theirs", "eve"}, {"gpasswd", "--add", "eve", "sudo"}, {"gpasswd", "--add", "root", "theirs"}} {
 				if a, _, err := host.Accounts.Run(argv...); err != nil || a.Code != 0 {
 					t.Fatal(a.Err, err)
@@ -240,7 +240,7 @@ func TestLawUsersHumansBetween(t *testing.T) {
 		}
 		runUsers(h, t, drawUserScroll(t))
 		runUsers(h, t, nil)
-		if diff := Compare(anyOrder(printUsers(twin, t)), anyOrder(printUsers(h, t))); diff != "" {
+		if diff := applytest.Compare(anyOrder(printUsers(twin, t)), anyOrder(printUsers(h, t))); diff != "" {
 			t.Fatalf("a human's part is gone, or golem's is not:\n%s", diff)
 		}
 	})
@@ -249,7 +249,7 @@ func TestLawUsersHumansBetween(t *testing.T) {
 // killedAt applies a scroll with a golem that dies at its n-th change, or at the n-th file
 // that a tool writes, with the tool; or whose tool dies there alone. It says where; "" if
 // the run ended before.
-func killedAt(h *UserHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
+func killedAt(h *applytest.UserHost, t applytest.Tester, s *scrolls.Scroll, n int, way string) (at string) {
 	host, err := theHost.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -260,7 +260,7 @@ func killedAt(h *UserHost, t Tester, s *scrolls.Scroll, n int, way string) (at s
 	strike := func(what string) {
 		if calls++; armed && calls == n {
 			at = way + ": " + what
-			panic(Death{At: what})
+			panic(applytest.Death{At: what})
 		}
 	}
 	so := state.Options{Root: h.RootDir}
@@ -285,7 +285,7 @@ func killedAt(h *UserHost, t Tester, s *scrolls.Scroll, n int, way string) (at s
 	defer func() {
 		armed, h.Accounts.Step = false, nil
 		why := recover()
-		if _, ours := why.(Death); why != nil && !ours {
+		if _, ours := why.(applytest.Death); why != nil && !ours {
 			panic(why)
 		}
 		_ = journal.Close() // as the kernel does
@@ -298,10 +298,10 @@ func killedAt(h *UserHost, t Tester, s *scrolls.Scroll, n int, way string) (at s
 }
 
 func TestLawUsersCrash(t *testing.T) {
-	UserLaw(t, func(t *rapid.T) {
-		h := NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
-		if err := DrawUsers(t)(h); err != nil {
+		if err := applytest.DrawUsers(t)(h); err != nil {
 			t.Fatal(err)
 		}
 		found := printUsers(h, t)
@@ -311,7 +311,7 @@ func TestLawUsersCrash(t *testing.T) {
 			second = nil
 		}
 		at := killedAt(h, t, second, rapid.IntRange(1, 60).Draw(t, "n"), rapid.SampledFrom([]string{"golem", "tool"}).Draw(t, "way"))
-		t.Logf("%s: killed at %s", Describe(second), at)
+		t.Logf("%s: killed at %s", applytest.Describe(second), at)
 		runUsers(h, t, second)
 		runUsers(h, t, nil)
 		sameUsers(h, t, "destroy after "+at+" did not give the host back", found)
@@ -321,10 +321,10 @@ func TestLawUsersCrash(t *testing.T) {
 
 // A failure at every single change leaves a leaf as it was, or as it is to be.
 func TestLawUsersFailure(t *testing.T) {
-	UserLaw(t, func(t *rapid.T) {
-		h := NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
-		if err := DrawUsers(t)(h); err != nil {
+		if err := applytest.DrawUsers(t)(h); err != nil {
 			t.Fatal(err)
 		}
 		found := printUsers(h, t)
@@ -342,7 +342,7 @@ func TestLawUsersFailure(t *testing.T) {
 			}
 			return nil
 		})
-		t.Logf("%v %+v", err, Failures(r))
+		t.Logf("%v %+v", err, applytest.Failures(r))
 		runUsers(h, t, next)
 		runUsers(h, t, nil)
 		sameUsers(h, t, "destroy did not give the host back", found)
@@ -355,16 +355,16 @@ func TestUserOfALeafThatFailedStays(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	defer h.Remove()
-	user := Glyph("user", scrolls.Attrs{"name": "ada"})
-	owned := Glyph("file", scrolls.Attrs{"path": "/srv/hers", "content": "x", "owner": "ada"})
-	if _, err := h.Apply(ScrollOf(LeafOf("accounts", user), LeafOf("files", owned)), "run"); err != nil {
+	user := applytest.Glyph("user", scrolls.Attrs{"name": "ada"})
+	owned := applytest.Glyph("file", scrolls.Attrs{"path": "/srv/hers", "content": "x", "owner": "ada"})
+	if _, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("accounts", user), applytest.LeafOf("files", owned)), "run"); err != nil {
 		t.Fatal(err)
 	}
-	next := LeafOf("accounts", FileGlyph("/srv/other", "x"))
+	next := applytest.LeafOf("accounts", applytest.FileGlyph("/srv/other", "x"))
 	next.Policy.Retry.MaxAttempts = 1
-	r, err := h.ApplyWith(ScrollOf(next, LeafOf("files", FileGlyph("/srv/more", "x"))), "run", func(op, path string) error {
+	r, err := h.ApplyWith(applytest.ScrollOf(next, applytest.LeafOf("files", applytest.FileGlyph("/srv/more", "x"))), "run", func(op, path string) error {
 		if path == "/srv/other" {
 			return unix.EIO
 		}
@@ -373,8 +373,8 @@ func TestUserOfALeafThatFailedStays(t *testing.T) {
 	if err != nil || !r.Partial() {
 		t.Fatalf("%v %s", err, r.Outcome)
 	}
-	if !strings.Contains(PlanText(t, r.Plan), "user:ada") {
-		t.Fatalf("the plan does not have ada go:\n%s", PlanText(t, r.Plan))
+	if !strings.Contains(applytest.PlanText(t, r.Plan), "user:ada") {
+		t.Fatalf("the plan does not have ada go:\n%s", applytest.PlanText(t, r.Plan))
 	}
 	passwd, err := os.ReadFile(h.RootDir + "/etc/passwd")
 	if err != nil || !strings.Contains(string(passwd), "ada:") {
@@ -393,22 +393,22 @@ func TestAUserThatIsRolledBackLeavesTheKeysOfItsHome(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	for name, before := range map[string]func(h *UserHost){
-		"a new user": func(*UserHost) {},
-		"a user that golem had removed": func(h *UserHost) {
+	for name, before := range map[string]func(h *applytest.UserHost){
+		"a new user": func(*applytest.UserHost) {},
+		"a user that golem had removed": func(h *applytest.UserHost) {
 			h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"ada:x:600:100::/home/ada:/bin/sh\n")
-			if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
-				t.Fatal(err, Failures(r))
+			if r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("user", scrolls.Attrs{"name": "ada", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
+				t.Fatal(err, applytest.Failures(r))
 			}
 		},
 	} {
-		h := NewUserHost(t)
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
 		h.WriteFile(t, "/home/ada/.ssh/authorized_keys", "# hers\n")
 		before(h)
 		was := printUsers(h, t)
-		leaf := LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": []any{LawKeyText + "one"}}), FileGlyph("/srv/other", "x"))
-		r, err := h.ApplyWith(ScrollOf(leaf), "run", func(_, path string) error {
+		leaf := applytest.LeafOf("one", applytest.Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": []any{applytest.LawKeyText + "one"}}), applytest.FileGlyph("/srv/other", "x"))
+		r, err := h.ApplyWith(applytest.ScrollOf(leaf), "run", func(_, path string) error {
 			if path == "/srv/other" {
 				return unix.ENOSPC
 			}
@@ -423,13 +423,13 @@ func TestAUserThatIsRolledBackLeavesTheKeysOfItsHome(t *testing.T) {
 
 func TestTheUIDOfAUserThatComesBackIsTaken(t *testing.T) {
 	steady.NeedRoot(t, "give files to others")
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	defer h.Remove()
 	h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"bob:x:600:100::/home/bob:/bin/sh\n")
-	if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
-		t.Fatal(err, Failures(r))
+	if r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
+		t.Fatal(err, applytest.Failures(r))
 	}
-	_, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")}))), "run")
+	_, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")}))), "run")
 	if !errors.As(err, new(*scrolls.Diagnostics)) || !strings.Contains(err.Error(), "bob comes back") {
 		t.Errorf("%T: %v", err, err)
 	}
@@ -439,19 +439,23 @@ func TestARemovedUserComesBackAfterTheUserThatGotItsUID(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	old := func() *scrolls.Glyph { return Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"}) }
-	next := func() *scrolls.Glyph { return Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")}) }
-	for _, both := range []*scrolls.Leaf{LeafOf("one", old(), next()), LeafOf("one", next(), old())} {
-		h := NewUserHost(t)
+	old := func() *scrolls.Glyph {
+		return applytest.Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"})
+	}
+	next := func() *scrolls.Glyph {
+		return applytest.Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")})
+	}
+	for _, both := range []*scrolls.Leaf{applytest.LeafOf("one", old(), next()), applytest.LeafOf("one", next(), old())} {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
 		h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"bob:x:600:100::/home/bob:/bin/sh\n")
 		found := printUsers(h, t)
-		for _, s := range []*scrolls.Scroll{ScrollOf(LeafOf("one", old())), ScrollOf(both), nil} {
+		for _, s := range []*scrolls.Scroll{applytest.ScrollOf(applytest.LeafOf("one", old())), applytest.ScrollOf(both), nil} {
 			r, err := h.Apply(s, "run")
 			if err != nil || r.Partial() {
-				t.Fatal(err, Failures(r))
+				t.Fatal(err, applytest.Failures(r))
 			}
-			if said := PlanText(t, r.Plan); s == nil && !strings.Contains(said, "comes back with the uid 600") {
+			if said := applytest.PlanText(t, r.Plan); s == nil && !strings.Contains(said, "comes back with the uid 600") {
 				t.Errorf("the plan says\n%s", said)
 			}
 		}
@@ -464,13 +468,13 @@ func TestAHomeThatARollbackCreatesAgainGoesAgain(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	h := NewUserHost(t)
+	h := applytest.NewUserHost(t)
 	defer h.Remove()
 	found := printUsers(h, t)
-	if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "cat"})), LeafOf("two", FileGlyph("/home/cat/x", "x"))), "run"); err != nil || r.Partial() {
-		t.Fatal(err, Failures(r))
+	if r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("user", scrolls.Attrs{"name": "cat"})), applytest.LeafOf("two", applytest.FileGlyph("/home/cat/x", "x"))), "run"); err != nil || r.Partial() {
+		t.Fatal(err, applytest.Failures(r))
 	}
-	r, err := h.ApplyWith(ScrollOf(LeafOf("one"), LeafOf("two", FileGlyph("/other", "x"))), "run", func(_, path string) error {
+	r, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("one"), applytest.LeafOf("two", applytest.FileGlyph("/other", "x"))), "run", func(_, path string) error {
 		if path == "/other" {
 			return unix.ENOSPC
 		}
@@ -480,7 +484,7 @@ func TestAHomeThatARollbackCreatesAgainGoesAgain(t *testing.T) {
 		t.Fatal(err, r.Outcome)
 	}
 	if r, err := h.Apply(nil, "run"); err != nil || r.Partial() {
-		t.Fatal(err, Failures(r))
+		t.Fatal(err, applytest.Failures(r))
 	}
 	sameUsers(h, t, "destroy did not give the host back", found)
 	h.CheckJournal(t)

@@ -17,14 +17,14 @@ import (
 	"golem/reconcilers/adopt"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // adoptable are the kinds and ids of what may be adopted on a host: every path, and of each
 // file its lines, blocks and some keys.
-func adoptable(h *TempHost, t Tester) map[string][]string {
+func adoptable(h *applytest.TempHost, t applytest.Tester) map[string][]string {
 	ids := map[string][]string{}
 	err := filepath.WalkDir(h.RootDir, func(p string, d fs.DirEntry, err error) error {
 		at := strings.TrimPrefix(p, h.RootDir)
@@ -43,7 +43,7 @@ func adoptable(h *TempHost, t Tester) map[string][]string {
 		}
 		if d.Type().IsRegular() {
 			ids["region"] = append(ids["region"], at+":web", at+":db")
-			for _, line := range slices.Concat(LawLines, []string{"10.0.0.9 old", "tea"}) {
+			for _, line := range slices.Concat(applytest.LawLines, []string{"10.0.0.9 old", "tea"}) {
 				ids["line"] = append(ids["line"], at+":"+line)
 			}
 		}
@@ -60,7 +60,7 @@ func adoptable(h *TempHost, t Tester) map[string][]string {
 
 // adoptAll adopts all that can be, and gives the scroll as it is printed. What cannot be is
 // refused in words.
-func adoptAll(h *TempHost, t Tester, ids map[string][]string) (text string, kinds map[string]int) {
+func adoptAll(h *applytest.TempHost, t applytest.Tester, ids map[string][]string) (text string, kinds map[string]int) {
 	var b strings.Builder
 	kinds = map[string]int{}
 	lookAt(h, t, func(w *port.World) {
@@ -83,7 +83,7 @@ func adoptAll(h *TempHost, t Tester, ids map[string][]string) (text string, kind
 }
 
 // lookAt opens the host for something that only looks.
-func lookAt(h *TempHost, t Tester, do func(w *port.World)) {
+func lookAt(h *applytest.TempHost, t applytest.Tester, do func(w *port.World)) {
 	host, err := host.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func lookAt(h *TempHost, t Tester, do func(w *port.World)) {
 }
 
 // plansNothing fails unless a plan of a printed scroll does no more than record what is there.
-func plansNothing(h *TempHost, t Tester, text string) *scrolls.Scroll {
+func plansNothing(h *applytest.TempHost, t applytest.Tester, text string) *scrolls.Scroll {
 	s, err := scrolls.LoadText(text, scrolls.Options{Kinds: reconcilers.Kinds(), Name: "law"})
 	if err != nil {
 		t.Fatalf("load what was printed: %v\n%.3000s", err, text)
@@ -119,7 +119,7 @@ func plansNothing(h *TempHost, t Tester, text string) *scrolls.Scroll {
 
 // adoptLaw holds for a host: what is adopted plans no change, and applied and taken back the
 // host is as it was.
-func adoptLaw(h *TempHost, t *rapid.T, ids map[string][]string) map[string]int {
+func adoptLaw(h *applytest.TempHost, t *rapid.T, ids map[string][]string) map[string]int {
 	text, kinds := adoptAll(h, t, ids)
 	if len(kinds) == 0 { // a text without a glyph is no scroll
 		return kinds
@@ -130,7 +130,7 @@ func adoptLaw(h *TempHost, t *rapid.T, ids map[string][]string) map[string]int {
 		if _, err := h.Apply(next, "law"); err != nil {
 			t.Fatalf("apply what was printed: %v\n%.3000s", err, text)
 		}
-		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("the host changed: %s\n%.3000s", diff, text)
 		}
 	}
@@ -147,8 +147,8 @@ func TestLawWhatIsAdoptedPlansNoChange(t *testing.T) {
 			}
 		}
 	})
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := DrawHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.DrawHost(t)
 		defer h.Remove()
 		for kind, n := range adoptLaw(h, t, adoptable(h, t)) {
 			all[kind] += n
@@ -164,10 +164,10 @@ func TestLawAdoptedAccountsPlanNoChange(t *testing.T) {
 			t.Error("no user was adopted")
 		}
 	})
-	UserLaw(t, func(t *rapid.T) {
-		h := NewUserHost(t)
+	applytest.UserLaw(t, func(t *rapid.T) {
+		h := applytest.NewUserHost(t)
 		defer h.Remove()
-		if err := DrawUsers(t)(h); err != nil {
+		if err := applytest.DrawUsers(t)(h); err != nil {
 			t.Fatal(err)
 		}
 		ids := map[string][]string{}
@@ -180,7 +180,7 @@ func TestLawAdoptedAccountsPlanNoChange(t *testing.T) {
 
 // TestAdoptedContainersAndNetworksPlanNoChange: of what is on a host with podman.
 func TestAdoptedContainersAndNetworksPlanNoChange(t *testing.T) {
-	h := NewPodHost(t)
+	h := applytest.NewPodHost(t)
 	h.Host("podman", "network", "create", "--subnet=10.6.0.0/24", "--internal", "--opt=mtu=1400", "--label=of=him", "inner")
 	h.Host("podman", "create", "--name=stopped", "--network=inner", "--volume=found:/data:ro", "app:2", "serve", "a b")
 	h.Host("podman", "create", "--name=wide", "--network=host", "app:1")
@@ -189,7 +189,7 @@ func TestAdoptedContainersAndNetworksPlanNoChange(t *testing.T) {
 	if kinds["container"] != 4 || kinds["network"] != 2 {
 		t.Fatalf("adopted %v:\n%s", kinds, text)
 	}
-	Says(t, text, "internal = true", "subnet   = \"10.6.0.0/24\"", "networks = [\"inner\"]", "networks = [\"host\"]")
+	applytest.Says(t, text, "internal = true", "subnet   = \"10.6.0.0/24\"", "networks = [\"inner\"]", "networks = [\"host\"]")
 	s := plansNothing(h.TempHost, t, text)
 	h.MustApply(t, s)
 	h.Same("applied", found)

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestMain(m *testing.M) {
-	Main(m, func(_ *TempHost, act string) *scrolls.Scroll { return archiveAct(act) })
+	applytest.Main(m, func(_ *applytest.TempHost, act string) *scrolls.Scroll { return archiveAct(act) })
 }
 
 // archiveAct is what an act of the archives' story declares: two versions, one that puts
@@ -30,14 +30,14 @@ func archiveAct(act string) *scrolls.Scroll {
 		}
 		s.Leaves = append(s.Leaves, &scrolls.Leaf{Path: name, Policy: scrolls.BuiltinPolicy, Glyphs: glyphs})
 	}
-	beside := Glyph("file", scrolls.Attrs{"path": "/srv/app/lib/beside", "content": "beside\n"})
+	beside := applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/lib/beside", "content": "beside\n"})
 	switch act {
 	case "archive one":
-		leaf("app", Archive("/srv/app", "app-1.tar", nil), beside)
+		leaf("app", applytest.Archive("/srv/app", "app-1.tar", nil), beside)
 	case "archive two":
-		leaf("app", Archive("/srv/app", "app-2.tar.gz", scrolls.Attrs{"owner": fmt.Sprint(os.Geteuid())}), Archive("/new/plug", "plug.tar.xz", nil))
+		leaf("app", applytest.Archive("/srv/app", "app-2.tar.gz", scrolls.Attrs{"owner": fmt.Sprint(os.Geteuid())}), applytest.Archive("/new/plug", "plug.tar.xz", nil))
 	case "archive three":
-		leaf("app", Archive("/srv/app", "app-3.zip", nil), beside)
+		leaf("app", applytest.Archive("/srv/app", "app-3.zip", nil), beside)
 	default:
 		return nil
 	}
@@ -67,19 +67,19 @@ var archiveActs = []struct {
 }
 
 // archiveStage makes a host that stands right before an act, with a file changed by hand.
-func archiveStage(t Tester, before []string) (h *TempHost, found map[string]string) {
-	h = NewTempHost(t)
+func archiveStage(t applytest.Tester, before []string) (h *applytest.TempHost, found map[string]string) {
+	h = applytest.NewTempHost(t)
 	if err := archiveTree(h.RootDir); err != nil {
 		t.Fatal(err)
 	}
 	found = h.Fingerprint(t, true)
 	for _, act := range before {
 		if report, err := h.Apply(archiveAct(act), "crash"); err != nil || report.Partial() {
-			t.Fatalf("stage %s: %v %+v", act, err, Failures(report))
+			t.Fatalf("stage %s: %v %+v", act, err, applytest.Failures(report))
 		}
 	}
 	if len(before) > 0 {
-		if err := os.WriteFile(h.RootDir+"/srv/app/lib/a", []byte(StrangersEdit), 0o644); err != nil {
+		if err := os.WriteFile(h.RootDir+"/srv/app/lib/a", []byte(applytest.StrangersEdit), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -87,32 +87,32 @@ func archiveStage(t Tester, before []string) (h *TempHost, found map[string]stri
 }
 
 // archiveSettles fails unless the act comes to its end now, and destroy gives the host back.
-func archiveSettles(h *TempHost, t Tester, at, act string, want, found map[string]string, edited bool) {
+func archiveSettles(h *applytest.TempHost, t applytest.Tester, at, act string, want, found map[string]string, edited bool) {
 	report, err := h.Apply(archiveAct(act), "crash")
 	if err != nil || report.Partial() {
-		t.Fatalf("%s: the next run does not settle: %v %+v", at, err, Failures(report))
+		t.Fatalf("%s: the next run does not settle: %v %+v", at, err, applytest.Failures(report))
 	}
-	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("%s: the next run leaves another host:\n%s", at, diff)
 	}
 	if report, err = h.Apply(archiveAct(act), "crash"); err != nil || !report.Plan.Empty() {
-		t.Fatalf("%s: the run after that finds something to do: %v %s", at, err, Changes(report))
+		t.Fatalf("%s: the run after that finds something to do: %v %s", at, err, applytest.Changes(report))
 	}
 	if report, err = h.Apply(nil, "crash"); err != nil || report.Partial() {
-		t.Fatalf("%s: destroy: %v %+v", at, err, Failures(report))
+		t.Fatalf("%s: destroy: %v %+v", at, err, applytest.Failures(report))
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("%s: destroy does not give the host back:\n%s", at, diff)
 	}
 	h.NoTemps(t)
 	h.CheckJournal(t)
-	if edited && !slices.Contains(h.Backups(t), StrangersEdit) {
-		t.Fatalf("%s: %q is neither on the host nor kept", at, StrangersEdit)
+	if edited && !slices.Contains(h.Backups(t), applytest.StrangersEdit) {
+		t.Fatalf("%s: %q is neither on the host nor kept", at, applytest.StrangersEdit)
 	}
 }
 
 // archiveWant is the host after an act that nothing disturbed, and how many changes that took.
-func archiveWant(t Tester, before []string, act string) (want map[string]string, calls int) {
+func archiveWant(t applytest.Tester, before []string, act string) (want map[string]string, calls int) {
 	h, _ := archiveStage(t, before)
 	defer h.Remove()
 	calls = h.CallsOf(t, archiveAct(act), nil)
@@ -131,7 +131,7 @@ func TestArchiveIsCutOffAtEveryCall(t *testing.T) {
 			if all < 29 {
 				t.Fatalf("only %d changes were counted", all)
 			}
-			for _, n := range SomeOf(t, all, 25) {
+			for _, n := range applytest.SomeOf(t, all, 25) {
 				h, found := archiveStage(t, a.before)
 				calls, at := 0, ""
 				_, err := h.ApplyWith(archiveAct(a.act), "crash", func(op, path string) error {
@@ -161,7 +161,7 @@ func TestArchiveIsTakenBackWholeAtEveryFailure(t *testing.T) {
 		t.Run(a.name, func(t *testing.T) {
 			t.Parallel()
 			want, all := archiveWant(t, a.before, a.act)
-			for _, n := range SomeOf(t, all, 25) {
+			for _, n := range applytest.SomeOf(t, all, 25) {
 				h, found := archiveStage(t, a.before)
 				was := h.Fingerprint(t, true)
 				calls, at := 0, ""
@@ -177,7 +177,7 @@ func TestArchiveIsTakenBackWholeAtEveryFailure(t *testing.T) {
 					t.Fatalf("%s has no change %d", a.act, n)
 				}
 				back := !errors.As(err, &touched) && (err != nil || report.Partial() && report.Outcome == apply.RolledBack)
-				if diff := Compare(was, h.Fingerprint(t, true)); back && diff != "" && !strings.Contains(at, "journal") {
+				if diff := applytest.Compare(was, h.Fingerprint(t, true)); back && diff != "" && !strings.Contains(at, "journal") {
 					t.Fatalf("%s: the leaf was taken back, and is not what it was (%v):\n%s", at, err, diff)
 				}
 				archiveSettles(h, t, at, a.act, want, found, len(a.before) > 0)

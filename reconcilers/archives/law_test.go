@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -31,22 +31,22 @@ func drawUnpacked(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
 		if os.Geteuid() == 0 && rapid.IntRange(0, 4).Draw(t, "owner") == 0 {
 			more["owner"] = rapid.SampledFrom([]string{"1000", "33"}).Draw(t, "set owner")
 		}
-		at := rapid.IntRange(0, len(LawArchives)-1).Filter(mine).Draw(t, "archive")
-		return Archive(rapid.SampledFrom(archiveHomes).Draw(t, "home"), LawArchives[at], more)
+		at := rapid.IntRange(0, len(applytest.LawArchives)-1).Filter(mine).Draw(t, "archive")
+		return applytest.Archive(rapid.SampledFrom(archiveHomes).Draw(t, "home"), applytest.LawArchives[at], more)
 	case "directory":
 		attrs := scrolls.Attrs{"path": rapid.SampledFrom([]string{"/srv/app", "/srv/app/lib", "/new", "/srv/app/empty"}).Filter(func(p string) bool { return mine(len(p)) }).Draw(t, "dir")}
 		if rapid.Bool().Draw(t, "mode") {
 			attrs["mode"] = rapid.SampledFrom([]string{"0711", "0700"}).Draw(t, "set mode")
 		}
-		return Glyph("directory", attrs)
+		return applytest.Glyph("directory", attrs)
 	case "line":
-		return Glyph("line", scrolls.Attrs{"path": "/srv/app/own", "line": LawLines[rapid.IntRange(0, len(LawLines)-1).Filter(mine).Draw(t, "line")]})
+		return applytest.Glyph("line", scrolls.Attrs{"path": "/srv/app/own", "line": applytest.LawLines[rapid.IntRange(0, len(applytest.LawLines)-1).Filter(mine).Draw(t, "line")]})
 	case "link":
 		at := rapid.IntRange(0, 1).Filter(mine).Draw(t, "link")
-		return Glyph("link", scrolls.Attrs{"path": []string{"/srv/app/other", "/new/app/cur"}[at], "target": "own"})
+		return applytest.Glyph("link", scrolls.Attrs{"path": []string{"/srv/app/other", "/new/app/cur"}[at], "target": "own"})
 	}
 	at := rapid.IntRange(0, len(archiveBeside)-1).Filter(mine).Draw(t, "beside")
-	return Glyph("file", scrolls.Attrs{"path": archiveBeside[at], "content": rapid.SampledFrom([]string{"v1\n", "a\n", "conf-1\n"}).Draw(t, "content")})
+	return applytest.Glyph("file", scrolls.Attrs{"path": archiveBeside[at], "content": rapid.SampledFrom([]string{"v1\n", "a\n", "conf-1\n"}).Draw(t, "content")})
 }
 
 func drawArchives(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scroll {
@@ -73,8 +73,8 @@ func drawArchives(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scrol
 }
 
 // drawArchiveTree draws what is on a host before the archives.
-func drawArchiveTree(t *rapid.T) *TreePlan {
-	p := &TreePlan{}
+func drawArchiveTree(t *rapid.T) *applytest.TreePlan {
+	p := &applytest.TreePlan{}
 	for _, dir := range []string{"/srv", "/srv/app", "/srv/app/lib", "/srv/app/bin"} {
 		if dir != "/srv" && rapid.Bool().Draw(t, "no "+dir) {
 			continue
@@ -85,7 +85,7 @@ func drawArchiveTree(t *rapid.T) *TreePlan {
 		})
 	}
 	for _, file := range archiveFound {
-		DrawNode(t, p, file)
+		applytest.DrawNode(t, p, file)
 	}
 	return p
 }
@@ -94,15 +94,15 @@ func drawArchiveTree(t *rapid.T) *TreePlan {
 // what was there, destroy gives the host back.
 func TestLawArchivesExactReturn(t *testing.T) {
 	refused, all := 0, 0
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewTempHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.NewTempHost(t)
 		defer h.Remove()
 		if err := drawArchiveTree(t).Build(h.RootDir); err != nil {
 			t.Fatal(err)
 		}
 		found := h.Fingerprint(t, true)
 		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
-			s := drawArchives(t, "law", Everything)
+			s := drawArchives(t, "law", applytest.Everything)
 			all++
 			if h.RunChecked(t, s, "law") {
 				refused++
@@ -111,7 +111,7 @@ func TestLawArchivesExactReturn(t *testing.T) {
 			h.Settled(t, s, "law")
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		h.NoTemps(t)
@@ -124,18 +124,18 @@ func TestLawArchivesExactReturn(t *testing.T) {
 
 // TestLawArchivesPathIndependence: the host after S1 … Sn is the host after Sn alone.
 func TestLawArchivesPathIndependence(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		long, short := TwinsOf(t, drawArchiveTree(t))
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		long, short := applytest.TwinsOf(t, drawArchiveTree(t))
 		defer long.Remove()
 		defer short.Remove()
 		for range rapid.IntRange(1, 3).Draw(t, "scrolls before") {
-			long.RunChecked(t, drawArchives(t, "law", Everything), "law")
+			long.RunChecked(t, drawArchives(t, "law", applytest.Everything), "law")
 		}
-		last := drawArchives(t, "law", Everything)
+		last := drawArchives(t, "law", applytest.Everything)
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return // refused on one of the two: what the order of leaves does not allow
 		}
-		if diff := Compare(short.Fingerprint(t, false), long.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(short.Fingerprint(t, false), long.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}
 	})
@@ -143,8 +143,8 @@ func TestLawArchivesPathIndependence(t *testing.T) {
 
 // TestLawArchivesTwoLineages: two scrolls on one host, in the same directories.
 func TestLawArchivesTwoLineages(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewTempHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.NewTempHost(t)
 		defer h.Remove()
 		if err := drawArchiveTree(t).Build(h.RootDir); err != nil {
 			t.Fatal(err)
@@ -164,7 +164,7 @@ func TestLawArchivesTwoLineages(t *testing.T) {
 		for _, who := range rapid.Permutation([]int{0, 1}).Draw(t, "last") {
 			h.RunChecked(t, nil, names[who])
 		}
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroying both did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -174,15 +174,15 @@ func TestLawArchivesTwoLineages(t *testing.T) {
 // TestLawArchivesHumansInBetween: what somebody wrote over an archive's files is on the
 // host in the end, or kept.
 func TestLawArchivesHumansInBetween(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewTempHost(t)
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
+		h := applytest.NewTempHost(t)
 		defer h.Remove()
 		if err := drawArchiveTree(t).Build(h.RootDir); err != nil {
 			t.Fatal(err)
 		}
 		var tokens []string
 		for i := range rapid.IntRange(1, 3).Draw(t, "rounds") {
-			h.RunChecked(t, drawArchives(t, "law", Everything), "law")
+			h.RunChecked(t, drawArchives(t, "law", applytest.Everything), "law")
 			for j := range rapid.IntRange(0, 3).Draw(t, "edits") {
 				token := fmt.Sprintf("stranger-%d-%d", i, j)
 				at := h.RootDir + rapid.SampledFrom(append(archiveFound, archiveBeside...)).Draw(t, "his path")
@@ -198,7 +198,7 @@ func TestLawArchivesHumansInBetween(t *testing.T) {
 				}
 			}
 		}
-		h.RunChecked(t, drawArchives(t, "law", Everything), "law")
+		h.RunChecked(t, drawArchives(t, "law", applytest.Everything), "law")
 		h.RunChecked(t, nil, "law")
 		have := strings.Join(append(h.Contents(t), h.Backups(t)...), "\x00")
 		for _, token := range tokens {

@@ -12,7 +12,7 @@ import (
 
 	"golem/reconcilers/capture"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -69,17 +69,17 @@ func capturedStory(act string) *scrolls.Scroll {
 	if !ok {
 		return nil
 	}
-	attrs := scrolls.Attrs{"name": "app", "run": []any{OwnProgram(), installerWord, version}, "capture": true}
+	attrs := scrolls.Attrs{"name": "app", "run": []any{applytest.OwnProgram(), installerWord, version}, "capture": true}
 	if version == "forever" {
 		attrs["reach"] = []any{"/reach"}
 	}
-	s := ScrollOf(LeafOf("app", FileGlyph("/etc/before", "before"), Glyph("command", attrs), FileGlyph("/etc/after", "after")))
+	s := applytest.ScrollOf(applytest.LeafOf("app", applytest.FileGlyph("/etc/before", "before"), applytest.Glyph("command", attrs), applytest.FileGlyph("/etc/after", "after")))
 	s.Name = "crash"
 	return s
 }
 
 // capturedAt lets commands run on a host, though only over layers.
-func capturedAt(h *TempHost) *TempHost {
+func capturedAt(h *applytest.TempHost) *applytest.TempHost {
 	h.Arrange = func(host *theHost.Host) {
 		host.Booted, host.Scratch = true, filepath.Join(h.Dir, "scratch")
 		host.Watch = func(c theHost.Command) func() {
@@ -93,7 +93,7 @@ func capturedAt(h *TempHost) *TempHost {
 }
 
 // capturedStage makes a host that stands right before an act.
-func capturedStage(t *testing.T, before ...string) (h *TempHost, found map[string]string) {
+func capturedStage(t *testing.T, before ...string) (h *applytest.TempHost, found map[string]string) {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("only root can lay layers over a host")
@@ -102,14 +102,14 @@ func capturedStage(t *testing.T, before ...string) (h *TempHost, found map[strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	h = capturedAt(&TempHost{Dir: dir, RootDir: filepath.Join(dir, "root")})
+	h = capturedAt(&applytest.TempHost{Dir: dir, RootDir: filepath.Join(dir, "root")})
 	t.Cleanup(h.Remove)
-	program := h.RootDir + OwnProgram()
+	program := h.RootDir + applytest.OwnProgram()
 	for _, place := range []string{"/proc", "/dev", "/opt", "/reach", strings.TrimPrefix(filepath.Dir(program), h.RootDir)} {
 		err = errors.Join(err, os.MkdirAll(h.RootDir+place, 0o755))
 	}
-	if err == nil && os.Link(OwnProgram(), program) != nil {
-		err = exec.Command("cp", OwnProgram(), program).Run()
+	if err == nil && os.Link(applytest.OwnProgram(), program) != nil {
+		err = exec.Command("cp", applytest.OwnProgram(), program).Run()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -120,32 +120,32 @@ func capturedStage(t *testing.T, before ...string) (h *TempHost, found map[strin
 	found = h.Fingerprint(t, true)
 	for _, act := range before {
 		if report, err := h.Apply(capturedStory(act), "crash"); err != nil || report.Partial() {
-			t.Fatalf("stage %s: %v %+v", act, err, Failures(report))
+			t.Fatalf("stage %s: %v %+v", act, err, applytest.Failures(report))
 		}
 	}
 	return h, found
 }
 
 // capturedSettles fails unless the act comes to its end now, and destroy then gives the host back.
-func capturedSettles(h *TempHost, t *testing.T, at, act string, want, found map[string]string) {
+func capturedSettles(h *applytest.TempHost, t *testing.T, at, act string, want, found map[string]string) {
 	t.Helper()
 	report, err := h.Apply(capturedStory(act), "crash")
 	if err != nil || report.Partial() {
-		t.Fatalf("%s: the next run does not settle: %v %+v", at, err, Failures(report))
+		t.Fatalf("%s: the next run does not settle: %v %+v", at, err, applytest.Failures(report))
 	}
-	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("%s: the next run leaves another host:\n%s", at, diff)
 	}
 	capturedGoes(h, t, at, found)
 }
 
 // capturedGoes fails unless destroy gives the host back, and nothing of a layer is left.
-func capturedGoes(h *TempHost, t *testing.T, at string, found map[string]string) {
+func capturedGoes(h *applytest.TempHost, t *testing.T, at string, found map[string]string) {
 	t.Helper()
 	if report, err := h.Apply(nil, "crash"); err != nil || report.Partial() {
-		t.Fatalf("%s: destroy: %v %+v", at, err, Failures(report))
+		t.Fatalf("%s: destroy: %v %+v", at, err, applytest.Failures(report))
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("%s: destroy does not give the host back:\n%s", at, diff)
 	}
 	h.NoTemps(t)
@@ -172,7 +172,7 @@ func TestCapturedCommandIsKilledAtEveryCall(t *testing.T) {
 			calls := h.CallsOf(t, capturedStory(a.act), nil)
 			want := h.Fingerprint(t, false)
 			capturedGoes(h, t, "undisturbed", found)
-			for i, n := range SomeOf(t, calls, (calls+1)/2) {
+			for i, n := range applytest.SomeOf(t, calls, (calls+1)/2) {
 				h, found := capturedStage(t, a.before...)
 				h.MustDie(t, a.act, n)
 				if at := fmt.Sprint("killed at ", n); i%2 == 0 {
@@ -219,10 +219,10 @@ func TestCapturedCommandEndsWithGolem(t *testing.T) {
 func TestASharedDirectoryGoesWithTheLastThatUsesIt(t *testing.T) {
 	t.Parallel()
 	command := func(version string) *scrolls.Glyph {
-		return Glyph("command", scrolls.Attrs{"name": version, "run": []any{OwnProgram(), installerWord, version}, "capture": true})
+		return applytest.Glyph("command", scrolls.Attrs{"name": version, "run": []any{applytest.OwnProgram(), installerWord, version}, "capture": true})
 	}
 	for name, first := range map[string]*scrolls.Glyph{
-		"a command's file": command("shared-a"), "only the directory": command("shared"), "a declared file": FileGlyph("/opt/shared/in/a", "a"),
+		"a command's file": command("shared-a"), "only the directory": command("shared"), "a declared file": applytest.FileGlyph("/opt/shared/in/a", "a"),
 	} {
 		for order, lineages := range map[string][]string{"oldest first": {"one", "two"}, "newest first": {"two", "one"}} {
 			t.Run(name+", "+order, func(t *testing.T) {
@@ -231,11 +231,11 @@ func TestASharedDirectoryGoesWithTheLastThatUsesIt(t *testing.T) {
 					t.Helper()
 					var s *scrolls.Scroll
 					if len(glyphs) > 0 {
-						s = ScrollOf(LeafOf("leaf", glyphs...))
+						s = applytest.ScrollOf(applytest.LeafOf("leaf", glyphs...))
 						s.Name = lineage
 					}
 					if report, err := h.Apply(s, lineage); err != nil || report.Partial() {
-						t.Fatalf("%s: %v %+v", lineage, err, Failures(report))
+						t.Fatalf("%s: %v %+v", lineage, err, applytest.Failures(report))
 					}
 				}
 				run("one", first)
@@ -245,7 +245,7 @@ func TestASharedDirectoryGoesWithTheLastThatUsesIt(t *testing.T) {
 					t.Errorf("the directory went with the first: %v", err)
 				}
 				run(lineages[1])
-				if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+				if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 					t.Errorf("after both are destroyed:\n%s", diff)
 				}
 				h.CheckJournal(t)

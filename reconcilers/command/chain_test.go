@@ -4,44 +4,44 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // chain returns a file, a command that follows it, and one that follows that command.
 func chain(content string, more ...any) (conf, build, deploy *scrolls.Glyph) {
-	return FileGlyph("/etc/conf", content),
-		Command("build", append([]any{"run", "put /built yes", "undo", "take /built", "triggered_by", "file:/etc/conf"}, more...)...),
-		Command("deploy", "run", "put /deployed yes", "undo", "take /deployed", "triggered_by", "command:build")
+	return applytest.FileGlyph("/etc/conf", content),
+		applytest.Command("build", append([]any{"run", "put /built yes", "undo", "take /built", "triggered_by", "file:/etc/conf"}, more...)...),
+		applytest.Command("deploy", "run", "put /deployed yes", "undo", "take /deployed", "triggered_by", "command:build")
 }
 
 func TestACommandThatRunsByItsTriggerFiresThoseBelowIt(t *testing.T) {
 	for name, of := range map[string]func(conf, build, deploy *scrolls.Glyph) *scrolls.Scroll{
-		"in one leaf": func(c, b, d *scrolls.Glyph) *scrolls.Scroll { return Once(c, b, d) },
+		"in one leaf": func(c, b, d *scrolls.Glyph) *scrolls.Scroll { return applytest.Once(c, b, d) },
 		"in three": func(c, b, d *scrolls.Glyph) *scrolls.Scroll {
-			return ScrollOf(LeafOf("c", c), LeafOf("b", b), LeafOf("d", d))
+			return applytest.ScrollOf(applytest.LeafOf("c", c), applytest.LeafOf("b", b), applytest.LeafOf("d", d))
 		},
 		"at the end of the run": func(c, b, d *scrolls.Glyph) *scrolls.Scroll {
-			return ScrollOf(LeafOf("b", b), LeafOf("d", d), LeafOf("c", c))
+			return applytest.ScrollOf(applytest.LeafOf("b", b), applytest.LeafOf("d", d), applytest.LeafOf("c", c))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := NewProgramHost(t)
+			h := applytest.NewProgramHost(t)
 			h.MustApply(t, of(chain("one")))
 			h.Ran = nil
-			Says(t, PlanText(t, h.MustApply(t, of(chain("two"))).Plan), "run command:deploy  command:build changes")
+			applytest.Says(t, applytest.PlanText(t, h.MustApply(t, of(chain("two"))).Plan), "run command:deploy  command:build changes")
 			h.Did(t, "the file changed", "put /built yes", "put /deployed yes")
-			Says(t, PlanText(t, h.MustApply(t, of(chain("two"))).Plan), "No changes.")
+			applytest.Says(t, applytest.PlanText(t, h.MustApply(t, of(chain("two"))).Plan), "No changes.")
 			h.Did(t, "nothing changed")
 		})
 	}
 }
 
 func TestACommandThatItsGuardStopsFiresNothing(t *testing.T) {
-	h := NewProgramHost(t)
-	h.MustApply(t, Once(chain("one", "onlyif", "has /asks yes")))
+	h := applytest.NewProgramHost(t)
+	h.MustApply(t, applytest.Once(chain("one", "onlyif", "has /asks yes")))
 	h.Ran = nil
-	h.MustApply(t, Once(chain("two", "onlyif", "has /asks yes")))
+	h.MustApply(t, applytest.Once(chain("two", "onlyif", "has /asks yes")))
 	h.Did(t, "the file changed")
 	if due := h.Snapshot(t).Due; len(due) > 0 {
 		t.Errorf("%v is pending", due)
@@ -49,22 +49,22 @@ func TestACommandThatItsGuardStopsFiresNothing(t *testing.T) {
 }
 
 func TestAChainRunsAgainWhenItsLeafIsRolledBack(t *testing.T) {
-	h := NewProgramHost(t)
-	h.MustApply(t, Once(chain("one")))
+	h := applytest.NewProgramHost(t)
+	h.MustApply(t, applytest.Once(chain("one")))
 	h.Ran = nil
 	conf, build, deploy := chain("two")
-	if r, err := h.Apply(Once(conf, build, deploy, Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
+	if r, err := h.Apply(applytest.Once(conf, build, deploy, applytest.Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
 		t.Fatal(err, r.Outcome)
 	}
 	h.Did(t, "rolled back", "fail no", "put /built yes", "put /deployed yes")
 }
 
 func TestARollbackFiresNoFollowerOfACommandThatDidNotRun(t *testing.T) {
-	h := NewProgramHost(t)
-	h.MustApply(t, Once(chain("one", "onlyif", "has /asks yes")))
+	h := applytest.NewProgramHost(t)
+	h.MustApply(t, applytest.Once(chain("one", "onlyif", "has /asks yes")))
 	h.Ran = nil
 	conf, build, deploy := chain("two", "onlyif", "has /asks yes")
-	if r, err := h.Apply(Once(conf, build, deploy, Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
+	if r, err := h.Apply(applytest.Once(conf, build, deploy, applytest.Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
 		t.Fatal(err, r.Outcome)
 	}
 	h.Did(t, "rolled back", "fail no")
@@ -74,11 +74,11 @@ func TestARollbackFiresNoFollowerOfACommandThatDidNotRun(t *testing.T) {
 }
 
 func TestTheReportOfARollbackNamesAMigrationThatStays(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	release := func(version string) *scrolls.Scroll {
-		return Once(FileGlyph("/etc/conf", version), FileGlyph("/pending", version),
-			Command("migrate", "run", "put /pending one", "onlyif", "has /pending two", "triggered_by", "file:/etc/conf"),
-			Command("switch", "run", "fail no", "onlyif", "has /etc/conf two", "triggered_by", "file:/etc/conf"))
+		return applytest.Once(applytest.FileGlyph("/etc/conf", version), applytest.FileGlyph("/pending", version),
+			applytest.Command("migrate", "run", "put /pending one", "onlyif", "has /pending two", "triggered_by", "file:/etc/conf"),
+			applytest.Command("switch", "run", "fail no", "onlyif", "has /etc/conf two", "triggered_by", "file:/etc/conf"))
 	}
 	h.MustApply(t, release("one"))
 	r, err := h.Apply(release("two"), "run")
@@ -86,13 +86,13 @@ func TestTheReportOfARollbackNamesAMigrationThatStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.Did(t, "rolled back", "put /pending one", "fail no")
-	Says(t, ReportText(t, r), "except what has no undo", "command:migrate: it ran, and has no undo")
+	applytest.Says(t, applytest.ReportText(t, r), "except what has no undo", "command:migrate: it ran, and has no undo")
 }
 
 func TestACommandWithoutRetryRunsOnce(t *testing.T) {
 	for retry, want := range map[bool][]string{true: {"fail no", "fail no"}, false: {"fail no"}} {
-		h := NewProgramHost(t)
-		s := Once(Command("migrate", "run", "fail no", "retry", retry))
+		h := applytest.NewProgramHost(t)
+		s := applytest.Once(applytest.Command("migrate", "run", "fail no", "retry", retry))
 		s.Leaves[0].Policy.Retry = scrolls.BuiltinPolicy.Retry
 		s.Leaves[0].Policy.Retry.MaxAttempts = 2
 		if r, err := h.Apply(s, "run"); err != nil || !r.Partial() {
@@ -103,16 +103,16 @@ func TestACommandWithoutRetryRunsOnce(t *testing.T) {
 }
 
 func TestAFollowerWhoseLeafFailsStaysPending(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	of := func(content string, more ...*scrolls.Glyph) *scrolls.Scroll {
 		conf, build, deploy := chain(content)
-		s := ScrollOf(LeafOf("b", conf, build), LeafOf("d", append(more, deploy)...))
+		s := applytest.ScrollOf(applytest.LeafOf("b", conf, build), applytest.LeafOf("d", append(more, deploy)...))
 		s.Leaves[1].Policy.Retry.MaxAttempts = 1
 		return s
 	}
 	h.MustApply(t, of("one"))
 	h.Ran = nil
-	if r, err := h.Apply(of("two", Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
+	if r, err := h.Apply(of("two", applytest.Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
 		t.Fatal(err, r.Outcome)
 	}
 	h.Did(t, "its leaf failed", "put /built yes", "fail no")
@@ -121,14 +121,14 @@ func TestAFollowerWhoseLeafFailsStaysPending(t *testing.T) {
 }
 
 func TestAChainHasNoCircleAndATriggerAboveItsCommandGetsAWarning(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	of := func(content string) *scrolls.Scroll {
 		conf, build, deploy := chain(content, "triggered_by", "file:/etc/conf command:deploy")
-		return Once(conf, build, deploy)
+		return applytest.Once(conf, build, deploy)
 	}
 	h.MustApply(t, of("one"))
 	h.Ran = nil
-	Says(t, PlanText(t, h.MustApply(t, of("two")).Plan), "triggered_by does not fire when command:deploy runs by its own trigger")
+	applytest.Says(t, applytest.PlanText(t, h.MustApply(t, of("two")).Plan), "triggered_by does not fire when command:deploy runs by its own trigger")
 	h.Did(t, "the file changed", "put /built yes", "put /deployed yes")
 	h.MustApply(t, of("two"))
 	h.Did(t, "nothing changed")
@@ -141,15 +141,15 @@ func sharedChain(a, b string, moreInA ...*scrolls.Glyph) *scrolls.Scroll {
 			return nil
 		}
 		_, build, deploy := chain("", "triggered_by", "file:"+path)
-		return append([]*scrolls.Glyph{FileGlyph(path, content), build, deploy}, more...)
+		return append([]*scrolls.Glyph{applytest.FileGlyph(path, content), build, deploy}, more...)
 	}
-	return Leaves(site("/etc/a", a, moreInA...), site("/etc/b", b))
+	return applytest.Leaves(site("/etc/a", a, moreInA...), site("/etc/b", b))
 }
 
 func TestASharedChainRunsInEachLeafWhoseFileChanges(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	const build, deploy = "put /built yes", "put /deployed yes"
-	fails := Command("y", "run", "fail no")
+	fails := applytest.Command("y", "run", "fail no")
 	for _, step := range []struct {
 		when   string
 		scroll *scrolls.Scroll
@@ -169,7 +169,7 @@ func TestASharedChainRunsInEachLeafWhoseFileChanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(step.when, err)
 		}
-		if told := PlanText(t, r.Plan); strings.Contains(told, "Warnings") || strings.Contains(told, "other changes") {
+		if told := applytest.PlanText(t, r.Plan); strings.Contains(told, "Warnings") || strings.Contains(told, "other changes") {
 			t.Errorf("%s, the plan is\n%s", step.when, told)
 		}
 		h.Did(t, step.when, step.want...)

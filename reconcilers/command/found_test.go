@@ -4,23 +4,23 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // named sets a name, and gives back the one that was there.
 func named(name string, attrs ...any) *scrolls.Scroll {
-	return Once(Command("x", append([]any{"run", "put /name " + name, "undo", "put /name %s", "found", "get /name"}, attrs...)...))
+	return applytest.Once(applytest.Command("x", append([]any{"run", "put /name " + name, "undo", "put /name %s", "found", "get /name"}, attrs...)...))
 }
 
 func TestACommandRemembersWhatItFound(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "old")
 	h.MustApply(t, named("one"))
 	h.MustApply(t, named("two")) // the undo of the first, then the second: nothing is asked anew
 	h.Did(t, "two versions", "put /name one", "put /name old", "put /name two")
 	r := h.MustApply(t, nil)
-	Says(t, PlanText(t, r.Plan), "runs its undo: put /name old")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "runs its undo: put /name old")
 	h.Content(t, "/name", "old")
 
 	// Declared again, it finds what is there then.
@@ -32,18 +32,18 @@ func TestACommandRemembersWhatItFound(t *testing.T) {
 }
 
 func TestAFailedLeafGivesBackWhatTheCommandFound(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "old")
 	s := named("one")
-	s.Leaves[0].Glyphs = append(s.Leaves[0].Glyphs, Command("y", "run", "fail no"))
+	s.Leaves[0].Glyphs = append(s.Leaves[0].Glyphs, applytest.Command("y", "run", "fail no"))
 	if r, err := h.Apply(s, "run"); err != nil || r.Outcome != "rolled_back" {
-		t.Fatalf("%v %s", err, ReportText(t, r))
+		t.Fatalf("%v %s", err, applytest.ReportText(t, r))
 	}
 	h.Content(t, "/name", "old")
 }
 
 func TestACommandThatRestsIsAskedWhatItFoundWhenItFirstRuns(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "one")
 	guard := []any{"unless", "has /name one"}
 	h.MustApply(t, named("one", guard...))
@@ -55,11 +55,11 @@ func TestACommandThatRestsIsAskedWhatItFoundWhenItFirstRuns(t *testing.T) {
 }
 
 func TestACommandThatOnlyATriggerRunsRemembersWhatItFound(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "old")
 	s := func(conf string) *scrolls.Scroll {
 		s := named("one", "creates", "/name", "triggered_by", "file:/etc/conf")
-		s.Leaves[0].Glyphs = append(s.Leaves[0].Glyphs, FileGlyph("/etc/conf", conf))
+		s.Leaves[0].Glyphs = append(s.Leaves[0].Glyphs, applytest.FileGlyph("/etc/conf", conf))
 		return s
 	}
 	h.MustApply(t, s("1"))
@@ -70,28 +70,28 @@ func TestACommandThatOnlyATriggerRunsRemembersWhatItFound(t *testing.T) {
 }
 
 func TestWhatWasThereBeforeAnEarlierRunIsNotKnown(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "old")
-	h.MustApply(t, Once(Command("x", "run", "put /name one", "undo", "put /name %s")))
+	h.MustApply(t, applytest.Once(applytest.Command("x", "run", "put /name one", "undo", "put /name %s")))
 	r := h.MustApply(t, named("one"))
-	Says(t, PlanText(t, r.Plan), "its found changes; it is not run again", "cannot be undone: the original is not known, since the command ran before it had a `found`")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "its found changes; it is not run again", "cannot be undone: the original is not known, since the command ran before it had a `found`")
 	r = h.MustApply(t, nil)
-	Says(t, PlanText(t, r.Plan), "forget", "the original is not known")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "forget", "the original is not known")
 	h.Did(t, "in all", "put /name one")
 
 	// Without `found`, the word is only text.
-	h.MustApply(t, Once(Command("x", "run", "put /name one", "undo", "put /name %s")))
+	h.MustApply(t, applytest.Once(applytest.Command("x", "run", "put /name one", "undo", "put /name %s")))
 	h.MustApply(t, nil)
 	h.Content(t, "/name", "%s")
 }
 
 func TestWhatASecretCommandFoundIsNotShown(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "hunter2")
 	h.MustApply(t, named("one", "sensitive", true))
 	r := h.MustApply(t, nil)
-	if strings.Contains(PlanText(t, r.Plan)+ReportText(t, r), "hunter2") {
-		t.Errorf("it is shown:\n%s", PlanText(t, r.Plan))
+	if strings.Contains(applytest.PlanText(t, r.Plan)+applytest.ReportText(t, r), "hunter2") {
+		t.Errorf("it is shown:\n%s", applytest.PlanText(t, r.Plan))
 	}
 	h.Content(t, "/name", "hunter2")
 }

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -20,9 +20,9 @@ func TestMain(m *testing.M) {
 	if code, did := inside(); did {
 		os.Exit(code)
 	}
-	Main(m, func(h *TempHost, act string) *scrolls.Scroll {
+	applytest.Main(m, func(h *applytest.TempHost, act string) *scrolls.Scroll {
 		if strings.HasPrefix(act, "commands ") {
-			ProgramsAt(h)
+			applytest.ProgramsAt(h)
 			return commandStory(act)
 		}
 		capturedAt(h)
@@ -34,14 +34,14 @@ func TestMain(m *testing.M) {
 // removes, in two leaves with a file that may trigger some. What makes /found/a is guarded,
 // since it may be there before golem, and then it is not golem's to remove.
 func drawCommands(t *rapid.T) *scrolls.Scroll {
-	leaves := []*scrolls.Leaf{LeafOf("one"), LeafOf("two")}
+	leaves := []*scrolls.Leaf{applytest.LeafOf("one"), applytest.LeafOf("two")}
 	add := func(g *scrolls.Glyph) {
 		leaf := leaves[rapid.IntRange(0, 1).Draw(t, "leaf of "+string(g.Key))]
 		g.Leaf = leaf.Path
 		leaf.Glyphs = append(leaf.Glyphs, g)
 	}
 	if text := rapid.SampledFrom([]string{"", "x", "y"}).Draw(t, "conf"); text != "" {
-		add(FileGlyph("/conf", text))
+		add(applytest.FileGlyph("/conf", text))
 	}
 	for _, name := range []string{"a", "b", "c"} {
 		text := rapid.SampledFrom([]string{"", "x", "y"}).Draw(t, name)
@@ -58,14 +58,14 @@ func drawCommands(t *rapid.T) *scrolls.Scroll {
 		if name != "a" && rapid.Bool().Draw(t, name+" is triggered") {
 			attrs = append(attrs, "triggered_by", "file:/conf")
 		}
-		add(Command(name, attrs...))
+		add(applytest.Command(name, attrs...))
 	}
-	return ScrollOf(slices.DeleteFunc(leaves, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })...)
+	return applytest.ScrollOf(slices.DeleteFunc(leaves, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })...)
 }
 
 // commandHost is a host on which what a guarded command makes may be there already.
-func commandHost(t *rapid.T, found bool) *ProgramHost {
-	h := ProgramsAt(NewTempHost(t))
+func commandHost(t *rapid.T, found bool) *applytest.ProgramHost {
+	h := applytest.ProgramsAt(applytest.NewTempHost(t))
 	err := os.Mkdir(h.RootDir+"/found", 0o755)
 	if found {
 		err = errors.Join(err, os.WriteFile(h.RootDir+"/found/a", []byte("found"), 0o600))
@@ -77,19 +77,19 @@ func commandHost(t *rapid.T, found bool) *ProgramHost {
 }
 
 // runCommands applies a scroll, and once more, which has to find nothing to do.
-func runCommands(h *ProgramHost, t *rapid.T, s *scrolls.Scroll) {
+func runCommands(h *applytest.ProgramHost, t *rapid.T, s *scrolls.Scroll) {
 	if s != nil && len(s.Leaves) == 0 {
 		s = nil
 	}
 	h.MustApply(t, s)
 	h.Ran = nil
 	if r := h.MustApply(t, s); !r.Plan.Empty() || len(h.Ran) > 0 {
-		t.Fatalf("a second run does %q:\n%s", h.Ran, PlanText(t, r.Plan))
+		t.Fatalf("a second run does %q:\n%s", h.Ran, applytest.PlanText(t, r.Plan))
 	}
 }
 
 func TestLawCommandsAreUndone(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		h := commandHost(t, rapid.Bool().Draw(t, "found"))
 		defer h.Remove()
 		found := h.Fingerprint(t, true)
@@ -97,7 +97,7 @@ func TestLawCommandsAreUndone(t *testing.T) {
 			runCommands(h, t, drawCommands(t))
 		}
 		runCommands(h, t, nil)
-		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy does not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -105,7 +105,7 @@ func TestLawCommandsAreUndone(t *testing.T) {
 }
 
 func TestLawCommandsDependOnTheLastScrollAlone(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		found := rapid.Bool().Draw(t, "found")
 		a, b := commandHost(t, found), commandHost(t, found)
 		defer a.Remove()
@@ -116,7 +116,7 @@ func TestLawCommandsDependOnTheLastScrollAlone(t *testing.T) {
 		last := drawCommands(t)
 		runCommands(a, t, last)
 		runCommands(b, t, last)
-		if diff := Compare(b.Fingerprint(t, false), a.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(b.Fingerprint(t, false), a.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}
 	})
@@ -125,7 +125,7 @@ func TestLawCommandsDependOnTheLastScrollAlone(t *testing.T) {
 // Somebody removes and changes between the runs what commands made: what a guard looks at is
 // repaired, and the rest is undone all the same.
 func TestLawCommandsWithSomebodyInBetween(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLaw(t, 4, func(t *rapid.T) {
 		h := commandHost(t, false)
 		defer h.Remove()
 		programs := fake.Programs{Root: h.RootDir}
@@ -164,30 +164,30 @@ func wordsOf(g *scrolls.Glyph, attr string) []string {
 func commandStory(act string) *scrolls.Scroll {
 	switch act {
 	case "commands one":
-		return ScrollOf(
-			LeafOf("one", FileGlyph("/conf", "one"), Command("made", "run", "put /found/made one", "undo", "take /found/made", "creates", "/found/made", "triggered_by", "file:/conf"),
-				Command("plain", "run", "put /found/plain one", "undo", "take /found/plain")),
-			LeafOf("two", Command("rest", "run", "put /found/rest one", "undo", "take /found/rest", "creates", "/found/rest"),
-				Command("more", "run", "put /found/more one", "undo", "take /found/more", "unless", "has /found/more one", "triggered_by", "file:/conf")))
+		return applytest.ScrollOf(
+			applytest.LeafOf("one", applytest.FileGlyph("/conf", "one"), applytest.Command("made", "run", "put /found/made one", "undo", "take /found/made", "creates", "/found/made", "triggered_by", "file:/conf"),
+				applytest.Command("plain", "run", "put /found/plain one", "undo", "take /found/plain")),
+			applytest.LeafOf("two", applytest.Command("rest", "run", "put /found/rest one", "undo", "take /found/rest", "creates", "/found/rest"),
+				applytest.Command("more", "run", "put /found/more one", "undo", "take /found/more", "unless", "has /found/more one", "triggered_by", "file:/conf")))
 	case "commands two":
-		return ScrollOf(
-			LeafOf("one", FileGlyph("/conf", "two"), Command("made", "run", "put /found/made two", "undo", "take /found/made", "creates", "/found/made")),
-			LeafOf("two", Command("more", "run", "put /found/more two", "undo", "take /found/more", "unless", "has /found/more two", "triggered_by", "file:/conf"),
-				Command("new", "run", "put /found/new two", "undo", "take /found/new")))
+		return applytest.ScrollOf(
+			applytest.LeafOf("one", applytest.FileGlyph("/conf", "two"), applytest.Command("made", "run", "put /found/made two", "undo", "take /found/made", "creates", "/found/made")),
+			applytest.LeafOf("two", applytest.Command("more", "run", "put /found/more two", "undo", "take /found/more", "unless", "has /found/more two", "triggered_by", "file:/conf"),
+				applytest.Command("new", "run", "put /found/new two", "undo", "take /found/new")))
 	}
 	return nil
 }
 
 // stageCommands makes a host that stands right before an act.
-func stageCommands(t *testing.T, before []string) (h *ProgramHost, found map[string]string) {
-	h = ProgramsAt(NewTempHost(t))
+func stageCommands(t *testing.T, before []string) (h *applytest.ProgramHost, found map[string]string) {
+	h = applytest.ProgramsAt(applytest.NewTempHost(t))
 	if err := errors.Join(os.Mkdir(h.RootDir+"/found", 0o755), os.WriteFile(h.RootDir+"/found/rest", []byte("found"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	found = h.Fingerprint(t, true)
 	for _, act := range before {
 		if r, err := h.Apply(commandStory(act), "crash"); err != nil || r.Partial() {
-			t.Fatalf("%s: %v %+v", act, err, Failures(r))
+			t.Fatalf("%s: %v %+v", act, err, applytest.Failures(r))
 		}
 	}
 	return h, found
@@ -206,19 +206,19 @@ var commandActs = []struct {
 
 // settlesCommands fails unless the act comes to its end, and destroy then gives the host
 // back.
-func settlesCommands(h *ProgramHost, t *testing.T, when, act string, want, found map[string]string) {
+func settlesCommands(h *applytest.ProgramHost, t *testing.T, when, act string, want, found map[string]string) {
 	t.Helper()
 	r, err := h.Apply(commandStory(act), "crash")
 	if err != nil || r.Partial() {
-		t.Fatalf("%s, the next run does not settle: %v %+v", when, err, Failures(r))
+		t.Fatalf("%s, the next run does not settle: %v %+v", when, err, applytest.Failures(r))
 	}
-	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("%s, the next run leaves another host:\n%s", when, diff)
 	}
 	if r, err := h.Apply(nil, "crash"); err != nil || r.Partial() {
-		t.Fatalf("%s, destroy: %v %+v", when, err, Failures(r))
+		t.Fatalf("%s, destroy: %v %+v", when, err, applytest.Failures(r))
 	}
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("%s, destroy does not give the host back:\n%s", when, diff)
 	}
 	h.CheckJournal(t)
@@ -237,7 +237,7 @@ func TestCommandsCrashAtEveryCall(t *testing.T) {
 			if all < a.least {
 				t.Fatalf("only %d changes were counted", all)
 			}
-			for _, n := range SomeOf(t, all, 16) {
+			for _, n := range applytest.SomeOf(t, all, 16) {
 				h, found := stageCommands(t, a.before)
 				h.MustDie(t, a.act, n)
 				settlesCommands(h, t, fmt.Sprintf("killed at %d", n), a.act, want, found)
@@ -258,7 +258,7 @@ func TestCommandsFailAtEveryCall(t *testing.T) {
 			all := done.CallsOf(t, commandStory(a.act), nil)
 			want := done.Fingerprint(t, false)
 			done.Remove()
-			for _, n := range SomeOf(t, all, 16) {
+			for _, n := range applytest.SomeOf(t, all, 16) {
 				h, found := stageCommands(t, a.before)
 				was := h.Fingerprint(t, false)
 				calls := 0
@@ -270,7 +270,7 @@ func TestCommandsFailAtEveryCall(t *testing.T) {
 				})
 				when := fmt.Sprintf("failed at %d", n)
 				if err == nil && r.Outcome == "rolled_back" {
-					if diff := Compare(was, h.Fingerprint(t, false)); diff != "" {
+					if diff := applytest.Compare(was, h.Fingerprint(t, false)); diff != "" {
 						t.Fatalf("%s, it is rolled back to another host:\n%s", when, diff)
 					}
 				}
@@ -285,10 +285,10 @@ func TestCommandsFailAtEveryCall(t *testing.T) {
 }
 
 func TestAChangedCommandThatNeverRanAsksItsGuardInThePlan(t *testing.T) {
-	h := ProgramsAt(HostWith(t, map[string]string{"/found/a": "found"}))
+	h := applytest.ProgramsAt(applytest.HostWith(t, map[string]string{"/found/a": "found"}))
 	for _, text := range []string{"x", "y"} {
-		r := h.MustApply(t, ScrollOf(LeafOf("one", Command("a", "run", "put /found/a "+text, "undo", "take /found/a", "creates", "/found/a"))))
-		if said := PlanText(t, r.Plan); len(h.Ran) > 0 || !strings.Contains(said, "not run: /found/a is there") {
+		r := h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.Command("a", "run", "put /found/a "+text, "undo", "take /found/a", "creates", "/found/a"))))
+		if said := applytest.PlanText(t, r.Plan); len(h.Ran) > 0 || !strings.Contains(said, "not run: /found/a is there") {
 			t.Fatalf("it ran %q, and the plan said\n%s", h.Ran, said)
 		}
 	}

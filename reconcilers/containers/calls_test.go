@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A plan asks the engine nothing twice, and nothing more for further containers of the same image.
 func TestAPlanAsksAnEngineNothingTwice(t *testing.T) {
 	asks := func(containers int) int {
-		h := NewPodHost(t)
+		h := applytest.NewPodHost(t)
 		asked := map[string]int{}
 		arrange := h.Arrange
 		h.Arrange = func(own *host.Host) {
@@ -25,11 +25,11 @@ func TestAPlanAsksAnEngineNothingTwice(t *testing.T) {
 				return run(ctx, c)
 			}
 		}
-		glyphs := []*scrolls.Glyph{Network("lan", "10.6.0.0/24")}
+		glyphs := []*scrolls.Glyph{applytest.Network("lan", "10.6.0.0/24")}
 		for i := range containers {
-			glyphs = append(glyphs, Container(fmt.Sprint("web", i), "app:2", "networks", []any{"lan"}))
+			glyphs = append(glyphs, applytest.Container(fmt.Sprint("web", i), "app:2", "networks", []any{"lan"}))
 		}
-		if _, _, err := h.Planned(ScrollOf(LeafOf("one", glyphs...)), "run"); err != nil {
+		if _, _, err := h.Planned(applytest.ScrollOf(applytest.LeafOf("one", glyphs...)), "run"); err != nil {
 			t.Fatal(err)
 		}
 		for question, times := range asked {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // An engine that is too old, hangs or answers nonsense costs its own leaf, soon and with one clear message. Nothing of the leaf
@@ -28,7 +28,7 @@ func TestAnEngineThatIsNoUseCostsItsLeafAlone(t *testing.T) {
 		{"start", "", "start the container web: run podman: still running after 7s"},
 	} {
 		t.Run(c.verb+" "+c.says, func(t *testing.T) {
-			h := NewPodHost(t)
+			h := applytest.NewPodHost(t)
 			found := h.Less()
 			arrange, lost := h.Arrange, time.Duration(0)
 			h.Arrange = func(host *theHost.Host) {
@@ -45,12 +45,12 @@ func TestAnEngineThatIsNoUseCostsItsLeafAlone(t *testing.T) {
 					return theHost.Output{}, &theHost.CommandError{Argv: cmd.Argv, Code: -1, Err: fmt.Errorf("still running after %s", cmd.Timeout)}
 				}
 			}
-			one, two := LeafOf("one", FileGlyph("/first", "x"), Container("web", "app:1")), LeafOf("two", FileGlyph("/second", "x"))
+			one, two := applytest.LeafOf("one", applytest.FileGlyph("/first", "x"), applytest.Container("web", "app:1")), applytest.LeafOf("two", applytest.FileGlyph("/second", "x"))
 			one.Policy.Timeout, one.Policy.Retry.MaxAttempts = 7*time.Second, 1
-			r, err := h.Apply(ScrollOf(one, two), "run")
+			r, err := h.Apply(applytest.ScrollOf(one, two), "run")
 			said := fmt.Sprint(err)
 			if err == nil {
-				said = ReportText(t, r)
+				said = applytest.ReportText(t, r)
 			}
 			said = strings.ToLower(strings.Join(strings.Fields(said), " "))
 			if strings.Count(said, c.why) != 1 {
@@ -72,8 +72,8 @@ func TestAnEngineThatIsNoUseCostsItsLeafAlone(t *testing.T) {
 
 // An engine that refuses to tell of a container, for another reason than that there is none, has not said that it is gone.
 func TestARefusedQuestionIsNoMissingContainer(t *testing.T) {
-	h := NewPodHost(t)
-	h.MustApply(t, ScrollOf(LeafOf("one", Container("web", "app:1"))))
+	h := applytest.NewPodHost(t)
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.Container("web", "app:1"))))
 	arrange := h.Arrange
 	h.Arrange = func(host *theHost.Host) {
 		arrange(host)
@@ -88,9 +88,9 @@ func TestARefusedQuestionIsNoMissingContainer(t *testing.T) {
 	r, err := h.Apply(nil, "run")
 	said := fmt.Sprint(err)
 	if err == nil {
-		said = ReportText(t, r)
+		said = applytest.ReportText(t, r)
 	}
-	Says(t, said, "database is locked")
+	applytest.Says(t, said, "database is locked")
 	if _, inForce := h.Snapshot(t).InForce("container:web"); !inForce {
 		t.Error("golem forgot the container")
 	}

@@ -9,13 +9,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestMain(m *testing.M) {
-	Main(m, func(h *TempHost, act string) *scrolls.Scroll {
-		PodHostAt(h)
+	applytest.Main(m, func(h *applytest.TempHost, act string) *scrolls.Scroll {
+		applytest.PodHostAt(h)
 		return podStory(act)
 	})
 }
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 // drawPodScroll draws a scroll of one leaf or two, of networks, files and containers that
 // need each other.
 func drawPodScroll(t *rapid.T) *scrolls.Scroll {
-	leaves := []*scrolls.Leaf{LeafOf("one"), LeafOf("two")}
+	leaves := []*scrolls.Leaf{applytest.LeafOf("one"), applytest.LeafOf("two")}
 	some := func(what string, most int) bool { return rapid.IntRange(0, most).Draw(t, what) > 0 }
 	last := 0
 	add := func(g *scrolls.Glyph) {
@@ -35,22 +35,22 @@ func drawPodScroll(t *rapid.T) *scrolls.Scroll {
 	engine := pick("engine", "podman", "docker")
 	var nets []any
 	if some("lan", 2) {
-		add(Network("lan", pick("subnet", "10.6.0.0/24", "10.7.0.0/24"), "engine", engine))
+		add(applytest.Network("lan", pick("subnet", "10.6.0.0/24", "10.7.0.0/24"), "engine", engine))
 		nets = append(nets, "lan")
 	}
 	if some("found", 1) {
-		add(Network("found", "10.5.0.0/24", "engine", engine))
+		add(applytest.Network("found", "10.5.0.0/24", "engine", engine))
 		nets = append(nets, "found")
 	}
 	conf := some("conf", 1)
 	if conf {
-		add(FileGlyph("/srv/conf/app.conf", pick("conf text", "one", "two")))
+		add(applytest.FileGlyph("/srv/conf/app.conf", pick("conf text", "one", "two")))
 	}
 	for _, name := range []string{"web", "job", "mine"} {
 		if !some(name, 2) {
 			continue
 		}
-		g := Container(name, pick(name+" image", "app:1", "app:2", "app:3", "app:4"), "engine", engine, "command", []any{pick(name+" command", "serve", "other")},
+		g := applytest.Container(name, pick(name+" image", "app:1", "app:2", "app:3", "app:4"), "engine", engine, "command", []any{pick(name+" command", "serve", "other")},
 			"env", map[string]any{"A": pick(name+" env", "1", "2")}, "state", pick(name+" state", "running", "running", "stopped"))
 		if name == "mine" {
 			g.Attrs["adopt"] = true
@@ -69,18 +69,18 @@ func drawPodScroll(t *rapid.T) *scrolls.Scroll {
 			delete(g.Attrs, "mounts")
 		}
 		if name == "mine" && some("mine as it is", 1) {
-			g = Glyph("container", scrolls.Attrs{"name": "mine", "adopt": true, "engine": engine, "state": g.Attrs["state"]})
+			g = applytest.Glyph("container", scrolls.Attrs{"name": "mine", "adopt": true, "engine": engine, "state": g.Attrs["state"]})
 		}
 		add(g)
 	}
 	leaves = slices.DeleteFunc(leaves, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })
-	return ScrollOf(leaves...)
+	return applytest.ScrollOf(leaves...)
 }
 
 // runContainers applies a scroll that settles, and fails if a second run finds something to do. It
 // says false for one that is refused.
-func runContainers(h *PodHost, t *rapid.T, s *scrolls.Scroll) bool {
-	t.Logf("apply %s", Describe(s))
+func runContainers(h *applytest.PodHost, t *rapid.T, s *scrolls.Scroll) bool {
+	t.Logf("apply %s", applytest.Describe(s))
 	was := h.Print()
 	r, err := h.Apply(s, "run")
 	var wrong *scrolls.Diagnostics
@@ -92,17 +92,17 @@ func runContainers(h *PodHost, t *rapid.T, s *scrolls.Scroll) bool {
 		return false
 	}
 	if err != nil || r.Partial() {
-		t.Fatalf("%v %+v", err, Failures(r))
+		t.Fatalf("%v %+v", err, applytest.Failures(r))
 	}
 	if again, err := h.Apply(s, "run"); err != nil || !again.Plan.Empty() {
-		t.Fatalf("a second run finds something to do: %v\n%s", err, PlanText(t, again.Plan))
+		t.Fatalf("a second run finds something to do: %v\n%s", err, applytest.PlanText(t, again.Plan))
 	}
 	return true
 }
 
 func TestLawContainersAreGivenBack(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := NewPodHost(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.NewPodHost(t)
 		found, tree := h.Less(), h.Fingerprint(t, false)
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			if !runContainers(h, t, drawPodScroll(t)) {
@@ -111,7 +111,7 @@ func TestLawContainersAreGivenBack(t *testing.T) {
 		}
 		runContainers(h, t, nil)
 		h.Same("after destroy", found)
-		if diff := Compare(tree, h.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(tree, h.Fingerprint(t, false)); diff != "" {
 			t.Fatal(diff)
 		}
 		h.CheckJournal(t)
@@ -119,8 +119,8 @@ func TestLawContainersAreGivenBack(t *testing.T) {
 }
 
 func TestLawContainersDependOnTheLastScrollAlone(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		a, b := NewPodHost(t), NewPodHost(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		a, b := applytest.NewPodHost(t), applytest.NewPodHost(t)
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			runContainers(a, t, drawPodScroll(t))
 		}
@@ -141,8 +141,8 @@ func TestLawContainersWithSomebodyInBetween(t *testing.T) {
 		"create --name=web app:2 his", "create --name=mine app:2 his", "create --name=job --network=lan app:2 his", "create --name=user app:2", "rmi app:3", "pull app:3",
 		"create --name=user3 app:3", "network create --subnet=10.9.0.0/24 lan",
 	}
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := NewPodHost(t)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.NewPodHost(t)
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			runContainers(h, t, drawPodScroll(t))
 			for range rapid.IntRange(0, 3).Draw(t, "acts") {
@@ -181,31 +181,31 @@ func podStory(act string) *scrolls.Scroll {
 	data := map[string]any{"volume": "data", "target": "/var/data"}
 	switch act {
 	case "pods one":
-		return ScrollOf(
-			LeafOf("nets", Network("lan", "10.6.0.0/24"), Network("found", "10.5.0.0/24")),
-			LeafOf("apps", Container("web", "app:3", "networks", []any{"lan", "found"}, "mounts", []any{data}), Container("mine", "app:1", "env", map[string]any{"A": "2"}, "adopt", true)),
-			LeafOf("own", Container("job", "app:1", "state", "stopped", "engine", "docker"), Container("beside", "app:1", "adopt", true, "engine", "docker", "state", "stopped"),
-				Container("own", "docker-archive:/srv/one.tar", "engine", "docker", "state", "stopped")),
+		return applytest.ScrollOf(
+			applytest.LeafOf("nets", applytest.Network("lan", "10.6.0.0/24"), applytest.Network("found", "10.5.0.0/24")),
+			applytest.LeafOf("apps", applytest.Container("web", "app:3", "networks", []any{"lan", "found"}, "mounts", []any{data}), applytest.Container("mine", "app:1", "env", map[string]any{"A": "2"}, "adopt", true)),
+			applytest.LeafOf("own", applytest.Container("job", "app:1", "state", "stopped", "engine", "docker"), applytest.Container("beside", "app:1", "adopt", true, "engine", "docker", "state", "stopped"),
+				applytest.Container("own", "docker-archive:/srv/one.tar", "engine", "docker", "state", "stopped")),
 		)
 	case "pods two":
-		return ScrollOf(
-			LeafOf("nets", Network("lan", "10.7.0.0/24")),
-			LeafOf("apps", Container("web", "app:4", "networks", []any{"lan"}), Container("mine", "app:1", "env", map[string]any{"A": "1"}, "adopt", true, "state", "stopped")),
-			LeafOf("own", Container("job", "app:1", "state", "running", "engine", "docker"), Container("own", "docker-archive:/srv/two.tar", "engine", "docker", "state", "stopped")),
+		return applytest.ScrollOf(
+			applytest.LeafOf("nets", applytest.Network("lan", "10.7.0.0/24")),
+			applytest.LeafOf("apps", applytest.Container("web", "app:4", "networks", []any{"lan"}), applytest.Container("mine", "app:1", "env", map[string]any{"A": "1"}, "adopt", true, "state", "stopped")),
+			applytest.LeafOf("own", applytest.Container("job", "app:1", "state", "running", "engine", "docker"), applytest.Container("own", "docker-archive:/srv/two.tar", "engine", "docker", "state", "stopped")),
 		)
 	}
 	return nil
 }
 
 // stagePods makes a host that stands right before an act. The images in its archives take a name from one that is there.
-func stagePods(t *testing.T, before []string) (h *PodHost, found string) {
-	h = NewPodHost(t)
+func stagePods(t *testing.T, before []string) (h *applytest.PodHost, found string) {
+	h = applytest.NewPodHost(t)
 	writeArchives(h, t, "/srv/one.tar", 6, "app:2")
 	writeArchives(h, t, "/srv/two.tar", 7, "app:2")
 	found = h.Less()
 	for _, act := range before {
 		if r, err := h.Apply(podStory(act), "crash"); err != nil || r.Partial() {
-			t.Fatalf("%s: %v %+v", act, err, Failures(r))
+			t.Fatalf("%s: %v %+v", act, err, applytest.Failures(r))
 		}
 	}
 	return h, found
@@ -233,16 +233,16 @@ func TestContainersCrashAtEveryCall(t *testing.T) {
 			if all < 13 {
 				t.Fatalf("only %d changes were counted", all)
 			}
-			for _, n := range SomeOf(t, all, 16) {
+			for _, n := range applytest.SomeOf(t, all, 16) {
 				h, found := stagePods(t, a.before)
 				h.MustDie(t, a.act, n)
 				r, err := h.Apply(podStory(a.act), "crash")
 				if err != nil || r.Partial() {
-					t.Fatalf("killed at %d, the next run does not settle: %v %+v", n, err, Failures(r))
+					t.Fatalf("killed at %d, the next run does not settle: %v %+v", n, err, applytest.Failures(r))
 				}
 				h.Same(fmt.Sprintf("killed at %d, the next run leaves another host", n), want)
 				if r, err := h.Apply(nil, "crash"); err != nil || r.Partial() {
-					t.Fatalf("killed at %d, destroy: %v %+v", n, err, Failures(r))
+					t.Fatalf("killed at %d, destroy: %v %+v", n, err, applytest.Failures(r))
 				}
 				h.Same(fmt.Sprintf("killed at %d, after destroy", n), found)
 				h.CheckJournal(t)
@@ -265,7 +265,7 @@ func TestContainersFailAtEveryCall(t *testing.T) {
 			runs := func(op string) bool { return strings.HasPrefix(op, "exec") || op == "ran" }
 			all := h.CallsOf(t, podStory(a.act), runs)
 			want := h.Less()
-			for _, n := range SomeOf(t, all, 16) {
+			for _, n := range applytest.SomeOf(t, all, 16) {
 				h, found := stagePods(t, a.before)
 				calls, struck := 0, ""
 				_, err := h.ApplyWith(podStory(a.act), "crash", func(op, what string) error {
@@ -282,11 +282,11 @@ func TestContainersFailAtEveryCall(t *testing.T) {
 					t.Fatalf("%s has no command %d", a.act, n)
 				}
 				if r, again := h.Apply(podStory(a.act), "crash"); again != nil || r.Partial() {
-					t.Fatalf("failed at %d (%s: %v), the next run does not settle: %v %+v", n, struck, err, again, Failures(r))
+					t.Fatalf("failed at %d (%s: %v), the next run does not settle: %v %+v", n, struck, err, again, applytest.Failures(r))
 				}
 				h.Same(fmt.Sprintf("failed at %d (%s), the next run leaves another host", n, struck), want)
 				if r, err := h.Apply(nil, "crash"); err != nil || r.Partial() {
-					t.Fatalf("failed at %d, destroy: %v %+v", n, err, Failures(r))
+					t.Fatalf("failed at %d, destroy: %v %+v", n, err, applytest.Failures(r))
 				}
 				h.Same(fmt.Sprintf("failed at %d (%s), after destroy", n, struck), found)
 				h.CheckJournal(t)

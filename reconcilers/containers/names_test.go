@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // writeArchives puts an archive on the host that has an image of some names, which the engines can load.
-func writeArchives(h *PodHost, t *testing.T, file string, digit int, names ...string) {
+func writeArchives(h *applytest.PodHost, t *testing.T, file string, digit int, names ...string) {
 	t.Helper()
 	id := strings.Repeat(fmt.Sprint(digit), 64)
 	said := fmt.Sprintf(`[{"Config":"%s.json","RepoTags":["%s"]}]`, id, strings.Join(names, `","`))
@@ -40,7 +40,7 @@ func writeArchives(h *PodHost, t *testing.T, file string, digit int, names ...st
 func TestNamesThatAnArchiveTakesFromImagesComeBack(t *testing.T) {
 	for _, engine := range []string{"podman", "docker"} {
 		t.Run(engine, func(t *testing.T) {
-			h := NewPodHost(t)
+			h := applytest.NewPodHost(t)
 			h.Change(engine, func(e *fake.Engine) {
 				for digit, name := range map[string]string{"a": "localhost/own:1", "b": "localhost/own:2"} {
 					e.Images[strings.Repeat(digit, 64)] = &fake.Image{ID: strings.Repeat(digit, 64), Names: []string{name}}
@@ -51,7 +51,7 @@ func TestNamesThatAnArchiveTakesFromImagesComeBack(t *testing.T) {
 			writeArchives(h, t, "/srv/two.tar", 7, "localhost/own:1")
 			found := h.Less()
 			of := func(image string, command ...any) *scrolls.Scroll {
-				return ScrollOf(LeafOf("one", Container("web", image, "engine", engine, "command", command)))
+				return applytest.ScrollOf(applytest.LeafOf("one", applytest.Container("web", image, "engine", engine, "command", command)))
 			}
 			h.MustApply(t, of("localhost/own:3"))
 			pulled := h.Less()
@@ -64,14 +64,14 @@ func TestNamesThatAnArchiveTakesFromImagesComeBack(t *testing.T) {
 			h.Same("rolled back", pulled)
 
 			r := h.MustApply(t, of("docker-archive:/srv/one.tar"))
-			Says(t, PlanText(t, r.Plan), "the old image localhost/own:1 is kept as localhost/own:1.found")
-			Says(t, h.Less(), "image "+strings.Repeat("a", 64)+" [localhost/own:1.found]", "image "+strings.Repeat("6", 64)+" [localhost/own:1 localhost/own:2 localhost/own:3]")
+			applytest.Says(t, applytest.PlanText(t, r.Plan), "the old image localhost/own:1 is kept as localhost/own:1.found")
+			applytest.Says(t, h.Less(), "image "+strings.Repeat("a", 64)+" [localhost/own:1.found]", "image "+strings.Repeat("6", 64)+" [localhost/own:1 localhost/own:2 localhost/own:3]")
 			first := h.Less()
 			if strings.Contains(first, strings.Repeat("c", 64)) {
 				t.Errorf("the image that golem pulled is still there:\n%s", first)
 			}
 			h.MustApply(t, of("docker-archive:/srv/two.tar"))
-			Says(t, h.Less(), "image "+strings.Repeat("a", 64)+" [localhost/own:1.found]", "image "+strings.Repeat("b", 64)+" [localhost/own:2]")
+			applytest.Says(t, h.Less(), "image "+strings.Repeat("a", 64)+" [localhost/own:1.found]", "image "+strings.Repeat("b", 64)+" [localhost/own:2]")
 
 			// The file of an archive gets another image.
 			writeArchives(h, t, "/srv/two.tar", 8, "localhost/own:1")
@@ -79,7 +79,7 @@ func TestNamesThatAnArchiveTakesFromImagesComeBack(t *testing.T) {
 			if now := h.Less(); strings.Contains(now, strings.Repeat("7", 64)) {
 				t.Errorf("the image that the archive had before is still there:\n%s", now)
 			}
-			Says(t, PlanText(t, h.MustApply(t, nil).Plan), "localhost/own:1.found gets its name back")
+			applytest.Says(t, applytest.PlanText(t, h.MustApply(t, nil).Plan), "localhost/own:1.found gets its name back")
 			h.Same("after destroy", found)
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -15,15 +15,15 @@ import (
 func TestAnEngineIsAskedNoMoreThanItTakes(t *testing.T) {
 	for _, engine := range []string{"podman", "docker"} {
 		t.Run(engine, func(t *testing.T) {
-			h := NewPodHost(t)
+			h := applytest.NewPodHost(t)
 			pods := func(n int, image string) *scrolls.Scroll {
-				leaf := LeafOf("pods")
+				leaf := applytest.LeafOf("pods")
 				for i := range n {
 					lan := fmt.Sprint("lan", i)
-					leaf.Glyphs = append(leaf.Glyphs, Network(lan, fmt.Sprintf("10.6.%d.0/24", i), "engine", engine),
-						Container(fmt.Sprint("web", i), image, "engine", engine, "networks", []any{lan}, "restart", "always"))
+					leaf.Glyphs = append(leaf.Glyphs, applytest.Network(lan, fmt.Sprintf("10.6.%d.0/24", i), "engine", engine),
+						applytest.Container(fmt.Sprint("web", i), image, "engine", engine, "networks", []any{lan}, "restart", "always"))
 				}
-				return ScrollOf(leaf)
+				return applytest.ScrollOf(leaf)
 			}
 			for _, run := range []struct {
 				does   string

@@ -8,12 +8,12 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // planOf makes a plan of a scroll's text.
-func planOf(h *PodHost, text string) (*plan.Plan, error) {
+func planOf(h *applytest.PodHost, text string) (*plan.Plan, error) {
 	s, err := scrolls.LoadText(text, scrolls.Options{Kinds: reconcilers.Kinds(), Name: "run"})
 	if err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func planOf(h *PodHost, text string) (*plan.Plan, error) {
 }
 
 // listens has the host listen on some ports, on every address.
-func listens(h *PodHost, ports ...int) {
+func listens(h *applytest.PodHost, ports ...int) {
 	text := "  sl  local_address rem_address   st\n"
 	for i, port := range ports {
 		text += fmt.Sprintf("%4d: 00000000:%04X 00000000:0000 0A\n", i, port)
@@ -33,7 +33,7 @@ func listens(h *PodHost, ports ...int) {
 
 // TestWhatIsInTheWayOfContainersIsToldByThePlan, and all of it at once.
 func TestWhatIsInTheWayOfContainersIsToldByThePlan(t *testing.T) {
-	h := NewPodHost(t)
+	h := applytest.NewPodHost(t)
 	h.WriteFile(t, "/etc/hostname", "host1\n")
 	listens(h, 80, 8081)
 	found := h.Print()
@@ -88,14 +88,16 @@ func TestWhatIsInTheWayOfContainersIsToldByThePlan(t *testing.T) {
 
 // TestAPortIsFreeOnceTheContainerThatHasItIsGone: one that goes before lets go of it, and one that stays does not.
 func TestAPortIsFreeOnceTheContainerThatHasItIsGone(t *testing.T) {
-	h := NewPodHost(t)
-	pod := func(name string, ports ...any) *scrolls.Glyph { return Container(name, "app:1", "ports", ports) }
-	h.MustApply(t, ScrollOf(LeafOf("one", pod("q", "8082:80"))))
+	h := applytest.NewPodHost(t)
+	pod := func(name string, ports ...any) *scrolls.Glyph {
+		return applytest.Container(name, "app:1", "ports", ports)
+	}
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", pod("q", "8082:80"))))
 	listens(h, 8082)
-	if _, _, err := h.Planned(ScrollOf(LeafOf("one", pod("p", "8082:80"), pod("q"))), "run"); err == nil || !strings.Contains(err.Error(), "ort 8082/tcp of the host is in use by the container q") {
+	if _, _, err := h.Planned(applytest.ScrollOf(applytest.LeafOf("one", pod("p", "8082:80"), pod("q"))), "run"); err == nil || !strings.Contains(err.Error(), "ort 8082/tcp of the host is in use by the container q") {
 		t.Errorf("while q has it: %v", err)
 	}
-	if _, _, err := h.Planned(ScrollOf(LeafOf("one", pod("q"), pod("p", "8082:80"))), "run"); err != nil {
+	if _, _, err := h.Planned(applytest.ScrollOf(applytest.LeafOf("one", pod("q"), pod("p", "8082:80"))), "run"); err != nil {
 		t.Errorf("when q goes before: %v", err)
 	}
 }

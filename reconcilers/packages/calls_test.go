@@ -9,7 +9,7 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // However many packages a declared one brings, they are planned, installed and removed with as many
@@ -20,17 +20,17 @@ func TestProgramsAreStartedOnceForAllPackages(t *testing.T) {
 		var archive []*fake.Package
 		var names []string
 		for i := range libs {
-			lib := Pkg(fmt.Sprint("lib", i), "1.0")
+			lib := applytest.Pkg(fmt.Sprint("lib", i), "1.0")
 			lib.Conffiles = map[string]string{"/etc/" + lib.Name: "shipped\n"}
 			archive = append(archive, lib)
 			names = append(names, lib.Name)
 		}
-		archive = append(archive, Pkg("one", "1.0", "depends "+strings.Join(names, ", ")), Pkg("two", "1.0", "recommends lib0"))
-		h := AptHost(t, archive)
+		archive = append(archive, applytest.Pkg("one", "1.0", "depends "+strings.Join(names, ", ")), applytest.Pkg("two", "1.0", "recommends lib0"))
+		h := applytest.AptHost(t, archive)
 		h.Machine.Near = true
 		phase := 0
 		h.Arrange = func(own *host.Host) {
-			RunByApt(own, h.Machine)
+			applytest.RunByApt(own, h.Machine)
 			answer := own.Exec
 			own.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
 				call := c.Argv[0]
@@ -47,11 +47,11 @@ func TestProgramsAreStartedOnceForAllPackages(t *testing.T) {
 				return answer(ctx, c)
 			}
 		}
-		if _, _, err := h.Planned(WantsOf("one", "two"), "run"); err != nil {
+		if _, _, err := h.Planned(applytest.WantsOf("one", "two"), "run"); err != nil {
 			t.Fatal(err)
 		}
 		phase = 1
-		h.MustApply(t, WantsOf("one", "two"))
+		h.MustApply(t, applytest.WantsOf("one", "two"))
 		phase = 2
 		h.MustApply(t, nil)
 		return phases

@@ -11,14 +11,14 @@ import (
 	"testing"
 
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // TestAPackageFileIsInstalledKeptAndUndone has a version at a URL that no archive has. The journal keeps it for a repair, and the
 // version that was there before comes back.
 func TestAPackageFileIsInstalledKeptAndUndone(t *testing.T) {
-	h := AptHost(t, []*fake.Package{Pkg("lib", "1.0"), Pkg("tool", "1.0"), Pkg("tool", "2.0", "depends lib")}, "tool=1.0!")
+	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("lib", "1.0"), applytest.Pkg("tool", "1.0"), applytest.Pkg("tool", "2.0", "depends lib")}, "tool=1.0!")
 	found, dir := h.Print(t), t.TempDir()
 	if a, err := h.Machine.Run([]string{"apt-get", "download", "tool=2.0"}, dir); err != nil || a.Code != 0 {
 		t.Fatalf("%+v, %v", a, err)
@@ -34,9 +34,9 @@ func TestAPackageFileIsInstalledKeptAndUndone(t *testing.T) {
 	h.Machine.Archive = h.Machine.Archive[:2]
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	defer server.Close()
-	declared := Glyph("apt", scrolls.Attrs{"name": "tool"})
+	declared := applytest.Glyph("apt", scrolls.Attrs{"name": "tool"})
 	declared.Attrs["source"], declared.Attrs["sha256"] = server.URL+"/"+filepath.Base(files[0]), fmt.Sprintf("%x", sha256.Sum256(data))
-	scroll := ScrollOf(LeafOf("a", declared))
+	scroll := applytest.ScrollOf(applytest.LeafOf("a", declared))
 
 	report := h.MustApply(t, scroll)
 	if c := report.Plan.Changes()[0]; !strings.Contains(c.Reason, "version 1.0 → 2.0, from ") || !strings.Contains(c.Reason, "also installs lib 1.0") {
@@ -44,7 +44,7 @@ func TestAPackageFileIsInstalledKeptAndUndone(t *testing.T) {
 	}
 	server.Close()
 	if again := h.MustApply(t, scroll); len(again.Plan.Changes()) > 0 {
-		t.Errorf("a second apply changes %s", Changes(again))
+		t.Errorf("a second apply changes %s", applytest.Changes(again))
 	}
 	if a, err := h.Machine.Run([]string{"apt-get", "-y", "remove", "tool"}, ""); err != nil || a.Code != 0 {
 		t.Fatalf("%+v, %v", a, err)
@@ -54,7 +54,7 @@ func TestAPackageFileIsInstalledKeptAndUndone(t *testing.T) {
 		t.Errorf("repaired, the package is %q", is)
 	}
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Print(t)); diff != "" {
-		t.Errorf("destroy did not give the host back:\n%s\n%s", diff, strings.Join(RunsOf(h.Machine), "\n"))
+	if diff := applytest.Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s\n%s", diff, strings.Join(applytest.RunsOf(h.Machine), "\n"))
 	}
 }

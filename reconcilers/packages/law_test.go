@@ -19,18 +19,18 @@ import (
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/port"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // tryBothWays tries a law on hosts where golem watches the scripts of packages, and on hosts where it cannot.
-func tryBothWays(t *testing.T, law func(t *rapid.T, h *PkgHost)) {
+func tryBothWays(t *testing.T, law func(t *rapid.T, h *applytest.PkgHost)) {
 	t.Parallel()
 	for name, watched := range map[string]bool{"watched": true, "unwatched": false} {
 		t.Run(name, func(t *testing.T) {
-			TryLaw(t, 4, func(t *rapid.T) {
-				h := NewPkgHost(t)
+			applytest.TryLaw(t, 4, func(t *rapid.T) {
+				h := applytest.NewPkgHost(t)
 				defer h.Remove()
 				h.Watched = watched
 				law(t, h)
@@ -40,16 +40,16 @@ func tryBothWays(t *testing.T, law func(t *rapid.T, h *PkgHost)) {
 }
 
 // packagesSettled fails unless a second apply finds nothing to do, and starts no apt to learn it.
-func packagesSettled(h *PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) {
+func packagesSettled(h *applytest.PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) {
 	before, runs := h.Print(t), len(h.Machine.Runs)
 	report, err := h.Apply(s, lineage)
 	if err != nil {
-		t.Fatalf("apply again %s: %v", Describe(s), err)
+		t.Fatalf("apply again %s: %v", applytest.Describe(s), err)
 	}
 	if !report.Plan.Empty() {
-		t.Fatalf("a second apply of %s finds something to do: %s", Describe(s), Changes(report))
+		t.Fatalf("a second apply of %s finds something to do: %s", applytest.Describe(s), applytest.Changes(report))
 	}
-	if diff := Compare(before, h.Print(t)); diff != "" || len(h.Machine.Runs) != runs {
+	if diff := applytest.Compare(before, h.Print(t)); diff != "" || len(h.Machine.Runs) != runs {
 		t.Fatalf("a second apply changed the host:\n%s", diff)
 	}
 }
@@ -57,7 +57,7 @@ func packagesSettled(h *PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) 
 // TestLawPackagesExactReturn: whatever scrolls were applied, destroy gives the host's
 // packages back: which are there, their versions, marks and holds.
 func TestLawPackagesExactReturn(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		t.Logf("found: %v", found)
@@ -65,13 +65,13 @@ func TestLawPackagesExactReturn(t *testing.T) {
 			t.Logf("archive: %+v", *p)
 		}
 		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
-			s := h.DrawPackageScroll(t, "law", Everything)
+			s := h.DrawPackageScroll(t, "law", applytest.Everything)
 			if !h.RunChecked(t, s, "law") {
 				packagesSettled(h, t, s, "law")
 			}
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -79,8 +79,8 @@ func TestLawPackagesExactReturn(t *testing.T) {
 }
 
 // copyOf is another host with the same packages.
-func copyOf(h *PkgHost, t Tester) *PkgHost {
-	c := NewPkgHost(t)
+func copyOf(h *applytest.PkgHost, t applytest.Tester) *applytest.PkgHost {
+	c := applytest.NewPkgHost(t)
 	c.Found, c.Watched = h.Found, h.Watched
 	data, err := json.Marshal(h.Machine)
 	if err == nil {
@@ -97,7 +97,7 @@ func copyOf(h *PkgHost, t Tester) *PkgHost {
 // TestLawPackagesPathIndependence: the packages after S1 … Sn are those after Sn alone,
 // where no dependency leaves a choice.
 func TestLawPackagesPathIndependence(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, long *PkgHost) {
+	tryBothWays(t, func(t *rapid.T, long *applytest.PkgHost) {
 		long.DrawPackages(t, true)
 		short := copyOf(long, t)
 		defer short.Remove()
@@ -108,11 +108,11 @@ func TestLawPackagesPathIndependence(t *testing.T) {
 		t.Logf("found: %v", found)
 		var earlier []*scrolls.Glyph
 		for range rapid.IntRange(1, 3).Draw(t, "scrolls before") {
-			s := long.DrawPackageScroll(t, "law", Everything)
+			s := long.DrawPackageScroll(t, "law", applytest.Everything)
 			long.RunChecked(t, s, "law")
 			earlier = append(earlier, s.Glyphs()...)
 		}
-		last := long.DrawPackageScroll(t, "law", Everything)
+		last := long.DrawPackageScroll(t, "law", applytest.Everything)
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return
 		}
@@ -123,7 +123,7 @@ func TestLawPackagesPathIndependence(t *testing.T) {
 		maps.Copy(long.Needed, short.Needed)
 		short.Stays, short.Needed = long.Stays, long.Needed
 		want := withLastConfiguration(short.Print(t), found, short.Machine, long.Machine)
-		if diff := Compare(withRestoredConfiguration(want, found, long.Print(t), long.Machine), long.Print(t)); diff != "" {
+		if diff := applytest.Compare(withRestoredConfiguration(want, found, long.Print(t), long.Machine), long.Print(t)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}
 	})
@@ -172,7 +172,7 @@ func keepsPinnedDependency(earlier []*scrolls.Glyph, found, long, short map[stri
 // TestLawPackagesTwoLineages: two scrolls on one host, applied and destroyed in any
 // order: what one brought along and the other needs stays until neither does.
 func TestLawPackagesTwoLineages(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {
@@ -193,7 +193,7 @@ func TestLawPackagesTwoLineages(t *testing.T) {
 		for _, who := range rapid.Permutation([]int{0, 1}).Draw(t, "last") {
 			h.RunChecked(t, nil, names[who])
 		}
-		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroying both did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -201,14 +201,14 @@ func TestLawPackagesTwoLineages(t *testing.T) {
 }
 
 // killedAt applies a scroll; nil is a destroy. See killedIn.
-func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
+func killedAt(h *applytest.PkgHost, t applytest.Tester, s *scrolls.Scroll, n int, way string) (at string) {
 	return killedIn(h, t, apply.Options{Scroll: s, Lineage: "law", Destroy: s == nil}, n, way)
 }
 
 // killedIn makes a run with a golem that dies at its n-th change, or dies with an
 // apt that dies at the n-th part of its work, or sees apt die there. It says where; ""
 // if the run ended before.
-func killedIn(h *PkgHost, t Tester, o apply.Options, n int, way string) (at string) {
+func killedIn(h *applytest.PkgHost, t applytest.Tester, o apply.Options, n int, way string) (at string) {
 	host, err := theHost.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -222,7 +222,7 @@ func killedIn(h *PkgHost, t Tester, o apply.Options, n int, way string) (at stri
 		}
 		if calls++; calls == n {
 			at = way + ": " + what
-			panic(Death{At: what})
+			panic(applytest.Death{At: what})
 		}
 	}
 	so := state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second}
@@ -251,7 +251,7 @@ func killedIn(h *PkgHost, t Tester, o apply.Options, n int, way string) (at stri
 		armed = false
 		h.Machine.Step = nil
 		why := recover()
-		if _, ours := why.(Death); why != nil && !ours {
+		if _, ours := why.(applytest.Death); why != nil && !ours {
 			panic(why)
 		}
 		_ = journal.Close() // as the kernel does
@@ -269,23 +269,23 @@ func killedIn(h *PkgHost, t Tester, o apply.Options, n int, way string) (at stri
 // run takes the leaf in flight back and goes on; in the end the host is as if nothing had
 // happened, and destroy gives it back.
 func TestLawPackagesCrash(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {
 			t.Logf("archive: %+v", *p)
 		}
 		t.Logf("found: %v", found)
-		first := h.DrawPackageScroll(t, "law", Everything)
+		first := h.DrawPackageScroll(t, "law", applytest.Everything)
 		h.RunChecked(t, first, "law")
-		second := h.DrawPackageScroll(t, "law", Everything)
+		second := h.DrawPackageScroll(t, "law", applytest.Everything)
 		if rapid.IntRange(0, 3).Draw(t, "destroy") == 0 {
 			second = nil
 		}
 		before := h.Print(t)
 		n := rapid.IntRange(1, 18).Draw(t, "n")
 		at := killedAt(h, t, second, n, rapid.SampledFrom([]string{"golem", "golem and apt", "apt"}).Draw(t, "way"))
-		t.Logf("%s: killed at %s\n%s", Describe(second), at, strings.Join(RunsOf(h.Machine), "\n"))
+		t.Logf("%s: killed at %s\n%s", applytest.Describe(second), at, strings.Join(applytest.RunsOf(h.Machine), "\n"))
 		if at == "" {
 			return // refused, or done before
 		}
@@ -294,7 +294,7 @@ func TestLawPackagesCrash(t *testing.T) {
 			packagesSettled(h, t, second, "law")
 		}
 		h.RunChecked(t, nil, "law")
-		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
 		h.CheckJournal(t)
@@ -303,7 +303,7 @@ func TestLawPackagesCrash(t *testing.T) {
 
 // mustRecover settles the interrupted run. Where its first leaf was in flight, the host is
 // what it was before.
-func mustRecover(h *PkgHost, t *rapid.T, before map[string]string) {
+func mustRecover(h *applytest.PkgHost, t *rapid.T, before map[string]string) {
 	host, err := theHost.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -316,11 +316,11 @@ func mustRecover(h *PkgHost, t *rapid.T, before map[string]string) {
 	}
 	r, err := apply.Recover(context.Background(), apply.Options{Journal: journal, Host: host, HostName: "law"})
 	if err := errors.Join(err, journal.Close()); err != nil {
-		t.Fatalf("recover: %v\n%s", err, strings.Join(RunsOf(h.Machine), "\n"))
+		t.Fatalf("recover: %v\n%s", err, strings.Join(applytest.RunsOf(h.Machine), "\n"))
 	}
 	if r != nil && len(r.Leaves) == 1 && r.Leaves[0].Outcome == apply.RolledBack && r.Leaves[0].Leaf != plan.WaveLeaf {
-		if diff := Compare(h.Less(before), h.Print(t)); diff != "" {
-			t.Fatalf("recovery did not give the host back:\n%s\n%s", diff, strings.Join(RunsOf(h.Machine), "\n"))
+		if diff := applytest.Compare(h.Less(before), h.Print(t)); diff != "" {
+			t.Fatalf("recovery did not give the host back:\n%s\n%s", diff, strings.Join(applytest.RunsOf(h.Machine), "\n"))
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // TestAKilledRemovalOrRollbackLosesNothing: golem dies at a change of a purge, or of its rollback. A rollback then gives the same
@@ -19,7 +19,7 @@ func TestAKilledRemovalOrRollbackLosesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for n := range steady.Steps(t, 1, 7) {
-				h := AptHost(t, []*fake.Package{Pkg("app", "1.0", "depends lib").With(keeper...), Pkg("lib", "1.0").With(fake.GeneratesKey)})
+				h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("app", "1.0", "depends lib").With(keeper...), applytest.Pkg("lib", "1.0").With(fake.GeneratesKey)})
 				h.Watched = true
 				h.InstallBase(t)
 				h.MustApply(t, purged("app"))
@@ -33,9 +33,9 @@ func TestAKilledRemovalOrRollbackLosesNothing(t *testing.T) {
 					return
 				}
 				if report, err := h.ApplyAs(context.Background(), back, nil); err != nil || report.Partial() {
-					t.Fatalf("killed at %s: rollback: %v %+v", at, err, Failures(report))
+					t.Fatalf("killed at %s: rollback: %v %+v", at, err, applytest.Failures(report))
 				}
-				if diff := Compare(used, h.Print(t)); diff != "" {
+				if diff := applytest.Compare(used, h.Print(t)); diff != "" {
 					t.Fatalf("killed at %d, %s: the host differs:\n%s", n, at, diff)
 				}
 				h.Remove()

@@ -11,14 +11,14 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A twinned is a host that golem manages, and its twin: the host on which golem never ran, and everything else happened.
 type twinned struct {
 	t          *rapid.T
-	host, twin *PkgHost
+	host, twin *applytest.PkgHost
 	scroll     *scrolls.Scroll
 	// declared are golem's packages, and others those that people install.
 	declared, others []string
@@ -43,10 +43,10 @@ func (w *twinned) release(name string, renamed bool) {
 		w.former[name], core = append(w.former[name], core), fmt.Sprint(name, "-core", w.releases[name])
 	}
 	former := strings.Join(w.former[name], ", ")
-	inner := Pkg(core, version, "conflicts "+former, "replaces "+former).WithAs(name, w.habits[name]...)
+	inner := applytest.Pkg(core, version, "conflicts "+former, "replaces "+former).WithAs(name, w.habits[name]...)
 	inner.Ships = map[string]string{"/usr/bin/" + name: name + " " + version + "\n"}
-	for _, h := range []*PkgHost{w.host, w.twin} {
-		h.Machine.Archive = append(h.Machine.Archive, Pkg(name, version, "depends "+core+" (>= "+version+")"), inner)
+	for _, h := range []*applytest.PkgHost{w.host, w.twin} {
+		h.Machine.Archive = append(h.Machine.Archive, applytest.Pkg(name, version, "depends "+core+" (>= "+version+")"), inner)
 	}
 }
 
@@ -60,7 +60,7 @@ func (w *twinned) coreOf(name string) string {
 	return name + "-core"
 }
 
-func (w *twinned) both(do func(h *PkgHost)) {
+func (w *twinned) both(do func(h *applytest.PkgHost)) {
 	do(w.host)
 	do(w.twin)
 }
@@ -71,20 +71,20 @@ func (w *twinned) live(day int) {
 	switch rapid.SampledFrom([]string{"install", "install", "upgrade", "rename", "purge", "edit", "user", "apply"}).Draw(t, "event") {
 	case "install":
 		name := rapid.SampledFrom(w.others).Draw(t, "installed")
-		w.both(func(h *PkgHost) { byHand(t, h, "install", name) })
+		w.both(func(h *applytest.PkgHost) { byHand(t, h, "install", name) })
 	case "upgrade":
 		w.upgrade(false)
 	case "rename":
 		w.upgrade(true)
 	case "purge":
 		name := rapid.SampledFrom(w.others).Draw(t, "purged")
-		w.both(func(h *PkgHost) { byHand(t, h, "purge", name, w.coreOf(name)) })
+		w.both(func(h *applytest.PkgHost) { byHand(t, h, "purge", name, w.coreOf(name)) })
 	case "edit":
-		w.both(func(h *PkgHost) {
+		w.both(func(h *applytest.PkgHost) {
 			h.WriteFile(t, fake.SharedFile, h.Print(t)[fake.SharedFile]+fmt.Sprintf("10.1.0.%d mine\n", day))
 		})
 	case "user":
-		w.both(func(h *PkgHost) {
+		w.both(func(h *applytest.PkgHost) {
 			if err := h.Machine.AddUser(fmt.Sprint("person", day)); err != nil {
 				t.Fatal(err)
 			}
@@ -92,7 +92,7 @@ func (w *twinned) live(day int) {
 	case "apply":
 		before := w.host.Print(t)
 		w.apply(w.scroll)
-		if diff := Compare(before, w.host.Print(t)); diff != "" {
+		if diff := applytest.Compare(before, w.host.Print(t)); diff != "" {
 			t.Fatalf("an apply of the unchanged scroll changed the host:\n%s", diff)
 		}
 	}
@@ -101,7 +101,7 @@ func (w *twinned) live(day int) {
 func (w *twinned) upgrade(renamed bool) {
 	name := rapid.SampledFrom(slices.Concat(w.declared, w.others)).Draw(w.t, "upgraded")
 	w.release(name, renamed)
-	w.both(func(h *PkgHost) {
+	w.both(func(h *applytest.PkgHost) {
 		if p := h.Machine.Packages[name]; p != nil && p.Status == "installed" {
 			byHand(w.t, h, "install", name)
 		}
@@ -113,7 +113,7 @@ func (w *twinned) upgrade(renamed bool) {
 func (w *twinned) apply(s *scrolls.Scroll) {
 	t, before := w.t, w.host.Print(w.t)
 	report := w.host.MustApply(t, s)
-	said := strings.Join(strings.Fields(PlanText(t, report.Plan)), " ")
+	said := strings.Join(strings.Fields(applytest.PlanText(t, report.Plan)), " ")
 	t.Logf("%s", said)
 	w.said += said
 	now := w.host.Print(t)
@@ -140,7 +140,7 @@ func (w *twinned) apply(s *scrolls.Scroll) {
 }
 
 // comparable returns a host's fingerprint without what depends on chance or on order: keys, and the numbers of accounts.
-func (w *twinned) comparable(h *PkgHost) map[string]string {
+func (w *twinned) comparable(h *applytest.PkgHost) map[string]string {
 	prints := h.Print(w.t)
 	for at, text := range prints {
 		switch {
@@ -160,9 +160,9 @@ func (w *twinned) comparable(h *PkgHost) map[string]string {
 // TestLawTheUndoGivesTheTwin: golem applies a scroll, the host lives on, and golem destroys it. The host is then its twin, except
 // for what a plan named. A rollback brings the keys back.
 func TestLawTheUndoGivesTheTwin(t *testing.T) {
-	TryLaw(t, 8, func(t *rapid.T) {
+	applytest.TryLaw(t, 8, func(t *rapid.T) {
 		w := &twinned{
-			t: t, host: NewPkgHost(t), declared: []string{"alpha", "beta"}, others: []string{"gamma", "delta"},
+			t: t, host: applytest.NewPkgHost(t), declared: []string{"alpha", "beta"}, others: []string{"gamma", "delta"},
 			habits: map[string][]fake.Habit{}, releases: map[string]int{}, former: map[string][]string{},
 		}
 		defer w.host.Remove()
@@ -171,10 +171,10 @@ func TestLawTheUndoGivesTheTwin(t *testing.T) {
 		w.twin = copyOf(w.host, t)
 		defer w.twin.Remove()
 		for _, name := range slices.Concat(w.declared, w.others) {
-			w.habits[name] = DrawHabits(t, allHabits)
+			w.habits[name] = applytest.DrawHabits(t, allHabits)
 			w.release(name, false)
 		}
-		w.scroll = WantsOf(rapid.SampledFrom([][]string{{"alpha"}, {"alpha", "beta"}, {"alpha", "b/", "beta"}}).Draw(t, "scroll")...)
+		w.scroll = applytest.WantsOf(rapid.SampledFrom([][]string{{"alpha"}, {"alpha", "beta"}, {"alpha", "b/", "beta"}}).Draw(t, "scroll")...)
 		w.apply(w.scroll)
 		for day := range rapid.IntRange(1, 8).Draw(t, "days") {
 			w.live(day)
@@ -187,7 +187,7 @@ func TestLawTheUndoGivesTheTwin(t *testing.T) {
 			id, isPackage := strings.CutPrefix(name, "package ")
 			return isPackage && strings.HasSuffix(text, "config-files") && strings.Contains(w.said, "the configuration of "+id+" stays")
 		})
-		if diff := Compare(want, is); diff != "" {
+		if diff := applytest.Compare(want, is); diff != "" {
 			t.Fatalf("the host is not its twin:\n%s", diff)
 		}
 		w.host.CheckJournal(t)

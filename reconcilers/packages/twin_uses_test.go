@@ -17,7 +17,7 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -30,7 +30,7 @@ func TestLawAnUndoTakesNothingThatIsInUse(t *testing.T) {
 
 // A usedHost is a lives.Host in memory.
 type usedHost struct {
-	*UpgradeHost
+	*applytest.UpgradeHost
 	t       *testing.T
 	backups *strings.Builder
 }
@@ -38,7 +38,7 @@ type usedHost struct {
 func newUsedHost(t *testing.T) lives.Host {
 	const updateMenu = "update-index /usr/share/base/menu /etc/base/menu\n"
 	inMenu := func(name string) *fake.Package {
-		p, entry := Pkg(name, "1"), "/usr/share/base/menu/"+name
+		p, entry := applytest.Pkg(name, "1"), "/usr/share/base/menu/"+name
 		p.Ships = map[string]string{"/usr/bin/" + name: "#!/bin/sh\n"}
 		p.Postinst, p.Prerm = "echo 1 > "+entry+"\n"+updateMenu, "rm -rf "+entry+"\n"+updateMenu
 		return p
@@ -46,7 +46,7 @@ func newUsedHost(t *testing.T) lives.Host {
 	alder := inMenu("alder")
 	alder.Postinst += "adduser alder\nnew-key /etc/alder/key\necho 1 > /var/lib/alder/version\n"
 	alder.Postrm = "rm -rf /var/lib/alder\nrm -rf /etc/alder\n"
-	h := usedHost{NewUpgradeHost(t, nil, []*fake.Package{inMenu("base"), alder, inMenu("cedar"), Pkg("birch", "1"), Pkg("birch", "2", "depends alder")}), t, &strings.Builder{}}
+	h := usedHost{applytest.NewUpgradeHost(t, nil, []*fake.Package{inMenu("base"), alder, inMenu("cedar"), applytest.Pkg("birch", "1"), applytest.Pkg("birch", "2", "depends alder")}), t, &strings.Builder{}}
 	accounts, arrange := &fake.Accounts{Root: h.RootDir}, h.Arrange
 	if err := errors.Join(accounts.Boot(), os.Mkdir(h.RootDir+"/srv", 0o755)); err != nil {
 		t.Fatal(err)
@@ -78,7 +78,9 @@ func (h usedHost) Sh(script string) error {
 	return nil
 }
 
-func (h usedHost) Install(name string) { byHand(h.t, &PkgHost{Machine: h.Machine}, "install", name) }
+func (h usedHost) Install(name string) {
+	byHand(h.t, &applytest.PkgHost{Machine: h.Machine}, "install", name)
+}
 
 func (h usedHost) Backups() string { return h.backups.String() }
 
@@ -92,7 +94,7 @@ func (h usedHost) Golem(command, scroll, text string, fails bool) string {
 	case "rollback":
 		o.Back = &apply.Back{}
 	case "upgrade":
-		o = Upgrade()
+		o = applytest.Upgrade()
 	case "rollback --upgrade":
 		o = h.RollbackUpgrade()
 	}
@@ -103,8 +105,8 @@ func (h usedHost) Golem(command, scroll, text string, fails bool) string {
 	for _, k := range r.Kept {
 		fmt.Fprintln(h.backups, k.Path)
 	}
-	plan := PlanText(h.t, r.Plan)
-	h.t.Logf("golem %s\n%s%s", command, plan, ReportText(h.t, r))
+	plan := applytest.PlanText(h.t, r.Plan)
+	h.t.Logf("golem %s\n%s%s", command, plan, applytest.ReportText(h.t, r))
 	if r.Partial() != fails || len(r.Worse) > 0 {
 		h.t.Fatalf("%s ends as %s, and leaves worse: %v", command, r.Outcome, r.Worse)
 	}

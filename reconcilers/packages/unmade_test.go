@@ -6,7 +6,7 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -28,7 +28,7 @@ func TestAPackageThatALeafBroughtGoesWhole(t *testing.T) {
 		{name: "wanted", postrm: "rm -rf /var/lib/app\nrm -f \"$RET\"\n", purge: "true", gone: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := NewPkgHost(t)
+			h := applytest.NewPkgHost(t)
 			defer h.Remove()
 			h.Machine.Archive = []*fake.Package{{
 				Name: "app", Version: "1.0", Arch: "all", Postrm: c.postrm,
@@ -43,15 +43,15 @@ func TestAPackageThatALeafBroughtGoesWhole(t *testing.T) {
 			if c.purge != "" {
 				attrs["purge"] = c.purge
 			}
-			leaf := LeafOf("a", Glyph("apt", attrs))
-			leaf.Policy.Retry.MaxAttempts, leaf.Checks = 1, []*scrolls.Glyph{CommandCheck("never")}
-			s := ScrollOf(leaf)
+			leaf := applytest.LeafOf("a", applytest.Glyph("apt", attrs))
+			leaf.Policy.Retry.MaxAttempts, leaf.Checks = 1, []*scrolls.Glyph{applytest.CommandCheck("never")}
+			s := applytest.ScrollOf(leaf)
 			r, err := h.Apply(s, "law")
 			if err != nil || r.Leaves[0].Outcome != apply.RolledBack {
 				t.Fatalf("%v, %+v", err, r)
 			}
 			after := h.Print(t)
-			if diff := Compare(before, after); c.gone && diff != "" {
+			if diff := applytest.Compare(before, after); c.gone && diff != "" {
 				t.Errorf("the leaf is not what it was:\n%s", diff)
 			}
 			if !c.gone && (after["package app"] != "deinstall config-files" || after[conf] != "shipped\n" || after[data] != "made\n") {
@@ -62,7 +62,7 @@ func TestAPackageThatALeafBroughtGoesWhole(t *testing.T) {
 			}
 			leaf.Checks = nil
 			if r, err = h.Apply(s, "law"); err != nil || r.Partial() {
-				t.Fatalf("mended: %v, %+v", err, Failures(r))
+				t.Fatalf("mended: %v, %+v", err, applytest.Failures(r))
 			}
 			if now := h.Print(t); !strings.HasPrefix(now["package app"], "install installed 1.0") || now[conf] != "shipped\n" {
 				t.Errorf("mended, there is %v", now)

@@ -12,24 +12,24 @@ import (
 	"golem/plan"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // lateHost is a host whose apt can read an archive in /srv/apt once the directory has an index. The archive has a newer tool
 // than the host's own.
-func lateHost(t *testing.T) *PkgHost {
+func lateHost(t *testing.T) *applytest.PkgHost {
 	t.Helper()
-	own := []*fake.Package{Pkg("lib", "1.0"), Pkg("tool", "1.0")}
-	late := []*fake.Package{Pkg("tool", "2.0", "depends lib"), Pkg("far", "3.0")}
-	h := AptHost(t, own)
+	own := []*fake.Package{applytest.Pkg("lib", "1.0"), applytest.Pkg("tool", "1.0")}
+	late := []*fake.Package{applytest.Pkg("tool", "2.0", "depends lib"), applytest.Pkg("far", "3.0")}
+	h := applytest.AptHost(t, own)
 	there := func(file string) bool { _, err := os.Stat(h.RootDir + file); return err == nil }
 	const list = "/var/lib/apt/lists/_srv_apt_._Packages"
 	if err := os.MkdirAll(h.RootDir+"/var/lib/apt/lists", 0o755); err != nil {
 		t.Fatal(err)
 	}
 	h.Arrange = func(host *theHost.Host) {
-		RunByApt(host, h.Machine)
+		applytest.RunByApt(host, h.Machine)
 		run := host.Exec
 		host.Sleep = func(context.Context, time.Duration) error { return nil }
 		host.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
@@ -56,18 +56,18 @@ func lateHost(t *testing.T) *PkgHost {
 func apts(names ...string) []*scrolls.Glyph {
 	var all []*scrolls.Glyph
 	for _, name := range names {
-		all = append(all, Glyph("apt", scrolls.Attrs{"name": name}))
+		all = append(all, applytest.Glyph("apt", scrolls.Attrs{"name": name}))
 	}
 	return all
 }
 
 // lateScroll makes the archive readable, brings it, and then some packages.
 func lateScroll(names ...string) *scrolls.Scroll {
-	return ScrollOf(LeafOf("a", append([]*scrolls.Glyph{FileGlyph("/srv/apt/Packages", "an index"), lateArchive()}, apts(names...)...)...))
+	return applytest.ScrollOf(applytest.LeafOf("a", append([]*scrolls.Glyph{applytest.FileGlyph("/srv/apt/Packages", "an index"), lateArchive()}, apts(names...)...)...))
 }
 
 func lateArchive() *scrolls.Glyph {
-	return Glyph("repository", scrolls.Attrs{"name": "late", "url": "file:/srv/apt", "suites": []any{"./"}})
+	return applytest.Glyph("repository", scrolls.Attrs{"name": "late", "url": "file:/srv/apt", "suites": []any{"./"}})
 }
 
 // TestAnArchiveThatTheRunMakesReadableIsPlannedWithItsPackages plans packages whose version only the apply can know.
@@ -83,17 +83,17 @@ func TestAnArchiveThatTheRunMakesReadableIsPlannedWithItsPackages(t *testing.T) 
 			t.Errorf("%s gives %v", how, is)
 		}
 		if again := h.MustApply(t, scroll); len(again.Plan.Changes()) > 0 {
-			t.Errorf("a second apply changes %s", Changes(again))
+			t.Errorf("a second apply changes %s", applytest.Changes(again))
 		}
 		h.MustApply(t, nil)
-		if diff := Compare(found, h.Print(t)); diff != "" {
+		if diff := applytest.Compare(found, h.Print(t)); diff != "" {
 			t.Errorf("destroy did not give the host back:\n%s", diff)
 		}
 	}
 	report := h.MustApply(t, scroll)
 	for _, says := range []string{"repository:late: file:/srv/apt ./; apt cannot read it before the run", "apt:tool: version known during the run, after repository:late", "apt:far: version known during the run, after repository:late"} {
-		if !strings.Contains(Changes(report), says) {
-			t.Errorf("the plan does not say %q:%s", says, Changes(report))
+		if !strings.Contains(applytest.Changes(report), says) {
+			t.Errorf("the plan does not say %q:%s", says, applytest.Changes(report))
 		}
 	}
 	gives("an apply")
@@ -103,7 +103,7 @@ func TestAnArchiveThatTheRunMakesReadableIsPlannedWithItsPackages(t *testing.T) 
 		t.Fatal(err)
 	}
 	if report, err := h.ApplySaved(saved); err != nil || report.Partial() {
-		t.Fatalf("apply the saved plan: %v %+v", err, Failures(report))
+		t.Fatalf("apply the saved plan: %v %+v", err, applytest.Failures(report))
 	}
 	gives("a saved plan")
 }
@@ -115,10 +115,10 @@ func TestAPackageThatNoArchiveOfTheRunHasFailsItsLeaf(t *testing.T) {
 	found := h.Print(t)
 	report, err := h.Apply(lateScroll("far", "nowhere"), "run")
 	const why = "no archive has the package nowhere, and repository:late does not bring it"
-	if all := Failures(report); err != nil || len(all) != 1 || !strings.Contains(all[0].Cause, why) {
+	if all := applytest.Failures(report); err != nil || len(all) != 1 || !strings.Contains(all[0].Cause, why) {
 		t.Errorf("it fails with %v %+v", err, all)
 	}
-	if diff := Compare(found, h.Print(t)); diff != "" {
+	if diff := applytest.Compare(found, h.Print(t)); diff != "" {
 		t.Errorf("the leaf was not undone:\n%s", diff)
 	}
 }
@@ -127,8 +127,8 @@ func TestAPackageThatNoArchiveOfTheRunHasFailsItsLeaf(t *testing.T) {
 func TestAPackageWaitsForItsArchiveAndTakesNoOther(t *testing.T) {
 	t.Parallel()
 	h := lateHost(t)
-	report, err := h.Apply(ScrollOf(LeafOf("a", FileGlyph("/etc/before", "x")), LeafOf("b", lateArchive()), LeafOf("c", apts("tool")...)), "run")
-	all := Failures(report)
+	report, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/before", "x")), applytest.LeafOf("b", lateArchive()), applytest.LeafOf("c", apts("tool")...)), "run")
+	all := applytest.Failures(report)
 	if err != nil || len(all) != 2 || !strings.Contains(all[0].Message, "does not have a Release file") || !strings.Contains(all[1].Message, "repository:late is not set up") {
 		t.Errorf("it fails with %v %+v", err, all)
 	}
@@ -141,8 +141,8 @@ func TestAPackageWaitsForItsArchiveAndTakesNoOther(t *testing.T) {
 func TestWhatNoStepOfTheRunBringsIsAnErrorOfThePlan(t *testing.T) {
 	t.Parallel()
 	h := lateHost(t)
-	before := ScrollOf(LeafOf("a", append(apts("far"), lateScroll("tool").Glyphs()...)...))
-	alone := ScrollOf(LeafOf("a", append([]*scrolls.Glyph{lateArchive()}, apts("far")...)...))
+	before := applytest.ScrollOf(applytest.LeafOf("a", append(apts("far"), lateScroll("tool").Glyphs()...)...))
+	alone := applytest.ScrollOf(applytest.LeafOf("a", append([]*scrolls.Glyph{lateArchive()}, apts("far")...)...))
 	for says, scroll := range map[string]*scrolls.Scroll{"know far": before, "does not have a Release file": alone} {
 		if _, _, err := h.PlannedAs(plan.Input{Scroll: scroll, Lineage: "run"}); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("the plan does not say %q: %v", says, err)
@@ -154,11 +154,11 @@ func TestWhatNoStepOfTheRunBringsIsAnErrorOfThePlan(t *testing.T) {
 func TestAPackageOfAnUnreadableArchiveStopsOnlyItsLeaf(t *testing.T) {
 	t.Parallel()
 	h := lateHost(t)
-	vendor := LeafOf("vendor", append([]*scrolls.Glyph{lateArchive()}, apts("far")...)...)
-	report, err := h.Apply(ScrollOf(vendor, LeafOf("base", FileGlyph("/etc/after", "x"))), "run")
+	vendor := applytest.LeafOf("vendor", append([]*scrolls.Glyph{lateArchive()}, apts("far")...)...)
+	report, err := h.Apply(applytest.ScrollOf(vendor, applytest.LeafOf("base", applytest.FileGlyph("/etc/after", "x"))), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, ReportText(t, report), "vendor: not planned", "does not have a Release file", "far may come from repository:late, which cannot be read")
+	applytest.Says(t, applytest.ReportText(t, report), "vendor: not planned", "does not have a Release file", "far may come from repository:late, which cannot be read")
 	h.Content(t, "/etc/after", "x")
 }

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestAChangedValueMovesNoOtherEdit(t *testing.T) {
 	entry := func(format string, a scrolls.Attrs) *scrolls.Glyph {
 		a["path"], a["format"] = "/etc/conf", format
-		return Glyph("entry", a)
+		return applytest.Glyph("entry", a)
 	}
 	for name, c := range map[string]struct {
 		format, found, old, new string
@@ -29,15 +29,15 @@ func TestAChangedValueMovesNoOtherEdit(t *testing.T) {
 		"an entry in a region": {
 			"env", "changes=v0\n", "changes=", "# mine\nchanges=",
 			func() []*scrolls.Glyph {
-				region := Glyph("region", scrolls.Attrs{"path": "/etc/conf", "name": "r", "content": "A=1\n"})
+				region := applytest.Glyph("region", scrolls.Attrs{"path": "/etc/conf", "name": "r", "content": "A=1\n"})
 				return []*scrolls.Glyph{region, entry("env", scrolls.Attrs{"key": "B", "value": "2"})}
 			},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := HostWith(t, map[string]string{"/etc/conf": c.found})
+			h := applytest.HostWith(t, map[string]string{"/etc/conf": c.found})
 			with := func(value string) *scrolls.Scroll {
-				return ScrollOf(LeafOf("one", append(c.others(), entry(c.format, scrolls.Attrs{"key": "changes", "value": value}))...))
+				return applytest.ScrollOf(applytest.LeafOf("one", append(c.others(), entry(c.format, scrolls.Attrs{"key": "changes", "value": value}))...))
 			}
 			h.MustApply(t, with("v1"))
 			edited := strings.Replace(h.ReadFile(t, "/etc/conf"), c.old, c.new, 1)
@@ -49,9 +49,9 @@ func TestAChangedValueMovesNoOtherEdit(t *testing.T) {
 }
 
 func TestARollbackPutsAnEditBackInItsPlaceBehindOthersLines(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/conf": "a\nb\n"})
-	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("line", scrolls.Attrs{"path": "/etc/conf", "line": "golem's"}))))
-	r, err := h.ApplyWith(ScrollOf(LeafOf("one", LineGlyph("/etc/conf", "next"), FileGlyph("/etc/later/f", "x"))), "run", func(op, path string) error {
+	h := applytest.HostWith(t, map[string]string{"/etc/conf": "a\nb\n"})
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("line", scrolls.Attrs{"path": "/etc/conf", "line": "golem's"}))))
+	r, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("one", applytest.LineGlyph("/etc/conf", "next"), applytest.FileGlyph("/etc/later/f", "x"))), "run", func(op, path string) error {
 		if op != "rename" || path != "/etc/later/f" {
 			return nil
 		}
@@ -65,13 +65,13 @@ func TestARollbackPutsAnEditBackInItsPlaceBehindOthersLines(t *testing.T) {
 }
 
 func TestAModeMovesNoEditOfItsScrollBeforeThoseOfAnother(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/conf": "a\n"})
-	if _, err := h.Apply(ScrollOf(LeafOf("one", LineGlyph("/etc/conf", "first"))), "other"); err != nil {
+	h := applytest.HostWith(t, map[string]string{"/etc/conf": "a\n"})
+	if _, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("one", applytest.LineGlyph("/etc/conf", "first"))), "other"); err != nil {
 		t.Fatal(err)
 	}
-	s := ScrollOf(LeafOf("one", Glyph("file", scrolls.Attrs{"path": "/etc/conf", "mode": "0600"}), LineGlyph("/etc/conf", "second")))
+	s := applytest.ScrollOf(applytest.LeafOf("one", applytest.Glyph("file", scrolls.Attrs{"path": "/etc/conf", "mode": "0600"}), applytest.LineGlyph("/etc/conf", "second")))
 	h.MustApply(t, s)
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
-		t.Errorf("there is more to do: %s", Changes(r))
+		t.Errorf("there is more to do: %s", applytest.Changes(r))
 	}
 }

@@ -5,41 +5,41 @@ import (
 	"strings"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestANewDirectoryWithAProgramsFileStaysAndIsNotPending(t *testing.T) {
-	h := NewProgramHost(t)
-	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/up"})
-	report, err := h.Apply(Once(dir, Command("w", "run", "half /srv/up/f rows")), "run")
+	h := applytest.NewProgramHost(t)
+	dir := applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/up"})
+	report, err := h.Apply(applytest.Once(dir, applytest.Command("w", "run", "half /srv/up/f rows")), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, ReportText(t, report), "the directory stays: it holds f")
+	applytest.Says(t, applytest.ReportText(t, report), "the directory stays: it holds f")
 	if pending := h.Snapshot(t).Owed; len(pending) > 0 {
 		t.Errorf("the undo of %s is pending", pending[0].Resource)
 	}
-	h.MustApply(t, Once(dir))
+	h.MustApply(t, applytest.Once(dir))
 	h.Content(t, "/srv/up/f", "rows")
 }
 
 func TestANewDirectoryMovesAsideForTheFileThatItReplaced(t *testing.T) {
-	h := NewProgramHost(t)
-	h.MustApply(t, Once(FileGlyph("/srv/up", "old")))
-	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/up"})
-	report, err := h.Apply(Once(dir, Command("w", "run", "half /srv/up/f rows")), "run")
+	h := applytest.NewProgramHost(t)
+	h.MustApply(t, applytest.Once(applytest.FileGlyph("/srv/up", "old")))
+	dir := applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/up"})
+	report, err := h.Apply(applytest.Once(dir, applytest.Command("w", "run", "half /srv/up/f rows")), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, ReportText(t, report), "moved to /srv/.golem-kept-up")
+	applytest.Says(t, applytest.ReportText(t, report), "moved to /srv/.golem-kept-up")
 	h.Content(t, "/srv/up", "old")
-	h.MustApply(t, Once(dir))
+	h.MustApply(t, applytest.Once(dir))
 	h.Content(t, "/srv/.golem-kept-up/f", "rows")
 }
 
 func TestANewDirectoryWaitsForAPendingUndoInsideIt(t *testing.T) {
-	h := NewProgramHost(t)
+	h := applytest.NewProgramHost(t)
 	found := h.Fingerprint(t, false)
 	refuseRemoval := func(op, path string) error {
 		if _, err := os.Lstat(h.RootDir + path); err == nil && op == "rename" && path == "/up/f" {
@@ -47,13 +47,13 @@ func TestANewDirectoryWaitsForAPendingUndoInsideIt(t *testing.T) {
 		}
 		return nil
 	}
-	scroll := Once(Glyph("directory", scrolls.Attrs{"path": "/up"}), FileGlyph("/up/f", "x"), Command("w", "run", "fail now"))
+	scroll := applytest.Once(applytest.Glyph("directory", scrolls.Attrs{"path": "/up"}), applytest.FileGlyph("/up/f", "x"), applytest.Command("w", "run", "fail now"))
 	if _, err := h.ApplyWith(scroll, "run", refuseRemoval); err != nil {
 		t.Fatal(err)
 	}
 	h.Content(t, "/up/f", "x")
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, false)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -61,19 +61,19 @@ func TestANewDirectoryWaitsForAPendingUndoInsideIt(t *testing.T) {
 // The file is a terabyte of holes, so a golem that reads it runs into the time limit of the tests.
 func TestAHugeFileIsRefusedByItsSize(t *testing.T) {
 	for _, edit := range []*scrolls.Glyph{
-		LineGlyph("/huge.ini", "a = 1"),
-		Glyph("region", scrolls.Attrs{"path": "/huge.ini", "name": "r", "content": "a = 1\n"}),
-		Glyph("entry", scrolls.Attrs{"path": "/huge.ini", "key": "main.a", "value": "1"}),
+		applytest.LineGlyph("/huge.ini", "a = 1"),
+		applytest.Glyph("region", scrolls.Attrs{"path": "/huge.ini", "name": "r", "content": "a = 1\n"}),
+		applytest.Glyph("entry", scrolls.Attrs{"path": "/huge.ini", "key": "main.a", "value": "1"}),
 	} {
 		for _, isManaged := range []bool{false, true} {
-			h := HostWith(t, map[string]string{"/huge.ini": ""})
+			h := applytest.HostWith(t, map[string]string{"/huge.ini": ""})
 			if isManaged {
-				h.MustApply(t, Once(edit))
+				h.MustApply(t, applytest.Once(edit))
 			}
 			if err := os.Truncate(h.RootDir+"/huge.ini", 1<<40); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := h.Apply(Once(edit), "run"); err == nil || !strings.Contains(err.Error(), "too large to be edited") {
+			if _, err := h.Apply(applytest.Once(edit), "run"); err == nil || !strings.Contains(err.Error(), "too large to be edited") {
 				t.Errorf("%s: %v", edit.Key, err)
 			}
 		}

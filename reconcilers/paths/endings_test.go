@@ -4,25 +4,25 @@ import (
 	"fmt"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestAFileWithCarriageReturnsAloneGetsNoLine(t *testing.T) {
 	const path, found = "/etc/fstab", "proc /proc proc defaults 0 0\rtmpfs /tmp tmpfs defaults 0 0\r"
 	for _, g := range []*scrolls.Glyph{
-		LineGlyph(path, "# more"),
-		Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"}),
-		Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": "# more\n"}),
+		applytest.LineGlyph(path, "# more"),
+		applytest.Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"}),
+		applytest.Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": "# more\n"}),
 	} {
-		h := HostWith(t, map[string]string{path: found})
-		_, _, err := h.Planned(Leaves([]*scrolls.Glyph{g}), "site")
-		Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
+		h := applytest.HostWith(t, map[string]string{path: found})
+		_, _, err := h.Planned(applytest.Leaves([]*scrolls.Glyph{g}), "site")
+		applytest.Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
 	}
 }
 
 func TestATableWithCarriageReturnsAndOneNewlineGetsNoLine(t *testing.T) {
-	h := HostWith(t, map[string]string{"/etc/fstab": "tmpfs /data tmpfs defaults 0 0\rtmpfs /tmp tmpfs defaults 0 0\r\n"})
-	_, _, err := h.Planned(Leaves([]*scrolls.Glyph{Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"})}), "site")
-	Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
+	h := applytest.HostWith(t, map[string]string{"/etc/fstab": "tmpfs /data tmpfs defaults 0 0\rtmpfs /tmp tmpfs defaults 0 0\r\n"})
+	_, _, err := h.Planned(applytest.Leaves([]*scrolls.Glyph{applytest.Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"})}), "site")
+	applytest.Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
 }

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -185,7 +185,7 @@ func (c *craft) glyph(d declared) *scrolls.Glyph {
 		attrs["name"] = "block"
 	}
 	attrs["path"] = craftPath
-	return Glyph(kind, attrs)
+	return applytest.Glyph(kind, attrs)
 }
 
 // count is how many glyphs there are.
@@ -222,7 +222,7 @@ func (c *craft) scroll(list []declared, base string) *scrolls.Scroll {
 			leaf.Glyphs = append(leaf.Glyphs, g)
 		}
 		if i == 0 && base != "" {
-			add(Glyph("file", scrolls.Attrs{"path": craftPath, "content": base}))
+			add(applytest.Glyph("file", scrolls.Attrs{"path": craftPath, "content": base}))
 		}
 		for _, d := range list {
 			if d.leaf == i {

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -17,13 +17,13 @@ import (
 func eachCraft(t *testing.T, law func(t *rapid.T, c *craft)) {
 	for name, c := range crafts {
 		t.Run(name, func(t *testing.T) {
-			TryLaw(t, 2, func(t *rapid.T) { law(t, c) })
+			applytest.TryLaw(t, 2, func(t *rapid.T) { law(t, c) })
 		})
 	}
 }
 
 // putText gives the file its bytes; there is none where there is no text.
-func putText(h *TempHost, t *rapid.T, text string, there bool) {
+func putText(h *applytest.TempHost, t *rapid.T, text string, there bool) {
 	at := h.RootDir + craftPath
 	if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func putText(h *TempHost, t *rapid.T, text string, there bool) {
 }
 
 // craftText is what the file holds.
-func craftText(h *TempHost, t *rapid.T) (string, bool) {
+func craftText(h *applytest.TempHost, t *rapid.T) (string, bool) {
 	data, err := os.ReadFile(h.RootDir + craftPath)
 	if os.IsNotExist(err) {
 		return "", false
@@ -54,7 +54,7 @@ func craftText(h *TempHost, t *rapid.T) (string, bool) {
 // and after the last one what it was.
 func TestLawCompose(t *testing.T) {
 	eachCraft(t, func(t *rapid.T, c *craft) {
-		long, short := NewTempHost(t), NewTempHost(t)
+		long, short := applytest.NewTempHost(t), applytest.NewTempHost(t)
 		defer long.Remove()
 		defer short.Remove()
 		text, there := c.drawText(t)
@@ -118,7 +118,7 @@ func (c *craft) drawNext(t *rapid.T, list []declared) []declared {
 // what the human alone would have made of it.
 func TestLawComposeWithHumans(t *testing.T) {
 	eachCraft(t, func(t *rapid.T, c *craft) {
-		h := NewTempHost(t)
+		h := applytest.NewTempHost(t)
 		defer h.Remove()
 		alone, there := c.drawText(t)
 		putText(h, t, alone, there)
@@ -181,7 +181,7 @@ func (c *craft) bodied(text string) bool {
 
 // bump changes the value of one entry or the region: nothing else in the file may change. restored is the original text if the
 // human has taken all his edits back, else nil. The file may then become what a first run makes of that text.
-func (c *craft) bump(t *rapid.T, h *TempHost, list []declared, restored *string) (refused bool) {
+func (c *craft) bump(t *rapid.T, h *applytest.TempHost, list []declared, restored *string) (refused bool) {
 	if len(list) == 0 {
 		return false
 	}
@@ -210,7 +210,7 @@ func (c *craft) bump(t *rapid.T, h *TempHost, list []declared, restored *string)
 
 // firstRun returns what a scroll makes of a text on a fresh host.
 func (c *craft) firstRun(t *rapid.T, text string, list []declared) string {
-	h := NewTempHost(t)
+	h := applytest.NewTempHost(t)
 	defer h.Remove()
 	putText(h, t, text, true)
 	h.RunChecked(t, c.scroll(list, ""), "law")
@@ -220,7 +220,7 @@ func (c *craft) firstRun(t *rapid.T, text string, list []declared) string {
 
 // TestEditsKeepTheirPlacesOnlyWhilePeoplesTextDecidesThem: without it, the next write lays them out as a first run would.
 func TestEditsKeepTheirPlacesOnlyWhilePeoplesTextDecidesThem(t *testing.T) {
-	c, h := crafts["keyword"], HostWith(t, map[string]string{craftPath: "Port 22\n"})
+	c, h := crafts["keyword"], applytest.HostWith(t, map[string]string{craftPath: "Port 22\n"})
 	scroll := func(version int, keys ...int) *scrolls.Scroll {
 		var list []declared
 		for _, i := range keys {
@@ -239,7 +239,7 @@ func TestEditsKeepTheirPlacesOnlyWhilePeoplesTextDecidesThem(t *testing.T) {
 
 // TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping: the next write makes of their text what a first run would.
 func TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping(t *testing.T) {
-	c, h := crafts["yaml"], HostWith(t, map[string]string{craftPath: "old: 1\ndebug: true\n"})
+	c, h := crafts["yaml"], applytest.HostWith(t, map[string]string{craftPath: "old: 1\ndebug: true\n"})
 	const removal = 6
 	scroll := func(version int) *scrolls.Scroll {
 		return c.scroll([]declared{{i: removal}, {i: c.count() - 1, version: version}}, "")
@@ -247,7 +247,7 @@ func TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping(t *testing.T) {
 	h.MustApply(t, scroll(1))
 	h.WriteFile(t, craftPath, strings.Replace(h.ReadFile(t, craftPath), "debug: true\n", "", 1))
 	h.MustApply(t, scroll(2))
-	fresh := HostWith(t, map[string]string{craftPath: "old: 1\n"})
+	fresh := applytest.HostWith(t, map[string]string{craftPath: "old: 1\n"})
 	fresh.MustApply(t, scroll(2))
 	h.Content(t, craftPath, fresh.ReadFile(t, craftPath))
 	h.MustApply(t, nil)

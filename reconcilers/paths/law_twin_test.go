@@ -16,7 +16,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -53,7 +53,7 @@ func (l *life) drawScroll() *scrolls.Scroll {
 			leaves[i%2] = append(leaves[i%2], toyGlyph(l.forms[path], path, value))
 		}
 	}
-	return Leaves(leaves...)
+	return applytest.Leaves(leaves...)
 }
 
 // run applies a scroll, and dies at its n-th change; with 0 at none.
@@ -63,7 +63,7 @@ func (l *life) run(s *scrolls.Scroll, n int) {
 	calls, armed := 0, false
 	strike := func(op string) error {
 		if calls++; armed && calls == n {
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		}
 		return nil
 	}
@@ -76,13 +76,13 @@ func (l *life) run(s *scrolls.Scroll, n int) {
 		armed = false
 		why := recover()
 		_ = errors.Join(journal.Close(), own.Close()) // as the kernel does
-		if _, ours := why.(Death); why != nil && !ours {
+		if _, ours := why.(applytest.Death); why != nil && !ours {
 			panic(why)
 		}
 	}()
 	approve := func(p *plan.Plan) (bool, error) {
-		text := PlanText(l.t, p)
-		l.t.Log(Changes(&apply.Report{Plan: p}))
+		text := applytest.PlanText(l.t, p)
+		l.t.Log(applytest.Changes(&apply.Report{Plan: p}))
 		l.checkBlame(p)
 		l.said += strings.Join(strings.Fields(text), " ") + "\n"
 		return true, nil
@@ -91,7 +91,7 @@ func (l *life) run(s *scrolls.Scroll, n int) {
 		Scroll: s, Lineage: "run", Journal: journal, Host: own, HostName: "law", Destroy: s == nil, Approve: approve,
 	})
 	if err != nil || r.Partial() {
-		l.t.Fatalf("apply %s: %v %+v", Describe(s), err, Failures(r))
+		l.t.Fatalf("apply %s: %v %+v", applytest.Describe(s), err, applytest.Failures(r))
 	}
 }
 
@@ -177,7 +177,7 @@ func contentsOf(h *toyHost) map[string]string {
 
 // After a destroy, the host equals its twin, except for what the plans named.
 func TestLawOriginalsFollowTheirPackage(t *testing.T) {
-	TryLaw(t, 12, func(t *rapid.T) {
+	applytest.TryLaw(t, 12, func(t *rapid.T) {
 		l := &life{t: t, own: newToyHost(t), ref: newToyHost(t), forms: map[string]string{}, unseen: map[string]bool{}}
 		defer l.own.Remove()
 		defer l.ref.Remove()

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -12,9 +12,9 @@ import (
 // path instead. The edit is put on what the link had replaced.
 func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
 	link := func(target string) *scrolls.Glyph {
-		return Glyph("link", scrolls.Attrs{"path": "/etc/a.conf", "target": target})
+		return applytest.Glyph("link", scrolls.Attrs{"path": "/etc/a.conf", "target": target})
 	}
-	at := func() *scrolls.Glyph { return LineGlyph("/etc/a.conf", "L3") }
+	at := func() *scrolls.Glyph { return applytest.LineGlyph("/etc/a.conf", "L3") }
 	for _, c := range []struct {
 		name         string
 		found        string // at the link's path; "" for nothing
@@ -23,47 +23,49 @@ func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
 		want, wantTo string // at the path, and where the link led
 	}{
 		{
-			"in the leaf of the link", "L1\n", ScrollOf(LeafOf("a", link("c"))),
-			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+			"in the leaf of the link", "L1\n", applytest.ScrollOf(applytest.LeafOf("a", link("c"))),
+			func() *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", at())) }, "L1\nL3\n", "C\n",
 		},
 		{
-			"in an earlier leaf", "L1\n", ScrollOf(LeafOf("a", FileGlyph("/etc/x", "")), LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			"in an earlier leaf", "L1\n", applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/x", "")), applytest.LeafOf("b", link("c"), applytest.FileGlyph("/etc/y", ""))),
 			func() *scrolls.Scroll {
-				return ScrollOf(LeafOf("a", FileGlyph("/etc/x", ""), at()), LeafOf("b", FileGlyph("/etc/y", "")))
+				return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/x", ""), at()), applytest.LeafOf("b", applytest.FileGlyph("/etc/y", "")))
 			}, "L1\nL3\n", "C\n",
 		},
 		{
-			"in a later leaf", "L1\n", ScrollOf(LeafOf("a", link("c"), FileGlyph("/etc/x", "")), LeafOf("b", FileGlyph("/etc/y", ""))),
+			"in a later leaf", "L1\n", applytest.ScrollOf(applytest.LeafOf("a", link("c"), applytest.FileGlyph("/etc/x", "")), applytest.LeafOf("b", applytest.FileGlyph("/etc/y", ""))),
 			func() *scrolls.Scroll {
-				return ScrollOf(LeafOf("a", FileGlyph("/etc/x", "")), LeafOf("b", at(), FileGlyph("/etc/y", "")))
+				return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/x", "")), applytest.LeafOf("b", at(), applytest.FileGlyph("/etc/y", "")))
 			}, "L1\nL3\n", "C\n",
 		},
 		{
-			"in two leaves around that of the link", "L1\n", ScrollOf(LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			"in two leaves around that of the link", "L1\n", applytest.ScrollOf(applytest.LeafOf("b", link("c"), applytest.FileGlyph("/etc/y", ""))),
 			func() *scrolls.Scroll {
-				return ScrollOf(LeafOf("a", at()), LeafOf("b", FileGlyph("/etc/y", "")), LeafOf("c", LineGlyph("/etc/a.conf", "L4")))
+				return applytest.ScrollOf(applytest.LeafOf("a", at()), applytest.LeafOf("b", applytest.FileGlyph("/etc/y", "")), applytest.LeafOf("c", applytest.LineGlyph("/etc/a.conf", "L4")))
 			}, "L1\nL3\nL4\n", "C\n",
 		},
 		{
-			"where the link's leaf is gone", "L1\n", ScrollOf(LeafOf("z", link("c"))),
-			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+			"where the link's leaf is gone", "L1\n", applytest.ScrollOf(applytest.LeafOf("z", link("c"))),
+			func() *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", at())) }, "L1\nL3\n", "C\n",
 		},
 		{
-			"where the link leads nowhere", "L1\n", ScrollOf(LeafOf("a", link("none"))),
-			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+			"where the link leads nowhere", "L1\n", applytest.ScrollOf(applytest.LeafOf("a", link("none"))),
+			func() *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", at())) }, "L1\nL3\n", "C\n",
 		},
 		{
-			"where nothing was", "", ScrollOf(LeafOf("a", link("c"))),
-			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L3\n", "C\n",
+			"where nothing was", "", applytest.ScrollOf(applytest.LeafOf("a", link("c"))),
+			func() *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", at())) }, "L3\n", "C\n",
 		},
 		{
-			"where the link led to an edited file", "L1\n", ScrollOf(LeafOf("a", link("c"), LineGlyph("/etc/c", "C2"), at())),
-			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", LineGlyph("/etc/c", "C2"), at())) }, "L1\nL3\n", "C\nC2\n",
-		},
-		{
-			"where a file takes the link's place", "L1\n", ScrollOf(LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			"where the link led to an edited file", "L1\n", applytest.ScrollOf(applytest.LeafOf("a", link("c"), applytest.LineGlyph("/etc/c", "C2"), at())),
 			func() *scrolls.Scroll {
-				return ScrollOf(LeafOf("a", at()), LeafOf("b", FileGlyph("/etc/a.conf", "F\n"), FileGlyph("/etc/y", "")))
+				return applytest.ScrollOf(applytest.LeafOf("a", applytest.LineGlyph("/etc/c", "C2"), at()))
+			}, "L1\nL3\n", "C\nC2\n",
+		},
+		{
+			"where a file takes the link's place", "L1\n", applytest.ScrollOf(applytest.LeafOf("b", link("c"), applytest.FileGlyph("/etc/y", ""))),
+			func() *scrolls.Scroll {
+				return applytest.ScrollOf(applytest.LeafOf("a", at()), applytest.LeafOf("b", applytest.FileGlyph("/etc/a.conf", "F\n"), applytest.FileGlyph("/etc/y", "")))
 			}, "F\nL3\n", "C\n",
 		},
 	} {
@@ -72,7 +74,7 @@ func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
 			if c.found != "" {
 				files["/etc/a.conf"] = c.found
 			}
-			h := HostWith(t, files)
+			h := applytest.HostWith(t, files)
 			found := h.Fingerprint(t, true)
 			h.MustApply(t, c.first)
 			h.MustApply(t, c.then())
@@ -90,7 +92,7 @@ func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
 			}
 			h.MustApply(t, c.first)
 			h.MustApply(t, nil)
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("destroy does not give the host back:\n%s", diff)
 			}
 		})
@@ -100,27 +102,27 @@ func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
 // TestAnObjectGoesBeforeWhatTakesItsPlace: a link stood for a directory on the way, or a directory where a file
 // is edited now.
 func TestAnObjectGoesBeforeWhatTakesItsPlace(t *testing.T) {
-	link := Glyph("link", scrolls.Attrs{"path": "/etc/d", "target": "/srv/d"})
-	keep := func() *scrolls.Glyph { return FileGlyph("/etc/y", "") }
+	link := applytest.Glyph("link", scrolls.Attrs{"path": "/etc/d", "target": "/srv/d"})
+	keep := func() *scrolls.Glyph { return applytest.FileGlyph("/etc/y", "") }
 	for _, c := range []struct {
 		name, path string
 		first      *scrolls.Scroll
 		then       func(g *scrolls.Glyph) *scrolls.Scroll
 	}{
-		{"one leaf", "/etc/d/f", ScrollOf(LeafOf("a", link)), func(g *scrolls.Glyph) *scrolls.Scroll { return ScrollOf(LeafOf("a", g)) }},
-		{"an earlier leaf", "/etc/d/f", ScrollOf(LeafOf("b", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
-			return ScrollOf(LeafOf("a", g), LeafOf("b", keep()))
+		{"one leaf", "/etc/d/f", applytest.ScrollOf(applytest.LeafOf("a", link)), func(g *scrolls.Glyph) *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", g)) }},
+		{"an earlier leaf", "/etc/d/f", applytest.ScrollOf(applytest.LeafOf("b", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return applytest.ScrollOf(applytest.LeafOf("a", g), applytest.LeafOf("b", keep()))
 		}},
-		{"a later leaf", "/etc/d/f", ScrollOf(LeafOf("a", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
-			return ScrollOf(LeafOf("a", keep()), LeafOf("b", g))
+		{"a later leaf", "/etc/d/f", applytest.ScrollOf(applytest.LeafOf("a", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return applytest.ScrollOf(applytest.LeafOf("a", keep()), applytest.LeafOf("b", g))
 		}},
-		{"a directory", "/etc/d", ScrollOf(LeafOf("b", Glyph("directory", scrolls.Attrs{"path": "/etc/d"}), keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
-			return ScrollOf(LeafOf("a", g), LeafOf("b", keep()))
+		{"a directory", "/etc/d", applytest.ScrollOf(applytest.LeafOf("b", applytest.Glyph("directory", scrolls.Attrs{"path": "/etc/d"}), keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return applytest.ScrollOf(applytest.LeafOf("a", g), applytest.LeafOf("b", keep()))
 		}},
 	} {
-		for _, g := range []*scrolls.Glyph{LineGlyph(c.path, "L"), FileGlyph(c.path, "L\n")} {
+		for _, g := range []*scrolls.Glyph{applytest.LineGlyph(c.path, "L"), applytest.FileGlyph(c.path, "L\n")} {
 			t.Run(c.name+"/"+g.Kind, func(t *testing.T) {
-				h := HostWith(t, map[string]string{"/srv/d/f": "found\n", "/etc/x": ""})
+				h := applytest.HostWith(t, map[string]string{"/srv/d/f": "found\n", "/etc/x": ""})
 				found := h.Fingerprint(t, true)
 				h.MustApply(t, c.first)
 				h.MustApply(t, c.then(g))
@@ -131,7 +133,7 @@ func TestAnObjectGoesBeforeWhatTakesItsPlace(t *testing.T) {
 					t.Errorf("behind the link is %q", now)
 				}
 				h.MustApply(t, nil)
-				if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+				if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 					t.Errorf("destroy does not give the host back:\n%s", diff)
 				}
 			})
@@ -142,11 +144,11 @@ func TestAnObjectGoesBeforeWhatTakesItsPlace(t *testing.T) {
 // TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink: a file becomes part of a release, and a link stands for its
 // directory. That is so whether the directory was declared, or made for the file.
 func TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink(t *testing.T) {
-	files := ScrollOf(LeafOf("a", FileGlyph("/srv/app/f", "v1\n")))
+	files := applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/srv/app/f", "v1\n")))
 	release := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("a", FileGlyph("/srv/r1/f", "v1\n"), Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "r1"})))
+		return applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/srv/r1/f", "v1\n"), applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "r1"})))
 	}
-	h := HostWith(t, map[string]string{"/srv/x": ""})
+	h := applytest.HostWith(t, map[string]string{"/srv/x": ""})
 	found := h.Fingerprint(t, true)
 	h.MustApply(t, files)
 	before := h.Fingerprint(t, false)
@@ -155,12 +157,12 @@ func TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink(t *testing.T) {
 		t.Errorf("behind the link is %q", now)
 	}
 	h.MustApply(t, files)
-	if diff := Compare(before, h.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(before, h.Fingerprint(t, false)); diff != "" {
 		t.Errorf("the directory is not as it was:\n%s", diff)
 	}
 	h.MustApply(t, release())
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy does not give the host back:\n%s", diff)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -17,22 +17,22 @@ func TestADirectoryAndAFileInItOfDifferentOwnersCanBeMadeAnew(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files away")
 	}
-	h := HostWith(t, map[string]string{"/srv/found": ""})
+	h := applytest.HostWith(t, map[string]string{"/srv/found": ""})
 	found := h.Fingerprint(t, true)
 	wants := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("a",
-			Glyph("directory", scrolls.Attrs{"path": "/srv/app", "owner": "8"}),
-			Glyph("file", scrolls.Attrs{"path": "/srv/app/f", "content": "x\n", "owner": "33"}),
-			Glyph("line", scrolls.Attrs{"path": "/srv/app/f", "line": "y"}),
-			Glyph("directory", scrolls.Attrs{"path": "/srv/app/sub", "owner": "33"}),
-			Glyph("link", scrolls.Attrs{"path": "/srv/app/sub/l", "target": "../f"})))
+		return applytest.ScrollOf(applytest.LeafOf("a",
+			applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app", "owner": "8"}),
+			applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/f", "content": "x\n", "owner": "33"}),
+			applytest.Glyph("line", scrolls.Attrs{"path": "/srv/app/f", "line": "y"}),
+			applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app/sub", "owner": "33"}),
+			applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app/sub/l", "target": "../f"})))
 	}
 	h.MustApply(t, wants())
 	if r := h.MustApply(t, wants()); !r.Plan.Empty() {
-		t.Errorf("a second apply has something to do: %s", Changes(r))
+		t.Errorf("a second apply has something to do: %s", applytest.Changes(r))
 	}
 	h.MustApply(t, nil)
-	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
@@ -43,10 +43,10 @@ func TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt(t *testing.T) {
 		t.Skip("only root gives files away")
 	}
 	file := func() *scrolls.Glyph {
-		return Glyph("file", scrolls.Attrs{"path": "/srv/app/conf/f", "content": "x\n"})
+		return applytest.Glyph("file", scrolls.Attrs{"path": "/srv/app/conf/f", "content": "x\n"})
 	}
 	dir := func() *scrolls.Glyph {
-		return Glyph("directory", scrolls.Attrs{"path": "/srv/app/conf", "mode": "0750"})
+		return applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app/conf", "mode": "0750"})
 	}
 	for _, c := range []struct {
 		name, lineage string
@@ -61,7 +61,7 @@ func TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt(t *testing.T) {
 		{"with a group set by hand", "own", []*scrolls.Glyph{dir(), file()}, 33, "0:33"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := HostWith(t, map[string]string{"/srv/app/found": ""})
+			h := applytest.HostWith(t, map[string]string{"/srv/app/found": ""})
 			if err := os.Chown(h.RootDir+"/srv/app", 8, 8); err != nil {
 				t.Fatal(err)
 			}
@@ -69,14 +69,14 @@ func TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt(t *testing.T) {
 			run := func(s *scrolls.Scroll, lineage string) {
 				t.Helper()
 				if r, err := h.Apply(s, lineage); err != nil || r.Partial() {
-					t.Fatalf("apply: %v %+v", err, Failures(r))
+					t.Fatalf("apply: %v %+v", err, applytest.Failures(r))
 				}
 			}
-			run(ScrollOf(LeafOf("a", file())), c.lineage)
+			run(applytest.ScrollOf(applytest.LeafOf("a", file())), c.lineage)
 			if err := os.Chown(h.RootDir+"/srv/app/conf", -1, c.byHand); err != nil {
 				t.Fatal(err)
 			}
-			run(ScrollOf(LeafOf("a", c.glyphs...)), "own")
+			run(applytest.ScrollOf(applytest.LeafOf("a", c.glyphs...)), "own")
 			var st unix.Stat_t
 			if err := unix.Stat(h.RootDir+"/srv/app/conf", &st); err != nil {
 				t.Fatal(err)
@@ -86,7 +86,7 @@ func TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt(t *testing.T) {
 			}
 			run(nil, "own")
 			run(nil, c.lineage)
-			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("destroy did not give the host back:\n%s", diff)
 			}
 		})

@@ -11,7 +11,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -34,7 +34,7 @@ func toyGlyph(form, path, value string) *scrolls.Glyph {
 	case "entry":
 		a["format"], a["key"], a["value"] = "env", "MODE", value
 	}
-	return Glyph(form, a)
+	return applytest.Glyph(form, a)
 }
 
 var (
@@ -56,7 +56,7 @@ func newTwins(t *testing.T, form, path string, before ...func(h *toyHost)) *twin
 	t.Cleanup(w.ref.Remove)
 	w.both(upgrade)
 	w.both(before...)
-	w.scroll = func() *scrolls.Scroll { return ScrollOf(LeafOf("a", toyGlyph(form, path, "one"))) }
+	w.scroll = func() *scrolls.Scroll { return applytest.ScrollOf(applytest.LeafOf("a", toyGlyph(form, path, "one"))) }
 	w.apply()
 	return w
 }
@@ -73,7 +73,7 @@ func (w *twins) both(events ...func(h *toyHost)) {
 
 // run applies a scroll, and returns its plan on one line.
 func (w *twins) run(s *scrolls.Scroll) string {
-	text := PlanText(w.t, w.own.MustApply(w.t, s).Plan)
+	text := applytest.PlanText(w.t, w.own.MustApply(w.t, s).Plan)
 	w.t.Log(text)
 	mustBeSettled(w.t, w.own.TempHost, s)
 	return strings.Join(strings.Fields(text), " ")
@@ -90,7 +90,7 @@ func (w *twins) equal(except ...string) {
 		delete(own, path)
 		delete(ref, path)
 	}
-	if diff := Compare(ref, own); diff != "" {
+	if diff := applytest.Compare(ref, own); diff != "" {
 		w.t.Errorf("the host differs from its twin:\n%s", diff)
 	}
 }
@@ -98,7 +98,7 @@ func (w *twins) equal(except ...string) {
 // blamesPackage fails unless a plan says something, and blames no person.
 func (w *twins) blamesPackage(text string, wants ...string) {
 	w.t.Helper()
-	Says(w.t, text, wants...)
+	applytest.Says(w.t, text, wants...)
 	if strings.Contains(text, "by hand") {
 		w.t.Errorf("the plan blames a person:\n%s", text)
 	}
@@ -140,7 +140,7 @@ func TestAChangeTakesTheProgramOfAnUpgradeForTheOriginal(t *testing.T) {
 	eachForm(t, []string{"file", "link", "line", "region", "entry"}, func(t *testing.T, form string) {
 		w := newTwins(t, form, toyProgram)
 		w.both(upgrade)
-		w.blamesPackage(w.run(ScrollOf(LeafOf("a", toyGlyph(form, toyProgram, "two")))), "replaced by toy 2")
+		w.blamesPackage(w.run(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph(form, toyProgram, "two")))), "replaced by toy 2")
 		w.destroy()
 		w.equal()
 	})
@@ -168,7 +168,7 @@ func TestAnUndoLeavesTheProgramOfAnUpgradeThatSomebodyPatched(t *testing.T) {
 	eachForm(t, contentForms, func(t *testing.T, form string) {
 		w := newTwins(t, form, toyProgram)
 		w.both(upgrade, func(h *toyHost) { h.edit(toyProgram, "PATCHED=1") })
-		Says(t, w.destroy(), "left as it is: toy 2 has replaced it, and it was changed since")
+		applytest.Says(t, w.destroy(), "left as it is: toy 2 has replaced it, and it was changed since")
 		mustEqual(t, w.ref.print(false), w.own.print(false))
 	})
 }
@@ -183,7 +183,7 @@ func TestDriftNamesThePackageThatCausedIt(t *testing.T) {
 		return plan.CompareDrift(p, nil).Moved[0].Found
 	}
 	w.own.edit(toyProgram, "mine")
-	Says(t, drift(), "changed by hand")
+	applytest.Says(t, drift(), "changed by hand")
 	w.both(upgrade)
 	w.blamesPackage(drift(), "replaced by toy 2")
 	w.both(purge)
@@ -198,7 +198,7 @@ func TestAnUneditedConffileComesBackAsTheInstalledVersionShipsIt(t *testing.T) {
 			}
 			w := newTwins(t, form, path)
 			w.both(upgrade)
-			w.run(ScrollOf(LeafOf("a", toyGlyph(form, path, "two"))))
+			w.run(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph(form, path, "two"))))
 			w.both(upgrade)
 			w.blamesPackage(w.destroy(), "the file of toy 3 takes its place, moved from "+path+dist)
 			w.equal()
@@ -209,7 +209,7 @@ func TestAnUneditedConffileComesBackAsTheInstalledVersionShipsIt(t *testing.T) {
 func TestTheConffileOfAPackageThatCameLaterIsTheOriginal(t *testing.T) {
 	eachForm(t, []string{"file", "line"}, func(t *testing.T, form string) {
 		w := newTwins(t, "line", toyDefaults, purge)
-		w.run(ScrollOf(LeafOf("a", FileGlyph(toyUcf, "x\n"), toyGlyph(form, toyConffile, "one"))))
+		w.run(applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph(toyUcf, "x\n"), toyGlyph(form, toyConffile, "one"))))
 		w.both(upgrade)
 		w.own.must(os.Chmod(w.own.RootDir+toyConffile+".dpkg-dist", 0o644)) // dpkg gave it the mode of golem's file
 		w.destroy()
@@ -221,7 +221,7 @@ func TestAnEditedOriginalComesBackAndThePlanNamesTheNewerOne(t *testing.T) {
 	eachForm(t, contentForms, func(t *testing.T, form string) {
 		w := newTwins(t, form, toyConffile, func(h *toyHost) { h.edit(toyConffile, "MINE=1") })
 		w.both(upgrade)
-		Says(t, w.destroy(), "the file of toy 2 stays beside it, in /etc/toy.conf.dpkg-dist")
+		applytest.Says(t, w.destroy(), "the file of toy 2 stays beside it, in /etc/toy.conf.dpkg-dist")
 		w.own.Content(t, toyConffile, w.ref.read(toyConffile))
 		w.own.Content(t, toyConffile+".dpkg-dist", toyFiles(2)[toyConffile])
 	})
@@ -232,7 +232,7 @@ func TestTheConffileInAnOlderRecordComesBackAndThePlanNamesTheNewerOne(t *testin
 	eachForm(t, contentForms, func(t *testing.T, form string) {
 		w := newTwins(t, form, toyConffile, withoutNotes)
 		w.both(upgrade)
-		Says(t, w.destroy(), "the file of toy 2 stays beside it, in /etc/toy.conf.dpkg-dist")
+		applytest.Says(t, w.destroy(), "the file of toy 2 stays beside it, in /etc/toy.conf.dpkg-dist")
 		w.own.Content(t, toyConffile, toyFiles(1)[toyConffile])
 	})
 }
@@ -240,7 +240,7 @@ func TestTheConffileInAnOlderRecordComesBackAndThePlanNamesTheNewerOne(t *testin
 func TestAnOlderRecordLearnsItsPackageAtTheNextChange(t *testing.T) {
 	w := newTwins(t, "file", toyConffile, withoutNotes)
 	w.own.save()
-	w.run(ScrollOf(LeafOf("a", toyGlyph("file", toyConffile, "two"))))
+	w.run(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph("file", toyConffile, "two"))))
 	w.both(upgrade)
 	w.destroy()
 	w.equal()
@@ -249,7 +249,7 @@ func TestAnOlderRecordLearnsItsPackageAtTheNextChange(t *testing.T) {
 func TestAVersionThatIsNotToBeHadIsNamed(t *testing.T) {
 	w := newTwins(t, "absent", toyUcf)
 	w.both(upgrade)
-	Says(t, w.destroy(), "the original comes back", "toy 2 ships another version, which is not on this host")
+	applytest.Says(t, w.destroy(), "the original comes back", "toy 2 ships another version, which is not on this host")
 	w.own.Content(t, toyUcf, toyFiles(1)[toyUcf])
 }
 
@@ -351,15 +351,15 @@ func TestARecordMovesWithItsOriginalBehindALink(t *testing.T) {
 func TestTheLayersOfSeveralLeavesAndScrollsMoveWithTheirFile(t *testing.T) {
 	w := newTwins(t, "entry", toyDefaults)
 	w.scroll = func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("a", toyGlyph("entry", toyDefaults, "one")), LeafOf("b", toyGlyph("line", toyDefaults, "one")))
+		return applytest.ScrollOf(applytest.LeafOf("a", toyGlyph("entry", toyDefaults, "one")), applytest.LeafOf("b", toyGlyph("line", toyDefaults, "one")))
 	}
 	w.apply()
 	other := func(s *scrolls.Scroll) {
 		if r, err := w.own.Apply(s, "other"); err != nil || r.Partial() {
-			t.Fatalf("the other scroll: %v %+v", err, Failures(r))
+			t.Fatalf("the other scroll: %v %+v", err, applytest.Failures(r))
 		}
 	}
-	other(ScrollOf(LeafOf("a", toyGlyph("region", toyDefaults, "one"))))
+	other(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph("region", toyDefaults, "one"))))
 	w.both((*toyHost).moveDefaults)
 	w.blamesPackage(w.apply())
 	other(nil)
@@ -381,15 +381,15 @@ func TestAFailedLeafPutsTheNewerConffileBackBesideItsPath(t *testing.T) {
 		w := newTwins(t, form, toyConffile)
 		w.both(upgrade)
 		before := w.own.print(true)
-		failing := Leaves([]*scrolls.Glyph{FileGlyph("/etc/new", "x\n")})
+		failing := applytest.Leaves([]*scrolls.Glyph{applytest.FileGlyph("/etc/new", "x\n")})
 		r, err := w.own.ApplyWith(failing, "run", func(op, path string) error {
 			if op == "create" && path == "/etc/new" {
 				return errors.New("no room")
 			}
 			return nil
 		})
-		if err != nil || OutcomesOf(r) != "a rolled_back" {
-			t.Fatalf("the leaf does not fail: %v %s", err, OutcomesOf(r))
+		if err != nil || applytest.OutcomesOf(r) != "a rolled_back" {
+			t.Fatalf("the leaf does not fail: %v %s", err, applytest.OutcomesOf(r))
 		}
 		mustEqual(t, before, w.own.print(true))
 		w.destroy()
@@ -404,11 +404,11 @@ func TestAnUndoIsHeldToTheConffileOfItsPlan(t *testing.T) {
 			return true, nil
 		}
 		r, err := w.own.ApplyAs(context.Background(), apply.Options{Lineage: "run", Approve: approve}, nil)
-		return fmt.Sprint(err, Failures(r))
+		return fmt.Sprint(err, applytest.Failures(r))
 	}
 	w := newTwins(t, "file", toyConffile)
 	w.both(upgrade)
-	Says(t, destroyAfter(w, func(h *toyHost) { h.drop(toyConffile + ".dpkg-dist") }), "plan again")
+	applytest.Says(t, destroyAfter(w, func(h *toyHost) { h.drop(toyConffile + ".dpkg-dist") }), "plan again")
 	w.own.Content(t, toyConffile, "MODE=one\n")
 
 	w = newTwins(t, "line", toyConffile)
@@ -422,7 +422,7 @@ func TestARollbackOfAnUndoKeepsTheInstalledVersionAsTheOriginal(t *testing.T) {
 	w.destroy()
 	r, err := w.own.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
 	if err != nil || r.Partial() {
-		t.Fatalf("rollback: %v %+v", err, Failures(r))
+		t.Fatalf("rollback: %v %+v", err, applytest.Failures(r))
 	}
 	w.own.Content(t, toyConffile, "MODE=one\n")
 	w.destroy()
@@ -434,10 +434,10 @@ func TestFilesThatGolemCreatesNeedNoListOfAPackage(t *testing.T) {
 	w := newTwins(t, "file", toyConffile)
 	w.own.must(os.Mkdir(w.own.RootDir+"/var/lib/dpkg/info/unreadable.list", 0o755))
 	for _, value := range []string{"one", "two"} {
-		w.run(ScrollOf(LeafOf("a", toyGlyph("file", "/etc/own", value), toyGlyph("line", "/usr/own", value))))
+		w.run(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph("file", "/etc/own", value), toyGlyph("line", "/usr/own", value))))
 	}
 	w.destroy()
-	if _, err := w.own.Apply(ScrollOf(LeafOf("a", toyGlyph("file", toyProgram, "one"))), "run"); err == nil {
+	if _, err := w.own.Apply(applytest.ScrollOf(applytest.LeafOf("a", toyGlyph("file", toyProgram, "one"))), "run"); err == nil {
 		t.Error("the file of a package needs no list, either")
 	}
 }

@@ -7,14 +7,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // sites returns a leaf for each value, with an entry in one YAML file.
 func sites(values ...string) (leaves [][]*scrolls.Glyph) {
 	for i, value := range values {
-		leaves = append(leaves, []*scrolls.Glyph{Glyph("entry", scrolls.Attrs{"path": "/a.yaml", "key": fmt.Sprint("sites.s", i), "value": value})})
+		leaves = append(leaves, []*scrolls.Glyph{applytest.Glyph("entry", scrolls.Attrs{"path": "/a.yaml", "key": fmt.Sprint("sites.s", i), "value": value})})
 	}
 	return leaves
 }
@@ -29,9 +29,9 @@ func allocationsForEachPair(t *testing.T, found map[string]string, leaf func(i, 
 			for i := range n {
 				leaves = append(leaves, []*scrolls.Glyph{leaf(i, version)})
 			}
-			return Leaves(leaves...)
+			return applytest.Leaves(leaves...)
 		}
-		h, next := HostWith(t, found), scroll(2)
+		h, next := applytest.HostWith(t, found), scroll(2)
 		h.MustApply(t, scroll(1))
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -46,7 +46,7 @@ func allocationsForEachPair(t *testing.T, found map[string]string, leaf func(i, 
 func TestALeafsNewValueCostsOneParseAndNoneForEachLaterLeaf(t *testing.T) {
 	for name, found := range map[string]map[string]string{"found": {"/a.yaml": "name: x\n"}, "created": {}} {
 		each := allocationsForEachPair(t, found, func(i, version int) *scrolls.Glyph {
-			return Glyph("entry", scrolls.Attrs{"path": "/a.yaml", "key": fmt.Sprint("sites.s", i), "value": fmt.Sprint("v", version)})
+			return applytest.Glyph("entry", scrolls.Attrs{"path": "/a.yaml", "key": fmt.Sprint("sites.s", i), "value": fmt.Sprint("v", version)})
 		})
 		if each > 40 { // one parse for each leaf, and half a one to take it off
 			t.Errorf("in a file that golem %s, a leaf takes %.1f allocations for each other leaf", name, each)
@@ -56,7 +56,7 @@ func TestALeafsNewValueCostsOneParseAndNoneForEachLaterLeaf(t *testing.T) {
 
 func TestALeafsNewLineCostsNoDecodingForEachLaterLeaf(t *testing.T) {
 	each := allocationsForEachPair(t, map[string]string{"/hosts": "127.0.0.1 localhost\n"}, func(i, version int) *scrolls.Glyph {
-		return LineGlyph("/hosts", fmt.Sprintf("10.0.0.%d h%d", version, i))
+		return applytest.LineGlyph("/hosts", fmt.Sprintf("10.0.0.%d h%d", version, i))
 	})
 	if each > 15 {
 		t.Errorf("a leaf takes %.1f allocations for each other leaf", each)
@@ -64,11 +64,11 @@ func TestALeafsNewLineCostsNoDecodingForEachLaterLeaf(t *testing.T) {
 }
 
 func TestAFailingLeafTakesBackOnlyItsOwnValue(t *testing.T) {
-	h := HostWith(t, map[string]string{"/a.yaml": "sites:\n  s1: 'found'\n"})
-	h.MustApply(t, Leaves(sites("a", "a", "a", "a")...))
+	h := applytest.HostWith(t, map[string]string{"/a.yaml": "sites:\n  s1: 'found'\n"})
+	h.MustApply(t, applytest.Leaves(sites("a", "a", "a", "a")...))
 	next := sites("b", "b", "b", "b")
-	next[1] = append(next[1], FileGlyph("/later/f", "x"))
-	r, err := h.ApplyWith(Leaves(next...), "run", func(op, path string) error {
+	next[1] = append(next[1], applytest.FileGlyph("/later/f", "x"))
+	r, err := h.ApplyWith(applytest.Leaves(next...), "run", func(op, path string) error {
 		if op == "rename" && path == "/later/f" {
 			return unix.ENOSPC
 		}
@@ -78,6 +78,6 @@ func TestAFailingLeafTakesBackOnlyItsOwnValue(t *testing.T) {
 		t.Fatal(err, r.Outcome)
 	}
 	h.Content(t, "/a.yaml", "sites:\n  s1: 'a'\n  s0: b\n  s2: b\n  s3: b\n")
-	h.MustApply(t, ScrollOf())
+	h.MustApply(t, applytest.ScrollOf())
 	h.Content(t, "/a.yaml", "sites:\n  s1: 'found'\n")
 }

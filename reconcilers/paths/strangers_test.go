@@ -14,7 +14,7 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -28,20 +28,20 @@ var strangersEdits = []struct {
 }{
 	{
 		"a line", "/etc/hosts", "127.0.0.1 localhost\n",
-		func(path string) *scrolls.Glyph { return LineGlyph(path, "10.0.0.5 db") },
+		func(path string) *scrolls.Glyph { return applytest.LineGlyph(path, "10.0.0.5 db") },
 		func(now string) string { return now + "10.0.0.6 his\n" },
 		"127.0.0.1 localhost\n10.0.0.6 his\n",
 	},
 	{
 		"a line that he wrote too", "/etc/hosts", "127.0.0.1 localhost\n",
-		func(path string) *scrolls.Glyph { return LineGlyph(path, "10.0.0.5 db") },
+		func(path string) *scrolls.Glyph { return applytest.LineGlyph(path, "10.0.0.5 db") },
 		func(now string) string { return "10.0.0.5 db\n" + now },
 		"10.0.0.5 db\n127.0.0.1 localhost\n",
 	},
 	{
 		"a line in place of another", "/etc/conf", "a=1\nb=1\nc=1",
 		func(path string) *scrolls.Glyph {
-			return Glyph("line", scrolls.Attrs{"path": path, "line": "b=2", "match": "^b="})
+			return applytest.Glyph("line", scrolls.Attrs{"path": path, "line": "b=2", "match": "^b="})
 		},
 		func(now string) string { return strings.Replace(now, "a=1", "a=his", 1) },
 		"a=his\nb=1\nc=1",
@@ -49,7 +49,7 @@ var strangersEdits = []struct {
 	{
 		"no line", "/etc/conf", "a\nb\nc\n",
 		func(path string) *scrolls.Glyph {
-			return Glyph("line", scrolls.Attrs{"path": path, "line": "b", "ensure": "absent"})
+			return applytest.Glyph("line", scrolls.Attrs{"path": path, "line": "b", "ensure": "absent"})
 		},
 		func(now string) string { return "his\n" + now },
 		"his\na\nb\nc\n",
@@ -57,7 +57,7 @@ var strangersEdits = []struct {
 	{
 		"a region", "/etc/conf", "a\n",
 		func(path string) *scrolls.Glyph {
-			return Glyph("region", scrolls.Attrs{"path": path, "name": "n", "content": "x\ny\n"})
+			return applytest.Glyph("region", scrolls.Attrs{"path": path, "name": "n", "content": "x\ny\n"})
 		},
 		func(now string) string { return now + "his\n" },
 		"a\nhis\n",
@@ -65,21 +65,21 @@ var strangersEdits = []struct {
 	{
 		"an entry", "/etc/conf.json", "{\n  \"a\": 1\n}\n",
 		func(path string) *scrolls.Glyph {
-			return Glyph("entry", scrolls.Attrs{"path": path, "key": "b", "value": "golem"})
+			return applytest.Glyph("entry", scrolls.Attrs{"path": path, "key": "b", "value": "golem"})
 		},
 		func(now string) string { return strings.Replace(now, "\"a\": 1", "\"a\": \"his\"", 1) },
 		"{\n  \"a\": \"his\"\n}\n",
 	},
 	{
 		"a line in a new file", "/etc/new", "",
-		func(path string) *scrolls.Glyph { return LineGlyph(path, "golem") },
+		func(path string) *scrolls.Glyph { return applytest.LineGlyph(path, "golem") },
 		func(now string) string { return now + "his\n" },
 		"his\n",
 	},
 }
 
 // meets lets a stranger act whenever the check "meet" is made, which then fails.
-func meets(h *UnitHost, does func()) *scrolls.Glyph {
+func meets(h *applytest.UnitHost, does func()) *scrolls.Glyph {
 	arrange := h.Arrange
 	h.Arrange = func(on *host.Host) {
 		arrange(on)
@@ -92,13 +92,13 @@ func meets(h *UnitHost, does func()) *scrolls.Glyph {
 			return host.Output{}, &host.CommandError{Argv: c.Argv, Code: 1, Err: errors.New("exit status 1")}
 		}
 	}
-	return CommandCheck("meet")
+	return applytest.CommandCheck("meet")
 }
 
 // TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile: whatever takes a leaf back, only golem's part goes.
 func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
-	ways := map[string]func(h *UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error{
-		"a failed check": func(h *UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
+	ways := map[string]func(h *applytest.UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error{
+		"a failed check": func(h *applytest.UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
 			s.Leaves[0].Checks = []*scrolls.Glyph{check}
 			r, err := h.Apply(s, "run")
 			if err == nil && r.Outcome != apply.RolledBack {
@@ -106,7 +106,7 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 			}
 			return err
 		},
-		"an interrupt": func(h *UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
+		"an interrupt": func(h *applytest.UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
 			s.Leaves[0].Checks, s.Leaves[0].Policy.Retry.MaxAttempts = []*scrolls.Glyph{check}, 5
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
@@ -120,12 +120,12 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 			}
 			return fmt.Errorf("not interrupted: %w", err)
 		},
-		"a recovery": func(h *UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
+		"a recovery": func(h *applytest.UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
 			s.Leaves[0].Checks = []*scrolls.Glyph{check}
 			diesAt(h, s, met)
 			return mustRecover(h, nil)
 		},
-		"nobody's confirmation": func(h *UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
+		"nobody's confirmation": func(h *applytest.UnitHost, s *scrolls.Scroll, check *scrolls.Glyph, met *bool) error {
 			if _, err := h.Unconfirmed(s, nil); err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 	for way, undo := range ways {
 		for _, c := range strangersEdits {
 			t.Run(way+"/"+c.name, func(t *testing.T) {
-				h := NewUnitHost(t)
+				h := applytest.NewUnitHost(t)
 				if c.found != "" {
 					h.WriteFile(t, c.path, c.found)
 				}
@@ -151,9 +151,9 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 					}
 					met = true
 				})
-				leaf := LeafOf("a", c.glyph(c.path))
+				leaf := applytest.LeafOf("a", c.glyph(c.path))
 				leaf.Policy.Retry.MaxAttempts = 1
-				if err := undo(h, ScrollOf(leaf), check, &met); err != nil || !met {
+				if err := undo(h, applytest.ScrollOf(leaf), check, &met); err != nil || !met {
 					t.Fatalf("met %v: %v", met, err)
 				}
 				if now := h.ReadFile(t, c.path); now != c.want {
@@ -163,7 +163,7 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 					t.Errorf("kept for nothing: %q", kept)
 				}
 				h.NoTemps(t)
-				h.MustApply(t, ScrollOf(LeafOf("a", c.glyph(c.path))))
+				h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", c.glyph(c.path))))
 				h.MustApply(t, nil)
 				if data, _ := os.ReadFile(h.RootDir + c.path); string(data) != c.want {
 					t.Errorf("after another run and destroy it says\n%s\nwant\n%s", data, c.want)
@@ -174,7 +174,7 @@ func TestUndoneLeafLeavesWhatOthersWroteToAnEditedFile(t *testing.T) {
 }
 
 // diesAt applies a scroll and dies once the stranger was met.
-func diesAt(h *UnitHost, s *scrolls.Scroll, met *bool) {
+func diesAt(h *applytest.UnitHost, s *scrolls.Scroll, met *bool) {
 	died := errors.New("the journal's disk is gone")
 	if _, err := h.ApplyWith(s, "run", func(string, string) error {
 		if *met {
@@ -186,7 +186,7 @@ func diesAt(h *UnitHost, s *scrolls.Scroll, met *bool) {
 	}
 }
 
-func mustRecover(h *UnitHost, fault func(op, path string) error) error {
+func mustRecover(h *applytest.UnitHost, fault func(op, path string) error) error {
 	return h.On(fault, func(o apply.Options) error {
 		_, err := apply.Recover(context.Background(), o)
 		return err
@@ -204,7 +204,7 @@ func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s, names %d", c.name, names), func(t *testing.T) {
 				for n := range steady.Steps(t, 1+(i+3*names)%every, every) {
-					h := NewUnitHost(t)
+					h := applytest.NewUnitHost(t)
 					if c.found != "" {
 						h.WriteFile(t, c.path, c.found)
 					}
@@ -215,9 +215,9 @@ func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
 					}
 					met := false
 					check := meets(h, func() { h.WriteFile(t, c.path, c.his(h.ReadFile(t, c.path))); met = true })
-					leaf := LeafOf("a", c.glyph(c.path))
+					leaf := applytest.LeafOf("a", c.glyph(c.path))
 					leaf.Policy.Retry.MaxAttempts, leaf.Checks = 1, []*scrolls.Glyph{check}
-					diesAt(h, ScrollOf(leaf), &met)
+					diesAt(h, applytest.ScrollOf(leaf), &met)
 					calls, where := 0, ""
 					err := mustRecover(h, func(op, path string) error {
 						if calls++; calls >= n {
@@ -252,12 +252,12 @@ func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
 func TestHalfWrittenFileIsNotTakenForAnEdit(t *testing.T) {
 	const found = "a\nb\nc\n"
 	for _, op := range []string{"truncate", "utimens", "sync"} {
-		h := NewUnitHost(t)
+		h := applytest.NewUnitHost(t)
 		h.WriteFile(t, "/etc/conf", found)
 		if err := os.Link(h.RootDir+"/etc/conf", h.RootDir+"/etc/twin"); err != nil {
 			t.Fatal(err)
 		}
-		s := ScrollOf(LeafOf("a", Glyph("line", scrolls.Attrs{"path": "/etc/conf", "line": "b", "ensure": "absent"})))
+		s := applytest.ScrollOf(applytest.LeafOf("a", applytest.Glyph("line", scrolls.Attrs{"path": "/etc/conf", "line": "b", "ensure": "absent"})))
 		died := false
 		if _, err := h.ApplyWith(s, "run", func(now, path string) error {
 			if died = died || now == op && path == "/etc/conf"; died {
@@ -280,7 +280,7 @@ func TestHalfWrittenFileIsNotTakenForAnEdit(t *testing.T) {
 // tries: what he wrote stays in the file.
 func TestTheMomentOfAnEditIsNobodysLoss(t *testing.T) {
 	for _, moment := range []string{"before the rename", "between two tries", "before the rename of the undo"} {
-		h := NewUnitHost(t)
+		h := applytest.NewUnitHost(t)
 		h.WriteFile(t, "/etc/hosts", "127.0.0.1 localhost\n")
 		renames := 0
 		write := func() {
@@ -293,7 +293,7 @@ func TestTheMomentOfAnEditIsNobodysLoss(t *testing.T) {
 			arrange(on)
 			on.Sleep = func(context.Context, time.Duration) error { write(); return nil }
 		}
-		r, err := h.ApplyWith(ScrollOf(LeafOf("a", LineGlyph("/etc/hosts", "10.0.0.5 db"), FileGlyph("/etc/last", "x"))), "run", func(op, path string) error {
+		r, err := h.ApplyWith(applytest.ScrollOf(applytest.LeafOf("a", applytest.LineGlyph("/etc/hosts", "10.0.0.5 db"), applytest.FileGlyph("/etc/last", "x"))), "run", func(op, path string) error {
 			if op != "rename" {
 				return nil
 			}
@@ -320,12 +320,12 @@ func TestTheMomentOfAnEditIsNobodysLoss(t *testing.T) {
 
 // TestUndoneLeafLeavesTheModeThatOthersGaveAnEditedFile: a mode is no part of an edit.
 func TestUndoneLeafLeavesTheModeThatOthersGaveAnEditedFile(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.WriteFile(t, "/etc/hosts", "127.0.0.1 localhost\n")
-	leaf := LeafOf("a", LineGlyph("/etc/hosts", "10.0.0.5 db"))
+	leaf := applytest.LeafOf("a", applytest.LineGlyph("/etc/hosts", "10.0.0.5 db"))
 	leaf.Policy.Retry.MaxAttempts = 1
 	leaf.Checks = []*scrolls.Glyph{meets(h, func() { _ = os.Chmod(h.RootDir+"/etc/hosts", 0o600) })}
-	if r, err := h.Apply(ScrollOf(leaf), "run"); err != nil || r.Outcome != apply.RolledBack {
+	if r, err := h.Apply(applytest.ScrollOf(leaf), "run"); err != nil || r.Outcome != apply.RolledBack {
 		t.Fatalf("%s %v", r.Outcome, err)
 	}
 	st, err := os.Stat(h.RootDir + "/etc/hosts")
@@ -336,14 +336,14 @@ func TestUndoneLeafLeavesTheModeThatOthersGaveAnEditedFile(t *testing.T) {
 
 // TestPlanSeesWhatRecoveryWillLeaveOfAnEditedFile compares the plans before and after the recovery.
 func TestPlanSeesWhatRecoveryWillLeaveOfAnEditedFile(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.WriteFile(t, "/etc/hosts", "127.0.0.1 localhost\n")
 	met := false
-	leaf := LeafOf("a", LineGlyph("/etc/hosts", "10.0.0.5 db"))
+	leaf := applytest.LeafOf("a", applytest.LineGlyph("/etc/hosts", "10.0.0.5 db"))
 	leaf.Checks = []*scrolls.Glyph{meets(h, func() { h.WriteFile(t, "/etc/hosts", h.ReadFile(t, "/etc/hosts")+"his\n"); met = true })}
-	diesAt(h, ScrollOf(leaf), &met)
+	diesAt(h, applytest.ScrollOf(leaf), &met)
 	tells := func() string {
-		p, _, err := h.Planned(ScrollOf(LeafOf("a", FileGlyph("/etc/hosts", "x"))), "run")
+		p, _, err := h.Planned(applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/hosts", "x"))), "run")
 		if err != nil {
 			t.Fatal(err)
 		}

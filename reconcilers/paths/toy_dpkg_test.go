@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // The paths of the package "toy". It lists the first two in /bin, which is a link into /usr.
@@ -33,15 +33,15 @@ var toyPaths = []string{toyProgram, toyLink, toyConffile, toyUcf}
 // A toyHost has one package, and changes its files and its database as dpkg --force-confold and ucf do. The booted
 // test of originals holds the real ones to the same results.
 type toyHost struct {
-	*TempHost
-	t       Tester
+	*applytest.TempHost
+	t       applytest.Tester
 	version int
 	status  string            // "" if the package is purged
 	ships   map[string]string // the content of each path, or a link's target
 }
 
-func newToyHost(t Tester) *toyHost {
-	h := &toyHost{TempHost: NewTempHost(t), t: t, ships: map[string]string{}}
+func newToyHost(t applytest.Tester) *toyHost {
+	h := &toyHost{TempHost: applytest.NewTempHost(t), t: t, ships: map[string]string{}}
 	h.put(toyDefaults, "LANG=C\n", 0o644)
 	h.must(os.MkdirAll(h.RootDir+"/usr/bin", 0o755), os.Symlink("usr/bin", h.RootDir+"/bin"))
 	h.save()

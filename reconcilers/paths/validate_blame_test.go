@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -21,15 +21,15 @@ func TestTheGlyphWhoseTestRefusesIsNamed(t *testing.T) {
 		p := scrolls.BuiltinPolicy
 		p.OnExhaust = policy
 		report := v.run(t, p, v.line("one", v.by("fine")), v.line("two", v.by("no")))
-		if len(Failures(report)) != 1 || Failures(report)[0].Key != "line:/etc/it.conf:two" || Failures(report)[0].Hint == "" {
-			t.Errorf("%s: it is told as %+v", policy, Failures(report))
+		if len(applytest.Failures(report)) != 1 || applytest.Failures(report)[0].Key != "line:/etc/it.conf:two" || applytest.Failures(report)[0].Hint == "" {
+			t.Errorf("%s: it is told as %+v", policy, applytest.Failures(report))
 		}
 		for _, g := range report.Leaves[0].Glyphs {
 			if want := map[string]state.Outcome{"line:/etc/it.conf:one": apply.RolledBack, "line:/etc/it.conf:two": apply.Failed}[g.Key]; g.Outcome != want {
 				t.Errorf("%s: %s ended %s, not %s", policy, g.Key, g.Outcome, want)
 			}
 		}
-		if diff := Compare(v.found, v.Fingerprint(t, true)); diff != "" {
+		if diff := applytest.Compare(v.found, v.Fingerprint(t, true)); diff != "" {
 			t.Errorf("%s: the host is not as it was:\n%s", policy, diff)
 		}
 	}
@@ -42,8 +42,8 @@ func TestTwoLeavesWriteAFileOnceEach(t *testing.T) {
 	v.program(t, "b", `{ echo "b:"; cat "$1"; } >> "`+v.Dir+`/ran"`)
 	leaves := func(last string) *scrolls.Scroll {
 		return &scrolls.Scroll{Name: "v", Dir: "/v", Policies: map[string]scrolls.Policy{}, Leaves: []*scrolls.Leaf{
-			LeafOf("first", v.line("one", v.by("a")), v.line("two", v.by("a"))),
-			LeafOf("second", v.line(last, v.by("b")), Glyph("region", scrolls.Attrs{"path": "/etc/it.conf", "name": "r", "content": "four"})),
+			applytest.LeafOf("first", v.line("one", v.by("a")), v.line("two", v.by("a"))),
+			applytest.LeafOf("second", v.line(last, v.by("b")), applytest.Glyph("region", scrolls.Attrs{"path": "/etc/it.conf", "name": "r", "content": "four"})),
 		}}
 	}
 	var swaps []string
@@ -68,8 +68,8 @@ func TestTwoLeavesWriteAFileOnceEach(t *testing.T) {
 	// What the second leaf's test refuses leaves the first one's lines.
 	v.program(t, "b", `grep -q bad "$1" && exit 1; exit 0`)
 	report, err = v.ApplyAs(context.Background(), apply.Options{Scroll: leaves("bad"), Lineage: "v"}, nil)
-	if err != nil || report.Outcome != "partial" || Outcomes(report)["first"] != apply.Settled || Outcomes(report)["second"] != apply.RolledBack {
-		t.Fatalf("%v, %v: %s", err, Outcomes(report), failureText(report))
+	if err != nil || report.Outcome != "partial" || applytest.Outcomes(report)["first"] != apply.Settled || applytest.Outcomes(report)["second"] != apply.RolledBack {
+		t.Fatalf("%v, %v: %s", err, applytest.Outcomes(report), failureText(report))
 	}
 	if data, _ := os.ReadFile(v.RootDir + "/etc/it.conf"); string(data) != second {
 		t.Errorf("the file holds\n%s", data)
@@ -104,7 +104,7 @@ func TestEveryKindOfEditIsTested(t *testing.T) {
 				delete(a, k)
 			}
 		}
-		return Glyph("entry", a)
+		return applytest.Glyph("entry", a)
 	}
 	if err := os.WriteFile(v.RootDir+"/etc/it.json", []byte(`{"gone": 1}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -115,9 +115,9 @@ func TestEveryKindOfEditIsTested(t *testing.T) {
 		"member":         {entry("it.json", scrolls.Attrs{"value": nil, "member": "m", "key": "l"})},
 		"absent":         {entry("it.json", scrolls.Attrs{"value": nil, "absent": true, "key": "gone"})},
 		"a new file":     {entry("new.json", nil)},
-		"gone line":      {Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "found", "ensure": "absent", "validate": v.by("no")})},
-		"a file's edit":  {Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "base\n"}), v.line("x", v.by("no"))},
-		"an edit's file": {Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "base\n", "validate": v.by("no")}), Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "x"})},
+		"gone line":      {applytest.Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "found", "ensure": "absent", "validate": v.by("no")})},
+		"a file's edit":  {applytest.Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "base\n"}), v.line("x", v.by("no"))},
+		"an edit's file": {applytest.Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "base\n", "validate": v.by("no")}), applytest.Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "x"})},
 	} {
 		t.Run(name, func(t *testing.T) { v.refused(t, v.run(t, scrolls.BuiltinPolicy, glyphs...), "exit status 1") })
 	}

@@ -12,13 +12,13 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A validateTest is a host with one file, and programs that look at candidates.
 type validateTest struct {
-	*TempHost
+	*applytest.TempHost
 	bin   string
 	found map[string]string
 }
@@ -26,7 +26,7 @@ type validateTest struct {
 const validateFound = "found\nX yes\n"
 
 func newValidateTest(t *testing.T) *validateTest {
-	h := NewTempHost(t)
+	h := applytest.NewTempHost(t)
 	t.Cleanup(h.Remove)
 	v := &validateTest{TempHost: h, bin: filepath.Join(h.Dir, "bin")}
 	for _, dir := range []string{h.RootDir + "/etc", v.bin} {
@@ -53,7 +53,7 @@ func (v *validateTest) program(t *testing.T, name, script string) {
 func (v *validateTest) by(name string) []any { return []any{v.bin + "/" + name, "%s"} }
 
 func (v *validateTest) line(text string, by []any) *scrolls.Glyph {
-	return Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": text, "validate": by})
+	return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": text, "validate": by})
 }
 
 func (v *validateTest) run(t *testing.T, policy scrolls.Policy, glyphs ...*scrolls.Glyph) *apply.Report {
@@ -80,7 +80,7 @@ func (v *validateTest) refused(t *testing.T, report *apply.Report, words ...stri
 			t.Errorf("the failure does not say %q: %s", word, text)
 		}
 	}
-	if diff := Compare(v.found, v.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(v.found, v.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host is not as it was:\n%s", diff)
 	}
 	v.NoTemps(t)
@@ -88,7 +88,7 @@ func (v *validateTest) refused(t *testing.T, report *apply.Report, words ...stri
 
 func failureText(report *apply.Report) string {
 	var out strings.Builder
-	for _, f := range Failures(report) {
+	for _, f := range applytest.Failures(report) {
 		out.WriteString(f.Message + "\n")
 		for _, d := range f.Diagnostics {
 			out.WriteString(strings.Join(d.Lines, "\n") + "\n")
@@ -101,16 +101,16 @@ func TestARefusedFileNeverTakesItsPlace(t *testing.T) {
 	for name, make := range map[string]func(v *validateTest, by []any) *scrolls.Glyph{
 		"line": func(v *validateTest, by []any) *scrolls.Glyph { return v.line("bad", by) },
 		"match": func(v *validateTest, by []any) *scrolls.Glyph {
-			return Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "bad", "match": "^X", "validate": by})
+			return applytest.Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "bad", "match": "^X", "validate": by})
 		},
 		"region": func(v *validateTest, by []any) *scrolls.Glyph {
-			return Glyph("region", scrolls.Attrs{"path": "/etc/it.conf", "name": "r", "content": "bad\n", "validate": by})
+			return applytest.Glyph("region", scrolls.Attrs{"path": "/etc/it.conf", "name": "r", "content": "bad\n", "validate": by})
 		},
 		"file": func(v *validateTest, by []any) *scrolls.Glyph {
-			return Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "bad\n", "validate": by})
+			return applytest.Glyph("file", scrolls.Attrs{"path": "/etc/it.conf", "content": "bad\n", "validate": by})
 		},
 		"new file": func(v *validateTest, by []any) *scrolls.Glyph {
-			return Glyph("file", scrolls.Attrs{"path": "/etc/new/deep.service", "content": "bad\n", "validate": by})
+			return applytest.Glyph("file", scrolls.Attrs{"path": "/etc/new/deep.service", "content": "bad\n", "validate": by})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestAMendedTestIsUsedAtOnce(t *testing.T) {
 	v.program(t, "mended", `exit 0`)
 	report := v.run(t, scrolls.BuiltinPolicy, v.line("one", v.by("mended")))
 	if !report.Plan.Empty() {
-		t.Errorf("another validate command is a change: %s", Changes(report))
+		t.Errorf("another validate command is a change: %s", applytest.Changes(report))
 	}
 	report = v.run(t, scrolls.BuiltinPolicy, v.line("zero", v.by("mended")), v.line("one", v.by("mended")))
 	if report.Outcome != apply.Settled {
@@ -221,7 +221,7 @@ func TestUndeclaringIsNeverRefused(t *testing.T) {
 	if err != nil || report.Partial() {
 		t.Fatalf("%v: %s", err, failureText(report))
 	}
-	if diff := Compare(v.found, v.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(v.found, v.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host is not as it was:\n%s", diff)
 	}
 }
@@ -242,7 +242,7 @@ func TestAnInterruptEndsATest(t *testing.T) {
 	if _, stat := os.Stat(ended); stat == nil {
 		t.Errorf("it was waited for: %v", err)
 	}
-	if diff := Compare(v.found, v.Fingerprint(t, true)); diff != "" {
+	if diff := applytest.Compare(v.found, v.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host is not as it was:\n%s", diff)
 	}
 	v.NoTemps(t)
@@ -273,7 +273,7 @@ func TestThePlanSaysWhatANewFileHasToPass(t *testing.T) {
 func TestASecretFilesTestSaysNothing(t *testing.T) {
 	v := newValidateTest(t)
 	v.program(t, "show", `cat "$1" >&2; exit 1`)
-	g := Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "password hunter2", "match": "^password", "validate": v.by("show")})
+	g := applytest.Glyph("line", scrolls.Attrs{"path": "/etc/it.conf", "line": "password hunter2", "match": "^password", "validate": v.by("show")})
 	g.Secret = []string{"line"}
 	report := v.run(t, scrolls.BuiltinPolicy, g)
 	v.refused(t, report, "exit status 1")

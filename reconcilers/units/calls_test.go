@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // A unit that was started is watched for a while, with few looks at it.
 func TestAStartedUnitIsWatchedWithFewLooks(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	looks := 0
 	arrange := h.Arrange
 	h.Arrange = func(own *host.Host) {
@@ -24,7 +24,7 @@ func TestAStartedUnitIsWatchedWithFewLooks(t *testing.T) {
 			return run(ctx, c)
 		}
 	}
-	h.MustApply(t, ScrollOf(LeafOf("a", Service("plain.service", "state", "running"))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.Service("plain.service", "state", "running"))))
 	if looks > 10 {
 		t.Errorf("systemd is asked %d times", looks)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"golem/apply"
 	"golem/e2e/steady"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -21,11 +21,11 @@ const (
 )
 
 // clusterHost has units like Debian's for PostgreSQL: db starts the cluster main, and no other. more is added to the clusters' file.
-func clusterHost(t *testing.T, more string) *UnitHost {
-	h := NewUnitHost(t)
+func clusterHost(t *testing.T, more string) *applytest.UnitHost {
+	h := applytest.NewUnitHost(t)
 	err := errors.Join(
-		h.Write(LibUnits+"db.service", "[Unit]\nWants="+cluster+"\n"+UnitFiles["filter.service"]),
-		h.Write(LibUnits+"db@.service", "[Unit]\nPartOf=db.service\nReloadPropagatedFrom=db.service\n"+
+		h.Write(applytest.LibUnits+"db.service", "[Unit]\nWants="+cluster+"\n"+applytest.UnitFiles["filter.service"]),
+		h.Write(applytest.LibUnits+"db@.service", "[Unit]\nPartOf=db.service\nReloadPropagatedFrom=db.service\n"+
 			"[Service]\nType=forking\nExecStart=/fake/run\nExecReload=/fake/reload\n"+more),
 	)
 	if err != nil {
@@ -36,17 +36,17 @@ func clusterHost(t *testing.T, more string) *UnitHost {
 }
 
 func db(trigger string) *scrolls.Glyph {
-	return Service("db", "state", "running", trigger, []any{"file:/etc/**"})
+	return applytest.Service("db", "state", "running", trigger, []any{"file:/etc/**"})
 }
 
 // ends applies one leaf, which must end with an outcome, and returns the report in one line.
-func ends(t *testing.T, h *UnitHost, want state.Outcome, glyphs ...*scrolls.Glyph) string {
+func ends(t *testing.T, h *applytest.UnitHost, want state.Outcome, glyphs ...*scrolls.Glyph) string {
 	t.Helper()
-	r, err := h.Apply(ScrollOf(LeafOf("units", glyphs...)), "run")
+	r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("units", glyphs...)), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := ReportText(t, r)
+	text := applytest.ReportText(t, r)
 	if r.Leaves[0].Outcome != want || strings.Contains(text, "after undoing it") {
 		t.Fatalf("want %s, and no failure of the undo:\n%s", want, text)
 	}
@@ -67,7 +67,7 @@ func TestAFollowersFailureFailsTheLeafAndTheRollbackBringsItBack(t *testing.T) {
 			h := clusterHost(t, "")
 			h.Ctl("start", c.unit)
 			was := h.Print()
-			Says(t, ends(t, h, apply.RolledBack, FileGlyph("/etc/systemd/system/"+c.unit+".d/conf.conf", c.conf), db(c.trigger)), c.says)
+			applytest.Says(t, ends(t, h, apply.RolledBack, applytest.FileGlyph("/etc/systemd/system/"+c.unit+".d/conf.conf", c.conf), db(c.trigger)), c.says)
 			h.Same("rolled back", was)
 		})
 	}
@@ -77,7 +77,7 @@ func TestAFollowerThatFailsAtTheStartFailsTheLeaf(t *testing.T) {
 	h := clusterHost(t, "")
 	h.Ctl("stop", "db.service")
 	was := h.Print()
-	Says(t, ends(t, h, apply.RolledBack, FileGlyph(clusterConf, startFails), db("restart_on")), "start db@main.service: it failed")
+	applytest.Says(t, ends(t, h, apply.RolledBack, applytest.FileGlyph(clusterConf, startFails), db("restart_on")), "start db@main.service: it failed")
 	h.Same("rolled back", was)
 }
 
@@ -86,7 +86,7 @@ func TestAStoppedFollowerIsDriftAndIsRepairedAlone(t *testing.T) {
 	h.Declare(db("restart_on"))
 	h.Ctl("stop", cluster)
 	r := h.Declare(db("restart_on"))
-	Says(t, oneLine(PlanText(t, r.Plan)), "db@main.service is inactive, but should run", "start db@main.service it follows db.service")
+	applytest.Says(t, oneLine(applytest.PlanText(t, r.Plan)), "db@main.service is inactive, but should run", "start db@main.service it follows db.service")
 	h.Is(cluster, "active")
 	if h.Called("restart", "db.service") > 0 || !h.Declare(db("restart_on")).Plan.Empty() {
 		t.Error("the repair restarts the other clusters, or does not last")
@@ -99,7 +99,7 @@ func TestARepairDoesNotStandInForAPendingRestart(t *testing.T) {
 	h := clusterHost(t, "")
 	h.Ctl("stop", cluster)
 	h.Ctl("start", "db@manual.service")
-	h.Declare(FileGlyph("/etc/db.conf", "1"), db("restart_on"))
+	h.Declare(applytest.FileGlyph("/etc/db.conf", "1"), db("restart_on"))
 	if n := h.Called("restart", "db.service"); n != 1 {
 		t.Errorf("the running cluster is restarted %d times", n)
 	}
@@ -117,15 +117,15 @@ func TestAFollowerThatNeedNotRunIsNoDrift(t *testing.T) {
 			case "masked":
 				h.Ctl("mask", cluster)
 			case "manual":
-				h.WriteFile(t, LibUnits+"db@manual.service.d/conf.conf", startFails)
+				h.WriteFile(t, applytest.LibUnits+"db@manual.service.d/conf.conf", startFails)
 				h.Run("systemctl", "start", "db@manual.service")
 				h.Is("db@manual.service", "failed")
 			}
 			h.Declare(db("restart_on"))
-			h.Declare(FileGlyph("/etc/db.conf", "1"), db("restart_on"))
+			h.Declare(applytest.FileGlyph("/etc/db.conf", "1"), db("restart_on"))
 			h.Sleep(time.Minute)
-			if r := h.Declare(FileGlyph("/etc/db.conf", "1"), db("restart_on")); !r.Plan.Empty() {
-				t.Errorf("it is drift:\n%s", PlanText(t, r.Plan))
+			if r := h.Declare(applytest.FileGlyph("/etc/db.conf", "1"), db("restart_on")); !r.Plan.Empty() {
+				t.Errorf("it is drift:\n%s", applytest.PlanText(t, r.Plan))
 			}
 		})
 	}
@@ -133,14 +133,14 @@ func TestAFollowerThatNeedNotRunIsNoDrift(t *testing.T) {
 
 func TestAFollowerThatWasBrokenDoesNotBlockItsMend(t *testing.T) {
 	for name, leaves := range map[string][]*scrolls.Leaf{
-		"above":         {LeafOf("a", FileGlyph(clusterConf, startWorks), db("restart_on"))},
-		"below":         {LeafOf("a", db("reload_on"), FileGlyph(clusterConf, startWorks))},
-		"in later leaf": {LeafOf("a", Service("db", "state", "running")), LeafOf("b", FileGlyph(clusterConf, startWorks))},
+		"above":         {applytest.LeafOf("a", applytest.FileGlyph(clusterConf, startWorks), db("restart_on"))},
+		"below":         {applytest.LeafOf("a", db("reload_on"), applytest.FileGlyph(clusterConf, startWorks))},
+		"in later leaf": {applytest.LeafOf("a", applytest.Service("db", "state", "running")), applytest.LeafOf("b", applytest.FileGlyph(clusterConf, startWorks))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := clusterHost(t, startFails)
 			h.Is(cluster, "failed")
-			h.MustApply(t, ScrollOf(leaves...))
+			h.MustApply(t, applytest.ScrollOf(leaves...))
 			h.Is(cluster, "active")
 		})
 	}
@@ -149,7 +149,7 @@ func TestAFollowerThatWasBrokenDoesNotBlockItsMend(t *testing.T) {
 func TestAFollowerThatStaysBrokenIsReportedAndUndoesNothing(t *testing.T) {
 	h := clusterHost(t, startFails)
 	for range 2 {
-		Says(t, ends(t, h, apply.Kept, FileGlyph("/etc/db.conf", "1"), db("restart_on")),
+		applytest.Says(t, ends(t, h, apply.Kept, applytest.FileGlyph("/etc/db.conf", "1"), db("restart_on")),
 			"cannot bind to port 80", "db@main.service start failed; it was down before this run")
 		h.Content(t, "/etc/db.conf", "1")
 	}
@@ -158,7 +158,7 @@ func TestAFollowerThatStaysBrokenIsReportedAndUndoesNothing(t *testing.T) {
 func TestAnUnconfirmedRepairOfAFollowerIsUndone(t *testing.T) {
 	h := clusterHost(t, "")
 	h.Ctl("stop", cluster)
-	if r, err := h.Unconfirmed(ScrollOf(LeafOf("units", db("reload_on"))), nil); err != nil || r.Partial() {
+	if r, err := h.Unconfirmed(applytest.ScrollOf(applytest.LeafOf("units", db("reload_on"))), nil); err != nil || r.Partial() {
 		t.Fatalf("%v %+v", err, r)
 	}
 	h.Is(cluster, "active")
@@ -174,12 +174,12 @@ func TestAFollowerRunsAgainWhereverGolemIsKilled(t *testing.T) {
 		sawDown := false
 		for n, died := 1, true; died; n++ {
 			h := clusterHost(t, "")
-			stateless := func() *scrolls.Glyph { return Service("db", trigger, []any{"file:/etc/**"}) } // so only the recovery starts it
-			h.MustApply(t, Once(stateless()))
-			died = diesAfterTrigger(t, h, Once(FileGlyph(clusterConf, startFails+"ExecReload=/fake/dies\n"), stateless()), n)
+			stateless := func() *scrolls.Glyph { return applytest.Service("db", trigger, []any{"file:/etc/**"}) } // so only the recovery starts it
+			h.MustApply(t, applytest.Once(stateless()))
+			died = diesAfterTrigger(t, h, applytest.Once(applytest.FileGlyph(clusterConf, startFails+"ExecReload=/fake/dies\n"), stateless()), n)
 			h.Sleep(time.Minute)
 			sawDown = sawDown || h.Active(cluster) == "failed"
-			h.MustApply(t, Once(stateless()))
+			h.MustApply(t, applytest.Once(stateless()))
 			if got := h.Active(cluster); got != "active" {
 				t.Errorf("%s, killed at change %d: the cluster is %s", trigger, n, got)
 			}
@@ -191,10 +191,10 @@ func TestAFollowerRunsAgainWhereverGolemIsKilled(t *testing.T) {
 }
 
 // diesAfterTrigger is DiesAt for a run that fails. It counts the changes after the first trigger.
-func diesAfterTrigger(t *testing.T, h *UnitHost, s *scrolls.Scroll, n int) (died bool) {
+func diesAfterTrigger(t *testing.T, h *applytest.UnitHost, s *scrolls.Scroll, n int) (died bool) {
 	defer func() {
 		why := recover()
-		_, died = why.(Death)
+		_, died = why.(applytest.Death)
 		if why != nil && !died {
 			panic(why)
 		}
@@ -204,7 +204,7 @@ func diesAfterTrigger(t *testing.T, h *UnitHost, s *scrolls.Scroll, n int) (died
 			n--
 		}
 		if n == 0 {
-			panic(Death{At: op})
+			panic(applytest.Death{At: op})
 		}
 		return nil
 	})
@@ -217,18 +217,18 @@ func diesAfterTrigger(t *testing.T, h *UnitHost, s *scrolls.Scroll, n int) (died
 func TestFollowersCostARunWithNothingToDoNoQuestion(t *testing.T) {
 	h := clusterHost(t, "")
 	h.Declare(db("restart_on"))
-	if all, _ := h.CommandsOf(t, ScrollOf(LeafOf("units", db("restart_on")))); len(all) > 2 {
+	if all, _ := h.CommandsOf(t, applytest.ScrollOf(applytest.LeafOf("units", db("restart_on")))); len(all) > 2 {
 		t.Errorf("beside the unit and those that stop with it, it asks for more: %q", all)
 	}
 }
 
 func TestThePlanNamesEachUnitThatStopsWithAnother(t *testing.T) {
 	steady.NeedRoot(t, "give files to others")
-	h := NewUnitHost(t)
-	h.Declare(Glyph("process", scrolls.Attrs{"name": "app", "command": []any{"/fake/run"}}))
-	h.WriteFile(t, LibUnits+"worker.service", "[Unit]\nPartOf=app.service\n"+startWorks)
-	h.WriteFile(t, LibUnits+"mailer.service", "[Unit]\nRequires=worker.service\n"+startWorks)
+	h := applytest.NewUnitHost(t)
+	h.Declare(applytest.Glyph("process", scrolls.Attrs{"name": "app", "command": []any{"/fake/run"}}))
+	h.WriteFile(t, applytest.LibUnits+"worker.service", "[Unit]\nPartOf=app.service\n"+startWorks)
+	h.WriteFile(t, applytest.LibUnits+"mailer.service", "[Unit]\nRequires=worker.service\n"+startWorks)
 	h.Ctl("start", "mailer.service")
-	Says(t, oneLine(PlanText(t, h.Declare().Plan)), "stop worker.service it follows app.service", "stop mailer.service it follows app.service")
+	applytest.Says(t, oneLine(applytest.PlanText(t, h.Declare().Plan)), "stop worker.service it follows app.service", "stop mailer.service it follows app.service")
 	h.Is("mailer.service", "inactive")
 }

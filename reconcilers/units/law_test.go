@@ -10,56 +10,56 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/e2e/steady"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestMain(m *testing.M) {
-	Main(m, func(h *TempHost, act string) *scrolls.Scroll {
-		UnitHostAt(h)
+	applytest.Main(m, func(h *applytest.TempHost, act string) *scrolls.Scroll {
+		applytest.UnitHostAt(h)
 		return unitStory(act)
 	})
 }
 
 func TestLawUnitsAreGivenBack(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := LawUnitHost(t, DrawFound(t))
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		found, stopped := h.Print(), map[string]bool{}
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
-			h.RunChecked(t, DrawUnitScroll(t), stopped)
+			h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 		}
 		h.RunChecked(t, nil, stopped)
-		SameBut(t, found, h.Print(), stopped)
+		applytest.SameBut(t, found, h.Print(), stopped)
 		h.CheckJournal(t)
 	})
 }
 
 func TestLawUnitsDependOnTheLastScrollAlone(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		found := DrawFound(t)
-		a, b := LawUnitHost(t, found), LawUnitHost(t, found)
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		found := applytest.DrawFound(t)
+		a, b := applytest.LawUnitHost(t, found), applytest.LawUnitHost(t, found)
 		stopped := map[string]bool{}
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
-			a.RunChecked(t, DrawUnitScroll(t), stopped)
+			a.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 		}
-		last := DrawUnitScroll(t)
+		last := applytest.DrawUnitScroll(t)
 		if !b.RunChecked(t, last, map[string]bool{}) || !a.RunChecked(t, last, stopped) {
 			t.Skip("refused here or there")
 		}
-		SameBut(t, b.Print(), a.Print(), stopped)
+		applytest.SameBut(t, b.Print(), a.Print(), stopped)
 	})
 }
 
 // Somebody else does things between the runs: golem still does what is declared, finds
 // nothing to do a second time, and comes to its end.
 func TestLawUnitsWithSomebodyInBetween(t *testing.T) {
-	TryLaw(t, 3, func(t *rapid.T) {
-		h := LawUnitHost(t, DrawFound(t))
+	applytest.TryLaw(t, 3, func(t *rapid.T) {
+		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
-			h.RunChecked(t, DrawUnitScroll(t), map[string]bool{})
+			h.RunChecked(t, applytest.DrawUnitScroll(t), map[string]bool{})
 			for range rapid.IntRange(0, 3).Draw(t, "acts") {
 				verb := rapid.SampledFrom([]string{"start", "stop", "enable", "disable", "mask", "unmask"}).Draw(t, "verb")
-				unit := rapid.SampledFrom(slices.Sorted(maps.Keys(LawUnits))).Draw(t, "unit")
+				unit := rapid.SampledFrom(slices.Sorted(maps.Keys(applytest.LawUnits))).Draw(t, "unit")
 				a, _ := h.Run("systemctl", verb, unit) // what systemd refuses, it refuses
 				t.Logf("systemctl %s %s: %s", verb, unit, a.Err)
 			}
@@ -81,15 +81,15 @@ func TestLawUnitsWithSomebodyInBetween(t *testing.T) {
 func unitStory(act string) *scrolls.Scroll {
 	switch act {
 	case "units one":
-		return ScrollOf(
-			LeafOf("own", FileGlyph("/etc/systemd/system/own.service", "[Service]\nExecStart=/fake/run\n[Install]\nWantedBy=own.target\n"),
-				Service("own", "state", "running", "enabled", true)),
-			LeafOf("processes", processGlyph("job", "one", ""), processGlyph("timed", "one", "daily")),
-			LeafOf("found", Service("web", "state", "stopped", "enabled", true), Service("plain", "masked", true), Service("docker", "state", "running", "enabled", false)),
+		return applytest.ScrollOf(
+			applytest.LeafOf("own", applytest.FileGlyph("/etc/systemd/system/own.service", "[Service]\nExecStart=/fake/run\n[Install]\nWantedBy=own.target\n"),
+				applytest.Service("own", "state", "running", "enabled", true)),
+			applytest.LeafOf("processes", processGlyph("job", "one", ""), processGlyph("timed", "one", "daily")),
+			applytest.LeafOf("found", applytest.Service("web", "state", "stopped", "enabled", true), applytest.Service("plain", "masked", true), applytest.Service("docker", "state", "running", "enabled", false)),
 		)
 	case "units two":
-		return ScrollOf(LeafOf("processes", processGlyph("job", "two", ""), processGlyph("timed", "two", "")), LeafOf("found", Service("web", "state", "running", "enabled", true), Service("filter", "state", "running", "enabled", true),
-			Service("docker", "state", "stopped", "masked", true)))
+		return applytest.ScrollOf(applytest.LeafOf("processes", processGlyph("job", "two", ""), processGlyph("timed", "two", "")), applytest.LeafOf("found", applytest.Service("web", "state", "running", "enabled", true), applytest.Service("filter", "state", "running", "enabled", true),
+			applytest.Service("docker", "state", "stopped", "masked", true)))
 	}
 	return nil
 }
@@ -100,20 +100,20 @@ func processGlyph(name, word, schedule string) *scrolls.Glyph {
 	if schedule != "" {
 		a["schedule"] = schedule
 	}
-	return Glyph("process", a)
+	return applytest.Glyph("process", a)
 }
 
 // stageUnits makes a host that stands right before an act.
-func stageUnits(t *testing.T, before []string) (h *UnitHost, found string) {
+func stageUnits(t *testing.T, before []string) (h *applytest.UnitHost, found string) {
 	steady.NeedRoot(t, "give files to others")
-	h = NewUnitHost(t)
+	h = applytest.NewUnitHost(t)
 	for _, does := range []string{"start web.socket", "start web.service", "start docker.service", "enable docker.service", "start needs.service"} {
 		h.Ctl(strings.Fields(does)...)
 	}
 	found = h.Print()
 	for _, act := range before {
 		if r, err := h.Apply(unitStory(act), "crash"); err != nil || r.Partial() {
-			t.Fatalf("%s: %v %+v", act, err, Failures(r))
+			t.Fatalf("%s: %v %+v", act, err, applytest.Failures(r))
 		}
 	}
 	return h, found
@@ -139,18 +139,18 @@ func TestUnitsCrashAtEveryCall(t *testing.T) {
 			if all < 13 {
 				t.Fatalf("only %d changes were counted", all)
 			}
-			for _, n := range SomeOf(t, all, 30) {
+			for _, n := range applytest.SomeOf(t, all, 30) {
 				h, found := stageUnits(t, a.before)
 				h.MustDie(t, a.act, n)
 				r, err := h.Apply(unitStory(a.act), "crash")
 				if err != nil || r.Partial() {
-					t.Fatalf("killed at %d, the next run does not settle: %v %+v", n, err, Failures(r))
+					t.Fatalf("killed at %d, the next run does not settle: %v %+v", n, err, applytest.Failures(r))
 				}
 				h.Same(fmt.Sprintf("killed at %d, the next run leaves another host", n), want)
 				if r, err := h.Apply(nil, "crash"); err != nil || r.Partial() {
-					t.Fatalf("killed at %d, destroy: %v %+v", n, err, Failures(r))
+					t.Fatalf("killed at %d, destroy: %v %+v", n, err, applytest.Failures(r))
 				}
-				SameBut(t, found, h.Print(), stops)
+				applytest.SameBut(t, found, h.Print(), stops)
 				h.CheckJournal(t)
 				h.Remove()
 			}

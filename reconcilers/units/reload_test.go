@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"golem/apply"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 func TestARunningUnitReadsTheFilesThatGoBackWithItsGlyph(t *testing.T) {
 	for _, name := range []string{"in one leaf", "in two leaves"} {
 		t.Run(name, func(t *testing.T) {
-			h := NewUnitHost(t)
+			h := applytest.NewUnitHost(t)
 			h.Ctl("start", "docker.service")
-			conf, docker, web := FileGlyph("/etc/daemon.json", "1"), Service("docker", "reload_on", []any{"file:/etc/*"}), Service("web", "reload_on", []any{"file:/etc/*"})
-			s := ScrollOf(LeafOf("one", conf, docker, web))
+			conf, docker, web := applytest.FileGlyph("/etc/daemon.json", "1"), applytest.Service("docker", "reload_on", []any{"file:/etc/*"}), applytest.Service("web", "reload_on", []any{"file:/etc/*"})
+			s := applytest.ScrollOf(applytest.LeafOf("one", conf, docker, web))
 			if name == "in two leaves" {
-				s = ScrollOf(LeafOf("one", conf), LeafOf("two", docker, web))
+				s = applytest.ScrollOf(applytest.LeafOf("one", conf), applytest.LeafOf("two", docker, web))
 			}
 			h.MustApply(t, s)
 			was := h.Called("reload", "docker.service")
@@ -29,27 +29,27 @@ func TestARunningUnitReadsTheFilesThatGoBackWithItsGlyph(t *testing.T) {
 			if n := h.Called("restart", "docker.service") + h.Called("start", "web.service") + h.Called("reload", "web.service"); n != 0 {
 				t.Errorf("%d units are restarted, started or reloaded while they do not run", n)
 			}
-			Says(t, PlanText(t, r.Plan), "reload   docker.service  file:/etc/daemon.json changes")
-			Says(t, ReportText(t, r), "docker.service  reloaded: file:/etc/daemon.json changes")
-			if strings.Contains(ReportText(t, r), "web.service     reloaded") {
-				t.Errorf("a unit that does not run is told as reloaded:\n%s", ReportText(t, r))
+			applytest.Says(t, applytest.PlanText(t, r.Plan), "reload   docker.service  file:/etc/daemon.json changes")
+			applytest.Says(t, applytest.ReportText(t, r), "docker.service  reloaded: file:/etc/daemon.json changes")
+			if strings.Contains(applytest.ReportText(t, r), "web.service     reloaded") {
+				t.Errorf("a unit that does not run is told as reloaded:\n%s", applytest.ReportText(t, r))
 			}
 		})
 	}
 }
 
 func TestAUnitIsNotRestartedOnTheWayOutAndThePlanSaysHowTo(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "docker.service")
-	h.Declare(FileGlyph("/etc/daemon.json", "1"), Service("docker", "enabled", true, "restart_on", []any{"file:/etc/*"}))
+	h.Declare(applytest.FileGlyph("/etc/daemon.json", "1"), applytest.Service("docker", "enabled", true, "restart_on", []any{"file:/etc/*"}))
 	was := h.Called("restart", "docker.service")
 	r := h.Declare()
 	if h.Called("restart", "docker.service") != was {
 		t.Error("it is restarted on the way out")
 	}
 	const hint = "it keeps running with its old configuration until you run: systemctl restart docker.service"
-	Says(t, strings.Join(strings.Fields(PlanText(t, r.Plan)), " "), hint)
-	Says(t, strings.Join(strings.Fields(ReportText(t, r)), " "), hint)
+	applytest.Says(t, strings.Join(strings.Fields(applytest.PlanText(t, r.Plan)), " "), hint)
+	applytest.Says(t, strings.Join(strings.Fields(applytest.ReportText(t, r)), " "), hint)
 	if len(r.Due) != 0 {
 		t.Errorf("due is %q", r.Due)
 	}
@@ -58,9 +58,9 @@ func TestAUnitIsNotRestartedOnTheWayOutAndThePlanSaysHowTo(t *testing.T) {
 // A run that is interrupted once the files are back leaves the reload to the next one, though nobody
 // declares the unit any more.
 func TestAnInterruptedDestroyLeavesTheReloadToTheNextRun(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "docker.service")
-	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/other", "1")), LeafOf("two", FileGlyph("/etc/daemon.json", "1"), Service("docker", "reload_on", []any{"file:/etc/daemon.json"}))))
+	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("one", applytest.FileGlyph("/etc/other", "1")), applytest.LeafOf("two", applytest.FileGlyph("/etc/daemon.json", "1"), applytest.Service("docker", "reload_on", []any{"file:/etc/daemon.json"}))))
 	was := h.Called("reload", "docker.service")
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -74,35 +74,35 @@ func TestAnInterruptedDestroyLeavesTheReloadToTheNextRun(t *testing.T) {
 	}
 	r := h.Declare()
 	if n := h.Called("reload", "docker.service") - was; n != 1 {
-		t.Errorf("it is reloaded %d times:\n%s", n, PlanText(t, r.Plan))
+		t.Errorf("it is reloaded %d times:\n%s", n, applytest.PlanText(t, r.Plan))
 	}
 	if r := h.Declare(); !r.Plan.Empty() {
-		t.Errorf("there is still something to do:\n%s", PlanText(t, r.Plan))
+		t.Errorf("there is still something to do:\n%s", applytest.PlanText(t, r.Plan))
 	}
 }
 
 func TestAUnitWithoutStateThatFailedIsLeftAlone(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "dies.service")
 	h.Sleep(5 * time.Second)
 	h.Is("dies.service", "failed")
 	r := h.Declare(
-		FileGlyph("/etc/systemd/system/dies.service.d/run.conf", "[Service]\nExecStart=/fake/run\n"),
-		Service("dies", "restart_on", []any{"file:/etc/systemd/**"}),
+		applytest.FileGlyph("/etc/systemd/system/dies.service.d/run.conf", "[Service]\nExecStart=/fake/run\n"),
+		applytest.Service("dies", "restart_on", []any{"file:/etc/systemd/**"}),
 	)
 	h.Is("dies.service", "failed")
-	if strings.Contains(PlanText(t, r.Plan)+ReportText(t, r), "restart") {
-		t.Errorf("it tells of a restart:\n%s", ReportText(t, r))
+	if strings.Contains(applytest.PlanText(t, r.Plan)+applytest.ReportText(t, r), "restart") {
+		t.Errorf("it tells of a restart:\n%s", applytest.ReportText(t, r))
 	}
 }
 
 // The restart broke it, so the rollback starts it again.
 func TestAUnitWithoutStateThatGolemBrokeRunsAgain(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "plain.service")
-	r, err := h.Apply(ScrollOf(LeafOf("units",
-		FileGlyph("/etc/systemd/system/plain.service.d/run.conf", "[Service]\nExecStart=/fake/dies\n"),
-		Service("plain", "restart_on", []any{"file:/etc/systemd/**"}),
+	r, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("units",
+		applytest.FileGlyph("/etc/systemd/system/plain.service.d/run.conf", "[Service]\nExecStart=/fake/dies\n"),
+		applytest.Service("plain", "restart_on", []any{"file:/etc/systemd/**"}),
 	)), "run")
 	if err != nil || r.Outcome != apply.RolledBack {
 		t.Fatalf("%v %+v", err, r)
@@ -111,25 +111,25 @@ func TestAUnitWithoutStateThatGolemBrokeRunsAgain(t *testing.T) {
 }
 
 func TestAUnitThatDoesNotRunIsNotToldAsReloaded(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	r := h.Declare(
-		FileGlyph("/etc/systemd/system/own.service", "[Service]\nExecStart=/fake/run\nExecReload=/fake/reload\n"),
-		Service("own", "reload_on", []any{"file:/etc/systemd/**"}),
+		applytest.FileGlyph("/etc/systemd/system/own.service", "[Service]\nExecStart=/fake/run\nExecReload=/fake/reload\n"),
+		applytest.Service("own", "reload_on", []any{"file:/etc/systemd/**"}),
 	)
 	h.Is("own.service", "inactive")
-	Says(t, PlanText(t, r.Plan), "if it is running then")
-	if strings.Contains(ReportText(t, r), "reloaded") || strings.Contains(ReportText(t, r), "trigger run") {
-		t.Errorf("it tells of a reload:\n%s", ReportText(t, r))
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "if it is running then")
+	if strings.Contains(applytest.ReportText(t, r), "reloaded") || strings.Contains(applytest.ReportText(t, r), "trigger run") {
+		t.Errorf("it tells of a reload:\n%s", applytest.ReportText(t, r))
 	}
 }
 
 func TestAnUnconfirmedDestroyThatGoesBackReloadsTheUnitAgain(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	h.Ctl("start", "docker.service")
-	h.Declare(FileGlyph("/etc/daemon.json", "1"), Service("docker", "reload_on", []any{"file:/etc/daemon.json"}))
+	h.Declare(applytest.FileGlyph("/etc/daemon.json", "1"), applytest.Service("docker", "reload_on", []any{"file:/etc/daemon.json"}))
 	was := h.Called("reload", "docker.service")
 	if r, err := h.Unconfirmed(nil, nil); err != nil || r.Partial() {
-		t.Fatalf("%v %+v", err, Failures(r))
+		t.Fatalf("%v %+v", err, applytest.Failures(r))
 	}
 	if back, err := h.TakenBack(nil); err != nil || back == nil {
 		t.Fatalf("%+v %v", back, err)
@@ -140,11 +140,11 @@ func TestAnUnconfirmedDestroyThatGoesBackReloadsTheUnitAgain(t *testing.T) {
 }
 
 func TestAFailedLeafStopsTheUnitThatItStartedAndReloaded(t *testing.T) {
-	h := NewUnitHost(t)
+	h := applytest.NewUnitHost(t)
 	was := h.Print()
-	leaf := LeafOf("one", Service("docker", "state", "running", "reload_on", []any{"file:/etc/daemon.json"}), FileGlyph("/etc/daemon.json", "1"))
-	leaf.Checks = append(leaf.Checks, CommandCheck("false"))
-	if r, err := h.Apply(ScrollOf(leaf), "run"); err != nil || r.Outcome != apply.RolledBack || h.Called("reload", "docker.service") == 0 {
+	leaf := applytest.LeafOf("one", applytest.Service("docker", "state", "running", "reload_on", []any{"file:/etc/daemon.json"}), applytest.FileGlyph("/etc/daemon.json", "1"))
+	leaf.Checks = append(leaf.Checks, applytest.CommandCheck("false"))
+	if r, err := h.Apply(applytest.ScrollOf(leaf), "run"); err != nil || r.Outcome != apply.RolledBack || h.Called("reload", "docker.service") == 0 {
 		t.Fatalf("%v %+v", err, r)
 	}
 	h.Same("rolled back", was)

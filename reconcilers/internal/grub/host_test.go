@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/watch"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // These tests run whole upgrades and reboots in memory. e2e/host/vm_grub_test.go has the real GRUB.
@@ -31,7 +31,7 @@ const (
 
 // A grubHost was booted by GRUB, and runs oldKernel.
 type grubHost struct {
-	*UpgradeHost
+	*applytest.UpgradeHost
 	t *testing.T
 	// template is the menu for oldKernel alone; "" if no hook updates the menu.
 	template string
@@ -40,7 +40,7 @@ type grubHost struct {
 }
 
 func newGRUBHost(t *testing.T, old, archive []*fake.Package) *grubHost {
-	h := &grubHost{UpgradeHost: NewUpgradeHost(t, old, archive), t: t}
+	h := &grubHost{UpgradeHost: applytest.NewUpgradeHost(t, old, archive), t: t}
 	h.write(menuFile, debianMenu, "/etc/kernel/postrm.d/zz-update-grub", "", "/usr/sbin/update-grub", "", "/proc/1/environ", "TERM=linux\x00")
 	h.must(os.Symlink(h.RootDir, h.RootDir+"/proc/1/root"))
 	h.runs(oldKernel)

@@ -9,7 +9,7 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/fake"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 const (
@@ -28,9 +28,9 @@ func disk(filling string) string { return strings.Repeat(filling, 1024) }
 func loaderHost(t *testing.T, name, target string, more ...string) *grubHost {
 	t.Parallel()
 	release := func(version string, more ...string) []*fake.Package {
-		loader := shipping(Pkg(name, version, more...), "/usr/sbin/grub-install")
+		loader := shipping(applytest.Pkg(name, version, more...), "/usr/sbin/grub-install")
 		loader.Postinst = "echo " + version + " > /boot/grub/" + target + "/core.img\n"
-		return []*fake.Package{loader, shipping(Pkg("library", version), "/usr/lib/library.so")}
+		return []*fake.Package{loader, shipping(applytest.Pkg("library", version), "/usr/lib/library.so")}
 	}
 	h := newGRUBHost(t, release("1"), release("2", more...))
 	h.write("/dev/one", disk("1"), "/dev/two", disk("2"), "/boot/efi/EFI/debian/grubx64.efi", "",
@@ -47,7 +47,9 @@ func biosHost(t *testing.T, more ...string) *grubHost {
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // enact returns the plan of a run that succeeds.
-func (h *grubHost) enact(o apply.Options) string { return oneLine(PlanText(h.t, h.MustEnact(o).Plan)) }
+func (h *grubHost) enact(o apply.Options) string {
+	return oneLine(applytest.PlanText(h.t, h.MustEnact(o).Plan))
+}
 
 // fails returns the report of a run that is undone.
 func (h *grubHost) fails(o apply.Options) string {
@@ -56,14 +58,14 @@ func (h *grubHost) fails(o apply.Options) string {
 	if err != nil || !r.Partial() {
 		h.t.Fatalf("the run does not fail in its leaf: %v", err)
 	}
-	return oneLine(ReportText(h.t, r))
+	return oneLine(applytest.ReportText(h.t, r))
 }
 
 func (h *grubHost) refuses(o apply.Options, says ...string) {
 	h.t.Helper()
 	before := h.Print()
 	_, err := h.Enact(o)
-	Says(h.t, fmt.Sprint(err), says...)
+	applytest.Says(h.t, fmt.Sprint(err), says...)
 	h.Same("after the refusal", before)
 }
 
@@ -76,10 +78,10 @@ func (h *grubHost) hasRun(want ...string) {
 
 func TestGRUBIsRolledBackByItsOldInstaller(t *testing.T) {
 	h := biosHost(t, needsLibrary)
-	if text := h.enact(Upgrade()); strings.Contains(text, "Cannot be undone") {
+	if text := h.enact(applytest.Upgrade()); strings.Contains(text, "Cannot be undone") {
 		t.Errorf("the plan denies the way back: %s", text)
 	}
-	Says(t, h.enact(h.RollbackUpgrade()), "golem runs "+installOn+"/dev/one")
+	applytest.Says(t, h.enact(h.RollbackUpgrade()), "golem runs "+installOn+"/dev/one")
 	h.hasRun("1: "+installOn+"/dev/one", "1: "+installOn+"/dev/two", "1: update-grub")
 	h.Content(t, "/usr/lib/library.so", "1")
 }
@@ -87,7 +89,7 @@ func TestGRUBIsRolledBackByItsOldInstaller(t *testing.T) {
 func TestGRUBForUEFIIsRolledBackWithDebconfsFlags(t *testing.T) {
 	h := loaderHost(t, "grub-efi-amd64", "x86_64-efi")
 	h.write(secureBootFile, "\x06\x00\x00\x00\x00")
-	h.enact(Upgrade())
+	h.enact(applytest.Upgrade())
 	h.enact(h.RollbackUpgrade())
 	h.hasRun("1: grub-install --target=x86_64-efi --no-nvram", "1: update-grub")
 }
@@ -95,20 +97,20 @@ func TestGRUBForUEFIIsRolledBackWithDebconfsFlags(t *testing.T) {
 func TestTheUndoOfAFailedUpgradeInstallsTheOldGRUB(t *testing.T) {
 	h := biosHost(t)
 	h.Machine.Archive[1].FailsToConfigure, h.Machine.Archive[1].Depends = true, "grub-pc (>= 2)"
-	h.fails(Upgrade())
+	h.fails(applytest.Upgrade())
 	h.hasRun("1: "+installOn+"/dev/one", "1: "+installOn+"/dev/two", "1: update-grub")
 }
 
 func TestTheUndoOfAFailedRollbackInstallsTheNewGRUBAgain(t *testing.T) {
 	h := biosHost(t)
-	h.enact(Upgrade())
+	h.enact(applytest.Upgrade())
 	h.Fault = func(op, _ string) error {
 		if op == "grub-install" && len(h.ran) == 1 {
 			return os.ErrPermission
 		}
 		return nil
 	}
-	Says(t, h.fails(h.RollbackUpgrade()), "install the restored GRUB")
+	applytest.Says(t, h.fails(h.RollbackUpgrade()), "install the restored GRUB")
 	h.hasRun("1: "+installOn+"/dev/one", "2: "+installOn+"/dev/one", "2: "+installOn+"/dev/two", "2: update-grub")
 }
 
@@ -121,7 +123,7 @@ func TestGRUBsPackagesAloneAreRolledBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := biosHost(t)
 			arrange(h)
-			h.enact(Upgrade())
+			h.enact(applytest.Upgrade())
 			h.enact(h.RollbackUpgrade())
 			h.Content(t, "/usr/sbin/grub-install", "1")
 			h.hasRun()
@@ -132,7 +134,7 @@ func TestGRUBsPackagesAloneAreRolledBack(t *testing.T) {
 func TestThePlanRefusesADiskOfGRUBThatIsGone(t *testing.T) {
 	h := biosHost(t)
 	h.must(os.Remove(h.RootDir + "/dev/two"))
-	h.refuses(Upgrade(), "/dev/two, which does not exist")
+	h.refuses(applytest.Upgrade(), "/dev/two, which does not exist")
 }
 
 func TestABootLoaderStaysAndBothPlansSayWhy(t *testing.T) {
@@ -150,12 +152,12 @@ func TestABootLoaderStaysAndBothPlansSayWhy(t *testing.T) {
 		t.Run(why, func(t *testing.T) {
 			h := loaderHost(t, c.name, "i386-pc")
 			c.arrange(h)
-			text := h.enact(Upgrade())
-			Says(t, text, "Cannot be undone", why)
+			text := h.enact(applytest.Upgrade())
+			applytest.Says(t, text, "Cannot be undone", why)
 			if strings.Contains(text, "the whole upgrade") {
 				t.Errorf("the plan denies the library's way back: %s", text)
 			}
-			Says(t, h.enact(h.RollbackUpgrade()), c.name+" stays 2", why)
+			applytest.Says(t, h.enact(h.RollbackUpgrade()), c.name+" stays 2", why)
 			h.Content(t, "/usr/lib/library.so", "1")
 			h.Content(t, "/usr/sbin/grub-install", "2")
 			h.hasRun()
@@ -165,28 +167,28 @@ func TestABootLoaderStaysAndBothPlansSayWhy(t *testing.T) {
 
 func TestGRUBIsNotInstalledOnAnotherDiskOfTheSameName(t *testing.T) {
 	h := biosHost(t)
-	h.enact(Upgrade())
+	h.enact(applytest.Upgrade())
 	h.write("/dev/two", disk("3"))
-	Says(t, h.enact(h.RollbackUpgrade()), "grub-pc stays 2", "no longer those that the upgrade wrote")
+	applytest.Says(t, h.enact(h.RollbackUpgrade()), "grub-pc stays 2", "no longer those that the upgrade wrote")
 	h.hasRun()
 }
 
 func TestThePlanSaysIfABootLoaderClosesTheWholeWayBack(t *testing.T) {
 	h := biosHost(t, needsLibrary)
 	h.write(secureBootFile, secureBootOn)
-	Says(t, h.enact(Upgrade()), "the whole upgrade, which golem rollback --upgrade will refuse", "grub-pc needs library (>= 2)")
+	applytest.Says(t, h.enact(applytest.Upgrade()), "the whole upgrade, which golem rollback --upgrade will refuse", "grub-pc needs library (>= 2)")
 	h.refuses(h.RollbackUpgrade(), "grub-pc needs library (>= 2), and stays: Secure Boot is on")
 }
 
 func TestAnUndoSaysThatTheNewBootLoaderStaysOnTheDisk(t *testing.T) {
 	h := biosHost(t, needsLibrary)
 	h.write(secureBootFile, secureBootOn)
-	bad := Pkg("tool", "2", "depends grub-pc (>= 2)")
+	bad := applytest.Pkg("tool", "2", "depends grub-pc (>= 2)")
 	bad.FailsToConfigure = true
-	h.Machine.Install(Pkg("tool", "1"), false)
+	h.Machine.Install(applytest.Pkg("tool", "1"), false)
 	h.Machine.Archive = append(h.Machine.Archive, bad)
 	h.must(h.Machine.Save())
-	Says(t, h.fails(Upgrade()), "the new boot loader on the disk stays: Secure Boot is on")
+	applytest.Says(t, h.fails(applytest.Upgrade()), "the new boot loader on the disk stays: Secure Boot is on")
 	h.Content(t, biosImage, "2\n")
 	h.hasRun()
 }
@@ -195,9 +197,9 @@ func TestAnUpgradeOfOnlyABootLoaderThatStaysIsPassedOver(t *testing.T) {
 	h := loaderHost(t, "systemd-boot", "none")
 	for _, p := range slices.Backward(h.Machine.Archive) {
 		h.Machine.Next = []*fake.Package{p}
-		h.enact(Upgrade())
+		h.enact(applytest.Upgrade())
 	}
-	Says(t, h.enact(h.RollbackUpgrade()), "The newer upgrade of systemd-boot stays")
+	applytest.Says(t, h.enact(h.RollbackUpgrade()), "The newer upgrade of systemd-boot stays")
 	h.Content(t, "/usr/lib/library.so", "1")
 	h.refuses(h.RollbackUpgrade(), "none of its packages can be rolled back")
 }

@@ -10,13 +10,13 @@ import (
 	"golem/plan"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/internal/grub"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/state"
 )
 
 func kernelPackages(release string) []*fake.Package {
 	name, version := "linux-image-"+release, strings.Split(release, "-")[1]
-	return []*fake.Package{shipping(Pkg(name, "1"), "/boot/vmlinuz-"+release), Pkg("linux-image-cloud-amd64", version, "depends "+name)}
+	return []*fake.Package{shipping(applytest.Pkg(name, "1"), "/boot/vmlinuz-"+release), applytest.Pkg("linux-image-cloud-amd64", version, "depends "+name)}
 }
 
 // kernelHost has newKernel in its archive.
@@ -29,7 +29,7 @@ func kernelHost(t *testing.T) *grubHost {
 
 // kernelNotes returns the notes in the plan of golem upgrade --reboot.
 func (h *grubHost) kernelNotes() string {
-	o := Upgrade()
+	o := applytest.Upgrade()
 	p, _, err := h.PlannedAs(plan.Input{Scroll: o.Scroll, Lineage: o.Lineage})
 	h.must(err)
 	var notes []string
@@ -40,12 +40,12 @@ func (h *grubHost) kernelNotes() string {
 	return strings.Join(notes, " ")
 }
 
-func (h *grubHost) upgradeAndReboot() { h.EnactAndReboot(Upgrade(), "a test") }
+func (h *grubHost) upgradeAndReboot() { h.EnactAndReboot(applytest.Upgrade(), "a test") }
 
 // triesAndRuns plays a GRUB that begins the trial, and a host that comes up with a kernel in the end.
 func (h *grubHost) triesAndRuns(kernel string) {
 	h.t.Helper()
-	Says(h.t, h.read(trialFile), "golem_trial=pending\n")
+	applytest.Says(h.t, h.read(trialFile), "golem_trial=pending\n")
 	h.write(trialFile, strings.Replace(h.read(trialFile), "pending", "begun", 1))
 	h.runs(kernel)
 }
@@ -56,7 +56,7 @@ func (h *grubHost) endsAs(outcome state.Outcome, says ...string) {
 	if err != nil || r == nil || r.Outcome != outcome {
 		h.t.Fatalf("the reboot ends as %+v, %v; want %s", r, err, outcome)
 	}
-	Says(h.t, r.Text(), says...)
+	applytest.Says(h.t, r.Text(), says...)
 }
 
 func (h *grubHost) hasNoTrial() {
@@ -71,15 +71,15 @@ func (h *grubHost) hasNoTrial() {
 func (h *grubHost) defaultsToOldKernel() {
 	h.t.Helper()
 	const uuid = "ff3033ec-d28d-4926-8717-6c69f7f1a595"
-	Says(h.t, h.read(customFile), "set default='gnulinux-advanced-"+uuid+">gnulinux-"+oldKernel+"-advanced-"+uuid+"'")
+	applytest.Says(h.t, h.read(customFile), "set default='gnulinux-advanced-"+uuid+">gnulinux-"+oldKernel+"-advanced-"+uuid+"'")
 }
 
 func TestANewKernelIsTriedOnceAndStaysIfItPasses(t *testing.T) {
 	h := kernelHost(t)
-	Says(t, h.kernelNotes(), "GRUB tries the new kernel once", oldKernel)
+	applytest.Says(t, h.kernelNotes(), "GRUB tries the new kernel once", oldKernel)
 	h.upgradeAndReboot()
 	h.defaultsToOldKernel()
-	Says(t, h.read(customFile), "linux\t/vmlinuz-"+newKernel+" root=", " quiet panic=10 ", "initrd\t/initrd.img-"+newKernel+"\n")
+	applytest.Says(t, h.read(customFile), "linux\t/vmlinuz-"+newKernel+" root=", " quiet panic=10 ", "initrd\t/initrd.img-"+newKernel+"\n")
 	h.triesAndRuns(newKernel)
 	h.endsAs(apply.RebootPassed)
 	h.hasNoTrial()
@@ -104,15 +104,15 @@ func TestAHostThatWasRescuedWithAnotherKernelHasNotPassed(t *testing.T) {
 
 func TestTheOldKernelStaysTheDefaultWhileAFailedOneIsFirst(t *testing.T) {
 	h := kernelHost(t)
-	h.MustEnact(Upgrade())
-	h.MustApply(t, Once(FileGlyph("/etc/motd", "a later run\n")))
+	h.MustEnact(applytest.Upgrade())
+	h.MustApply(t, applytest.Once(applytest.FileGlyph("/etc/motd", "a later run\n")))
 	h.upgradeAndReboot()
 	h.triesAndRuns(oldKernel)
 	h.endsAs(apply.Failed, "GRUB boots kernel "+oldKernel+" until")
 
 	h.upgradeAndReboot()
-	Says(t, h.kernelNotes(), "Kernel "+newKernel+" has failed")
-	Says(t, h.read(trialFile), "golem_trial=begun")
+	applytest.Says(t, h.kernelNotes(), "Kernel "+newKernel+" has failed")
+	applytest.Says(t, h.read(trialFile), "golem_trial=begun")
 	h.endsAs(apply.RebootPassed)
 
 	h.Machine.Next = kernelPackages(newerKernel)
@@ -130,12 +130,12 @@ func TestTheOldKernelStaysTheDefaultWhileAFailedOneIsFirst(t *testing.T) {
 func TestATrialThatGRUBNeverBeganUndoesNothingAndIsNotSetUpAgain(t *testing.T) {
 	h := kernelHost(t)
 	h.upgradeAndReboot()
-	Says(t, h.read(trialFile), "pending")
+	applytest.Says(t, h.read(trialFile), "pending")
 	h.endsAs(apply.Failed, "kernel "+newKernel+" was not tried", "GRUB did not begin the trial")
 	h.Content(t, customFile, "")
 
-	h.EnactAndReboot(Upgrade()) // for the host's own reason
-	Says(t, h.kernelNotes(), "the host stays down", "GRUB did not begin an earlier trial")
+	h.EnactAndReboot(applytest.Upgrade()) // for the host's own reason
+	applytest.Says(t, h.kernelNotes(), "the host stays down", "GRUB did not begin an earlier trial")
 	h.Content(t, customFile, "")
 	h.runs(newKernel)
 	h.endsAs(apply.RebootPassed)
@@ -144,7 +144,7 @@ func TestATrialThatGRUBNeverBeganUndoesNothingAndIsNotSetUpAgain(t *testing.T) {
 func TestAnotherRunEndsATrialThatNoBootUsed(t *testing.T) {
 	h := kernelHost(t)
 	h.upgradeAndReboot()
-	h.MustApply(t, Once(FileGlyph("/etc/motd", "a later run\n")))
+	h.MustApply(t, applytest.Once(applytest.FileGlyph("/etc/motd", "a later run\n")))
 	h.hasNoTrial()
 }
 
@@ -192,7 +192,7 @@ func TestABootLoaderThatGolemDoesNotUnderstandIsLeftAloneAndThePlanSaysSo(t *tes
 			if c.file != "" {
 				h.write(c.file, c.text)
 			}
-			Says(t, h.kernelNotes(), "If the new kernel does not boot, the host stays down", c.says)
+			applytest.Says(t, h.kernelNotes(), "If the new kernel does not boot, the host stays down", c.says)
 			h.write("/boot/vmlinuz-"+newKernel, "")
 			h.updateMenu()
 			before := h.Print()
@@ -209,17 +209,17 @@ func TestABootLoaderThatGolemDoesNotUnderstandIsLeftAloneAndThePlanSaysSo(t *tes
 
 func TestThePlanSaysThatAKernelWhichIsReplacedUnderItsOwnNameHasNoFallback(t *testing.T) {
 	h := kernelHost(t)
-	h.Machine.Archive = []*fake.Package{shipping(Pkg("linux-image-"+oldKernel, "2"), "/boot/vmlinuz-"+oldKernel)}
-	Says(t, h.kernelNotes(), "the host stays down", "its files are replaced")
+	h.Machine.Archive = []*fake.Package{shipping(applytest.Pkg("linux-image-"+oldKernel, "2"), "/boot/vmlinuz-"+oldKernel)}
+	applytest.Says(t, h.kernelNotes(), "the host stays down", "its files are replaced")
 }
 
 func TestAFailedRebootRollsBackTheNewestUpgradeOfTheBootBefore(t *testing.T) {
 	t.Parallel()
-	h := newGRUBHost(t, append(kernelPackages(oldKernel), Pkg("tool", "1")), nil)
+	h := newGRUBHost(t, append(kernelPackages(oldKernel), applytest.Pkg("tool", "1")), nil)
 	h.template = debianMenu
-	for _, next := range [][]*fake.Package{{Pkg("tool", "2")}, {Pkg("tool", "3")}, {Pkg("tool", "4")}, kernelPackages(newKernel)} {
+	for _, next := range [][]*fake.Package{{applytest.Pkg("tool", "2")}, {applytest.Pkg("tool", "3")}, {applytest.Pkg("tool", "4")}, kernelPackages(newKernel)} {
 		h.Machine.Next = next
-		h.MustEnact(Upgrade())
+		h.MustEnact(applytest.Upgrade())
 	}
 	h.upgradeAndReboot()
 	h.triesAndRuns(oldKernel)

@@ -9,7 +9,7 @@ import (
 
 	"golem/apply"
 	"golem/e2e/steady"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -23,8 +23,8 @@ const (
 
 // twins are a host with golem, and one without.
 type twins struct {
-	*TempHost
-	twin *TempHost
+	*applytest.TempHost
+	twin *applytest.TempHost
 	t    *testing.T
 }
 
@@ -35,13 +35,13 @@ func newTwins(t *testing.T) twins {
 		"/srv/app/f": "found\n", "/srv/app/keys": "old\n", "/srv/app/new/lib/plug": "older\n", "/srv/app/old/x": "x\n", "/srv/app/in/data": "data\n",
 		"/srv/app/shared/x": "x\n", "/big/x": "", "/etc/fstab": "",
 	}
-	return twins{HostWith(t, files), HostWith(t, files), t}
+	return twins{applytest.HostWith(t, files), applytest.HostWith(t, files), t}
 }
 
 // sh runs a script on both hosts.
 func (w twins) sh(script string) {
 	w.t.Helper()
-	for _, h := range []*TempHost{w.TempHost, w.twin} {
+	for _, h := range []*applytest.TempHost{w.TempHost, w.twin} {
 		cmd := exec.Command("sh", "-ec", "umask 022; "+script)
 		cmd.Dir = h.RootDir
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -54,7 +54,7 @@ func (w twins) apply(s *scrolls.Scroll) string {
 	w.t.Helper()
 	r := w.MustApply(w.t, s)
 	w.CheckJournal(w.t)
-	return strings.Join(strings.Fields(PlanText(w.t, r.Plan)), " ")
+	return strings.Join(strings.Fields(applytest.PlanText(w.t, r.Plan)), " ")
 }
 
 // unchangedBy fails if a run changes the host.
@@ -62,7 +62,7 @@ func (w twins) unchangedBy(run func()) {
 	w.t.Helper()
 	before := w.Fingerprint(w.t, true)
 	run()
-	if diff := Compare(before, w.Fingerprint(w.t, true)); diff != "" {
+	if diff := applytest.Compare(before, w.Fingerprint(w.t, true)); diff != "" {
 		w.t.Fatalf("the run changed the host:\n%s", diff)
 	}
 }
@@ -70,7 +70,7 @@ func (w twins) unchangedBy(run func()) {
 func (w twins) destroyGivesTheTwin() {
 	w.t.Helper()
 	said := w.apply(nil)
-	if diff := Compare(w.twin.Fingerprint(w.t, false), w.Fingerprint(w.t, false)); diff != "" {
+	if diff := applytest.Compare(w.twin.Fingerprint(w.t, false), w.Fingerprint(w.t, false)); diff != "" {
 		w.t.Fatalf("the host is not its twin:\n%s\n%s", diff, said)
 	}
 	if snap := w.Snapshot(w.t); len(snap.Records)+len(snap.Ledger) > 0 {
@@ -80,16 +80,16 @@ func (w twins) destroyGivesTheTwin() {
 
 func glyphsByKind() map[string][]*scrolls.Glyph {
 	return map[string][]*scrolls.Glyph{
-		"file":      {FileGlyph("/srv/app/f", "v1\n"), FileGlyph("/srv/app/made/deep/g", "new\n")},
-		"line":      {LineGlyph("/srv/app/keys", "golem's key")},
-		"link":      {Glyph("link", scrolls.Attrs{"path": "/srv/app/l", "target": "f"})},
-		"archive":   {Archive("/srv/app/new", "plug.tar.xz", nil)},
-		"directory": {Glyph("directory", scrolls.Attrs{"path": "/srv/app", "mode": "0750"})},
-		"purged":    {Glyph("directory", scrolls.Attrs{"path": "/srv/app/old", "ensure": "absent", "purge": true})},
-		"access":    {Glyph("access", scrolls.Attrs{"path": "/srv/app/shared", "user": "1001", "perms": "rw", "recursive": true})},
+		"file":      {applytest.FileGlyph("/srv/app/f", "v1\n"), applytest.FileGlyph("/srv/app/made/deep/g", "new\n")},
+		"line":      {applytest.LineGlyph("/srv/app/keys", "golem's key")},
+		"link":      {applytest.Glyph("link", scrolls.Attrs{"path": "/srv/app/l", "target": "f"})},
+		"archive":   {applytest.Archive("/srv/app/new", "plug.tar.xz", nil)},
+		"directory": {applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app", "mode": "0750"})},
+		"purged":    {applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app/old", "ensure": "absent", "purge": true})},
+		"access":    {applytest.Glyph("access", scrolls.Attrs{"path": "/srv/app/shared", "user": "1001", "perms": "rw", "recursive": true})},
 		"recursive": {
-			Glyph("directory", scrolls.Attrs{"path": "/srv/app/in", "owner": "1001", "recursive": true}),
-			Glyph("directory", scrolls.Attrs{"path": "/srv/app/in", "owner": "1001", "recursive": true, "contents": true}),
+			applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app/in", "owner": "1001", "recursive": true}),
+			applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/app/in", "owner": "1001", "recursive": true, "contents": true}),
 		},
 	}
 }
@@ -99,7 +99,7 @@ func scrollOf(kinds ...string) *scrolls.Scroll {
 	for _, kind := range kinds {
 		glyphs = append(glyphs, glyphsByKind()[kind]...)
 	}
-	return ScrollOf(LeafOf("app", glyphs...), LeafOf("other", FileGlyph("/etc/other", "x\n")))
+	return applytest.ScrollOf(applytest.LeafOf("app", glyphs...), applytest.LeafOf("other", applytest.FileGlyph("/etc/other", "x\n")))
 }
 
 var allKinds = []string{"directory", "file", "line", "link", "archive", "purged", "access", "recursive"}
@@ -126,7 +126,7 @@ func TestNoRepairCutsTheLinkOfAMovedDirectory(t *testing.T) {
 			w.apply(scrollOf(allKinds...))
 			for _, script := range moves {
 				w.sh(script)
-				w.unchangedBy(func() { Says(t, w.apply(scrollOf(allKinds...)), "has moved to", "No changes") })
+				w.unchangedBy(func() { applytest.Says(t, w.apply(scrollOf(allKinds...)), "has moved to", "No changes") })
 			}
 			if said := w.apply(scrollOf(allKinds...)); strings.Contains(said, "has moved") {
 				t.Errorf("the next plan tells of the move again: %s", said)
@@ -142,7 +142,7 @@ func TestAFailedLeafAndARollbackWorkBehindTheLink(t *testing.T) {
 	w.sh(move)
 	moved := w.Fingerprint(t, false)
 	next := scrollOf(allKinds...)
-	next.Leaves[0] = LeafOf("app", append(next.Leaves[0].Glyphs[2:], FileGlyph("/srv/app/f", "v2\n"), FileGlyph("/srv/app/fails", ""))...)
+	next.Leaves[0] = applytest.LeafOf("app", append(next.Leaves[0].Glyphs[2:], applytest.FileGlyph("/srv/app/f", "v2\n"), applytest.FileGlyph("/srv/app/fails", ""))...)
 	r, err := w.ApplyWith(next, "run", func(_, path string) error {
 		if path == "/big/app/fails" {
 			return exec.ErrNotFound
@@ -155,9 +155,9 @@ func TestAFailedLeafAndARollbackWorkBehindTheLink(t *testing.T) {
 	w.CheckJournal(t)
 	w.destroyGivesTheTwin()
 	if r, err := w.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
-		t.Fatal(err, Failures(r))
+		t.Fatal(err, applytest.Failures(r))
 	}
-	if diff := Compare(moved, w.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(moved, w.Fingerprint(t, false)); diff != "" {
 		t.Errorf("after the rollback:\n%s", diff)
 	}
 }
@@ -166,9 +166,9 @@ func TestTheRecordsOfOtherScrollsFollowToo(t *testing.T) {
 	w := newTwins(t)
 	w.apply(scrollOf("line"))
 	w.sh(move)
-	for _, s := range []*scrolls.Scroll{ScrollOf(LeafOf("a", LineGlyph("/srv/app/keys", "another key"))), nil} {
+	for _, s := range []*scrolls.Scroll{applytest.ScrollOf(applytest.LeafOf("a", applytest.LineGlyph("/srv/app/keys", "another key"))), nil} {
 		if r, err := w.Apply(s, "another"); err != nil || r.Partial() {
-			t.Fatal(err, Failures(r))
+			t.Fatal(err, applytest.Failures(r))
 		}
 	}
 	w.destroyGivesTheTwin()
@@ -176,9 +176,9 @@ func TestTheRecordsOfOtherScrollsFollowToo(t *testing.T) {
 
 func TestAnUndoLeavesTheTargetOfTheLink(t *testing.T) {
 	w := newTwins(t)
-	w.apply(ScrollOf(LeafOf("a", Glyph("directory", scrolls.Attrs{"path": "/srv/up"}))))
+	w.apply(applytest.ScrollOf(applytest.LeafOf("a", applytest.Glyph("directory", scrolls.Attrs{"path": "/srv/up"}))))
 	w.sh("mkdir -p srv/up; mv srv/up big; ln -s ../big/up srv/up")
-	w.unchangedBy(func() { Says(t, w.apply(nil), "the link /srv/up leads to it") })
+	w.unchangedBy(func() { applytest.Says(t, w.apply(nil), "the link /srv/up leads to it") })
 }
 
 func TestALinkInDoubtStopsOnlyItsLeaf(t *testing.T) {
@@ -199,10 +199,10 @@ func TestALinkInDoubtStopsOnlyItsLeaf(t *testing.T) {
 			w.sh(c.doubt)
 			w.unchangedBy(func() {
 				r, err := w.Apply(scrollOf(allKinds...), "run")
-				if err != nil || Outcomes(r)["app"] != apply.Skipped || Outcomes(r)["other"] == apply.Skipped {
-					t.Fatal(err, OutcomesOf(r))
+				if err != nil || applytest.Outcomes(r)["app"] != apply.Skipped || applytest.Outcomes(r)["other"] == apply.Skipped {
+					t.Fatal(err, applytest.OutcomesOf(r))
 				}
-				Says(t, fmt.Sprint(Failures(r)), c.says)
+				applytest.Says(t, fmt.Sprint(applytest.Failures(r)), c.says)
 			})
 			w.sh(c.mend)
 			w.destroyGivesTheTwin()
@@ -214,8 +214,8 @@ func TestADestroyWaitsForADiskThatIsNotMounted(t *testing.T) {
 	w := newTwins(t)
 	w.apply(scrollOf("line"))
 	w.sh(move + "; mv big away")
-	if r, err := w.Apply(nil, "run"); err != nil || Outcomes(r)["app"] != apply.Skipped {
-		t.Fatal(err, OutcomesOf(r))
+	if r, err := w.Apply(nil, "run"); err != nil || applytest.Outcomes(r)["app"] != apply.Skipped {
+		t.Fatal(err, applytest.OutcomesOf(r))
 	}
 	w.sh("mv away big")
 	w.destroyGivesTheTwin()
@@ -226,7 +226,7 @@ func TestAnotherUsersLinkHoldsUpNoRemoval(t *testing.T) {
 	w.apply(scrollOf("file", "archive", "access"))
 	w.sh(move + "; chown -h 1001 srv/app; rm -f etc/other")
 	w.unchangedBy(func() {
-		Says(t, w.apply(nil), "left as it is: /srv/app is a link now; the original is kept as a backup")
+		applytest.Says(t, w.apply(nil), "left as it is: /srv/app is a link now; the original is kept as a backup")
 	})
 	if kept := w.Backups(t); !slices.Contains(kept, "found\n") || !slices.Contains(kept, "older\n") {
 		t.Errorf("the backups are %q; want all originals", kept)

@@ -13,13 +13,13 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/internal/trees"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A site is a host with a directory /srv/app of several owners.
 type site struct {
-	*TempHost
+	*applytest.TempHost
 	t *testing.T
 }
 
@@ -39,7 +39,7 @@ func newSite(t *testing.T, script string) *site {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files to others")
 	}
-	s := &site{HostWith(t, map[string]string{"/srv/app/in/data": "data\n", "/srv/app/run": "#!/bin/sh\n", "/srv/outside/secret": "secret\n"}), t}
+	s := &site{applytest.HostWith(t, map[string]string{"/srv/app/in/data": "data\n", "/srv/app/run": "#!/bin/sh\n", "/srv/outside/secret": "secret\n"}), t}
 	s.sh("chown 7:8 in/data; chmod 600 in/data ../outside/secret; chmod 755 run; chmod 777 in; " + script)
 	return s
 }
@@ -57,7 +57,7 @@ func (s *site) sh(script string) {
 func (s *site) load(text string) (*scrolls.Scroll, error) {
 	dir := filepath.Join(s.Dir, "scroll")
 	if _, err := os.Stat(dir); err != nil {
-		if err := os.CopyFS(dir, os.DirFS(ArchiveDir())); err != nil {
+		if err := os.CopyFS(dir, os.DirFS(applytest.ArchiveDir())); err != nil {
 			return nil, err
 		}
 	}
@@ -81,16 +81,16 @@ func (s *site) apply(text string) string {
 	s.t.Helper()
 	r := s.MustApply(s.t, s.scroll(text))
 	if again := s.MustApply(s.t, s.scroll(text)); !again.Plan.Empty() {
-		s.t.Fatalf("after\n%s\nanother run changes something:\n%s", PlanText(s.t, r.Plan), PlanText(s.t, again.Plan))
+		s.t.Fatalf("after\n%s\nanother run changes something:\n%s", applytest.PlanText(s.t, r.Plan), applytest.PlanText(s.t, again.Plan))
 	}
-	return strings.Join(strings.Fields(PlanText(s.t, r.Plan)), " ")
+	return strings.Join(strings.Fields(applytest.PlanText(s.t, r.Plan)), " ")
 }
 
 func (s *site) destroy() string {
 	s.t.Helper()
 	r := s.MustApply(s.t, nil)
 	s.CheckJournal(s.t)
-	return strings.Join(strings.Fields(PlanText(s.t, r.Plan)), " ")
+	return strings.Join(strings.Fields(applytest.PlanText(s.t, r.Plan)), " ")
 }
 
 // has fails unless paths are like "in/data 640 1001:1002".
@@ -123,7 +123,7 @@ func (s *site) print() map[string]string { return s.Fingerprint(s.t, true) }
 
 func (s *site) same(when string, was map[string]string) {
 	s.t.Helper()
-	if diff := Compare(was, s.print()); diff != "" {
+	if diff := applytest.Compare(was, s.print()); diff != "" {
 		s.t.Fatalf("%s: %s", when, diff)
 	}
 }

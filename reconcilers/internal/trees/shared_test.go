@@ -9,7 +9,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // sharing is a leaf that declares /srv/app with some lines.
@@ -24,7 +24,7 @@ func (s *site) applyOnly(leaf, text string) {
 	s.t.Helper()
 	o := apply.Options{Scroll: s.scroll(text), Lineage: "run", Choice: plan.MakeChoice([]string{leaf}, nil)}
 	if r, err := s.ApplyAs(s.t.Context(), o, nil); err != nil || r.Partial() {
-		s.t.Fatal(err, Failures(r))
+		s.t.Fatal(err, applytest.Failures(r))
 	}
 }
 
@@ -46,10 +46,10 @@ func TestALeafWithoutRecursiveCountsAndChangesThePathsInItsOwnTurn(t *testing.T)
 	owner := sharing("a", `owner = "1001"`, recursive)
 	s := newSite(t, "")
 	s.apply(owner)
-	Says(t, s.apply(owner+sharing("b", `group = "1002"`)), "3 paths beneath it: owner 1001, group 1002")
+	applytest.Says(t, s.apply(owner+sharing("b", `group = "1002"`)), "3 paths beneath it: owner 1001, group 1002")
 	s.applyOnly("b", owner+sharing("b", `group = "1003"`))
 	s.has("in/data 600 1001:1003")
-	Says(t, s.apply(owner), "3 paths beneath it: owner 1001")
+	applytest.Says(t, s.apply(owner), "3 paths beneath it: owner 1001")
 	s.has("in/data 600 1001:8")
 }
 
@@ -73,7 +73,7 @@ func TestLeaveInALeafWithoutRecursiveHoldsBeneath(t *testing.T) {
 
 func TestLawASharedDirectoryEndsAsItsSum(t *testing.T) {
 	newSite(t, "") // it skips without root
-	TryLaw(t, 10, func(r *rapid.T) {
+	applytest.TryLaw(t, 10, func(r *rapid.T) {
 		s, twin := newSite(t, ""), newSite(t, "")
 		was := s.print()
 		for range rapid.IntRange(0, 3).Draw(r, "runs") {
@@ -87,7 +87,7 @@ func TestLawASharedDirectoryEndsAsItsSum(t *testing.T) {
 		text, sum, _ := drawSharing(r)
 		s.apply(text)
 		twin.apply(sum)
-		if diff := Compare(twin.Fingerprint(r, false), s.Fingerprint(r, false)); diff != "" {
+		if diff := applytest.Compare(twin.Fingerprint(r, false), s.Fingerprint(r, false)); diff != "" {
 			r.Fatalf("the host is not as if one leaf had declared the sum:\n%s", diff)
 		}
 		s.destroy()

@@ -15,16 +15,16 @@ import (
 	"golem/apply"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/linux"
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func TestAllBeneathGetsOwnerAndModesAndItsOwnBack(t *testing.T) {
 	s := newSite(t, "mkfifo pipe; echo >mine; chmod 700 mine")
 	was := s.print()
-	Says(t, s.apply(app), "directory:/srv/app:recursive change 5 paths beneath it: owner 1001, group 1002, mode 0750, file_mode 0640")
+	applytest.Says(t, s.apply(app), "directory:/srv/app:recursive change 5 paths beneath it: owner 1001, group 1002, mode 0750, file_mode 0640")
 	s.has(". 750 1001:1002", "in 750 1001:1002", "in/data 640 1001:1002", "run 750 1001:1002", "mine 750 1001:1002", "pipe 644 1001:1002")
-	Says(t, s.destroy(), "the original owner and mode of 5 paths")
+	applytest.Says(t, s.destroy(), "the original owner and mode of 5 paths")
 	s.same("after the destroy", was)
 }
 
@@ -47,7 +47,7 @@ func TestEachVersionLeavesWhatItAloneWould(t *testing.T) {
 		alone := fresh()
 		alone.apply(version)
 		s.apply(version)
-		if diff := Compare(alone.Fingerprint(t, false), s.Fingerprint(t, false)); diff != "" {
+		if diff := applytest.Compare(alone.Fingerprint(t, false), s.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("%s\n%s", version, diff)
 		}
 	}
@@ -57,7 +57,7 @@ func TestDriftIsRepairedAndTheOriginalsStay(t *testing.T) {
 	s := newSite(t, "echo >right; chown 1001:1002 right; chmod 640 right")
 	s.apply(app)
 	s.sh("chown 5 in/data right; chmod 666 right; echo >new; chown 6:6 new")
-	Says(t, s.apply(app), "repair 3 paths not as declared: new, right, in/data")
+	applytest.Says(t, s.apply(app), "repair 3 paths not as declared: new, right, in/data")
 	s.has("in/data 640 1001:1002", "right 640 1001:1002", "new 640 1001:1002")
 	s.sh("chmod +x new")
 	s.apply(app)
@@ -70,7 +70,7 @@ func TestNoLinkIsFollowedAndNoFileWithANameElsewhereIsTouched(t *testing.T) {
 	s := newSite(t, `ln -s ../outside/secret file; ln -s ../outside dir; ln -s nowhere dangling; ln -s . loop
 		ln ../outside/secret hard; ln in/data twin; mknod null c 1 3`)
 	was := s.print()
-	Says(t, s.apply(app), "skips files with a name elsewhere (hard links): hard;", "skips devices: null", "4 links not followed")
+	applytest.Says(t, s.apply(app), "skips files with a name elsewhere (hard links): hard;", "skips devices: null", "4 links not followed")
 	s.has("../outside 755 0:0", "../outside/secret 600 0:0", "null 644 0:0", "file 777 1001:1002", "twin 640 1001:1002")
 	s.destroy()
 	s.same("after the destroy", was)
@@ -94,11 +94,11 @@ func TestNoMountIsCrossed(t *testing.T) {
 	mount(s.RootDir+"/srv/outside", "bound", "", bind)
 	mount(s.RootDir+"/srv/outside/secret", "file", "", bind)
 	s.sh("touch disk/x")
-	Says(t, s.apply(app), "skips what is mounted: bound, disk, file")
+	applytest.Says(t, s.apply(app), "skips what is mounted: bound, disk, file")
 	s.has("disk 1777 0:0", "disk/x 644 0:0", "../outside 755 0:0", "../outside/secret 600 0:0")
 	s.sh("mkdir ../other; touch ../other/data; chown 1001:1002 ../other/data")
 	mount(s.RootDir+"/srv/other", "in", "", bind)
-	Says(t, s.destroy(), "skips what is mounted: bound, disk, file and 1 more")
+	applytest.Says(t, s.destroy(), "skips what is mounted: bound, disk, file and 1 more")
 	s.has("../other/data 644 1001:1002", "run 755 0:0")
 }
 
@@ -106,11 +106,11 @@ func TestPrivilegesComeBackOnlyToTheSameBytes(t *testing.T) {
 	s := newSite(t, "cp run setuid; cp run rewritten; chmod 6755 setuid rewritten")
 	s.giveCapability("run")
 	s.giveCapability("rewritten")
-	Says(t, s.apply("directory \"/srv/app\" {\nowner = \"1001\"\nrecursive = true\n}"),
+	applytest.Says(t, s.apply("directory \"/srv/app\" {\nowner = \"1001\"\nrecursive = true\n}"),
 		"clears the setuid or setgid bit or the capabilities of rewritten, run, setuid")
 	s.has("setuid 755 1001:0", "run 755 1001:0")
 	s.sh("echo theirs >>rewritten; chmod 4600 in/data")
-	Says(t, s.destroy(), "does not restore the setuid or setgid bit or the capabilities of rewritten")
+	applytest.Says(t, s.destroy(), "does not restore the setuid or setgid bit or the capabilities of rewritten")
 	s.has("setuid 6755 0:0", "run 755 0:0 capable", "rewritten 755 0:0", "in/data 600 7:8")
 }
 
@@ -119,7 +119,7 @@ func TestTheUndoFollowsPathsThatCameWentOrWereReplaced(t *testing.T) {
 	s.apply(app)
 	s.sh(`rm -r gone linked other dir; ln -s ../outside/secret linked; ln -s ../outside dir; echo >other; echo >came; chown 1001:1002 came
 		chown 1001:1002 ../outside/secret; sed -i s/^/x/ saved; mv moved in/there; chown 6 changed; ln shared ../outside/shared`)
-	Says(t, s.destroy(), "leaves what was changed since: changed, other", "a name elsewhere (hard links): shared")
+	applytest.Says(t, s.destroy(), "leaves what was changed since: changed, other", "a name elsewhere (hard links): shared")
 	s.has("../outside/secret 600 1001:1002", "other 644 0:0", "came 644 1001:1002", "saved 644 5:5", "changed 644 6:5", "shared 640 1001:1002")
 	var st linux.Statx_t
 	if err := linux.Statx(unix.AT_FDCWD, s.RootDir, 0, linux.STATX_BTIME, &st); err != nil || st.Mask&linux.STATX_BTIME == 0 {
@@ -140,7 +140,7 @@ func TestWhatIsSwappedInDuringTheRunLeadsNowhere(t *testing.T) {
 		return nil
 	})
 	if err != nil || r.Partial() || !swapped {
-		t.Fatalf("swapped %v: %v %+v", swapped, err, Failures(r))
+		t.Fatalf("swapped %v: %v %+v", swapped, err, applytest.Failures(r))
 	}
 	s.has("../outside 755 0:0", "../outside/secret 600 0:0", "in/data 640 1001:1002")
 }
@@ -208,7 +208,7 @@ func TestAFailedLeafGivesEveryPathBack(t *testing.T) {
 			return unix.EIO
 		})
 		if err != nil || r.Outcome != apply.RolledBack {
-			t.Fatalf("%v: %+v", err, Failures(r))
+			t.Fatalf("%v: %+v", err, applytest.Failures(r))
 		}
 		s.same("after a failure at "+failing, was)
 	}
@@ -242,13 +242,13 @@ func TestAPlanAfterACrashCountsWhatTheRecoveryUndoes(t *testing.T) {
 	s := newSite(t, "")
 	func() {
 		defer func() {
-			if why := recover(); why != (Death{}) {
+			if why := recover(); why != (applytest.Death{}) {
 				t.Fatalf("the run ended with %v", why)
 			}
 		}()
 		_, _ = s.ApplyAs(context.Background(), apply.Options{Scroll: s.scroll(app), Lineage: "run"}, func(_, at string) error {
 			if at == "/srv/app/in/data" {
-				panic(Death{})
+				panic(applytest.Death{})
 			}
 			return nil
 		})
@@ -258,7 +258,7 @@ func TestAPlanAfterACrashCountsWhatTheRecoveryUndoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	Says(t, strings.Join(strings.Fields(PlanText(t, p)), " "), "change 3 paths beneath it")
+	applytest.Says(t, strings.Join(strings.Fields(applytest.PlanText(t, p)), " "), "change 3 paths beneath it")
 }
 
 func TestRecursiveIsRefusedWhereItWouldHarm(t *testing.T) {
@@ -291,7 +291,7 @@ func TestRecursiveIsRefusedWhereItWouldHarm(t *testing.T) {
 
 func TestAPathThatIsTooLongStopsNothing(t *testing.T) {
 	s := newSite(t, "n=$(printf %0200d 0); mkdir -p a/$n/$n/$n/$n/$n/$n/$n/$n/$n/$n/$n; cp -r a b; mv b a/$n/$n/$n/$n/$n/$n/$n/$n/$n/$n/$n")
-	Says(t, s.apply(app), "skips 1 path of more than 4000 bytes")
+	applytest.Says(t, s.apply(app), "skips 1 path of more than 4000 bytes")
 }
 
 func TestALargeDirectoryCostsAFewBytesForEachPath(t *testing.T) {
@@ -308,7 +308,7 @@ func TestALargeDirectoryCostsAFewBytesForEachPath(t *testing.T) {
 	if held := (heap() - before) / paths; held > 100 {
 		t.Errorf("a run holds %d bytes for each path", held)
 	}
-	Says(t, Changes(r), "20023 paths")
+	applytest.Says(t, applytest.Changes(r), "20023 paths")
 	var size int64
 	err := filepath.Walk(s.Dir+"/journal", func(_ string, info os.FileInfo, err error) error {
 		if err == nil {

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	. "golem/reconcilers/suite/applytest"
+	"golem/reconcilers/suite/applytest"
 )
 
 // newBytes returns the size of the listings in the record of /srv/app that known lacks, and how many listings the record has.
@@ -44,7 +44,7 @@ func TestARunStoresOnlyThePathsThatChanged(t *testing.T) {
 		}
 	}
 	s.destroy()
-	if diff := Compare(twin.Fingerprint(t, false), s.Fingerprint(t, false)); diff != "" {
+	if diff := applytest.Compare(twin.Fingerprint(t, false), s.Fingerprint(t, false)); diff != "" {
 		t.Errorf("the host is not its twin:\n%s", diff)
 	}
 }
@@ -53,7 +53,7 @@ func TestRecursiveIsRefusedOnTheTargetOfALinkedSystemDirectory(t *testing.T) {
 	for _, target := range []string{"/srv/app", "/srv/app/in"} {
 		s := newSite(t, "ln -s "+target+" ../../home")
 		_, err := s.Apply(s.scroll(app), "run")
-		Says(t, fmt.Sprint(err), "/home, a directory that the system needs, is a link to "+target)
+		applytest.Says(t, fmt.Sprint(err), "/home, a directory that the system needs, is a link to "+target)
 	}
 	newSite(t, "ln -s /srv ../../home").apply(app)
 }
