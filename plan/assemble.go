@@ -106,7 +106,6 @@ func (pl *planner) markDeferred() {
 	}
 }
 
-// withPrefix returns "prefix: text", or only the prefix if text is empty.
 func withPrefix(prefix, text string) string {
 	if text == "" {
 		return prefix

@@ -19,7 +19,7 @@ type KeptRow struct {
 	SHA256    string          `json:"sha256"`
 	Reason    string          `json:"reason"`
 	Node      json.RawMessage `json:"node"`
-	Sensitive bool            `json:"sensitive"` // the size and hash are omitted
+	Sensitive bool            `json:"sensitive"` // if true, Size and SHA256 are left empty
 }
 
 // KeptRows converts backups for display, hiding the size and hash of sensitive ones.

@@ -40,7 +40,6 @@ func (p *Plan) listBackups() []Backup {
 // maxBackupLines is the number of backups that a plan lists without --verbose.
 const maxBackupLines = 40
 
-// writeBackups writes the section that lists the backups.
 func (out *Printer) writeBackups(b *strings.Builder, all []Backup) {
 	var lines []string
 	for i, k := range all {

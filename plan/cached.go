@@ -17,10 +17,9 @@ type cachedPlan struct {
 	Leaves    []cachedLeaf `json:"Leaves"`
 }
 
-// A cachedLeaf is one leaf of a cachedPlan.
 type cachedLeaf struct {
 	Path      string `json:"Path"`
-	Unchanged int    `json:"Holds"` // number of glyphs
+	Unchanged int    `json:"Holds"` // number of unchanged glyphs
 }
 
 // Traced reports whether host.Trace recorded everything that the plan read from the host.

@@ -28,7 +28,6 @@ func (p *Plan) ChecksOf(leaf string) []Check {
 	return slices.DeleteFunc(slices.Clone(p.AllChecks), func(c Check) bool { return c.Leaf != leaf })
 }
 
-// listChecks fills in Plan.AllChecks from the scroll.
 func (pl *planner) listChecks() {
 	for _, leaf := range pl.Scroll.Leaves {
 		for _, g := range leaf.Checks {
@@ -37,7 +36,6 @@ func (pl *planner) listChecks() {
 	}
 }
 
-// scheduleChecks selects the checks that the run executes.
 func (pl *planner) scheduleChecks() {
 	for _, c := range pl.plan.AllChecks {
 		if !c.Left && pl.mustRunCheck(c) {
@@ -46,9 +44,9 @@ func (pl *planner) scheduleChecks() {
 	}
 }
 
-// mustRunCheck reports whether the check is pending from an earlier run, or this run changes its leaf or fires one of
-// the leaf's triggers. A monitor counts only if it is pending: otherwise it runs with the host's health checks before
-// and after the run, which a plan does not list.
+// mustRunCheck reports whether c is pending from an earlier run, or this run changes c's leaf or fires a trigger in it.
+// For a check with monitor = true, only the first applies: otherwise it runs with the host's health checks before and
+// after the run, which a plan does not list.
 func (pl *planner) mustRunCheck(c Check) bool {
 	if checks.IsMonitor(c.Glyph) {
 		return pl.plan.isCarriedOver(c.Leaf, c.Name())

@@ -28,7 +28,8 @@ func MakeChoice(targets, excludes []string) *Choice {
 	return &Choice{Targets: targets, Excludes: excludes}
 }
 
-// LeavesOut reports whether the choice excludes g. g must have no moved_from and imply no other glyph.
+// LeavesOut reports whether the choice excludes g. Unlike Pick, it does not consider moved_from or implicitly declared
+// glyphs, so g must have neither.
 func (c *Choice) LeavesOut(g *scrolls.Glyph) bool {
 	return c != nil && !selector{Choice: c}.isSelected(candidate{g.Key, g.Key, g.Leaf, g})
 }
@@ -134,7 +135,6 @@ func findExactKeys(texts []string, all []candidate) map[string]scrolls.Key {
 	return keys
 }
 
-// matchesArg reports whether an argument of --target or --exclude matches n.
 func (c selector) matchesArg(text string, n candidate) bool {
 	if key, isKey := c.exactKeys[text]; isKey {
 		return key == n.key
@@ -165,7 +165,6 @@ func (c selector) groupRenamed(picks Picks, scroll *scrolls.Scroll, all []candid
 	}
 }
 
-// selectAllOrNone selects or excludes a group of candidates as a whole.
 func (c selector) selectAllOrNone(picks Picks, together []candidate) {
 	picked := c.isSelected(together...)
 	for _, one := range together {

@@ -15,7 +15,7 @@ import (
 // A DataView is the result of one data block, as a plan shows it.
 type DataView struct {
 	Name      string            `json:"name"`
-	Values    map[string]string `json:"values,omitempty"` // empty if the values are sensitive or could not be read
+	Values    map[string]string `json:"values,omitempty"` // empty if sensitive, or if reading failed without a default
 	Sensitive bool              `json:"sensitive"`
 	// Protected is true if the values come from a file that is not world-readable.
 	Protected bool `json:"protected,omitempty"`
@@ -27,7 +27,6 @@ type DataView struct {
 	hasNoValue bool // reading failed, and there is no default
 }
 
-// dataViews returns a view of each data block in the scroll.
 func dataViews(s *scrolls.Scroll) []DataView {
 	var all []DataView
 	for _, d := range s.Data {
@@ -79,8 +78,8 @@ func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 	layout.Section(b, out.Bold("Data"), lines)
 }
 
-// excludeUnreadableData returns an error for each leaf whose data could not be read, and for each leaf that needs such
-// a leaf. The returned choice excludes these leaves and every applied key that they might declare.
+// excludeUnreadableData returns an error for each leaf whose data blocks could not be read, and for each leaf that
+// needs such a leaf. The returned choice excludes these leaves and every applied key that they might declare.
 func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice) {
 	lacking = map[string]error{}
 	if p.Scroll == nil {

@@ -71,9 +71,9 @@ type declaredTrigger struct {
 	glyph *scrolls.Glyph
 }
 
-// misorderedTriggerWarnings warns of triggers that watch leader's command but are declared above it, and so miss its
-// triggered runs. There is no warning if the trigger also watches all of leader's keys, or if a shared key repeats the
-// trigger below the command.
+// misorderedTriggerWarnings warns of triggers that watch leader's command but are declared above it: they do not fire
+// when leader reruns the command. A trigger is exempt if it also watches every key that leader watches, or if another
+// leaf declares the same glyph below the command and watches it there.
 func misorderedTriggerWarnings(above []declaredTrigger, leader declaredTrigger, below []declaredTrigger) (all []Doubt) {
 	if !canStartChain(leader.Trigger) {
 		return nil
@@ -99,7 +99,7 @@ func misorderedTriggerWarnings(above []declaredTrigger, leader declaredTrigger, 
 type knownKeys struct {
 	declared  []scrolls.Key
 	spellings map[string]bool
-	patterns  port.Trigger // the keys that Expand may replace
+	patterns  port.Trigger // matches the keys that declared patterns may expand to
 	skipped   []scrolls.Skipped
 }
 
@@ -128,7 +128,7 @@ func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 	return k
 }
 
-// mayContain reports whether a glyph has the key, or may have it in another run.
+// mayContain reports whether text is a known key, or one that a pattern or a skipped block may declare.
 func (k *knownKeys) mayContain(text string) bool {
 	return k.spellings[text] || k.patterns.Matches(scrolls.Key(text)) ||
 		slices.ContainsFunc(k.skipped, func(s scrolls.Skipped) bool { return s.MayDeclare(text) })

@@ -113,11 +113,10 @@ func (d *Drift) Text(out *Printer) error {
 	return out.Printf("%s", b.String())
 }
 
-// writeDriftedKey writes the row of one key, and the diff of the host's change.
 func (out *Printer) writeDriftedKey(b *strings.Builder, m DriftedKey, width int) {
 	scroll, host, description := " ", " ", string(m.Op)
 	if m.Op == state.Replace {
-		description = "change" // the word that plans use
+		description = "change" // a plan's text also calls a replace "change"
 	}
 	if m.Op != "" {
 		scroll = out.coloredSymbol(m.Op)
@@ -138,7 +137,6 @@ func (out *Printer) writeDriftedKey(b *strings.Builder, m DriftedKey, width int)
 	}
 }
 
-// summaryLine returns the last line of the text.
 func (d *Drift) summaryLine() string {
 	if d.Empty() {
 		return fmt.Sprintf("No drift. %s revision %d and the scroll.", Count(d.Still, "glyph matches", "glyphs match"), d.Revision)

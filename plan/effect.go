@@ -7,10 +7,11 @@ import (
 	"golem/state"
 )
 
-// Forecast returns the plan's predictions of which changes take effect. The run follows them up.
+// Forecast returns the prediction of which changed files will take effect. Package apply verifies it during the run.
 func (p *Plan) Forecast() *reconcilers.Forecast { return p.forecast }
 
-// addOverdueTriggers makes the triggers due that were added after their files had changed.
+// addOverdueTriggers marks a trigger as pending if an earlier run changed a file that it watches before the trigger was
+// declared, and the service has not loaded that file since.
 func (pl *planner) addOverdueTriggers() {
 	isEditable := pl.Back == nil && len(pl.Scroll.Leaves) > 0 && pl.Scroll.Source != "golem try"
 	forecast := reconcilers.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
@@ -40,8 +41,8 @@ func (pl *planner) warnNotInEffect() {
 	p.NotInEffect = p.forecast.Findings(pl.Context, pl.World)
 }
 
-// NotInEffect formats the section "Not in effect" of a plan or report; "" for an empty list. A long fix is broken
-// only between the items of its list, so that it stays valid HCL.
+// NotInEffect formats the "Not in effect" section of a plan or report, or returns "" if all is empty. A suggested fix
+// that is too long for one line wraps only between list items, so that it stays valid HCL.
 func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
 	if len(all) == 0 {
 		return ""

@@ -77,7 +77,7 @@ func (x *expansion) appendExpanded(ctx context.Context, all []*scrolls.Glyph, g 
 		one.Attrs, one.Key, one.MovedFrom = attrs, reconcilers.KindOf(g.Kind).KeyOf(attrs), ""
 		if one.Key == g.Key { // the expansion includes g itself
 			all = append(all, g)
-		} else if by, taken := x.expandedFrom[one.Key]; !taken || by == g.Key { // leaves that share g also share its expansion
+		} else if by, taken := x.expandedFrom[one.Key]; !taken || by == g.Key { // several leaves may declare g
 			all, x.expandedFrom[one.Key] = append(all, &one), g.Key
 		}
 	}

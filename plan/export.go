@@ -20,7 +20,7 @@ type Export struct {
 	Unknown       []string       `json:"unknown"` // keys of kinds that this golem does not know
 	ByProducts    []string       `json:"by_products"`
 	Due           []DueRow       `json:"due"`
-	Pending       *PendingJSON   `json:"pending"` // null: no run waits to be confirmed
+	Pending       *PendingJSON   `json:"pending"` // null unless a run awaits golem confirm
 	Unsettled     bool           `json:"unsettled"`
 	Revisions     []*RevisionDoc `json:"revisions"`
 	Kept          []KeptRow      `json:"kept"`
@@ -29,7 +29,7 @@ type Export struct {
 // A LineageRow describes one lineage in an Export.
 type LineageRow struct {
 	Name     string `json:"name"`
-	Dir      string `json:"dir"` // the scroll's directory if the name is a default; "" if it is explicit
+	Dir      string `json:"dir"` // the scroll's directory; "" if the lineage was named explicitly
 	Revision int    `json:"revision"`
 }
 

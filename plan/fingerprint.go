@@ -18,8 +18,8 @@ import (
 // A Fingerprint holds hashes of one turn's inputs and actions. A saved plan is valid while all of them match.
 type Fingerprint = Print
 
-// Print is the former name of Fingerprint. It keeps the declaration, because apidiff rejects a renamed type in the
-// fields of another package (apply.Saved).
+// Print is the former name of Fingerprint. The struct is still declared under this name, because apidiff would report
+// renaming it as an incompatible change to apply.Saved.
 //
 // Deprecated: use Fingerprint.
 type Print struct {
@@ -107,7 +107,6 @@ func (p *Plan) globalFingerprint() (Fingerprint, error) {
 	return Fingerprint{What: "pending triggers, checks and records", Name: "(rest)", Does: does}, err
 }
 
-// recordFingerprint hashes the journal's record of a resource; "" for none.
 func recordFingerprint(r *state.Record) (string, error) {
 	if r == nil {
 		return "", nil
@@ -136,7 +135,7 @@ func hashOf(parts ...any) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// Moved describes each difference between the fingerprints of two plans. It returns nil if they are equal.
+// Moved describes each fingerprint that was added, removed or changed between two plans, or returns nil if none was.
 func Moved(was, is []Fingerprint) []string {
 	if slices.Equal(was, is) {
 		return nil
@@ -175,7 +174,7 @@ func Moved(was, is []Fingerprint) []string {
 		}
 	}
 	if n := len(all); n > 1 && strings.HasPrefix(all[n-1], "pending triggers") {
-		all = all[:n-1] // this difference is a consequence of the others
+		all = all[:n-1] // omit globalFingerprint's difference, which follows from the others
 	}
 	return all
 }

@@ -33,7 +33,7 @@ func (p *Plan) graphNodes() []markup.Node {
 		under := "n0"
 		for end, step := range splitLeafPath(leaf.Path) {
 			if leaf.Path == p.Name && !leaf.Gone {
-				break // the only leaf of a flat scroll
+				break // a flat scroll's only leaf needs no node: its glyphs attach to the root
 			}
 			if ids[end] == "" {
 				if end == leaf.Path && leaf.Gone {

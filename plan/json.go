@@ -27,7 +27,7 @@ type Document struct {
 	Recovers      *Recovery     `json:"recovers"`
 	Busy          *state.Holder `json:"busy"`        // null unless another golem is running
 	RollbackTo    *int          `json:"rollback_to"` // null unless the run is a rollback
-	Pending       *PendingJSON  `json:"pending"`     // null: no run waits to be confirmed
+	Pending       *PendingJSON  `json:"pending"`     // null unless a run awaits golem confirm
 	Units         Units         `json:"units"`
 	Summary       Summary       `json:"summary"`
 	Unknown       []string      `json:"unknown"`
@@ -87,7 +87,7 @@ func reasonInJSON(c LeafChange) string {
 	overwritesFile := c.Op == state.Install && c.Effect == port.EffectWrite && c.There
 	switch {
 	case overwritesFile && c.Reason != "" && c.Detail != "":
-		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // the size and hash of the replaced file
+		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // Detail has the replaced file's size and hash
 	case c.Reason != "":
 		return c.Reason
 	case c.Op == state.Replace:
@@ -118,7 +118,7 @@ func (p *Plan) ChangesJSON() []ChangeJSON {
 	return all
 }
 
-// Outline is the Document without its changes, of which there may be very many.
+// Outline returns the Document without Changes, which can be very large.
 func (p *Plan) Outline() Document {
 	d := Document{
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,

@@ -22,7 +22,7 @@ type KeyRow struct {
 	Leaf     string `json:"leaf"`
 	Revision int    `json:"revision"`
 	Changed  bool   `json:"changed"`
-	// Leaves has all leaves that hold the key; Leaf is the first. It is a pointer, so that rows stay comparable.
+	// Leaves lists every leaf that applied the key, starting with Leaf. It is a pointer to keep KeyRow comparable.
 	Leaves *[]string `json:"leaves,omitempty"`
 }
 
@@ -30,7 +30,6 @@ func newKeyRow(a state.Applied) KeyRow {
 	return KeyRow{string(a.Key), a.Lineage, a.Leaf, a.Revision, a.Changed, new(a.Leaves())}
 }
 
-// joinLeaves returns the row's leaves, separated by commas.
 func (r KeyRow) joinLeaves() string {
 	if r.Leaves == nil {
 		return r.Leaf
@@ -106,7 +105,6 @@ func newKeyDoc(snap *state.Snapshot, applied state.Applied, secrets *scrolls.Sec
 	return d
 }
 
-// redactedAttrs returns a glyph's attributes without sensitive values.
 func redactedAttrs(g *scrolls.Glyph, secrets *scrolls.Secrets) map[string]any {
 	attrs := port.Fields(redactValue(secrets, map[string]any(g.Attrs)))
 	for _, name := range reconcilers.HiddenAttrs(g) {
@@ -153,5 +151,4 @@ func (d *KeyDoc) Text(out *Printer) error {
 	return out.Printf("%s", b.String())
 }
 
-// secretPlaceholder is printed in place of a sensitive value.
 const secretPlaceholder = "(secret)"

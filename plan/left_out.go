@@ -89,12 +89,12 @@ func (pl *planner) isCompleteAfterRun(leaf *scrolls.Leaf) bool {
 // Whole reports whether a leaf will fully match the scroll if the run succeeds.
 func (p *Plan) Whole(leaf string) bool { return p.LeftOut == nil || p.completeLeaves[leaf] }
 
-// rejectReplacingExcluded records an error for each glyph that would replace a glyph that is excluded from the run.
+// rejectReplacingExcluded records an error for each selected glyph that would take over an excluded glyph's resource.
 func (pl *planner) rejectReplacingExcluded() {
 	if pl.selection == nil {
 		return
 	}
-	held := map[string]scrolls.Key{} // by resource
+	held := map[string]scrolls.Key{} // the glyph that keeps occupying each resource, by host.RecordKey
 	for _, a := range pl.applied {
 		k := pl.plan.sharedKeys[a.Key]
 		stays := !pl.selection.Has(a.Key) || (k != nil && !k.isRemoved())
@@ -143,7 +143,7 @@ func (pl *planner) listStillPending() {
 			left.Due = append(left.Due, c.Name())
 		}
 	}
-	for _, d := range pl.plan.LeftDue { // add those that the scroll no longer declares
+	for _, d := range pl.plan.LeftDue { // add the pending triggers and checks that are no longer declared
 		declared := pl.plan.resolvePendingTrigger(d) != nil ||
 			slices.ContainsFunc(pl.plan.AllChecks, func(c Check) bool { return c.Leaf == d.Leaf && c.Name() == d.Name })
 		if !declared && !slices.Contains(left.Due, d.Name) {

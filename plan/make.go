@@ -63,17 +63,17 @@ type planner struct {
 	locations            map[*scrolls.Glyph]port.Spot
 	sourcePositions      map[scrolls.Key]int // index of each key's first declaration
 	oldPositions         map[scrolls.Key]int // index of each key in the last applied scroll
-	firstRemovedPosition int                 // the lowest old position of a removed glyph
+	firstRemovedPosition int                 // the lowest oldPosition of any removed glyph; math.MaxInt if none
 	resources            map[string]*resource
 	resourceOrder        []*resource     // in order of first mention
 	firstLeafInDir       map[string]int  // the first leaf that declares a path beneath each directory; built lazily
-	pendingTriggers      map[string]*Due // by ID, at the point of the run that is being planned
+	pendingTriggers      map[string]*Due // by Trigger.ID: the triggers that are set off but not yet in Plan.Due
 
 	// newVersions[i] is the scroll's glyph with the key of snap.Applied[i], or nil.
 	newVersions  []*scrolls.Glyph
 	editedGlyphs map[scrolls.Key]*scrolls.Glyph // glyphs whose declaration differs from the journal's
 
-	warnedAttrs map[string]bool // the keys and arguments that have a Warning
+	warnedAttrs map[string]bool // key and argument pairs that already have a warning about an exposed secret
 
 	diagnostics []scrolls.PlacedProblem
 	otherErrors error // errors without a position in the scroll
@@ -197,7 +197,7 @@ func (pl *planner) loadSnapshot() error {
 	return nil
 }
 
-// LeftTo returns the by-products that another lineage failed to remove. Only runs of that lineage retry the removal.
+// LeftTo maps each by-product that another lineage failed to remove to that lineage, which alone retries the removal.
 func LeftTo(snap *state.Snapshot, lineage string) map[string]string {
 	others := maps.Clone(snap.Stuck)
 	maps.DeleteFunc(others, func(_, owner string) bool { return owner == lineage })
@@ -261,7 +261,7 @@ func (pl *planner) loadOrder() {
 	if len(pl.plan.oldApplied) == len(held) {
 		return
 	}
-	var unplaced []*state.Applied // glyphs that the stored order lacks come last
+	var unplaced []*state.Applied // glyphs missing from the stored order; they are appended last
 	for key, a := range held {
 		if _, known := pl.oldPositions[key]; !known {
 			unplaced = append(unplaced, a)
@@ -363,7 +363,6 @@ func (pl *planner) addTurnError(r port.Request, err error) {
 	pl.addDiagnostic(g, p, other)
 }
 
-// findDeclared returns the scroll's glyph with the given key, or nil.
 func (pl *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
 	for _, leaf := range pl.Scroll.Leaves {
 		if i := slices.IndexFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == key }); i >= 0 {
@@ -373,7 +372,6 @@ func (pl *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
 	return nil
 }
 
-// combinedError joins all errors recorded so far. It returns nil if there are none.
 func (pl *planner) combinedError() error {
 	if len(pl.diagnostics) == 0 {
 		return pl.wrapIfUnavailable(pl.otherErrors)

@@ -9,8 +9,8 @@ import (
 	"golem/state"
 )
 
-// followMovedDirs updates the paths in the records for directories that root has moved and replaced by symlinks (ADR
-// 0102).
+// followMovedDirs finds the directories that the root user has moved and replaced by symlinks, and rewrites their paths
+// in the snapshot's records (ADR 0102).
 func (pl *planner) followMovedDirs() error {
 	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A NeedsError reports that a leaf is skipped because leaves that it needs have failed.
+// A NeedsError reports that a leaf is skipped because leaves that it needs have failed or could not be planned.
 type NeedsError struct {
 	Leaves []string
 	Why    string // completes "it needs X, which ...", like "failed"

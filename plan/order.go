@@ -27,7 +27,7 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 			left[k.Key] = true
 		}
 	}
-	if p.Back != 0 { // a revision stores the order only within each leaf
+	if p.Back != 0 { // in a rollback, treat unchanged keys as excluded: a revision stores only the order within a leaf
 		for key := range p.unchangedKeys {
 			left[key] = true
 		}
@@ -56,8 +56,8 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 	return order
 }
 
-// movePredecessorsBefore moves the glyphs in before ahead of key, except those whose own undo depends on earlier
-// glyphs.
+// movePredecessorsBefore returns order with the glyphs listed in before placed ahead of key. Glyphs with an undo
+// command are not moved, because that command may need the glyphs ahead of them.
 func movePredecessorsBefore(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []scrolls.Key {
 	free := map[scrolls.Key]bool{}
 	for _, a := range before {
@@ -86,7 +86,8 @@ func (p *Plan) Reordered() []scrolls.Key {
 	}
 	places := p.oldPositions()
 	order := slices.DeleteFunc(p.Order(func(scrolls.Key, string) bool { return false }), func(key scrolls.Key) bool {
-		if k := p.sharedKeys[state.KeyOfSlot(key)]; k != nil && k.finalGlyph != nil { // the set of leaves that share a key can change without a step
+		// Use a shared key's leaves after the run: they can change even in a run that journals no step.
+		if k := p.sharedKeys[state.KeyOfSlot(key)]; k != nil && k.finalGlyph != nil {
 			return !slices.ContainsFunc(k.finalGlyph.LeavesIn(k.finalGlyph.Leaf), func(leaf string) bool { return state.Slot(k.key, leaf) == key })
 		}
 		_, inForce := places[key]
@@ -99,7 +100,7 @@ func (p *Plan) Reordered() []scrolls.Key {
 	return order
 }
 
-// isOrderUnchanged reports whether exactly the declared keys were applied, in the same order, or no keys at all.
+// isOrderUnchanged reports whether the applied keys equal the declared keys, in order, or nothing is applied yet.
 func (p *Plan) isOrderUnchanged() bool {
 	return len(p.oldApplied) == 0 || slices.EqualFunc(p.declaredKeys, p.oldApplied, func(key scrolls.Key, a *state.Applied) bool { return key == a.Key })
 }

@@ -11,8 +11,8 @@ import (
 	"golem/state"
 )
 
-// needsByLeaf returns the leaves that each leaf waits for in this run: those in its needs, and the earlier leaves of
-// the modules whose outputs change it (ADR 0115).
+// needsByLeaf maps each leaf to the leaves that it depends on in this run. Besides its declared needs, these are the
+// earlier leaves of any module whose outputs cause a change in the leaf (ADR 0115).
 func (p Part) needsByLeaf() map[string][]string {
 	needs, modules := map[string][]string{}, p.changingModules()
 	for i, leaf := range p.Scroll.Leaves {
@@ -29,8 +29,9 @@ func (p Part) needsByLeaf() map[string][]string {
 	return needs
 }
 
-// isRequiredLeaf reports whether the outputs of a module depend on a leaf's success. A module exempts one of its leaves
-// by giving only that leaf on_exhaust = "keep", like the order of a certificate that has a self-signed fallback.
+// isRequiredLeaf reports whether leaf is in module and must succeed before the module's outputs are used. A leaf with
+// on_exhaust = "keep" is optional, unless the whole module has that policy. An example is a leaf that requests a
+// certificate and has a self-signed fallback.
 func (p Part) isRequiredLeaf(leaf *scrolls.Leaf, module string) bool {
 	if !strings.HasPrefix(leaf.Path+"/", module+"/") {
 		return false
@@ -74,8 +75,7 @@ func (p Part) changingModules() map[string][]string {
 	return modules
 }
 
-// isChangedBy reports whether an output may be the cause of a difference between a glyph and its applied version,
-// which is nil for a new glyph.
+// isChangedBy reports whether the module output in use may be why g differs from old, its applied version (nil if new).
 func isChangedBy(use scrolls.OutputUse, old, g *scrolls.Glyph) bool {
 	if old == nil {
 		return true

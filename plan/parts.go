@@ -27,8 +27,8 @@ type removal struct {
 	*port.Turn
 	leaf        int
 	oldPosition int // index of its first glyph in the last applied scroll
-	// isShared is true if other leaves change the resource, too. Such a removal never runs early, because a failed leaf
-	// must be undone before the next leaf builds on its changes.
+	// isShared is true if other leaves act on the same resource. Such a removal never runs ahead of its leaf, because a
+	// failed leaf must be undone before the next leaf builds on its changes.
 	isShared bool
 }
 
@@ -79,7 +79,7 @@ func (pl *planner) groupTurnsByLeaf() []leafTurns {
 				switch {
 				case t.Leave:
 					leaf.journalOnlyTurns = append(leaf.journalOnlyTurns, t)
-				case t.Retires && t.Step == nil: // there is nothing to undo
+				case t.Retires && t.Step == nil: // the old version of a changed glyph has nothing to undo
 				case t.Retires:
 					leaf.removals = append(leaf.removals, removal{t, i, pl.oldPosition(task.undoFirst.Key), false})
 				case len(task.Set) == 0:
@@ -185,7 +185,6 @@ func postponeRemoval(leaves []leafTurns, at int, r removal) bool {
 	return false
 }
 
-// undoOf returns the resource and the glyphs that t undoes.
 func undoOf(t *port.Turn) reconcilers.Undo {
 	return reconcilers.Undo{Sort: t.Sort, Resource: t.Resource, Glyphs: slices.Collect(maps.Values(t.Drop))}
 }

@@ -10,7 +10,7 @@ type Pause struct {
 	Reason string    `json:"reason"`
 	By     string    `json:"by"`
 	At     time.Time `json:"at"`
-	Until  time.Time `json:"until,omitzero"` // zero: until golem resume
+	Until  time.Time `json:"until,omitzero"` // if zero, the pause lasts until golem resume
 }
 
 // Sentence describes who paused the host, when and why. Pass the result through Printable before printing it.

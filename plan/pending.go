@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// Pending is the journal's record of a run that is waiting for golem confirm.
+// Pending is the journal's record of a run that awaits golem confirm or an automatic rollback.
 type Pending struct {
 	Lineage  string        `json:"lineage"`
 	Command  string        `json:"command"`
@@ -19,10 +19,10 @@ type Pending struct {
 	Boot     string        `json:"boot"`     // ID of the boot in which the run started
 	Due      time.Duration `json:"due"`      // the deadline, as uptime of that boot
 	Until    time.Time     `json:"until"`    // the deadline, as wall-clock time
-	// Failed has a line for each check that failed after a reboot. Such a run waits only for its rollback.
+	// Failed lists the failed checks, one per line. If it is set, the run is only waiting to be rolled back.
 	Failed string `json:"failed,omitempty"`
-	// Worse is true if the checks in Failed failed at the end of the run, not after a reboot. No systemd unit is set up
-	// to roll such a run back.
+	// Worse is true if those checks failed at the end of the run, and false if they failed after a reboot. If it is
+	// true, no systemd unit is set up to roll the run back.
 	Worse bool `json:"worse,omitempty"`
 }
 

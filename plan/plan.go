@@ -26,7 +26,7 @@ type Head struct {
 	Recovers *Recovery `json:"Recovers"`
 	// Busy is set if another golem is running, so the plan may be based on an intermediate state.
 	Busy *state.Holder `json:"Busy"`
-	// Pending is set if an unconfirmed run blocks all other runs.
+	// Pending is set if an earlier run awaits golem confirm or its rollback, which blocks all other runs.
 	Pending *Pending      `json:"Pending"`
 	Unknown []scrolls.Key `json:"Unknown"` // managed keys of kinds that this golem does not know
 	Lost    int           `json:"Lost"`    // number of runs missing from a journal that was restored from a backup
@@ -45,7 +45,7 @@ type Head struct {
 	Unplanned []Unplanned `json:"Unplanned"`
 	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
-	// NotInEffect lists the changes that will not take effect.
+	// NotInEffect lists the changed files that no service will load, or that their readers ignore.
 	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
 }
 
@@ -64,7 +64,7 @@ type Plan struct {
 	MovedDirs []state.MovedDir
 	// Triggers lists the declared triggers, and those of managed glyphs that are excluded from the run.
 	Triggers []Trigger
-	// LeftDue lists the triggers and checks that earlier runs left pending, each under its current leaf.
+	// LeftDue lists the triggers and checks still pending from earlier runs, with their current leaf names.
 	LeftDue []state.Due
 	// Due lists the triggers that the run fires, in firing order.
 	Due []Due
@@ -82,7 +82,7 @@ type Plan struct {
 	secrets          *scrolls.Secrets
 	forecast         *reconcilers.Forecast
 
-	// The state after the run, across all lineages.
+	// The next three fields describe the state after the run, across all lineages.
 	neededPaths    []string // paths and other port.ResourceNames, sorted
 	managedGlyphs  map[scrolls.Key]*scrolls.Glyph
 	keysByResource map[string][]scrolls.Key // by port.ResourceName
@@ -103,7 +103,7 @@ type Leaf struct {
 	Gone   bool // no longer declared
 	Policy scrolls.Policy
 	Needs  []string // paths of leaves; if one of them fails, this leaf is skipped
-	// DeclaredNeeds is Needs without the leaves that only this run waits for, because of their modules' outputs.
+	// DeclaredNeeds lists only the needs written in the scroll. Needs adds those implied by module outputs.
 	DeclaredNeeds []string
 	Turns         []*port.Turn
 	// GoesOn is true if another part of the same leaf follows later in the plan.
@@ -112,7 +112,7 @@ type Leaf struct {
 	cachedUnchangedCount int // number of unchanged glyphs in a cached plan, which has no turns
 }
 
-// An Update is a glyph that moved to another leaf or was rewritten, without any effect on the host.
+// An Update is a journal-only change: a glyph moved to another leaf, or was edited without any effect on the host.
 type Update struct {
 	Key   scrolls.Key
 	Leaf  string
@@ -197,7 +197,6 @@ func (l *Leaf) Unchanged() int {
 	return n
 }
 
-// unchangedKeys iterates over the keys that need no change.
 func (p *Plan) unchangedKeys(yield func(scrolls.Key) bool) {
 	for _, leaf := range p.Leaves {
 		for _, t := range leaf.Turns {
@@ -219,7 +218,7 @@ type Summary struct {
 	Unchanged int `json:"unchanged"`
 }
 
-// Summary counts the plan's glyphs.
+// Summary counts the plan's glyphs by operation.
 func (p *Plan) Summary() Summary {
 	s := Summary{Unchanged: p.unchangedCount}
 	for _, leaf := range p.Leaves {
@@ -230,7 +229,7 @@ func (p *Plan) Summary() Summary {
 	return s
 }
 
-// Add counts one glyph.
+// Add increments the counter for op.
 func (s *Summary) Add(op state.Op) {
 	switch op {
 	case state.Install:
@@ -257,7 +256,7 @@ func (p *Plan) Terse() *Plan {
 	return &own
 }
 
-// Empty reports whether the run would neither change the host nor journal a step.
+// Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
 	hasSteps := slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })

@@ -11,10 +11,10 @@ import (
 // A Style holds the options for text output.
 type Style struct {
 	Color bool
-	Width int // columns; 0: no limit, as in a pipe
+	Width int // maximum line width in columns; 0 means no limit, as in a pipe
 	// Brief prints one line per glyph. Verbose prints every detail.
 	Brief, Verbose bool
-	// LongDiffs raises the line limit of diffs, for the changes made by a trial run of a command.
+	// LongDiffs shows ten times as many lines of each diff before truncating it.
 	LongDiffs bool
 }
 
@@ -64,10 +64,10 @@ func Seconds(s float64) string {
 	return d.Round(time.Second).String()
 }
 
-// Columns returns the width available to text that starts at column from; 0 means no limit.
+// Columns returns the width available to text that starts at column from: at least 24, or 0 if there is no limit.
 func (out *Printer) Columns(from int) int { return out.width.Columns(from) }
 
-// Table writes rows under a header, with aligned columns, or a sentence if there are none.
+// Table writes rows under a header, with aligned columns. If rows is empty, it writes the text in none instead.
 func (out *Printer) Table(header []string, rows [][]string, none string) error {
 	if len(rows) == 0 {
 		return out.Printf("%s\n", none)
@@ -75,10 +75,10 @@ func (out *Printer) Table(header []string, rows [][]string, none string) error {
 	return out.Printf("%s", out.width.Table(header, rows, out.Faint))
 }
 
-// Printable escapes the characters that could move the cursor or forge a line.
+// Printable escapes control characters and invalid UTF-8, so that s cannot move the cursor or fake a line of output.
 func Printable(s string) string { return layout.Printable(s) }
 
-// Wrap breaks text at spaces so that no line is wider than width; 0 is no limit. A word that is wider is cut.
+// Wrap breaks text at spaces into lines of at most width columns, splitting longer words. A width of 0 means no limit.
 func Wrap(text string, width int) []string { return layout.Wrap(text, width) }
 
 // Lines splits text into escaped and wrapped lines, ignoring trailing newlines.

@@ -24,9 +24,9 @@ type Recovery struct {
 
 	isUpgrade      bool     // the interrupted run was an upgrade of the host, or its rollback
 	keepReason     error    // why the interrupted upgrade is not undone; nil if it is
-	mayConvertData bool     // the unfinished upgrade has a server that may convert its data
+	mayConvertData bool     // a server in the interrupted upgrade may have converted its data
 	mayRollBackAll bool     // the policy may roll back the completed leaves, too
-	mayDropUndo    bool     // running a command again would replace its pending undo
+	mayDropUndo    bool     // a command's failed undo is abandoned if that command runs again
 	otherLineages  []string // the lineages whose undo failed; empty if this lineage is among them
 }
 
@@ -66,7 +66,7 @@ func (r *Recovery) describe() string {
 	return text
 }
 
-// joinKeys formats the first three keys, followed by "and N more".
+// joinKeys joins up to three keys, and summarizes any others as "and N more".
 func joinKeys(keys []scrolls.Key) string {
 	const most = 3
 	var names []string
@@ -122,7 +122,7 @@ func (pl *planner) simulateRecovery() error {
 		}
 		recovery.mayDropUndo = recovery.mayDropUndo || reconcilers.RerunReplacesUndo(step)
 		parts := reconcilers.PartsOf(step)
-		if recovery.Owed && len(parts) == 0 { // a by-product
+		if recovery.Owed && len(parts) == 0 { // a by-product's step has no glyphs, so list its resource
 			recovery.Keys = append(recovery.Keys, scrolls.Key(step.Resource))
 		}
 		for _, part := range parts {
@@ -134,13 +134,13 @@ func (pl *planner) simulateRecovery() error {
 			}
 		}
 	}
-	if busy := pl.snap.Busy; busy == nil || dead == nil || busy.PID != dead.Run.PID { // otherwise the run is still in progress
+	// An unfinished run whose process is still running needs no recovery.
+	if busy := pl.snap.Busy; busy == nil || dead == nil || busy.PID != dead.Run.PID {
 		pl.plan.Recovers = recovery
 	}
 	return nil
 }
 
-// setOrDelete sets a map entry, or deletes it if the value is nil.
 func setOrDelete[T any](in map[string]*T, key string, was *T) {
 	if was == nil {
 		delete(in, key)

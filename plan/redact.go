@@ -93,13 +93,13 @@ func redactValue(secrets *scrolls.Secrets, value any) any {
 	return port.RedactValue(value, func(text string) string { return secrets.Redact(text) })
 }
 
-// redactJSON redacts the values in a JSON text. A text without secrets keeps its bytes.
+// redactJSON redacts the values in a JSON text. It returns a text without secrets unchanged, byte for byte.
 func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage {
 	var value any
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if d.Decode(&value) != nil {
-		return text // empty: nothing is recorded
+		return text // text is empty if the journal recorded nothing
 	}
 	if clean := redactValue(secrets, value); !reflect.DeepEqual(clean, value) {
 		return host.Encode(clean)
@@ -133,8 +133,8 @@ func (pl *planner) redact() {
 	}
 }
 
-// maskDiffs replaces the diffs of sensitive content with masked ones. It reads sensitivity from the applied glyph,
-// because the record's layer is not updated when a value becomes sensitive without changing.
+// maskDiffs replaces the diffs of sensitive content with masked ones. It checks the applied glyph for sensitivity,
+// because the copy in the resource's record is not updated when an unchanged value is marked sensitive.
 func (pl *planner) maskDiffs(t *port.Turn) {
 	changedLines := func(old, next []byte) string { return port.UnifiedWith(0, old, next) }
 	for i := range t.Changes {

@@ -29,9 +29,9 @@ type leafTask struct {
 	// abandon holds the removed glyphs with on_undeclare = "leave". They are dropped from the journal without a change
 	// to the host, after the leaf's other turns.
 	abandon map[scrolls.Key]*scrolls.Glyph
-	// undoFirst is the old version of a changed glyph if it must be undone together with the removals, or else nil.
+	// undoFirst is the old version of a changed glyph that is undone early (see scheduleEarlyUndos), or nil.
 	undoFirst *scrolls.Glyph
-	shares    []*Share // the shared keys that the leaf declares or releases
+	shares    []*Share // the leaf's part in each shared key that it declares or stops declaring
 	position  int      // source position of Set[0]; if Set is empty, the old position of the first removed glyph
 	turns     []*port.Turn
 }
@@ -65,7 +65,6 @@ func putLazy[V any](in *map[scrolls.Key]V, key scrolls.Key, value V) {
 	(*in)[key] = value
 }
 
-// moveEntries moves all entries from one map to another.
 func moveEntries[V any](to *map[scrolls.Key]V, from map[scrolls.Key]V) {
 	for key, value := range from {
 		putLazy(to, key, value)
@@ -132,8 +131,9 @@ func (pl *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
 	pl.plan.neededPaths = append(pl.plan.neededPaths, reconcilers.Keeps(pl.World, resource, g)...)
 }
 
-// followMovedResource returns a removed glyph with the resource on which Locate found it. If that differs from the
-// resource in the journal, the glyph is undone on the new one and only dropped from the old record.
+// followMovedResource handles a removed glyph that Locate found on a different resource than the journal lists. It
+// schedules dropping the glyph from the old record, and returns it with the new resource, where it is undone. Any other
+// glyph is returned unchanged.
 func (pl *planner) followMovedResource(was state.Applied) state.Applied {
 	spot, moved := pl.locations[was.Glyph]
 	if !moved || pl.findDeclared(was.Key) != nil {
@@ -181,8 +181,8 @@ func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) 
 	}
 }
 
-// leafForRemoval returns the leaf that removes an undeclared glyph: the leaf of the glyph that replaces it, or else
-// own. On a resource with several layers, only a base is replaced, and only by another base.
+// leafForRemoval returns the index of the leaf that removes was: the leaf that declares its replacement, or else own.
+// On a resource that can hold several glyphs, only a base (a whole file, directory or link) replaces another base.
 func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	shared := reconcilers.Shared(was.Sort)
 	if shared && !isBase(was.Glyph) {
@@ -196,8 +196,8 @@ func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	return own
 }
 
-// removeEditsWithBase moves the removal of a file's edits forward to the turn that adds or removes the file itself.
-// After that turn, the edits may no longer match the content.
+// removeEditsWithBase makes the turn that adds or removes a whole file also remove the edits (like lines) that later
+// leaves would remove. After that turn, the edits may no longer match the content.
 func (r *resource) removeEditsWithBase() {
 	if len(r.tasks) == 1 && len(r.tasks[0].abandon) == 0 {
 		return
@@ -317,7 +317,7 @@ func (pl *planner) isDeclarationSelected(key scrolls.Key) bool {
 	return pl.selection.Has(key)
 }
 
-// setsOnly reports whether the leaf declares no other key on the resource.
+// setsOnly reports whether task.Set is empty or contains only key.
 func (task *leafTask) setsOnly(key scrolls.Key) bool {
 	return len(task.Set) == 0 || (len(task.Set) == 1 && task.Set[0].Key == key)
 }

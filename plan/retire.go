@@ -10,9 +10,9 @@ import (
 	"golem/state"
 )
 
-// scheduleEarlyUndos finds the changed glyphs whose old version must be undone together with the run's removals,
-// because an undo may need anything declared above it. That applies if an earlier glyph is removed, if several such
-// glyphs change at once, or if the kind asks for it.
+// scheduleEarlyUndos sets undoFirst for changed glyphs, like commands, whose old version must be undone with the run's
+// removals, while everything declared above it still exists. That is needed if a glyph above it is removed, if several
+// such glyphs change at once, or if the kind's UndoesApart requires it.
 func (pl *planner) scheduleEarlyUndos() {
 	type version struct {
 		task  *leafTask
@@ -77,7 +77,7 @@ func (p *Plan) Undeclared() []*state.Applied {
 	return all
 }
 
-// warnOfBrokenUndos adds a warning to the removal of a path if the undo of a remaining command needs that path.
+// warnOfBrokenUndos marks a path's removal as irreversible if the undo command of a remaining glyph mentions the path.
 func (pl *planner) warnOfBrokenUndos() {
 	var commands []*scrolls.Glyph
 	for _, g := range pl.plan.managedGlyphs {

@@ -159,7 +159,6 @@ func (a AttrChange) writeText(out *Printer, b *strings.Builder) {
 	}
 }
 
-// formatValue formats v as JSON, or as "(none)" if it is nil.
 func formatValue(v any) string {
 	if v == nil {
 		return "(none)"

@@ -75,8 +75,8 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
 }
 
-// outcomeText describes the revision's outcome. A "partial" run in which only unchanged leaves succeeded is shown as
-// "rolled back".
+// outcomeText describes the revision's outcome. It shows "partial" as "rolled back" if every leaf either was rolled
+// back or changed nothing.
 func (r RevisionRow) outcomeText() string {
 	undone := RolledBackWhole(r.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == "rolled_back" },
 		func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
@@ -121,7 +121,7 @@ func (r RevisionRow) sourceText() string {
 	return Printable(r.Source + " at " + ShortCommit(commit))
 }
 
-// ShortCommit abbreviates a commit, and keeps its "-dirty".
+// ShortCommit abbreviates a commit hash to nine characters, keeping any "-dirty" suffix.
 func ShortCommit(commit string) string {
 	commit, dirty, _ := strings.Cut(commit, "-")
 	return strings.TrimSuffix(commit[:min(len(commit), 9)]+"-"+dirty, "-")

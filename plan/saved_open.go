@@ -52,7 +52,6 @@ func IsSaved(path string) bool {
 	return (err == nil && string(head) == planFileMagic+" ") || isTruncated
 }
 
-// modifiedFileReason is the FileError.Why of a plan file that was modified.
 const modifiedFileReason = "it was changed since golem wrote it"
 
 // OpenSaved reads the unencrypted head of a plan file.
@@ -84,7 +83,7 @@ func OpenToApply(file string) (*Saved, error) {
 	return s, nil
 }
 
-// readHead checks the first line, and reads the line of JSON.
+// readHead validates the file's first line and decodes the JSON head after it. It sets s.headHash and s.bodyOffset.
 func (s *Saved) readHead(into any) error {
 	f, err := os.Open(s.file)
 	if err != nil {

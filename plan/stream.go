@@ -13,7 +13,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// A plan's JSON is streamed, because encoding/json would hold several copies of the whole text in memory.
+// writeBufferSize is the buffer size for streaming JSON. encoding/json would hold several copies of the whole text.
 
 const writeBufferSize = 64 << 10
 
@@ -47,7 +47,6 @@ func WriteJSON(w io.Writer, v any) error {
 // WriteJSONLine writes a value as one line of JSON.
 func WriteJSONLine(w io.Writer, v any) error { return writeStream(w, v, "\n") }
 
-// writeStream writes v as JSON, followed by suffix.
 func writeStream(w io.Writer, v any, suffix string, layout ...jsonv2.Options) error {
 	out := bufio.NewWriterSize(w, writeBufferSize)
 	marshalErr := jsonv2.MarshalWrite(out, v, streamOptions(), jsonv2.JoinOptions(layout...))
@@ -58,7 +57,6 @@ func writeStream(w io.Writer, v any, suffix string, layout ...jsonv2.Options) er
 	return out.Flush()
 }
 
-// readStream decodes the single JSON value in r.
 func readStream(r io.Reader, into any) error {
 	return jsonv2.UnmarshalRead(r, into, streamOptions())
 }

@@ -38,7 +38,6 @@ func (out *Printer) colorize(mark, text string) string {
 	return out.Faint(text)
 }
 
-// writeBusyWarning warns that another golem is running, unless h is nil.
 func (out *Printer) writeBusyWarning(b *strings.Builder, h *state.Holder) {
 	if h != nil {
 		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(fmt.Sprintf(
@@ -54,7 +53,6 @@ func (out *Printer) writeLostRunsWarning(b *strings.Builder, runs int) {
 	}
 }
 
-// writeExcluded lists the glyphs that are excluded from the run.
 func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 	var lines []string
 	for _, sentence := range l.Sentences() {
@@ -65,7 +63,6 @@ func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 	}
 }
 
-// writeLeaf writes one leaf's changes. It writes nothing for a leaf without changes.
 func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
@@ -118,7 +115,6 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	out.writeDiff(b, c)
 }
 
-// verboseDetail returns c.Detail with --verbose, and "" otherwise.
 func (out *Printer) verboseDetail(c port.Change) string {
 	if !out.style.Verbose {
 		return ""
@@ -198,7 +194,7 @@ func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
 	return short, taken
 }
 
-// Listing writes a sentence, and beneath it the changes of a command that has run.
+// Listing writes sentence, followed by listing: the paths that a command changed, with their diffs.
 func (out *Printer) Listing(sentence, listing string) error {
 	var b strings.Builder
 	b.WriteString("\n" + out.width.WrapParagraph(Printable(sentence)) + "\n")
@@ -225,7 +221,6 @@ func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 	}
 }
 
-// writeUnits lists the run's effects on systemd units.
 func (out *Printer) writeUnits(b *strings.Builder, effects []port.UnitEffect) {
 	const verbColumn, indent = 9, 11
 	width := layout.ColumnWidth(effects, func(e port.UnitEffect) string { return e.Unit })

@@ -18,7 +18,7 @@ func (t Trigger) isTriggeredBy(leader Trigger) bool {
 	return canStartChain(leader.Trigger) && t.Glyph.Key != leader.Glyph.Key && t.Matches(leader.Glyph.Key)
 }
 
-// Followers returns the triggers that become pending when leader fires.
+// Followers returns the triggers that become pending when leader runs its command: those below it that watch it.
 func Followers(triggers []Trigger, leader Trigger) (all []Trigger) {
 	if !canStartChain(leader.Trigger) {
 		return nil

@@ -20,11 +20,11 @@ type Trigger struct {
 	Sort, Resource string
 	// Left is true if the glyph is excluded from the run. The trigger can become pending, but does not fire.
 	Left bool
-	// Shared is true if other leaves may have a trigger of the same name.
+	// Shared is true if several leaves share the glyph's key, so Name alone may not be unique.
 	Shared bool
 
-	// checkingLeaves holds the selected leaves that check the same recursive directory. Each of them checks it after
-	// its own changes.
+	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves with
+	// their own "check" trigger for it, so that a change in one of them sets off only that leaf's trigger.
 	checkingLeaves map[string]bool
 }
 
@@ -57,8 +57,8 @@ type Due struct {
 	Effect *port.UnitEffect
 }
 
-// listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. The
-// triggers of a removed glyph whose resource keeps running are assigned to the cleanup phase.
+// listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. If a
+// removed glyph's resource keeps running, like a service, its triggers are assigned to the cleanup phase.
 func (pl *planner) listTriggers() {
 	resources := map[string]bool{} // declared resources whose reconciler is a port.LastFirer
 	for _, g := range pl.allGlyphs {
@@ -111,7 +111,7 @@ func (pl *planner) loadPending() {
 				pl.carryOverPending(d, t.Leaf, t.Name())
 				pl.pendingTriggers[t.ID()] = &Due{Trigger: *t}
 			} else if pl.selection != nil {
-				pl.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll clears it
+				pl.carryOverPending(d, d.Leaf, d.Name) // no longer declared, but only a run of the whole scroll may drop it
 			} else if t := triggerOfRemovedGlyph(d.Name); t != nil {
 				pl.plan.Triggers = append(pl.plan.Triggers, *t)
 				pl.carryOverPending(d, t.Leaf, d.Name)
@@ -130,8 +130,8 @@ func (pl *planner) loadPending() {
 	}
 }
 
-// triggerOfRemovedGlyph rebuilds a pending trigger from its name, for a glyph whose run removed it but ended before
-// firing the trigger. It returns nil if there is nothing left to fire.
+// triggerOfRemovedGlyph rebuilds a pending trigger from its name, after an earlier run removed the glyph but ended
+// before firing the trigger. It returns nil unless the glyph's kind still fires triggers after its removal.
 func triggerOfRemovedGlyph(name string) *Trigger {
 	i := strings.LastIndexByte(name, ' ')
 	key := scrolls.Key(name[:max(i, 0)])
@@ -197,9 +197,9 @@ func (pl *planner) updatePendingTriggers(t *port.Turn) {
 	}
 }
 
-// Firing returns the pending triggers that fire at the end of leaf, or of the whole run if late is set, in source
-// order. due reports whether a trigger ID is pending. fire includes the Followers of its triggers, which become pending
-// only if these run. met holds the triggers that need not fire, because their unit restarts anyway.
+// Firing returns the triggers that fire at the end of leaf, or of the whole run if late is set, in source order. due
+// reports whether a trigger ID is pending. fire also includes chained triggers (see Followers), which become pending
+// only once their command has run. met holds the triggers that need not fire, because their unit restarts anyway.
 func Firing(triggers []Trigger, due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
 	here := func(t Trigger) bool { return !t.Left && (late || t.Leaf == leaf) }
 	fires := func(t Trigger) bool { return here(t) && due(t.ID()) }
@@ -282,7 +282,8 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 		d := pl.pendingTriggers[t.ID()]
 		delete(pl.pendingTriggers, t.ID())
 		for _, follower := range pl.plan.Followers(t) {
-			if due := pl.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
+			// A command that several leaves share may run in each of them; list it as a cause only once.
+			if due := pl.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) {
 				pl.markPending(follower, t.Glyph.Key)
 			}
 		}
@@ -301,7 +302,6 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 	}
 }
 
-// reason describes why the trigger fires.
 func (d *Due) reason() string {
 	switch n := len(d.Because); n {
 	case 0:

@@ -100,7 +100,7 @@ func (pl *planner) planResourceTurns(w *port.World, res *resource) (port.Request
 	record := res.record
 	var foreseen any
 	var previous *port.Turn
-	isDeferred := false // an earlier leaf has deferred a shared key to this one
+	isDeferred := false // planning a shared key failed in an earlier leaf, so a later leaf must retry it
 	for _, task := range res.tasks {
 		common := port.Request{
 			Lineage: pl.Lineage, Leaf: pl.plan.Leaves[task.leafIndex].Path, Sort: res.sort, Resource: res.name, Order: order, NoObserve: pl.NoObserve,

@@ -14,9 +14,9 @@ import (
 	"golem/state"
 )
 
-// RetryWithoutUnavailable calls try, and calls it again without the leaves that need something unavailable, like a
-// network. It returns these leaves, each with its error. It fails if there is no other leaf, or if the others depend
-// on those.
+// RetryWithoutUnavailable calls try, and retries it without the leaves that need something unavailable, like the
+// network, and without their dependents. It returns the excluded leaves, each with its error. It fails if no leaf
+// remains, or if try fails for another reason.
 func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
 	lacking, choice := in.excludeUnreadableData()
 	if len(lacking) > 0 && in.selectsNothing(choice) {
@@ -101,7 +101,6 @@ func (p *Plan) Lacks() error {
 	return errors.Join(why...)
 }
 
-// writeUnplanned lists the leaves that could not be planned.
 func (out *Printer) writeUnplanned(b *strings.Builder, all []Unplanned) {
 	var names []string
 	for _, u := range all {

@@ -15,8 +15,8 @@ func (p *Plan) Effects() []port.UnitEffect {
 	return p.EffectsOf(func(string, port.UnitEffect, bool) bool { return true })
 }
 
-// EffectsOf is like Effects, but includes only the effects that happened accepts. happened receives the effect's leaf
-// (or WaveLeaf), and whether a trigger causes the effect.
+// EffectsOf is like Effects, but includes only the effects for which the happened callback returns true. The callback
+// receives the effect's leaf (or WaveLeaf), and whether a trigger causes the effect.
 func (p *Plan) EffectsOf(happened func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
 	return p.EffectsWith(nil, happened)
 }
@@ -51,7 +51,7 @@ func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, happened func(leaf
 	return mergeEffectsByUnit(all)
 }
 
-// A unitEffect is an effect with the parts of its reason, so that merged effects name each part once.
+// A unitEffect is a port.UnitEffect that tracks its reasons separately, so that merging effects repeats none.
 type unitEffect struct {
 	port.UnitEffect
 	reasons        []string // one for each merged effect
@@ -63,7 +63,7 @@ func newUnitEffect(e port.UnitEffect, includes ...string) unitEffect {
 	return unitEffect{e, []string{e.Reason}, append([]string{e.Reason}, includes...)}
 }
 
-// addReasons adds those reasons of another effect that the effect does not cover yet.
+// addReasons appends the reasons of other that e does not already mention.
 func (e *unitEffect) addReasons(other unitEffect) {
 	for _, reason := range other.reasons {
 		if !slices.Contains(e.coveredReasons, reason) {
@@ -129,8 +129,8 @@ func (pl *planner) addDependentUnits() {
 	}
 }
 
-// correctStopReasons rewrites the reason of a unit that golem merely stops managing, if another change stops the unit
-// anyway, like the removal of its package.
+// correctStopReasons handles units that golem only ceases to manage, but that another change stops anyway, like the
+// removal of their package. It rewrites their change's reason to mention the stop.
 func (pl *planner) correctStopReasons() {
 	stops := map[string]port.UnitEffect{}
 	for _, e := range pl.plan.Effects() {

@@ -9,7 +9,6 @@ import (
 	"golem/reconcilers/port"
 )
 
-// copyUpgradeDetails sets Plan.Upgrade from the turn of an upgrade.
 func (pl *planner) copyUpgradeDetails() {
 	if pl.Lineage != port.UpgradeLineage {
 		return
@@ -66,7 +65,6 @@ func (h *Head) title() string {
 	return "upgrade"
 }
 
-// emptyUpgradeSummary returns the summary line of an upgrade with nothing to do.
 func emptyUpgradeSummary(u *port.Upgrade) string {
 	switch n := len(u.KeptBack); {
 	case u.Back:

@@ -195,5 +195,4 @@ func (v *View) isLong() bool {
 	return n > changesPerScreen && slices.ContainsFunc(v.Leaves, func(l LeafView) bool { return len(l.Changes) > 0 && len(l.Changes) < n })
 }
 
-// changesPerScreen is how many changes fit on a screen.
 const changesPerScreen = 20

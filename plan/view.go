@@ -184,7 +184,6 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	}
 }
 
-// heading is the plan's first line.
 func (v *View) heading(out *Printer) string {
 	next := fmt.Sprintf("revision %d", v.Revision)
 	switch {
@@ -201,7 +200,6 @@ func (v *View) heading(out *Printer) string {
 	return fmt.Sprintf("%s · %s on %s · %s", out.Bold("golem plan"), Printable(v.title()), Printable(v.Host), next)
 }
 
-// summaryLine returns the plan's last line.
 func (v *View) summaryLine(out *Printer) string {
 	tally := Tally{}
 	for _, leaf := range v.Leaves {

@@ -17,8 +17,8 @@ import (
 
 // A Warning reports surprising behaviour of a glyph, like putting a sensitive value where every user can read it.
 type Warning struct {
-	Leaf     string `json:"leaf"` // "" for a data block
-	Key      string `json:"key"`  // the glyph's key, or the name of the data block
+	Leaf     string `json:"leaf"` // "" if the warning is not about a glyph
+	Key      string `json:"key"`  // a glyph's key, a data block's name, a variable file or "inventory"
 	Argument string `json:"argument"`
 	Message  string `json:"message"`
 }
@@ -37,7 +37,7 @@ func (pl *planner) warnOfSelfMoves() {
 	}
 }
 
-// warnOfMissingInventory warns if the last apply had an inventory entry and this run has none.
+// warnOfMissingInventory warns if the last apply found this host in an inventory, and this run does not.
 func (pl *planner) warnOfMissingInventory() {
 	if name := pl.Scroll.LostEntry; name != "" {
 		pl.plan.Warnings = append(pl.plan.Warnings, Warning{Key: "inventory", Message: validUTF8(fmt.Sprintf(
@@ -98,7 +98,7 @@ func (pl *planner) warnOfExposedSecrets() {
 	}
 }
 
-// addTurnWarnings copies the reconciler's warnings from t to the plan.
+// addTurnWarnings copies t's warnings to the plan. If t journals no glyph, it copies only those marked Standing.
 func (pl *planner) addTurnWarnings(leaf string, t *port.Turn) {
 	for _, w := range t.Warnings {
 		key := w.Key

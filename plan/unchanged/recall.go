@@ -19,8 +19,8 @@ import (
 	"golem/state"
 )
 
-// Recall returns the plan cached in file if all its inputs are unchanged. If an input has changed, it returns the
-// cached observations of files instead. It ignores a file that is damaged, belongs to another user or has another key.
+// Recall returns the plan cached in file if all its inputs are unchanged. Otherwise it returns known, the cached state
+// of the host's files. Both are nil if file is damaged, belongs to another user or was saved with another key.
 func Recall(ctx context.Context, file string, key [32]byte, journal string, h *host.Host) (plan json.RawMessage, known host.Known) {
 	r := openCacheFile(file)
 	if r == nil || !bytes.Equal(r.readN(len(key)), key[:]) {

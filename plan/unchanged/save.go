@@ -31,7 +31,7 @@ type Memory struct {
 	Plan    json.RawMessage // opaque to this package
 }
 
-// magic begins the file. It changes with the format.
+// magic is the first line of a cache file. Its number changes whenever the format does.
 const magic = "golem unchanged 2\n"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -70,7 +70,7 @@ func (m *Memory) Save(file string) error {
 	return writeCacheFile(file, append(head, w.buf...))
 }
 
-// isOldEnough reports whether any change since the run began would get a different timestamp than changed.
+// isOldEnough reports whether a timestamp is so far before the run's start that any later write would alter it.
 func (m *Memory) isOldEnough(changed int64) bool { return host.TimestampReliable(changed, m.Began) }
 
 // writeCacheFile atomically writes a file that only golem's user can read, and evicts old entries.
@@ -92,7 +92,6 @@ func writeCacheFile(file string, data []byte) error {
 // maxCacheFiles limits the number of scrolls that are cached.
 const maxCacheFiles = 32
 
-// evictOldest removes the oldest files in dir until at most maxCacheFiles remain.
 func evictOldest(dir string) error {
 	all, err := os.ReadDir(dir)
 	if err != nil || len(all) <= maxCacheFiles {

@@ -6,14 +6,13 @@ import (
 	"strings"
 )
 
-// A TextBuffer buffers text that may be very long.
+// A TextBuffer collects text and writes it to Output in chunks, so that a long plan is never held in memory whole.
 type TextBuffer struct {
 	strings.Builder
-	Output io.Writer // if nil, the page keeps all text in memory
+	Output io.Writer // if nil, FlushIfFull keeps all text in memory
 	Err    error     // the first write error
 }
 
-// pageSize is the number of bytes that a page buffers before it writes.
 const pageSize = 64 << 10
 
 // FlushIfFull writes the buffered text once it reaches pageSize.
@@ -24,7 +23,7 @@ func (p *TextBuffer) FlushIfFull() {
 	}
 }
 
-// Flush writes the page's text.
+// Flush writes the buffered text to Output, unless an earlier write failed, and empties the buffer.
 func (p *TextBuffer) Flush() {
 	if p.Err == nil {
 		_, p.Err = io.WriteString(p.Output, p.String())
@@ -32,12 +31,12 @@ func (p *TextBuffer) Flush() {
 	p.Reset()
 }
 
-// Section writes lines under a title, if there are any.
+// Section writes a title followed by lines. It writes nothing if lines is empty.
 func Section(b *strings.Builder, title string, lines []string) {
 	if len(lines) > 0 {
 		fmt.Fprintf(b, "\n%s\n%s\n", title, strings.Join(lines, "\n"))
 	}
 }
 
-// MaxDiffLines is how much of one diff the text shows without --verbose.
+// MaxDiffLines is the number of lines of one diff that are shown without --verbose.
 const MaxDiffLines = 60

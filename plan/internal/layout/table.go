@@ -6,7 +6,7 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// Pad fills a text with spaces up to a width.
+// Pad appends spaces to s until it is at least width columns wide.
 func Pad(s string, width int) string {
 	return s + strings.Repeat(" ", max(width-runewidth.StringWidth(s), 0))
 }

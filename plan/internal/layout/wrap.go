@@ -9,7 +9,7 @@ import (
 // A Width is the number of columns that a line may have; 0 for no limit, as in a pipe.
 type Width int
 
-// Columns returns the width available to text that starts at column from; 0 means no limit.
+// Columns returns the width available to text that starts at column from: at least 24, or 0 if there is no limit.
 func (w Width) Columns(from int) int {
 	if w == 0 {
 		return 0
@@ -22,7 +22,7 @@ func (w Width) Fits(from int, text string) bool {
 	return w == 0 || from+runewidth.StringWidth(text) <= int(w)
 }
 
-// Wrap breaks text at spaces so that no line is wider than width; 0 is no limit. A word that is wider is cut.
+// Wrap breaks text at spaces into lines of at most width columns, splitting longer words. A width of 0 means no limit.
 func Wrap(text string, width int) []string {
 	if width == 0 || runewidth.StringWidth(text) <= width {
 		return []string{text}

@@ -38,7 +38,7 @@ pre span { display: inline-block; width: 100%%; box-sizing: border-box; vertical
 // readable.
 const collapseThreshold = 30
 
-// A Page has the texts of a plan that HTML lays out.
+// A Page holds the parts of a plan that the HTML function renders.
 type Page struct {
 	Heading, Summary string
 	OtherText        string // the rest of the plan's text, without leaves and units
@@ -88,7 +88,6 @@ func HTML(w io.Writer, v Page) error {
 	return err
 }
 
-// writeIrreversible lists the changes that cannot be undone.
 func writeIrreversible(b *strings.Builder, leaves []Leaf) {
 	title := "<h2>Cannot be undone</h2>\n<table>\n"
 	for _, leaf := range leaves {
@@ -130,7 +129,6 @@ func writeLeaf(b *strings.Builder, leaf Leaf, many bool) {
 	b.WriteString("</details>\n")
 }
 
-// htmlDiff colours a diff's lines.
 func htmlDiff(c Change) string {
 	var b strings.Builder
 	hunks := strings.Count("\n"+c.Diff, "\n@@ ")

@@ -47,7 +47,6 @@ func diffLine(line string) string {
 	return text[:1] + line[:len(line)-len(text)] + text[1:]
 }
 
-// longestRun returns the length of the longest run of c in s.
 func longestRun(s string, c byte) int {
 	most, run := 0, 0
 	for i := range len(s) {
@@ -59,7 +58,6 @@ func longestRun(s string, c byte) int {
 	return most
 }
 
-// escapeMarkdown escapes the characters that Markdown would take for markup.
 func escapeMarkdown(s string) string {
 	var b strings.Builder
 	for _, r := range s {
