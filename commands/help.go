@@ -64,7 +64,7 @@ func completionCommand() *command.Spec {
 }
 
 // completeCommand defines the hidden command that the completion scripts call with the words typed so far. It prints
-// each completion of the last word with a tab and a description. For a file name it prints nothing.
+// one "word<TAB>description" line per completion of the last word, or nothing if that word is a file name.
 func (a *app) completeCommand() *command.Spec {
 	return &command.Spec{
 		Name: "complete", Hidden: true, SkipFlagParsing: true, NoHost: true,
@@ -155,7 +155,7 @@ func schemaCommand() *command.Spec {
 
 // showHelp runs golem help COMMAND as golem COMMAND --help.
 func (a *app) showHelp(words []string) error {
-	root := a.newRoot("") // the running root has already parsed its arguments
+	root := a.newRoot("") // a fresh one, because a.root has already parsed its arguments
 	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "help" })
 	at := root
 	for _, word := range words {

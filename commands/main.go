@@ -7,7 +7,7 @@
 //
 //   - One apply, from top to bottom: internal/runcmd/apply.go, then runner.execute in internal/runcmd/runner.go.
 //   - Where a plan is approved: approval.approve in internal/runcmd/approve.go.
-//   - Where changes are made, and a failed leaf is undone: package golem/apply.
+//   - Where changes are made: apply/leaf.go. Where a failed leaf is undone: apply/leaf_undo.go.
 //   - To add a flag, add a field to the command's options struct and bind it in the Flags of its Spec. The flags of
 //     apply are in internal/runcmd/apply.go, and the global ones in internal/command/flags.go. --on forwards a new
 //     flag unless controllerFlags lists it. If the flag must act on a run with nothing to do, extend allowsCache.
@@ -65,7 +65,7 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	version = builtVersion(built)
 	log.SetOutput(io.Discard) // net/http would log errors that golem reports itself
 	stopSignals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+	if !signal.Ignored(syscall.SIGHUP) { // keep SIGHUP ignored under nohup
 		stopSignals = append(stopSignals, syscall.SIGHUP)
 	}
 	if err := os.Setenv("PATH", withSystemDirs(os.Getenv("PATH"))); err != nil {
@@ -101,7 +101,7 @@ func withSystemDirs(path string) string {
 // An app is one invocation of golem.
 type app struct {
 	ui      *ui.UI
-	root    *cli.Command // set once it runs
+	root    *cli.Command // set just before the command runs
 	args    []string     // without the program's name
 	helpErr error        // set if --help was asked for an unknown command
 
@@ -109,7 +109,6 @@ type app struct {
 	runOverride command.RunFunc
 }
 
-// run parses a command line and runs its command.
 func (a *app) run(ctx context.Context, args []string) error {
 	first := min(1, len(args))
 	root := a.newRoot(peekCommandName(args[first:]))
@@ -118,7 +117,7 @@ func (a *app) run(ctx context.Context, args []string) error {
 	return cmp.Or(err, a.helpErr)
 }
 
-// reportError prints err, if there is anything to print, and returns its exit code.
+// reportError prints err, unless it is an ExitCode or a broken pipe, and returns its exit code.
 func (a *app) reportError(err error) command.ExitCode {
 	if err == nil {
 		return command.ExitOK
@@ -135,7 +134,7 @@ func (a *app) reportError(err error) command.ExitCode {
 	return code
 }
 
-// newRoot builds the root command. If only names a command, the other commands are left out.
+// newRoot builds the root command. If the argument is a command's name, that is the only subcommand built.
 func (a *app) newRoot(only string) *cli.Command {
 	root := &cli.Command{
 		Name: "golem", Usage: "configure this host from a file, and undo it exactly",
@@ -158,7 +157,7 @@ func (a *app) newRoot(only string) *cli.Command {
 			}
 			return cli.ShowRootCommandHelp(c)
 		},
-		// main alone decides the exit code.
+		// Keep the cli library from exiting the process: Main returns the exit code.
 		ExitErrHandler: func(context.Context, *cli.Command, error) {},
 		Commands:       a.buildCommands(only),
 	}

@@ -39,7 +39,7 @@ func serveCommand() *command.Spec {
 // A server runs command lines for fleet.Serve.
 type server struct{ stderr *os.File }
 
-// Look implements fleet.CommandRunner. It opens the host and journal that args name, and calls do instead of the command.
+// Look implements fleet.CommandRunner. It opens the host that args select, and calls do instead of the command.
 func (s server) Look(ctx context.Context, args []string, do func(fleet.LocalHost) error) *fleet.Outcome {
 	a := &app{ui: &ui.UI{Stdout: s.stderr, Stderr: s.stderr}}
 	a.runOverride = func(ctx context.Context, env *command.Env) error {
@@ -85,7 +85,7 @@ func (a *app) runNested(ctx context.Context, args []string) error {
 	return a.run(own, append([]string{"golem"}, args...))
 }
 
-// encodeError converts err into redacted faults, for the controller to print.
+// encodeError converts err into RemoteErrors with redacted messages, for the controller to print.
 func (a *app) encodeError(err error) (all []fleet.RemoteError) {
 	if joined := ui.SplitJoined(err); len(joined) > 0 {
 		for _, one := range joined {
@@ -98,7 +98,7 @@ func (a *app) encodeError(err error) (all []fleet.RemoteError) {
 	fault.IsUsageError = errors.As(err, new(*command.UsageError))
 	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
 		fault.Diagnostics = diags.Told()
-		for name, file := range diags.Files { // the host's own golem.hcl
+		for name, file := range diags.Files { // the controller needs host files, such as golem.hcl, for snippets
 			fault.Sources = append(fault.Sources, scrolls.SourceText{Name: name, Text: file.Bytes})
 		}
 		for i, m := range fault.Diagnostics {

@@ -18,8 +18,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// buildCommands returns just the command named only or, if there is no such command, all of them. Building all takes as
-// long as running a short command. Package help decides their order in golem --help.
+// buildCommands builds the named command, or all commands if none has that name. Building all of them takes as long as
+// running a short command. Package help decides their order in golem --help.
 func (a *app) buildCommands(only string) (all []*cli.Command) {
 	table := []struct {
 		name string
@@ -75,7 +75,6 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 	return all
 }
 
-// buildCommand converts a Spec and its subcommands for the cli library.
 func (a *app) buildCommand(spec *command.Spec) *cli.Command {
 	c := &cli.Command{
 		Name: spec.Name, Usage: spec.Usage, ArgsUsage: spec.ArgsUsage, Description: spec.Description,

@@ -20,7 +20,7 @@ func (a *app) handleUsageErrors(c *cli.Command) {
 	c.OnUsageError = func(_ context.Context, c *cli.Command, err error, _ bool) error {
 		return cmp.Or(checkCommandExists(c.Root(), a.args), rewordFlagError(c, err))
 	}
-	c.CommandNotFound = func(_ context.Context, c *cli.Command, name string) { // with --help
+	c.CommandNotFound = func(_ context.Context, c *cli.Command, name string) { // called for golem UNKNOWN --help
 		a.helpErr = unknownCommandError(c, name)
 		if name == "help" {
 			a.helpErr = a.showHelp(nil)
@@ -86,7 +86,6 @@ func foreignFlagHints() map[string]string {
 	}
 }
 
-// unknownCommandError reports that c has no such subcommand, and suggests an alternative.
 func unknownCommandError(c *cli.Command, name string) error {
 	err := command.Usagef(c, "there is no command %q", name)
 	if hint := foreignCommandHints()[c.FullName()+" "+name]; hint != "" {
@@ -181,7 +180,6 @@ func moveFlagsAfterCommand(root *cli.Command, args []string) []string {
 	return slices.Concat(common, rest[:words], own, rest[words:])
 }
 
-// findFlag returns c's flag with the given name, or nil. If recursive is set, it also searches the subcommands.
 func findFlag(c *cli.Command, name string, recursive bool) cli.Flag {
 	if i := slices.IndexFunc(c.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }); i >= 0 {
 		return c.Flags[i]

@@ -19,7 +19,8 @@ func builtVersion(given string) string {
 	return versionNumber
 }
 
-// versionOf appends the commit to the number, except in a release, so that no other build applies this build's plans.
+// versionOf returns versionNumber plus the git commit, if that is known and the build is not a release. A saved plan
+// requires the same version, so a build of another commit refuses it.
 func versionOf(info *debug.BuildInfo) string {
 	commit, dirty := "", ""
 	for _, s := range info.Settings {

@@ -23,7 +23,6 @@ import (
 	"golem/scrolls"
 )
 
-// options holds the flags of golem adopt.
 type options struct {
 	printOnly, scan    bool
 	out                command.Optional[string]

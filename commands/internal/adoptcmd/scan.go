@@ -84,8 +84,8 @@ func chooseScrollName(env *command.Env, applied []state.Applied) (string, error)
 	return name, nil
 }
 
-// findMismatches returns, with reasons, the keys that a plan rejects or would change. A rejection does not name its
-// key, so the keys are bisected to find it.
+// findMismatches plans the draft's glyphs for keys, and returns the reason for each that is invalid or would change the
+// host. Diagnostics do not name the invalid key, so it is found by bisection.
 func findMismatches(ctx context.Context, env *command.Env, draft *adopt.Draft, keys []scrolls.Key) (map[scrolls.Key]string, error) {
 	bad, err := planDraft(ctx, env, draft.Only(keys))
 	refusal, isRefused := errors.AsType[*scrolls.Diagnostics](err)

@@ -53,13 +53,12 @@ func (opts *options) checkOutDir(env *command.Env) error {
 	return nil
 }
 
-// ignoresSecrets reports whether a directory has a .gitignore that names the file of secrets.
 func ignoresSecrets(dir string) bool {
 	text, err := os.ReadFile(filepath.Join(dir, adopt.IgnoreFile))
 	return err == nil && slices.Contains(strings.Fields(string(text)), adopt.SecretsFile)
 }
 
-// writeScan writes a scan's files to --out, and prints a summary that includes the things left out.
+// writeScan writes a scan's files to --out and prints a summary. A host under --on sends the result as JSON instead.
 func (opts *options) writeScan(env *command.Env, result scanResult) error {
 	if env.Job != nil {
 		return json.NewEncoder(env.UI.Stdout).Encode(result)

@@ -23,7 +23,6 @@ import (
 	"golem/state"
 )
 
-// options holds the flags of golem check.
 type options struct{ host bool }
 
 // Command defines golem check.
@@ -208,7 +207,7 @@ func printResults(out *plan.Printer, results []Result) error {
 	count, folded := map[string]int{}, map[string]int{}
 	for _, r := range results {
 		isBuiltIn := r.Name == ""
-		if isBuiltIn && r.Outcome == Skipped { // explained below the table
+		if isBuiltIn && r.Outcome == Skipped { // its cause is printed below the table instead
 			continue
 		}
 		count[r.Outcome]++

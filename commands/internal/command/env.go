@@ -37,7 +37,7 @@ type Env struct {
 	Version string     // golem's full version
 	Job     *fleet.Job // set if a controller started this command with --on
 
-	// OpenHost sets these two. They stay empty on the controller.
+	// OpenHost sets Host and JournalPath. Both stay empty on the controller of --on.
 	Host        *host.Host
 	JournalPath string
 
@@ -185,7 +185,6 @@ func (env *Env) WithReader(do func(*state.Reader) error) error {
 	return errors.Join(do(r), r.Close())
 }
 
-// readJournal is like WithReader, for a function that returns a value.
 func readJournal[T any](env *Env, read func(*state.Reader) (T, error)) (value T, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
 		value, err = read(r)
@@ -199,7 +198,7 @@ func (env *Env) Snapshot() (*state.Snapshot, error) {
 	return readJournal(env, (*state.Reader).Snapshot)
 }
 
-// SnapshotWithoutGlyphs is like Snapshot, but does not load the glyphs.
+// SnapshotWithoutGlyphs is a cheaper Snapshot that omits the fields that grow with the scroll (see Reader.Outline).
 func (env *Env) SnapshotWithoutGlyphs() (*state.Snapshot, error) {
 	return readJournal(env, (*state.Reader).Outline)
 }
@@ -222,7 +221,7 @@ func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*sta
 	return state.Open(env.JournalPath, o)
 }
 
-// NewRun returns the journal's record of who runs which command. scroll may be nil.
+// NewRun describes this invocation (user, command, version, scroll) for the journal. scroll may be nil.
 func (env *Env) NewRun(command string, scroll *scrolls.Scroll) state.Run {
 	r := state.Run{
 		Command: command, UID: os.Getuid(), SudoUser: host.LoginUser(), Version: env.Version,

@@ -24,7 +24,7 @@ type ExitCode int
 const (
 	ExitOK          ExitCode = 0
 	ExitFailure     ExitCode = 1 // nothing was changed
-	ExitChanges     ExitCode = 2 // plan --detailed-exitcode
+	ExitChanges     ExitCode = 2 // plan --detailed-exitcode found changes
 	ExitPartial     ExitCode = 3
 	ExitLocked      ExitCode = 4
 	ExitStale       ExitCode = 5

@@ -52,7 +52,7 @@ func readGlobalOptions(c *cli.Command) GlobalOptions {
 	}
 }
 
-// CheckGlobalFlags rejects empty global flags and conflicting output flags.
+// CheckGlobalFlags rejects conflicting output flags, and an empty --root, --name or --inventory.
 func CheckGlobalFlags(env *Env) error {
 	c := env.parsed
 	if env.UI.Brief && env.UI.Verbose {
@@ -129,7 +129,6 @@ func ShowSensitiveFlag() cli.Flag {
 }
 
 var (
-	// flagsRequiringOn are rejected without --on.
 	flagsRequiringOn = []string{"sudo", "batch", "max-failures", "rollback-all", "reboot-timeout", "save"}
 	// controllerFlags are not forwarded by --on. A host receives its scroll already loaded, so it needs no variables.
 	controllerFlags = slices.Concat(flagsRequiringOn, []string{
@@ -186,7 +185,7 @@ func (env *Env) HostFlagsText() string {
 	return host.CommandText(append(words, env.AccessFlags()...))
 }
 
-// AccessFlags returns the given flags, other than --on, that a later command needs to reach the same journals.
+// AccessFlags returns the user's --inventory, --state, --root and --sudo, so a later command reaches the same journals.
 func (env *Env) AccessFlags() (words []string) {
 	for _, name := range []string{"inventory", "state", "root"} {
 		if env.parsed.IsSet(name) {

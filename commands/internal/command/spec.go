@@ -26,13 +26,13 @@ type Spec struct {
 
 	NoHost           bool                // Run always executes locally: no host is opened, and --on is not forwarded
 	TakesScroll      bool                // the command line may name a scroll
-	ReadOnly         bool                // the command never writes, so --on may stream its output and need not report it as partly done
+	ReadOnly         bool                // never writes: --on may stream its output, and mixed results are not "partly done"
 	ReadsStdin       bool                // --on forwards stdin to the host
 	SingleHost       bool                // --on may name only one host
-	CreatesSecretKey bool                // generated secrets will reach the host, so a missing key is created and stored
+	CreatesSecretKey bool                // store a new key for data "secret" if there is none, as the values will be applied
 	OnForgottenSudo  ForgottenSudoAction // subcommands inherit it
 
-	// CheckArgs checks the number of arguments. If it is nil, Run has to.
+	// CheckArgs checks the number of arguments. If it is nil, that is left to Run.
 	CheckArgs func(*Env) error
 	// Prepare, if set, runs before Run or RunRemote. It validates flags, and sets the fields above that depend on them.
 	Prepare func(*Env) error
@@ -42,13 +42,13 @@ type Spec struct {
 	RunRemote RunFunc
 }
 
-// A ForgottenSudoAction says how a command reacts if the user has no journal but root has one, so sudo was probably forgotten.
+// A ForgottenSudoAction says how a command reacts if the user has no journal but root has one.
 type ForgottenSudoAction int
 
 const (
 	Proceed ForgottenSudoAction = iota
-	Warn                        // the command's result could mislead
-	Refuse                      // the command would succeed and mean nothing
+	Warn                        // for commands whose result could mislead
+	Refuse                      // for commands that would succeed meaninglessly, like pause
 )
 
 // NoArgs is a Spec.CheckArgs that rejects any argument.

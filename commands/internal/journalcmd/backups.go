@@ -24,11 +24,10 @@ import (
 
 const backupsHint = "golem backups list shows them"
 
-// backupsOptions holds the flags of the subcommands of golem backups.
 type backupsOptions struct {
-	diff bool   // show
-	to   string // restore
-	all  bool   // delete
+	diff bool   // backups show --diff
+	to   string // backups restore --to
+	all  bool   // backups delete --all
 }
 
 // BackupsCommand defines golem backups under the given name. Its older name, kept, still works but is hidden.
@@ -72,7 +71,6 @@ func listBackups(env *command.Env, r *state.Reader) error {
 	return env.UI.PrintResult("kept", rows, func(out *plan.Printer) error { return plan.KeptTable(out, rows) })
 }
 
-// backupFromArgs finds the backup that a command's only argument names.
 func backupFromArgs(env *command.Env, r *state.Reader) (*state.Kept, error) {
 	if env.Args.Len() != 1 {
 		return nil, env.Usagef("it needs one ID; golem backups list shows them")
@@ -92,13 +90,11 @@ func findBackup(r *state.Reader, text string) (*state.Kept, error) {
 	return k, err
 }
 
-// A deleteResult is the output of golem backups delete.
 type deleteResult struct {
 	*state.Pruned
 	InHistory int `json:"in_history"` // deleted backups whose content the history keeps for a rollback
 }
 
-// runDelete deletes the named backups or, with --all, every backup.
 func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) error {
 	if env.Args.Present() == opts.all {
 		return env.Usagef("it needs IDs, or --all; golem backups list shows them")

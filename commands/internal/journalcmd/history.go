@@ -60,8 +60,8 @@ func listRevisions(env *command.Env, r *state.Reader) error {
 	})
 }
 
-// printNewestRelease names the release that golem rollback would undo, if that is not simply the last row. It prints
-// only to a terminal, so that a pipe gets nothing but rows.
+// printNewestRelease names the revision that golem rollback would undo, if the last row is a repair, a rollback or
+// another run that it skips. It prints only to a terminal, so that a pipe gets nothing but rows.
 func printNewestRelease(out *plan.Printer, r *state.Reader, revisions []*state.Revision) error {
 	if len(revisions) == 0 || out.Columns(0) == 0 {
 		return nil
@@ -78,7 +78,6 @@ func printNewestRelease(out *plan.Printer, r *state.Reader, revisions []*state.R
 	return errors.Join(out.Printf("\n"), out.Say("The newest release is %s@%d. A rollback to %d undoes it.", plan.Printable(last.Lineage), release.Revision, release.Before))
 }
 
-// printReboots prints the reboots below the revisions of golem history.
 func printReboots(out *plan.Printer, all []apply.Reboot) error {
 	if len(all) == 0 {
 		return nil
@@ -98,7 +97,6 @@ func printReboots(out *plan.Printer, all []apply.Reboot) error {
 	return err
 }
 
-// showOptions holds the flags of golem show.
 type showOptions struct{ against command.Optional[string] }
 
 // ShowCommand defines golem show.
@@ -172,8 +170,8 @@ func (opts *showOptions) revisionArgs(env *command.Env) (id, other string, err e
 	return env.Args.First(), opts.against.Value, nil
 }
 
-// revisionToCompare returns the revision that other names or, if other is "", the one before rev. It returns nil if
-// there is none to compare with.
+// revisionToCompare looks up other, written as "4" or "web@4", which defaults to the revision before rev. It returns
+// nil for revision 0, or if that default was pruned.
 func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*state.Revision, error) {
 	number := rev.Number - 1
 	if other != "" {
@@ -195,7 +193,7 @@ func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*sta
 	was, err := r.Revision(rev.Lineage, number)
 	if errors.Is(err, state.ErrMissing) {
 		if other == "" {
-			return nil, nil // it was pruned
+			return nil, nil // the previous revision was pruned
 		}
 		return nil, port.WithHint(fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint)
 	}

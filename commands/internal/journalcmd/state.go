@@ -17,10 +17,9 @@ import (
 	"golem/state"
 )
 
-// stateOptions holds the flags of the subcommands of golem state.
 type stateOptions struct {
-	found bool                     // forget
-	keep  command.Optional[string] // prune
+	found bool                     // state forget --found
+	keep  command.Optional[string] // state prune --keep
 }
 
 // StateCommand defines golem state and its subcommands. None of them changes anything that a scroll manages.
@@ -126,7 +125,6 @@ func showKey(env *command.Env, r *state.Reader) error {
 	return env.UI.PrintResult("key", doc, doc.Text)
 }
 
-// forgetKey drops a key from the journal and leaves the host as it is.
 func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error {
 	var key scrolls.Key
 	found := opts.found
@@ -151,7 +149,6 @@ func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error
 	return env.UI.PrintSentence(fmt.Sprintf("Forgotten: %s. The host is as it was; revision %d of %s says so.", subject, rev.Number, rev.Lineage))
 }
 
-// moveKey hands a managed key to another scroll.
 func moveKey(ctx context.Context, env *command.Env) error {
 	var key scrolls.Key
 	to := env.Args.Get(1)
@@ -221,7 +218,6 @@ func exportJournal(env *command.Env, r *state.Reader) error {
 	return plan.WriteJSON(env.UI.Stdout, e)
 }
 
-// pruneHistory drops history that no undo needs.
 func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) error {
 	if !opts.keep.IsSet {
 		return env.Usagef("--keep says how much history to keep, like 90d")
@@ -280,7 +276,6 @@ func resolveKey(text string, snap *state.Snapshot) scrolls.Key {
 	return matches[0]
 }
 
-// unknownKeyError reports that golem does not manage key, and suggests a similar one.
 func unknownKeyError(verb string, key scrolls.Key, snap *state.Snapshot) error {
 	var keys []string
 	for _, a := range snap.Applied {

@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// prepareBackup checks that stdout can take the backup if the file is "-".
+// prepareBackup handles the file name "-": it checks that stdout can take the backup, and limits --on to one host.
 func prepareBackup(env *command.Env) error {
 	switch {
 	case env.Args.First() != "-":
@@ -29,7 +29,7 @@ func prepareBackup(env *command.Env) error {
 	return nil
 }
 
-// prepareRestore checks that stdin can supply the backup if the file is "-".
+// prepareRestore handles the file name "-": it rejects a terminal on stdin, and makes --on forward stdin to one host.
 func prepareRestore(env *command.Env) error {
 	if env.Args.First() != "-" {
 		return nil
@@ -62,7 +62,6 @@ func backUpJournal(_ context.Context, env *command.Env) error {
 	})
 }
 
-// restoreFromFile restores the journal from a file, or from stdin if file is "-".
 func restoreFromFile(env *command.Env, file string, o state.Options) error {
 	if file != "-" {
 		return state.Restore(env.JournalPath, file, o)
@@ -70,7 +69,6 @@ func restoreFromFile(env *command.Env, file string, o state.Options) error {
 	return state.RestoreFrom(env.JournalPath, "standard input", env.UI.Stdin, o)
 }
 
-// restoreJournal recreates a lost journal from a backup.
 func restoreJournal(ctx context.Context, env *command.Env) error {
 	o := env.JournalOptions()
 	o.Interrupt = ctx.Done()

@@ -31,7 +31,7 @@ func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) 
 // inventoryFor is like ReadInventory for the scroll at the given path. An empty path means the current directory.
 func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.Inventory, err error) {
 	path := l.env.Global.Inventory
-	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // a job's scroll arrives already loaded
+	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // under --on, the controller reads it
 		return l.Inventory, nil
 	}
 	if path == "" {
@@ -50,7 +50,6 @@ func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.In
 	return nil, InventoryError{err}
 }
 
-// openInventory reads the inventory at path and, unless SkipOutputs is set, its saved outputs.
 func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
 	inventory, err := fleet.ReadInventory(ctx, path)
 	if err != nil || l.SkipOutputs {
@@ -70,7 +69,7 @@ func findInventory(scroll string) string {
 	if err == nil {
 		full, err = filepath.EvalSymlinks(full)
 	}
-	if err == nil { // the load reports a bad path
+	if err == nil { // loading the scroll reports a bad path later
 		dirs = append(append(dirs, scrollDir(scroll)), dirsUpToGitRoot(scrollDir(full))...)
 	}
 	for _, dir := range dirs {
@@ -114,8 +113,8 @@ func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
 	return fleet.SelectHosts(l.env.Global.On, inventory, l.env.Global.Sudo)
 }
 
-// HostsForScroll returns the inventory's hosts that use the scroll at path or have no scroll assigned. With an empty
-// path it returns all hosts.
+// HostsForScroll returns the inventory's hosts that use the scroll at path or have no scroll assigned. An empty path
+// means all hosts, or the current directory if that is a scroll below the inventory's directory.
 func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Member, error) {
 	inventory, err := l.inventoryFor(ctx, path)
 	if inventory == nil {
@@ -138,8 +137,8 @@ func (l *Loader) addInventory(ctx context.Context, o *scrolls.Options) (err erro
 	return err
 }
 
-// localEntry returns this host's inventory entry: the one named like its hostname, or else the one that --on last
-// applied here. That alias is stored by hostname, so a cloned and renamed machine does not inherit it.
+// localEntry returns this host's inventory entry: the one named hostname, or else the one that the journal recorded at
+// the last apply. That record is keyed by hostname, so a cloned and renamed machine does not inherit it.
 func (l *Loader) localEntry(hostname string) *scrolls.Member {
 	if m := l.Inventory.Member(hostname); m != nil || l.Inventory == nil {
 		return m
@@ -193,7 +192,6 @@ func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 	return assignedScroll(m)
 }
 
-// assignedScroll returns the scroll that the inventory assigns to m, or an error if it assigns several.
 func assignedScroll(m *scrolls.Member) (string, error) {
 	if len(m.Scrolls) > 1 {
 		return "", port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),

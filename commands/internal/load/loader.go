@@ -1,5 +1,4 @@
-// Package load finds and loads the scroll that a command line means, with its variables, its inventory and the data
-// that it reads from the host.
+// Package load finds and loads a command's scroll, with its variables, its inventory and its data from the host.
 package load
 
 import (
@@ -84,7 +83,7 @@ func (l *Loader) LoadOffline(ctx context.Context, m *scrolls.Member) (*scrolls.S
 	return scrolls.Load(path, l.OfflineOptions(ctx, m))
 }
 
-// scrollPath returns the path of the scroll that the command names.
+// scrollPath returns the scroll path from the command line, or "." if there is none.
 func (l *Loader) scrollPath() (string, error) {
 	args := l.Paths
 	path := cmp.Or(args...)
@@ -152,8 +151,8 @@ func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remot
 	return o
 }
 
-// trackSources returns a scrolls.Options.Note that passes the source files of a saved plan to record. It adds the
-// inventory, and leaves out the user's age key, because somebody else may apply the plan.
+// trackSources returns a callback for scrolls.Options.Note that passes each file a saved plan depends on to record. It
+// adds the inventory and its outputs, and omits the user's age key, because somebody else may apply the plan.
 func (l *Loader) trackSources(record func(path string)) func(string) {
 	if l.Inventory != nil {
 		if path, err := scrolls.Abs(l.Inventory.Path); err == nil {
@@ -161,7 +160,7 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 			record(filepath.Join(filepath.Dir(path), scrolls.OutputsFile))
 		}
 	}
-	key, _ := scrolls.Abs(l.env.Global.Identity) // the load reports a bad path
+	key, _ := scrolls.Abs(l.env.Global.Identity) // loading the scroll reports a bad path later
 	return func(path string) {
 		if path != key {
 			record(path)
@@ -169,7 +168,7 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 	}
 }
 
-// CheckAgeKey returns an error if the scrolls of all hosts need an age key and none was given.
+// CheckAgeKey fails if --identity is missing and every host's scroll needs it to decrypt variables.
 func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err error) {
 	for _, h := range slices.Backward(hosts) {
 		path, _ := l.ScrollPathFor(h.InventoryEntry) // the caller has checked this error
@@ -197,7 +196,7 @@ func (l *Loader) Inputs(path string) plan.SavedInputs {
 }
 
 // ScrollChanges reloads the scroll of a saved plan and, if it has changed, returns the reason why the plan is stale. A
-// deleted scroll is no reason, because the plan file is self-contained.
+// deleted scroll or variables file does not make it stale, because the plan file is self-contained.
 func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string {
 	in := saved.Body.Inputs
 	if l.env.Job != nil && l.env.Job.Sources != "" && l.env.Job.Sources != in.Sources {
@@ -215,7 +214,7 @@ func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string 
 	o := l.LocalOptions(ctx)
 	o.Environ, o.VarFiles, o.Vars, o.Name = in.Environ, in.VarFiles, in.Vars, in.Name
 	o.LeftOut = saved.Body.Choice.LeavesOut
-	if planned := saved.Body.Scroll; planned != nil { // DataChanges compares the data
+	if planned := saved.Body.Scroll; planned != nil { // reuse the saved data values; DataChanges checks those
 		o.Read = planned.Recall
 	}
 	changed := fmt.Sprintf("the scroll %s has changed", plan.Printable(in.Path))
@@ -244,7 +243,7 @@ file "/etc/motd" {
   mode    = "0644"
 }`
 
-// AddHint adds advice to a load error that means that there is no scroll. It returns other errors unchanged.
+// AddHint adds advice to a load error caused by a missing scroll. It returns other errors unchanged.
 func (l *Loader) AddHint(err error) error {
 	if errors.Is(err, scrolls.ErrNoScroll) {
 		if _, statErr := os.Stat(scrolls.InventoryFile); statErr == nil && !l.env.IsRemote() && !l.env.Args.Present() {

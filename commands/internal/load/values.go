@@ -45,7 +45,7 @@ func (l *Loader) DataChanges(ctx context.Context, scroll *scrolls.Scroll) []stri
 	return changes
 }
 
-// valuesDiffer reports whether fresh differs from the values that d was loaded with. A missing value counts as empty.
+// valuesDiffer reports whether any value in fresh differs from d's. A name that d lacks counts as empty.
 func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
 	for name, value := range fresh {
 		if d.Values[name] != value {
@@ -55,8 +55,8 @@ func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
 	return false
 }
 
-// ReportOutdatedDefaults adds a message to the report for each data block that used its default during the run, but can
-// be read now.
+// ReportOutdatedDefaults adds a message to the report for each data block that fell back to its default for this run,
+// but now reads a different value.
 func (l *Loader) ReportOutdatedDefaults(ctx context.Context, scroll *scrolls.Scroll, report *apply.Report) {
 	if scroll == nil || !report.Ran() {
 		return
@@ -103,7 +103,7 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 		return nil, fmt.Errorf("read variables %s: %w", name, err)
 	case len(text) > maxPipeBytes:
 		return nil, fmt.Errorf("read variables %s: it is larger than %d MiB", name, maxPipeBytes>>20)
-	case len(text) == 0: // a decryption that failed must not apply the defaults
+	case len(text) == 0: // the writer, such as a decryption tool, may have failed: do not fall back to defaults
 		return nil, port.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
 	}
 	if l.pipedVarFiles == nil {
@@ -113,8 +113,7 @@ func (l *Loader) readPipe(name string) ([]byte, error) {
 	return text, nil
 }
 
-// BufferPipes prepares for loading several scrolls. --var-file and --identity may be pipes, which can be read only
-// once.
+// BufferPipes lets several loads share --var-file and --identity, which may be pipes that can be read only once.
 func (l *Loader) BufferPipes() error {
 	for _, file := range l.env.Global.VarFiles {
 		if _, err := l.readPipe(file); err != nil {

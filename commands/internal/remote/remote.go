@@ -94,8 +94,8 @@ func newScreen(u *ui.UI) fleet.Screen {
 	}
 }
 
-// reachableHosts returns the hosts of --on. It skips the controller itself, which Ansible inventories often list,
-// unless no other host is selected.
+// reachableHosts returns the hosts of --on. Ansible inventories often list the controller itself, which is skipped
+// unless the user named it or no other host is selected.
 func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) ([]*fleet.Host, error) {
 	hosts, err := loader.SelectedHosts(ctx)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(h *fleet.Host) bool { return h.IsImplicitLocal })
@@ -110,7 +110,6 @@ func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) 
 	return others, nil
 }
 
-// A scrollSource loads the scroll of each host.
 type scrollSource struct {
 	loader      *load.Loader
 	need        ScrollNeed
@@ -146,7 +145,7 @@ func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 }
 
 func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
-	path, _ := s.loader.ScrollPathFor(h.InventoryEntry) // check has ruled this error out
+	path, _ := s.loader.ScrollPathFor(h.InventoryEntry) // s.check has already made this call successfully
 	o := s.loader.RemoteOptions(ctx, h, r)
 	if s.need != ScrollName {
 		o.Read = r.ReadData
@@ -170,7 +169,6 @@ func (s scrollSource) addHint(err error) error {
 	return s.loader.AddHint(err)
 }
 
-// notInInventoryError reports that a host has no scroll because the inventory does not list it.
 func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	hint := "add it there, or name a scroll"
 	if h.SuggestedName != "" {

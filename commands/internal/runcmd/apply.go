@@ -116,10 +116,8 @@ func (r *runner) apply(ctx context.Context) error {
 	return r.execute(ctx, g)
 }
 
-// isUnattended reports whether the run proceeds without asking anybody.
 func (opts *runOptions) isUnattended() bool { return opts.autoApprove || opts.planFile != "" }
 
-// checkJSONApproval rejects --json for a run that would have to ask for approval.
 func (opts *runOptions) checkJSONApproval(env *command.Env) error {
 	if env.UI.JSON && !opts.isUnattended() {
 		return env.Usagef("--json cannot ask for approval; add --auto-approve")
@@ -127,7 +125,8 @@ func (opts *runOptions) checkJSONApproval(env *command.Env) error {
 	return nil
 }
 
-// allowsCache reports whether the plan cache may answer this apply. It must not hide a usage error.
+// allowsCache reports whether this apply may end early on a cached empty plan. It may not if that would skip --reboot,
+// --confirm-within or a usage error.
 func (opts *runOptions) allowsCache(env *command.Env) bool {
 	hasLaterStep := opts.reboot.enabled || opts.confirmWithin.Value != 0
 	return !hasLaterStep && opts.checkJSONApproval(env) == nil && opts.isCacheable(env)

@@ -21,7 +21,7 @@ type approval struct {
 	goal       goal
 	events     *display.Run
 	reboot     *reboot
-	confirmErr error // why --confirm-within cannot work on this host; it refuses any plan with changes
+	confirmErr error // why --confirm-within cannot work on this host; getConsent returns it
 }
 
 // approve shows a plan and reports whether to apply it. apply.Run calls it with the journal locked, before the plan's
@@ -50,7 +50,6 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	return err == nil, err
 }
 
-// getConsent shows the plan and gets the user's consent, in the way that fits the command.
 func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
 	switch {
 	case a.goal.saved != nil: // applying a plan file is consent
@@ -63,7 +62,7 @@ func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
 	return a.showAndAsk(ctx, p)
 }
 
-// showAndAsk shows the plan and asks for a "yes", unless --auto-approve was given.
+// showAndAsk shows the plan and asks for a "yes", except with --auto-approve or if the controller of --on asks instead.
 func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	if err := a.showPlan(p); err != nil || a.env.UI.InRollout() {
 		return err == nil, err
@@ -90,8 +89,8 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	return yes, err
 }
 
-// showPlan prints the plan. In a rollout each host runs twice. The first run shows its plan and stops, so that the
-// controller can ask once for all hosts. The second run fails unless its plan is the same.
+// showPlan prints the plan. Under --on, golem may run twice on each host. The first run shows its plan and stops, so
+// that the controller can ask once for all hosts. The second run only checks that its plan is the approved one.
 func (a *approval) showPlan(p *plan.Plan) error {
 	if !a.env.UI.InRollout() {
 		return a.events.ShowPlan(p)
@@ -104,7 +103,7 @@ func (a *approval) showPlan(p *plan.Plan) error {
 	return a.env.Job.Approve(p)
 }
 
-// checkDataUnchanged fails if the result of a data block changed while the question waited for an answer.
+// checkDataUnchanged fails if the result of a data block changed while golem waited for the user's approval.
 func (a *approval) checkDataUnchanged(ctx context.Context) error {
 	if a.opts.isUnattended() {
 		return nil

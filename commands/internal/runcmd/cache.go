@@ -33,7 +33,7 @@ type planCache struct {
 
 	mu        sync.Mutex        // guards entry.Inputs
 	entry     *unchanged.Memory // the entry being collected; nil unless tracing
-	canReplan bool              // a second plan after the run may be cached
+	canReplan bool              // update may plan again after the run, and cache that plan
 }
 
 func newPlanCache(pl *planner) *planCache { return &planCache{env: pl.env, planner: pl} }
@@ -47,8 +47,8 @@ func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	return env.Args.Len() <= 1 && !plan.IsSaved(env.Args.First())
 }
 
-// lookup returns the cached empty plan if none of its inputs has changed, and otherwise nil. Even on a miss, it gives
-// the host the cached facts about files, so that unchanged files need not be read again.
+// lookup returns the cached empty plan if none of its inputs has changed, and otherwise nil. Even on a miss, it loads
+// Host.Known from the cache, so that unchanged files need not be read again.
 func (c *planCache) lookup(ctx context.Context) *plan.Plan {
 	if _, err := c.planner.loader.ReadInventory(ctx); err != nil {
 		return nil
@@ -82,8 +82,7 @@ func (c *planCache) startTracing() {
 
 // stopTracing discards the recording, because the run's own plan will not be cached.
 func (c *planCache) stopTracing() {
-	// Some plans run a command first, like apt-get update for version = "latest". A cached plan would skip that
-	// command.
+	// A cached plan would skip any host-changing command that planning ran, like apt-get update for version = "latest".
 	c.canReplan = c.entry != nil && !c.env.Host.Trace.Changed()
 	c.entry, c.env.Host.Trace, c.planner.loader.OnRead = nil, nil, nil
 }
@@ -113,7 +112,7 @@ func (c *planCache) replan(ctx context.Context) {
 	}
 	defer env.Host.Close() //nolint:errcheck // the cache is optional, and the next run removes any leftovers
 	env.Host.Known = c.env.Host.Known
-	if env.Host.Wait(ctx, host.Tick) != nil { // until the timestamps of the files just written are reliable
+	if env.Host.Wait(ctx, host.Tick) != nil { // wait until the timestamps of the files just written are reliable
 		return
 	}
 	pl := newPlanner(&env, c.planner.opts)
@@ -128,7 +127,7 @@ func (c *planCache) replan(ctx context.Context) {
 	}
 }
 
-// store writes p and the traced inputs to the cache, if p is empty.
+// store writes p and the traced inputs to the cache, if p is empty and cacheable.
 func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 	text, ok := p.Nothing()
 	if !ok || !hasOnlyTracedBlocks(scroll) {
@@ -142,8 +141,8 @@ func (c *planCache) store(scroll *scrolls.Scroll, p *plan.Plan) {
 	_ = c.entry.Save(file)
 }
 
-// hasOnlyTracedBlocks reports whether tracing sees all inputs of the scroll's block types. Glyphs pass here, because
-// Plan.Traced checks their kinds.
+// hasOnlyTracedBlocks reports whether the scroll uses only block types whose inputs the cache can track. It accepts
+// every glyph kind, because Plan.Traced checks those.
 func hasOnlyTracedBlocks(scroll *scrolls.Scroll) bool {
 	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check", "precondition"}
 	for name := range scroll.BlockTypes() {

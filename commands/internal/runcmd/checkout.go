@@ -51,7 +51,7 @@ func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g go
 	return last, c, cmp.Or(err, ctx.Err())
 }
 
-// loadClone sets pl.clone, for a plan that was not annotated.
+// loadClone reads the scroll's git state into pl.clone. Empty plans need it, because annotate skips git for them.
 func (pl *planner) loadClone(ctx context.Context, g goal) error {
 	return pl.env.WithReader(func(journal *state.Reader) error {
 		_, _, err := pl.readCheckout(ctx, journal, g)
@@ -72,8 +72,7 @@ func (pl *planner) checkScrollName(ctx context.Context, journal historyReader, g
 	return taken
 }
 
-// checkDefaultName rejects a scroll without an explicit name if a scroll in another directory has taken its default
-// name.
+// checkDefaultName rejects an unnamed scroll if a scroll in another directory already uses its default name.
 func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 	if scroll == nil || !scroll.Defaulted {
 		return nil
@@ -137,7 +136,7 @@ func (e *outdatedCheckoutError) Hint() string {
 	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
 }
 
-// checkAncestor returns nil if the checkout c contains the commit of the last revision.
+// checkAncestor returns nil if checkout c contains the commit of last. If last has no commit, any commit in c will do.
 func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outdatedCheckoutError {
 	advice := "pull first"
 	if c.Shallow {

@@ -157,14 +157,14 @@ func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, erro
 	return nil, port.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
 }
 
-// shouldWaitForLock reports whether to wait for the lock's holder, which may be cron or the unit that checks the
-// deadline. It is false if the holder may be the pending run itself, whose remaining changes could lock the user out.
+// shouldWaitForLock reports whether to wait for the lock's holder, such as cron or the rollback unit. It is false if
+// the holder may be the unconfirmed run itself: that would confirm changes not yet made, which could lock the user out.
 func shouldWaitForLock(locked *state.LockedError, unfinished *state.Dead) bool {
 	return unfinished == nil || locked.PID != 0 && locked.PID != unfinished.Run.PID
 }
 
-// readPendingRun returns the journal's outline, or an error unless a run is pending and matches --name. It neither
-// creates nor locks the journal.
+// readPendingRun returns a snapshot without glyphs. It fails unless a run awaits confirmation and matches --name. It
+// neither creates nor locks the journal.
 func readPendingRun(env *command.Env) (*state.Snapshot, error) {
 	snap, err := env.SnapshotWithoutGlyphs()
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	minHeadroom   = 48 << 20 // the garbage that may always accumulate between collections
 	bytesPerGlyph = 5600     // the heap budget for each glyph, garbage included
 
-	// The minimum growth between collections, in percent. Parsing creates mostly short-lived objects.
+	// The minimum heap growth between collections, in percent. Loading gets more: parsing creates mostly garbage.
 	growthWhileLoading, growthAfterLoading = 80, 25
 )
 

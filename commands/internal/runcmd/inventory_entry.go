@@ -14,8 +14,8 @@ import (
 // A scroll may depend on its host's inventory entry, so applying it without the entry could remove a lot. The journal
 // therefore records the entry that each scroll was last applied with.
 
-// detectLostEntry sets scroll.LostEntry, which makes the plan warn, if the last apply had an entry and this load has
-// none.
+// detectLostEntry sets scroll.LostEntry if the scroll was last applied with an inventory entry for this host, but is
+// now loaded without one. The plan then warns. --inventory none turns this off.
 func detectLostEntry(env *command.Env, scroll *scrolls.Scroll) (err error) {
 	if scroll == nil || scroll.Entry != "" || env.Global.Inventory == command.NoInventory {
 		return nil
@@ -24,8 +24,7 @@ func detectLostEntry(env *command.Env, scroll *scrolls.Scroll) (err error) {
 	return err
 }
 
-// checkLostEntry refuses a local run with --auto-approve whose scroll has lost its entry: nobody would read the
-// warning.
+// checkLostEntry refuses a local --auto-approve run if the host's inventory entry is gone: nobody would see a warning.
 func (r *runner) checkLostEntry(scroll *scrolls.Scroll) error {
 	if scroll == nil || scroll.LostEntry == "" {
 		return nil
@@ -43,7 +42,7 @@ func (r *runner) checkLostEntry(scroll *scrolls.Scroll) error {
 		scroll.Name, scroll.LostEntry, why), advice+"; if the host is to have no entry, pass --inventory none")
 }
 
-// inventoryEntry returns the name of the entry that the scroll was loaded with, or "".
+// inventoryEntry returns the host's name in the inventory that the scroll was loaded with, or "".
 func (g goal) inventoryEntry() string {
 	if scroll := g.desiredScroll(); scroll != nil {
 		return scroll.Entry
@@ -51,8 +50,9 @@ func (g goal) inventoryEntry() string {
 	return ""
 }
 
-// recordEntryAfterRun records the entry again after an apply or destroy, because an empty plan skips the approval and a
-// run may change the hostname. It clears the entry only if the whole scroll was deliberately applied without one.
+// recordEntryAfterRun journals the host's inventory name after an apply or destroy. approve does so too, but an empty
+// plan skips approve, and a run may change the hostname. The name is cleared only by a complete run without an
+// inventory entry that either had work to do or used --inventory none.
 func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, report *apply.Report) error {
 	if report.Plan == nil || (g.command != "apply" && g.command != "destroy") {
 		return nil
@@ -69,7 +69,8 @@ func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, repor
 	return err
 }
 
-// recordEntry stores the entry for the lineage and for the hostname. It writes only values that have changed.
+// recordEntry journals entry, this host's name in the inventory, under the scroll's name and, unless entry is empty,
+// under the hostname. It writes only values that have changed.
 func recordEntry(env *command.Env, journal *state.Journal, lineage, entry string) error {
 	rows := map[state.Row]string{state.EntryRow.Of(lineage): entry}
 	if entry != "" {

@@ -31,8 +31,8 @@ type notifiedError struct{ error }
 
 func (e notifiedError) Unwrap() error { return e.error }
 
-// notifyFailureHook runs the on_failure command of the host's golem.hcl if the run failed while nobody was watching.
-// After a successful run, it reports the scroll's failed units instead.
+// notifyFailureHook runs the on_failure command of the host's golem.hcl if an unattended run without a terminal failed.
+// If such a run succeeded, the command is still notified of the scroll's failed systemd units.
 func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	hasTerminal := isatty.IsTerminal(r.env.UI.Stdout.Fd()) || isatty.IsTerminal(r.env.UI.Stdin.Fd())
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
@@ -132,7 +132,6 @@ func (r *runner) notifyFailedUnits(ctx context.Context) error {
 	})
 }
 
-// failedUnitsOf returns the failed systemd units that belong to the named scroll.
 func failedUnitsOf(ctx context.Context, env *command.Env, name string) ([]checkcmd.FailedUnit, error) {
 	var snap *state.Snapshot
 	var applied []*scrolls.Scroll

@@ -17,7 +17,6 @@ import (
 	"golem/state"
 )
 
-// pauseOptions holds the flags of golem pause.
 type pauseOptions struct{ duration command.Optional[string] }
 
 // PauseCommand defines golem pause.
@@ -96,8 +95,8 @@ func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 	return env.CurrentPause()
 }
 
-// runUnlessPaused calls run, unless the run is unattended and the host is paused. In that case golem does not even
-// recover an interrupted run or read the scroll's data.
+// runUnlessPaused calls run, unless the run is unattended and the host is paused. In that case it returns a
+// PausedError, without even recovering an interrupted run.
 func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
 	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
 		err = command.PausedError{Pause: p}
@@ -118,8 +117,8 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 	return err
 }
 
-// reportBlocksWhilePaused sends a paused host's blocks to the controller, since people often pause a host after its
-// rollback. It changes nothing.
+// reportBlocksWhilePaused sends the controller the rolled-back changes that --no-repeat must skip (apply.Blocks).
+// Paused hosts report them too, because people often pause a host right after a rollback. It changes nothing.
 func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
 	isNeeded := r.env.Job != nil && r.opts.noRepeat && !r.opts.again && r.opts.planFile == ""
 	if !isNeeded {

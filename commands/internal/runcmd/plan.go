@@ -16,7 +16,6 @@ import (
 	"golem/state"
 )
 
-// planOptions holds the flags of golem plan.
 type planOptions struct {
 	plannerOptions
 	out                                          command.Optional[string]
@@ -54,7 +53,6 @@ func (opts *planOptions) prepare(env *command.Env) error {
 	return opts.prepareUpgrade(env)
 }
 
-// run prints the plan and, with --out, saves it.
 func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	switch {
 	case opts.drift && opts.out.IsSet:
@@ -94,7 +92,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err == nil {
 		err = ctx.Err()
 	}
-	if g.destroy && g.scroll != nil { // a destroy needs the glyphs only to read the journal faster
+	if g.destroy && g.scroll != nil { // free the glyphs: a destroy needed them only to read the journal faster
 		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
 	if err == nil && opts.out.IsSet && len(p.Unplanned) == 0 {
@@ -106,7 +104,6 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	return opts.printPlan(env, p)
 }
 
-// cachedPlan returns the empty plan from the cache, or nil if a plan has to be computed.
 func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan {
 	if opts.out.Value != "" || !opts.isCacheable(pl.env) {
 		return nil
@@ -116,7 +113,7 @@ func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan
 
 // printPlan prints p in the chosen format, and returns the command's error or exit code.
 func (opts *planOptions) printPlan(env *command.Env, p *plan.Plan) (err error) {
-	p.Paused = opts.effectivePause(env) // an empty plan was not annotated, but shows the pause too
+	p.Paused = opts.effectivePause(env) // annotate was skipped if the plan is empty
 	switch {
 	case env.UI.JSON:
 		err = p.JSON(env.UI.Stdout)
@@ -153,7 +150,7 @@ func (opts *planOptions) runRemote(ctx context.Context, env *command.Env) error 
 		return err
 	}
 	f.SaveTo = opts.out.Value
-	if opts.html { // the remote golem rejects two output formats
+	if opts.html { // if --markdown is set too, the remote golem reports the conflict
 		f.Command.Format = fleet.HTML
 	} else if opts.markdown {
 		f.Command.Format = fleet.Markdown
@@ -248,7 +245,6 @@ func (pl *planner) planCurrentRevision(ctx context.Context, g goal, journal *sta
 	return pl.planFromSnapshot(ctx, current, journal, snap)
 }
 
-// graphOptions holds the flags of golem graph.
 type graphOptions struct {
 	plannerOptions
 	format string

@@ -71,7 +71,7 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 		own.Files = nil // the source text is only needed for snippets in diagnostics
 		body.Scroll = &own
 	}
-	if p.Empty() { // annotate has not read the commit, which applying this plan records
+	if p.Empty() { // annotate skipped git, but applying even an empty plan records the commit
 		if err := pl.loadClone(ctx, g); err != nil {
 			return err
 		}
@@ -97,7 +97,6 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 	return plan.Save(file, head, body, key)
 }
 
-// checkSavedPlanFlags rejects the arguments and flags that conflict with applying a plan file.
 func checkSavedPlanFlags(env *command.Env) error {
 	if env.Args.Len() > 1 {
 		return env.Usagef("it takes one plan file, not %d", env.Args.Len())
@@ -106,7 +105,6 @@ func checkSavedPlanFlags(env *command.Env) error {
 		"target", "exclude", "no-observe", "var", "var-file", "name")
 }
 
-// applySavedPlan implements golem apply PLANFILE.
 func (r *runner) applySavedPlan(ctx context.Context) error {
 	if err := checkSavedPlanFlags(r.env); err != nil {
 		return err
@@ -143,8 +141,7 @@ func (r *runner) applySavedPlan(ctx context.Context) error {
 	})
 }
 
-// versionMismatch returns a reason to refuse a plan that another version of golem saved, since this one might act
-// differently.
+// versionMismatch returns a reason to refuse a plan saved by another version of golem, which might act differently.
 func versionMismatch(env *command.Env, saved *plan.Saved) []string {
 	if saved.Head.Golem == env.Version {
 		return nil

@@ -63,13 +63,13 @@ func (opts *plannerOptions) appliesScroll() bool { return !opts.isUndo() && !opt
 
 // A goal is the state that a run brings the host to.
 type goal struct {
-	command    string                    // as the history shows it
+	command    string                    // the command's name in golem history
 	lineage    string                    // the scroll's name
 	scroll     *scrolls.Scroll           // nil if none was loaded
 	policies   map[string]scrolls.Policy // used if there is no desired scroll
 	destroy    bool
 	rollbackTo *apply.Back // nil unless the run is a rollback
-	notes      []string    // for the plan of a rollback
+	notes      []string    // messages to add to a rollback's plan
 
 	isTry, isLiveTry bool // golem try, and its --live
 
@@ -176,7 +176,6 @@ func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 	return pl.planFromSnapshot(ctx, g, journal, snap)
 }
 
-// planFromSnapshot is like plan, for a journal that has already been read.
 func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	in := plan.Input{
 		Context: ctx, Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Host: facts.Hostname(pl.env.Host), Snapshot: snap,
@@ -238,7 +237,7 @@ func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*p
 	}
 	w := port.NewWorld(pl.env.Host, journal)
 	defer w.Close()
-	w.SetRecords(snap.Records) // so that a trial knows which files are managed, and which hold secrets
+	w.SetRecords(snap.Records) // so that reconcilers.Try knows which files are managed, and which hold secrets
 	w.Ledger = snap.Ledger
 	tried := false
 	for _, leaf := range p.Leaves {

@@ -22,7 +22,6 @@ import (
 	"golem/state"
 )
 
-// rebootOptions holds --reboot and --reboot-timeout.
 type rebootOptions struct {
 	enabled bool
 	timeout time.Duration
@@ -38,7 +37,6 @@ func (opts *rebootOptions) flags() []cli.Flag {
 	}
 }
 
-// checkRebootFlags rejects the flags that need --reboot or conflict with it.
 func (opts *runOptions) checkRebootFlags(env *command.Env) error {
 	withOn := env.IsRemote() || env.Job != nil
 	switch {
@@ -104,7 +102,7 @@ func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, 
 	return report, nil
 }
 
-// announce adds to p whether the host will reboot, unless p says so already.
+// announce sets p.Reboots if --reboot will or may reboot the host after p. It keeps a value that is already set.
 func (r *reboot) announce(p *plan.Plan) error {
 	if !r.enabled || p.Reboots != nil {
 		return nil
@@ -128,8 +126,8 @@ func (r *reboot) announce(p *plan.Plan) error {
 	return err
 }
 
-// addRebootToPlan marks p as certainly or possibly ending in a reboot, and returns the certain reasons. hostReasons are
-// those that the host had before the plan.
+// addRebootToPlan sets p.Reboots, and returns hostReasons plus p's own reasons for a reboot. With a reason, the reboot
+// is marked as certain. Without one it is marked as possible, unless p is empty.
 func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string, error) {
 	why := slices.Concat(hostReasons, apply.RebootsFor(p))
 	if len(why) == 0 && p.Empty() {
@@ -181,7 +179,6 @@ func (r *reboot) startIfDue(ctx context.Context) error {
 	return nil
 }
 
-// withRebooter locks the journal, waiting up to wait, and calls do with an apply.Rebooter.
 func withRebooter(ctx context.Context, env *command.Env, wait time.Duration, do func(*apply.Rebooter) error) error {
 	journal, err := env.OpenJournalWithin(ctx, wait)
 	if err != nil {
@@ -249,7 +246,7 @@ func FinishRebootCommand() *command.Spec {
 			var result *apply.Reboot
 			err := withRebooter(ctx, env, time.Hour, func(r *apply.Rebooter) (err error) {
 				if result, err = r.Finish(ctx); err == nil {
-					applyRetention(env, r.Journal) // the run skipped this while the reboot was pending
+					applyRetention(env, r.Journal) // the run did not prune the history while the reboot was pending
 				}
 				return err
 			})

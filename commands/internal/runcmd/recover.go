@@ -11,7 +11,6 @@ import (
 	"golem/state"
 )
 
-// recoverOptions holds the flags of golem recover.
 type recoverOptions struct{ unconfirmed bool }
 
 // RecoverCommand defines golem recover.
@@ -27,7 +26,8 @@ func RecoverCommand() *command.Spec {
 	}
 }
 
-// run undoes the unfinished changes of an interrupted run. It takes no lock if there is nothing to do.
+// run undoes an interrupted run's unfinished changes or, with --unconfirmed, the run that awaits golem confirm. It
+// takes no lock if there is nothing to do.
 func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 	if opts.unconfirmed {
 		journal, err := lockPendingRun(ctx, env)

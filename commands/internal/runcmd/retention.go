@@ -13,7 +13,7 @@ import (
 
 const pruneInterval = 24 * time.Hour
 
-// applyRetention prunes the history as the retention block in the host's golem.hcl asks. It only prints an error.
+// applyRetention prunes the history as the retention block in the host's golem.hcl asks. Errors are printed, not fatal.
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {

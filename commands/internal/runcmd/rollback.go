@@ -19,7 +19,6 @@ import (
 	"golem/state"
 )
 
-// rollbackOptions holds the flags of golem rollback.
 type rollbackOptions struct {
 	runOptions
 	to command.Optional[string]
@@ -71,7 +70,7 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// offerEarlierRelease makes g undo the newest release even if a run has failed since. A person will review that plan.
+// offerEarlierRelease makes g undo the last applied scroll change even if a later run failed. A person must approve it.
 func offerEarlierRelease(env *command.Env, g *goal) error {
 	return env.WithReader(func(journal *state.Reader) error {
 		past, err := apply.ReadPastRuns(journal, g.lineage)
@@ -82,7 +81,7 @@ func offerEarlierRelease(env *command.Env, g *goal) error {
 	})
 }
 
-// describeRollback adds a note that names each commit that p undoes. It omits the user's own runs without a commit.
+// describeRollback lists in p.Notes the revisions that p undoes, except the current user's that have no git commit.
 func describeRollback(env *command.Env, journal historyReader, p *plan.Plan) error {
 	undone, err := apply.UndoneRevisions(journal, p.Name, p.Back)
 	var texts []string

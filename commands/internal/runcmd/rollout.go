@@ -38,7 +38,6 @@ func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
 	return remote.WholeScroll
 }
 
-// newFleet returns the fleet for a command that plans.
 func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need remote.ScrollNeed) (*fleet.Fleet, error) {
 	f, err := remote.NewFleet(ctx, env, newPlanner(env, opts).loader, need)
 	if err == nil {

@@ -25,7 +25,7 @@ type runner struct {
 	cache   *planCache
 
 	goal            goal          // zero until execute is called
-	isPlainRollback bool          // golem chose the revision to restore
+	isPlainRollback bool          // a rollback for which the user gave no --to
 	report          *apply.Report // nil if the run ended before apply.Run
 }
 
@@ -34,8 +34,8 @@ func newRunner(env *command.Env, opts *runOptions) *runner {
 	return &runner{env: env, opts: opts, planner: pl, cache: newPlanCache(pl)}
 }
 
-// supervise calls run unless the host is paused. It then records the result for golem status, and reports the failure
-// of an unattended run to on_failure.
+// supervise calls run through runUnlessPaused. Unless a pause stopped the run, it then records the result for golem
+// status, and reports an unattended run's failure to on_failure.
 func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
 	err := r.runUnlessPaused(ctx, run)
 	if !errors.As(err, new(command.PausedError)) {
@@ -141,9 +141,10 @@ func (r *runner) endPlanning(g goal) {
 	}
 }
 
-// recordInputs records the scroll's secrets, outdated defaults and inventory entry after apply.Run has succeeded.
+// recordInputs journals the scroll's secrets and the host's inventory name after apply.Run has succeeded. It also
+// reports the data blocks whose default is now outdated.
 func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goal) error {
-	if r.report.Plan != nil && r.report.Plan.Empty() { // otherwise the approval has recorded them
+	if r.report.Plan != nil && r.report.Plan.Empty() { // for any other plan, approve has recorded the secrets
 		if err := secrets.Record(journal, g.desiredScroll()); err != nil {
 			return err
 		}
@@ -152,8 +153,7 @@ func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goa
 	return recordEntryAfterRun(r.env, journal, g, r.report)
 }
 
-// reportToJob passes the report to the controller under --on. Call it before printing the report. err is the run's
-// error.
+// reportToJob passes the report to the controller of --on. Call it before printing the report. err is the run's error.
 func (r *runner) reportToJob(events *display.Run, err error) error {
 	if r.env.Job == nil {
 		return nil
@@ -171,7 +171,7 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 	return jobErr
 }
 
-// printReport prints the report, and turns the run's error into the command's.
+// printReport prints the report. Given the run's error, it returns the error or ExitCode that golem should exit with.
 func (r *runner) printReport(events *display.Run, err error) error {
 	if r.report.Plan == nil {
 		return err

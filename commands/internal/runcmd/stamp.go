@@ -61,13 +61,13 @@ func (r *runner) hasAppliedWholeScroll() bool {
 	return isApply && r.report != nil && r.report.Plan != nil && r.report.Plan.LeftOut == nil
 }
 
-// matchAfterRun returns the commit that the host matches after a successful apply of the whole scroll. A run with
-// nothing to do stays cheap: while the commit is the stamped one, it neither starts git nor opens the journal.
+// matchAfterRun returns the git commit that the host matches after a successful apply of the whole scroll. To keep a
+// no-op run cheap, it neither starts git nor opens the journal if HEAD and the revision are those of the last stamp.
 func (r *runner) matchAfterRun(ctx context.Context) (status.Match, error) {
 	p, g := r.report.Plan, r.goal
 	before := cmp.Or(status.ReadStamp(r.env.JournalPath, p.Name), &status.Stamp{}).Match
 	switch {
-	case !p.Empty(): // annotate has read the clone
+	case !p.Empty(): // annotate has already set r.planner.clone
 	case r.env.Job != nil && g.saved == nil:
 		r.planner.clone = r.env.Job.Clone
 	default:
@@ -90,8 +90,8 @@ func (r *runner) matchAfterRun(ctx context.Context) (status.Match, error) {
 	return r.advanceMatch(before)
 }
 
-// advanceMatch returns the match of the run's clone. If the run changed no declaration, the host also still matches its
-// earlier commit, and the newer of the two counts.
+// advanceMatch returns the git commit that the host now matches, normally the one just applied. If the run made only
+// repairs or no changes, the host still matches before.Commit too, and the newer of the two is returned.
 func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
 	p, clone := r.report.Plan, r.planner.clone
 	next := status.Match{Commit: clone.Commit, Revision: r.report.Revision, Ancestry: clone.Ancestry}
@@ -113,8 +113,9 @@ func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
 	return before.Advance(next), err
 }
 
-// affectsStatus reports whether the run's result says something about the state of its scroll. Errors that a person saw
-// do not, nor does a locked journal. An empty rollback or an empty run with --target must not hide a failure.
+// affectsStatus reports whether golem status should show this run as the scroll's last. A run that began its changes
+// always counts. Otherwise, errors that a person saw and a locked journal do not count. Nor does a no-op run with
+// --target or --exclude, or a no-op rollback without --to, which would hide an earlier failure.
 func (r *runner) affectsStatus(runErr error) bool {
 	switch {
 	case r.report != nil && r.report.Ran():

@@ -22,7 +22,6 @@ import (
 	"golem/reconcilers/port"
 )
 
-// tryOptions holds the flags of golem try.
 type tryOptions struct {
 	runOptions
 	live bool
@@ -109,7 +108,6 @@ func (opts *tryOptions) writeScroll(env *command.Env, text string) error {
 	return scrollcmd.WriteScroll(env, opts.hcl.Value, text, "golem wrote %s; %s shows what it would do.")
 }
 
-// checkCanTry returns an error if a command cannot be tried safely here.
 func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 	// The reader of a pipe runs on the real host: `golem try -- curl … | sh` would install for real.
 	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
@@ -165,8 +163,7 @@ func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 // errNoChanges ends a try whose command changed nothing, so that no scroll and no revision is recorded.
 var errNoChanges = errors.New("the command changed nothing")
 
-// showAndAskTry is showAndAsk for golem try. With --live the command has not run yet, so the question is put off until
-// it has.
+// showAndAskTry is showAndAsk for golem try. With --live, it defers the question until the command has run.
 func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error) {
 	session := capture.SessionOf(a.env.Host)
 	if session.Idle && !a.events.JSON {
@@ -188,7 +185,6 @@ func (a *approval) showAndAskTry(ctx context.Context, p *plan.Plan) (bool, error
 	return true, nil
 }
 
-// askToKeep lists the changes that a --live command made, and asks whether to keep them.
 func (a *approval) askToKeep(ctx context.Context, summary, listing string) error {
 	if a.env.UI.JSON {
 		return nil

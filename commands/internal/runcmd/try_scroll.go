@@ -41,7 +41,7 @@ func chooseTryName(env *command.Env, argv []string) (name string, revision int, 
 		case len(all) == 0:
 			return name, 0, scrolls.CheckName(name)
 		case hasOnlyCommand && snap.Lineages[name].Source == "":
-			return name, snap.Revision(name) + 1, nil // no file was ever applied under this name
+			return name, snap.Revision(name) + 1, nil // only golem try has used this name, never a scroll file
 		}
 		return "", 0, port.WithHint(fmt.Sprintf("try: a scroll manages %q on this host already", name), "take another --name")
 	}
@@ -92,8 +92,8 @@ func resolveProgram(argv []string) ([]string, error) {
 	return append([]string{abs}, argv[1:]...), nil
 }
 
-// tryWorkDir returns the directory that a tried command runs in: the current one, or the user's home if the user may
-// not enter that.
+// tryWorkDir returns the directory in which the named user runs a tried command: normally the current one. If that is
+// outside the user's home and not everybody may enter it, it returns the home, or "/" if the home is missing.
 func tryWorkDir(name string) (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -144,7 +144,6 @@ const tryInputsComment = `# golem runs this command again only when this block c
 // noRetryPolicy keeps a tried command from being retried, because it may have consumed its input.
 const noRetryPolicy = "policy {\n  retry {\n    max_attempts = 1\n  }\n}\n"
 
-// loadScrollText loads a generated scroll through a temporary file.
 func loadScrollText(ctx context.Context, env *command.Env, text string) (*scrolls.Scroll, error) {
 	dir, err := os.MkdirTemp("", "golem-try-")
 	if err != nil {

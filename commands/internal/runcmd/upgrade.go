@@ -16,7 +16,6 @@ import (
 	"golem/state"
 )
 
-// upgradeOptions holds the flags that select package upgrades.
 type upgradeOptions struct {
 	enabled                           bool // golem upgrade, or --upgrade
 	security, full, autoremoveKernels bool
@@ -55,7 +54,7 @@ func (opts *runOptions) runUpgrade(ctx context.Context, env *command.Env) error 
 	})
 }
 
-// prepareUpgrade rejects the flags that need an upgrade if there is none, and those that conflict with one if there is.
+// prepareUpgrade validates the command line of an upgrade. For any other run, it rejects the upgrade-only flags.
 func (opts *plannerOptions) prepareUpgrade(env *command.Env) error {
 	if !opts.upgrade.enabled {
 		return env.RejectFlags("--%s goes with --upgrade", "security", "full", "autoremove-kernels")
@@ -77,7 +76,6 @@ func (opts *plannerOptions) prepareUpgrade(env *command.Env) error {
 	return nil
 }
 
-// upgradeGoalAsRoot is upgradeGoal for the commands that change packages, which only root can do.
 func (opts *runOptions) upgradeGoalAsRoot(env *command.Env) (goal, error) {
 	if os.Geteuid() != 0 {
 		return goal{}, port.WithHint("upgrade: only root can change packages", "run golem with sudo")
@@ -114,8 +112,8 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 	return g, err
 }
 
-// upgradeToRollBack returns the number of the newest upgrade. It is 0 if that upgrade was interrupted: recovery undoes
-// it, and the one before must stay.
+// upgradeToRollBack returns the number of the newest upgrade. If recovery is about to undo an upgrade step, it returns
+// that step's number instead, so that the upgrade before it is not rolled back as well.
 func upgradeToRollBack(env *command.Env) (int64, error) {
 	snap, err := env.Snapshot()
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 	"golem/reconcilers/port"
 )
 
-// addOptions holds the flags of golem add.
 type addOptions struct{ update bool }
 
 // AddCommand defines golem add. release is golem's version number, which is recorded in each copy of a module.
@@ -85,7 +84,7 @@ func inspectCopies(all []modules.Module, release string) []listedModule {
 	for i, m := range all {
 		listed[i].Module = m
 		if c, err := modules.ReadCopy(all, filepath.Join("modules", m.Name), release); err != nil {
-			listed[i].Copy = "unreadable" // --update says why
+			listed[i].Copy = "unreadable" // golem add --update prints the error
 		} else if c != nil {
 			listed[i].Copy = c.Age
 		}

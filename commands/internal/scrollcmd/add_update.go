@@ -23,8 +23,7 @@ type updateResult struct {
 	Conflicts []modules.Conflict `json:"conflicts"`
 }
 
-// updateCopies updates the copy in dir/modules/name, or all copies there if name is "". A copy that fails does not stop
-// the others.
+// updateCopies updates the module in dir/modules/name, or all modules there if name is "". It continues after failures.
 func updateCopies(env *command.Env, all []modules.Module, name, dir, release string) error {
 	dir = filepath.Join(dir, "modules")
 	names := []string{name}
@@ -53,7 +52,6 @@ func updateCopies(env *command.Env, all []modules.Module, name, dir, release str
 	return errors.Join(append(failures, err)...)
 }
 
-// namesInDir lists a directory, which may be missing.
 func namesInDir(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

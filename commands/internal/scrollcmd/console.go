@@ -50,7 +50,6 @@ func runConsoleRemote(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// openConsole evaluates the user's expressions in the scope of the scroll at path.
 func openConsole(ctx context.Context, env *command.Env, path string, o scrolls.Options) error {
 	console, err := scrolls.OpenConsole(path, o)
 	if errors.Is(err, scrolls.ErrNoScroll) && !env.Args.Present() {

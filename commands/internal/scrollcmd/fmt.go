@@ -21,7 +21,6 @@ import (
 	"golem/scrolls"
 )
 
-// fmtOptions holds the flags of golem fmt.
 type fmtOptions struct{ check, diff, recursive bool }
 
 // FmtCommand defines golem fmt.
@@ -107,8 +106,7 @@ func scrollFiles(paths []string, recursive bool) ([]string, error) {
 	return files, nil
 }
 
-// hclFilesIn lists a directory's scroll files and its inventory. It descends neither into hidden directories nor
-// through links.
+// hclFilesIn lists a directory's scroll files and its inventory. Recursion skips hidden directories and symlinks.
 func hclFilesIn(dir string, recursive bool) ([]string, error) {
 	files, err := scrolls.Files(dir)
 	if err != nil && !errors.Is(err, scrolls.ErrNoScroll) {

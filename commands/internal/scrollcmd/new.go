@@ -99,8 +99,8 @@ func writeStarter(env *command.Env, dir, text string) error {
 	return WriteScroll(env, dir, text, "golem wrote %s. Edit it; %s shows what it would change.")
 }
 
-// WriteScroll creates dir/main.hcl and prints format, filled in with the file and the command that plans it. Under --on
-// the host prints text instead, for the controller to write.
+// WriteScroll writes text to a new dir/main.hcl, and prints format with two arguments: the file's path and the golem
+// plan command for it. A host under --on prints text instead, for the controller to write.
 func WriteScroll(env *command.Env, dir, text, format string) error {
 	if env.Job != nil {
 		_, err := env.UI.Stdout.WriteString(text)
@@ -195,7 +195,6 @@ scroll "base" {
 	return string(indented), err
 }
 
-// exampleGlyphs returns example blocks that work on this host.
 func exampleGlyphs(env *command.Env) []string {
 	all := []string{"line \"db\" {\n  path = \"/etc/hosts\"\n  line = \"10.0.0.5 db.internal\"\n}"}
 	if port.ReadSmall(env.Host, "/etc/debian_version") != "" {

@@ -27,7 +27,6 @@ import (
 	"golem/scrolls"
 )
 
-// outputOptions holds the flags of golem output.
 type outputOptions struct {
 	scroll    command.Optional[string]
 	raw, save bool
@@ -122,7 +121,6 @@ func readOutputs(env *command.Env, path string, o scrolls.Options, read load.Dat
 		"it declares "+cmp.Or(port.AndList(known), "no output")+"; --scroll PATH names another scroll")
 }
 
-// An outputJSON is one output as --json prints it.
 type outputJSON struct {
 	Sensitive bool `json:"sensitive"`
 	Value     any  `json:"value"` // null if it is hidden
@@ -195,7 +193,7 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 	var mu sync.Mutex
 	byHost := map[string][]scrolls.Output{}
 	code, err := fleet.PrintPerHost(ctx, f, func(h *fleet.Host, r fleet.RemoteSource) ([]scrolls.Output, error) {
-		path, _ := loader.ScrollPathFor(h.InventoryEntry) // NewFleet has ruled this error out
+		path, _ := loader.ScrollPathFor(h.InventoryEntry) // NewFleet has already made this call successfully
 		return readOutputs(env, path, loader.RemoteOptions(ctx, h, r), r.ReadData)
 	}, func(w io.Writer, h *fleet.Host, outputs []scrolls.Output) error {
 		if opts.save {

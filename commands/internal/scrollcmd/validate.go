@@ -27,7 +27,6 @@ func ValidateCommand() *command.Spec {
 	}
 }
 
-// A validator loads scrolls and prints their errors and warnings.
 type validator struct {
 	env    *command.Env
 	loader *load.Loader
@@ -48,7 +47,7 @@ func validate(ctx context.Context, env *command.Env) error {
 	return env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
 }
 
-// summarizeScroll counts a scroll's glyphs for a message. unknown describes the values that some glyphs still lack.
+// summarizeScroll returns a text like "3 glyphs in 2 leaves" or, if values are missing, "3 glyphs, 1 with <unknown>".
 func summarizeScroll(scroll *scrolls.Scroll, unknown string) string {
 	all := plan.Count(len(scroll.Glyphs())+scroll.Open, "glyph", "glyphs")
 	if scroll.Open > 0 {
@@ -68,7 +67,6 @@ type validationJSON struct {
 	Diagnostics   []scrolls.Told `json:"diagnostics"`
 }
 
-// warningsOf returns the warnings about a valid scroll, or nil.
 func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagnostics {
 	var problems []scrolls.PlacedProblem
 	for _, d := range plan.Doubts(scroll, applied) {
@@ -114,7 +112,6 @@ func errorSummary(err error) string {
 	return "Scroll cannot be read"
 }
 
-// printResult prints the result of loading a scroll.
 func (v *validator) printResult(scroll *scrolls.Scroll, err error) error {
 	var warnings *scrolls.Diagnostics
 	if err == nil {
@@ -136,7 +133,6 @@ func (v *validator) printResult(scroll *scrolls.Scroll, err error) error {
 	return v.env.UI.Printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), summarizeScroll(scroll, "data that only a plan reads"))
 }
 
-// A hostResult is the outcome of validating one host's scroll.
 type hostResult struct {
 	name   string
 	scroll *scrolls.Scroll
@@ -224,7 +220,7 @@ type fleetValidationJSON struct {
 	Hosts []validationJSON `json:"hosts"`
 }
 
-// maxHostNames is the number of valid hosts up to which their names are printed instead of a count.
+// maxHostNames is the most hosts that an "is valid for" message lists by name. Beyond that it prints a count.
 const maxHostNames = 10
 
 func (v *validator) printHostGroup(result string, group []hostResult) error {

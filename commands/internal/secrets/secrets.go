@@ -37,8 +37,8 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
 }
 
-// readOrCreateKey returns the journal's key. A missing key is created only if the command's Spec asks for that. Other
-// commands get a random placeholder and write nothing.
+// readOrCreateKey returns the journal's key for secrets. A missing key is created only if Spec.CreatesSecretKey is set.
+// Other commands get a random placeholder and write nothing.
 func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
@@ -175,8 +175,8 @@ func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 	return slices.DeleteFunc(all, func(k appliedSecret) bool { return k.ID != ids[0] }), nil
 }
 
-// valueInUse returns the newest version of a secret that a managed glyph was made from, or else the newest. After a
-// rollback or a failed leaf, that is not the version that was applied last.
+// valueInUse returns the value of the newest secret version that a managed glyph uses. After a rollback or a failed
+// leaf, that may be an older one. If no version is in use, it returns the value of the newest.
 func valueInUse(r *state.Reader, versions []appliedSecret) (string, error) {
 	key, err := decodeKey(state.SecretKeyRow.Text(r))
 	if err != nil {

@@ -1,5 +1,4 @@
-// Package statuscmd implements golem status and golem report. It collects the facts, and package status judges and
-// prints them.
+// Package statuscmd implements golem status and golem report. Package status evaluates and prints the collected facts.
 package statuscmd
 
 import (
@@ -33,7 +32,6 @@ import (
 	"golem/state"
 )
 
-// statusOptions holds the flags of golem status.
 type statusOptions struct {
 	prometheus bool
 	expect     command.Optional[string]
@@ -123,7 +121,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// A collector fills in a host's status. Only a journal error stops it. Any other error is listed as a problem.
+// A collector fills in a host's status. A journal error or an unknown --name stops it; other errors become problems.
 type collector struct {
 	*status.Host
 	env     *command.Env
@@ -175,7 +173,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	return c.addPending()
 }
 
-// addUnknown lists it as a problem that subject could not be determined, unless err is nil.
+// addUnknown adds the problem "<subject> are not known" if err is not nil.
 func (c *collector) addUnknown(subject string, err error) {
 	if err != nil {
 		c.AddProblem(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
@@ -201,8 +199,8 @@ func (c *collector) lastRun(name string) (run *status.Run, err error) {
 	return run, nil
 }
 
-// addScroll adds the status of an applied scroll, of which only the name and the checks are given. It skips a scroll
-// that manages nothing after a destroy or a try.
+// addScroll adds the status of an applied scroll. The argument comes from apply.AppliedChecks, so it has checks but no
+// glyphs. A scroll that manages nothing after golem destroy or golem try is skipped.
 func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error {
 	run, err1 := c.lastRun(scroll.Name)
 	last, err2 := c.journal.LastApplied(scroll.Name)
@@ -319,7 +317,7 @@ func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	if !hasApt {
 		return nil
 	}
-	policies, policyErr := c.env.HostPolicies() // the counts are still useful without it
+	policies, policyErr := c.env.HostPolicies() // count the upgrades even if the policy is unreadable
 	blocks, err := apply.UpgradeBlocks(c.journal, policies[""].Timeout)
 	if err != nil {
 		return err

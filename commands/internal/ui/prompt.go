@@ -25,7 +25,7 @@ var ErrNoTerminal = port.WithHint(
 	"use --auto-approve to apply without asking",
 )
 
-// InRollout reports whether this host is one of several whose plans the user approves together, under --on.
+// InRollout reports whether the controller of --on handles the approval of this host's plan, for all hosts at once.
 func (u *UI) InRollout() bool {
 	return u.Job != nil && (u.Job.StopAfterPlan || u.Job.ApprovedPlan != nil)
 }
@@ -70,7 +70,7 @@ func drainInput(tty int) (last string, ended bool, err error) {
 	buf := make([]byte, 4096)
 	for {
 		if !hasPendingInput(tty) {
-			return last, false, dropInput(tty) // half a line may be left
+			return last, false, dropInput(tty) // also discard a partly typed line
 		}
 		n, err := unix.Read(tty, buf)
 		if err != nil || n == 0 {

@@ -2,7 +2,7 @@ package ui
 
 import "golang.org/x/sys/unix"
 
-// hasPendingInput reports whether a read from a terminal would return at once. macOS's poll does not support devices.
+// hasPendingInput reports whether a terminal read would return at once. It uses select: macOS cannot poll devices.
 func hasPendingInput(tty int) bool {
 	var readable unix.FdSet
 	readable.Set(tty)
@@ -13,5 +13,5 @@ func hasPendingInput(tty int) bool {
 // dropInput discards the unread input of a terminal.
 func dropInput(tty int) error { return unix.IoctlSetPointerInt(tty, unix.TIOCFLUSH, unix.TCIFLUSH) }
 
-// AllowJobControl is only needed on Linux, for sudo-rs.
+// AllowJobControl does nothing on macOS. On Linux it works around sudo-rs.
 func AllowJobControl() {}

@@ -22,7 +22,7 @@ func AllowJobControl() {
 	const maskSize = 8
 	var byDefault [4]uint64 // the kernel's struct sigaction, with SIG_DFL
 	for _, sig := range []unix.Signal{unix.SIGTTIN, unix.SIGTTOU} {
-		// If a sandbox refuses this, the read reports the error.
+		// Ignore errors: if a sandbox refuses the call, the later read from the terminal reports the failure.
 		_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&byDefault)), 0, maskSize, 0, 0)
 	}
 }

@@ -88,8 +88,8 @@ func SplitJoined(err error) []error {
 	return joined.Unwrap()
 }
 
-// UsesColor reports whether output to f is coloured. By default only a terminal is. NO_COLOR (no-color.org) and
-// CLICOLOR_FORCE (bixense.com/clicolors) override that.
+// UsesColor reports whether output to f is coloured, by default only on a terminal. --no-color, NO_COLOR (no-color.org)
+// and CLICOLOR_FORCE (bixense.com/clicolors) override that. Under --on, the controller decides.
 func (u *UI) UsesColor(f *os.File) bool {
 	if u.Job != nil {
 		return u.Job.Color && f == u.Stdout
