@@ -9,7 +9,7 @@ import (
 	"golem/scrolls"
 )
 
-// An appliedRow is one row of the applied set.
+// An appliedRow is one row of the applied set, the table of keys that golem currently manages.
 type appliedRow struct {
 	key            scrolls.Key
 	lineage        int64
@@ -54,8 +54,8 @@ func (tx *Tx) recomputeApplied(key scrolls.Key) error {
 	return nil
 }
 
-// computeApplied computes the applied set from the history: for each key, the last done step that was not reversed, updated
-// by later moves. A non-empty key limits the result to that key.
+// computeApplied rebuilds the applied set from the history. Each key's row comes from its last done step that was not
+// reversed, plus any later moves. A non-empty key limits the result to that key.
 func computeApplied(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 	rows := map[scrolls.Key]appliedRow{}
 	steps, moves, args := doneStepsQuery+" ORDER BY g.step, g.position", keyMovesQuery, []any(nil)
@@ -124,13 +124,13 @@ func applyKeyMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args 
 	}, moves, args...)
 }
 
-// UpdateGlyph records a change that does not touch the host: a key moved to another leaf, or its glyph changed
-// outside the content id. A nil g keeps the stored glyph.
+// UpdateGlyph records a change that does not touch the host: a key moved to another leaf, or its glyph changed in a way
+// that keeps its content id. A nil g keeps the stored glyph.
 func (tx *Tx) UpdateGlyph(lineage string, key scrolls.Key, leaf string, g *scrolls.Glyph) error {
 	return tx.move(lineage, key, lineage, leaf, g)
 }
 
-// MoveKey gives a key to another lineage, with its layers.
+// MoveKey transfers a managed key to another lineage, both in the applied set and in its resource's record.
 func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
 	if err := tx.move(from, key, to, leaf, nil); err != nil {
 		return err

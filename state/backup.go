@@ -74,7 +74,7 @@ func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 		if err := database.Truncate(0); err != nil {
 			return err
 		}
-		// query_only forbids VACUUM INTO, although that does not write to the journal.
+		// Turn query_only off briefly: it forbids VACUUM INTO, although that does not write to the journal.
 		return c.execScript("PRAGMA query_only = 0; VACUUM INTO '" + strings.ReplaceAll(database.Name(), "'", "''") + "'; PRAGMA query_only = 1")
 	}); err != nil {
 		return 0, err
@@ -231,7 +231,7 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 }
 
 // isBlank reports whether a journal is readable and has nothing to lose, as after an apply that was not approved.
-// The key for secrets matters only once a secret derived from it was applied.
+// SecretKeyRow is ignored: that key matters only once a secret derived from it was applied, which SecretsRow records.
 func isBlank(path string, o Options) bool {
 	if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() {
 		return false
@@ -248,7 +248,7 @@ func isBlank(path string, o Options) bool {
 	return err == nil && len(used) == 0
 }
 
-// extractBlobsAndLogs extracts the blobs of a backup, verifying their hashes, and writes its logs under temporary names.
+// extractBlobsAndLogs extracts a backup's blobs, verifying their hashes, and writes its logs under temporary names.
 func extractBlobsAndLogs(r *tar.Reader, blobs *blobDir, staged Logs) error {
 	for {
 		head, err := r.Next()

@@ -21,14 +21,14 @@ import (
 // maxInlineSize is the size of the largest blob that is stored in the database. Larger blobs are files.
 const maxInlineSize = 64 << 10
 
-// A pendingBlob is a blob that was put, but whose row is not committed yet.
+// A pendingBlob is a blob that a Put method has accepted, but whose database row is not committed yet.
 type pendingBlob struct {
 	size     int64
 	data     []byte // nil if the blob is a file
 	synced   bool   // the blob's file is synced
 	inserted bool   // the open transaction has inserted the blob's row
-	sequence int    // counts the puts of this process
-	created  bool   // this put created the blob's file
+	sequence int    // blobDir.putCount when the blob was added
+	created  bool   // the blob's file did not exist before
 }
 
 // A blobDir stores large blobs as files, PATH.blobs/HH/HASH, and tracks all pending blobs.
@@ -37,8 +37,7 @@ type blobDir struct {
 	opts     Options
 	pending  map[string]*pendingBlob
 	putCount int
-	// Total sizes of the small blobs that are pending, and of the ones that this process committed to the
-	// write-ahead log.
+	// Total sizes of the small blobs: those pending, and those that this process committed to the write-ahead log.
 	pendingBytes, walBytes int64
 }
 
@@ -53,7 +52,6 @@ func (b *blobDir) addPending(hash string, w *pendingBlob) {
 
 func blobFile(dir, hash string) string { return filepath.Join(dir, hash[:2], hash) }
 
-// hashOf returns the SHA-256 of data in hex.
 func hashOf(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
@@ -84,7 +82,7 @@ func (j *Journal) PutBytes(data []byte) (string, error) {
 	if len(data) <= maxInlineSize { // no lookup is needed: the insert ignores a blob that is already stored
 		if j.blobs.pending[hash] == nil {
 			if err := j.blobs.reserve(int64(len(data))); err != nil {
-				if have, _ := j.hasBlob(hash, int64(len(data))); have { // if the lookup fails, too, report the full disk
+				if have, _ := j.hasBlob(hash, int64(len(data))); have { // a stored blob needs no space
 					return hash, nil
 				}
 				return "", j.wrapPutError("", err)
@@ -246,7 +244,7 @@ func (b *blobDir) moveIntoPlace(tmp *os.File, hash string, size int64, err error
 	err = errors.Join(err, tmp.Close())
 	_, missing := os.Lstat(blobFile(b.dir, hash))
 	if err == nil && missing == nil && b.isIntact(hash) {
-		b.addPending(hash, &pendingBlob{size: size}) // a killed run may have left it unsynced
+		b.addPending(hash, &pendingBlob{size: size}) // sync the existing file: a killed run may not have done so
 		return os.Remove(tmp.Name())
 	}
 	if err == nil {
@@ -258,7 +256,7 @@ func (b *blobDir) moveIntoPlace(tmp *os.File, hash string, size int64, err error
 	if err == nil {
 		dir := filepath.Join(b.dir, hash[:2])
 		if err = os.Mkdir(dir, 0o700); err == nil {
-			err = os.Chmod(dir, 0o700) // whatever the umask was
+			err = os.Chmod(dir, 0o700) // override the umask
 		} else if errors.Is(err, fs.ErrExist) {
 			err = nil
 		}
@@ -274,7 +272,6 @@ func (b *blobDir) moveIntoPlace(tmp *os.File, hash string, size int64, err error
 	return nil
 }
 
-// isIntact reports whether a blob's file can be read and has its hash.
 func (b *blobDir) isIntact(hash string) bool {
 	f, err := os.OpenFile(blobFile(b.dir, hash), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {

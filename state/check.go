@@ -85,7 +85,7 @@ func (k *checker) checkIntegrity() error {
 	}, "PRAGMA foreign_key_check")
 }
 
-// checkSchema compares the journal's tables and triggers with those of a new journal.
+// checkSchema compares the journal's tables, indexes and triggers with those of a new journal.
 func (k *checker) checkSchema() error {
 	fresh, err := connect(k.c.path, ":memory:", "")
 	if err != nil {
@@ -193,8 +193,7 @@ func (k *checker) checkOrphanFiles() error {
 	return wrap(err, "check blobs")
 }
 
-// checkGlyphs verifies each glyph's digest. For glyphs in use, it also checks that their source files are stored as
-// blobs.
+// checkGlyphs verifies each glyph's digest, and that the source files of glyphs in use are stored as blobs.
 func (k *checker) checkGlyphs() error {
 	inForce, err := k.glyphsInUse()
 	if err != nil {
@@ -281,7 +280,8 @@ var jsonColumns = []struct{ what, query string }{
 	{"pending", "SELECT id, body, 0 FROM pending"},
 }
 
-// checkJSONColumns checks that all JSON can be decoded, and that the blobs, glyphs and lineages that it names exist.
+// checkJSONColumns checks that the JSON in jsonColumns is valid, and that the blobs that it refers to exist. For
+// records, it also checks the glyphs and lineages.
 func (k *checker) checkJSONColumns() error {
 	d, err := newDecoder(k.c)
 	if err != nil {
@@ -306,7 +306,7 @@ func (k *checker) checkJSONColumns() error {
 	})
 }
 
-// eachJSONValue calls use for every JSON value in the journal, with the name of its row and whether it is a record.
+// eachJSONValue calls use for each non-NULL value in jsonColumns, with its row's name and whether it is a record.
 func eachJSONValue(c *conn, use func(what string, body []byte, record bool)) error {
 	for _, column := range jsonColumns {
 		err := c.query(func(scan scanner) error {

@@ -40,7 +40,7 @@ type entryBody struct {
 	Body json.RawMessage `json:"body,omitempty"`
 }
 
-// An amendment holds the fields of a step that changed after its intent was journaled.
+// An amendment holds the fields of a step that changed between Tx.Intend and Tx.Done.
 type amendment struct {
 	Record  json.RawMessage `json:"record,omitempty"` // a recordBody, or null for none
 	Ledger  json.RawMessage `json:"ledger,omitempty"`
@@ -56,8 +56,7 @@ type declaredBody struct {
 	Needs  []string        `json:"needs,omitempty"`
 }
 
-// A binaryString is a string that may hold any bytes. In JSON it is a plain string if it is UTF-8, and {"b64": …}
-// otherwise.
+// A binaryString may hold any bytes. Its JSON form is a plain string if it is UTF-8, and {"b64": …} otherwise.
 type binaryString string
 
 func (t binaryString) MarshalJSON() ([]byte, error) {
@@ -73,7 +72,6 @@ func (t *binaryString) UnmarshalJSON(src []byte) error {
 // encode is json.Marshal, but leaves <, > and & as they are.
 func encode(v any) ([]byte, error) { return quickjson.Append(nil, v) }
 
-// jsonOrNull converts JSON to a statement argument; nil becomes NULL.
 func jsonOrNull(raw json.RawMessage) any {
 	if raw == nil {
 		return nil
@@ -81,7 +79,6 @@ func jsonOrNull(raw json.RawMessage) any {
 	return string(raw)
 }
 
-// stringOrNull converts a nullable string to a statement argument.
 func stringOrNull(s sql.NullString) any {
 	if !s.Valid {
 		return nil
@@ -89,7 +86,6 @@ func stringOrNull(s sql.NullString) any {
 	return s.String
 }
 
-// idOrNull converts an id to a statement argument; 0 becomes NULL.
 func idOrNull(n int64) any {
 	if n == 0 {
 		return nil
@@ -97,7 +93,6 @@ func idOrNull(n int64) any {
 	return n
 }
 
-// columnJSON converts a column's value to JSON; NULL becomes nil.
 func columnJSON(s sql.NullString) json.RawMessage {
 	if !s.Valid {
 		return nil
@@ -105,7 +100,6 @@ func columnJSON(s sql.NullString) json.RawMessage {
 	return json.RawMessage(s.String)
 }
 
-// checkJSON returns an error if one of the bodies is not valid JSON.
 func checkJSON(what string, bodies ...json.RawMessage) error {
 	for _, b := range bodies {
 		if b != nil && !quickjson.Usual(b) && !json.Valid(b) {
@@ -141,10 +135,8 @@ type decoder struct {
 	c        *conn
 	glyphs   map[int64]*scrolls.Glyph
 	lineages map[int64]string
-	// expected holds the current scroll's glyphs by key. Most equal their stored version, which then needs no
-	// decoding.
-	expected map[scrolls.Key]*scrolls.Glyph
-	// encodeBuf is a reusable buffer for encoding an expected glyph.
+	// expected holds the current scroll's glyphs. A stored glyph that equals one of them, as most do, is not decoded.
+	expected  map[scrolls.Key]*scrolls.Glyph
 	encodeBuf []byte
 	// internedJSON holds one copy of each short JSON value, since many records have the same ones.
 	internedJSON map[string]json.RawMessage
@@ -243,7 +235,6 @@ func (d *decoder) lineageName(id int64) (string, error) {
 	return name, nil
 }
 
-// decodeRecord decodes a record's column; nil for NULL.
 func (d *decoder) decodeRecord(sort, resource string, body []byte) (*Record, error) {
 	if body == nil {
 		return nil, nil

@@ -10,16 +10,15 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// A conn is one SQLite connection with its prepared statements. It translates SQLite's errors into the types of
-// errors.go.
+// A conn is an SQLite connection with its prepared statements. It translates errors into the types in errors.go.
 type conn struct {
-	path  string // the journal, for messages
+	path  string // the journal's path, for error messages
 	db    *sql.DB
 	c     *sql.Conn
 	stmts map[string]*sql.Stmt
 }
 
-// connect opens the database at file, which must exist; params is the rest of its URI.
+// connect opens the database in file with the URI parameters params. path names the journal in error messages.
 func connect(path, file, params string) (*conn, error) {
 	name := strings.NewReplacer("%", "%25", "?", "%3f", "#", "%23").Replace(file)
 	db, err := sql.Open("sqlite", "file:"+name+"?"+params)
@@ -91,8 +90,7 @@ func (c *conn) run(text string, args ...any) (execResult, error) {
 	return execResult{rows, id}, errors.Join(err1, err2)
 }
 
-// insertBatchSizes are the row counts of multi-row inserts. There are only a few, because each needs its own prepared
-// statement.
+// insertBatchSizes are the row counts of multi-row inserts. They are few, because each needs a prepared statement.
 var insertBatchSizes = []int{stepsPerInsert, 10, 1}
 
 // insertRows inserts many rows. into is the statement up to VALUES, and values holds the columns of all rows in one
@@ -115,7 +113,6 @@ func (c *conn) insertRows(into string, columns int, values []any) (first, added 
 	return first, added, nil
 }
 
-// query calls each for every row.
 func (c *conn) query(each func(scan scanner) error, text string, args ...any) error {
 	s, err := c.prepare(text)
 	if err != nil {
@@ -186,7 +183,7 @@ func (c *conn) damagedError(what string, err error) error {
 	return &DamagedError{c.path, what, err}
 }
 
-// meta reads one named value, "" if it is not there.
+// meta returns a value from the meta table, or "" if there is none.
 func (c *conn) meta(name string) (string, error) {
 	var v string
 	_, err := c.queryRow([]any{&v}, "SELECT value FROM meta WHERE name = ?", name)

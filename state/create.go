@@ -16,8 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// makeJournalDir creates the journal's directory with mode 0700, and missing parents with mode 0755. It does not change
-// existing directories.
+// makeJournalDir creates dir with mode 0700, and missing parents with mode 0755. Existing directories keep their modes.
 func makeJournalDir(dir string) error {
 	var missing []string
 	for d := dir; ; d = filepath.Dir(d) {
@@ -60,8 +59,7 @@ func syncPath(path string) error {
 	return f.Sync()
 }
 
-// removeTempFiles removes the temporary files of a process that died while creating, migrating, restoring or pruning the
-// journal.
+// removeTempFiles removes the temporary files left by a failed create, migration, restore, prune or blob write.
 func removeTempFiles(path string) error {
 	blobs, err := filepath.Glob(escapeGlob(path+".blobs") + "/tmp-*")
 	logs, again := filepath.Glob(escapeGlob(stagedLogs(path).File("")) + "*")
@@ -72,7 +70,6 @@ func removeTempFiles(path string) error {
 	return wrap(err, "remove leftover")
 }
 
-// removeIfExists removes files, ignoring missing ones.
 func removeIfExists(names ...string) error {
 	for _, name := range names {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -82,15 +79,13 @@ func removeIfExists(names ...string) error {
 	return nil
 }
 
-// escapeGlob escapes the glob characters in a path.
 func escapeGlob(path string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(path)
 }
 
 const sqliteMagic = "SQLite format 3\x00"
 
-// resolveJournalLink follows a symbolic link at path. It refuses a link that belongs to a user other than root or the current
-// one.
+// resolveJournalLink resolves path if it is a symbolic link. The link must belong to root or the current user.
 func resolveJournalLink(path string) (string, error) {
 	st, err := os.Lstat(path)
 	if err != nil || st.Mode()&fs.ModeSymlink == 0 {

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// Only a Linux host has a journal. These let the package compile for a laptop.
+// Only Linux hosts have a journal. These stubs let the package compile on other systems.
 
 func cloneFile(_, _ *os.File) error { return errors.ErrUnsupported }
 

@@ -159,7 +159,6 @@ func (e *UnsettledError) Error() string {
 // Hint returns the next step for the user.
 func (e *UnsettledError) Hint() string { return "run golem recover" }
 
-// wrap prefixes err with a formatted message. It returns nil if err is nil.
 func wrap(err error, format string, args ...any) error {
 	if err == nil {
 		return nil

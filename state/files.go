@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// The files beside a journal that other packages write. Each has the journal's name with one of these suffixes.
+// Other packages write files beside the journal, named like the journal plus one of these suffixes.
 const (
 	RunningSuffix   = ".running"   // names the command that the next run must wait for
 	ScratchSuffix   = ".scratch"   // a directory for the temporary files of one run
-	UnchangedSuffix = ".unchanged" // a directory of remembered plans that had nothing to do
+	UnchangedSuffix = ".unchanged" // a directory that caches plans without changes
 	StatusSuffix    = ".status"    // a directory with each scroll's last run, for golem status
 	PauseSuffix     = ".pause"     // exists while unattended runs are paused
 )
@@ -19,7 +19,8 @@ const (
 // logInfix separates the journal's file name from a log's name.
 const logInfix = ".watched."
 
-// ownSuffixes and ownInfixes list all files of a journal; docs/journal.md explains them. An infix is followed by a name or a number.
+// ownSuffixes and ownInfixes are appended to the journal's path to name all of its files (see docs/journal.md). An
+// infix is followed by a name or a number.
 var (
 	ownSuffixes = []string{
 		"", "-wal", "-shm", ".lock", ".new", ".backup.new", ".golem", ".golem.new", ".bin", ".blobs", RunningSuffix, ScratchSuffix, UnchangedSuffix,
@@ -38,8 +39,7 @@ func Owns(journal, path string) bool {
 	return slices.Contains(ownSuffixes, rest) || slices.ContainsFunc(ownInfixes, func(infix string) bool { return strings.HasPrefix(rest, infix) })
 }
 
-// Suffixes returns the suffixes of a journal's file names: all fixed ones, and the numbered ones that exist on
-// disk.
+// Suffixes returns the suffixes of a journal's file names: all fixed ones, and the variable ones that exist on disk.
 func Suffixes(journal string) []string {
 	all := slices.Clone(ownSuffixes)
 	base := filepath.Base(journal)

@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrRestless reports that the journal has no reliable fingerprint, because a run is in progress or was
-// interrupted.
+// ErrRestless reports that Mark cannot fingerprint the journal, because a run is in progress or was interrupted.
 var ErrRestless = errors.New("the journal is in use, or has to be recovered")
 
 // Mark returns a fingerprint that changes with every write to the journal at path, and the time of the last write.
@@ -30,7 +29,7 @@ func Mark(path string) (mark string, since time.Time, err error) {
 	if err != nil {
 		return "", since, err
 	}
-	if len(last) > 0 && !strings.HasPrefix(string(last), "last run ") { // the file has a holder's pid
+	if len(last) > 0 && !strings.HasPrefix(string(last), "last run ") { // the lock was not released
 		return "", since, ErrRestless
 	}
 	var st unix.Stat_t

@@ -8,11 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reservedSpace is the space that blobs leave free, so that the journal can record a failed leaf and go on with the next.
+// reservedSpace is the disk space that blobs must leave free, so that a run can still record a failed leaf and go on.
 const reservedSpace = 512 << 10
 
-// reserve accounts for a small blob, and fails now if the commit would find the disk full. A failed put stops only
-// one leaf, while a failed commit stops the whole run.
+// reserve adds a small blob to pendingBytes, and checks the free space once per maxInlineSize bytes. It is better to
+// find a full disk early: a failed put stops only one leaf, while a failed commit stops the whole run.
 func (b *blobDir) reserve(size int64) error {
 	if (b.pendingBytes+size)/maxInlineSize != b.pendingBytes/maxInlineSize {
 		if err := b.checkFreeSpace(size); err != nil {
@@ -23,8 +23,8 @@ func (b *blobDir) reserve(size int64) error {
 	return nil
 }
 
-// checkFreeSpace returns an error unless the pending blobs, more further bytes, and the reserve fit on the disk. Small
-// blobs count twice: in the write-ahead log, and in the database.
+// checkFreeSpace fails unless the disk has room for the pending blobs, the given extra bytes, and reservedSpace. Small
+// blobs count twice: once in the write-ahead log, and once in the database.
 func (b *blobDir) checkFreeSpace(more int64) error {
 	need := 2*(b.pendingBytes+more) + b.walBytes + reservedSpace
 	home := filepath.Dir(b.dir)
@@ -32,7 +32,7 @@ func (b *blobDir) checkFreeSpace(more int64) error {
 	if unix.Statfs(home, &st) == nil && st.Bavail*uint64(st.Bsize) >= uint64(need) {
 		return nil
 	}
-	// Root may use some of the reserved blocks. Only an attempt shows how many.
+	// Bavail excludes the blocks reserved for root. Only a real allocation shows whether enough of those are usable.
 	err := tryAllocate(home, need)
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
 		return err
@@ -40,8 +40,7 @@ func (b *blobDir) checkFreeSpace(more int64) error {
 	return nil // without fallocate, the write itself reports a full disk
 }
 
-// discardAfter discards the pending blobs except the first n that were put. Their transaction has failed, so no row
-// refers to them.
+// discardAfter discards the pending blobs with a sequence above n. Their transaction failed, so no row refers to them.
 func (b *blobDir) discardAfter(n int) error {
 	var errs []error
 	for hash, w := range b.pending {

@@ -12,8 +12,8 @@ import (
 
 type scanner = func(...any) error
 
-// interruptedRunQuery selects the newest interrupted run, ignoring recoveries without steps. Only recoveries can follow an
-// interrupted run, so the search starts at the newest run that is not a recovery.
+// interruptedRunQuery selects the newest interrupted run, ignoring recoveries without steps. Only recoveries can follow
+// an interrupted run, so the search starts at the newest run that is not a recovery.
 const interruptedRunQuery = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) FROM runs WHERE command <> 'recover'), 0)
 	AND NOT EXISTS (SELECT 1 FROM run_ends e WHERE e.run = r.id)
 	AND (r.command <> 'recover' OR EXISTS (SELECT 1 FROM steps s WHERE s.run = r.id))
@@ -33,15 +33,14 @@ func runFields(r *Run, started *int64) []any {
 
 func timeFromNanos(nanos int64) time.Time { return time.Unix(0, nanos) }
 
-// Revisions returns a lineage's revisions, oldest first, without their Declared field. An empty name means all
-// lineages.
+// Revisions returns the revisions of a lineage (of all lineages for ""), oldest first, without their Declared field.
 func (s *store) Revisions(lineage string) ([]*Revision, error) {
 	return s.revisions(revisionQuery+" WHERE (? = '' OR rl.name = ?) ORDER BY v.id", lineage, lineage)
 }
 
 // RevisionsOf is like Revisions, but reads only the revisions whose scroll had the given digest.
 func (s *store) RevisionsOf(lineage, digest string) ([]*Revision, error) {
-	// The plus keeps SQLite from going through all revisions of the lineage.
+	// The unary + disables the index on rl.name, with which SQLite would scan all revisions of the lineage.
 	return s.revisions(revisionQuery+" WHERE v.run IN (SELECT id FROM runs WHERE digest = ?) AND +rl.name = ? ORDER BY v.id", digest, lineage)
 }
 
@@ -227,7 +226,7 @@ func (d *decoder) scanStep(scan scanner) (*Step, []byte, error) {
 	return s, amend, err
 }
 
-// applyAmendment updates a step that was read from its intent with the stored amendment, if there is one.
+// applyAmendment updates s with the fields that changed between Intend and Done. body is an encoded amendment, or nil.
 func (d *decoder) applyAmendment(s *Step, body []byte) error {
 	if body == nil {
 		return nil

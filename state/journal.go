@@ -14,9 +14,8 @@ import (
 
 // Options configure Open and Read. The zero value accepts a journal of any machine.
 type Options struct {
-	// Machine and Root are the machine id and root directory of this run. A journal is bound to the first pair
-	// that writes to it. The journal of an image has no Machine, and is bound to the first machine that boots the
-	// image.
+	// Machine and Root are this run's machine id and root directory. A journal is bound to the first pair that writes
+	// to it. Machine is empty for an OS image, whose journal is bound to the first machine that boots it.
 	Machine, Root string
 	// Rebind binds a journal of another machine or root to this one, instead of failing.
 	Rebind bool
@@ -26,9 +25,9 @@ type Options struct {
 	Interrupt <-chan struct{}
 	PID       int              // written to the lock file; default os.Getpid
 	Now       func() time.Time // default time.Now
-	// KnownKinds are the kinds whose records can be read; empty: all.
+	// KnownKinds lists the supported glyph kinds; empty means all. Keys of other kinds go into Snapshot.Unknown.
 	KnownKinds []string
-	// Fault lets tests inject errors. It is called before each write to the disk, with the operation's name.
+	// Fault lets tests inject errors. It is called with the operation's name before writes like "commit" or "lock".
 	Fault func(op string) error
 }
 
@@ -45,7 +44,6 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// isKnownKind reports whether a key's kind is among KnownKinds.
 func (o Options) isKnownKind(key string) bool {
 	kind, _, _ := strings.Cut(key, ":")
 	return len(o.KnownKinds) == 0 || slices.Contains(o.KnownKinds, kind)
@@ -58,21 +56,20 @@ func (o Options) injectFault(op string) error {
 	return o.Fault(op)
 }
 
-// A Journal is an open journal that this process alone may write. It is not safe for use by several
-// goroutines at once.
+// A Journal is an open journal that only this process may write. It is not safe for concurrent use.
 type Journal struct {
 	store
 	c        *conn
 	lock     *lock
 	inTx     bool  // a transaction is open
-	fatalErr error // set when it is not known whether a commit reached the disk
-	// needsID is set for a new journal. The first transaction stores the id, at the latest in Close; a separate
-	// transaction would cost a sync.
+	fatalErr error // blocks further writes: a commit's result is unknown, or reopening after a prune failed
+	// needsID is set until a new journal's id is stored. To save a sync, that happens as part of the first transaction,
+	// or in Close if there is none.
 	needsID bool
 
 	blobs    blobDir
-	intents  map[int64]*intent // of this process's unfinished steps, by id
-	opCounts opCounter         // of the run that this process began
+	intents  map[int64]*intent // this process's unfinished steps, by step id
+	opCounts opCounter         // counts the ops of the run that this process began
 	// layerCache holds the last encoding of each record that has many layers.
 	layerCache map[string][]encodedLayer
 	// Reusable buffers for encodeRecord. A file that many leaves edit has a long record in every step.
@@ -81,8 +78,7 @@ type Journal struct {
 	snap      *Snapshot // cached until the next write
 }
 
-// Open opens the journal at path for writing, creating or migrating it if needed. It holds the journal's lock
-// until Close.
+// Open opens the journal at path for writing, creating or migrating it if needed. It locks the journal until Close.
 func Open(path string, o Options) (*Journal, error) {
 	o = o.withDefaults()
 	path, err := filepath.Abs(path)
@@ -149,10 +145,10 @@ const writerParams = "mode=rw&_pragma=busy_timeout(5000)&_pragma=journal_mode(wa
 	"&_pragma=foreign_keys(1)&_pragma=recursive_triggers(1)&_pragma=wal_autocheckpoint(0)" +
 	"&_pragma=cache_size(" + cacheSize + ")&_txlock=immediate" + safetyParams
 
-// cacheSize is a writer's page cache. SQLite reads a negative number as KiB.
+// cacheSize is the size of a writer's page cache. SQLite reads a negative number as KiB.
 const cacheSize = "-16384"
 
-// bindToMachine checks that the journal is bound to this machine and root. It binds a journal that has no machine yet.
+// bindToMachine checks the journal's machine and root. It stores this run's if no machine is stored, or Rebind is set.
 func (j *Journal) bindToMachine() error {
 	err := checkBinding(j.c, j.opts)
 	_, elsewhere := errors.AsType[*BoundError](err)
@@ -177,7 +173,6 @@ func (tx *Tx) assignJournalID() error {
 	return errors.Join(IDRow.SetText(tx, hex.EncodeToString(id)), tx.storeBinding())
 }
 
-// storeBinding binds the journal to this machine and root.
 func (tx *Tx) storeBinding() error {
 	return errors.Join(MachineRow.SetText(tx, tx.j.opts.Machine), RootRow.SetText(tx, tx.j.opts.Root))
 }
@@ -191,7 +186,7 @@ func checkBinding(c *conn, o Options) error {
 		return err
 	}
 	root, err := c.meta(RootRow.name)
-	if err != nil || machine == "" && (root == "" || o.Machine != "") { // an image boots
+	if err != nil || machine == "" && (root == "" || o.Machine != "") { // not bound yet, or an image's first boot
 		return err
 	}
 	if machine != o.Machine || root != o.Root && !sameDir(root, o.Root) {
@@ -210,8 +205,7 @@ func sameDir(a, b string) bool {
 	return err == nil && os.SameFile(one, other)
 }
 
-// Close checkpoints the write-ahead log into the database and releases the lock. All commits are durable even if
-// Close fails.
+// Close checkpoints the write-ahead log and releases the lock. All commits are durable even if Close fails.
 func (j *Journal) Close() error {
 	if j.c == nil {
 		return nil
@@ -251,8 +245,8 @@ func (j *Journal) checkpoint() error {
 	return err
 }
 
-// Do runs fn in one transaction, which is durable when Do returns. Pending blobs are synced before the commit. If
-// fn or the commit fails, nothing is written.
+// Do runs fn in one transaction, which is durable once Do returns nil. Pending blobs are synced before the commit. On
+// an error, Do rolls back. A commit that fails with ErrIO may still be on disk, so all later calls then fail.
 func (j *Journal) Do(fn func(*Tx) error) (err error) {
 	if j.fatalErr != nil {
 		return j.fatalErr

@@ -53,7 +53,6 @@ func takeLock(path string, o Options) (*lock, error) {
 	return &lock{f, last}, nil
 }
 
-// readLastRunID reads the newest run's id from the lock file; 0 if the file has none.
 func readLastRunID(f *os.File) (run int64) {
 	buf := make([]byte, 100)
 	n, _ := f.ReadAt(buf, 0)
@@ -101,7 +100,7 @@ func newLockedError(f *os.File, path string) *LockedError {
 // release replaces the pid in the lock file with the newest run's id, and unlocks. The file is not removed,
 // because two runs could then lock different files of the same name.
 //
-// Closing alone might not unlock: a child between fork and exec shares the open file (flock(2)).
+// The unlock is explicit, because a child between fork and exec shares the open file and would keep it locked.
 func (l *lock) release() {
 	_ = l.f.Truncate(0)
 	if l.lastRunID > 0 {

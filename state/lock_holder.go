@@ -46,7 +46,7 @@ func lockHolder(path string) *Holder {
 		return nil
 	}
 	if !slices.Contains(Lockers(f), locked.PID) {
-		return nil // that golem died
+		return nil // the process died, and left its pid in the file
 	}
 	return &Holder{locked.PID, locked.Since}
 }
@@ -65,7 +65,7 @@ func Lockers(f *os.File) []int {
 	defer list.Close()
 	var all []int
 	for lines := bufio.NewScanner(list); lines.Scan(); {
-		// 1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234 0 EOF; one that waits has "->" after its number
+		// A line looks like "1: FLOCK ADVISORY WRITE 4711 fe:01:1234 0 EOF". A waiting process has "->" after "1:".
 		words := strings.Fields(lines.Text())
 		if len(words) < 6 || words[1] == "->" || !strings.HasSuffix(words[5], fmt.Sprintf(":%d", st.Ino)) {
 			continue

@@ -13,13 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A log is a file beside the journal that holds the originals of the files that a watched command changed (ADR
-// 0096). Its row in the meta table exists from before the command starts until no undo can need the log. The file
-// is created before its row and removed after it, so a crash never leaves a row without a file: that always means
-// a lost log.
+// A log is a file beside the journal. While golem watches a command, it saves there the original of each file that the
+// command changes (ADR 0096). A row in the meta table tracks the log from before the command starts until no undo needs
+// it. The file is created before its row and, unless the disk is full, removed after it. A row without a file therefore
+// means a lost log, not a crash.
 
-// UpgradeSort is the sort of the ledger entries for upgrades. Such an entry's resource is a step id, and keeps
-// that step's log after the run.
+// UpgradeSort is the Sort of an upgrade's steps and ledger entries. Such an entry's Resource is a step id, and that
+// step's log is kept for as long as the entry exists.
 const UpgradeSort = "upgrade"
 
 // A LogName identifies a log. It has the form PREFIX-STEP or PREFIX-STEP.SUFFIX.
@@ -31,14 +31,14 @@ func StepLog(step int64) LogName { return LogName(fmt.Sprint("step-", step)) }
 // UndoLog names the log of a step's undo.
 func UndoLog(step int64) LogName { return StepLog(step) + ".undo" }
 
-// CommandLog names the log of a step that runs a live command.
+// CommandLog names the log of a step that runs a command directly on the host (a live command, ADR 0045).
 func CommandLog(step int64) LogName { return LogName(fmt.Sprint("command-", step)) }
 
 // UpgradeLog names the log of an upgrade, which stays while the ledger has the upgrade.
 func UpgradeLog(step int64) LogName { return LogName(fmt.Sprint("upgrade-", step)) }
 
-// StepFile names an extra file for a step's undo, like a package. The file has no row, and is deleted with the
-// step's log.
+// StepFile names an extra file that a step's undo needs, like a package archive. The file has no row in the meta table,
+// and is deleted with the step's log.
 func StepFile(step int64, name string) LogName { return StepLog(step) + "." + LogName(name) }
 
 // stepID returns the step id in the name; 0 if the name is not valid.
@@ -78,7 +78,7 @@ func (e *LogError) Hint() string {
 	return hint
 }
 
-// Logs are the logs of one journal.
+// Logs gives access to the log files of one journal.
 type Logs struct {
 	journalPath string   // the journal's path as it was given, which may be a link
 	store       *store   // nil: there is no database
@@ -91,7 +91,7 @@ func (s *store) Logs() Logs { return Logs{journalPath: s.unresolvedPath, store: 
 // Logs returns the journal's logs.
 func (j *Journal) Logs() Logs { return Logs{journalPath: j.unresolvedPath, store: &j.store, writer: j} }
 
-// LogsBeside returns the logs beside a journal that is not open. Without their rows, a lost one goes unnoticed.
+// LogsBeside returns the logs of a journal without opening its database, so a missing log cannot be detected.
 func LogsBeside(journal string) Logs { return Logs{journalPath: journal} }
 
 // File returns the path of a log.
@@ -151,7 +151,7 @@ func (tx *Tx) deleteLogRow(name LogName) error {
 	return wrap(err, "forget the log %s", name)
 }
 
-// open opens a log for reading and verifies it. It returns the sum in its header, and no file for a log that was never begun.
+// open opens and verifies a log, and returns the sum in its header. The file is nil if the log was never created.
 func (l Logs) open(name LogName, rows logRows) (*os.File, logSum, error) {
 	stored, hasRow := rows[name]
 	f, err := os.OpenFile(l.File(name), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
@@ -216,8 +216,7 @@ func (n LogName) abandonCommand(c *conn) (command string, err error) {
 	return command, err
 }
 
-// Begin returns the path of a log that a command is about to append to. It verifies an existing log, or creates a
-// new one.
+// Begin creates a log, or verifies it if it exists, and returns its path for a command to append to.
 func (l Logs) Begin(name LogName) (file string, err error) {
 	file = l.File(name)
 	if isBegun, err := l.Verify(name); err != nil || isBegun {
@@ -260,7 +259,6 @@ func (l Logs) removeFiles(names []LogName) error {
 	return nil
 }
 
-// updateLogRows writes and deletes rows in one commit.
 func (j *Journal) updateLogRows(set logRows, gone []LogName) error {
 	if len(set)+len(gone) == 0 {
 		return nil

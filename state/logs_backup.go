@@ -40,7 +40,7 @@ func (l Logs) openWithRetry(c *conn, name LogName, expected func(*conn) (logRows
 	return f, header, now.Logs().Explain(name, err)
 }
 
-// list returns the names of all logs that are on the disk or have a row, and these rows.
+// list returns the names of all logs that are on disk or in the result of expected. It also returns that result.
 func (l Logs) list(c *conn, expected func(*conn) (logRows, error)) ([]LogName, logRows, error) {
 	names, err1 := l.Names()
 	rows, err2 := expected(c)
@@ -49,8 +49,8 @@ func (l Logs) list(c *conn, expected func(*conn) (logRows, error)) ([]LogName, l
 	return slices.Compact(names), rows, errors.Join(err1, err2)
 }
 
-// expectedLogs is like readLogRows, but adds an empty row for each watched upgrade from a release that wrote no
-// such rows.
+// expectedLogs is like readLogRows, but adds an empty row for each upgrade in the ledger that should have a log and has
+// no row. Older releases wrote no rows.
 func expectedLogs(c *conn) (logRows, error) {
 	rows, err1 := readLogRows(c)
 	upgrades, err2 := querySet[int64](c, `SELECT CAST(resource AS INTEGER) FROM ledger
@@ -63,7 +63,7 @@ func expectedLogs(c *conn) (logRows, error) {
 	return rows, errors.Join(err1, err2)
 }
 
-// check adds a finding for each log that is lost, damaged or foreign.
+// check adds a finding for each log that is missing or damaged, or that belongs to another journal.
 func (l Logs) check(k *checker) error {
 	names, rows, err := l.list(k.c, expectedLogs)
 	if err != nil || len(names) == 0 {
@@ -95,8 +95,8 @@ func (l Logs) check(k *checker) error {
 // restore a single log.
 const backupLogPrefix = backupDatabaseName + logInfix
 
-// addToBackup adds the logs to a backup. A lost or damaged log is an error, because this backup may replace one that has
-// the log intact.
+// addToBackup adds the logs to a backup. A lost or damaged log is an error, because this backup may replace one that
+// has the log intact.
 func (l Logs) addToBackup(c *conn, add func(name string, size int64, from io.Reader) error) error {
 	names, rows, err := l.list(c, readLogRows)
 	if err != nil || len(names) == 0 {

@@ -35,7 +35,7 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 		return err
 	}
 	err = j.updateLogRows(grown, gone)
-	if err != nil && !errors.Is(err, ErrFull) { // a full disk needs the room first; the next call updates the rows
+	if err != nil && !errors.Is(err, ErrFull) { // on a full disk, still delete the files; the next call updates the rows
 		return err
 	}
 	return logs.removeFiles(gone)
@@ -44,7 +44,7 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 // logRetention holds the step ids that decide which logs to keep.
 type logRetention struct {
 	undoable    map[int64]bool // steps that golem may still undo automatically
-	upgrades    map[int64]bool // upgrades that are in the ledger, or that such an undo would put back there
+	upgrades    map[int64]bool // upgrades that are in the ledger, or that an automatic undo would put back
 	allUpgrades map[int64]bool // all upgrade steps in the journal
 }
 
@@ -55,7 +55,7 @@ func readLogRetention(c *conn, rebooting int64) (n logRetention, err error) {
 	n.undoable, err1 = querySet[int64](c, undoable, rebooting)
 	n.upgrades, err2 = querySet[int64](c, "SELECT CAST(resource AS INTEGER) FROM ledger WHERE sort = ?", UpgradeSort)
 	n.allUpgrades, err3 = querySet[int64](c, `SELECT id FROM steps WHERE run IN (
-		SELECT r.id FROM runs r WHERE (SELECT sort FROM steps WHERE run = r.id LIMIT 1) = ?)`, UpgradeSort) // without reading all steps
+		SELECT r.id FROM runs r WHERE (SELECT sort FROM steps WHERE run = r.id LIMIT 1) = ?)`, UpgradeSort) // reads only one step per run
 	d, err4 := newDecoder(c)
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return n, err
@@ -76,16 +76,16 @@ func (n logRetention) isNeeded(name LogName) bool {
 	return n.undoable[step] || (name == UpgradeLog(step) && n.upgrades[step])
 }
 
-// isForeign reports whether a log belongs to an upgrade that is not in this journal. Such a log is kept, because
-// its lost journal may still be restored.
+// isForeign reports whether a log belongs to an upgrade that is not in this journal. Such a log is kept, because it
+// comes from an earlier journal that the user may still restore.
 func (n logRetention) isForeign(name LogName, rows logRows) bool {
 	_, hasRow := rows[name]
 	isKnown := hasRow || n.isNeeded(name) || n.allUpgrades[name.stepID()]
 	return name == UpgradeLog(name.stepID()) && !isKnown
 }
 
-// dropForeignLog removes a lost journal's log that has the step id of a new upgrade. A recovery would otherwise
-// use the wrong log.
+// dropForeignLog removes an earlier journal's log that has the same step id as the new upgrade step s. A recovery would
+// otherwise use the wrong log.
 func (tx *Tx) dropForeignLog(s *Step) error {
 	if s.Sort != UpgradeSort {
 		return nil
@@ -94,8 +94,8 @@ func (tx *Tx) dropForeignLog(s *Step) error {
 	return errors.Join(tx.deleteLogRow(UpgradeLog(s.ID)), removeIfExists(file), syncPath(filepath.Dir(file)))
 }
 
-// collectNewSum adds the sum of a log to grown, if the log has no row yet or is longer than its row says. A damaged log keeps its row,
-// so that Check and its undo report it.
+// collectNewSum adds a log's length and checksum to grown if the log has no row yet, or is longer than its row says. A
+// damaged log keeps its old row, so that Check and any undo report the damage.
 func (l Logs) collectNewSum(name LogName, rows, grown logRows) error {
 	stored, hasRow := rows[name]
 	st, missing := os.Lstat(l.File(name))
@@ -110,7 +110,8 @@ func (l Logs) collectNewSum(name LogName, rows, grown logRows) error {
 		return err
 	}
 	defer f.Close()
-	// An earlier release wrote no header, and gave this name only to a finished log. Its other logs may have a torn end.
+	// Logs of older releases have no header, so compute the sum from the content. That is safe only for upgrade logs,
+	// which got their name once they were complete; other logs may end in a partial write.
 	if sum.Size == 0 && !hasRow && name == UpgradeLog(name.stepID()) {
 		if sum, err = sum.extend(f, st.Size()); err != nil {
 			return fmt.Errorf("read a log: %w", err)

@@ -8,9 +8,9 @@ import (
 	"os"
 )
 
-// A log starts with a fixed-length header that holds the log's synced length and checksum. The writer updates the
-// header after each sync, because it may outlive golem and cannot write to the database. Logs of earlier releases
-// have no header.
+// A log starts with a fixed-length header that holds its synced length and checksum. The process that writes the log
+// may outlive golem and cannot write to the database, so it updates this header after each sync. Logs of earlier
+// releases have no header.
 const (
 	headerFormat = `{"synced":"%016x %08x"}` + "\n"
 	headerSize   = int64(len(`{"synced":"0123456789abcdef 01234567"}` + "\n"))
@@ -75,7 +75,7 @@ func MarkLogSynced(f *os.File, size int64) error {
 	return err
 }
 
-// verifyLog compares an open log with its header and with the sum in its row. It returns the header's sum, or a LogError.
+// verifyLog checks a log against the sum in its header, which it returns, and against stored. A mismatch is a LogError.
 func verifyLog(f *os.File, stored logSum) (logSum, error) {
 	header, err := readHeader(f)
 	if err != nil {

@@ -36,7 +36,7 @@ type LineageRow int
 
 const (
 	ChecksRow   LineageRow = iota // the checks of the last apply
-	EntryRow                      // the inventory entry of the last apply
+	EntryRow                      // the host's name in the inventory at the last apply
 	FailuresRow                   // the failed attempts that unattended runs must not repeat
 )
 

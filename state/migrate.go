@@ -45,8 +45,7 @@ func runMigrations(c *conn, steps []migration, have int) error {
 	return c.execScript(fmt.Sprintf("PRAGMA user_version = %d", len(steps)))
 }
 
-// schemaVersion returns the journal's schema version. It fails for another program's database, and for a version above
-// newest.
+// schemaVersion returns the schema version. It rejects another program's database, and a version above newest.
 func schemaVersion(c *conn, newest int) (int, error) {
 	app, err := c.queryInt("PRAGMA application_id")
 	if err != nil {
@@ -67,7 +66,7 @@ func schemaVersion(c *conn, newest int) (int, error) {
 	return int(have), nil
 }
 
-// backupBeforeMigration copies the whole journal to PATH.backup-vN.
+// backupBeforeMigration copies the database file to PATH.backup-vN, where N is its schema version.
 func backupBeforeMigration(c *conn, o Options, have int) error {
 	if err := c.execScript("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
 		return err
@@ -86,8 +85,7 @@ func backupBeforeMigration(c *conn, o Options, have int) error {
 	return renameDurably(dst, fmt.Sprintf("%s.backup-v%d", c.path, have), o, "backup")
 }
 
-// checkWALEmpty fails if another program has prevented the checkpoint. A copy of the database file would then be
-// incomplete.
+// checkWALEmpty fails if another program has blocked the checkpoint, so that a copy of the database would lack commits.
 func checkWALEmpty(path string) error {
 	if st, err := os.Stat(path + "-wal"); err == nil && st.Size() > 0 {
 		return &DiskError{path, ErrBusy, nil}
@@ -95,8 +93,7 @@ func checkWALEmpty(path string) error {
 	return nil
 }
 
-// copyFile copies a file to a new one with mode 0600, by reflink if possible. The returned copy is open and not
-// synced.
+// copyFile copies a file to a new one with mode 0600, by reflink if possible. It returns the copy open and unsynced.
 func copyFile(from, to string) (*os.File, error) {
 	src, err := os.Open(from)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// Root may move a directory and leave a link (ADR 0102). The records, the ledger and the applied set are then rewritten. Steps
-// are append-only, so the older ones get the new paths when they are read.
+// An administrator may move a directory and leave a symbolic link in its place (ADR 0102). golem then rewrites the
+// paths in the records, the ledger and the applied set. Steps are append-only, so theirs are rewritten on each read.
 
 // A MovedDir is a directory that has moved from one real path to another.
 type MovedDir struct {
@@ -27,10 +27,10 @@ type MovedDir struct {
 	Step int64 `json:"step"`
 }
 
-// NamedByPath reports whether the resources of a sort are real paths.
+// NamedByPath reports whether Record.Resource is a real path for records with the given Sort.
 func NamedByPath(sort string) bool { return sort == "path" || sort == "archive" || sort == "git" }
 
-// pathFields lists the JSON fields in which a sort keeps real paths, at any depth. The inverses of layers have none.
+// pathFields lists the JSON fields, at any depth, in which a sort's reconciler stores paths. Layer.Inverse has none.
 func pathFields(sort string) []string {
 	switch sort {
 	case "path", "archive", "access", "user unit":
@@ -58,8 +58,7 @@ func (m MovedDir) rewriteResource(sort, resource string) string {
 	return resource
 }
 
-// rewriteJSON rewrites the paths in a reconciler's JSON. It edits the text in place, because some readers rely on the
-// order of fields.
+// rewriteJSON rewrites the paths in a reconciler's JSON. It preserves the order of fields, which some readers rely on.
 func (m MovedDir) rewriteJSON(sort string, body json.RawMessage) json.RawMessage {
 	for _, field := range pathFields(sort) {
 		name := []byte(`"` + field + `":`) // cannot match inside a JSON string, where quotes are escaped
@@ -237,8 +236,7 @@ func (c *conn) rewriteStepPaths(steps []*Step) error {
 	return err
 }
 
-// rewriteAppliedPaths rewrites the paths in recomputed rows of the applied set, for the directories that moved after each
-// row's step.
+// rewriteAppliedPaths rewrites each row's path for the directories that moved after the row's step.
 func (c *conn) rewriteAppliedPaths(rows map[scrolls.Key]appliedRow) error {
 	all, err := c.movedDirs()
 	for _, m := range all {

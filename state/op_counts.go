@@ -2,14 +2,12 @@ package state
 
 import "maps"
 
-// An opCounter counts the current run's glyphs by operation as their steps finish, which saves a query at the
-// commit.
+// An opCounter counts the current run's glyphs by operation as their steps finish, which saves a query in Commit.
 type opCounter struct {
 	run    int64 // 0 if the counts are not valid
 	counts map[Op]int
 }
 
-// add counts the glyphs of a finished step.
 func (t *opCounter) add(run int64, s *Step) {
 	for i := 0; run == t.run && i < len(s.Glyphs); i++ {
 		t.counts[s.Glyphs[i].Op]++

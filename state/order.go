@@ -19,7 +19,7 @@ func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 	return tx.c.setMeta(fmt.Sprint(orderRowPrefix, id), string(quickjson.AppendTexts(make([]byte, 0, 32*len(keys)), keys)))
 }
 
-// MergeOrder returns keys plus the keys that only earlier has. Each added key follows its predecessor in earlier.
+// MergeOrder returns keys plus those that occur only in earlier, each inserted after the key that precedes it there.
 func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
 	if len(keys) == 0 {
 		return slices.Clone(earlier)
@@ -64,7 +64,6 @@ func (d *decoder) readOrders(snap *Snapshot) (err error) {
 	return nil
 }
 
-// readOrder reads the order of a lineage's keys.
 func (d *decoder) readOrder(lineage int64) (keys []scrolls.Key, err error) {
 	text, err := d.c.meta(fmt.Sprint(orderRowPrefix, lineage))
 	if err != nil || text == "" {
@@ -79,8 +78,8 @@ func (d *decoder) readOrder(lineage int64) (keys []scrolls.Key, err error) {
 	return keys, nil
 }
 
-// orderFromRevisions derives the order from the revisions, for journals of older golems that stored none. Their partial
-// revisions list keys by last change, so the newest successful revision decides, and later ones only add new keys.
+// orderFromRevisions derives the key order from the revisions, for older journals that store none. It starts from the
+// newest successful revision. Later ones only add new keys, because a partial revision lists keys by last change.
 func (d *decoder) orderFromRevisions(lineage int64) (keys []scrolls.Key, err error) {
 	var revisions []int64 // oldest first
 	err = d.c.query(func(scan scanner) error {

@@ -7,14 +7,14 @@ import (
 	"math"
 )
 
-// originColumn selects the Origin of the run r.
+// originColumn is an SQL expression for a run's storedOrigin. The query must alias the runs table as r.
 const originColumn = `coalesce((SELECT value FROM meta WHERE name = '` + originRowPrefix + `' || r.id), '')`
 
-// A Checkout is a scroll's place in git. It is empty for a scroll that is in no repository.
+// A Checkout identifies a scroll's git repository, commit and directory. It is empty outside a repository.
 type Checkout struct {
 	Commit string `json:"commit,omitempty"` // with "-dirty" if files differ from it
-	Path   string `json:"path,omitempty"`   // of the scroll's directory in the repository
-	// Root is the repository's first commit, which a shallow clone lacks. Remote is a hash of the address of its origin.
+	Path   string `json:"path,omitempty"`   // the scroll's directory within the repository
+	// Root is the repository's first commit, unknown in a shallow clone. Remote is a hash of the origin remote's URL.
 	Root   string `json:"root,omitempty"`
 	Remote string `json:"remote,omitempty"`
 	// Partial is set if --target or --exclude limited the run, so that the host may not match Commit.
@@ -27,8 +27,7 @@ type storedOrigin struct {
 	Checkout Checkout `json:"checkout,omitzero"`
 }
 
-// storeOrigin stores the Origin and Checkout of a run, which must have its id. A rollback gets the Checkout of its
-// target revision.
+// storeOrigin stores a run's Origin and Checkout under run.ID. A rollback gets the Checkout of its target revision.
 func (tx *Tx) storeOrigin(run *Run) error {
 	if run.GoesBack() {
 		target, err := lastApplied(tx.c, run.Lineage, run.Target)
@@ -66,8 +65,8 @@ func (f originField) Scan(value any) error {
 	return err
 }
 
-// LastApplied returns the newest revision that brought the host to a version of a scroll, without its glyphs; nil for none.
-// It passes over failed runs that left no change, and over commands that only edit the journal.
+// LastApplied returns the newest revision that applied, destroyed or rolled back a scroll, without its Declared field;
+// nil if there is none. It skips failed runs that left no change, and commands that only edit the journal.
 func (s *store) LastApplied(lineage string) (*Revision, error) {
 	return read(s, func(c *conn) (*Revision, error) { return lastApplied(c, lineage, math.MaxInt32) })
 }

@@ -6,14 +6,12 @@ import (
 	"path/filepath"
 )
 
-// pinnedBinaryPath returns the path of golem's copy beside the journal at path.
 func pinnedBinaryPath(path string) string { return path + ".golem" }
 
-// Path is the journal's file.
+// Path returns the path of the database file.
 func (j *Journal) Path() string { return j.path }
 
-// Pin copies a program beside the journal, so that it can run later even if the original is removed. It returns
-// the copy's path.
+// Pin copies a program beside the journal, and returns the copy's path. The copy can run after the original is removed.
 func (j *Journal) Pin(program string) (string, error) {
 	to := pinnedBinaryPath(j.path)
 	return to, wrap(translateError(j.path, j.pin(program, to)), "pin %s", program)

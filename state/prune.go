@@ -13,7 +13,7 @@ type Pruned struct {
 	Revisions int   `json:"revisions"`
 	Steps     int   `json:"steps"`
 	Blobs     int   `json:"blobs"`
-	Before    int64 `json:"bytes_before"` // of the database and the large blobs
+	Before    int64 `json:"bytes_before"` // total size of the database and the large blobs
 	After     int64 `json:"bytes_after"`
 	Owed      int   `json:"owed,omitempty"` // steps that were kept because their undo is pending
 	Backups   int   `json:"backups,omitempty"`
@@ -23,19 +23,19 @@ type Pruned struct {
 type pruner struct {
 	c               *conn
 	cutoff          time.Time
-	minRevisions    int // for each lineage, however old
+	minRevisions    int // how many revisions each lineage keeps, however old they are
 	now             time.Time
 	runsToDrop      map[int64]bool  // by run id
 	backupsToDrop   map[int64]bool  // by backup id
-	stepsToKeep     map[int64]bool  // all steps of the other runs, and the steps that the applied set needs
+	stepsToKeep     map[int64]bool  // the steps of kept runs, and those that the applied set or a pending undo needs
 	revisionNumbers map[int64]int64 // of the deleted revisions, by run id
 	result          Pruned
 }
 
-// Prune deletes the revisions older than before, with their runs, steps and unreferenced blobs. For each lineage,
-// it keeps the revision that was current at that time, all later ones, and at least newest revisions. It also
-// keeps the backups, steps whose undo is pending, and all that is needed to undo the current state. No run may be
-// interrupted or unconfirmed.
+// Prune deletes the revisions older than before, with their runs, steps and unreferenced blobs. Each lineage keeps the
+// revision that was current at that time and all later ones; newest is the minimum number to keep. Prune also keeps the
+// backups, steps whose undo is pending, and all data needed to undo the current state. The caller must ensure that no
+// run is interrupted or unconfirmed.
 //
 // Prune writes a new database, and renames it over the old one.
 func (j *Journal) Prune(before time.Time, newest int) (*Pruned, error) {
@@ -54,7 +54,6 @@ func (j *Journal) DropKept(ids []int64) (*Pruned, error) {
 	return result, wrap(translateError(j.path, err), "delete backups")
 }
 
-// prune deletes the history and the backups that p selects.
 func (j *Journal) prune(p *pruner) (*Pruned, error) {
 	if j.fatalErr != nil {
 		return nil, j.fatalErr

@@ -20,8 +20,8 @@ func (p *pruner) drop() error {
 	return p.c.execScript(appendOnlyTriggersSQL() + "COMMIT")
 }
 
-// dropHistory deletes the rows of the selected runs. Steps that the applied set needs are kept, but lose their
-// undo data.
+// dropHistory deletes the selected runs and backups. Steps in stepsToKeep remain, but those of a selected run lose
+// their undo data unless their undo is pending.
 func (p *pruner) dropHistory() error {
 	err := createIDTable(p.c, "gone", p.runsToDrop)
 	if err == nil {
@@ -59,7 +59,6 @@ func (p *pruner) dropHistory() error {
 	return nil
 }
 
-// createIDTable makes a temporary table of ids.
 func createIDTable[K comparable](c *conn, table string, ids map[K]bool) error {
 	if err := c.execScript("CREATE TEMP TABLE " + table + " (id PRIMARY KEY)"); err != nil {
 		return err

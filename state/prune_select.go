@@ -43,12 +43,11 @@ func (p *pruner) selectRuns() error {
 		return err
 	}, "SELECT id, run FROM steps")
 	for run := range whole {
-		delete(p.runsToDrop, run) // there is nothing left to drop of it
+		delete(p.runsToDrop, run) // an earlier prune already deleted all that can be deleted
 	}
 	return err
 }
 
-// hasKeptStep reports whether one of the run's steps is kept.
 func (p *pruner) hasKeptStep(run int64) (bool, error) {
 	steps, err := querySet[int64](p.c, "SELECT id FROM steps WHERE run = ?", run)
 	for step := range steps {
@@ -59,15 +58,15 @@ func (p *pruner) hasKeptStep(run int64) (bool, error) {
 	return false, err
 }
 
-// runsToKeep returns the runs of the revisions to keep: for each lineage, the revision that was current at the
-// cutoff, and all later ones.
+// runsToKeep returns the runs of the revisions to keep: for each lineage, the revision that was current at the cutoff
+// and all later ones, but at least minRevisions.
 //
 // Clocks can be wrong, so the revision number decides the order. All revisions after one that is newer than the
 // cutoff are kept. Times in the future are ignored.
 func (p *pruner) runsToKeep() (map[int64]bool, error) {
 	type line struct {
 		all    []int64
-		runs   []int64 // from the newest revision before the cutoff on
+		runs   []int64 // the runs of the last revision before the cutoff, and of all later ones
 		closed bool    // a revision newer than the cutoff was seen
 	}
 	lines := map[int64]*line{}

@@ -14,18 +14,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Reader reads a journal that another process may be writing. It takes no lock and leaves no trace.
+// A Reader reads a journal that another process may be writing. It takes no lock, and never writes the journal's files.
 type Reader struct {
 	store
 	c             *conn
-	tempDir       string // the private directory of a copy, "" when the journal itself is open
+	tempDir       string // holds a temporary copy of the database; "" if the original is open
 	openedVersion fileVersion
 }
 
 // maxReadAttempts limits how often a reader starts over because the journal changed.
 const maxReadAttempts = 8
 
-// errChangedDuringRead reports that the journal changed while it was read.
 var errChangedDuringRead = errors.New("it keeps changing")
 
 // Read opens the journal at path for reading. A missing journal reads as an empty one.
@@ -104,10 +103,9 @@ func (r *Reader) hasChanged() bool {
 	return err == nil && now != r.openedVersion
 }
 
-// open opens the database in place, or a copy if there is a write-ahead log. If there is no journal, r.c stays
-// nil.
+// open opens the database, or a copy if it has a write-ahead log or an old schema. Without a journal, r.c stays nil.
 func (r *Reader) open() error {
-	r.glyphCache = &glyphCache{glyphs: map[int64]*scrolls.Glyph{}} // a prune may have freed the cached ids
+	r.glyphCache = &glyphCache{glyphs: map[int64]*scrolls.Glyph{}} // start empty: ids may be reused after a prune
 	var err error
 	if r.openedVersion, err = statVersion(r.path); err != nil {
 		return err
@@ -201,11 +199,10 @@ type fileVersion struct {
 	mtime, ctime unix.Timespec
 }
 
-// clockTick is the least time between two changes for which every kernel shows different times.
+// clockTick is an upper bound on the resolution of the kernel clock that sets file timestamps.
 const clockTick = 20 * time.Millisecond
 
-// timestampResolution returns the least time between two changes for which a file's times differ. Some file systems count whole seconds,
-// and FAT every other one.
+// timestampResolution guesses the resolution of a file's timestamps. Some file systems have 1 second, and FAT has 2.
 func timestampResolution(st *unix.Stat_t) time.Duration {
 	if st.Mtim.Nsec == 0 && st.Ctim.Nsec == 0 {
 		return 2 * time.Second

@@ -12,8 +12,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// layerCacheThreshold is the number of layers from which a record's encoded layers are cached. Each step on a file stores
-// all its layers twice, and only a few of them are new.
+// layerCacheThreshold is the minimum number of layers for which a record's encoded layers are cached. Caching pays off
+// because each step stores all layers twice, in Before and After, and changes only a few.
 const layerCacheThreshold = 8
 
 // An encodedLayer is a layer with its JSON, as this process wrote it last.
@@ -63,8 +63,7 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	return sql.NullString{String: string(tx.j.recordBuf), Valid: true}, nil
 }
 
-// encodeLayers encodes a record's layers, reusing the cached JSON of unchanged ones. The result is valid until the
-// next call.
+// encodeLayers encodes a record's layers, reusing cached JSON where it can. The result is valid until the next call.
 func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
 	was := tx.j.layerCache[r.Sort+":"+r.Resource]
 	tx.j.layerBuf = slices.Grow(tx.j.layerBuf[:0], len(r.Layers))

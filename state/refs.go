@@ -30,8 +30,7 @@ func (s *Step) Blobs() []string {
 	return hashes
 }
 
-// blobsIn returns the value of every field "blob" in a JSON body, at any depth. It skips matches inside strings,
-// where quotes are escaped.
+// blobsIn returns the value of every "blob" field in a JSON body, at any depth. It ignores matches inside strings.
 func blobsIn(body json.RawMessage) []string {
 	const name, space = `"blob"`, " \t\r\n"
 	var hashes []string
@@ -64,7 +63,6 @@ func fileRefs(g *scrolls.Glyph) []string {
 	return hashes
 }
 
-// walkJSONObjects calls each for every object in a JSON value.
 func walkJSONObjects(v any, each func(map[string]any)) {
 	switch v := v.(type) {
 	case map[string]any:

@@ -191,14 +191,13 @@ var appendOnlyTables = []string{
 	"runs", "run_ends", "leaf_ends", "glyphs", "steps", "step_glyphs", "step_ends", "moves", "revisions", "blobs", "kept",
 }
 
-// appendOnlyTriggersSQL returns the SQL for the triggers that forbid updates and deletes. INSERT OR REPLACE fires them only
-// with recursive_triggers on.
+// appendOnlyTriggersSQL returns the SQL for the triggers that forbid updates and deletes. INSERT OR REPLACE fires them
+// only with recursive_triggers on.
 func appendOnlyTriggersSQL() string {
 	return eachTrigger("CREATE TRIGGER %[1]s_no_%[2]s BEFORE %[3]s ON %[1]s BEGIN SELECT RAISE(ABORT, '%[1]s is append-only'); END;\n")
 }
 
-// eachTrigger formats a statement once for each append-only trigger, with the table and the verb in lower and
-// upper case.
+// eachTrigger formats statement for each append-only trigger, with arguments like "runs", "update" and "UPDATE".
 func eachTrigger(statement string) string {
 	var sql string
 	for _, table := range appendOnlyTables {

@@ -14,8 +14,7 @@ import (
 // Snapshot reads a consistent view of everything that a plan needs.
 func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 
-// Outline is a cheaper Snapshot, without the fields that grow with the scroll: Applied, Unknown, Order, Records
-// and Ledger.
+// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs and NotInEffect.
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
@@ -56,7 +55,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 // the elements of Applied.
 func (j *Journal) Snapshot() (*Snapshot, error) {
 	if j.snap == nil {
-		if err := j.c.execScript("PRAGMA cache_size = -2048"); err != nil { // nobody needs these pages again
+		if err := j.c.execScript("PRAGMA cache_size = -2048"); err != nil { // a small cache: pages are read only once
 			return nil, err
 		}
 		snap, err := j.store.Snapshot()
@@ -65,7 +64,7 @@ func (j *Journal) Snapshot() (*Snapshot, error) {
 		}
 		j.snap, j.expected = snap, nil // the glyphs are in the cache now
 	}
-	own := *j.snap // a copy, which the caller may modify
+	own := *j.snap // a shallow copy, so that the caller can set its fields
 	own.Lineages, own.Records, own.Stuck = maps.Clone(own.Lineages), maps.Clone(own.Records), maps.Clone(own.Stuck)
 	own.Applied, own.Ledger = slices.Clip(own.Applied), map[string]*Entry{}
 	for name, e := range j.snap.Ledger {
@@ -135,7 +134,7 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 			return nil
 		}, `SELECT a.key, a.lineage, a.leaf, a.glyph, a.sort, a.resource, a.step, a.position, a.revision, a.changed, g.body
 			FROM applied a LEFT JOIN glyphs g ON g.id = a.glyph`)
-		for _, some := range [][]Applied{all, unknown} { // SQLite would sort whole rows
+		for _, some := range [][]Applied{all, unknown} { // sort here, since ORDER BY would copy the glyph bodies, too
 			slices.SortFunc(some, func(a, b Applied) int {
 				return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position))
 			})
@@ -148,8 +147,7 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	}
 }
 
-// InForce returns the glyphs that a lineage manages at this point of the transaction, in the order they were
-// applied.
+// InForce returns the glyphs of known kinds that a lineage now manages, in the order they were applied.
 func (tx *Tx) InForce(lineage string) ([]InForce, error) {
 	id, err1 := tx.lineageID(lineage)
 	d, err2 := newDecoder(tx.c)
@@ -236,7 +234,6 @@ func (d *decoder) readPendingUndos(snap *Snapshot) (err error) {
 	return err
 }
 
-// readInterruptedRun reads the newest run that did not end.
 func (d *decoder) readInterruptedRun(snap *Snapshot) error {
 	id, err := d.c.queryInt(interruptedRunQuery)
 	if err != nil || id == 0 {

@@ -10,16 +10,16 @@ import (
 	"golem/scrolls"
 )
 
-// An intent is the part of a step that Done compares with the step's result.
+// An intent holds a step's fields as Intend stored them, so that Done can detect later changes.
 type intent struct {
 	run, lineage  int64
 	after, ledger sql.NullString
 	changed       []bool
-	// record replaces after if the record has few layers, because it takes less memory than the encoded form.
+	// record is set instead of after if it has few layers, because it then takes less memory than its JSON.
 	record *Record
 }
 
-// hasRecord reports whether r is still the intended record. It compares pointers, to avoid encoding r.
+// hasRecord reports whether r is known to be unchanged since Intend. It compares pointers, to avoid encoding r.
 func (in *intent) hasRecord(r *Record) bool {
 	same := func(a, b json.RawMessage) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 	return in.record != nil && r != nil && same(in.record.Found, r.Found) && same(in.record.After, r.After) &&
@@ -38,11 +38,9 @@ func cloneSmallRecord(r *Record) *Record {
 	return &own
 }
 
-// stepsPerInsert is how many steps one statement inserts.
 const stepsPerInsert = 100
 
-// Intend records steps before the host is touched, and sets their IDs. The blobs that they refer to must have been
-// put before.
+// Intend records steps before the host is touched, and sets their IDs. Store their blobs first, e.g. with PutBytes.
 func (tx *Tx) Intend(steps []*Step) error {
 	for some := range slices.Chunk(steps, stepsPerInsert) {
 		if err := tx.storeGlyphs(some); err != nil {
@@ -109,7 +107,6 @@ func (tx *Tx) appendStepRow(s *Step, rows []any) (intent, []any, error) {
 	return in, rows, nil
 }
 
-// appendGlyphRows appends to rows the columns of each glyph of a step.
 func (tx *Tx) appendGlyphRows(s *Step, lineage int64, rows []any) ([]any, error) {
 	for i := range s.Glyphs {
 		g := &s.Glyphs[i]
@@ -168,8 +165,7 @@ func checkStep(s *Step) error {
 	return checkJSON("step", stepBodies(s, false)...) // layers are checked when they are encoded
 }
 
-// stepBodies returns all JSON values that a reconciler put into a step. The layers' inverses are included only if
-// layers is set.
+// stepBodies returns the JSON values that a reconciler put into a step, including each Layer.Inverse if layers is set.
 func stepBodies(s *Step, layers bool) []json.RawMessage {
 	return appendBodies(make([]json.RawMessage, 0, 8), s, layers)
 }

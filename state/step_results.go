@@ -39,9 +39,8 @@ func (tx *Tx) Done(steps ...*Step) error {
 	return wrap(tx.finishBatch(&same), "journal end of steps")
 }
 
-// A doneBatch collects consecutive steps that ended exactly as intended, so that a few statements can complete
-// them all from their stored intents. No resource or key occurs twice in a batch, because the order would then
-// matter.
+// A doneBatch collects consecutive steps that are unchanged since Intend, so that a few SQL statements can mark them
+// all as done. No resource or key occurs twice in a batch, because the order would then matter.
 type doneBatch struct {
 	steps        []*Step
 	run, lineage int64
@@ -51,7 +50,6 @@ type doneBatch struct {
 // maxDoneBatch limits a doneBatch, because SQLite holds the pages that one statement overwrites in memory.
 const maxDoneBatch = 1000
 
-// accepts reports whether a step can join the batch.
 func (a *doneBatch) accepts(s *Step, in intent) bool {
 	if len(a.steps) == 0 {
 		return true
@@ -89,7 +87,7 @@ func (tx *Tx) finishBatch(a *doneBatch) error {
 		return nil
 	}
 	first, last := a.steps[0].ID, a.steps[len(a.steps)-1].ID
-	ifAny := func(needs func(*Step) bool, statement string, args ...any) (int64, error) { // skip needless statements: each reads all steps
+	ifAny := func(needs func(*Step) bool, statement string, args ...any) (int64, error) { // each statement scans the batch, so skip needless ones
 		if !slices.ContainsFunc(a.steps, needs) {
 			return 0, nil
 		}
@@ -127,7 +125,6 @@ func (tx *Tx) finishBatch(a *doneBatch) error {
 	return nil
 }
 
-// removesGlyph reports whether the step removes a glyph from the applied set.
 func (s *Step) removesGlyph() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New == nil })
 }
@@ -136,7 +133,7 @@ func (s *Step) declaresGlyph() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New != nil })
 }
 
-// finishAmendedStep completes a step whose result differs from its intent.
+// finishAmendedStep marks a step as done whose fields have changed since Intend.
 func (tx *Tx) finishAmendedStep(s *Step, lineage int64, amend sql.NullString) error {
 	after, err := tx.encodeRecord(s.After)
 	if err := errors.Join(err, checkStep(s), tx.requireBlobs("the step", stepBodies(s, true)...)); err != nil {
@@ -160,7 +157,6 @@ func (tx *Tx) finishAmendedStep(s *Step, lineage int64, amend sql.NullString) er
 	return nil
 }
 
-// applyLedgerChanges applies a step's changes to the ledger.
 func (tx *Tx) applyLedgerChanges(s *Step) error {
 	for _, c := range s.Ledger {
 		if err := tx.setLedgerEntry(c.Sort, c.Resource, c.After); err != nil {
@@ -170,7 +166,7 @@ func (tx *Tx) applyLedgerChanges(s *Step) error {
 	return nil
 }
 
-// takeIntent returns the journaled intent of an unfinished step, and drops it from the cache.
+// takeIntent returns an unfinished step's fields as Intend stored them, and drops them from the cache.
 func (tx *Tx) takeIntent(s *Step) (intent, error) {
 	if in, ok := tx.j.intents[s.ID]; ok {
 		delete(tx.j.intents, s.ID)
@@ -195,7 +191,7 @@ func (tx *Tx) takeIntent(s *Step) (intent, error) {
 	return in, err
 }
 
-// encodeAmendment encodes the step's fields that changed after its intent was journaled; NULL if none did.
+// encodeAmendment encodes the step's fields that changed since Intend; NULL if none did.
 func (tx *Tx) encodeAmendment(s *Step, in intent) (sql.NullString, error) {
 	record, err1 := tx.encodeRecordIfChanged(s.After, in)
 	ledger, err2 := encodeLedger(s.Ledger)
@@ -219,7 +215,7 @@ func (tx *Tx) encodeAmendment(s *Step, in intent) (sql.NullString, error) {
 	return sql.NullString{String: string(body), Valid: true}, err
 }
 
-// encodeRecordIfChanged encodes the record after a step. It returns nil if that is the intended record.
+// encodeRecordIfChanged encodes r, a step's After. It returns nil if r is unchanged since Intend.
 func (tx *Tx) encodeRecordIfChanged(r *Record, in intent) (json.RawMessage, error) {
 	if in.hasRecord(r) {
 		return nil, nil
@@ -254,7 +250,6 @@ func (tx *Tx) setLedgerEntry(sort, resource string, e *Entry) error {
 	return tx.setBody("ledger", sort, resource, true, jsonOrNull(e.Body))
 }
 
-// ledgerEntry reads an entry of the ledger; nil for none.
 func (tx *Tx) ledgerEntry(sort, resource string) (*Entry, error) {
 	var body sql.NullString
 	ok, err := tx.c.queryRow([]any{&body}, "SELECT body FROM ledger WHERE sort = ? AND resource = ?", sort, resource)
@@ -264,7 +259,7 @@ func (tx *Tx) ledgerEntry(sort, resource string) (*Entry, error) {
 	return &Entry{sort, resource, columnJSON(body)}, nil
 }
 
-// setBody writes or removes the row of a resource.
+// setBody writes a resource's row in the records or ledger table. If there is false, it deletes the row.
 func (tx *Tx) setBody(table, sort, resource string, there bool, body any) error {
 	if !there {
 		_, err := tx.c.exec("DELETE FROM "+table+" WHERE sort = ? AND resource = ?", sort, resource)
@@ -298,8 +293,7 @@ func (tx *Tx) MarkUndoPending(s *Step) error {
 	return wrap(err, "journal that step %d is still to undo", s.ID)
 }
 
-// MarkIrreversible records that a step cannot be undone. The step counts as done, and no later run retries its
-// undo.
+// MarkIrreversible records that a step cannot be undone. It counts as done, and no later run retries its undo.
 func (tx *Tx) MarkIrreversible(s *Step) error {
 	if s.Status != Done {
 		if err := tx.Done(s); err != nil {

@@ -17,10 +17,10 @@ import (
 type store struct {
 	path           string
 	unresolvedPath string // the path before a link was followed; the logs lie beside it
-	isLocked       bool   // no other process writes the journal
+	isLocked       bool   // this process holds the journal's lock
 	opts           Options
 	lastRunID      int64 // the newest run according to the lock file; 0 if unknown
-	// withConn runs fn on the database; a nil conn means that there is none.
+	// withConn calls fn with the database connection, or with nil if no journal exists.
 	withConn func(fn func(*conn) error) error
 	// openPendingBlob opens a blob that is not committed yet. It is nil in a Reader.
 	openPendingBlob func(hash string) (io.ReadCloser, int64, bool, error)
@@ -29,8 +29,7 @@ type store struct {
 	glyphCache *glyphCache
 }
 
-// Expect passes in the current scroll's glyphs. Stored glyphs that equal them need no decoding, which saves time
-// and memory.
+// Expect supplies the current scroll's glyphs. To save time and memory, stored glyphs that equal them are not decoded.
 func (s *store) Expect(glyphs []*scrolls.Glyph) {
 	s.expected = make(map[scrolls.Key]*scrolls.Glyph, len(glyphs))
 	for _, g := range glyphs {
@@ -38,8 +37,7 @@ func (s *store) Expect(glyphs []*scrolls.Glyph) {
 	}
 }
 
-// read returns the result of fn, or the zero value if there is no database. It calls fn again if the journal
-// changes meanwhile.
+// read returns fn's result, or the zero value if no journal exists. A Reader retries fn after a concurrent change.
 func read[T any](s *store, fn func(*conn) (T, error)) (value T, err error) {
 	err = s.withConn(func(c *conn) (err error) {
 		value = *new(T)

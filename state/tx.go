@@ -68,7 +68,7 @@ func (tx *Tx) storeGlyph(g *scrolls.Glyph) (int64, error) {
 }
 
 const (
-	insertGlyphSQL = "INSERT OR IGNORE INTO glyphs (digest, body)" // with a conflict clause, SQLite would copy each page that it changes
+	insertGlyphSQL = "INSERT OR IGNORE INTO glyphs (digest, body)" // ON CONFLICT would make SQLite copy each changed page
 	glyphIDQuery   = "SELECT id FROM glyphs WHERE digest = ?"
 )
 
@@ -92,7 +92,7 @@ func (tx *Tx) storeGlyphs(steps []*Step) error {
 	first, added, err := tx.c.insertRows(insertGlyphSQL, 2, rows)
 	for i, g := range glyphs {
 		id := first + int64(i)
-		if err == nil && added < int64(len(glyphs)) { // some were stored before
+		if err == nil && added < int64(len(glyphs)) { // some already existed, so the ids are not consecutive
 			id, err = tx.c.queryInt(glyphIDQuery, rows[2*i])
 		}
 		if err != nil {
@@ -135,7 +135,6 @@ func (tx *Tx) Begin(run *Run) error {
 	return wrap(err, "journal run")
 }
 
-// endRun records the end of a run and its outcome.
 func (tx *Tx) endRun(run int64, outcome Outcome) error {
 	_, err := tx.c.insertRow("INSERT INTO run_ends (run, at, outcome) VALUES (?, ?, ?)", run, tx.now.UnixNano(), outcome)
 	return wrap(err, "end run %d", run)
@@ -150,8 +149,7 @@ func (tx *Tx) LeafEnd(run int64, o LeafOutcome) error {
 	return wrap(err, "end leaf %s of run %d", o.Leaf, run)
 }
 
-// BindLineage ties a scroll without an explicit name to the directory it was first applied from. An empty dir
-// removes the tie.
+// BindLineage ties an unnamed scroll to the directory it was first applied from. An empty dir removes the tie.
 func (tx *Tx) BindLineage(name, dir string) error {
 	id, err := tx.lineageID(name)
 	if err == nil {
@@ -180,7 +178,7 @@ func (tx *Tx) RenameLineage(old, name string) error {
 	return wrap(tx.renameLineageRows(old, name), "rename the scroll %q", old)
 }
 
-// Keep records a backup and sets its ID. The backup's blob must have been put before.
+// Keep records a backup and sets its ID. Store the backup's blob first, e.g. with PutFile.
 func (tx *Tx) Keep(k *Kept) error {
 	if err := tx.requireBlobs("what is kept of "+k.Path, k.Node); err != nil {
 		return err
@@ -218,7 +216,7 @@ func (tx *Tx) SetDue(d Due) error {
 	return wrap(err, "journal that %s is pending", d.Name)
 }
 
-// ClearDue records that a pending trigger or check has run.
+// ClearDue removes a pending trigger or check that SetDue recorded.
 func (tx *Tx) ClearDue(d Due) error {
 	lineage, err := tx.lineageID(d.Lineage)
 	if err == nil {

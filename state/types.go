@@ -21,14 +21,12 @@ const (
 	Noop    Op = "noop"
 )
 
-// A Layer is one glyph's share of a resource, like one line of a file, with the data needed to undo only that
-// glyph.
+// A Layer is the part of a resource that one glyph manages, like a line of a file, with the data to undo that part.
 type Layer struct {
 	Key     scrolls.Key
 	Lineage string
 	Glyph   *scrolls.Glyph // as stored: kind, key, attributes, secrets, version
-	// Changed is set if a step changed the host for this glyph. Otherwise, removing the glyph does not touch the
-	// host.
+	// Changed is set if a step changed the host for this glyph. If not, removing the glyph leaves the host alone.
 	Changed bool
 	Inverse json.RawMessage // undo data in the reconciler's format; may be nil
 }
@@ -50,8 +48,7 @@ type Entry struct {
 	Body     json.RawMessage
 }
 
-// A LedgerChange is a step's change to one ledger entry. A nil Before or After means that the entry does not
-// exist.
+// A LedgerChange is a step's change to one ledger entry. Before is nil for a new entry, and After for a deleted one.
 type LedgerChange struct {
 	Sort, Resource string
 	Before, After  *Entry
@@ -67,7 +64,7 @@ func (e *Entry) equal(other *Entry) bool {
 	return e == other || e != nil && other != nil && bytes.Equal(e.Body, other.Body)
 }
 
-// A StepGlyph is one glyph's part in a step.
+// A StepGlyph is the operation that a step performs on one glyph.
 type StepGlyph struct {
 	Op      Op
 	Key     scrolls.Key
@@ -81,23 +78,22 @@ type StepGlyph struct {
 	Unnoticed bool
 }
 
-// A Step is one change of one resource, by one leaf. The journal has all of it before the host is touched.
+// A Step is one leaf's change to one resource. It is journaled with its undo data before the host is touched.
 type Step struct {
-	ID            int64 // given by Intend
+	ID            int64 // set by Intend
 	Run           int64
 	Lineage       string
-	Leaf          string // the unit of rollback
+	Leaf          string // the leaf's path; a leaf's steps are rolled back together
 	Sort          string
 	Resource      string
-	Before, After *Record         // nil: none
+	Before, After *Record         // the resource's record before and after the step; nil if it has none
 	Inverse       json.RawMessage // the resource's state just before the step, for its undo
 	Expect        json.RawMessage // the resource's expected state after the step
 	Ledger        []LedgerChange
 	Glyphs        []StepGlyph
 	Status        Status
 	Detail        string // why it failed or was reversed
-	// Stays describes, for the report, anything that an undo or a removal had to leave on the host. It is not
-	// stored.
+	// Stays describes anything that an undo or a removal had to leave on the host. It is reported, but not stored.
 	Stays string `json:"-"`
 	// NotRestored is set together with Stays if an undo restored nothing, and retrying would not help.
 	NotRestored bool `json:"-"`
@@ -123,7 +119,7 @@ type Applied struct {
 	Resource string
 	Sort     string
 	Step     int64 // the last done step for the key that was not reversed
-	Position int   // of the glyph in that step
+	Position int   // the glyph's index in that step's Glyphs
 	Revision int   // the number of the step's revision; 0 until the run commits
 	Changed  bool
 }
@@ -139,7 +135,7 @@ type InForce struct {
 type Lineage struct {
 	Name     string
 	Dir      string // for a scroll that is named after its directory, that directory; otherwise ""
-	Revision int    // the newest; 0 for none
+	Revision int    // the number of the newest revision; 0 for none
 	Source   string // the path of the scroll that was last applied; "" if none is known
 }
 
@@ -151,12 +147,12 @@ type Run struct {
 	Started  time.Time
 	UID      int
 	SudoUser string
-	Version  string // golem's
+	Version  string // golem's version
 	BootID   string
 	Machine  string
 	PID      int
 	Source   string // the scroll's path; "" for a destroy by name
-	Digest   string // the scroll's
+	Digest   string // the scroll's digest
 	Target   int    // the revision that a rollback restores; 0 for none
 	Origin   Origin
 	Checkout Checkout
@@ -166,7 +162,7 @@ type Run struct {
 type Origin struct {
 	Run    string `json:"run"`              // the id of the run, which is the same on all its hosts
 	By     string `json:"by"`               // USER@MACHINE
-	Commit string `json:"commit,omitempty"` // of the scroll, with "-dirty" if files differ from it
+	Commit string `json:"commit,omitempty"` // the scroll's git commit, with "-dirty" if files differ from it
 	Undoes string `json:"undoes,omitempty"` // the id of the run that it rolls back
 }
 
@@ -177,7 +173,7 @@ func (r *Run) GoesBack() bool { return r.Command == CommandRollback || r.Command
 // The values of Run.Command for rollbacks.
 const (
 	CommandRollback = "rollback"
-	CommandReturn   = "return" // an automatic rollback, as of an unconfirmed run
+	CommandReturn   = "return" // an automatic rollback, e.g. of a run that was not confirmed
 )
 
 // An Outcome is the result of a glyph, a leaf, a run or a revision. Package apply defines more values.
@@ -191,20 +187,19 @@ type LeafOutcome struct {
 	Leaf     string   `json:"leaf"`
 	Outcome  Outcome  `json:"outcome"` // settled, rolled_back, kept, skipped
 	Failures []string `json:"failures,omitempty"`
-	// UndoComplete is false if the leaf was only partly undone. It is nil for a successful leaf, and in older
-	// journals.
+	// UndoComplete is false if the leaf was only partly undone. It is nil if no undo was needed, and in older journals.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
-	// Worse names the checks that passed before the run and failed at its end. Only a leaf that changed the host has it.
+	// Worse names the checks that passed before the run and failed after it. It is set only if the leaf made changes.
 	Worse []string `json:"worse,omitempty"`
 }
 
-// A Declared is one leaf in a revision.
+// A Declared holds one leaf's declarations, as a revision stores them.
 type Declared struct {
 	Leaf   string
 	Glyphs []*scrolls.Glyph // in source order
 	Checks []*scrolls.Glyph
-	Policy *scrolls.Policy // nil: the built-in one
-	Needs  []string        // paths of other leaves
+	Policy *scrolls.Policy // nil means the default policy
+	Needs  []string        // paths of the leaves that this one depends on
 }
 
 // A Revision is one committed run.
@@ -257,30 +252,30 @@ type Pending struct {
 type Dead struct {
 	Run     Run
 	Leaves  []LeafOutcome // the leaves that had finished
-	Steps   []*Step       // of all other leaves, oldest first: recovery undoes them
-	Settled []*Step       // the done steps of the leaves that had ended, oldest first
+	Steps   []*Step       // unfinished steps, and done steps of unfinished leaves, oldest first; recovery undoes them
+	Settled []*Step       // the done steps of the finished leaves, oldest first
 }
 
 // A Snapshot is everything that a plan needs of the journal, read at one instant.
 type Snapshot struct {
-	Journal  string // its id; "" if there is no journal yet
+	Journal  string // the journal's id; "" if there is no journal yet
 	Lineages map[string]*Lineage
-	Applied  []Applied // of all lineages, in the order of application
-	// Order has each lineage's keys in the order of its scroll, as that was last applied.
+	Applied  []Applied // the managed keys of all lineages, in the order they were applied
+	// Order maps each lineage to its keys, ordered as in the scroll that was applied last.
 	Order   map[string][]scrolls.Key
 	Records map[string]*Record // by Sort + ":" + Resource
 	Ledger  map[string]*Entry  // by Sort + ":" + Resource
-	Stuck   map[string]string  // by-products that could not be removed, with the lineage whose run tried
+	Stuck   map[string]string  // maps each Ledger key whose removal failed to the lineage that tried it
 	Due     []Due
 	Pending *Pending      // nil: no run waits to be confirmed
 	Dead    *Dead         // nil: no run died
-	Busy    *Holder       // another golem that holds the journal; nil: none is known
+	Busy    *Holder       // another golem that holds the journal's lock; nil if none is known
 	Owed    []*Step       // steps whose undo failed and must be retried, oldest first
-	Unknown []scrolls.Key // of kinds that this golem does not know; left alone
+	Unknown []scrolls.Key // managed keys of kinds that this golem does not support, and leaves alone
 	Lost    int           // the number of runs that are missing because the journal was restored from a backup
-	// MovedDirs are the moves of directories that the records have followed, oldest first.
+	// MovedDirs lists the moved directories whose paths were rewritten by Follow, oldest first.
 	MovedDirs []MovedDir
-	// NotInEffect is the text of NotInEffectRow.
+	// NotInEffect is the value of NotInEffectRow: the changed files that running services have not loaded.
 	NotInEffect string
 }
 

@@ -2,8 +2,7 @@ package state
 
 import "fmt"
 
-// NoteUndo saves the progress of a step's undo, for a recovery after a crash. An empty text deletes the saved
-// progress.
+// NoteUndo saves the progress of a step's undo, for recovery after a crash. An empty string deletes the progress.
 func (tx *Tx) NoteUndo(step int64, note string) error {
 	if note != "" {
 		return tx.SetMeta(fmt.Sprint(undoRowPrefix, step), note)

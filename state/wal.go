@@ -14,8 +14,8 @@ import (
 	"syscall"
 )
 
-// SQLite replays a write-ahead log (WAL) onto any database with the matching name, which would destroy a backup
-// that was copied there. The change counter on page 1 shows whether the two belong together: a connection that
+// SQLite replays a write-ahead log (WAL) onto any database with the matching name, so a leftover WAL would corrupt a
+// restored backup. The change counter on page 1 shows whether WAL and database belong together: a connection that
 // writes the page increments it, and each of golem's transactions writes the page. The formats are in
 // https://sqlite.org/fileformat2.html.
 const (

@@ -79,7 +79,7 @@ func (r *Reader) Text() []byte {
 	return text
 }
 
-// Value reads any value whose numbers are integers, and returns its raw JSON.
+// Value reads one value and returns its raw JSON. It fails on non-integers, rare escapes and very deep nesting.
 func (r *Reader) Value() []byte {
 	const deepest = 64
 	from := r.offset
@@ -120,7 +120,6 @@ func (r *Reader) skipMembers(closing byte, levels int) {
 	}
 }
 
-// acceptByte consumes c if it is the next byte, and reports whether it did.
 func (r *Reader) acceptByte(c byte) bool {
 	if r.peek() != c {
 		return false

@@ -1,8 +1,8 @@
-// Package quickjson writes and reads the JSON for each glyph of a run without reflection, five to ten times faster than
-// encoding/json.
+// Package quickjson writes and reads JSON without reflection, five to ten times faster than encoding/json. golem uses
+// it for the JSON that a run handles once per glyph.
 //
 // The output is byte for byte that of a json.Encoder without HTML escaping, which matters because journals store hashes
-// of it. A Reader accepts only JSON that golem writes; if it fails, the caller falls back to encoding/json. Fuzz tests
+// of it. A Reader accepts only a common subset of JSON; if it fails, the caller falls back to encoding/json. Fuzz tests
 // compare both directions with encoding/json.
 package quickjson
 
@@ -13,7 +13,7 @@ import (
 	"strconv"
 )
 
-// isSafeByte marks the bytes that need no escaping in a JSON string.
+// isSafeByte marks the ASCII bytes that need no escaping in a JSON string.
 var isSafeByte = func() (is [256]bool) {
 	for c := ' '; c < 0x80; c++ {
 		is[c] = c != '"' && c != '\\'
@@ -21,7 +21,6 @@ var isSafeByte = func() (is [256]bool) {
 	return is
 }()
 
-// safePrefixLen returns the number of leading bytes in text that need no escaping.
 func safePrefixLen[T string | []byte](text T) int {
 	for i := range len(text) {
 		if !isSafeByte[text[i]] {
@@ -67,7 +66,7 @@ func AppendTexts[T ~string](b []byte, texts []T) []byte {
 	return append(b, ']')
 }
 
-// AppendField appends name, which includes the comma and the colon, and then n. It omits a zero, as omitempty does.
+// AppendField appends an integer field unless n is 0, like omitempty. name includes the punctuation, as in `,"size":`.
 func AppendField(b []byte, name string, n int64) []byte {
 	if n == 0 {
 		return b
@@ -109,7 +108,6 @@ func appendObject(b []byte, object map[string]any) ([]byte, error) {
 	return append(b, '}'), nil
 }
 
-// appendWithEncoder appends a value using encoding/json.
 func appendWithEncoder(b []byte, value any) ([]byte, error) {
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)

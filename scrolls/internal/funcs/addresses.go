@@ -72,7 +72,6 @@ func cidrNetmask(network netip.Prefix, _ []int64) (string, error) {
 	return fmt.Sprintf("%d.%d.%d.%d", mask>>24, mask>>16&255, mask>>8&255, mask&255), nil
 }
 
-// addToAddress adds a number to an IP address.
 func addToAddress(addr netip.Addr, by *big.Int) netip.Addr {
 	raw := addr.AsSlice()
 	sum := new(big.Int).Add(new(big.Int).SetBytes(raw), by)

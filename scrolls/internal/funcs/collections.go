@@ -9,8 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// boolListFunc builds alltrue (want is true) or anytrue (want is false). The function returns want if all elements
-// equal want.
+// boolListFunc builds alltrue if want is true, and anytrue otherwise. A null element counts as false.
 func boolListFunc(want bool) function.Function {
 	return WithReturnType(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
 		for it := args[0].ElementIterator(); it.Next(); {
@@ -99,12 +98,12 @@ var matchKeysFunc = function.New(&function.Spec{
 	},
 })
 
-// transposeFunc turns a map of lists of words into a map from each word to the keys that had it, sorted.
+// transposeFunc inverts a map of string lists: it maps each string to the sorted keys whose lists contain it.
 var transposeFunc = WithReturnType(cty.Map(cty.List(cty.String)), params{
 	{Name: "map", Type: cty.Map(cty.List(cty.String))},
 }, func(args []cty.Value) (cty.Value, error) {
 	turned := map[string][]cty.Value{}
-	for it := args[0].ElementIterator(); it.Next(); { // in the order of the keys
+	for it := args[0].ElementIterator(); it.Next(); { // iterates in sorted key order
 		key, words := it.Element()
 		for inner := words.ElementIterator(); inner.Next(); {
 			_, word := inner.Element()
@@ -124,7 +123,7 @@ var transposeFunc = WithReturnType(cty.Map(cty.List(cty.String)), params{
 	return cty.MapVal(out), nil
 })
 
-// timeCompareFunc is -1, 0 or 1 as the first time is before, at or after the second.
+// timeCompareFunc returns -1, 0 or 1 if the first time is before, equal to or after the second.
 var timeCompareFunc = WithReturnType(cty.Number, StringParams("a", "b"), func(args []cty.Value) (cty.Value, error) {
 	var times [2]time.Time
 	for i := range times {

@@ -10,12 +10,12 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// minFastConvertLen is the length from which tuples and objects take the fast conversion. Shorter ones keep their
-// original types in error messages.
+// minFastConvertLen is the minimum length of a tuple or object for the fast conversion. Shorter ones are left to cty,
+// so that error messages show their original types.
 const minFastConvertLen = 100
 
-// Convert is convert.Convert in linear time. To turn a tuple or an object into a collection, cty compares the type of
-// each element with that of every other.
+// Convert is like convert.Convert, but turns a large tuple or object into a collection in linear time where it can. cty
+// takes quadratic time, because it compares the type of each element with that of every other.
 func Convert(value cty.Value, to cty.Type) (cty.Value, error) {
 	return convert.Convert(asCollection(value, to), to)
 }
@@ -38,14 +38,13 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 		return cty.ListVal(elements).WithMarks(marks)
 	}
 	byKey := make(map[string]cty.Value, len(elements))
-	for i, key := range slices.Sorted(maps.Keys(plain.Type().AttributeTypes())) { // the order of an object's elements
+	for i, key := range slices.Sorted(maps.Keys(plain.Type().AttributeTypes())) { // AsValueSlice sorts by key
 		byKey[key] = elements[i]
 	}
 	return cty.MapVal(byKey).WithMarks(marks)
 }
 
-// convertElements converts all elements to the type to. If that type is dynamic, it uses the unified type of the
-// elements.
+// convertElements converts all elements to the given type or, if that is dynamic, to the elements' unified type.
 func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, ok bool) {
 	if to.HasDynamicTypes() {
 		var types []cty.Type
@@ -71,8 +70,8 @@ func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, 
 	return converted, true
 }
 
-// WithFastConversion wraps each function that takes a collection, so that Convert converts its arguments. HCL would take quadratic
-// time. The wrappers declare no parameter types, so editor support uses the unwrapped functions.
+// WithFastConversion wraps each function that takes a collection, so that Convert replaces HCL's quadratic conversion
+// of the arguments. The wrappers declare no parameter types, so editor support uses the unwrapped functions.
 func WithFastConversion(all map[string]function.Function) map[string]function.Function {
 	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
 	for name, fn := range all {

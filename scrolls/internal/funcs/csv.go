@@ -12,7 +12,7 @@ import (
 // normalizeCSV rewrites CSV text with commas as separators, trimmed header names, and no empty rows.
 func normalizeCSV(text string) (string, error) {
 	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)"
+		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)" ends lines with CR
 	}
 	in := csv.NewReader(strings.NewReader(text))
 	in.Comma, in.FieldsPerRecord = separatorOf(text), -1
@@ -37,15 +37,15 @@ func normalizeCSV(text string) (string, error) {
 			line, _ := in.FieldPos(0)
 			return "", fmt.Errorf("line %d has the wrong number of fields: %d, and the header has %d", line, len(row), len(names))
 		}
-		for i, field := range row { // csv.Writer would write a single empty field as an empty line
+		for i, field := range row { // quote by hand: csv.Writer would write a single empty field as an empty line
 			row[i] = `"` + strings.ReplaceAll(field, `"`, `""`) + `"`
 		}
 		out.WriteString(strings.Join(row, ",") + "\n")
 	}
 }
 
-// separatorOf returns the character between the fields of a table. Excel separates by tabs in its "Unicode text", and
-// by semicolons where a comma is the decimal point. The header has no comma then.
+// separatorOf guesses the field separator from the header line: a comma if it has one, else a tab (Excel's "Unicode
+// text"), else a semicolon (Excel in locales with a decimal comma).
 func separatorOf(text string) rune {
 	for line := range strings.Lines(text) {
 		if strings.TrimSpace(line) == "" {
@@ -61,8 +61,7 @@ func separatorOf(text string) rune {
 	return ','
 }
 
-// hasSpaceAfterSeparators reports whether the header has a space after each separator. Such spaces are then not part of
-// the values.
+// hasSpaceAfterSeparators reports whether the header is padded like "a, b", so that leading spaces are not data.
 func hasSpaceAfterSeparators(text string, separator rune) bool {
 	header, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	names := strings.Split(header, string(separator))

@@ -52,13 +52,11 @@ func withNormalizedInput(fn function.Function, normalize func(text string) (stri
 	})
 }
 
-// maxDepth is how deep the lists and maps of a text may be nested. The parsers recurse, and Go cannot catch a stack
-// overflow.
+// maxDepth limits the nesting of decoded data. The parsers recurse, and Go cannot catch a stack overflow.
 const maxDepth = 10_000
 
 var errTooDeep = fmt.Errorf("it is nested more than %d deep", maxDepth)
 
-// checkJSONDepth refuses JSON that is nested too deep.
 func checkJSONDepth(text string) (string, error) {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
@@ -79,8 +77,7 @@ func checkJSONDepth(text string) (string, error) {
 	return text, nil
 }
 
-// quoteBooleanKeys quotes the mapping keys that YAML 1.1 reads as booleans (y, n, yes, no, on and off), so that they
-// remain strings.
+// quoteBooleanKeys quotes mapping keys like yes and on, which YAML 1.1 would otherwise read as booleans.
 func quoteBooleanKeys(text string) (string, error) {
 	var doc, more yaml.Node
 	in := yaml.NewDecoder(strings.NewReader(text))
@@ -88,7 +85,7 @@ func quoteBooleanKeys(text string) (string, error) {
 	if err == nil {
 		err = in.Decode(&more)
 	}
-	if err != nil && strings.Contains(err.Error(), "exceeded max depth") { // this parser has the limit, and cty's has none
+	if err != nil && strings.Contains(err.Error(), "exceeded max depth") { // cty's YAML parser has no depth limit
 		return "", errTooDeep
 	}
 	if !errors.Is(err, io.EOF) || !quoteKeysInNode(&doc) {
@@ -121,5 +118,4 @@ func isYAML11Boolean(name string) bool {
 	return false
 }
 
-// trimBOM removes a leading byte-order mark.
 func trimBOM(text string) string { return strings.TrimPrefix(text, "\ufeff") }

@@ -24,7 +24,6 @@ func decodeURL(s string) (string, error) {
 	return out, nil
 }
 
-// lookupCharset is a character encoding by its IANA name.
 func lookupCharset(arg cty.Value) (encoding.Encoding, error) {
 	found, err := ianaindex.IANA.Encoding(arg.AsString())
 	if err != nil || found == nil {
@@ -48,7 +47,7 @@ func charsetFunc(name string, fn func(text string, in encoding.Encoding) (string
 	})
 }
 
-// textEncodeFunc writes a text in another character encoding, as base64; textDecodeFunc reads it again.
+// textEncodeFunc converts a string to a character encoding and then to base64. textDecodeFunc does the reverse.
 var (
 	textEncodeFunc = charsetFunc("text", func(text string, in encoding.Encoding) (string, error) {
 		out, err := in.NewEncoder().Bytes([]byte(text))

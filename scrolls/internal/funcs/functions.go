@@ -29,7 +29,7 @@ type sensitiveMark struct{}
 // A TraceMark records that a value derives from a module's output. It hides nothing, so nonsensitive keeps it.
 type TraceMark struct{ Module, Hash string }
 
-// MaxValue is the size in bytes of the largest value. Functions refuse to make a longer text.
+// MaxValue is the size limit of a value, in bytes. Functions that can multiply a string's length, like join, check it.
 const MaxValue = 64 << 20
 
 // Pure returns a new map of the functions that depend only on their arguments, under terraform's names. None reads the
@@ -112,7 +112,6 @@ func WithReturnType(t cty.Type, takes params, fn func(args []cty.Value) (cty.Val
 	})
 }
 
-// stringFunc builds a function from string to string.
 func stringFunc(fn func(string) (string, error)) function.Function { return OfString("text", fn) }
 
 // OfString builds a function from string to string. name is the parameter's name in error messages.
@@ -157,7 +156,6 @@ var replaceFunc = WithReturnType(cty.String, StringParams("text", "old", "new"),
 	return stdlib.Replace(args[0], args[1], args[2])
 })
 
-// stringPredicate builds a function that takes two strings and returns a bool.
 func stringPredicate(fn func(text, part string) bool) function.Function {
 	return WithReturnType(cty.Bool, StringParams("text", "part"), func(args []cty.Value) (cty.Value, error) {
 		return cty.BoolVal(fn(args[0].AsString(), args[1].AsString())), nil
@@ -182,7 +180,7 @@ var lengthFunc = WithReturnType(cty.Number, params{
 	return cty.NilVal, function.NewArgErrorf(0, "it is %s, not a string or a collection", t.FriendlyName())
 })
 
-// oneFunc is the only element of a list, or null for none.
+// oneFunc returns the only element of a list, or null if the list is empty.
 var oneFunc = WithReturnType(cty.DynamicPseudoType, params{{Name: "list", Type: cty.DynamicPseudoType}}, func(args []cty.Value) (cty.Value, error) {
 	if !args[0].CanIterateElements() {
 		return cty.NilVal, function.NewArgErrorf(0, "it is not a list, set or tuple")

@@ -77,7 +77,7 @@ func limitFormatWidth(fn function.Function, perElement bool) function.Function {
 	})
 }
 
-// formatVerb matches a verb of a format with its width, its precision and its letter.
+// formatVerb matches a verb in a format string, and captures its width, precision and letter.
 var formatVerb = pattern.Of(`%(?:%|[0#+ -]*(\d*)(?:\.(\d*))?(?:\[\d+\])?([a-zA-Z]))`)
 
 // totalPadding returns how many characters the widths and precisions of a format ask for.
@@ -126,7 +126,7 @@ var joinFunc = function.New(&function.Spec{
 	},
 })
 
-// Divide and Modulo are the operators. They refuse a divisor of 0.
+// Divide and Modulo implement the operators / and %. They reject a divisor of 0.
 var (
 	Divide = rejectZeroDivisor(stdlib.DivideFunc)
 	Modulo = rejectZeroDivisor(stdlib.ModuloFunc)

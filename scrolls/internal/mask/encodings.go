@@ -23,8 +23,8 @@ func encodedForms(value string) []string {
 	return all
 }
 
-// normalize returns the ASCII letters and digits of text in lower case, with the span of each. Only these survive
-// quoting, escaping and wrapping. If decode is set, escape sequences are decoded first.
+// normalize returns the ASCII letters and digits of text in lower case, and the position of each in text. It drops
+// other characters, because quoting, escaping or wrapping may alter them. If decode is set, it decodes escapes first.
 func normalize(text string, decode bool) (letters string, origins []Span) {
 	var b []byte
 	for at := 0; at < len(text); {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	longSecretLen = 8  // a secret of this length is also found inside a longer word
+	longSecretLen = 8  // a secret at least this long is also found inside a longer word
 	fragmentSize  = 10 // a substring of this length reveals too much of a secret
 	minClippedLen = 3  // shortest prefix or suffix of a secret that is hidden next to an ellipsis
 )
@@ -27,7 +27,8 @@ type Set struct {
 // AddLiteral adds a secret that is only found as it is written.
 func (s *Set) AddLiteral(text string) { s.literal.Add(text) }
 
-// Add adds a secret that is also found quoted, escaped, wrapped and in another case.
+// Add adds a secret that is also found when quoted or escaped. A long one is even found line-wrapped or in another
+// letter case.
 func (s *Set) Add(value string) {
 	if !s.values.Add(value) {
 		return
@@ -41,7 +42,7 @@ func (s *Set) Add(value string) {
 		}
 	}
 	if strings.Contains(value, " ") || strings.Contains(value, "://") || value[0] == '/' {
-		return // sentences, URLs and paths share long parts with harmless texts
+		return // index no fragments: sentences, URLs and paths share long substrings with harmless text
 	}
 	for at := 0; at+fragmentSize <= len(value); at++ {
 		s.fragments.Add(value[at : at+fragmentSize])
@@ -92,8 +93,7 @@ func (s *Set) FindClipped(text string) []Span {
 	return found
 }
 
-// Replace puts a placeholder in place of the spans. It skips a span that lies within the placeholder or a public
-// string.
+// Replace replaces the spans with placeholder, except those inside an existing placeholder or a public string.
 func Replace(text string, spans []Span, placeholder string, public ...string) string {
 	if len(spans) == 0 {
 		return text

@@ -8,8 +8,8 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// tokenPattern matches a Token. It has only letters and digits, so that JSON and YAML leave it as it is. Journals hold
-// tokens.
+// tokenPattern matches a Token. Tokens are alphanumeric, so that JSON and YAML encoding leave them unchanged. Journals
+// store tokens, so the format must not change.
 var tokenPattern = pattern.Of(`golemmask[0-9a-f]{16}`)
 
 // Token returns a placeholder for a sensitive value. It contains a hash of the value, so that a diff sees a changed
@@ -19,12 +19,12 @@ func Token(value string) string {
 	return fmt.Sprintf("golemmask%x", sum[:8])
 }
 
-// ReplaceTokens puts a word in the place of each token.
+// ReplaceTokens replaces each Token in text with word.
 func ReplaceTokens(text, word string) string {
 	return tokenPattern().ReplaceAllLiteralString(text, word)
 }
 
-// A Text holds a string in clear, and with its secrets replaced by tokens.
+// A Text holds two versions of a string: the plaintext, and one with its secrets replaced by tokens.
 type Text struct{ Clear, Masked string }
 
 // Diff makes the unified diff of two masked texts safe to print. It replaces tokens with "(sensitive)", and hides the
@@ -41,7 +41,7 @@ func Diff(unified string, old, next Text) string {
 	var last byte
 	for line := range strings.Lines(ReplaceTokens(unified, "(sensitive)")) {
 		switch instead := hidden[line[0]]; {
-		case line[0] == '\\': // "no newline at end of file" may be wrong: a token can hide the newline
+		case line[0] == '\\': // drop "No newline at end of file", which is wrong if a token hides the newline
 			continue
 		case instead == "":
 			out.WriteString(line)
@@ -87,8 +87,8 @@ func revealsLine(old Text, next string) bool {
 	return false
 }
 
-// unmasksSetting reports whether a new line has clear text where a removed line had a token. A rollback does that with
-// an earlier secret, from before somebody marked it.
+// unmasksSetting reports whether a new line has plaintext where a removed line had a token. That happens when a
+// rollback restores an earlier secret, which was not yet marked as sensitive.
 func unmasksSetting(old, next string) bool {
 	oldLines, nextLines := lineSet(ReplaceTokens(old, "\x00")), lineSet(ReplaceTokens(next, "\x00"))
 	for was := range oldLines {

@@ -10,8 +10,7 @@ import (
 var (
 	// urlLogin matches a URL up to the end of its password, or up to where it was clipped.
 	urlLogin = pattern.Of(`(://[^\s/:"\[]*:)([^\s/"]+|\d*[A-Za-z+][\w+/=.~-]*)(@(?:sha256:)?| ?…)`)
-	// notAPassword matches text in a password's position that is not one: an image tag, asterisks, a variable or a
-	// port.
+	// notAPassword matches false positives of urlLogin: an image tag, asterisks, a variable or a port.
 	notAPassword = pattern.Of(`@sha256:$|^(?:\*+@$|\$\{\w+\}@$|\d{1,5}(?:[?,;].*[=:]| ?…))`)
 )
 

@@ -21,7 +21,7 @@ func Check(src []byte, name string) error {
 	return CheckWith(src, name, hclsyntax.LexConfig)
 }
 
-// CheckWith is Check with a given lexer. It counts bytes first, and reads tokens only if the bytes are over a limit.
+// CheckWith is Check with a given lexer. It runs the lexer only if a quick estimate from the raw bytes exceeds a limit.
 func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) error {
 	if len(src) > maxTokens && estimateTokens(src) > maxTokens {
 		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxTokens)
@@ -44,7 +44,6 @@ func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsy
 	return nil
 }
 
-// identifierAt returns the text of tokens[i] if it is an identifier, or "".
 func identifierAt(tokens hclsyntax.Tokens, i int) string {
 	if i >= len(tokens) || tokens[i].Type != hclsyntax.TokenIdent {
 		return ""
@@ -97,7 +96,7 @@ func estimateDepth(src []byte) (nesting, operators int) {
 // the operators since the last comma or newline on each open level.
 type depthCounter struct {
 	levels                 []level
-	chain                  int // sum over all levels
+	chain                  int // the sum of the chain lengths of all levels
 	maxDepth, longestChain int
 }
 
