@@ -10,8 +10,7 @@ import (
 	"github.com/creachadair/jrpc2/handler"
 )
 
-// A connection carries the messages of an editor. Close ends a Recv that is waiting, even if the editor keeps its end
-// open.
+// A connection carries LSP messages to and from an editor. Close unblocks Recv even if the editor keeps its end open.
 type connection struct {
 	channel.Channel
 	in *io.PipeReader
@@ -22,7 +21,7 @@ func connect(in io.Reader, out io.WriteCloser) *connection {
 	r, w := io.Pipe()
 	go func() {
 		_, err := io.Copy(w, in)
-		_ = w.CloseWithError(err) // always nil
+		_ = w.CloseWithError(err) // CloseWithError always returns nil
 	}()
 	return &connection{channel.LSP(r, out), r}
 }

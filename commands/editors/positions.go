@@ -35,14 +35,12 @@ func toEditorOffset(text string, loaded int) int {
 	return at
 }
 
-// toLSPPosition converts a byte offset in text to an LSP position.
 func toLSPPosition(text string, offset int) textPosition {
 	before := text[:min(offset, len(text))]
 	line := before[strings.LastIndexByte(before, '\n')+1:]
 	return textPosition{strings.Count(before, "\n"), len(utf16.Encode([]rune(line)))}
 }
 
-// toHCLPos converts an LSP position in text to an HCL position.
 func toHCLPos(text string, at textPosition) hcl.Pos {
 	start := 0
 	for range at.Line {

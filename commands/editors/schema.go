@@ -52,7 +52,6 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 	return top
 }
 
-// withScrollBlock returns a copy of blocks with the scroll block added.
 func withScrollBlock(blocks map[string]*hclschema.BlockSchema, scroll *hclschema.BlockSchema) map[string]*hclschema.BlockSchema {
 	all := map[string]*hclschema.BlockSchema{"scroll": scroll}
 	for name, b := range blocks {
@@ -111,7 +110,6 @@ func (p Golem) keywordBodySchema(names ...string) *hclschema.BodySchema {
 	return body
 }
 
-// policySchema returns a map that contains only the policy block.
 func (p Golem) policySchema() map[string]*hclschema.BlockSchema {
 	outer, inner := scrolls.PolicyArguments()
 	body := p.keywordBodySchema(outer...)
@@ -132,7 +130,6 @@ func (p Golem) dependentBlockSchema(word string, kinds []scrolls.Kind) *hclschem
 	return b
 }
 
-// functionSignatures describes the language's functions to hcl-lang.
 func functionSignatures() map[string]hclschema.FunctionSignature {
 	all := map[string]hclschema.FunctionSignature{}
 	for name, f := range scrolls.Functions() {

@@ -55,7 +55,7 @@ type server struct {
 	isShutDown       bool // the editor has sent "shutdown"
 }
 
-// Serve runs the language server until the editor sends "exit" or ctx is cancelled.
+// Serve runs the language server until the editor sends "exit" or disconnects, or ctx is cancelled.
 func Serve(ctx context.Context, in io.Reader, out io.WriteCloser, golem Golem) error {
 	if golem.LoadOpen == nil {
 		golem.LoadOpen = func(ctx context.Context, scroll string, _ map[string]string) error { return golem.Load(ctx, scroll) }
@@ -129,7 +129,7 @@ func (e *server) didClose(ctx context.Context, d documentEvent) error {
 	return publishDiagnostics(ctx, d.TextDocument.URI, nil)
 }
 
-// didChange checks only the syntax while the user types. Full validation runs when the file is saved.
+// didChange checks only the syntax while the user types. Full validation runs when the file is opened or saved.
 func (e *server) didChange(ctx context.Context, d documentEvent) error {
 	for _, change := range d.ContentChanges {
 		e.openFiles[d.path()] = change.Text
@@ -188,8 +188,8 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 	return nil
 }
 
-// findScrollOf returns the scroll that a file belongs to: its directory, or the file itself if several files there set
-// a name.
+// findScrollOf returns the path of a file's scroll. That is its directory, unless the directory cannot be listed or
+// several files in it set the top-level "name"; then it is the file itself.
 func findScrollOf(path string) string {
 	dir := filepath.Dir(path)
 	files, err := scrolls.Files(dir)
@@ -263,11 +263,11 @@ func (e *server) complete(ctx context.Context, d documentEvent) (any, error) {
 func completionItemKind(kind lang.CandidateKind) int {
 	switch kind {
 	case lang.AttributeCandidateKind:
-		return 10 // Property
+		return 10 // LSP CompletionItemKind.Property
 	case lang.BlockCandidateKind:
-		return 7 // Class
+		return 7 // LSP CompletionItemKind.Class
 	case lang.FunctionCandidateKind:
 		return 3
 	}
-	return 12 // Value
+	return 12 // LSP CompletionItemKind.Value
 }

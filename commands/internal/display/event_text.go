@@ -61,10 +61,9 @@ func eventText(ev apply.Event) string {
 	return plan.Printable(first)
 }
 
-// failureReason joins the explanation found in a log, if any, with golem's own error.
+// failureReason joins the log line that explains a failure (ev.Why), if any, with golem's own error.
 func failureReason(ev apply.Event) string {
 	return strings.TrimPrefix(ev.Why+"; "+apply.About(ev.Key, ev.Cause), "; ")
 }
 
-// triggerPastTense maps the action of a trigger to its past tense.
 var triggerPastTense = map[string]string{"reload": "reloaded", "restart": "restarted"}

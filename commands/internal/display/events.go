@@ -12,16 +12,15 @@ import (
 	"golem/plan"
 )
 
-// A Run shows a run's events as they happen. With --json it writes an event a line, and the report last. On a
-// terminal it redraws a line for each leaf. Anywhere else it writes a line of text for each event. With --quiet it
-// shows only how the run ended.
+// A Run shows a run's events as they happen: as JSON lines with --json, as a live view on a terminal, and otherwise as
+// log lines. With --quiet, text output omits the progress events.
 type Run struct {
 	Options
 	WasPrompted    bool // the user was prompted, which already printed a blank line
-	SharesTerminal bool // the command of golem try uses the terminal until the plan is shown
+	SharesTerminal bool // golem try's child process uses the terminal until the plan is shown
 
 	lastSeq          int
-	terminalReleased bool // that command keeps the terminal after the plan, too
+	terminalReleased bool // ReleaseTerminal was called
 	planShown        bool
 	separatorWritten bool            // the blank line after the plan was written
 	hasLogged        bool            // log lines were written after the plan
@@ -41,7 +40,7 @@ type Options struct {
 	Printer    func() *plan.Printer // returns a printer for Out
 	Warn       func(text string)    // writes a sentence to stderr
 	Log        func(line string)    // if set, receives the log lines instead of Out
-	OnActivity func(apply.Doing)    // if set, receives each activity
+	OnActivity func(apply.Doing)    // if set, receives every progress update passed to SetActivity
 	Quiet      bool
 	JSON       bool
 }
@@ -55,8 +54,8 @@ func New(o Options) *Run {
 	return w
 }
 
-// ReleaseTerminal hands the terminal to the command of golem try --live for the rest of the run. It turns off the live view and
-// the "alive" messages.
+// ReleaseTerminal turns off the live view and the "alive" messages, so that the child process of golem try --live has
+// the terminal for the rest of the run.
 func (w *Run) ReleaseTerminal() {
 	w.Close()
 	w.mu.Lock()
@@ -108,7 +107,7 @@ func (w *Run) ShowHeartbeat(ev apply.Event) {
 
 // logEvent writes an event as a line of text. It buffers the line if more events follow immediately.
 func (w *Run) logEvent(ev apply.Event) {
-	// A leaf with nothing to do and the cleanup phase are logged only if they fail.
+	// Skip the start and the successful end of a leaf with nothing to do, or of an empty cleanup phase (plan.WaveLeaf).
 	quiet := ev.Leaf == plan.WaveLeaf && ev.Glyphs == 0
 	if ev.Type == "leaf_started" {
 		w.startedLeaves[ev.Leaf] = !quiet
@@ -152,7 +151,7 @@ func (w *Run) SetActivity(d apply.Activity) {
 		w.OnActivity(d)
 	}
 	if w.live != nil && (!w.SharesTerminal || w.planShown) {
-		_ = w.writeSeparator() // the live lines are redrawn in place
+		_ = w.writeSeparator() // must come before the first frame, since frames are redrawn in place
 		w.live.setActivity(d)
 	}
 }

@@ -49,7 +49,6 @@ type liveView struct {
 	stop     chan struct{}
 }
 
-// A liveLeaf holds the progress of one leaf.
 type liveLeaf struct {
 	name        string
 	done, total int
@@ -65,7 +64,7 @@ func newLiveView(out io.Writer, style *plan.Printer, size func() (int, int)) *li
 	return &liveView{out: out, style: style, terminalSize: size, now: time.Now, byName: map[string]*liveLeaf{}}
 }
 
-// handleEvent updates a leaf's progress. Drawing is left to the ticker, so that events stay cheap.
+// handleEvent updates a leaf's progress. Only the redraw goroutine draws, so that events stay cheap.
 func (v *liveView) handleEvent(ev apply.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -76,7 +75,7 @@ func (v *liveView) handleEvent(ev apply.Event) {
 		v.byName[ev.Leaf], v.leaves = l, append(v.leaves, l)
 	}
 	if l == nil {
-		return // the leaf has nothing to do
+		return // the event belongs to no started leaf; a leaf with nothing to do never starts
 	}
 	switch ev.Type {
 	case "enacting":
@@ -224,7 +223,6 @@ func hiddenLeavesText(leaves []*liveLeaf) string {
 	return text
 }
 
-// renderLeaf returns a leaf's status symbol and text.
 func (v *liveView) renderLeaf(l *liveLeaf, width int, current bool) (mark, text string) {
 	parts := []string{runewidth.FillRight(runewidth.Truncate(plan.LeafName(l.name), width, "…"), width)}
 	if l.total > 0 {
@@ -252,7 +250,6 @@ func (v *liveView) renderLeaf(l *liveLeaf, width int, current bool) (mark, text 
 	return mark, strings.Join(parts, "  ")
 }
 
-// activityText describes the current activity in a few words.
 func (v *liveView) activityText(l *liveLeaf) string {
 	text := apply.About(string(v.activity.Key), cmp.Or(v.activity.Command, v.activity.What))
 	if v.activity.Command == "" && v.activity.What == "" && l.batchSize > 1 {

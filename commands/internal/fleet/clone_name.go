@@ -15,7 +15,7 @@ import (
 // file finds the name under which a host knows such a scroll.
 
 // AppliedClones maps the name of each scroll on a host to its last applied git checkout. The checkout is zero unless
-// the scroll is named after a clone's directory.
+// the scroll is named after a clone's top directory and has not been destroyed.
 type AppliedClones map[string]state.Checkout
 
 // ReadAppliedClones reads a host's AppliedClones from its journal.
@@ -41,8 +41,8 @@ func ReadAppliedClones(journal *state.Reader) (AppliedClones, error) {
 	return all, nil
 }
 
-// NameInOtherClone returns the name under which another clone of dir's repository was applied. It returns "" if the
-// host already has a scroll named after dir, or if there is not exactly one match.
+// NameInOtherClone returns the scroll name under which another clone of dir's repository was applied. It returns "" if
+// dir is not the top of a clone, the host has a scroll named after dir, or there is not exactly one match.
 func NameInOtherClone(ctx context.Context, dir string, read func() AppliedClones) string {
 	if _, err := os.Lstat(filepath.Join(dir, ".git")); err != nil {
 		return ""

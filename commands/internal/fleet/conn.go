@@ -23,7 +23,7 @@ type conn struct {
 	stderr        *stderrBuffer
 	exited        chan struct{} // closed when ssh has ended
 	isLoggedIn    atomic.Bool
-	scriptStarted chan struct{} // closed when start.sh runs, which means that sudo succeeded
+	scriptStarted chan struct{} // closed when start.sh runs, so the login and any sudo succeeded
 	// extraConnectTime returns how much longer than loginTimeout ssh may take to connect. It is called at most once,
 	// when loginTimeout expires.
 	extraConnectTime atomic.Pointer[func() time.Duration]
@@ -44,7 +44,7 @@ type conn struct {
 	closing   chan struct{}
 	closeOnce sync.Once
 
-	hasScroll, hasPlan bool // already sent over this connection
+	hasScroll, hasPlan bool // the scroll, or the saved plan, was already sent over this connection
 }
 
 func newConn(ssh *exec.Cmd) *conn {
@@ -139,7 +139,6 @@ func (c *conn) listen() {
 	}()
 }
 
-// isAlive reports whether the connection can still be used.
 func (c *conn) isAlive() bool {
 	select {
 	case <-c.exited:
@@ -222,7 +221,7 @@ func (c *conn) call(ctx context.Context, r request, onFrame func(frame) bool) (*
 	case c.send(frameRequest, body) != nil:
 		return nil, c.closeAfterFailure()
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.send(frameInterrupt, nil) })() // a lost connection ends the loop
+	defer context.AfterFunc(ctx, func() { _ = c.send(frameInterrupt, nil) })() // on a lost connection, c.frames closes
 	left := maxFrameSize
 	for f := range c.frames {
 		if f.kind != frameOutput && f.kind != framePlanFile { // streamed frames do not count towards the memory limit

@@ -3,8 +3,8 @@
 // Each host has one OpenSSH connection to a remote golem, which runs the ordinary command. The scroll is loaded on the
 // local machine, once per host, with facts, data and files that are queried from that host.
 //
-// An apply takes two remote runs. The first only plans (JobOptions.StopAfterPlan). After the user has approved all plans, the second
-// plans again and applies the result if it is still the same.
+// An apply takes two remote runs. The first only plans (JobOptions.StopAfterPlan). After the user has approved all
+// plans, the second plans again and applies the result if it is still the same.
 //
 // The local side:
 //   - hosts.go resolves --on against the inventory (inventory.go).
@@ -25,7 +25,7 @@
 //   - The remote golem only responds. It receives its own glyphs and their files, but no source text, variable or key.
 //   - No data from a host is trusted to be short, printable or well-formed.
 //   - A host applies only the plan that was shown, and holds no lock during the approval prompt.
-//   - A run that has started finishes even if the connection is lost.
+//   - An apply that has started finishes even if the connection is lost.
 //
 // The end-to-end tests are in golem/e2e/fleet.
 package fleet

@@ -30,7 +30,7 @@ func (h *Host) rolloutConfig() scrolls.Rollout {
 	return h.InventoryEntry.Rollout
 }
 
-// checkHooksExist returns an error if a hook's program is missing, so that no host is drained that cannot be undrained.
+// checkHooksExist returns an error if a hook's program is missing, which could otherwise leave the host drained.
 func (h *Host) checkHooksExist() error {
 	r := h.rolloutConfig()
 	check := func(argument string, commands [][]string) error {

@@ -19,8 +19,8 @@ import (
 	"golem/state"
 )
 
-// A Fleet runs one command on several hosts. Its methods return the exit code, or an error that is not specific to a
-// host.
+// A Fleet runs one command on several hosts. Methods like Plan and Apply print per-host failures and return an exit
+// code; their error result is for failures of the command as a whole.
 type Fleet struct {
 	Hosts   []*Host
 	Command Command
@@ -28,14 +28,14 @@ type Fleet struct {
 	// LoadScroll returns a host's scroll. It is nil, or returns nil, if the command needs none.
 	LoadScroll func(context.Context, *Host, RemoteSource) (*scrolls.Scroll, error)
 
-	Dir             string   // the directory of the inventory, or else ".", where git is asked about commits
+	Dir             string   // where git compares commits: the inventory's directory, or "."
 	Version         string   // golem's version
 	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
-	ConnectionFlags []string // the same flags without --on
+	ConnectionFlags []string // HostFlags without --on
 	StatePath, Root string   // --state and --root, which are paths on the hosts
 	Parallel        int      // maximum number of simultaneous connections
 	Batch           BatchSize
-	MaxFailures     int // if more hosts fail, the rest are skipped; negative means no limit
+	MaxFailures     int // remaining hosts are skipped once more than this many fail; negative means no limit
 	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
@@ -131,7 +131,7 @@ type target struct {
 	scroll       *packedScroll // nil if the command needs no scroll
 	origin       state.Origin
 	clone        Clone
-	blocked      apply.Blocks  // the leaves that other hosts block
+	blocked      apply.Blocks  // leaves to skip because --no-repeat excludes them on another host
 	planDownload *planDownload // nil without --out
 	class        *hostClass
 
@@ -183,7 +183,7 @@ func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart
 			<-slots
 			continue
 		}
-		endLogin := f.sudoTrial.registerLogin(t.Host) // register here, because goroutines start in any order
+		endLogin := f.sudoTrial.registerLogin(t.Host) // before the goroutine starts, so that later hosts see it
 		working.Go(func() {
 			defer func() { <-slots }()
 			defer endLogin()
@@ -206,7 +206,6 @@ func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
 	return slices.DeleteFunc(slices.Clone(f.targets), func(t *target) bool { return !keep(t) })
 }
 
-// connect logs in, unless the host is connected.
 func (f *Fleet) connect(ctx context.Context, t *target) (err error) {
 	if t.conn != nil && t.conn.isAlive() {
 		return nil
@@ -225,7 +224,7 @@ func (f *Fleet) reconnect(ctx context.Context, t *target, within time.Duration) 
 	deadline := time.Now().Add(within)
 	for try := 0; ; try++ {
 		t.conn, err = f.login(ctx, t.Host, true)
-		// A refused key stays refused, and more tries would get the user banned.
+		// Do not retry a rejected ssh key: it would fail again, and could get the user banned.
 		isTemporary := errors.As(err, new(unreachableError)) && !strings.Contains(err.Error(), "Permission denied")
 		if !isTemporary || try == len(reconnectDelays) || time.Until(deadline) < reconnectDelays[try] {
 			return err
@@ -243,7 +242,7 @@ func (t *target) disconnect() {
 		return
 	}
 	if t.conn.isAlive() {
-		_ = t.conn.send(frameBye, nil) // without this, the host keeps the outcome for an hour
+		_ = t.conn.send(frameBye, nil) // best effort: lets the host delete its stored job outcomes now
 	}
 	t.conn.close()
 	t.conn = nil
@@ -273,8 +272,8 @@ func (e *remoteError) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-// runRemote runs a command on a host. If the options have an OutcomeID and the connection is lost, it reconnects and fetches
-// the outcome.
+// runRemote runs a command on a host. If o.OutcomeID is set and the connection is lost, it reconnects and fetches the
+// outcome.
 func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOptions, activity string) (*Outcome, error) {
 	if err := f.connect(ctx, t); err != nil {
 		return nil, err
@@ -282,7 +281,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	o.Origin, o.SendProgress = t.origin, f.progress.isDrawing()
 	o.Clone, o.IsScrollAssigned = t.clone, t.InventoryEntry != nil && len(t.InventoryEntry.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
-	o.IsAttended = o.IsAttended || o.LoadError != "" // the controller reports that error, so on_failure need not
+	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
 	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.SendEventLog = !o.SendProgress && !c.Quiet && c.Format == Text
@@ -324,14 +323,14 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	return a.Outcome, nil
 }
 
-// handleFrame processes a frame that arrives while a command runs, and reports whether the order allows that kind of
-// frame. It forwards requests for standard input to wanted.
+// handleFrame processes a frame that arrives while a command runs, and reports whether o allows that kind of frame. It
+// forwards requests for standard input to wanted.
 func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- struct{}) bool {
 	switch {
 	case got.kind == frameInputRequest && o.ForwardStdin:
 		select {
 		case wanted <- struct{}{}:
-		default: // the input has ended
+		default: // wanted is full, because sendInput has returned
 		}
 	case got.kind == framePlanFile && o.SavePlan:
 		if err := t.planDownload.write(got.body); err != nil {
@@ -343,7 +342,7 @@ func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- st
 		f.progress.log(t.Name + ": " + plan.Printable(string(got.body)))
 	case got.kind == frameOutput && (o.StreamStdout || o.Terminal != nil):
 		if _, err := f.Screen.Out.Write(got.body); err != nil && o.OutcomeID == "" {
-			t.conn.abort(err) // the output is this command's only effect, and nobody reads it
+			t.conn.abort(err) // stop a read-only command whose output can no longer be written
 		}
 	default:
 		return false
@@ -356,7 +355,7 @@ func newTicket() string { return rand.Text() }
 // reconnectTimeout limits the attempts to reconnect to a host that was lost during a run.
 const reconnectTimeout = time.Minute
 
-// fetchOutcome reconnects and returns the outcome of the order with the given ticket. Its errors do not wrap their
+// fetchOutcome reconnects and returns the outcome of the job whose OutcomeID is ticket. Its errors do not wrap their
 // causes, because context.Canceled would make a host that is still running count as skipped.
 func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
 	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"

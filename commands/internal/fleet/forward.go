@@ -97,7 +97,7 @@ func (f *Fleet) runInteractive(ctx context.Context, t *target, o JobOptions, key
 	return outcome, errors.Join(err, term.Restore(stdin, modes))
 }
 
-// CaptureOutput runs a command on one host, and passes its standard output to keep.
+// CaptureOutput runs a command on the first host and, if it succeeds, passes its standard output to keep.
 func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
@@ -109,7 +109,7 @@ func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error)
 	return exitOK, keep(string(t.firstOutcome.Stdout))
 }
 
-// WithFirstHost connects to the first host, and calls do with a Remote for it.
+// WithFirstHost connects to the first host, and calls do with a RemoteSource for it.
 func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, RemoteSource) error) error {
 	defer f.setUp()()
 	t := f.targets[0]
@@ -164,8 +164,8 @@ func (f *Fleet) showOutputs(ctx context.Context) (int, error) {
 	return f.combinedExitCode(ctx), nil
 }
 
-// combinedExitCode returns the hosts' exit code if they all agree. Otherwise it returns exitPartial if a host may have
-// been changed, and exitError if not.
+// combinedExitCode returns exitInterrupted if ctx is cancelled, or the hosts' exit code if they all agree. Otherwise it
+// returns exitPartial if a host may have been changed, and exitError if not.
 func (f *Fleet) combinedExitCode(ctx context.Context) int {
 	code := f.targets[0].exitCode()
 	switch {

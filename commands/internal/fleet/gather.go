@@ -6,9 +6,8 @@ import (
 	"io"
 )
 
-// PrintPerHost computes a result for each host on the local machine, and prints the results like the output of a forwarded
-// command. read may query the host. write is called only if read and the connection succeeded. Both are called
-// concurrently for different hosts.
+// PrintPerHost calls read, which may query the host, and then, on success, write. Both run locally, concurrently for
+// different hosts. The written output is printed as in Forward.
 func PrintPerHost[T any](ctx context.Context, f *Fleet, read func(*Host, RemoteSource) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {

@@ -22,10 +22,10 @@ import (
 type Clone struct {
 	state.Checkout
 	status.Ancestry
-	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the commit that the host matches.
+	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the host's commit (status.Match).
 	IsOlder bool `json:",omitempty"`
 	Shallow bool `json:",omitempty"`
-	// Compare stores the applied commit in Has if the clone's history contains it, and in Lacks if it does not.
+	// Has is the host's applied commit if the clone's history contains it; Lacks, if it does not. Compare sets them.
 	Has   string `json:",omitempty"`
 	Lacks string `json:",omitempty"`
 	// Unknown is the reason why git could not determine or compare the commit.
@@ -69,7 +69,7 @@ func findGitDir(dir string) string {
 	return ""
 }
 
-// ReadClone asks git about a scroll's directory.
+// ReadClone describes the git clone that contains dir. On failure it sets only Unknown.
 func ReadClone(ctx context.Context, dir string) Clone {
 	if findGitDir(dir) == "" {
 		return Clone{Unknown: "the scroll is in no git repository"}
@@ -147,8 +147,8 @@ func HeadCommit(ctx context.Context, dir string) string {
 	return commit
 }
 
-// ResolveCommit returns the id of the commit that name stands for in the first clone that knows it, or "" for an empty
-// name. An id needs no clone.
+// ResolveCommit resolves a git revision name to a commit ID in the first of dirs that has it. If none does, a name of
+// at least 7 hex digits is returned unchanged. An empty name gives "".
 func ResolveCommit(ctx context.Context, name string, dirs ...string) (id string, err error) {
 	if name == "" {
 		return "", nil
@@ -209,8 +209,8 @@ func (c Clone) Compare(ctx context.Context, dir, applied string) Clone {
 	return c
 }
 
-// CompareWithHost is like Compare, but the clone also has the applied changes if it contains the commit that the host
-// matches. That is so after a squash merge.
+// CompareWithHost is like Compare, but also sets Has if the clone contains matched, the commit whose whole scroll the
+// host has. After a squash merge, a clone can contain matched but not applied.
 func (c Clone) CompareWithHost(ctx context.Context, dir, applied, matched string) Clone {
 	if matched != "" && c.Compare(ctx, dir, matched).Has == matched {
 		c.Has = applied
@@ -241,12 +241,12 @@ func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clon
 	return memoize(f, &f.clones, dir+"\x00"+a.Commit+" "+a.Matched, func() Clone { return c.CompareWithHost(ctx, dir, a.Commit, a.Matched) }), nil
 }
 
-// isAncestor reports whether the local clone knows older as an ancestor of a different commit newer.
+// isAncestor is IsAncestor for f.Dir, with cached results.
 func (f *Fleet) isAncestor(ctx context.Context, older, newer string) bool {
 	return memoize(f, &f.ancestry, older+" "+newer, func() bool { return IsAncestor(ctx, f.Dir, older, newer) })
 }
 
-// IsAncestor reports whether the clone at dir knows older as an ancestor of a different commit newer.
+// IsAncestor reports whether older is a proper ancestor of newer in the clone at dir. It returns false if git fails.
 func IsAncestor(ctx context.Context, dir, older, newer string) bool {
 	older, newer = strings.TrimSuffix(older, "-dirty"), strings.TrimSuffix(newer, "-dirty")
 	if older == newer || !isCommitID(older) || !isCommitID(newer) {

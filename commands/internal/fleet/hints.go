@@ -13,7 +13,7 @@ import (
 // suggestedCommandPattern matches the start of a suggested golem command, even across a line break.
 var suggestedCommandPattern = pattern.Of(`\bgolem(\s+(?:backups|check|confirm|destroy|history|kept|pause|recover|resume|rollback|show|state|status|upgrade)\b)`)
 
-// addOnFlag inserts --on for the given hosts into each golem command in text.
+// addOnFlag inserts --on for the given hosts into each command in text that suggestedCommandPattern matches.
 func (f *Fleet) addOnFlag(text string, targets ...*target) string {
 	return suggestedCommandPattern().ReplaceAllString(text, "golem "+strings.ReplaceAll(f.hostFlagsFor(targets), "$", "$$")+"$1")
 }

@@ -18,7 +18,7 @@ type Host struct {
 	Sudo           bool
 	// SuggestedName is the inventory host or @GROUP that Name may be a misspelling of, or "".
 	SuggestedName string
-	// IsImplicitLocal is true for the local control machine of an Ansible inventory, if only a group or pattern selected it.
+	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.
 	IsImplicitLocal bool
 
 	address
@@ -86,7 +86,7 @@ func (h *Host) overlaps(other *Host) bool {
 	return h.equal(other) || (h.InventoryEntry != nil && h.InventoryEntry == other.InventoryEntry)
 }
 
-// intersectHosts keeps the hosts that each of the words selects, too.
+// intersectHosts keeps only the hosts that every word selects. An empty result is an error.
 func intersectHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
 	for _, word := range words {
 		named, err := resolveHosts(word, inventory)
@@ -150,7 +150,7 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--on: %w", err)
 		}
-		// Match the address to an inventory entry: without its groups and variables, the host would lose glyphs.
+		// Prefer the address's inventory entry: without its groups and variables, the scroll could omit glyphs.
 		members = membersWithAddress(a, inventory)
 		if m := inventory.Member(a.host); len(members) != 1 && m != nil && isUserOverride(a) {
 			members, login = []*scrolls.Member{m}, a.user
@@ -180,7 +180,6 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 // isUserOverride reports whether a has the form USER@NAME. With a port, the same name may lead to another machine.
 func isUserOverride(a address) bool { return a.user != "" && a.port == "" }
 
-// membersMatching lists the inventory's hosts whose names match a pattern.
 func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
 	if inventory == nil {
 		return nil, noInventoryError(pattern)

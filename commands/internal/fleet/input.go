@@ -51,8 +51,8 @@ func (j *Job) openInput(ctx context.Context) (end func(), err error) {
 	}, nil
 }
 
-// copyInput writes the arriving chunks to w. If the connection ends early, it interrupts the command, so that a
-// truncated script is not taken for a complete one.
+// copyInput writes the arriving chunks of standard input to w. If the connection ends between the first chunk and EOF,
+// it interrupts the command, so that a truncated script is not taken for a complete one.
 func (s *server) copyInput(ctx context.Context, w io.Writer) {
 	for range inputWindow {
 		s.out.enqueue(frame{kind: frameInputRequest})

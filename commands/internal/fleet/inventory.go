@@ -32,7 +32,7 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("read inventory %s: %w", path, errors.Unwrap(err))
 	}
-	// Ansible only warns of a file that it cannot read, and lists no hosts. It refuses to start without UTF-8.
+	// Make an unparsable file an error; by default Ansible only warns and lists no hosts. It also needs a UTF-8 locale.
 	env := []string{"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true", "ANSIBLE_ASK_VAULT_PASS=false"}
 	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
 		env = append(env, "LC_ALL=C.UTF-8")
@@ -43,7 +43,7 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 		})
 	}
 	out, err := list(slices.Concat(env, verboseAnsibleEnv))
-	if errors.As(err, new(*exec.ExitError)) { // get the error without the verbose log and its stack traces
+	if errors.As(err, new(*exec.ExitError)) { // run again, to get the error without the verbose log's stack traces
 		if quiet, quietErr := list(env); quietErr != nil {
 			out, err = quiet, quietErr
 		}
@@ -81,7 +81,6 @@ func runLocal(ctx context.Context, c host.Command) (host.Output, error) {
 	return out, cmp.Or(err, here.Close())
 }
 
-// hostFromMember builds a Host from the connection settings of an inventory entry.
 func hostFromMember(m *scrolls.Member) (*Host, error) {
 	if strings.Contains(m.Address, "{{") {
 		return nil, port.WithHint("its address, user or port is a Jinja template that golem cannot expand",

@@ -23,7 +23,7 @@ import (
 type Job struct {
 	JobOptions
 	Stdin, Stdout, Stderr *os.File
-	// Input is the forwarded standard input if JobOptions.ForwardStdin is set. Without a Terminal, it is the same file as Stdin.
+	// Input is the forwarded standard input, if ForwardStdin is set. Without a Terminal, it is the same file as Stdin.
 	Input *os.File
 	// PlanFile is the plan file's path on this host, if JobOptions.SavePlan or JobOptions.SavedPlanName is set.
 	PlanFile string
@@ -31,7 +31,7 @@ type Job struct {
 
 	server  *server
 	planned plannedRun
-	// ResultJSON, if set, is returned instead of the command's standard output.
+	// ResultJSON, if set, replaces the command's standard output in Outcome.Stdout.
 	ResultJSON []byte
 }
 
@@ -46,10 +46,10 @@ type plannedRun struct {
 // FailedSources returns the apt sources that failed during the planning run of an upgrade.
 func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSources }
 
-// ErrAwaitingApproval ends a run that has a plan, and waits for the approval of all hosts' plans.
+// ErrAwaitingApproval ends a remote run after planning, so that the user can approve all hosts' plans at once.
 var ErrAwaitingApproval = errors.New("the plan waits for approval")
 
-// runJob runs a command to completion, even if the connection is lost.
+// runJob runs a command, and stores its outcome under o.OutcomeID, if set, in case the connection is lost.
 func (s *server) runJob(ctx context.Context, args []string, o JobOptions) *Outcome {
 	j := &Job{JobOptions: o, server: s}
 	keep := s.store.reserveOutcome(o.OutcomeID)
@@ -73,7 +73,6 @@ func (s *server) runJob(ctx context.Context, args []string, o JobOptions) *Outco
 	return &j.Outcome
 }
 
-// run runs the command with its streams and its plan file.
 func (j *Job) run(ctx context.Context, args []string) (err error) {
 	if j.SavePlan || j.SavedPlanName != "" {
 		if j.PlanFile, err = j.server.store.planFile(); err != nil {
@@ -194,8 +193,7 @@ func startCopy(r, w *os.File, dst io.Writer) (end func()) {
 	}
 }
 
-// A frameWriter sends each write as a frame. It blocks until the frame is sent, because output like a backup may not
-// fit in memory.
+// A frameWriter sends each write as a frame and waits until it is sent, so that large output is not queued in memory.
 type frameWriter struct {
 	out  *outbox
 	kind byte
@@ -225,8 +223,8 @@ func (j *Job) Scroll() (*scrolls.Scroll, error) {
 // PackedScroll returns the encoded scroll as it was received. Equal scrolls have equal encodings.
 func (j *Job) PackedScroll() []byte { return j.server.scroll }
 
-// Approve replaces the approval prompt on a remote host. With JobOptions.StopAfterPlan, it records the plan and returns ErrAwaitingApproval.
-// Otherwise it rejects a plan that differs from the one that the user approved.
+// Approve replaces the approval prompt on a remote host. With StopAfterPlan, it records the plan and returns
+// ErrAwaitingApproval. Otherwise it rejects a plan that differs from the one that the user approved.
 func (j *Job) Approve(p *plan.Plan) (err error) {
 	prints, err := p.Prints()
 	if err != nil {
@@ -246,7 +244,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 	return nil
 }
 
-// ShownPause returns the pause that the approved plan showed; nil for none.
+// ShownPause returns the host's pause (golem pause) as shown in the approved plan, or nil.
 func (j *Job) ShownPause() *plan.Pause { return j.planned.Paused }
 
 // A stalePlanError reports that the host has changed since its plan was shown.

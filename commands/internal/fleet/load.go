@@ -27,8 +27,7 @@ type RemoteSource struct {
 	ReadData   func(*scrolls.Glyph) (map[string]string, error)
 	// DefaultName is passed to scrolls.Options.DefaultName.
 	DefaultName func(source string) string
-	// RecordSourceFile must be called with the absolute path of each local file that the scroll reads. It is nil unless the plan is
-	// saved.
+	// RecordSourceFile is set only for plan --out. Call it with the absolute path of each local file the scroll reads.
 	RecordSourceFile func(path string)
 }
 
@@ -44,8 +43,8 @@ type localError struct{ error }
 
 func (e localError) Unwrap() error { return e.error }
 
-// withRemote calls do with a Remote for the host. A connection failure overrides do's result, because the scroll's try
-// and default would treat a failed read as a missing file.
+// withRemote calls do with a RemoteSource for the host. A connection failure overrides do's result, because a try() or
+// a default in the scroll could hide it as a missing file.
 func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource) error) error {
 	first, err := f.query(ctx, t, request{Facts: true})
 	if err != nil {
@@ -55,7 +54,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource)
 	if name, _ := first.Facts["hostname"].(string); name == "" || strings.Contains(name, "/") || name == ".." {
 		return fmt.Errorf("it calls itself %.80q, which is no hostname", name)
 	}
-	var mu sync.Mutex // an interrupted load may still send queries
+	var mu sync.Mutex // guards broken: an interrupted load may still call ask after do returns
 	var broken error
 	ask := func(r request) (*response, error) {
 		mu.Lock()
@@ -193,7 +192,7 @@ func (f *Fleet) sendFiles(ctx context.Context, t *target) ([]byte, error) {
 	return t.scroll.bytes()
 }
 
-// neededFiles returns the scroll's files that the host's journal lacks, or all files if the plan is saved.
+// neededFiles returns the scroll's files that the host's journal lacks, or all of them for plan --out.
 func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFile, error) {
 	files := t.scroll.files
 	if len(files) == 0 || t.planDownload != nil {
@@ -208,7 +207,7 @@ func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFil
 		return nil, err
 	}
 	slices.Sort(a.Lacks)
-	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // never send a file that is not part of the scroll
+	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // the host cannot request other files
 		_, lacks := slices.BinarySearch(a.Lacks, file.SHA256)
 		return !lacks
 	}), nil

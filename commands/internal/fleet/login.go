@@ -25,7 +25,7 @@ const (
 	lineMarker = "golem-far-end: "
 	// sudoPrompt is passed to sudo -p, so that golem can recognize the password prompt.
 	sudoPrompt = "[golem: sudo wants the password]"
-	// maxLoginOutput limits the output of a login, and maxStderrBytes how much of a host's standard error is kept.
+	// maxLoginOutput limits the bytes skipped while looking for lineMarker, maxStderrBytes the kept tail of stderr.
 	maxLoginOutput = 1 << 20
 	maxStderrBytes = 8 << 10
 )
@@ -56,7 +56,6 @@ func startCommand(sudo bool, state, root string) string {
 	return "exec sh -c " + shellQuote(asRoot) + " " + script + " " + args
 }
 
-// shellQuote quotes word for a POSIX shell.
 func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // An unreachableError reports that ssh could not connect or log in to a host.
@@ -82,7 +81,7 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 		return nil, unreachableError{err}
 	}
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	limit := loginTimeout // the timer's goroutine may outlive the login
+	limit := loginTimeout // copied, because the callback may outlive the login and tests change the variable
 	c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	if h.Sudo {
 		go f.answerSudo(ctx, h, c)

@@ -13,14 +13,13 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// sshErrorExitCode is the exit code for ssh's own errors.
 const sshErrorExitCode = 255
 
 // noSudoMessage is printed by startCommand on a host without sudo.
 const noSudoMessage = "sudo is not installed"
 
-// loginError closes the connection after a failed login. It returns golem's own error if there is one, or else the
-// host's last output.
+// loginError closes the connection after a failed login. If ssh exited by itself, the returned error quotes its last
+// output; otherwise it is the reason why golem aborted the connection.
 func (c *conn) loginError(h *Host, err error) error {
 	if !errors.Is(err, io.EOF) && !errors.As(err, new(*writeError)) {
 		c.abort(err)

@@ -72,7 +72,6 @@ func (t *target) rebootLabel() string {
 	return "maybe"
 }
 
-// planSummary summarizes the host's plan in a few words.
 func (t *target) planSummary() string {
 	if t.isPaused() {
 		return "paused"
@@ -97,7 +96,6 @@ func (t *target) planSummary() string {
 	return sum
 }
 
-// upgradedPackages returns the packages that the host's planned upgrade changes.
 func (t *target) upgradedPackages() []string {
 	if !t.hasPendingPlan() {
 		return nil
@@ -144,7 +142,6 @@ func (f *Fleet) showPauses() (err error) {
 	return err
 }
 
-// showHooks prints the hosts' "before" and "after" hooks.
 func showHooks(out *plan.Printer, targets []*target) (err error) {
 	for _, g := range groupBy(targets, func(t *target) string {
 		var lines strings.Builder
@@ -179,7 +176,7 @@ func isIrreversible(section string) bool {
 	return strings.Contains(title, "Cannot be undone")
 }
 
-// maxRepeatedLines is the length of the longest section that is printed again for each host.
+// maxRepeatedLines is the most lines that a plan section may have and still be repeated in full for each host.
 const maxRepeatedLines = 4
 
 // collapseRepeatedSections replaces each long section that an earlier host's plan showed with a reference to that host.

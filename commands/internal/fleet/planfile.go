@@ -94,7 +94,7 @@ func (f *PlanFile) readIndex() error {
 	return nil
 }
 
-// Close closes the file, which was only read.
+// Close closes the file. It ignores errors, since the file was only read.
 func (f *PlanFile) Close() { f.file.Close() }
 
 // Hosts returns the file's host names as a value for --on, or "" for an ordinary plan file.
@@ -106,7 +106,7 @@ func (f *PlanFile) Hosts() string {
 	return strings.Join(names, ",")
 }
 
-// Has reports whether the file has a plan for the named host.
+// Has reports whether the file has a plan for the named host. It is always true for an ordinary, single-host file.
 func (f *PlanFile) Has(name string) bool { return f.planFor(name) != nil }
 
 func (f *PlanFile) planFor(name string) *savedHost {

@@ -36,7 +36,6 @@ type progressView struct {
 	done   chan struct{} // closed to end the drawing; nil while nothing is drawn
 }
 
-// A progressLine is the status line of one host.
 type progressLine struct {
 	name, text string
 	mark       string // "" while the host is waiting
@@ -63,7 +62,7 @@ func (b *progressView) isDrawing() bool {
 	return b.done != nil
 }
 
-// start begins drawing the status lines of the given hosts.
+// start begins drawing the status lines of the given hosts, if the output is a terminal.
 func (b *progressView) start(targets []*target) {
 	if !b.isTerminal {
 		return
@@ -119,7 +118,6 @@ func (b *progressView) log(line string) {
 	})
 }
 
-// setActivity shows a host's current activity.
 func (b *progressView) setActivity(h *Host, activity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -128,7 +126,7 @@ func (b *progressView) setActivity(h *Host, activity string) {
 	}
 }
 
-// setFinished shows a host's result of the current phase.
+// setFinished updates a host's line once its planning, apply or other command has ended.
 func (b *progressView) setFinished(t *target) {
 	mark, text := markDone, "done"
 	switch {

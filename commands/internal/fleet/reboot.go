@@ -154,12 +154,11 @@ func (r *rebootStatus) hasFailed() bool {
 	return r != nil && (r.err != nil || r.result.Outcome != apply.RebootPassed)
 }
 
-// isHealthy reports whether the host passes its checks, either with the run applied or after its rollback.
+// isHealthy reports whether there was no reboot, or the host passed its checks after the reboot or after rolling back.
 func (r *rebootStatus) isHealthy() bool {
 	return !r.hasFailed() || (r.err == nil && r.result.Outcome == apply.RolledBack && len(r.result.StillFailing) == 0)
 }
 
-// failures lists the errors of the reboot and its checks.
 func (r *rebootStatus) failures() []apply.HostFailure {
 	switch {
 	case !r.hasFailed():
@@ -190,7 +189,6 @@ func (r *rebootStatus) updateSummary(run *apply.HostRun) {
 	}
 }
 
-// showRebooted lists the hosts that rebooted and passed their checks.
 func (f *Fleet) showRebooted(out *plan.Printer) error {
 	passed := f.filterTargets(func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
 	if len(passed) == 0 {

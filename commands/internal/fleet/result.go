@@ -57,15 +57,15 @@ func (t *target) isPaused() bool {
 // stopsRollout reports whether the host counts as failed for --max-failures and --rollback-all.
 func (t *target) stopsRollout() bool { return t.hasFailed() && !t.isPaused() && !t.isOnlyBlocked() }
 
-// isOnlyBlocked reports whether the host did everything except for the leaves that --no-repeat left out.
+// isOnlyBlocked reports whether the host's only failure is that --no-repeat skipped previously rolled-back leaves.
 func (t *target) isOnlyBlocked() bool {
 	o := t.lastOutcome()
 	hasOtherError := t.err != nil || len(t.postRunErrors) > 0 || t.reboot.hasFailed()
 	return !hasOtherError && o != nil && o.OnlyBlocked && len(o.Faults) == 0
 }
 
-// stopsDependents reports whether the hosts that need this one must be skipped. A blocked leaf does not stop them, but
-// a wholly blocked release does.
+// stopsDependents reports whether this host's failure skips the hosts that depend on it. Leaves that --no-repeat
+// excluded count as a failure here only if it excluded the whole scroll.
 func (t *target) stopsDependents() bool {
 	if t.isOnlyBlocked() {
 		return t.lastOutcome().Blocks.CoversScroll() || t.blocked.CoversScroll()
@@ -73,7 +73,6 @@ func (t *target) stopsDependents() bool {
 	return t.hasFailed()
 }
 
-// exitCode returns the command's exit code for this host.
 func (t *target) exitCode() int {
 	refused, is := errors.AsType[*remoteError](t.err)
 	switch {
@@ -137,8 +136,7 @@ func flattenErrors(err error) []error {
 	return all
 }
 
-// faultToError converts a RemoteError to an error. If the remote golem did not run as root, it suggests --sudo where that
-// helps.
+// faultToError converts a RemoteError to an error. If isUnprivileged and the message asks for root, it suggests --sudo.
 func (f *Fleet) faultToError(fault RemoteError, isUnprivileged bool) error {
 	if isUnprivileged {
 		for i, m := range fault.Diagnostics {
@@ -159,7 +157,6 @@ func (f *Fleet) faultToError(fault RemoteError, isUnprivileged bool) error {
 
 const sudoHint = "--sudo runs golem as root there"
 
-// needsRoot reports whether a message asks for root's rights.
 func needsRoot(text string) bool {
 	return strings.Contains(text, " as root") || strings.Contains(text, "only root")
 }
@@ -199,8 +196,7 @@ func (f *Fleet) commonLocalError() error {
 	return common
 }
 
-// finishFirstPhase stops the progress view after all hosts have responded. It returns an error if the command must end
-// here.
+// finishFirstPhase stops the progress view. It fails if ctx is cancelled or all hosts hit the same local error.
 func (f *Fleet) finishFirstPhase(ctx context.Context) error {
 	f.progress.stop()
 	return cmp.Or(ctx.Err(), f.commonLocalError())

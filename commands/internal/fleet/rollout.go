@@ -54,8 +54,7 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	return exitOK, nil
 }
 
-// Apply runs apply, destroy, rollback or upgrade: it shows each host's plan, asks once, and applies the plans that were
-// shown.
+// Apply runs apply, destroy, rollback or upgrade: it shows each host's plan, asks once, and applies those plans.
 func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	if f.Command.Words[0] == "rollback" {
@@ -79,7 +78,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 {
 		batches := f.batches()
 		if err := f.askApproval(ctx, batches, len(changing)); err != nil {
-			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // recovery has already changed a host
+			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // crash recovery changed a host during planning
 				err = &apply.TouchedError{Err: err}
 			}
 			return 0, err
@@ -121,8 +120,8 @@ func (f *Fleet) planHost(ctx context.Context, t *target) {
 	}
 }
 
-// shareBlocks plans hosts again without the leaves that another host of their scroll blocks. Otherwise a host that
-// missed a release would get it after its rollback.
+// shareBlocks replans hosts without the leaves that --no-repeat excludes on another host with the same scroll.
+// Otherwise a host that missed a bad release would get it after the others rolled it back.
 func (f *Fleet) shareBlocks(ctx context.Context) {
 	pending := f.filterTargets((*target).hasPendingPlan)
 	for _, t := range pending {
@@ -166,8 +165,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	return err
 }
 
-// rollOut applies the approved plans, batch by batch. A host whose planning failed counts as a failure when the rollout
-// reaches it.
+// rollOut applies the approved plans in batches. A planning failure counts towards MaxFailures when its host is next.
 func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 	if f.RollbackAll && slices.ContainsFunc(f.targets, (*target).stopsRollout) {
 		return // every change would be rolled back anyway
@@ -189,7 +187,7 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 				failures.Add(1)
 			}
 			dependencyFailed := slices.ContainsFunc(t.class.waitsFor, func(c *hostClass) bool { return notDone[c] })
-			mayContinue := !f.isHalted.Load() && (f.Batch.IsSet() || !stops()) // a batch that has started is completed
+			mayContinue := !f.isHalted.Load() && (f.Batch.IsSet() || !stops()) // with --batch, MaxFailures is checked between batches
 			return t.hasPendingPlan() && !dependencyFailed && mayContinue
 		}, func(t *target) {
 			applying.Store(t, true)
@@ -207,8 +205,7 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 	}
 }
 
-// rollBackAll undoes this run batch by batch, in reverse order. If a host cannot be undrained, no further host is
-// drained.
+// rollBackAll undoes this run in reverse batch order. After an "after" hook fails, it drains no further host.
 func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *sync.Map) {
 	for _, batch := range slices.Backward(batches) {
 		begun := slices.DeleteFunc(slices.Clone(batch), func(t *target) bool { return !t.hasStarted })
@@ -221,7 +218,7 @@ func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *
 	}
 }
 
-// applyHost drains a host, applies its approved plan, confirms and reboots if necessary, and undrains the host.
+// applyHost drains a host, applies its plan, confirms and reboots as needed, and undrains it if it is consistent.
 func (f *Fleet) applyHost(ctx context.Context, t *target) {
 	if t.err = f.drain(ctx, t); t.err != nil {
 		return
@@ -260,8 +257,7 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	}
 }
 
-// watchInterrupt prints which hosts golem is still waiting for when ctx is cancelled. Call end before printing the
-// results.
+// watchInterrupt prints the hosts that are still applying when ctx is cancelled. Call end before printing results.
 func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end func()) {
 	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

@@ -16,10 +16,8 @@ import (
 	"golem/scrolls"
 )
 
-// maxPlanFileSize bounds one host's plan file.
 const maxPlanFileSize = 4 << 30
 
-// A planDownload receives one host's plan file.
 type planDownload struct {
 	savedHost
 	path string // temporary file, until all hosts' plans have arrived
@@ -71,8 +69,7 @@ func (s *planDownload) write(chunk []byte) error {
 	return nil
 }
 
-// planOptions returns the JobOptions for golem plan, which requests the plan file if --out is set. The scroll must be
-// loaded.
+// planOptions returns the JobOptions for golem plan, requesting the plan file for --out. Call it after packScroll.
 func (f *Fleet) planOptions(t *target) JobOptions {
 	s := t.planDownload
 	if s == nil {

@@ -19,8 +19,8 @@ import (
 
 // A CommandRunner gives the remote side access to golem's ordinary commands.
 type CommandRunner interface {
-	// Look opens the host that the flags in args select, and calls do instead of running the command. It returns the
-	// outcome of a failure, or nil.
+	// Look opens the root and journal that the flags in args select, and calls do instead of running the command. It
+	// returns nil on success, or an Outcome that describes the failure.
 	Look(ctx context.Context, args []string, do func(LocalHost) error) *Outcome
 	// Run runs a command line, and fills in the job's Outcome.
 	Run(ctx context.Context, args []string, job *Job)
@@ -41,7 +41,7 @@ type server struct {
 	store        *uploadDir
 	out          *outbox
 	interrupt    context.CancelFunc
-	disconnected chan struct{} // closed when nothing more will arrive
+	disconnected chan struct{} // closed when the connection ends or times out
 	terminal     atomic.Pointer[terminal]
 	input        chan []byte // the chunks of standard input
 	scroll       json.RawMessage
@@ -219,7 +219,7 @@ func handleQuery(here LocalHost, r request, a *response) (readErr, failed error)
 type outbox struct {
 	mu           sync.Mutex
 	queue        []byte
-	activity     []byte // the latest activity, if it is not sent yet
+	activity     []byte // the latest progress text, or nil once it is sent
 	wake         chan struct{}
 	empty        chan struct{} // a receive succeeds while the queue is empty
 	disconnected <-chan struct{}

@@ -143,7 +143,6 @@ func (f *Fleet) showMarkupPlans(planned []*target) error {
 	return err
 }
 
-// showPlanErrors prints the errors of the hosts whose planning failed.
 func (f *Fleet) showPlanErrors() {
 	f.showErrors(f.targets, func(targets []*target) string {
 		switch {
@@ -177,7 +176,6 @@ func (f *Fleet) showErrors(targets []*target, subject func([]*target) string) {
 	}
 }
 
-// showWarnings prints the hosts' standard error output.
 func (f *Fleet) showWarnings(targets []*target) {
 	for _, g := range groupBy(targets, func(t *target) string {
 		if o := t.lastOutcome(); o != nil {
@@ -265,8 +263,7 @@ func (f *Fleet) showStopReasons(out *plan.Printer) (err error) {
 	return errors.Join(err, out.Printf("\n"))
 }
 
-// A hostJSON is one host's entry in plan --json and apply --json. Plan and Report have the same format as for a local
-// run.
+// A hostJSON is one host's entry in plan --json and apply --json. Plan and Report have a local run's format.
 type hostJSON struct {
 	apply.HostRun
 	ExitCode  int             `json:"exit_code"`

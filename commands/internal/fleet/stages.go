@@ -105,7 +105,7 @@ func (c *hostClass) dependencies(classes []*hostClass) map[*hostClass]bool {
 	return found
 }
 
-// stages groups the hosts by stage. Within a stage they keep their order, which a rollback reverses.
+// stages groups the hosts by stage. Within a stage they are in --on order, reversed for a rollback.
 func (f *Fleet) stages() [][]*target {
 	var all [][]*target
 	for _, t := range f.targets {

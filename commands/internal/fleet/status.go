@@ -19,8 +19,8 @@ import (
 // An OfflineLoader loads a scroll for an inventory host without connecting to it.
 type OfflineLoader func(m *scrolls.Member, path string) (*scrolls.Scroll, error)
 
-// Status asks each host for its status, and prints them as one table, one document, or metrics. It compares the hosts'
-// commits with expected or, if that is empty, with each other.
+// Status asks each host for its status, and prints the results as a table, JSON or Prometheus metrics. It compares the
+// hosts' commits with expected or, if that is empty, with each other.
 func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
@@ -71,7 +71,7 @@ func (f *Fleet) statusOf(t *target) *status.Host {
 	return &h
 }
 
-// RecordOrigins sends the origins of a host's scrolls to the controller.
+// RecordOrigins copies each scroll's Origin into the job's outcome, because the status JSON omits it.
 func (j *Job) RecordOrigins(h *status.Host) {
 	j.Outcome.Origins = map[string]status.Origin{}
 	for _, s := range h.Scrolls {
@@ -79,7 +79,7 @@ func (j *Job) RecordOrigins(h *status.Host) {
 	}
 }
 
-// compareCommits adds the problems that only the controller can see to each host's status, JSON and exit code.
+// compareCommits adds problems for missing scrolls and outdated commits to each host's status, JSON and exit code.
 func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expected string, load OfflineLoader) (err error) {
 	isAncestor := func(older, newer string) bool { return f.isAncestor(ctx, older, newer) }
 	for i, t := range f.targets {
@@ -91,7 +91,7 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 		status.MarkBehind(hosts, isAncestor)
 	}
 	for i, h := range hosts {
-		if h.Time.IsZero() { // no answer
+		if h.Time.IsZero() { // the host reported no status
 			continue
 		}
 		if expected != "" {
@@ -108,8 +108,8 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 	return err
 }
 
-// markAssigned marks the scrolls that the inventory names for a host, and adds a problem for each one that is missing.
-// Status needs no scroll and no key, so it loads a scroll for its name only if no applied scroll has its path.
+// markAssigned sets IsAssigned on the scrolls that the inventory lists for a host, and adds a problem for each missing
+// one. It matches by path first, since loading a scroll for its name needs files and keys that may be unavailable.
 func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
 	for _, path := range m.Scrolls {
 		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })

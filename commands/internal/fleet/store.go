@@ -19,13 +19,13 @@ import (
 // that it uses, so that a later one can remove those of a killed process.
 const (
 	filesPrefix   = "files-"   // a directory with a scroll's files, named by hash
-	outcomePrefix = "outcome-" // the outcome of an order, by its ticket
+	outcomePrefix = "outcome-" // a job's stored Outcome, named by its OutcomeID
 	tempPrefix    = "new-"     // an entry that is still being created
 )
 
 const (
-	maxStoredPrograms = 3         // so that users with different versions do not upload theirs each time
-	outcomeRetention  = time.Hour // for an outcome that nobody has fetched
+	maxStoredPrograms = 3         // binaries kept, so that users of different versions need not upload each time
+	outcomeRetention  = time.Hour // how long an outcome file is kept if nobody fetches it
 )
 
 // An uploadDir manages the remote golem's files in the directory of its binary.
@@ -39,8 +39,7 @@ type uploadDir struct {
 	outcomePaths  []string
 }
 
-// openStore removes old binaries and the leftovers of earlier connections. It ignores errors, since the next call tries
-// again.
+// openStore returns the uploadDir for dir, after a best-effort removal of old binaries and unused temporary files.
 func openStore(dir string) *uploadDir {
 	entries, _ := os.ReadDir(dir)
 	var programs []fs.FileInfo
@@ -159,8 +158,8 @@ func (s *uploadDir) outcomePath(ticket string) string {
 	return filepath.Join(s.dir, outcomePrefix+filepath.Base(ticket))
 }
 
-// reserveOutcome creates and locks the outcome file of a ticket; keep writes and unlocks it. The file matters only if
-// the connection is lost, so errors like a full disk are ignored.
+// reserveOutcome creates and locks the outcome file for ticket, a job's OutcomeID; keep writes and unlocks it. The file
+// matters only if the connection is lost, so errors like a full disk are ignored.
 func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	if ticket == "" {
 		return func(*Outcome) {}
@@ -177,8 +176,8 @@ func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	}
 }
 
-// awaitOutcome waits for another process to finish the order with the given ticket. It returns nil if that process died
-// or never received the order.
+// awaitOutcome waits for another process to finish the job whose OutcomeID is ticket. It returns nil if that process
+// died or never received the job, or if ctx is cancelled or gone is closed first.
 func (s *uploadDir) awaitOutcome(ctx context.Context, ticket string, gone <-chan struct{}) *Outcome {
 	f, err := os.Open(s.outcomePath(ticket))
 	if err != nil {

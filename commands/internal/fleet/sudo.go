@@ -7,12 +7,12 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A sudoTrial tests the password on one host before the others get it. A rejected password is not sent again, because
-// repeated failures could lock a centrally managed account.
+// A sudoTrial tests the sudo password on one host before the others get it. If that host rejects it, it is not sent
+// again, because repeated failures could lock a centrally managed account.
 type sudoTrial struct {
-	logins sync.Map // the *firstLogin of each *Host
+	logins sync.Map // maps *Host to *firstLogin
 
-	mu        sync.Mutex // held during the trial
+	mu        sync.Mutex // held while one host tests the password
 	accepted  bool
 	refusedBy *Host
 }
@@ -23,8 +23,8 @@ type firstLogin struct {
 	markDone func()
 }
 
-// registerLogin registers the first login of h. Later hosts do not send sudo's password until end is called.
-// All calls for one host return the same end, which may be called more than once.
+// registerLogin marks h's first login as in progress until end is called, so that awaitEarlierLogins can wait for it.
+// Repeated calls for h return the same idempotent end.
 func (t *sudoTrial) registerLogin(h *Host) (end func()) {
 	over := make(chan struct{})
 	login, _ := t.logins.LoadOrStore(h, &firstLogin{done: over, markDone: sync.OnceFunc(func() { close(over) })})

@@ -15,8 +15,8 @@ import (
 	"golem/state"
 )
 
-// queryPastRuns asks a host for the runs that it can roll back. name selects a scroll; "" selects all. Runs of --on
-// get the start time of their controller.
+// queryPastRuns asks a host for the runs that it can roll back. name selects a scroll; "" selects all. A run started
+// with --on takes its start time from its ID, so that it does not depend on the host's clock.
 func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
 	asked := time.Now()
 	a, err := f.query(ctx, t, request{QueryRuns: &name})
@@ -86,7 +86,7 @@ func (f *Fleet) prepareRollback(ctx context.Context) error {
 	return nil
 }
 
-// interruptedAttempt returns a host's run that needs only a recovery, or nil.
+// interruptedAttempt returns an interrupted run that recorded no change and so needs only crash recovery, or nil.
 func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
 	if i := slices.IndexFunc(past.Undoable, func(r apply.PastRun) bool { return r.IsInterrupted && !r.Changed }); i >= 0 {
 		return &past.Undoable[i]
@@ -94,8 +94,8 @@ func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
 	return nil
 }
 
-// setUndoCommand makes the host undo a run, or nothing if r is nil. A rollback never removes a scroll everywhere, so
-// it destroys a host's first release only if some host has an earlier one.
+// setUndoCommand sets t's command to undo r, or marks t unaffected if there is nothing to undo. It destroys a host's
+// first release only if hasEarlierRelease (on any host), so that a rollback never removes a scroll everywhere.
 func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 	if r == nil || (!r.Changed && !r.IsInterrupted && r.Before == 0) {
 		t.isUnaffected = true
@@ -103,7 +103,7 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 	}
 	t.command.Name, t.origin.Undoes = r.Lineage, r.Origin.Run
 	if isRepairable := !r.Changed && !slices.Contains(t.command.Flags, "--no-observe=true"); isRepairable {
-		t.command.Flags = append(slices.Clip(t.command.Flags), "--no-observe") // a repair would hide the failure from status
+		t.command.Flags = append(slices.Clip(t.command.Flags), "--no-observe") // repairing drift would hide the failure from golem status
 	}
 	if r.Before > 0 {
 		t.command.Flags = append(slices.Clip(t.command.Flags), fmt.Sprint("--to=", r.Before))
@@ -112,8 +112,7 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 	}
 }
 
-// undoCommands returns a shell line that undoes a release. Each host counts its own revisions, so it may need several
-// commands.
+// undoCommands returns a shell line that undoes a release, with one command per target revision, which varies by host.
 func (f *Fleet) undoCommands(release []*apply.PastRun) string {
 	var commands []string
 	for _, g := range groupBy(f.targets, func(t *target) string {
@@ -131,7 +130,7 @@ func (f *Fleet) undoCommands(release []*apply.PastRun) string {
 	return strings.Join(commands, "; ")
 }
 
-// noteUncertainHosts adds notes about the hosts that may keep the bad release, given one of the undone runs.
+// noteUncertainHosts adds warnings about hosts that may still have the bad release. undone is any run of that release.
 func (f *Fleet) noteUncertainHosts(undone *apply.PastRun) {
 	if away := f.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
 		f.notes = append(f.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
@@ -223,8 +222,7 @@ func (f *Fleet) runRollback(ctx context.Context, t *target) error {
 	return err
 }
 
-// scrollUndoCommand returns the command that undoes this run of a scroll on a host; nil if it has changed nothing
-// there.
+// scrollUndoCommand returns the command that undoes this run on a host, or nil if the run changed nothing there.
 func (f *Fleet) scrollUndoCommand(ctx context.Context, t *target) (*Command, error) {
 	name := ""
 	if t.firstOutcome.Run != nil {

@@ -21,8 +21,8 @@ var (
 	decryptedFile     = pattern.Of(`(?m)^Decrypt(?: of "b'(.*)'"|.*) successful with secret`)
 )
 
-// markVaultVariables marks the variables of the vault files in ansible-inventory's log as sensitive. If a vault is not
-// a file of variables, like an encrypted list of hosts, it marks all variables.
+// markVaultVariables marks as sensitive the variables of each vault file that log, from ansible-inventory, names. If a
+// vault is outside group_vars and host_vars or cannot be parsed, it marks all variables.
 func markVaultVariables(ctx context.Context, inv *scrolls.Inventory, log string, env []string) error {
 	var files []string
 	for _, match := range decryptedFile().FindAllStringSubmatch(log, -1) {
@@ -41,7 +41,7 @@ func markVaultVariables(ctx context.Context, inv *scrolls.Inventory, log string,
 			return fmt.Errorf("read vault %s: %w", file, err)
 		}
 		var vars map[string]yaml.Node
-		isUnparsed := yaml.Unmarshal(out.Stdout, &vars) != nil // Ansible's parser is more lenient
+		isUnparsed := yaml.Unmarshal(out.Stdout, &vars) != nil // not an error: Ansible's YAML parser is more lenient
 		inv.MarkSensitive(func(name string) bool { return isUnparsed || vars[name].Kind != 0 })
 	}
 	return nil

@@ -28,20 +28,20 @@ const (
 	framePing = 'p' // keepalive, in both directions
 
 	frameRequest    = 'q' // a request, as JSON
-	frameFileStart  = 'f' // the hash of a file, whose content follows in frameFileData
+	frameFileStart  = 'f' // starts an upload: the file's hash, or planFileName; frameFileData frames follow
 	frameFileData   = 'b'
 	frameInterrupt  = 'i'
 	frameKeystrokes = 'k' // input from the user's terminal
 	frameResize     = 'w' // the new TerminalSize, as JSON
 	frameInput      = 'n' // a chunk of standard input, sent on request; empty at EOF
-	frameBye        = 'x' // all responses were received
+	frameBye        = 'x' // all responses arrived, so the host may delete its stored outcomes
 
 	frameResponse     = 'A' // a response, as JSON
 	frameOutput       = 'O' // standard output, for JobOptions.StreamStdout
 	frameInputRequest = 'W' // asks for the next frameInput
 	framePlanFile     = 'S' // a chunk of the plan file, for JobOptions.SavePlan
 	frameLog          = 'L' // a log line
-	frameActivity     = 'D' // the run's current activity
+	frameActivity     = 'D' // progress text for the host's status line
 )
 
 const (
@@ -54,7 +54,7 @@ var (
 	pingInterval    = 5 * time.Second
 	idleTimeout     = 30 * time.Second
 	loginTimeout    = time.Minute
-	exitGracePeriod = 2 * time.Second // for ssh to end after the last frame
+	exitGracePeriod = 2 * time.Second // how long ssh gets to exit before it is killed
 )
 
 var (
@@ -122,7 +122,7 @@ type response struct {
 	Values  map[string]string     `json:",omitempty"`
 	Lacks   []string              `json:",omitempty"`
 	Commit  string                `json:",omitempty"`
-	Matched string                `json:",omitempty"` // the commit that the host matches, sent with Commit
+	Matched string                `json:",omitempty"` // the commit of the host's status.Match, sent with Commit
 	Clones  AppliedClones         `json:",omitempty"`
 	Runs    *apply.PastRuns       `json:",omitempty"`
 	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
@@ -135,18 +135,19 @@ type JobOptions struct {
 	Origin           state.Origin
 	Clone            Clone `json:",omitzero"`
 	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
-	// Blocked lists the leaves that other hosts block. IsPlainRollback is true if golem, not the user, chose --to.
+	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
+	// for a rollback in which the user gave no --to.
 	Blocked         apply.Blocks `json:",omitempty"`
 	IsPlainRollback bool         `json:",omitempty"`
 	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
 	LoadError string `json:",omitempty"`
-	// StopAfterPlan stops the run after planning. ApprovedPlan is the Outcome.Shown of such a run, and restricts this run to that plan.
+	// StopAfterPlan stops the run after planning. ApprovedPlan is that run's Outcome.Shown, which a later run must match.
 	StopAfterPlan bool            `json:",omitempty"`
 	ApprovedPlan  json.RawMessage `json:",omitempty"`
 	// OutcomeID, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
 	OutcomeID string `json:",omitempty"`
-	// SavePlan asks for the plan file that --out writes. SavedPlanName is the local name of an uploaded plan file, which becomes
-	// the command's argument. Sources is the digest of the scroll's files, or "" if they are missing.
+	// SavePlan asks for the plan file that --out writes. SavedPlanName is the user's name for an uploaded plan file, which
+	// becomes the command's argument. Sources is the digest of the scroll's files, or "" if they are missing.
 	SavePlan      bool   `json:",omitempty"`
 	SavedPlanName string `json:",omitempty"`
 	Sources       string `json:",omitempty"`
@@ -154,13 +155,13 @@ type JobOptions struct {
 	ForwardStdin bool `json:",omitempty"`
 
 	CanAsk       bool // a user is present to approve the plan
-	IsAttended   bool // a user sees any failure, so on_failure need not run
+	IsAttended   bool // a user sees any failure, so the on_failure hook need not run
 	Color        bool
 	Columns      int
-	SendEventLog bool // send a line for each event
+	SendEventLog bool // send a log line (frameLog) for each logged apply.Event
 	SendProgress bool // send progress updates (apply.Activity)
 	StreamStdout bool // stream standard output instead of collecting it
-	// Terminal gives the command a terminal of this size, of the type Term. It implies Stream.
+	// Terminal, if set, runs the command on a pseudo-terminal of this size, with TERM=Term. It implies StreamStdout.
 	Terminal *TerminalSize `json:",omitempty"`
 	Term     string        `json:",omitempty"`
 }
@@ -182,22 +183,21 @@ type Outcome struct {
 	Undone             bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
 	AwaitsConfirmation bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
 	Reboots            *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
-	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if one of them may need a
-	// reboot.
+	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if any may need a reboot.
 	Packages     []string `json:",omitempty"`
 	RebootLikely bool     `json:",omitempty"`
-	// LacksSources is true if an upgrade succeeded without some sources or packages. The rollout continues, and exits
-	// 3.
+	// LacksSources is true if an upgrade succeeded without some apt sources or packages. The rollout continues, but ends
+	// with exitPartial.
 	LacksSources bool `json:",omitempty"`
-	// Blocks lists the leaves of Scroll that --no-repeat blocks here. OnlyBlocked is true if nothing else went wrong.
+	// Blocks lists the leaves of Scroll that --no-repeat skips here. OnlyBlocked is true if that is the only failure.
 	Scroll      string       `json:",omitempty"`
 	Blocks      apply.Blocks `json:",omitempty"`
 	OnlyBlocked bool         `json:",omitempty"`
-	// Origins accompanies the output of golem status, by the scrolls' names.
+	// Origins maps scroll names to where they were applied from. Only golem status sets it.
 	Origins map[string]status.Origin `json:",omitempty"`
 
 	Paused         *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
-	Hostname       string      `json:",omitempty"` // the name that appears in the output
+	Hostname       string      `json:",omitempty"` // the host's own name, as printed in the plan's heading
 	IsUnprivileged bool        `json:",omitempty"` // golem did not run as root
 }
 

@@ -39,8 +39,8 @@ type commandLine struct {
 // A JournalOpener opens the journal that the values of --root and --state name.
 type JournalOpener func(root, journal string) (*state.Reader, error)
 
-// FindUnknownCommand returns the first unknown subcommand in args, with its parent command. It returns nil if there is none,
-// or if an unknown flag comes first.
+// FindUnknownCommand returns the first unknown subcommand in args, with its parent command. It returns nil if there is
+// none, or if an unknown flag comes first.
 func FindUnknownCommand(root *cli.Command, args []string) (*cli.Command, string) {
 	t := &commandLine{command: root, flags: root.Flags, flagValues: map[string]string{}}
 	for _, word := range args {
@@ -141,7 +141,6 @@ func (t *commandLine) completeFlagValue(flag string) []Completion {
 	return nil
 }
 
-// completeArgument returns the completions of a positional argument, which depend on the command and the position.
 func (t *commandLine) completeArgument() []Completion {
 	var all []Completion
 	switch place := fmt.Sprintf("%s %d", strings.TrimPrefix(t.command.FullName(), "golem "), len(t.args)); place {
@@ -161,7 +160,7 @@ func (t *commandLine) completeArgument() []Completion {
 			}
 		}
 	case "add 0":
-		shipped, _ := modules.All() // golem add reports the error
+		shipped, _ := modules.All() // completion cannot show errors; golem add itself will
 		for _, m := range shipped {
 			all = append(all, Completion{m.Name, m.Summary})
 		}
@@ -181,8 +180,7 @@ func (t *commandLine) completeArgument() []Completion {
 	return all
 }
 
-// completeFromJournal opens the journal and calls list. It returns nil on an error, because completion cannot show
-// errors.
+// completeFromJournal opens the journal and calls list. It returns nil on errors, which completion cannot show.
 func (t *commandLine) completeFromJournal(list func(*state.Reader, *state.Snapshot) []Completion) []Completion {
 	r, err := t.openJournal(t.flagValues["root"], t.flagValues["state"])
 	if err != nil {

@@ -161,7 +161,6 @@ var examples = []struct {
 	{"golem version", []string{"golem version"}},
 }
 
-// examplesTemplate is the EXAMPLES section of the help templates.
 const examplesTemplate = "{{with .Metadata.examples}}\n\nEXAMPLES:{{range .}}\n   {{.}}{{end}}{{end}}"
 
 func init() {

@@ -15,8 +15,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// Explain returns the documentation of a kind, a keyword, a topic, a module or a function. It returns "" for any other
-// name.
+// Explain returns the documentation of a kind, keyword, topic, module or function, or "" for any other name.
 func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
@@ -65,13 +64,13 @@ func extractSection(page, heading string) string {
 	return "# " + heading + "\n" + strings.TrimRight(text, "\n") + "\n"
 }
 
-// ListKinds prints each kind with its first sentence. columns is the terminal's width; 0 for none.
+// ListKinds prints each kind's summary, then the other words that Explain accepts. It wraps at columns, unless 0.
 func ListKinds(out *plan.Printer, columns int) error {
 	width := 0
 	for _, kind := range reconcilers.All {
 		width = max(width, len(kind.Name))
 	}
-	beside := 0 // no limit
+	beside := 0 // width of the summary column; 0 means unlimited
 	if columns > 0 {
 		beside = max(columns-width-2, 20)
 	}

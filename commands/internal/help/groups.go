@@ -14,7 +14,6 @@ it, and keeps each original for the undo. To begin: golem explain tutorial`
 // groupsTemplate replaces urfave/cli's list of commands, which can only sort groups alphabetically.
 const groupsTemplate = "{{range .CommandGroups}}\n\n{{.Heading}}:{{range .Commands}}\n   {{printf \"%-10s\" .Name}}  {{.Usage}}{{end}}{{end}}"
 
-// A commandGroup is one list of commands in golem's own help.
 type commandGroup struct {
 	Heading  string
 	Commands []*cli.Command

@@ -107,7 +107,6 @@ func (p *manPage) writeEntry(head, text string) {
 	p.writeLine(escapeRoff(text))
 }
 
-// writeFlags lists each flag with its value and usage, as --help does.
 func (p *manPage) writeFlags(flags []cli.Flag) {
 	for _, f := range flags {
 		if names := f.Names(); slices.Contains(names, "help") {
@@ -118,7 +117,6 @@ func (p *manPage) writeFlags(flags []cli.Flag) {
 	}
 }
 
-// escapeRoff escapes text so that roff prints it literally.
 func escapeRoff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace(text)
 	lines := strings.Split(text, "\n")

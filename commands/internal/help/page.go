@@ -6,8 +6,7 @@ import (
 	"golem/plan"
 )
 
-// LayOutPage formats a Markdown page for a terminal. It wraps paragraphs and lists, and turns each table row into an
-// indented entry.
+// LayOutPage formats Markdown for a terminal: it wraps paragraphs and lists, and turns table rows into entries.
 func LayOutPage(page string, width int) string {
 	var out, block []string
 	flush := func() {

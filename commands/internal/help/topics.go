@@ -7,7 +7,7 @@ import (
 
 // A topic is a page of the manual, or one section of it.
 type topic struct {
-	page      string // the file name in docs, without ".md"; for a section, also the topic of the whole page
+	page      string // the file name in docs, without ".md"; if isSection, it must also be a key of topics()
 	title     string
 	isSection bool // title is a heading within the page
 }
@@ -64,7 +64,7 @@ func topics() map[string]topic {
 // Topics returns the words for which Explain prints a part of the manual, sorted.
 func Topics() []string { return slices.Sorted(maps.Keys(topics())) }
 
-// text returns the page, or the section with the command that prints its whole page.
+// text returns the topic's page or section. A section ends with the golem explain command for its whole page.
 func (t topic) text() (string, error) {
 	page, err := Page(t.page + ".md")
 	if err != nil || !t.isSection {

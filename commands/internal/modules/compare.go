@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A DiffersError reports that a directory has another module, or an edited copy.
+// A DiffersError reports that a directory's files differ from the module's: it holds another module or an edited copy.
 type DiffersError struct {
 	Dir   string
 	Files []string // relative to Dir
@@ -24,8 +24,8 @@ type File struct {
 	Text string
 }
 
-// MissingFiles returns the module's files that a directory lacks. If the directory has a file that differs, the error is a
-// DiffersError.
+// MissingFiles returns the module's files that dir lacks. It returns a DiffersError if a file differs, or if files are
+// missing and dir has .hcl files that are not the module's.
 func (m Module) MissingFiles(dir string) ([]File, error) {
 	disk, err := readDiskFiles(dir, fileNames(m.files))
 	if err != nil {

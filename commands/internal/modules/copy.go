@@ -39,11 +39,10 @@ type Copy struct {
 // diskFiles holds the current files of a copy, with line endings normalized to "\n".
 type diskFiles struct {
 	files    fileContents
-	usesCRLF map[string]bool // git on Windows converts line endings, which does not count as an edit
+	usesCRLF map[string]bool // by file name; git on Windows converts line endings, which does not count as an edit
 }
 
-// ReadCopy reads dir as a copy of one of the modules. It returns nil if dir is not a copy. version is golem's own
-// version.
+// ReadCopy reads dir as a copy of one of the modules, or returns nil if it is not one. version is golem's version.
 func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
 		return nil, nil
@@ -129,10 +128,9 @@ func readDiskFiles(dir string, names []string) (diskFiles, error) {
 	return c, nil
 }
 
-// maxFileSize is the limit for a file of a copy. The largest file of a module has a few kilobytes.
+// maxFileSize limits each file read from a module's copy. Real module files have only a few kilobytes.
 const maxFileSize = 16 << 20
 
-// readSmallFile reads a file of a copy, unless it is too large to be one.
 func readSmallFile(name string) ([]byte, error) {
 	if info, err := os.Stat(name); err == nil && info.Size() > maxFileSize {
 		return nil, port.WithHint(fmt.Sprintf("read %s: it is too large for a module (%d bytes; the limit is %d MiB)", name, info.Size(), maxFileSize>>20),

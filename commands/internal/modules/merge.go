@@ -19,7 +19,7 @@ type Conflict struct {
 	Golems string `json:"golems"`
 }
 
-// merge does a three-way merge of the user's and golem's changes. As in git, changes to adjacent lines conflict.
+// merge does a three-way merge of the user's and golem's changes. Adjacent edits usually conflict; see editsConflict.
 func merge(name, base, yours, golems string) (string, []Conflict, error) {
 	yourEdits, golemsEdits := lineEdits(base, yours), lineEdits(base, golems)
 	var conflicts []Conflict

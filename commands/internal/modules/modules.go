@@ -18,7 +18,7 @@ import (
 //go:embed admins app auto-updates certificate compose firewall mariadb postgresql pull python-app site sshd
 var embeddedModules embed.FS
 
-// linkedFiles lists, by module, the files of other modules that its folder has as symbolic links. Go embeds no links.
+// linkedFiles lists the targets of each module's symlinks into other modules, because go:embed skips symlinks.
 var linkedFiles = map[string][]string{
 	"app": {"python-app/release.sh", "python-app/settings.sh.tftpl", "python-app/start.sh"},
 }

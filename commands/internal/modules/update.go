@@ -46,7 +46,7 @@ func (e *ConflictError) Hint() string {
 // writes nothing.
 func (c *Copy) Update(version string) ([]Change, error) {
 	switch {
-	case c.Age == Current && c.GolemVersion != "": // a current copy without an OriginFile continues, to get one
+	case c.Age == Current && c.GolemVersion != "": // without an OriginFile, go on to write one
 		return nil, nil
 	case c.Age == Newer:
 		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")
@@ -70,7 +70,7 @@ func (c *Copy) Update(version string) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The origin comes last, so that an interrupted update can be run again.
+	// Write the OriginFile last, so that an interrupted update can be run again.
 	if err := c.writeChanges(append(changes, Change{from.Name, Replaced, from.Text})); err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (c *Copy) planFileUpdate(name string) (Change, []Conflict, error) {
 	if err != nil || len(conflicts) > 0 {
 		return Change{}, conflicts, err
 	}
-	if filepath.Ext(name) == ".hcl" { // both sides may have added the same argument
+	if filepath.Ext(name) == ".hcl" { // check the merged syntax: both sides may have added the same argument
 		if _, err := scrolls.Format([]byte(text), name); err != nil {
 			return conflict("the merged file would not be valid: " + err.Error())
 		}

@@ -10,17 +10,17 @@ import (
 	"golem/state"
 )
 
-// An Origin says where an applied scroll came from. A host sends it to the controller beside its status.
+// An Origin says where an applied scroll came from. With --on, a host sends it along with its status JSON.
 type Origin struct {
 	Source   string // the scroll's path
 	Checkout state.Checkout
-	Ancestry // of the commit that the host matches
+	Ancestry // the history of Scroll.MatchesCommit
 }
 
-// MarkBehind adds a problem for each scroll whose commit is an ancestor of that scroll's commit on another host.
-// isAncestor asks the local clone.
+// MarkBehind adds a problem for each scroll whose commit is older than on another host (Behind), or cannot be ordered
+// against it (Differs). isAncestor queries the local clone.
 func MarkBehind(hosts []*Host, isAncestor func(older, newer string) bool) {
-	distinct := map[string][]Scroll{} // by name, one for each commit
+	distinct := map[string][]Scroll{} // by scroll name, one entry per distinct commit and ancestry
 	for _, h := range hosts {
 		for _, s := range h.Scrolls {
 			isListed := slices.ContainsFunc(distinct[s.Name], func(other Scroll) bool {
@@ -60,13 +60,13 @@ func (h *Host) compareWithOthers(s Scroll, others []Scroll, precedes func(a, b S
 	}
 }
 
-// lastCommit returns the commit that the host has all or part of, without "-dirty".
+// lastCommit returns the fully applied commit, or else the partly applied one, without "-dirty".
 func (s Scroll) lastCommit() string {
 	return strings.TrimSuffix(cmp.Or(s.MatchesCommit, s.Commit), "-dirty")
 }
 
-// Expect clears OK unless the host matches the commit, which may be abbreviated. It compares the scrolls that the
-// inventory assigns to the host or, without any, those that came from git.
+// Expect adds problems and clears OK unless the host's scrolls match commit, which may be abbreviated. It checks the
+// scrolls that the inventory assigns to the host; failing that, those from git; failing that, all.
 func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) {
 	compared := slices.DeleteFunc(slices.Clone(h.Scrolls), func(s Scroll) bool { return !s.IsAssigned })
 	if len(compared) == 0 {

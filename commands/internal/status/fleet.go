@@ -89,7 +89,7 @@ func mergeProblems(hosts []*Host) (all []*sharedProblem) {
 	return all
 }
 
-// MaxHostNames is the number of hosts that are named for one problem.
+// MaxHostNames is the maximum number of hosts that are named for one problem.
 const MaxHostNames = 3
 
 func abbreviateHostNames(hosts []*Host, indexes []int) string {

@@ -8,7 +8,7 @@ import (
 	"golem/state"
 )
 
-// A Match is the git commit whose whole scroll a host has (ADR 0121).
+// A Match identifies the git commit whose version of a scroll is fully applied on a host (ADR 0121).
 type Match struct {
 	Commit   string `json:"commit"`   // with "-dirty" if files differed from it; empty if the host matches none
 	Revision int    `json:"revision"` // the scroll's newest revision when the match was recorded
@@ -31,7 +31,8 @@ func (a Ancestry) HasAncestor(commit string) bool {
 	return len(commit) >= AncestorLength && strings.Contains(a.Ancestors, commit[:AncestorLength])
 }
 
-// Advance returns the match after a run of next that found the same declarations. It never moves to an ancestor.
+// Advance returns the match to record after a run of next's commit with unchanged declarations. It keeps m, with next's
+// Revision, if next has no commit, is a dirty copy of m's commit, or may be older than it.
 func (m Match) Advance(next Match) Match {
 	mayBeAncestor := m.HasAncestor(next.Commit) || (next.Time < m.CutAt && !next.HasAncestor(m.Commit))
 	if next.Commit == "" || next.Commit == m.Commit+"-dirty" || mayBeAncestor {
@@ -47,7 +48,7 @@ type RevisionLister interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 }
 
-// ReadMatch returns the commit that a scroll matches now. path is the journal's.
+// ReadMatch returns the commit that a scroll matches now. path is the journal's path.
 func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error) {
 	stamped := cmp.Or(ReadStamp(path, scroll), &Stamp{}).Match
 	if snap, err := journal.Names(); err != nil || stamped.Revision == snap.Revision(scroll) {
@@ -57,8 +58,8 @@ func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error
 	return FindMatch(stamped, all), err
 }
 
-// FindMatch returns the commit that a scroll matches after the given revisions. The stamped match counts until a later
-// revision changes the scroll. A run that changed only a part leaves the host between two commits.
+// FindMatch returns the commit that a scroll matches after revisions, given oldest first. stamped, from the Stamp,
+// holds until a later revision changes the scroll. After a partial change, the result is the zero Match.
 func FindMatch(stamped Match, revisions []*state.Revision) Match {
 	var rollback *state.Revision
 	for _, rev := range slices.Backward(revisions) {
@@ -78,7 +79,7 @@ func FindMatch(stamped Match, revisions []*state.Revision) Match {
 			return Match{}
 		}
 	}
-	if rollback != nil { // its target was pruned
+	if rollback != nil { // the revision that the rollback restored was pruned from the journal
 		return Match{Commit: rollback.Run.Checkout.Commit}
 	}
 	return Match{}

@@ -14,8 +14,7 @@ import (
 	"golem/state"
 )
 
-// A storedPause is the content of the pause file. The pause is not stored in the journal, so that a user can pause the
-// host while a run holds the lock.
+// A storedPause is the pause file's content. It is outside the journal, so that pausing need not wait for a run's lock.
 type storedPause struct {
 	plan.Pause
 	// Boot and Uptime measure the pause's age within one boot, even if the clock jumps.
@@ -23,12 +22,11 @@ type storedPause struct {
 	Uptime time.Duration `json:"uptime"`
 }
 
-// ReadPause returns the host's pause, or nil if there is none or it has expired. A damaged file counts as an indefinite
-// pause.
+// ReadPause returns the host's pause, or nil if it has none or it expired. A damaged file pauses indefinitely.
 func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	file := journal + state.PauseSuffix
 	info, err := os.Lstat(file)
-	if err != nil { // a user who cannot read the directory cannot open the journal either
+	if err != nil { // no pause file, or an unreadable directory, in which case opening the journal fails too
 		return nil
 	}
 	var p storedPause

@@ -23,8 +23,8 @@ type Problem struct {
 // A ProblemKind is a category of problems. Its value is also the label in text output.
 type ProblemKind string
 
-// The kinds of problems, worst first. Those up to Drift make golem status exit with code 3. With --expect, so do the
-// next three.
+// The kinds of problems, worst first. NoAnswer through Drift make golem status exit with code 3. With --expect, so do
+// NotApplied, Behind and Differs.
 const (
 	NoAnswer ProblemKind = "no_answer"
 	Undo     ProblemKind = "undo"

@@ -10,7 +10,7 @@ import (
 
 const reminderInterval = 24 * time.Hour
 
-// RemindOfFailedUnits calls notify if a scroll has failed units, unless notify succeeded for the same units within the last day.
+// RemindOfFailedUnits calls notify if failed is not empty, unless it succeeded for the same units in the last day.
 func RemindOfFailedUnits(journal, scroll string, failed []string, now time.Time, notify func() error) error {
 	file := stampFile(journal, scroll) + "-units"
 	if len(failed) == 0 {

@@ -30,8 +30,8 @@ type Stamp struct {
 	Match    Match  `json:"match,omitzero"` // from the last successful apply of the whole scroll
 }
 
-// NoScroll is the scroll name under which a failed apply is stamped if it matches no applied scroll: either the scroll
-// is new, or it has moved and does not load.
+// NoScroll is the scroll name for the Stamp of a failed apply that matches no applied scroll: either the scroll is new,
+// or it has moved and does not load.
 const NoScroll = ""
 
 // RemoveStamp removes a scroll's stamp, if there is one.
@@ -54,7 +54,7 @@ func (s Stamp) Write(journal, scroll string, now time.Time) error {
 	return writeStatusFile(journal, stampFile(journal, scroll), s, now)
 }
 
-// ReadStamp returns a scroll's stamp, or nil if the file is missing or was truncated by a crash.
+// ReadStamp returns a scroll's stamp, or nil if the file is missing, unreadable or damaged, as after a crash.
 func ReadStamp(journal, scroll string) *Stamp {
 	var s Stamp
 	file := stampFile(journal, scroll)
@@ -66,8 +66,8 @@ func ReadStamp(journal, scroll string) *Stamp {
 	return &s
 }
 
-// LastRun returns a scroll's last run, from its stamp or its newest revision, whichever is later. Either may be nil.
-// The result is nil if both are.
+// LastRun returns a scroll's last run, from its stamp or its newest revision, whichever is later. Either may be nil. It
+// returns nil if neither describes a run.
 func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run {
 	madeNoRevision := stamp != nil && stamp.Outcome != ""
 	switch {
@@ -102,8 +102,8 @@ func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run 
 	return r
 }
 
-// CachedUpgradeCount returns the result of count, cached under key. The key must change whenever the count may change. An
-// empty key never matches the cache.
+// CachedUpgradeCount returns the result of count, cached under key. The key must change whenever the count may change.
+// An empty key never matches the cache.
 func CachedUpgradeCount(journal, key string, count func() (UpgradeCounts, error)) (*UpgradeCounts, error) {
 	var cached struct {
 		UpgradeCounts

@@ -35,7 +35,7 @@ type Host struct {
 	Busy          *state.Holder     `json:"busy"`
 	// NotInEffect lists the services that have not loaded a changed file.
 	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
-	// FailedFirstRun is the run that is stamped under NoScroll. In JSON it appears only as a problem.
+	// FailedFirstRun is a failed apply that matches no applied scroll (see NoScroll). JSON shows it only as a problem.
 	FailedFirstRun *Run `json:"-"`
 }
 
@@ -52,7 +52,7 @@ type Scroll struct {
 	Checks        int       `json:"checks"`
 	FailingChecks []Finding `json:"failing_checks"`
 	FailedUnits   []Finding `json:"failed_units"`
-	// MatchesCommit is the commit whose whole scroll the host has, even if its run had nothing to do. It may be empty.
+	// MatchesCommit is the commit whose scroll is fully applied, even if applying it changed nothing. It may be empty.
 	MatchesCommit string     `json:"matches_commit"`
 	Checkouts     []Checkout `json:"checkouts"`
 
@@ -60,7 +60,7 @@ type Scroll struct {
 	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
 }
 
-// A Checkout is a git glyph, with the application's commit that golem last checked out.
+// A Checkout is a working tree that a git glyph manages, with the commit that golem last checked out there.
 type Checkout struct {
 	Path   string `json:"path"`
 	Commit string `json:"commit"`

@@ -97,7 +97,7 @@ func showTable(out *plan.Printer, rows []row, extraHeaders ...string) error {
 	return out.Table(append(extraHeaders, "SCROLL", "STATE", "LAST RUN", "COMMIT", "APPLIED", "BY"), cells, "No scroll is applied here.")
 }
 
-// showCheckouts prints the applications' own commits, each once with the hosts that have it.
+// showCheckouts prints each distinct path and commit that git glyphs checked out, with the hosts that have it.
 func showCheckouts(out *plan.Printer, hosts []*Host) error {
 	hostsOf := map[Checkout][]int{}
 	for i, h := range hosts {
