@@ -13,11 +13,11 @@ import (
 	"golem/state"
 )
 
-// adoptedLeaf is the leaf of adopted glyphs until a scroll declares them.
+// adoptedLeaf names the leaf that holds adopted glyphs until a scroll declares them.
 const adoptedLeaf = "adopted"
 
-// Adopt adds the glyphs of a scroll to its lineage, next to the glyphs that are already managed. The host must already
-// match them: Adopt refuses to change it. It uses only the options Journal, Host, HostName and Run.
+// Adopt starts managing a scroll's glyphs, in addition to those that its lineage already has. It fails unless the host
+// already matches them. o needs only Journal, Host, HostName and Run.
 func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	snap, err := o.Journal.Snapshot()
 	if err != nil {

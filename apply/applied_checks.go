@@ -13,7 +13,6 @@ import (
 	"golem/state"
 )
 
-// A journalReader reads revisions, steps and the meta table.
 type journalReader interface {
 	historyReader
 	metaReader
@@ -32,8 +31,8 @@ type storedLeafChecks struct {
 	Checks []json.RawMessage `json:"checks"`
 }
 
-// encodeChecks returns the storedChecks after a plan's run as JSON, for the given revision. A leaf that did not succeed
-// keeps its earlier checks. isNew is false if the journal needs no update.
+// encodeChecks returns the storedChecks JSON to save after running p. Leaves that failed or were partly left out keep
+// their earlier checks. isNew is false if the journal needs no update.
 func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string]bool) (text string, isNew bool, err error) {
 	was, err := state.ChecksRow.Of(p.Name).Text(j)
 	hasNone := was == "" && len(p.AllChecks) == 0 && p.PolicyAt("").IgnoreChecks == ""
@@ -63,14 +62,14 @@ func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string
 	if err != nil {
 		return "", false, err
 	}
-	if policy := p.PolicyAt(""); len(recorded.Leaves) == 0 && policy.IgnoreChecks != "" { // golem status needs the patterns
+	// Store the policy even without checks, because golem status needs its ignore_checks patterns.
+	if policy := p.PolicyAt(""); len(recorded.Leaves) == 0 && policy.IgnoreChecks != "" {
 		recorded.Leaves = []storedLeafChecks{{Path: p.Name, Policy: policy}}
 	}
 	body, err := json.Marshal(recorded)
 	return string(body), err == nil && string(body) != was, err
 }
 
-// add appends checks of a leaf.
 func (n *storedChecks) add(path string, policy scrolls.Policy, checks ...*scrolls.Glyph) error {
 	for _, g := range checks {
 		stored, err := g.MarshalStored()

@@ -31,15 +31,15 @@ type Options struct {
 	Destroy   bool
 	// Reboots is true if a Rebooter may roll the run back after it has ended.
 	Reboots bool
-	// Try runs the trials of commands before the plan is shown, so that the plan includes their results.
+	// Try runs eligible commands in a sandbox while planning, so that the plan shows the files that they change.
 	Try bool
 	// Refreshed skips updating data like apt's package lists, because the run that showed the plan already did.
 	Refreshed bool
 	// Unattended is true if nobody reviews the plan (--auto-approve).
 	Unattended bool
-	// NoRepeat skips the leaves that would repeat a rolled-back change. Again overrides that, and every other Bar.
+	// NoRepeat skips leaves that would repeat a rolled-back change. Again allows any repeat, even with NoRepeat.
 	NoRepeat, Again bool
-	// Blocked has the Blocks of the other hosts of a rollout.
+	// Blocked lists the leaves to skip because --no-repeat skips them on other hosts of the rollout.
 	Blocked Blocks
 	// Approve shows the plan and asks for approval. It is not called for an empty plan.
 	Approve func(*plan.Plan) (bool, error)
@@ -186,7 +186,7 @@ func (e *engine) approve(ctx context.Context) error {
 	return err
 }
 
-// start starts the clock of an approved run, prepares its record, and journals the directories that have moved.
+// start records the approval time, prepares the runRecord, and journals the directories that somebody has moved.
 func (e *engine) start() error {
 	e.report.approvedAt = e.Now()
 	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now}
@@ -227,7 +227,7 @@ func (e *engine) commit() error {
 	if err == nil && e.guard.requiresRollback() {
 		err = e.rollBackOwnRun()
 	}
-	rebootMayUndo := e.Reboots && !e.report.Partial() // the Rebooter clears the logs then
+	rebootMayUndo := e.Reboots && !e.report.Partial() // if so, the Rebooter clears the step logs later
 	if err != nil || rebootMayUndo {
 		return err
 	}

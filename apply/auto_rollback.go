@@ -152,12 +152,12 @@ func (rc *recoverer) rollBackUnhealthy() (*Returned, error) {
 	}
 	defer rc.events.beginActivity(Activity{What: "rolling back the run, because the host got worse"})()
 	o := Options{Journal: rc.journal, Host: rc.host, Scroll: rc.scroll, Run: rc.run, Now: rc.retrier.now}
-	silent := newRecoverer(o, newEmitter(o)) // the leaves have ended, so no event may follow for them
+	silent := newRecoverer(o, newEmitter(o)) // emit no events after the leaves' "leaf_ended"
 	silent.failedUndos = rc.failedUndos
 	return silent.rollBackPending(snap, p)
 }
 
-// rollBackOwnRun rolls back the run that has just been committed, and reports that.
+// rollBackOwnRun rolls back the run that was just committed, because it broke a check, and updates the report.
 func (e *engine) rollBackOwnRun() error {
 	e.report.isCommitted = false // until the rollback is on disk
 	e.Run = e.record.Run
@@ -250,8 +250,7 @@ func (rc *recoverer) commitRollback(p *plan.Pending, was *state.Revision, r *Ret
 	return err
 }
 
-// countUndone counts the operations that undoing the steps performed. An undone install counts as a removal, and vice
-// versa.
+// countUndone counts the operations performed by undoing the steps: an install counts as a removal, and vice versa.
 func countUndone(steps []*state.Step) map[state.Op]int {
 	counts := map[state.Op]int{}
 	for _, s := range steps {
@@ -270,8 +269,7 @@ func countUndone(steps []*state.Step) map[state.Op]int {
 	return counts
 }
 
-// rolledBackLeaves returns an outcome for each leaf with an undone step. Its first failure encodes the cause of the
-// rollback.
+// rolledBackLeaves returns a RolledBack outcome for each leaf in steps, with the rollback's cause as Failures[0].
 func rolledBackLeaves(steps []*state.Step, p *plan.Pending) []state.LeafOutcome {
 	leaves := []state.LeafOutcome{}
 	for _, s := range steps {

@@ -153,7 +153,7 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 			x.report.obstacles[*left] = x.world.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
 			x.report.Remains = append(x.report.Remains, *left)
 		}
-		for _, c := range t.Changes { // the plan may have left open how a removal ends
+		for _, c := range t.Changes { // the plan may not have known a removal's final verb
 			if c.Op != state.Remove || c.Verb == "" {
 				continue
 			}
@@ -269,7 +269,7 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 	var turns []*port.Turn
 	for _, planned := range b.planned {
 		t, err := x.replanTurn(ctx, b, planned)
-		if t != nil && t.Step != nil { // else an earlier leaf's failure left nothing to do here
+		if t != nil && t.Step != nil { // no step: an earlier leaf's failure left nothing to do
 			turns = append(turns, t)
 		}
 		if err != nil {
@@ -324,7 +324,9 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	r := planned.Request
 	r.Record, r.Previous, r.Planned = x.world.Records[name], x.changes.latestTurns[name], planned
 	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.canReuseObservations()
-	if s := x.undoReplacedBy(planned); s != nil { // as in the plan, the remains of the failed run do not satisfy the command's guards
+	// Simulate the pending undo, as the plan did, so that the failed run's leftovers do not satisfy the command's
+	// guards.
+	if s := x.undoReplacedBy(planned); s != nil {
 		if err := b.reconciler.Foresee(x.world, s); err != nil {
 			return nil, err
 		}
@@ -339,7 +341,8 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	if r.Shares {
 		x.changes.latestTurns[name] = t
 	}
-	if err := x.checkNotBlocked(t); err != nil { // first, because the plan took the pending undo for done
+	// Check this before changedExternally: the plan assumed that pending undos would succeed.
+	if err := x.checkNotBlocked(t); err != nil {
 		return t, err
 	}
 	if !isSubstitute && x.changes.changedExternally(x.plan, planned, t) {
@@ -348,8 +351,8 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	return t, b.reconciler.Prepare(x.world, t)
 }
 
-// isPlannedElsewhere reports whether the plan covers all effects of a batch, although it listed some under a leaf that
-// has since failed. Such a difference must not fail the current leaf.
+// isPlannedElsewhere reports whether a leaf has failed and every effect in now appears in some planned batch. A batch
+// that takes over work planned for the failed leaf differs from its own plan, but is still approved.
 func (x *executor) isPlannedElsewhere(now port.Sight) bool {
 	parts, ok := now.(port.Parted)
 	if !ok || !slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {

@@ -47,12 +47,11 @@ func (s *changeTracker) recordLeafOutcome(outcome state.Outcome) {
 	s.hasDeviated = s.hasDeviated || outcome != Settled
 }
 
-// isAsPlanned reports whether the run has so far changed only plain files and directories, exactly as planned.
+// isAsPlanned reports whether no leaf has failed, and all steps so far changed only plain files and directories.
 func (s *changeTracker) isAsPlanned() bool { return !s.hasDeviated }
 
-// changedExternally reports whether somebody else changed a resource since the plan. now is the turn computed from the
-// current host. It must see either the state that the plan predicted, or, after a failed leaf, the state that the plan
-// observed.
+// changedExternally reports whether somebody else changed a resource since the plan: the recomputed turn, now, sees
+// neither the predicted nor the originally observed state. It returns false if this run may be the cause.
 func (s *changeTracker) changedExternally(p *plan.Plan, planned, now *port.Turn) bool {
 	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || (now.SawBeyond && len(s.changed) > 0)
 	inTree := func(dir string) bool { return host.Beneath(planned.Resource, dir) }

@@ -44,8 +44,8 @@ func (x *executor) runChecks(ctx context.Context, leaf string) error {
 	return nil
 }
 
-// canFailLeaf reports whether a failure of the check fails its leaf. A monitor does so only if it passed before the run
-// and no other leaf changes the host, because a later leaf might still make it pass.
+// canFailLeaf reports whether a failure of c fails its leaf. A check with monitor = true does so only if it passed
+// before the run, on_worse is not "ignore", and no other leaf changes the host (a later leaf might make it pass).
 func (g *healthGuard) canFailLeaf(c plan.Check) bool {
 	if !checks.IsMonitor(c.Glyph) {
 		return true
@@ -57,7 +57,8 @@ func (g *healthGuard) canFailLeaf(c plan.Check) bool {
 // runCheck runs a check, with retries. After a failed attempt it waits for the leaf's units first: a service may need
 // that time to answer, and a unit's error is more helpful than the check's.
 func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) error {
-	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
+	// Wait first if there is no retry, or for a monitor check, which old workers could pass just after a reload.
+	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) {
 		if err := x.awaitUnits(ctx, leaf); err != nil {
 			return err
 		}
@@ -76,7 +77,7 @@ func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) erro
 			err = &notReadyError{err}
 		}
 		if unitErr = x.awaitUnits(ctx, leaf); unitErr != nil {
-			return nil // no further attempt
+			return nil // stop retrying; unitErr is returned below
 		}
 		return err
 	})
@@ -105,7 +106,7 @@ func (x *executor) beginUnitWatch(policy scrolls.Policy) {
 	}
 }
 
-// endUnitWatch makes reconcilers wait for each unit that they start again, as an undo requires.
+// endUnitWatch ends the shared wait, so that reconcilers wait for each unit as they start it. An undo needs that.
 func (x *executor) endUnitWatch() { x.world.Started, x.watch = nil, unitWatch{} }
 
 // recordUnitStart restarts the waiting period if a unit was started since the last call.
@@ -115,7 +116,6 @@ func (x *executor) recordUnitStart() {
 	}
 }
 
-// awaitUnitsIfUsed calls awaitUnits if the glyph with this key may use running services.
 func (x *executor) awaitUnitsIfUsed(ctx context.Context, leaf string, key scrolls.Key) error {
 	if kind := reconcilers.KindOf(key.Kind()); x.world.Started.Empty() || kind == nil || !kind.UsesServices {
 		return nil

@@ -65,8 +65,7 @@ func (n *neededPaths) isNeeded(path string) bool {
 	return slices.ContainsFunc(n.remaining, func(name string) bool { return name == path || strings.HasPrefix(name, path+"/") })
 }
 
-// collectManaged collects the managed resources and the paths that they depend on, except those that the cleanup
-// removes.
+// collectManaged fills n.managed with the managed resources that outlast the cleanup, and the paths that they need.
 func (n *neededPaths) collectManaged() {
 	n.managed = make([]string, 0, len(n.world.Records))
 	isRemoved := map[string]bool{}
@@ -101,8 +100,8 @@ func (n *neededPaths) keep(turns []*port.Turn) {
 	}
 }
 
-// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. A part of a leaf with only such
-// removals never runs, so nothing else cancels them.
+// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. runOrSkipLeaf misses some,
+// because it is not called for a part of a split leaf that has only postponed removals.
 func (x *executor) keepPostponed() {
 	for _, part := range x.plan.Leaves {
 		if r := x.report.leafByPath[part.Path]; r != nil && (r.Outcome == RolledBack || r.Outcome == Kept) {
@@ -142,8 +141,7 @@ func (x *executor) postponeRemovals(leaf *plan.Leaf) *plan.Leaf {
 	return &own
 }
 
-// lastCommandNotUndone returns the last command, in scroll order, that should have been undone by now but is still
-// applied, or "".
+// lastCommandNotUndone returns the last command, in scroll order, whose undo failed or was skipped, or "".
 func (x *executor) lastCommandNotUndone() (last scrolls.Key) {
 	consider := func(key scrolls.Key, g *scrolls.Glyph, sort, resource string) {
 		record := x.world.Records[host.RecordKey(sort, resource)]

@@ -17,7 +17,7 @@ func (e *engine) commitRevision() error {
 	e.reportFailedUndos()
 	e.reportExcluded()
 	if !e.record.hasBegun {
-		// Every leaf failed, or was not reached, before the first intent.
+		// Nothing was journaled: every leaf failed or was skipped before its first change.
 		e.report.finish(e.plan.Revision, e.Now())
 		if len(e.ownFailedUndos()) > 0 {
 			return nil // the report already shows the leaf's incomplete undo
@@ -71,7 +71,8 @@ func (e *engine) commitRevision() error {
 
 // finishEmptyPlan handles a plan that changes nothing on the host, and so needs neither approval nor a revision.
 func (e *engine) finishEmptyPlan() error {
-	if !e.allBlocked && e.plan.Pending == nil { // updates wait for a pending confirmation, too
+	// Skip even journal-only updates if --no-repeat blocked every change, or while a run awaits golem confirm.
+	if !e.allBlocked && e.plan.Pending == nil {
 		if err := e.journalUpdates(); err != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func (e *engine) finishEmptyPlan() error {
 	return nil
 }
 
-// journalUpdates records edits to the scroll that change nothing on the host: checks, order and spelling.
+// journalUpdates records scroll edits that need no change on the host: checks, key order and reworded declarations.
 func (e *engine) journalUpdates() error {
 	order := e.plan.Reordered()
 	if err := e.journalMovedDirs(); err != nil {
@@ -161,8 +162,8 @@ func readLeafSettings(h historyReader, lineage string, revision int) (leafSettin
 	return all, nil
 }
 
-// commitManaged commits a revision that declares all managed glyphs of its lineage, grouped by leaf and sorted by
-// order. Keys that order lacks come last in their leaf.
+// commitManaged fills rev.Declared with the lineage's managed glyphs, grouped by leaf, and commits rev. Glyphs follow
+// the given key order; unlisted keys come last in their leaf.
 func commitManaged(tx *state.Tx, rev *state.Revision, settings leafSettings, order []scrolls.Key) error {
 	applied, err := tx.InForce(rev.Lineage)
 	if err != nil {
@@ -187,7 +188,7 @@ func commitManaged(tx *state.Tx, rev *state.Revision, settings leafSettings, ord
 	return tx.Commit(rev)
 }
 
-// expandSharedKeys replaces each shared key by one entry for each leaf that declares it. See state.Slot.
+// expandSharedKeys replaces each key that several leaves declare by one element per leaf, keyed by state.Slot.
 func expandSharedKeys(applied []state.InForce) []state.InForce {
 	if !slices.ContainsFunc(applied, func(a state.InForce) bool { return a.Glyph.Shares != nil }) {
 		return applied
@@ -228,8 +229,7 @@ func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 	slices.SortStableFunc(leaves, func(a, b state.Declared) int { return place(a) - place(b) })
 }
 
-// sortByKeyOrder sorts glyphs by the position of their key in order. Glyphs without a position come last, in their
-// present order.
+// sortByKeyOrder sorts glyphs by the position of their key in order. Unlisted glyphs come last, in input order.
 func sortByKeyOrder(applied []state.InForce, order []scrolls.Key) []*state.InForce {
 	places := make(map[scrolls.Key]int, len(order))
 	for i, key := range order {

@@ -94,7 +94,8 @@ func removeStaleUnits(ctx context.Context, j *state.Journal, h *host.Host) error
 	return removeRollbackUnit(ctx, j, h, rollbackUnitName(j.Path()), true)
 }
 
-// removeRollbackUnit removes a rollback unit, and the copy of golem that it runs. waiting is passed to checks.Disarm.
+// removeRollbackUnit removes a rollback unit and, unless a reboot still needs it, the copy of golem that it runs. If
+// waiting is true it also stops the unit's service, so that service itself must pass false.
 func removeRollbackUnit(ctx context.Context, j *state.Journal, h *host.Host, unit string, waiting bool) error {
 	if err := checks.Disarm(ctx, h, unit, waiting); err != nil {
 		return err
@@ -127,7 +128,7 @@ func readPending(j *state.Journal) (*state.Snapshot, *plan.Pending, error) {
 	return snap, p, err
 }
 
-// timeLeft returns the time left to confirm a run. A reboot ends that time.
+// timeLeft returns the time left to confirm a run. It is 0 after a reboot, or if the run broke a check.
 func timeLeft(p *plan.Pending, h *host.Host) time.Duration {
 	if p == nil || p.Worse || p.Boot != h.BootID() {
 		return 0
@@ -156,8 +157,7 @@ func checkNonePending(snap *state.Snapshot) error {
 	return &PendingError{p}
 }
 
-// A ReturnedError refuses a scroll that was rolled back before, because nobody confirmed it or a check failed after its
-// reboot.
+// A ReturnedError refuses a scroll that was rolled back earlier, as unconfirmed or for failing a post-reboot check.
 type ReturnedError struct{ Revision *state.Revision }
 
 func (e *ReturnedError) Error() string {
@@ -186,7 +186,7 @@ type Confirmed struct {
 	Revision int    `json:"revision"`
 	// Recovered is set if the run had been interrupted. Its unfinished leaf was undone.
 	Recovered *Recovered `json:"recovered"`
-	// Part is the revision that records the remainder, if part of the run was already undone. Otherwise it is 0.
+	// Part is 0 unless a rollback had undone part of the run. It is then the revision that records the rest.
 	Part int `json:"part,omitempty"`
 }
 

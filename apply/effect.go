@@ -10,7 +10,8 @@ import (
 	"golem/state"
 )
 
-// startMonitor starts to follow whether the run's changes take effect. A logged error fails no destroy or rollback.
+// startMonitor starts watching whether the run's changes take effect in the services. Errors in a unit's log can fail a
+// leaf, except in a destroy or rollback, or with on_worse = "ignore".
 func (e *engine) startMonitor(ctx context.Context) error {
 	policy, err := runPolicy(e.Options, e.plan)
 	if err != nil {
@@ -34,7 +35,7 @@ func (x *executor) checkUnitLogs(ctx context.Context) error {
 	return nil
 }
 
-// reportEffects adds the monitor's result to the report, and to the run's last commit.
+// reportEffects adds the monitor's findings to the report, and queues their journal writes for the final commit.
 func (e *engine) reportEffects(ctx context.Context) {
 	r, result := e.report, e.monitor.Result(context.WithoutCancel(ctx), e.guard.requiresRollback())
 	r.NotInEffect = append(r.NotInEffect[:0], result.NotInEffect...)

@@ -53,13 +53,12 @@ func failedKeyInTurn(t *port.Turn, failure error) scrolls.Key {
 // Interrupted reports whether err means that a signal stopped the run.
 func Interrupted(err error) bool { return errors.Is(err, context.Canceled) }
 
-// WasInterrupted is the cause of a leaf that did not fail, but was stopped by a signal.
+// WasInterrupted is the failure message of a leaf that a signal or crash stopped.
 const WasInterrupted = "the run was interrupted"
 
 // ErrNotKept ends a leaf because the user reviewed the changes of its live command and rejected them.
 var ErrNotKept = errors.New("not kept, so golem undoes it")
 
-// errorMessage returns an error's text for users.
 func errorMessage(err error) string {
 	if Interrupted(err) {
 		return WasInterrupted
@@ -86,8 +85,7 @@ func firstLineOf(err error) string {
 	return first
 }
 
-// findLogCause returns the index of the log among the diagnostics, and the log line that explains the failure. Without
-// a log it returns -1 and "".
+// findLogCause returns the index of the first "log" diagnostic and its line that explains the failure, or -1 and "".
 func findLogCause(all []host.Diagnostic) (log int, why string) {
 	log = slices.IndexFunc(all, func(d host.Diagnostic) bool { return d.Kind == "log" })
 	if log >= 0 {
@@ -105,7 +103,6 @@ func logCause(err error) string {
 	return ""
 }
 
-// uniqueLines removes repeated lines, and keeps the order.
 func uniqueLines(lines []string) []string {
 	var kept []string
 	for _, line := range lines {
@@ -177,7 +174,6 @@ func programOutput(found []host.Diagnostic) (lines []string) {
 	return lines
 }
 
-// appendLineOnce appends a line of a program's output to cause, unless cause already contains it.
 func appendLineOnce(cause, line string) string {
 	if strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(line, "E: "), ".")) {
 		return cause
@@ -218,7 +214,7 @@ type attemptUndoError struct {
 	failure error // why the attempt failed
 }
 
-// Error has only one line of a unit's log, since the report shows the log of the attempt.
+// Error quotes at most one line of a unit's log, because the report already shows the failed attempt's log.
 func (e *attemptUndoError) Error() string {
 	cause, found := splitDiagnostics(e.err)
 	if log, why := findLogCause(found); log >= 0 {

@@ -53,7 +53,6 @@ type emitter struct {
 
 func newEmitter(o Options) *emitter { return &emitter{host: o.Host, now: o.clock(), listener: o.Tell} }
 
-// emit numbers and redacts an event, and passes it to the listener.
 func (e *emitter) emit(ev Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -81,7 +80,7 @@ func (e *emitter) leafEnded(l *LeafReport) {
 	e.emit(Event{Type: "leaf_ended", Leaf: l.Leaf, Outcome: l.Outcome, UndoComplete: l.toJournal(l.Outcome).UndoComplete})
 }
 
-// An Activity is the current work of a run. What describes it in a few words; it is empty if the key says enough.
+// An Activity describes the current work of a run. The field What is a short label, or "" if Key says enough.
 type Activity struct {
 	Leaf    string
 	Key     scrolls.Key
@@ -96,7 +95,7 @@ const (
 	maxHeartbeatDelay   = 5 * time.Minute
 )
 
-// activityTracker tracks the current activities of a run, and sends a heartbeat when no event has been emitted for a while.
+// An activityTracker tracks a run's nested activities, and sends a heartbeat after a period without events.
 type activityTracker struct {
 	mu          sync.Mutex
 	activities  []*Activity // the innermost last
@@ -106,8 +105,8 @@ type activityTracker struct {
 	onChange    func(Activity) // may be nil
 }
 
-// beginActivity starts an activity, and returns the function that ends it. An activity without a leaf or key inherits
-// them from the enclosing one.
+// beginActivity starts an activity, and returns the function that ends it. An empty Leaf is inherited from the
+// enclosing activity, as are Key and What if both are empty.
 func (p *activityTracker) beginActivity(d Activity) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +138,6 @@ func (p *activityTracker) beginActivity(d Activity) (end func()) {
 	}
 }
 
-// notifyChange passes the innermost activity to the listener.
 func (p *activityTracker) notifyChange() {
 	if p.onChange != nil {
 		p.onChange(p.innermost())
@@ -168,8 +166,8 @@ func (p *activityTracker) delayHeartbeat(gap time.Duration) {
 	}
 }
 
-// sendHeartbeat reports the innermost activity that has lasted a while. Half the delay is enough, because an activity
-// usually starts a little after the last event.
+// sendHeartbeat reports the innermost activity that has lasted half of firstHeartbeatDelay, or else the outermost. Half
+// is enough, because an activity usually starts a little after the event that reset the timer.
 func (p *activityTracker) sendHeartbeat() {
 	p.mu.Lock()
 	var long Activity
@@ -244,7 +242,7 @@ func (f *Failure) redact(s *scrolls.Secrets) {
 	for i := range f.Diagnostics {
 		d := &f.Diagnostics[i]
 		d.Of = s.RedactMessage(d.Of, key)
-		if len(d.Lines) > 0 { // as one text, since a secret may be wrapped
+		if len(d.Lines) > 0 { // redact the lines together, since a secret may span several
 			d.Lines = strings.Split(s.RedactMessage(strings.Join(d.Lines, "\n"), key), "\n")
 		}
 	}

@@ -29,8 +29,8 @@ type executor struct {
 	watch    unitWatch
 
 	unfinishedLeaves  map[string]*leafProgress // leaves that have run one part, and have another to come
-	blockedResources  map[string]string        // for each resource whose undo failed, by record key: the leaf that changed it
-	failedUndos       undoFailures             // the pending undos of earlier runs; shared with the engine, which reports them
+	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
+	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
 	commandUndoLeaves []*plan.Leaf             // the leaves that undo a command; computed on first use
 	mayRollBack       bool                     // the whole run may be rolled back after its commit
 	isRefiring        bool                     // triggers are firing after the undo of their leaf
@@ -76,7 +76,7 @@ func (x *executor) run(ctx context.Context) error {
 // runOrSkipLeaf runs a leaf, unless it has already failed, the run is interrupted, or a leaf that it needs has failed.
 func (x *executor) runOrSkipLeaf(ctx context.Context, leaf *plan.Leaf, isLast bool) error {
 	switch failedNeeds := x.report.failedNeeds(leaf.Needs); {
-	case x.report.leaf(leaf.Path).hasEnded: // an earlier part failed
+	case x.report.leaf(leaf.Path).hasEnded: // an earlier part of this split leaf failed
 	case ctx.Err() != nil && x.unfinishedLeaves[leaf.Path] == nil:
 		x.endLeaf(leaf.Path, Skipped)
 	case len(failedNeeds) > 0:
@@ -100,7 +100,6 @@ func (x *executor) retry(ctx context.Context, leaf string, key scrolls.Key, atte
 	return err
 }
 
-// beginHostWrite discards the cached check results, and calls markUnsynced.
 func (x *executor) beginHostWrite() (end func()) {
 	x.guard.cached = checkResults{}
 	return markUnsynced(x.world.Host)
@@ -124,8 +123,7 @@ func (r *Report) failedNeeds(needs []string) []string {
 	return slices.Compact(failed)
 }
 
-// skipForFailedNeeds skips a leaf because leaves that it needs have failed. Its earlier parts are undone, whatever its
-// policy says.
+// skipForFailedNeeds skips a leaf whose needed leaves failed. Parts of it that already ran are always undone.
 func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, failed []string) error {
 	failure := &plan.NeedsError{Leaves: failed, Why: "failed"}
 	if begun := x.unfinishedLeaves[leaf.Path]; begun != nil {

@@ -96,8 +96,7 @@ func OwedOf(snap *state.Snapshot, key scrolls.Key) []*state.Step {
 	})
 }
 
-// byProductRemovals returns the ledger change that forgets the named by-product, even if a step has already failed to
-// remove it.
+// byProductRemovals returns the ledger change that forgets the named by-product, even one whose removal has failed.
 func byProductRemovals(snap *state.Snapshot, name scrolls.Key) []state.LedgerChange {
 	var all []state.LedgerChange
 	add := func(e *state.Entry) {
@@ -143,8 +142,7 @@ func withImplied(snap *state.Snapshot, a state.Applied) []state.Applied {
 	return append(all, a)
 }
 
-// forgetSteps returns the steps that forget a key and its implied keys, or with foundOnly just the key's original
-// state.
+// forgetSteps returns the steps that forget a key and its implied keys, or with foundOnly just its original state.
 func forgetSteps(snap *state.Snapshot, a state.Applied, foundOnly bool) ([]*state.Step, error) {
 	if foundOnly {
 		step, err := forgetStep(a, snap.Records[host.RecordKey(a.Sort, a.Resource)], true)

@@ -17,7 +17,7 @@ import (
 
 // The values of the policy on_worse.
 const (
-	failLeafOnWorse = "" // fail the leaf if it made all changes; otherwise like reportOnWorse
+	failLeafOnWorse = "" // fail the leaf if no other leaf changes the host; otherwise only report
 	rollBackOnWorse = "rollback"
 	reportOnWorse   = "report"
 	ignoreWorse     = "ignore"
@@ -43,8 +43,8 @@ type checkResults struct {
 	messages                    []string
 }
 
-// runPolicy returns the policy for the run as a whole. A rollback or destroy may have no scroll, so it uses the host's
-// policy together with the settings of the last apply.
+// runPolicy returns the policy for the whole run. A rollback or destroy may have no scroll, so it combines the host's
+// policy with that of the last apply, and at most reports broken checks.
 func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 	if o.Back == nil && !o.Destroy {
 		return p.PolicyAt(""), nil
@@ -128,7 +128,7 @@ func relevantChecks(o Options, p *plan.Plan, changing map[string]bool) (counted 
 	return counted, err
 }
 
-// onWorse returns the value of the policy on_worse for this run.
+// onWorse returns the run's on_worse policy, or ignoreWorse if no baseline was recorded.
 func (g *healthGuard) onWorse() string {
 	if g.baseline == nil {
 		return ignoreWorse
@@ -167,8 +167,8 @@ func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	return g.cached.broken
 }
 
-// checkAfterLeaf fails a leaf that made all changes of the run and broke a built-in check. For an upgrade, the checks
-// of all scrolls count too.
+// checkAfterLeaf fails the run's only changing leaf if it broke a built-in check and on_worse is unset. For an upgrade,
+// the checks of all scrolls count too.
 func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
 	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
@@ -194,8 +194,8 @@ func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	return &brokenChecksError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
 }
 
-// checkAfterRun adds the checks that the run broke to the report. It ignores an interrupt, because the run may have
-// stopped between two leaves that depend on each other.
+// checkAfterRun adds the checks that the run broke to the report. It runs even after an interrupt, unless the host is
+// shutting down, because the run may have stopped between two leaves that depend on each other.
 func (g *healthGuard) checkAfterRun(ctx context.Context) {
 	r := g.report
 	if g.onWorse() == ignoreWorse {
@@ -224,7 +224,7 @@ type brokenChecksError struct {
 
 func (e *brokenChecksError) Error() string { return strings.Join(failureLines(e.broken), "\n") }
 
-// Hint returns the next step.
+// Hint returns advice for the user.
 func (e *brokenChecksError) Hint() string { return e.hint }
 
 // requiresRollback reports whether the run broke a check, and must be rolled back after its commit.
@@ -275,7 +275,7 @@ func healthScope(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
 }
 
 // expectedEffects returns the stops, removals, restarts and broken dependents that the plan announced, so that the
-// health checks do not count them as damage. A leaf that was rolled back excuses no stop or removal.
+// health checks do not count them as damage. It omits the stops and removals of rolled-back leaves.
 func expectedEffects(r *Report) (expected checks.Expected) {
 	isApplied := func(leaf string) bool { return r.leafByPath[leaf] == nil || r.leafByPath[leaf].Outcome != RolledBack }
 	for _, u := range r.Plan.EffectsWith(r.substitutes, func(leaf string, u port.UnitEffect, _ bool) bool { return isApplied(leaf) || !stopsUnit(u.Do) }) {

@@ -60,7 +60,6 @@ func (g *storedGlyph) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
-// name returns the check's name in reports.
 func (c appliedCheck) name() string {
 	if c.Leaf == c.Lineage {
 		return fmt.Sprintf("scroll %s: check %s", c.Lineage, c.Glyph.Kind)
@@ -145,8 +144,7 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 	return worse, notes
 }
 
-// restartFailedUnits tries once to start each unit that was running before and has failed since. It returns a message
-// that names them.
+// restartFailedUnits tries once to start each unit that ran before and has failed. Its message names those started.
 func (c healthChecker) restartFailedUnits(ctx context.Context, before passedChecks, expected checks.Expected) (notes []string) {
 	w := c.newWorld()
 	defer w.Close()
@@ -202,7 +200,6 @@ func (c healthChecker) runWithRetries(ctx context.Context, check appliedCheck, u
 	}
 }
 
-// failureLines returns a line for each failure: its check, then its cause.
 func failureLines(failures []checks.Failure) (lines []string) {
 	for _, f := range failures {
 		lines = append(lines, f.Check+": "+f.Cause)
@@ -210,7 +207,6 @@ func failureLines(failures []checks.Failure) (lines []string) {
 	return lines
 }
 
-// checkNames returns the check of each failure.
 func checkNames(failures []checks.Failure) (names []string) {
 	for _, f := range failures {
 		names = append(names, f.Check)

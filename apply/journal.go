@@ -50,7 +50,6 @@ func inSequence(writes []func(*state.Tx) error) func(*state.Tx) error {
 	}
 }
 
-// enqueueFirst puts a write at the front of the queue.
 func (w *journalWriter) enqueueFirst(write func(*state.Tx) error) {
 	w.queue = slices.Insert(w.queue, 0, write)
 }
@@ -98,8 +97,8 @@ func (r *runRecord) begin(tx *state.Tx) error {
 	return tx.BindLineage(r.Lineage, r.bindTo.Dir)
 }
 
-// journalPending journals that the run awaits confirmation, and restarts the deadline. At the end of a run that left no
-// change applied, it clears that state instead.
+// journalPending journals that a --confirm-within run awaits confirmation, and restarts its deadline. At the end of a
+// run that left no change applied, it clears the pending state instead.
 func (r *runRecord) journalPending(tx *state.Tx) error {
 	if r.pendingRollback == nil {
 		return nil
@@ -167,7 +166,6 @@ func (s *store) NoteUndo(step int64, note string) error {
 	return s.Do(func(tx *state.Tx) error { return tx.NoteUndo(step, note) })
 }
 
-// A metaReader reads the journal's meta table.
 type metaReader interface {
 	Meta(name string) (string, error)
 }

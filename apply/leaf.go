@@ -65,7 +65,7 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 			return x.undoFailedLeaf(ctx, leaf, batch, done, steps, failure)
 		}
 		done = append(done, steps...)
-		if whyIrreversible(steps) != nil { // a recovery has to know that the steps are finished
+		if whyIrreversible(steps) != nil { // journal them as done now, so that a recovery does not undo them
 			if err := x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
 				return err
 			}
@@ -118,8 +118,7 @@ func (x *executor) commitLeaf(leaf *plan.Leaf, done []*state.Step, last bool) er
 	return nil
 }
 
-// commitLeafPart journals the steps of one part of a leaf. The leaf has not ended yet, so a recovery would still undo
-// them.
+// commitLeafPart journals one part of a split leaf as done. Until the leaf ends, a recovery would still undo it.
 func (x *executor) commitLeafPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
 	if err := x.flushReconcilers(ctx, leaf.Path); err != nil {
 		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
@@ -158,7 +157,6 @@ func countGlyphs(turns []*port.Turn) int {
 	return n
 }
 
-// ensureBegun journals the start of the run, unless that is done.
 func (x *executor) ensureBegun() (err error) {
 	if !x.record.hasBegun {
 		err = x.writer.commit(x.record.begin)
@@ -167,7 +165,6 @@ func (x *executor) ensureBegun() (err error) {
 	return err
 }
 
-// journalLeafEnd journals that steps are done, and how their leaf ended.
 func (x *executor) journalLeafEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
 	if err := journalDone(tx, done); err != nil || !x.record.hasBegun {
 		return err
@@ -178,7 +175,7 @@ func (x *executor) journalLeafEnd(tx *state.Tx, leaf string, outcome state.Outco
 	return tx.LeafEnd(x.record.ID, x.report.leaf(leaf).toJournal(outcome))
 }
 
-// journalDone journals that steps are done. Those of an earlier part of their leaf are journaled already.
+// journalDone marks steps as done in the journal, skipping those that are already marked.
 func journalDone(tx *state.Tx, steps []*state.Step) error {
 	return tx.Done(slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Status == state.Done })...)
 }

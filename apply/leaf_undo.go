@@ -54,8 +54,7 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	return nil
 }
 
-// undoLeafSteps undoes steps of the running leaf, and reports the result. finished counts the leading steps that
-// completed.
+// undoLeafSteps undoes steps of the running leaf, and updates the report. steps[:finished] had run to completion.
 func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
 	if len(steps) > 0 {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
@@ -74,8 +73,7 @@ func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*stat
 	return u
 }
 
-// journalFailedCleanup journals the by-products that the cleanup could not remove. It skips directories, which every
-// run retries.
+// journalFailedCleanup marks the by-products of a failed cleanup as stuck, except paths, which every run retries.
 func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 	for _, s := range steps {
 		if len(s.Glyphs) == 0 && s.Sort != port.PathSort {
@@ -177,7 +175,7 @@ func (x *executor) undoOrphans(ctx context.Context, leaf *plan.Leaf, done []*sta
 	return done, nil
 }
 
-// orphanedKeys returns the keys that are implied by those glyphs of a leaf that were not applied.
+// orphanedKeys returns the implied keys (like a mount's fstab line) whose parent glyph in leaf was not applied.
 func orphanedKeys(leaf *plan.Leaf, done []*state.Step) map[scrolls.Key]bool {
 	applied, orphans := resourcesOf(done), map[scrolls.Key]bool{}
 	for _, t := range leaf.Turns {

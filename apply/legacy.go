@@ -12,7 +12,7 @@ func legacyLeafFailure(stored string) leafFailure {
 	return leafFailure{Interrupted: strings.Contains(stored, context.Canceled.Error()), Error: stored}
 }
 
-// legacyCheckNames returns the check of each line in the form "check: cause".
+// legacyCheckNames extracts the check names from lines of the form "check: cause".
 func legacyCheckNames(lines []string) (names []string) {
 	for _, stored := range lines {
 		name, _, _ := strings.Cut(stored, ": ")

@@ -99,7 +99,7 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 // on its other hosts too.
 type Blocks map[string]string
 
-// allLeaves is the key of Blocks that stands for every leaf.
+// allLeaves is the key in Blocks that matches every leaf.
 const allLeaves = "/"
 
 // CoversScroll reports whether exactly this version of the scroll was rolled back, so that all its leaves are blocked.
@@ -156,8 +156,7 @@ func (r *Report) IsOnlyBlocked() bool {
 	return !hasFailedLeaf && len(r.Worse)+len(r.RolledBackFor) == 0 && slices.ContainsFunc(r.Leaves, (*LeafReport).isBlocked)
 }
 
-// excludeLeaves plans again without the blocked leaves and the leaves that need them. If no work is left, the plan
-// becomes empty.
+// excludeLeaves replans without the blocked leaves and their dependents. If no other leaf can run, the plan is empty.
 func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) error {
 	for _, leaf := range pl.Scroll.Leaves { // one pass is enough: a leaf is declared after the leaves that it needs
 		needs := leaf.Needs
@@ -234,7 +233,7 @@ type failureLog struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
-	// Blocks has the blocked package versions. They outlive the revisions that they come from.
+	// Blocks lists the package versions that unattended upgrades skip. It survives the pruning of revisions.
 	Blocks []reconcilers.UpgradeBlock `json:"blocks,omitempty"`
 }
 
@@ -261,7 +260,6 @@ func (e *engine) updateFailureLog() error {
 	return err
 }
 
-// lastN returns the last n elements of a list, or all if it has fewer.
 func lastN[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
 // leafBlockDuration is how long --no-repeat leaves out a leaf that was rolled back.
@@ -277,8 +275,8 @@ type failedAttempt struct {
 	Cause    string    `json:"cause"`
 }
 
-// leavesIn returns the attempt's leaves as a scroll names them now. The only leaf of a flat scroll has the scroll's
-// name, which golem state rename may have changed.
+// leavesIn returns the attempt's leaf paths as s names them now. A scroll that is not subdivided has one leaf named
+// after the scroll, so golem state rename changes that path.
 func (a failedAttempt) leavesIn(s *scrolls.Scroll) []string {
 	isFlat := s != nil && len(s.Leaves) == 1 && s.Leaves[0].Path == s.Name
 	if isFlat && len(a.Leaves) == 1 {

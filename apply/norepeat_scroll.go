@@ -80,8 +80,7 @@ func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar)
 	return blocks
 }
 
-// leavesWithUndoneCommit lists the leaves in which a git checkout would follow its branch to a commit that was rolled
-// back.
+// leavesWithUndoneCommit lists the leaves whose git checkout would follow its branch to a commit that back undid.
 func leavesWithUndoneCommit(p *plan.Plan, j historyReader, back *state.Revision) (leaves []string, err error) {
 	for c := range p.EachChange {
 		if !c.FollowsSource {
@@ -188,7 +187,6 @@ func (v leafVersions) add(leaf string, glyphs []*scrolls.Glyph) {
 	}
 }
 
-// equalFor reports whether the given leaves are the same in v and other.
 func (v leafVersions) equalFor(other leafVersions, leaves ...string) bool {
 	return !slices.ContainsFunc(leaves, func(leaf string) bool { return !maps.Equal(v[leaf], other[leaf]) })
 }

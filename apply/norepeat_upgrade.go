@@ -17,7 +17,7 @@ import (
 // upgradeSearchDepth is the number of recent upgrades that are searched for one that was rolled back.
 const upgradeSearchDepth = 20
 
-// A pastUpgrade is an upgrade in the history, with its fate.
+// A pastUpgrade is an earlier upgrade, with the details of its rollback, if any.
 type pastUpgrade struct {
 	*reconcilers.UpgradeRecord
 	revision *state.Revision
@@ -64,7 +64,8 @@ func recentUpgrades(j journalReader, all []*state.Revision, blameless []int) (up
 	return upgrades, nil
 }
 
-// UpgradeBlocks returns the package versions that unattended upgrades leave out under a policy's timeout.
+// UpgradeBlocks returns the package versions that unattended upgrades skip. A block caused by a timeout counts only if
+// the policy's timeout is still the same.
 func UpgradeBlocks(j journalReader, timeout time.Duration) ([]reconcilers.UpgradeBlock, error) {
 	log, err := readFailureLog(j, port.UpgradeLineage)
 	if err == nil {
@@ -100,7 +101,7 @@ func (log *failureLog) refreshBlocks(j journalReader) error {
 	return err
 }
 
-// addUpgradeBlocks passes the blocks to an upgrade before it is planned. Only an unattended run leaves them out.
+// addUpgradeBlocks adds the blocked package versions to an upgrade's scroll. Only an unattended run skips them.
 func (e *engine) addUpgradeBlocks() error {
 	if e.Lineage != port.UpgradeLineage || e.Scroll == nil || e.Again {
 		return nil
@@ -133,7 +134,7 @@ func (e *engine) logUpgrade(log *failureLog) error {
 	log.Blocks = append(log.Blocks, block)
 	if leaf.Outcome == RolledBack && !block.IsWholeSet && block.IsActive(block.Timeout) {
 		if brokeChecks {
-			failure.Hint = "" // it explains how to find the package
+			failure.Hint = "" // drop the advice on finding the bad package; the new hint names it
 		}
 		failure.Hint = port.JoinReasons("the next unattended upgrade leaves out "+port.SomeNames(block.Names()), failure.Hint)
 	}
@@ -193,8 +194,7 @@ func (r *Report) failsWithOldVersions() bool {
 	})
 }
 
-// failsAfterRollbackToo reports whether each check that failed after a reboot also failed after the rollback and the
-// second reboot.
+// failsAfterRollbackToo reports whether all checks that failed after the reboot still failed after the rollback.
 func (r *rebootEntry) failsAfterRollbackToo() bool {
 	failed, stillFailing := r.FailedChecks, r.StillFailingChecks
 	if failed == nil {

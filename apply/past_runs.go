@@ -51,8 +51,7 @@ const (
 	maxUndoable = 10
 )
 
-// ReadPastRuns reads the runs of one scroll, or of all scrolls if name is empty. It reads upgrades only if name is
-// their lineage.
+// ReadPastRuns reads the runs of the named lineage. An empty name selects all scrolls, but not the upgrades.
 func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 	if name == port.UpgradeLineage {
 		return readPastUpgrades(journal)
@@ -89,7 +88,8 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 		last := all[len(all)-1]
 		run := newPastRun(last)
 		hasSteps := last.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(last.Counts)), func(n int) bool { return n > 0 })
-		run.Changed = hasSteps && last.Run.Command != state.CommandReturn // an automatic rollback only undoes its own run
+		// A run and its automatic rollback add up to no change.
+		run.Changed = hasSteps && last.Run.Command != state.CommandReturn
 		past.Newest = append(past.Newest, run)
 	}
 	isInterrupted := dead != nil && dead.Run.Lineage == lineage
@@ -216,7 +216,7 @@ func (r revisionList) undoableRuns(limit int) (runs []PastRun, err error) {
 	return runs, nil
 }
 
-// describeRun reads what a revision changed, and which revision its rollback restores.
+// describeRun builds a revision's PastRun: whether it changed anything, and which revision its rollback restores.
 func (r revisionList) describeRun(rev *state.Revision) (PastRun, error) {
 	run := newPastRun(rev)
 	steps, err := r.StepsOf(rev.Run.ID)
@@ -240,7 +240,7 @@ func (r revisionList) describeRun(rev *state.Revision) (PastRun, error) {
 	}
 	run.Changed = rev.ChangesScroll() || run.FollowsSource
 	if !run.Changed && !attemptedChange {
-		run.Commit = "" // a failed repair is no part of its commit's release
+		run.Commit = "" // a run that only repaired drift does not count as a release of its commit
 	}
 	run.Before, err = r.revisionBefore(rev.Number)
 	run.IsFirst = run.Before == 0 && r.get(1) != nil

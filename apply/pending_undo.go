@@ -22,7 +22,7 @@ func (x *executor) blockFailedUndos(notUndone undoFailures) {
 	}
 }
 
-// checkNotBlocked refuses a turn whose resource waits for an undo.
+// checkNotBlocked refuses a turn on a resource whose undo failed, unless the turn replaces that undo.
 func (x *executor) checkNotBlocked(t *port.Turn) error {
 	leaf, isBlocked := x.blockedResources[host.RecordKey(t.Sort, t.Resource)]
 	if !isBlocked || x.undoReplacedBy(t) != nil {
@@ -35,8 +35,8 @@ func (x *executor) checkNotBlocked(t *port.Turn) error {
 	return fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
 }
 
-// undoReplacedBy returns the step whose pending undo is given up because a turn runs its command again; nil for none.
-// Otherwise a mistake in a command's undo would block the corrected scroll for ever.
+// undoReplacedBy returns the step whose failed undo can be abandoned because t runs its command again, or nil. Without
+// this, a bug in a command's undo script would block the corrected scroll forever.
 func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 	if len(x.failedUndos) == 0 || !t.Acts || len(t.Set) == 0 {
 		return nil
@@ -48,7 +48,7 @@ func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 	return nil
 }
 
-// dropReplacedUndos ends the pending undos that some turns replace, in the transaction of their intents.
+// dropReplacedUndos abandons the failed undos of commands that the turns run again. tx also holds their intents.
 func (x *executor) dropReplacedUndos(tx *state.Tx, turns []*port.Turn) error {
 	for _, t := range turns {
 		s := x.undoReplacedBy(t)

@@ -16,8 +16,8 @@ import (
 	"golem/state"
 )
 
-// A planner makes the plan of a run. It may plan several times: while it waits for the network, after a trial, and to
-// leave out leaves that are unavailable or blocked.
+// A planner makes the plan of a run. It may plan several times: while it waits for the network, after trying commands
+// in a sandbox (Options.Try), and to leave out leaves that are unavailable or blocked.
 type planner struct {
 	Options // a copy: the planner resolves Scroll and Run, and narrows Choice
 	planResult
@@ -64,7 +64,8 @@ func (pl *planner) planOnce(ctx context.Context) error {
 			return err
 		}
 		pl.Scroll = target.Scroll
-		pl.NoObserve = pl.NoObserve || target.failureNote != "" // a repair would hide the failed run from golem status
+		// If the failed run left nothing to roll back, repair no drift: that would hide the failure from golem status.
+		pl.NoObserve = pl.NoObserve || target.failureNote != ""
 		if pl.Loaded != nil {
 			pl.Loaded(pl.Scroll)
 		}
@@ -112,8 +113,8 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 	return reconcilers.Refresh(ctx, w, declared, applied)
 }
 
-// buildPlan calls plan.Make, and sets up the view of the host for the execution. With Options.Try it then runs the
-// trials, and plans again with their results.
+// buildPlan calls plan.Make, and sets up pl.world for the execution. With Options.Try it then runs eligible commands in
+// a sandbox, and plans again with their results.
 func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Snapshot, target *Target) error {
 	p, err := plan.Make(plan.Input{
 		Context: ctx,
@@ -201,8 +202,7 @@ func shouldAwaitNetwork(ctx context.Context, h *host.Host, err error) bool {
 	return err != nil && host.LacksNetwork(err) && h.Starting(ctx)
 }
 
-// Saved identifies a saved plan that the user has approved. If any of its inputs has changed since, the run ends
-// without changing anything.
+// Saved identifies an approved, saved plan. If any of its inputs has changed since, the run changes nothing.
 type Saved struct {
 	Journal  string // the journal's id
 	Revision int
@@ -257,7 +257,7 @@ func (pl *planner) compareSaved(planErr error) error {
 			compare = plan.MovedOnHost
 		}
 		stale = append(stale, compare(pl.Saved.Prints, prints)...)
-	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // planning succeeded when the plan was saved
+	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // the saved plan had no errors
 		for _, one := range wrong.Told() {
 			stale = append(stale, "it no longer works: "+one.Detail)
 		}

@@ -12,8 +12,8 @@ import (
 // Pruned describes the data that was deleted from a journal.
 type Pruned struct{ *state.Pruned }
 
-// Prune deletes the history from before the given time. It keeps the data that any undo needs, and that a rollback
-// needs to reach the state at that time, any later state, or the given number of newest revisions of each scroll.
+// Prune deletes history older than before. It keeps the data needed for any undo, and for a rollback to the state at
+// that time or later. newest is the number of recent revisions of each scroll to keep regardless.
 func Prune(j *state.Journal, before time.Time, newest int) (*Pruned, error) {
 	return pruneIfIdle(j, "prune the journal", func() (*state.Pruned, error) { return j.Prune(before, newest) })
 }
@@ -39,7 +39,7 @@ func pruneIfIdle(j *state.Journal, action string, drop func() (*state.Pruned, er
 	} else if awaits {
 		return nil, port.WithHint(action+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
-	if err := j.ClearLogs(0); err != nil { // while the journal still has their steps
+	if err := j.ClearLogs(0); err != nil { // before drop, which may delete the logs' steps
 		return nil, err
 	}
 	p, err := drop()

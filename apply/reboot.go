@@ -92,8 +92,8 @@ func (r *Rebooter) revisionIfNewest(run int64) (*state.Revision, error) {
 	return nil, err
 }
 
-// UnbootedUpgrade returns the host's newest revision if it is an upgrade made since the last boot, or nil. If a run
-// changes nothing, the checks after its reboot apply to that upgrade.
+// UnbootedUpgrade returns the host's newest revision if it is an upgrade made since the last boot, or nil. When a
+// --reboot run changes nothing itself, a failed check after the reboot rolls back that upgrade.
 func (r *Rebooter) UnbootedUpgrade() (*state.Revision, error) {
 	all, err := r.Journal.Revisions("")
 	if err != nil || len(all) == 0 || all[len(all)-1].Lineage != port.UpgradeLineage {
@@ -170,8 +170,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 	return why, r.save()
 }
 
-// Arm records the host's health, and has systemd run a copy of program with args at the next boot. That program must
-// call Finish.
+// Arm records the host's health, and has the next boot run a copy of program with args, which must call Finish.
 func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) error {
 	snap, err := r.Journal.Outline()
 	if err == nil {
@@ -203,7 +202,7 @@ func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) erro
 	if err := r.save(); err != nil {
 		return err
 	}
-	if err := loader.Prepare(); err != nil { // after the commit, so that every kernel trial gets checked
+	if err := loader.Prepare(); err != nil { // after save, so that GRUB never tries a kernel that goes unchecked
 		return errors.Join(err, r.Disarm(ctx))
 	}
 	return nil
@@ -219,7 +218,6 @@ func (r *Rebooter) Disarm(ctx context.Context) error {
 	return r.removeUnit(ctx, true)
 }
 
-// removeUnit removes the unit and the copy of golem. waiting is passed to checks.Disarm.
 func (r *Rebooter) removeUnit(ctx context.Context, waiting bool) error {
 	return removeRollbackUnit(context.WithoutCancel(ctx), r.Journal, r.Host, rebootUnitName(r.Journal.Path()), waiting)
 }
@@ -250,8 +248,8 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	return &reboot.Reboot, err
 }
 
-// healthBeforeReboot returns the checks that pass just before a reboot. It includes the units that a boot would have
-// started before the run.
+// healthBeforeReboot returns the checks that pass just before a reboot. From the run's baseline it adds the units that
+// used to start at boot.
 func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (passedChecks, error) {
 	all, err := listChecks(r.Journal, r.Host, "")
 	if err != nil {
@@ -275,7 +273,7 @@ func (r *Rebooter) brokenChecks(ctx context.Context, before passedChecks) (failu
 	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
 	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
-	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // no user is present to read the remarks
+	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // nobody is there to read notes
 	own, _ := c.brokenChecks(ctx, passedChecks{Checks: before.Checks}, expected)
 	failures = slices.Concat(builtIn, own)
 	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {

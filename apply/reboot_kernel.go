@@ -19,8 +19,7 @@ import (
 
 const defaultKernelHint = "until golem tries a newer kernel, or you delete /boot/grub/custom.cfg"
 
-// KernelNotes returns messages on whether the host can fall back if a new kernel fails to boot. It returns none without
-// a new kernel.
+// KernelNotes explains whether the host can fall back if a new kernel fails to boot. It is nil without a new kernel.
 func KernelNotes(h *host.Host, p *plan.Plan) ([]string, error) {
 	loader := checks.ReadBootLoader(h)
 	if loader.Running == "" || (p.Upgrade != nil && p.Upgrade.Back) {
@@ -87,8 +86,8 @@ func (r *Rebooter) checkKernel(reboot *rebootEntry) (wasSkipped bool, err error)
 	return wasSkipped, err
 }
 
-// saveOutcome ends the kernel trial, and then journals the reboot's outcome. In the opposite order, a power cut in
-// between would leave the old kernel as the default although the new one passed.
+// saveOutcome ends GRUB's one-time boot of a new kernel, and then journals the outcome. In the opposite order, a power
+// cut in between would leave the old kernel as the default although the new one passed.
 func (r *Rebooter) saveOutcome(reboot *rebootEntry, outcome state.Outcome) (err error) {
 	if reboot.DefaultKernel, err = checks.ReadBootLoader(r.Host).EndTrial(len(reboot.Failures) > 0); err != nil {
 		return fmt.Errorf("end the trial of the new kernel: %w", err)

@@ -13,11 +13,11 @@ import (
 // The states of a reboot, in order. It can also end as RolledBack or Failed.
 const (
 	RebootDue      state.Outcome = "pending"         // the run is done, and the reboot has not been requested yet
-	Rebooting      state.Outcome = "rebooting"       // the checks have not ended
-	RebootUndoing  state.Outcome = "rolling_back"    // a check failed
-	RebootingAgain state.Outcome = "rebooting_again" // the run is undone
+	Rebooting      state.Outcome = "rebooting"       // the reboot or the checks after it are under way
+	RebootUndoing  state.Outcome = "rolling_back"    // a check failed, and the run is being rolled back
+	RebootingAgain state.Outcome = "rebooting_again" // the run was rolled back, and a second reboot follows
 	RebootPassed   state.Outcome = "passed"
-	RebootDropped  state.Outcome = "not_checked" // another run came first
+	RebootDropped  state.Outcome = "not_checked" // another run started before the checks finished
 )
 
 // A Reboot describes one use of --reboot, and its result so far.
@@ -94,8 +94,7 @@ func (log rebootLog) mayUndo(boot string) bool {
 	return r != nil && r.Run != 0 && (log.isArmed() || r.Boot == boot)
 }
 
-// AwaitsReboot reports whether the checks after a reboot may still undo a run. Until then the journal must keep all of
-// that run.
+// AwaitsReboot reports whether the checks after a reboot may still undo a run, which must then not be pruned.
 func AwaitsReboot(j metaReader) (bool, error) {
 	log, err := readRebootLog(j)
 	return log.mayUndo(host.BootID()), err
@@ -111,7 +110,7 @@ func Reboots(j metaReader) ([]Reboot, error) {
 	return all, err
 }
 
-// RebootNews returns the last reboot if a check failed after it, but only at the first call.
+// RebootNews returns the last reboot if it ended with failed checks, and marks it so that it is returned only once.
 func RebootNews(j *state.Journal) (*Reboot, error) {
 	log, err := readRebootLog(j)
 	if err != nil || len(log) == 0 {
@@ -142,7 +141,7 @@ func ReadRebootProgress(j metaReader) (*RebootProgress, error) {
 	return &RebootProgress{Last: &last.Reboot, Booted: last.Boot != host.BootID()}, nil
 }
 
-// IsOver reports whether the reboot has its result.
+// IsOver reports whether the reboot has reached a final outcome.
 func (r *Reboot) IsOver() bool {
 	return slices.Contains([]state.Outcome{RebootPassed, RebootDropped, RolledBack, Failed}, r.Outcome)
 }
@@ -193,8 +192,7 @@ func (r *Reboot) Causes() []string {
 	return all
 }
 
-// HostFailures returns Result and Causes for the table of hosts. A service's log is reduced to the line that explains
-// the failure.
+// HostFailures returns Result and Causes for HostTable, with each log reduced to the line that explains the failure.
 func (r *Reboot) HostFailures() []HostFailure {
 	all := []HostFailure{{Cause: r.Result()}}
 	for _, failure := range r.Causes() {

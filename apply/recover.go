@@ -25,7 +25,7 @@ type Recovered struct {
 	Revision int                 `json:"revision"` // the revision that now records the interrupted run
 	Leaves   []state.LeafOutcome `json:"leaves"`
 	Keys     []string            `json:"keys"`  // the keys that were undone
-	Owed     []string            `json:"owed"`  // keys undone now, after earlier runs failed to
+	Owed     []string            `json:"owed"`  // keys whose undo failed in an earlier run and succeeded now
 	Stays    []string            `json:"stays"` // descriptions of the changes that cannot be undone
 	// UndoComplete is false if a step could not be undone, or must not be undone automatically.
 	UndoComplete bool `json:"undo_complete"`
@@ -204,14 +204,13 @@ func newRecovered(lineage string) *Recovered {
 	return &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}, UndoComplete: true}
 }
 
-// describeRecovery summarizes the undo of a crashed run.
 func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) *Recovered {
 	r := newRecovered(dead.Run.Lineage)
 	r.Command, r.Started, r.UndoComplete = dead.Run.Command, formatTime(dead.Run.Started), u.isComplete()
 	r.Leaves = append(r.Leaves, dead.Leaves...)
 	for _, s := range dead.Steps {
 		at := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })
-		if at < 0 { // a leaf that had ended is listed already, and only has a failed undo
+		if at < 0 { // not listed yet, so the crash interrupted this leaf
 			at = len(r.Leaves)
 			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}})
 		}
@@ -232,11 +231,9 @@ func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) 
 	return r
 }
 
-// formatTime formats a time for messages and JSON.
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// NeedsAttention reports whether the host is worse after the recovery, or has an upgrade whose checks never ended. r
-// may be nil.
+// NeedsAttention reports whether the recovery left broken checks, or kept an unchecked upgrade. r may be nil.
 func (r *Recovered) NeedsAttention() bool {
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
 	return r != nil && (len(r.Worse) > 0 || slices.ContainsFunc(r.Leaves, isUnchecked))
@@ -289,9 +286,8 @@ func (f undoFailures) join() error {
 // unknownOutcomeReason is journaled for a step that was still running when the journal was backed up.
 const unknownOutcomeReason = "it was under way when the copy was made; nobody knows how it ended"
 
-// Restored closes the run that was in progress when a restored journal was backed up. The host has changed since, so
-// nothing is undone, and finished steps stay applied. It returns the keys of the unfinished steps, whose outcome is
-// unknown.
+// Restored closes the run that was in progress when a restored journal was backed up. It undoes nothing, because the
+// host has changed since. It returns the keys of the unfinished steps, whose outcome is unknown.
 func Restored(j *state.Journal) ([]string, error) {
 	snap, err := j.Snapshot()
 	if err != nil || (snap.Dead == nil && snap.Pending == nil) {

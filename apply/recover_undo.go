@@ -53,7 +53,7 @@ func triggersFromJournal(snap *state.Snapshot, lineage string, steps []*state.St
 			if at, known := seen[trigger.Name()]; !known {
 				seen[trigger.Name()] = len(all)
 				all = append(all, trigger)
-			} else if g.Shares != nil { // each version may have the triggers of other leaves
+			} else if g.Shares != nil { // several leaves declare this key, so merge their trigger conditions
 				all[at].On = slices.Concat(all[at].On, t.On)
 			}
 		}
@@ -115,7 +115,7 @@ func (rc *recoverer) refireAfterUndo(w *port.World, triggers []plan.Trigger, due
 	}
 	for _, t := range requestedTriggers(triggers, undone, "", true) {
 		if stepperOf(t) != nil {
-			continue // its step is undone with the others
+			continue // this trigger runs as a step, which is undone rather than fired again
 		}
 		ran, err := rc.fire(ctx, w, t)
 		if err != nil {

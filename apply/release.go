@@ -9,15 +9,15 @@ import (
 	"golem/plan"
 )
 
-// A Rollback says what a rollback without --to undoes (ADR 0121). Its slices have an element for each host.
+// A Rollback lists the runs that golem rollback without --to undoes (ADR 0121). Its slices are indexed by host.
 type Rollback struct {
 	// Release has each host's last run of the newest release, with Before set to the revision before the whole release.
 	// An element is nil if the host lacks the release. The slice is nil if no host has any release.
 	Release []*PastRun
-	// Failed has the runs that failed after that release without changing it, and is nil if there are none. An
-	// unattended rollback must then keep the release, because scripts say "apply || rollback".
+	// Failed holds the later runs that failed without changing anything, or is nil. If it is set, an unattended
+	// rollback must not undo Release: a script that runs "apply || rollback" would lose a good release.
 	Failed []*PastRun
-	// IsAmbiguous is true if another release may be newer, and only a wrong clock could tell.
+	// IsAmbiguous is true if a host's wrong clock makes it uncertain which release is the newest.
 	IsAmbiguous bool
 }
 
@@ -49,10 +49,10 @@ func ChooseRollback(hosts []*PastRuns, isAncestor func(older, newer string) bool
 
 // A release is one version of a scroll on one host. A failed attempt has the same form, with Changed unset.
 type release struct {
-	PastRun  // the last run
+	PastRun  // the last run that applied this release
 	host     int
 	runIDs   []string
-	previous *release // of the same scroll on the same host
+	previous *release // the preceding release of this scroll on this host, or nil
 }
 
 // groupReleases returns the last release of each scroll of a host. Consecutive runs of one commit are one release,
@@ -83,8 +83,8 @@ func (r *release) sharesCommit(other *release) bool {
 
 func (r *release) isCommitted() bool { return r.Commit != "" && !strings.HasSuffix(r.Commit, "-dirty") }
 
-// isMergeOf reports whether two commits brought exactly the same scroll, like a canary's branch and its squash merge.
-// A scroll that one of the hosts had before is a revert instead.
+// isMergeOf reports whether two commits produced exactly the same scroll, like a canary's branch and its squash merge.
+// It is false if either host had that scroll in an earlier release, because that indicates a revert.
 func (r *release) isMergeOf(other *release) bool {
 	hasSameScroll := func(o *release) bool {
 		return o.Lineage == r.Lineage && o.Digest == r.Digest && o.Versions == r.Versions
@@ -104,7 +104,6 @@ func (r *release) sharesInputs(other *release) bool {
 	return r.sharesCommit(other) && r.Digest == other.Digest && r.Versions == other.Versions
 }
 
-// countEarlier counts the host's earlier releases that match.
 func (r *release) countEarlier(matches func(*release) bool) (n int) {
 	for p := r.previous; p != nil; p = p.previous {
 		if matches(p) {
@@ -159,7 +158,7 @@ func newestRelease(current []*release, isAncestor func(older, newer string) bool
 
 func compareStart(a, b *release) int { return a.Started.Compare(b.Started) }
 
-// isSuperseded reports whether somebody has rolled another host back since a run failed.
+// isSuperseded reports whether somebody has run golem rollback on any of the hosts since the failed run.
 func isSuperseded(failure *release, hosts []*PastRuns) bool {
 	isLaterRollback := func(run PastRun) bool {
 		isLater := run.Started.After(failure.Started) && !run.HasWrongClock && !failure.HasWrongClock
@@ -195,8 +194,8 @@ func runsByHost(releases []*release, hosts int) []*PastRun {
 	return runs
 }
 
-// FailureNote explains why the release is not simply undone, if Failed is set. goFurther is the command that undoes it,
-// or "" if a person is offered that plan.
+// FailureNote explains that the newest run left nothing to roll back. r.Failed must be set. goFurther is the command
+// that undoes the release before that run, or "" if the plan being shown already does.
 func (r Rollback) FailureNote(goFurther string) string {
 	subject := "the release before it"
 	if commit := cmp.Or(r.Release...).Commit; commit != "" {

@@ -23,7 +23,7 @@ func (e *unapprovedError) Error() string {
 	return fmt.Sprintf("%s %s: the approved plan does not do that, and the host has changed since", e.verb, e.key)
 }
 
-// Hint returns the next step.
+// Hint advises the user to review a new plan.
 func (*unapprovedError) Hint() string { return "run golem again, and read the new plan" }
 
 // checkApproved refuses a turn that removes or stops something that its planned version keeps.
@@ -65,7 +65,8 @@ func destructiveVerb(c port.Change) string {
 // keepsResource reports whether the resource still exists or runs after a planned change. If the plan expected an
 // earlier leaf to remove it and that leaf failed, removing it now is still covered by the plan.
 func keepsResource(planned *port.Turn, c port.Change) bool {
-	if n, ok := host.NodeIn(planned.Leaves); ok { // removing an edit may delete its file, if programs have emptied the rest
+	// A path counts as kept only if the plan merely forgets it: removing an edit may delete an otherwise empty file.
+	if n, ok := host.NodeIn(planned.Leaves); ok {
 		return n.Type != host.Absent && c.Effect == port.EffectForget
 	}
 	before := port.Fields(c.Before)
@@ -78,7 +79,7 @@ func keepsResource(planned *port.Turn, c port.Change) bool {
 	return before != nil
 }
 
-// checkPrerequisites refuses a deferred turn unless all turns that it requires were applied.
+// checkPrerequisites refuses a turn whose planning was deferred to the run, if a turn it requires was not applied.
 func (r *Report) checkPrerequisites(planned *port.Turn) error {
 	if planned.Deferred == nil || !planned.Deferred.Requires {
 		return nil

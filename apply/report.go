@@ -70,7 +70,7 @@ type Report struct {
 	isCommitted   bool             // the journal has the run's revision
 	wroteNothing  bool             // neither the host nor the journal changed
 	rebootReasons []string
-	// lacksOnlySources reports that the Outcome of an upgrade is partial only because of its upgradeGaps.
+	// lacksOnlySources is true if an upgrade is partial only because it left out apt sources or packages.
 	lacksOnlySources bool
 	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
 	substitutes map[*port.Turn]*port.Turn
@@ -128,7 +128,7 @@ type Failure struct {
 	err error
 	// undoErr is err if an undo failed. It is nil if the step's name contains a secret.
 	undoErr *undoError
-	// attemptCause is Cause without the failed undo that followed the attempt. It is set if err has an attemptError.
+	// attemptCause is Cause without the failed undo that followed. It is set only if err wraps an attemptUndoError.
 	attemptCause string
 }
 
@@ -159,7 +159,6 @@ func (r *Report) setPlan(p *plan.Plan) {
 	}
 }
 
-// removeGlyph takes a planned change out of a leaf's report.
 func (r *Report) removeGlyph(leaf string, key scrolls.Key) {
 	l := r.leaf(leaf)
 	l.Glyphs = slices.DeleteFunc(l.Glyphs, func(g GlyphReport) bool { return g.Key == string(key) })
@@ -183,7 +182,6 @@ func (r *Report) addSubstitute(leaf string, planned, t *port.Turn) {
 	r.indexGlyphs(l)
 }
 
-// indexGlyphs lets the report find a leaf's glyphs by key.
 func (r *Report) indexGlyphs(l *LeafReport) {
 	for i := range l.Glyphs {
 		g := &l.Glyphs[i]
@@ -209,8 +207,7 @@ func Nothing(p *plan.Plan) *Report {
 	return r
 }
 
-// successOutcome returns the outcome of a leaf that ran without an error: Settled, unless some of its removals were
-// postponed.
+// successOutcome returns the outcome of a leaf that ran without an error: Settled, unless removals were postponed.
 func (l *LeafReport) successOutcome() state.Outcome {
 	switch {
 	case l.postponedRemovals == 0:
@@ -304,20 +301,19 @@ func (r *Report) setGlyphOutcome(leaf string, part state.StepGlyph, outcome stat
 	}
 }
 
-// markFailedGlyph marks the glyph that err names as failed. An applied glyph stays applied, because then only its
-// trigger failed.
+// markFailedGlyph marks the glyph that err names as failed, unless err is an interrupt. An applied glyph stays applied,
+// because then only its trigger failed.
 func (r *Report) markFailedGlyph(leaf string, err error) {
 	if g := r.glyph(leaf, failedKey(err)); g != nil && g.Outcome != Applied && !Interrupted(err) {
 		g.Outcome, g.Changed = Failed, false
 	}
 }
 
-// outcome derives the run's outcome from those of its leaves.
 func (r *Report) outcome() state.Outcome {
 	isApplied, failed := false, false
 	for _, l := range r.Leaves {
 		failed = failed || l.Outcome != Settled
-		// The cleanup is not a leaf of the scroll.
+		// A successful cleanup alone does not make the run partly applied.
 		isApplied = isApplied || l.Outcome == Kept || (l.Outcome == Settled && l.Leaf != plan.WaveLeaf)
 	}
 	switch {
@@ -342,11 +338,11 @@ func (r *Report) leafOutcomes() []state.LeafOutcome {
 	return all
 }
 
-// finish records that the run was committed as the given revision at the given time.
 func (r *Report) finish(revision int, at time.Time) {
 	r.Elapsed = at.Sub(r.approvedAt).Seconds()
 	r.Revision, r.Outcome, r.isCommitted = revision, r.outcome(), true
-	if r.Outcome == Settled && len(r.Worse) > 0 { // the revision stays settled, so that a later rollback does not pass over it
+	// Only the report becomes partial. The revision stays settled, so that a later rollback does not skip it.
+	if r.Outcome == Settled && len(r.Worse) > 0 {
 		r.Outcome = outcomePartial
 	}
 }
@@ -365,7 +361,6 @@ func (r *Report) Closed(err error) error {
 	return err
 }
 
-// firstFailure returns the first error of any leaf, or nil.
 func (r *Report) firstFailure() error {
 	for _, l := range r.Leaves {
 		if len(l.Failures) > 0 {

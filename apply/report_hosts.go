@@ -109,7 +109,7 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 	return run
 }
 
-// HostRun sums up the report.
+// HostRun summarizes the report as a row for HostTable.
 func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
 	run.fillFrom(jsonMessage{
@@ -218,7 +218,6 @@ func (run HostRun) outcomeText() string {
 	return plan.Printable(plan.Ended(outcome))
 }
 
-// title returns the host's name, or the file's name if the host is unknown.
 func (run HostRun) title() string {
 	if run.Host == "" {
 		return plan.Printable(run.File)
@@ -231,8 +230,7 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 	return HostTableWith(out, runs, func(hint string, _ []int) string { return hint })
 }
 
-// HostTableWith is like HostTable, but passes each hint through hintFor, with the indexes of the runs that it applies
-// to.
+// HostTableWith is like HostTable, but hintFor rewrites each hint, given the indexes of the runs that it applies to.
 func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, runs []int) string) error {
 	var rows [][]string
 	fine := 0
@@ -276,7 +274,7 @@ type sharedFailure struct {
 	runs []int
 }
 
-// groupFailures groups equal failures of different runs.
+// groupFailures groups the runs' failures that differ only in timestamps, process ids and whitespace.
 func groupFailures(runs []HostRun) (all []*sharedFailure) {
 	byGist := map[string]*sharedFailure{}
 	for i, run := range runs {
@@ -297,8 +295,7 @@ func groupFailures(runs []HostRun) (all []*sharedFailure) {
 // logPrefixPattern matches the timestamp and process id with which programs begin a message.
 var logPrefixPattern = pattern.Of(`\d{4}[/-]\d\d[/-]\d\d[ T]\d\d:\d\d:\d\d\S*|\b\d+#\d+:`)
 
-// Gist strips timestamps, process ids and line breaks from a message, so that messages from different hosts can be
-// compared.
+// Gist strips timestamps, process ids and line breaks from a message, so that it can be compared across hosts.
 func Gist(text string) string {
 	return logPrefixPattern().ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
 }
@@ -315,5 +312,4 @@ func (f HostFailure) format(host string) string {
 	return where + ": " + strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(f.Cause)
 }
 
-// mentions reports whether the cause already contains text, so that printing the text would repeat it.
 func (f HostFailure) mentions(text string) bool { return strings.Contains(f.Cause, text) }

@@ -16,7 +16,7 @@ import (
 const (
 	textIndent    = 13 // the column after the leaf's outcome
 	maxLeafColumn = 20 // a longer leaf name does not widen the column for the others
-	maxKeysShown  = 8  // on one line; --json has them all
+	maxKeysShown  = 8  // per leaf and outcome; --json lists all keys
 )
 
 // Text prints the outcome of each leaf. For a failed leaf it prints the cause, and the glyphs that were undone or not
@@ -185,7 +185,6 @@ func (l *LeafReport) summary() string {
 	return text
 }
 
-// countByVerb counts the applied glyphs by verb.
 func (l *LeafReport) countByVerb() plan.Tally {
 	t := plan.Tally{}
 	for _, g := range l.Glyphs {
@@ -211,7 +210,6 @@ func (g *GlyphReport) Did() plan.Verb {
 	return "change"
 }
 
-// count returns the number of glyphs that match.
 func (l *LeafReport) count(is func(GlyphReport) bool) int {
 	n := 0
 	for _, g := range l.Glyphs {
@@ -222,7 +220,6 @@ func (l *LeafReport) count(is func(GlyphReport) bool) int {
 	return n
 }
 
-// writeKeys writes the keys of the glyphs with the given outcome.
 func (l *LeafReport) writeKeys(out *plan.Printer, b *strings.Builder, outcome state.Outcome, word string) {
 	var keys []string
 	for _, g := range l.Glyphs {
@@ -258,8 +255,7 @@ func About(key, text string) string {
 	return key + ": " + text
 }
 
-// writeText writes the failure with its diagnostics. The log line that explains it comes first, and no line is
-// repeated.
+// writeText writes the log line that explains the failure, then its cause and diagnostics, without repeating lines.
 func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 	cause := About(f.Key, f.Cause)
 	write := func(column int, text string) {
@@ -293,7 +289,6 @@ func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 
 func indent(columns int) string { return strings.Repeat(" ", columns) }
 
-// writeUnits writes the section on systemd units.
 func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 	if len(r.UnitsDone) == 0 {
 		return
@@ -314,8 +309,8 @@ func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
-// onlyRolledBack reports whether every leaf that had something to do was rolled back. The outcome is "partial" all the
-// same if there are unchanged leaves.
+// onlyRolledBack reports whether every leaf that had work was rolled back. r.Outcome does not show that, because
+// unchanged leaves make it "partial".
 func (r *Report) onlyRolledBack() bool {
 	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.hasActivity() },
 		func(l *LeafReport) bool { return !l.hasActivity() })

@@ -51,7 +51,7 @@ func (r *Report) markUndone(leaf string, steps []*state.Step) {
 	}
 }
 
-// markNotUndone reports that a step could not be undone.
+// markNotUndone marks the glyphs of a step whose undo is incomplete as failed and still changed.
 func (r *Report) markNotUndone(leaf string, s *state.Step) {
 	for _, part := range reconcilers.PartsOf(s) {
 		if g := r.glyph(leaf, part.Key); g != nil {
@@ -98,7 +98,6 @@ func (l *LeafReport) hasChanges() bool {
 	return l.Outcome != RolledBack && slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.Changed })
 }
 
-// changedLeaves names the leaves whose changes are on the host.
 func (r *Report) changedLeaves() (names []string) {
 	for _, l := range r.Leaves {
 		if l.hasChanges() {

@@ -24,8 +24,7 @@ type UnitReport struct {
 
 const unchangedSuffix = "; it is as it was before this run"
 
-// verifiedUnitReports returns the unit reports, corrected by asking systemd: a unit may stay down although its files
-// were restored.
+// verifiedUnitReports corrects unitReports by asking systemd, since a unit may stay down after its files are restored.
 func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 	list := e.report.unitReports()
 	unrepaired := map[string]bool{}
@@ -118,8 +117,7 @@ var undoneActionTexts = map[string]string{
 	"restart": "restarted, then undone", "reload": "reloaded, then undone", "restore": "restored, then undone",
 }
 
-// describeUndoneTrigger describes a trigger of a rolled-back leaf. It may have fired before the undo, after it, or
-// both.
+// describeUndoneTrigger describes whether a rolled-back leaf's trigger fired before the undo, after it, or both.
 func (l *LeafReport) describeUndoneTrigger(u port.UnitEffect) string {
 	first, again := l.fireCounts[u.Key]-l.refireCounts[u.Key], l.refireCounts[u.Key]
 	switch {
@@ -133,7 +131,6 @@ func (l *LeafReport) describeUndoneTrigger(u port.UnitEffect) string {
 	return fmt.Sprintf("%s, and again after %s was rolled back", pastTense[u.Do], l.Leaf)
 }
 
-// pastTense maps each action on a unit to its past tense.
 var pastTense = map[string]string{
 	"stop": "stopped", "restart": "restarted", "start": "started", "reload": "reloaded", "restore": "restored", "forget": "forgotten",
 }

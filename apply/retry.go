@@ -42,7 +42,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 	tries, delays := map[scrolls.Key]int{}, map[scrolls.Key]time.Duration{}
 	defer func() {
 		for key := range tries {
-			tries[key]++ // the last attempt
+			tries[key]++ // count the final attempt too
 		}
 	}()
 	firstErrors := map[scrolls.Key]error{}

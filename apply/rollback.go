@@ -38,7 +38,6 @@ func (t *Target) Back() *plan.Back {
 	return &plan.Back{Revision: t.Revision, Since: t.Since}
 }
 
-// A historyReader reads revisions and steps from the journal.
 type historyReader interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 	Revision(lineage string, number int) (*state.Revision, error)
@@ -134,7 +133,6 @@ func (r revisionList) get(number int) *state.Revision {
 	return r.all[i]
 }
 
-// newest is the number of the newest revision; 0 for none.
 func (r revisionList) newest() int {
 	if len(r.all) == 0 {
 		return 0
@@ -143,7 +141,7 @@ func (r revisionList) newest() int {
 }
 
 // defaultTarget returns the revision before the newest change, or 0. If the newest run failed without a change, it
-// returns the revision before that run instead, with a note for the user.
+// returns the revision before that run instead, and failureNote explains this to the user.
 func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote string, err error) {
 	if interrupted {
 		to, err = r.revisionBefore(r.newest() + 1)
@@ -156,7 +154,7 @@ func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote strin
 	choice := ChooseRollback([]*PastRuns{{Undoable: runs}}, nil)
 	release := cmp.Or(choice.Release...)
 	switch {
-	case release == nil: // pruned, if there was one
+	case release == nil: // no earlier release exists, or it was pruned
 		return runs[0].Before, "The newest run failed and changed nothing that is declared, so it left nothing to roll back.", nil
 	case choice.Failed == nil:
 		return release.Before, "", nil
@@ -175,7 +173,7 @@ func undoCommand(name string, revision int) string {
 // revisionBefore returns the revision whose state the host had before the given one, or 0.
 func (r revisionList) revisionBefore(number int) (at int, err error) {
 	for at = number - 1; at > 0; at-- {
-		back := r.get(at) // a rollback's revision replaces its target if that was pruned
+		back := r.get(at) // fall back to the rollback's own revision if its target was pruned
 		if at, err = r.followRollbacks(at); err != nil || at == 0 {
 			return 0, err
 		}
@@ -207,8 +205,7 @@ func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.R
 	return undone, err
 }
 
-// followRollbacks follows a chain of rollbacks to the revision whose state they restored. It stops at a partial
-// rollback.
+// followRollbacks follows full rollbacks from revision at to their targets, and returns the revision where they end.
 func (r revisionList) followRollbacks(at int) (int, error) {
 	for {
 		rev := r.get(at)
@@ -226,7 +223,7 @@ func (r revisionList) followRollbacks(at int) (int, error) {
 // --exclude limited it.
 func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	if rev.Run.Command == state.CommandRollback && failedEntirely(rev) {
-		return false, nil // equal glyphs may still stand for different commits
+		return false, nil // do not compare glyphs: identical git glyphs may be at different commits
 	}
 	is, err := r.Revision(rev.Lineage, rev.Number)
 	if err != nil {

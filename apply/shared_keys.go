@@ -66,8 +66,7 @@ func (r *Report) hasSucceeded(leaf string) bool {
 	return l != nil && l.Outcome == Settled
 }
 
-// adjustSharedTurns returns the leaf with a substitute for each turn whose key it shares with an earlier leaf that
-// failed.
+// adjustSharedTurns returns the leaf with substituteTurn applied to each key shared with a failed earlier leaf.
 func (x *executor) adjustSharedTurns(leaf *plan.Leaf) *plan.Leaf {
 	own := leaf
 	for _, s := range x.plan.SharesOf(leaf.Path) {
@@ -110,7 +109,7 @@ func (x *executor) substituteTurn(planned *port.Turn, s *plan.Share) *port.Turn 
 		t.Set, t.Leave = append(t.Set, next), false
 	}
 	x.report.removeGlyph(s.Leaf, s.Key)
-	if t.ByProduct() { // nothing is left to do
+	if t.ByProduct() { // here: the turn has no glyph left to set or drop
 		t.Set = []*scrolls.Glyph{next}
 		return t
 	}
@@ -141,8 +140,8 @@ func (x *executor) nextBatch(turns []*port.Turn) []*port.Turn {
 	return reconcilers.Batch(turns)
 }
 
-// updateShares returns a write that journals a leaf's declarations of shared keys where no step has done so. A failed
-// leaf that is kept retains the keys that it would have released.
+// updateShares returns a write that journals the leaf's use of keys that other leaves also declare, where no step has
+// recorded it. If the leaf did not succeed, it stays an owner of the keys that it no longer declares.
 func (x *executor) updateShares(leaf string, outcome state.Outcome) func(*state.Tx) error {
 	var writes []func(*state.Tx) error
 	for _, s := range x.plan.SharesOf(leaf) {

@@ -21,7 +21,6 @@ type dueSet struct {
 	due     map[dueID]state.Due
 }
 
-// newDueSet selects a lineage's entries from all due triggers and checks in the journal.
 func newDueSet(lineage string, all []state.Due, writer *journalWriter) *dueSet {
 	s := &dueSet{lineage, writer, map[dueID]state.Due{}}
 	for _, d := range all {
@@ -100,7 +99,6 @@ func (q *triggerQueue) queueFollowers(t plan.Trigger) {
 	}
 }
 
-// isTriggerDue reports whether the trigger with this id is declared and due.
 func (q *triggerQueue) isTriggerDue(id string) bool {
 	t := q.plan.Trigger(id)
 	return t != nil && q.isDue(dueIDOf(*t))
@@ -140,8 +138,7 @@ func (q *triggerQueue) journalRequests(tx *state.Tx, steps []*state.Step) error 
 	return nil
 }
 
-// requestedTriggers returns the triggers that the steps request: those of one leaf, or those of all leaves if late is
-// set.
+// requestedTriggers returns the triggers that the steps request in leaf, or in any leaf if late is set.
 func requestedTriggers(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
 	called := map[string]bool{}
 	for _, t := range triggers {
@@ -186,8 +183,7 @@ func (q *triggerQueue) resetTrigger(t plan.Trigger, undone []*state.Step) {
 	}
 }
 
-// clearForStartedUnit clears the triggers of a unit that the turn has just started, because the unit has read all
-// changes so far.
+// clearForStartedUnit clears the triggers of a unit that t has just started, since the unit has read all changes.
 func (q *triggerQueue) clearForStartedUnit(t *port.Turn) {
 	for _, trigger := range q.plan.Triggers {
 		if t.ReadsChanges && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Key == trigger.Glyph.Key }) {
@@ -211,8 +207,7 @@ func (q *triggerQueue) journalChecks(tx *state.Tx, steps []*state.Step) error {
 	return nil
 }
 
-// repeatChecks makes a leaf's checks due again after its triggers fired, on behalf of the steps that requested the
-// triggers.
+// repeatChecks makes a leaf's checks due again after triggers fired. The checks inherit the triggers' requesters.
 func (q *triggerQueue) repeatChecks(leaf string, fired []plan.Trigger) {
 	if len(fired) == 0 {
 		return

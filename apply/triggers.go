@@ -13,8 +13,7 @@ import (
 	"golem/state"
 )
 
-// runTriggersAndChecks fires a leaf's due triggers, and then runs its due checks. It appends the steps of triggers to
-// done.
+// runTriggersAndChecks fires a leaf's due triggers, appends their steps to done, and then runs its due checks.
 func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *[]*state.Step) error {
 	if x.record.hasBegun || len(x.triggers.due) > 0 {
 		if err := x.flushReconcilers(ctx, leaf); err != nil {
@@ -79,8 +78,7 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 	return x.fire(ctx, t)
 }
 
-// fire fires one trigger. A port.TriggerStepper fires it as a step, which is returned for the caller to journal as
-// done.
+// fire fires one trigger. If it runs as a step (see stepperOf), the caller must journal the returned steps as done.
 func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
 	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
 		return nil, err
@@ -107,7 +105,7 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
-	if ran && !x.isRefiring { // an undone change triggers no other leaf
+	if ran && !x.isRefiring { // firing again after an undo must not set off chained triggers
 		x.triggers.queueFollowers(t)
 	}
 	x.recordUnitStart()
@@ -213,7 +211,7 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 			continue
 		}
 		r := x.report.Leaves[at]
-		if r.Outcome == RolledBack { // the unit's error may be the reason
+		if r.Outcome == RolledBack { // report the unit's error, which may explain the leaf's failure
 			x.report.addFailure(r.Leaf, &stepError{u.Key, failed[u]})
 			continue
 		}
@@ -263,7 +261,7 @@ func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps []*st
 	}
 	for _, t := range requestedTriggers(x.plan.Triggers, steps, leaf, false) {
 		if stepperOf(t) != nil {
-			continue // its step is undone with the others
+			continue // this trigger runs as a step, which is undone rather than fired again
 		}
 		if x.followsOnlyIdleCommands(t, steps) {
 			x.triggers.resetTrigger(t, steps)
@@ -271,7 +269,8 @@ func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps []*st
 		}
 		r := x.report.leaf(leaf)
 		before := r.fireCounts[t.Glyph.Key]
-		isConfigRefused := func(why error) bool { // the server has read none of the leaf's changes
+		// A service that refused its configuration at the first attempt never loaded the changes, so needs no reload.
+		isConfigRefused := func(why error) bool {
 			firstAttempt := before == 0 && !errors.As(why, new(*retriesError))
 			return firstAttempt && failedKey(why) == t.Glyph.Key && reconcilers.ConfigRefused(why)
 		}

@@ -19,13 +19,13 @@ import (
 type undoRequest struct {
 	steps   []*state.Step // oldest first
 	cause   undoCause
-	failure error // the leaf's error, if the cause is within a leaf
+	failure error // the leaf's error; set only if cause.isWithinLeaf()
 	// finishedSteps counts the leading steps that ran to their end, though the journal may not say so yet.
 	finishedSteps int
 	// hasRebooted reports that the host booted after the run died.
 	hasRebooted bool
 
-	// A step is in at most one of these maps. Any other step is undone exactly.
+	// A step is in at most one of these maps. Steps in none of them were undone.
 	failed       undoFailures          // the undo failed, and is tried again later
 	irreversible map[*state.Step]error // the step stays applied permanently
 	leftovers    map[*state.Step]error // the step is undone, except for something that has no undo
@@ -49,7 +49,7 @@ func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
 	if len(u.steps) == 0 {
 		return ctx.Err()
 	}
-	defer markUnsynced(d.world.Host)() // even an undo with nothing to do may see the unsynced work of a killed run
+	defer markUnsynced(d.world.Host)() // even a no-op undo must sync: a killed run may have left unsynced writes
 	for i, s := range u.steps {
 		if why := reconcilers.WhyItStays(s); why != nil && u.isFinished(i) {
 			u.irreversible[s] = why
@@ -70,14 +70,13 @@ func (u *undoRequest) isFinished(i int) bool {
 	return i < u.finishedSteps || u.steps[i].Status == state.Done
 }
 
-// undoWithRetries runs act, which is part of a step's undo. An undo that already failed in an earlier run gets only one
-// attempt.
+// undoWithRetries runs act, one part of a step's undo. An undo that failed in an earlier run gets only one attempt.
 func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.Step, act func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if u.cause == causeEarlierUndoFailed {
-		return act() // each run is another try
+		return act() // the next run retries it anyway
 	}
 	d.retrier.firstFailure = time.Time{} // each undo gets the full retry time, however long the leaf took
 	if _, err := d.retrier.runForKey(ctx, s.Leaf, keyOfStep(s), act); err != nil || !u.hasRebooted {
@@ -86,10 +85,11 @@ func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.S
 	return reconcilers.AfterReboot(ctx, d.world, d.store, s)
 }
 
-// classify sorts the steps into failed, irreversible and partly undone.
+// classify fills u.failed, u.irreversible and u.leftovers, given the error from each step's undo.
 //
-// Undoing the removal of a command runs that command again, which may need resources that other leaves have removed
-// since. Such a step is irreversible, unless it was unfinished: half a step is always retried.
+// A port.StandsError means that a removed command could not be run again, perhaps because other leaves have removed
+// resources that it needs. Its removal then counts as irreversible. But if that step never finished, or the run stays
+// pending, it counts as failed, so that the undo is retried.
 func (u *undoRequest) classify(errs map[*state.Step]error) {
 	for i, s := range u.steps {
 		err := errs[s]
@@ -125,8 +125,7 @@ func (u *undoRequest) isComplete() bool {
 	return !slices.ContainsFunc(u.steps, func(s *state.Step) bool { return !u.isCompleteFor(s) })
 }
 
-// describeLeftover describes the part of a step that can never be undone, with a hint if there is one. It returns "" if
-// there is no such part.
+// describeLeftover describes the part of a step that can never be undone, with any hint, or returns "" if none.
 func (u *undoRequest) describeLeftover(s *state.Step) string {
 	switch why := u.irreversible[s]; {
 	case why != nil && port.HintOf(why) != "":
@@ -205,8 +204,7 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 	return nil
 }
 
-// restoreRecords resets the in-memory records of undone steps. If a step's undo failed, its by-products stay in the
-// ledger.
+// restoreRecords resets the in-memory records of all reversible steps. The ledger is reset only if the undo worked.
 func (d *undoer) restoreRecords(u *undoRequest) {
 	for _, s := range slices.Backward(u.steps) {
 		switch {
@@ -264,7 +262,7 @@ type leafFailure struct {
 	Error       string `json:"error"`
 }
 
-// encodeCause returns the Detail of an undone step. failure is the leaf's error, if the cause is within a leaf.
+// encodeCause returns the Step.Detail for an undone step. failure, the leaf's error, is used if cause.isWithinLeaf().
 func encodeCause(cause undoCause, failure error) string {
 	if cause.isWithinLeaf() {
 		return string(host.Encode(leafFailure{Interrupted(failure), failure.Error()}))
@@ -311,8 +309,7 @@ func causeOfAutoRollback(rev *state.Revision) undoCause {
 // isWithinLeaf reports whether the step's own run undoes it, before the leaf ends.
 func (c undoCause) isWithinLeaf() bool { return c == causeLeafFailed || c == causeInterrupt }
 
-// keepsRunPending reports whether the whole run stays pending if its undo fails. A systemd unit then retries the
-// rollback.
+// keepsRunPending reports whether a failed undo leaves the whole run pending, for a systemd unit to retry.
 func (c undoCause) keepsRunPending() bool {
 	return c == causeNotConfirmed || c == causeFailedAfterReboot
 }

@@ -12,10 +12,9 @@ import (
 	"golem/state"
 )
 
-// An upgrade is an ordinary run of the lineage port.UpgradeLineage, with a single step. This file holds its special
-// cases.
+// This file holds the special cases of an upgrade, which is otherwise a single-step run of port.UpgradeLineage.
 
-// upgradeOf returns the record of the upgrade, or of its rollback, that a plan contains, or nil.
+// upgradeOf returns the UpgradeRecord of a plan that upgrades packages or rolls an upgrade back, or else nil.
 func upgradeOf(p *plan.Plan) *reconcilers.UpgradeRecord {
 	if len(p.Leaves) != 1 || len(p.Leaves[0].Turns) != 1 {
 		return nil
@@ -45,8 +44,7 @@ func upgradeGaps(u *port.Upgrade) (all []HostFailure) {
 	return all
 }
 
-// LacksOnlySources reports whether an upgrade is done, except for the packages of sources that failed, and those
-// in port.Upgrade.LeftOut.
+// LacksOnlySources reports whether an upgrade succeeded, apart from failed apt sources and port.Upgrade.LeftOut.
 func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
 
 // reportUpgrade completes the report of an upgrade with its failed apt sources, its purged packages, and the warnings
