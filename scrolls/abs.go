@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Abs returns a clean absolute path of the file that the kernel finds at path. filepath.Abs cuts ".." off as text,
-// which names another file after a symbolic link, including one in $PWD. Abs resolves links only in that case.
+// Abs is like filepath.Abs, but handles ".." after a symbolic link (also one in $PWD) as the kernel does. It resolves
+// links only if removing ".." lexically would name a different file.
 func Abs(path string) (string, error) {
 	last := strings.LastIndex("/"+path+"/", "/../")
 	if last < 0 {
@@ -21,7 +21,7 @@ func Abs(path string) (string, error) {
 		}
 		dir = current + "/" + dir
 	}
-	// If there is no such directory, the caller's read reports it.
+	// Ignore a missing directory here: the caller gets that error when it reads the path.
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		if cut, err := filepath.EvalSymlinks(filepath.Clean(dir)); err != nil || cut != real {
 			dir = real

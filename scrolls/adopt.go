@@ -10,7 +10,6 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// adoptArguments are the arguments of an adopt block.
 var adoptArguments = []string{"key", "for_each", "when"}
 
 // An adoption is one instance of an adopt block: it names an existing resource that golem takes over.
@@ -50,7 +49,6 @@ func (l *loader) readAdoptBlock(block *hclsyntax.Block) {
 	}
 }
 
-// adoptedKey evaluates the key of an adopt block.
 func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Key, bool) {
 	value, ok := l.evalPublic(attr.Expr, ctx)
 	if !ok {
@@ -67,7 +65,7 @@ func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Ke
 	return "", false
 }
 
-// markAdopted marks the glyphs that adopt blocks name.
+// markAdopted sets Glyph.Adopt on the glyphs that adopt blocks name, and reports invalid adoptions.
 func (l *loader) markAdopted() {
 	if len(l.adoptions) == 0 {
 		return
@@ -91,12 +89,11 @@ func (l *loader) markAdopted() {
 			g.Adopt, g.AdoptAt = true, &a.at
 		}
 	}
-	for _, g := range l.result.Glyphs() { // copy the mark to every leaf that shares the key
+	for _, g := range l.result.Glyphs() { // several leaves may declare a key; mark all their glyphs
 		g.Adopt, g.AdoptAt = byKey[g.Key].Adopt, byKey[g.Key].AdoptAt
 	}
 }
 
-// failUndeclaredAdoption reports an adopt block whose key matches no glyph.
 func (l *loader) failUndeclaredAdoption(a adoption, declared []Key) {
 	keys := make([]string, len(declared))
 	for i, key := range declared {

@@ -70,7 +70,7 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 // ansibleMember builds a host from its Ansible variables. Scrolls do not get the ansible_* variables, which may hold
 // passwords.
 func ansibleMember(path, hostName string, vars map[string]any) *Member {
-	values := ansibleVariables(path, vars) // before setting, which removes the unsafe marks in place
+	values := ansibleVariables(path, vars) // must come first: setting strips the __ansible_unsafe wrappers from vars
 	setting := func(names ...string) string {
 		for _, name := range names {
 			if value := vars["ansible_"+name]; value != nil {
@@ -79,7 +79,8 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 		}
 		return ""
 	}
-	// A template that golem cannot expand leaves the key or the options to the user's ssh configuration.
+	// optional is like setting, but returns "" for a Jinja template that golem cannot expand, so that the user's ssh
+	// configuration applies instead.
 	optional := func(names ...string) string {
 		if text := setting(names...); !strings.Contains(text, "{{") && !strings.Contains(text, "{%") {
 			return text
@@ -176,7 +177,7 @@ func unsupportedConnection(setting func(...string) string, becomes bool) (reason
 // variableTemplate matches a Jinja template that only names a variable.
 var variableTemplate = pattern.Of(`\{\{\s*\w+\s*\}\}`)
 
-// maxExpansions bounds a chain of variables that name each other.
+// maxExpansions limits the recursion of expandNames, since variables may refer to each other.
 const maxExpansions = 5
 
 // expandNames replaces each {{ name }} that refers to a string or number variable of the host. It leaves other
@@ -198,7 +199,8 @@ func expandNames(text, hostName string, vars map[string]any, depth int) string {
 	})
 }
 
-// ansibleValue unwraps the strings that Ansible marks as unsafe, which means that they are not templates.
+// ansibleValue replaces each {"__ansible_unsafe": text} in value with text, in place. Ansible uses that wrapper for
+// strings that are not templates.
 func ansibleValue(value any) any {
 	switch v := value.(type) {
 	case []any:

@@ -80,8 +80,8 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 	g.Attrs[attr.Name] = fromCty(typed)
 }
 
-// literalString returns the value of an argument that is a string literal. This fast path skips the evaluation of most
-// arguments.
+// literalString returns the value of a string literal without evaluating it, as a fast path for most arguments. It
+// returns false if the argument needs a full evaluation.
 func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, bool) {
 	template, ok := expr.(*hclsyntax.TemplateExpr)
 	takesString := spec.Type == cty.String && !spec.File && !spec.Folder
@@ -96,7 +96,6 @@ func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, b
 	return text, len(text)+valueCost <= l.limits.valueSize
 }
 
-// failUnknownAttribute reports an argument that the kind does not have.
 func (l *loader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
 	known := slices.Clone(metaArguments)
 	switch {

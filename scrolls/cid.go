@@ -15,8 +15,8 @@ import (
 // golem only compares ids that it has just computed, never stored ones.
 const cidFormat = "golem glyph 1\n"
 
-// CID is the content id of a glyph: a hash over its kind and canonical attributes
-// alone, not over its leaf, label, position or policy.
+// CID returns the content id of a glyph: a hash of its kind and canonical attributes. The glyph's leaf, label, position
+// and policy do not affect it.
 func CID(k Kind, g *Glyph) ContentID {
 	attrs := g.Attrs
 	if k.Canonical != nil {

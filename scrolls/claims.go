@@ -17,7 +17,7 @@ type claim struct {
 	at   hcl.Range
 }
 
-// readClaims reads the argument claims of the scroll at path. attr may be nil.
+// readClaims records the entries of a claims argument for the scroll at path. attr may be nil.
 func (l *loader) readClaims(attr *hclsyntax.Attribute, path string) {
 	if attr == nil {
 		return
@@ -56,6 +56,6 @@ func (l *loader) addClaim(word string, c claim) {
 	l.claims[word] = append(l.claims[word], c)
 }
 
-// callSiteOr returns the scroll block that includes the current module, since a user can change the inputs there.
-// Outside of modules it returns at.
+// callSiteOr returns the position of the scroll block that includes the current module, or at in the root module.
+// Errors point at that block because the user can change the module's inputs there.
 func (l *loader) callSiteOr(at hcl.Range) hcl.Range { return cmp.Or(l.module.includedAt, at) }

@@ -112,7 +112,8 @@ func formatValue(v cty.Value) string {
 	return text
 }
 
-// replaceMarked returns a value as plain objects and tuples, with a text in the place of each marked value.
+// replaceMarked replaces each marked value in v with text(value), and each unknown one with unknownPlaceholder.
+// Collections become objects and tuples.
 func replaceMarked(v cty.Value, text func(marked cty.Value) string) cty.Value {
 	switch t := v.Type(); {
 	case v.IsMarked():

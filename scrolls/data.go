@@ -19,7 +19,7 @@ import (
 // A DataKind is a kind of data block.
 type DataKind struct {
 	Kind
-	// Gives names the values that the block returns. The default argument replaces the first one.
+	// Gives names the values that the block returns. If the read fails, the block's default supplies the first one.
 	Gives []string
 	// Sensitive marks all values of the block as sensitive.
 	Sensitive bool
@@ -27,10 +27,10 @@ type DataKind struct {
 	Unique bool
 }
 
-// StandIn is a key of Datum.Values when the values are placeholders for those that the run will generate.
+// StandIn is present as a key in Datum.Values if the values are placeholders for a secret that is not generated yet.
 const StandIn = "(stand-in)"
 
-// Protected is a key of Datum.Values when the values come from a file that is not world-readable.
+// Protected is present as a key in Datum.Values if the values come from a file that is not world-readable.
 const Protected = "(protected)"
 
 // PublicKey is the key of an optional entry in Datum.Values that is public even if the datum is sensitive.
@@ -40,9 +40,9 @@ const PublicKey = "public_key"
 type Datum struct {
 	Name   string            `json:"name"` // the name used in expressions, prefixed with the module's path
 	Glyph  *Glyph            `json:"glyph"`
-	Values map[string]string `json:"values"` // nil if the read failed
+	Values map[string]string `json:"values"` // nil if the read failed and there is no default
 	Secret bool              `json:"secret,omitempty"`
-	// Why is the reason why the read failed. If Values is set, too, it holds the block's default.
+	// Why is the reason why the block was not read, or "". Values then holds the block's default, if it has one.
 	Why string `json:"why,omitempty"`
 }
 
@@ -63,7 +63,6 @@ var commonDataAttrs = []Attr{
 // dataName returns the name of a data block in a nameResolver.
 func dataName(steps ...string) string { return "data." + strings.Join(steps, "\x00") }
 
-// dataBlocks lists the data blocks of a module by name.
 func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
 	all := map[string]*hclsyntax.Block{}
 	for _, block := range body.Blocks {
@@ -128,7 +127,7 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 	return l.datumValue(d, kind)
 }
 
-// datumValue returns the values of a datum as an object, with their marks.
+// datumValue converts d.Values to a cty object, marked as sensitive or withheld where needed. It may set d.Secret.
 func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	object := map[string]cty.Value{}
 	for _, name := range kind.valueNames {
@@ -155,14 +154,13 @@ func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	return value
 }
 
-// dataInfo is a kind of data block with its arguments and values by name.
+// dataInfo is a DataKind with its attributes indexed by name.
 type dataInfo struct {
 	*kindInfo
 	valueNames        []string
 	sensitive, unique bool
 }
 
-// indexData lists the kinds of data blocks by name.
 func indexData(kinds []DataKind) map[string]*dataInfo {
 	all := map[string]*dataInfo{}
 	for _, k := range kinds {
@@ -219,8 +217,8 @@ func (l *loader) usesUnknown(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	})
 }
 
-// markIncomplete marks a leaf as impossible to plan if l.unknownReasons has grown past the index since. The known keys
-// go into Leaf.Held, so that the plan does not remove them. unsure means that the leaf may declare more keys.
+// markIncomplete marks a leaf as impossible to plan if it used unread data, that is, if l.unknownReasons[since:] is not
+// empty. Its known keys go into Leaf.Held, so that the plan does not remove them. unsure means that it may have more.
 func (l *loader) markIncomplete(leaf *Leaf, since int, unsure bool) {
 	why := slices.Compact(slices.Sorted(slices.Values(l.unknownReasons[since:])))
 	if len(why) == 0 {

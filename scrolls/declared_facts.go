@@ -45,7 +45,7 @@ func loadWithDeclaredFacts(o Options, load func(Options) (*Scroll, error)) (*Scr
 	return second, nil
 }
 
-// declaredFacts returns the facts of the host that the run's glyphs set.
+// declaredFacts returns the host facts, like the hostname, that applying the scroll will set.
 func (s *Scroll) declaredFacts(o Options) map[string]string {
 	facts := map[string]string{}
 	for _, leaf := range s.Leaves {
@@ -61,7 +61,7 @@ func (l *Leaf) declaredFacts(o Options) map[string]string {
 			continue
 		}
 		for _, g := range l.Glyphs {
-			isFact := g.Kind == o.Kinds[i].Name && !g.hasSensitive() // a fact is never sensitive
+			isFact := g.Kind == o.Kinds[i].Name && !g.hasSensitive() // facts are public, so skip glyphs with sensitive values
 			if !isFact || (o.LeftOut != nil && o.LeftOut(g)) {
 				continue
 			}

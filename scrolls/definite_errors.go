@@ -12,9 +12,8 @@ import (
 // callErrorSummaries are the summaries of function call errors that do not depend on the arguments' values.
 var callErrorSummaries = []string{"Call to unknown function", "Not enough function arguments", "Too many function arguments"}
 
-// definiteErrors returns the errors that expr has regardless of its unknown values. diags are the diagnostics from
-// evaluating it. It returns nil unless Options.Validating is set, since a later run that knows the values will find
-// them.
+// definiteErrors returns the errors that expr has regardless of its unknown values, given the diags from evaluating it.
+// Without Options.Validating it returns nil: a later run that knows the values will find the errors.
 func (l *loader) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags hcl.Diagnostics) hcl.Diagnostics {
 	node, isSyntax := expr.(hclsyntax.Node)
 	if !l.opts.Validating || !isSyntax {
@@ -26,8 +25,8 @@ func (l *loader) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags
 	if len(certain) > 0 {
 		return certain
 	}
-	// HCL reports no errors under an unknown condition, or in a loop over an unknown collection, so check those calls
-	// here.
+	// HCL reports no errors under an unknown condition or in a loop over an unknown collection, so check each function
+	// call separately. Skip calls inside try, can and untaken branches.
 	var excused []hcl.Range
 	return hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		switch n := n.(type) {
@@ -48,7 +47,7 @@ func (l *loader) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags
 // untakenBranch returns the source range of the branch that the condition rules out, or an empty range if the condition
 // is unknown.
 func untakenBranch(e *hclsyntax.ConditionalExpr, ctx *hcl.EvalContext) hcl.Range {
-	condition, _ := e.Condition.Value(ctx) // unknown after an error
+	condition, _ := e.Condition.Value(ctx) // on error the value is unknown, which rules out no branch
 	condition, _ = condition.Unmark()
 	switch {
 	case condition.RawEquals(cty.True):

@@ -25,7 +25,7 @@ func (d *Diagnostics) Error() string {
 	for _, one := range d.All {
 		redacted := *one
 		redacted.Detail = d.redactedDetail(one)
-		lines = append(lines, strings.TrimPrefix(redacted.Error(), "<nil>: ")) // hcl prints this for a missing position
+		lines = append(lines, strings.TrimPrefix(redacted.Error(), "<nil>: ")) // hcl prints "<nil>" for a missing position
 	}
 	return strings.Join(lines, "\n")
 }
@@ -109,9 +109,9 @@ func excerpt(file *hcl.File, d *hcl.Diagnostic) *hcl.File {
 }
 
 const (
-	maxSnippetLines = 10  // lines
-	maxSnippetBytes = 800 // bytes
-	maxShownValue   = 200 // bytes of a string value
+	maxSnippetLines = 10
+	maxSnippetBytes = 800
+	maxShownValue   = 200 // longest string value that a diagnostic prints, in bytes
 )
 
 // clipSnippet shortens src[start:end] to the snippet limits, around the offset from, and returns the new bounds.
@@ -182,7 +182,8 @@ func printableRange(at *hcl.Range) *hcl.Range {
 	return &shown
 }
 
-// printable replaces each byte of a control character or of invalid UTF-8 by "?". Offsets do not change.
+// printable replaces each byte of invalid UTF-8 and of control characters, except tabs and line endings, with "?".
+// Offsets do not change.
 func printable(src []byte) []byte {
 	unsafe := func(r rune) bool { return IsControl(r) && r != '\n' && r != '\t' }
 	lines := strings.Split(string(src), "\r\n")
@@ -199,7 +200,7 @@ type PlacedProblem struct {
 	Also *Place // the second position, if two declarations conflict
 }
 
-// Diagnose makes diagnostics of problems that were found after the scroll was loaded.
+// Diagnose converts problems found after the load into Diagnostics with source snippets.
 func (s *Scroll) Diagnose(problems ...PlacedProblem) *Diagnostics {
 	d := &Diagnostics{Files: s.parsedFiles()}
 	for _, p := range problems {

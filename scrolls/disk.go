@@ -63,7 +63,7 @@ const (
 	maxFolderFiles = 2000
 )
 
-// errOffline is the answer to a query for the host when there is no connection.
+// errOffline is returned for a file on the remote host under Options.Offline.
 var errOffline = errors.New("only the host has it")
 
 // isRemotePath reports whether a path in the scroll refers to a file on a remote host.
@@ -86,7 +86,7 @@ func (l *loader) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) 
 	return l.opts.HostDisk(q)
 }
 
-// hostFilePrefix marks a path in Glyph.Files as another host's. UnpackScroll removes it there.
+// hostFilePrefix marks a path in Glyph.Files as a file on the remote host. UnpackScroll strips it on that host.
 const hostFilePrefix = "host:"
 
 // glyphFilePath converts a path in the scroll to the form used in Glyph.Files.

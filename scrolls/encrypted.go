@@ -17,7 +17,6 @@ import (
 // ageHeaders are the prefixes of a file encrypted with age, binary and armored.
 var ageHeaders = [][]byte{[]byte("age-encryption.org/v1\n"), []byte(armor.Header)}
 
-// isEncrypted reports whether age encrypted a file.
 func isEncrypted(src []byte) bool {
 	return slices.ContainsFunc(ageHeaders, func(head []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head) })
 }
@@ -60,8 +59,8 @@ func noKeyError(name string) error {
 	}
 }
 
-// CheckKey returns the error that Load would, if the scroll at a path has an encrypted file of variables and the
-// options have no key. It leaves all other errors to Load.
+// CheckKey returns Load's "no key" error early, if a variable file for the scroll at path is encrypted and o.Identity
+// is empty. It leaves all other errors to Load.
 func CheckKey(path string, o Options) error {
 	if o.Identity != "" {
 		return nil
@@ -81,7 +80,6 @@ func CheckKey(path string, o Options) error {
 	return nil
 }
 
-// decrypt decrypts a file of variables.
 func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
 	if l.opts.Identity == "" {
 		return nil, noKeyError(name)
@@ -108,7 +106,7 @@ func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
 	return src, nil
 }
 
-// readIdentities reads the keys that open encrypted files: age's own, or one ssh key.
+// readIdentities reads the decryption keys in Options.Identity: age keys, or one private ssh key.
 func (l *loader) readIdentities() ([]age.Identity, error) {
 	name, read := l.opts.Identity, l.opts.ReadIdentity
 	if read == nil {

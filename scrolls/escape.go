@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// IsControl reports whether a rune moves a terminal's cursor, or changes the direction in which other runes are shown.
+// IsControl reports whether r is a C0 or C1 control character, DEL, or a Unicode text direction control.
 func IsControl(r rune) bool {
 	isBidi := (r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069) || r == 0x200e || r == 0x200f
 	return r < ' ' || (r >= 0x7f && r < 0xa0) || isBidi

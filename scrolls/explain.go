@@ -34,10 +34,10 @@ func ExplainFunction(name string) string {
 	return text + "It works as terraform's function of this name. To try it, run golem console.\n"
 }
 
-// Functions are all functions that a scroll may call, by name.
+// Functions returns all functions that a scroll may call, by name.
 func Functions() map[string]function.Function { return newLoader(Options{}).functions() }
 
-// PolicyArguments are the arguments of a policy block, and those of the retry block in it.
+// PolicyArguments returns the sorted argument names of a policy block, and of its retry block.
 func PolicyArguments() (policy, retry []string) {
 	return slices.Sorted(maps.Keys(policySettings)), slices.Sorted(maps.Keys(retrySettings))
 }

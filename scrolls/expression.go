@@ -150,9 +150,9 @@ func isAboutPublicFile(d *hcl.Diagnostic, expr hcl.Expression) bool {
 	isPublic := true
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		loop, isLoop := n.(*hclsyntax.ForExpr)
-		// The variables of a loop over a sensitive collection have no mark.
+		// A loop over a sensitive collection has unmarked variables, so check the collection itself.
 		for ctx := d.EvalContext; isLoop && ctx != nil; ctx = ctx.Parent() {
-			collection, _ := loop.CollExpr.Value(ctx) // only one of the contexts is the loop's own
+			collection, _ := loop.CollExpr.Value(ctx) // the loop's context is not known, so try all and ignore errors
 			isPublic = isPublic && !collection.IsMarked()
 		}
 		return nil

@@ -18,8 +18,8 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// functions returns the language's functions: the pure ones, and those that read files. A file's name is relative to
-// the scroll's directory, and its content is part of the scroll's digest.
+// functions returns the language's functions: the pure ones, and those that read files. File names are relative to the
+// current module's directory, and the contents become part of the scroll's digest.
 func (l *loader) functions() map[string]function.Function {
 	all := funcs.Pure()
 	fileFunc := func(encode func([]byte) (string, error)) function.Function {
@@ -52,7 +52,7 @@ func (l *loader) functions() map[string]function.Function {
 	return all
 }
 
-// utf8Text decodes a file's contents to a string that HCL will not alter.
+// utf8Text decodes a file's contents to a string. It rejects text that HCL's Unicode normalization would alter.
 func utf8Text(data []byte) (string, error) {
 	data, err := Decoded(data)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// The key of a command in a module begins with the path of the module's scroll block. This file lists the keys that
-// such a command had before a block was renamed, or before the command became global. The plan takes the one that the
-// journal has.
+// The key of a command in a module includes the path of the module's scroll block, so it changes when a block is
+// renamed or the command gets global = true. This file computes the possible old keys (Glyph.FormerKeys). The plan
+// picks the one that is in the journal.
 
 // A rename is the moved_from of one scroll block.
 type rename struct {
@@ -34,7 +34,7 @@ func (l *loader) readFormerPaths(block *hclsyntax.Block, path string) {
 		if from := joinPath(parent, label); from != path { // a block that moves into another one may keep its label
 			l.renames = append(l.renames, rename{from, attr.Expr.Range()})
 		}
-		for at := path; at != l.module.path; at = l.parents[at] { // try each enclosing scroll, as for needs
+		for at := path; at != l.module.path; at = l.parents[at] { // the old label may be under any enclosing scroll
 			for _, dir := range l.withFormerPaths(l.parents[at]) {
 				former = append(former, joinPath(dir, label+instanceKey), joinPath(dir, label))
 			}
@@ -75,13 +75,13 @@ func (l *loader) checkRenames() {
 	}
 }
 
-// setFormerKeys sets the FormerKeys of a glyph of a Local kind in a module. name is the glyph's own, without the
-// module's path.
+// setFormerKeys lists the keys that g, a glyph with Kind.Local in a module, may have had before a rename. name is g's
+// name without the module's path.
 func (l *loader) setFormerKeys(g *Glyph, name string) {
 	paths, names := l.formerPaths[l.module.path], []string{name}
 	if isGlobal(g) {
 		paths = l.withFormerPaths(l.module.path)
-		if g.MovedFrom != "" { // a module cannot know its path
+		if g.MovedFrom != "" { // moved_from lacks the module's path, which the module's author cannot know
 			names = append(names, g.MovedFrom.Parts()[0])
 		}
 	}

@@ -21,7 +21,6 @@ func (l *loader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
 	return l.evalInstances(block, l.kinds[block.Type], label)
 }
 
-// evalInstances evaluates each instance of a glyph or check block.
 func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
 	var all []*Glyph
 	each := block.Body.Attributes["for_each"]
@@ -125,7 +124,7 @@ func (l *loader) appendWithImplied(all []*Glyph, g *Glyph) []*Glyph {
 	return append(append(all, g), after...)
 }
 
-// impliedGlyph builds a glyph that g implies. It inherits g's position and meta-arguments.
+// impliedGlyph builds a glyph that g implies (see Kind.Brings). It inherits g's position, protect and on_undeclare.
 func (l *loader) impliedGlyph(g *Glyph, b Brought) *Glyph {
 	own := l.kinds[b.Kind]
 	with := &Glyph{
@@ -150,7 +149,8 @@ func (l *loader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Bl
 	g.setAttrRange(kind.LabelAttr, block.LabelRanges[0])
 }
 
-// qualifyNames prefixes the name of a Local glyph, and references to such glyphs, with the current module's path.
+// qualifyNames prefixes the current module's path to the name of a non-global glyph with Kind.Local, like a command,
+// and to g's references to such glyphs.
 func (l *loader) qualifyNames(g *Glyph, kind *kindInfo) {
 	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && l.module.path != "" {
 		l.setFormerKeys(g, name)

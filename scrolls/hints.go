@@ -85,7 +85,7 @@ const (
 // hintFor returns the hint for word with a leading space, or "".
 func hintFor(words map[string]string, word string) string { return withLeadingSpace(words[word]) }
 
-// addHint returns the diagnostic with advice on how to fix the expression.
+// addHint returns d with advice on how to fix the expression, if there is any for this error.
 func (l *loader) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
 	better := *d
 	traversal, at := failingReference(d, expr)
@@ -139,7 +139,7 @@ func paddedKey(d *hcl.Diagnostic) string {
 	case *hclsyntax.RelativeTraversalExpr:
 		steps = expr.Traversal
 	case *hclsyntax.IndexExpr:
-		key, _ = expr.Key.Value(d.EvalContext) // it was evaluated before the index failed
+		key, _ = expr.Key.Value(d.EvalContext) // cannot fail: HCL evaluated the key before it tried the lookup
 	}
 	for _, step := range steps {
 		if index, ok := step.(hcl.TraverseIndex); ok && d.Subject != nil && index.SrcRange == *d.Subject {
@@ -156,7 +156,6 @@ func paddedKey(d *hcl.Diagnostic) string {
 	return name
 }
 
-// unknownNameDetail returns the error detail for a reference whose root name is unknown.
 func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
 	root := traversal.RootName()
 	switch whole, diags := hcl.AbsTraversalForExpr(expr); {
@@ -200,7 +199,7 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 	return fmt.Sprintf("%s, which has %s.", text, strings.Join(there, ", "))
 }
 
-// stepName is the name, or the key, that a step of a reference asks for.
+// stepName returns "x" for the step .x or ["x"] of a reference, and "" for any other step.
 func stepName(step hcl.Traverser) string {
 	switch step := step.(type) {
 	case hcl.TraverseAttr:
@@ -258,7 +257,6 @@ func guardDivision(node hclsyntax.Node) {
 	}
 }
 
-// guardDivisions calls guardDivision on every node of expr.
 func guardDivisions(expr hclsyntax.Expression) {
 	_ = hclsyntax.VisitAll(expr, func(node hclsyntax.Node) hcl.Diagnostics {
 		guardDivision(node)

@@ -33,11 +33,10 @@ type Retention struct {
 // DefaultUpgrades is the number of upgrades that keep their backups, unless a retention block sets it.
 const DefaultUpgrades = 3
 
-// defaultRevisions is the default of Retention.Revisions.
 const defaultRevisions = 50
 
-// HostPolicy reads the host's policy for commands that run without a scroll. The result has the form of
-// Scroll.Policies. Errors in the file are returned as *Diagnostics.
+// HostPolicy reads the policy in the host's golem.hcl, for commands that run without a scroll. It returns it under the
+// key "", as in Scroll.Policies. Errors in the file are returned as *Diagnostics.
 func HostPolicy(path string, facts map[string]any) (map[string]Policy, error) {
 	policy, _, err := loadHostFile(path, facts)
 	if err != nil {

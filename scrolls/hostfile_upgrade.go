@@ -19,7 +19,6 @@ type UpgradeSettings struct {
 	ConvertsData  []string `json:"converts_data,omitempty"`  // packages whose new versions may convert their data
 }
 
-// readUpgradeSettings reads the upgrade block.
 func (l *loader) readUpgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
 	l.rejectLabels(block, "An upgrade block has no label.")
 	l.rejectBlocks(block.Body, "An upgrade block has no blocks in it.")
@@ -36,7 +35,6 @@ func (l *loader) readUpgradeSettings(block *hclsyntax.Block) (s UpgradeSettings)
 	return s
 }
 
-// readNamePatterns reads a list of names and patterns.
 func (l *loader) readNamePatterns(attr *hclsyntax.Attribute) (patterns []string) {
 	value, ok := l.eval(attr.Expr, l.ctx)
 	if !ok || value.IsNull() {

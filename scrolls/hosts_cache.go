@@ -21,7 +21,8 @@ type derivedValue struct {
 	id    int64 // unique within the inventory; 0 if the value is not cached
 }
 
-// evalLocal evaluates a local. It records the cache id of a derivedValue, and the definition of a sensitive value.
+// evalLocal evaluates a local. For expressions that later refer to it, it records the local's cache id (see cacheKey)
+// or, if it is sensitive, its defining expression (see masker).
 func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
 	d, ok := l.evalCached(expr, l.ctx)
 	l.setTraced(l.module.ctx, "local", name, l.trace(expr, l.ctx))
@@ -44,7 +45,7 @@ func (l *loader) evalCached(expr hclsyntax.Expression, ctx *hcl.EvalContext) (de
 	}
 	value, ok := l.eval(expr, ctx)
 	d := derivedValue{value: value}
-	if key != "" && ok && value.IsWhollyKnown() && !value.ContainsMarked() { // each load must record secrets itself
+	if key != "" && ok && value.IsWhollyKnown() && !value.ContainsMarked() { // do not cache secrets: each load must collect its own
 		d.id = inv.lastDerivedID.Add(1)
 		inv.derivedCache.Store(key, d)
 	}

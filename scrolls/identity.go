@@ -29,7 +29,7 @@ func (l *loader) checkIdentity(g *Glyph, kind *kindInfo, parts []string) {
 			l.fail("Identity is sensitive", fmt.Sprintf("%q is part of the glyph's key, which is shown everywhere. It cannot come from a sensitive value.%s", name, withLeadingSpace(kind.attrs[name].Sensitive)), at)
 		case changed:
 			l.fail("Text is not in normal form C", "HCL would change the bytes of it. No glyph can name what is not in Unicode's normal form C.", at)
-		default: // the value is only withheld, and the key reveals it anyway
+		default: // hidden only for coming from a protected file; unhide it, since the key shows it anyway
 			g.Secret = deleteName(g.Secret, name)
 			delete(g.Masked, name)
 		}

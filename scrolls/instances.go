@@ -19,7 +19,7 @@ type instance struct {
 	ctx    *hcl.EvalContext
 	// isDisabled is set if the instance's when is false.
 	isDisabled bool
-	uses       []OutputUse // by for_each and when
+	uses       []OutputUse // module outputs that the block's for_each and when use
 }
 
 // instances evaluates a block's for_each and when. It returns nil if for_each is empty, unknown or invalid.
@@ -98,7 +98,7 @@ func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
 func (l *loader) evalWhen(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
 	value, ok := l.evalPublic(attr.Expr, ctx)
 	if !ok || l.recordIfUnknown(value, attr.Expr) {
-		return true // the reason is already recorded
+		return true // the error or the unread data is already recorded
 	}
 	if value.IsMarked() {
 		l.fail("when is sensitive", describeSecretRefs(attr.Expr, ctx)+"Whether something is declared is shown everywhere, so it cannot depend on a sensitive value. Where it gives nothing away, say nonsensitive(…).", attr.Expr.Range())

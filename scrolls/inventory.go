@@ -24,11 +24,11 @@ const InventoryFile = "golem.hosts.hcl"
 // An Inventory lists hosts by name, with their groups and variables.
 type Inventory struct {
 	Path   string    // as the user named it
-	Digest string    // hash of the file, and of the files that its expressions read
+	Digest string    // hash of the file, the files that its expressions read, and any saved outputs
 	Hosts  []*Member // in the order written
-	Groups []string  // all that are declared or have a host, sorted
+	Groups []string  // sorted names of the groups that are declared or have a host
 
-	file  *hcl.File // nil if another program read the inventory
+	file  *hcl.File // nil for an Ansible inventory
 	once  sync.Once
 	value cty.Value
 	// derivedCache caches derivedValues by their cacheKey.
@@ -57,7 +57,7 @@ type Member struct {
 	outputs map[string]cty.Value
 }
 
-// A varSource has the variables of one group or host. Its files win over its values.
+// A varSource holds the variables of one group or host block. Those in files (var_files) override values (vars).
 type varSource struct {
 	values map[string]*variableInput
 	files  []string
@@ -334,8 +334,8 @@ func (r *inventoryReader) readVars(attr *hclsyntax.Attribute, value cty.Value) m
 	return all
 }
 
-// checkInventoryFile rejects a golem.hosts.hcl that declares glyphs. Silently skipping the file would remove them from
-// the host.
+// checkInventoryFile rejects a golem.hosts.hcl in dir that has blocks of a scroll. The loader skips that file, so golem
+// would otherwise remove those glyphs from the host.
 func (l *loader) checkInventoryFile(dir string) error {
 	name := filepath.Join(dir, InventoryFile)
 	l.trackPath(name)
@@ -346,7 +346,7 @@ func (l *loader) checkInventoryFile(dir string) error {
 	if err != nil {
 		return nil //nolint:nilerr // a scroll does not need the file, which may be missing or unreadable
 	}
-	file, _ := parseFile(src, name) // commands that use the inventory report its errors
+	file, _ := parseFile(src, name) // ignore syntax errors: commands that use the inventory report them
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok {
 		return nil
@@ -361,7 +361,7 @@ func (l *loader) checkInventoryFile(dir string) error {
 	return nil
 }
 
-// declaresGroup reports whether a group block has an argument that no inventory's group has.
+// declaresGroup reports whether a group block looks like a Unix group glyph: it has a non-inventory argument.
 func declaresGroup(block *hclsyntax.Block) bool {
 	return slices.ContainsFunc(sortedAttrs(block.Body), func(name string) bool { return !slices.Contains(groupArguments(), name) })
 }

@@ -11,8 +11,6 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// This file reads the rollout arguments of an inventory: needs, before and after.
-
 // A Rollout holds a host's ordering and hooks for a run on many hosts.
 type Rollout struct {
 	// Needs lists the groups whose hosts must finish first, including indirect dependencies.
@@ -44,7 +42,7 @@ func (r *inventoryReader) readCommand(attr *hclsyntax.Attribute, value cty.Value
 	return nil
 }
 
-// checkNeeds refuses a group that needs an unknown group, or itself.
+// checkNeeds rejects a group whose needs name "all" or an unknown group, or form a cycle.
 func (r *inventoryReader) checkNeeds(groups map[string]*inventoryBlock) {
 	var circled []string
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
@@ -67,7 +65,7 @@ func (r *inventoryReader) checkNeeds(groups map[string]*inventoryBlock) {
 	}
 }
 
-// transitiveNeeds lists the groups that some groups need, directly or not, sorted.
+// transitiveNeeds returns the sorted names of all groups that the named groups need, directly or indirectly.
 func transitiveNeeds(names []string, groups map[string]*inventoryBlock) []string {
 	found := map[string]bool{}
 	for open := slices.Clone(names); len(open) > 0; open = open[1:] {

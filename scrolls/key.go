@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// MakeKey joins a kind and the parts of an identity to a key. In a part, ":", "[", "]", "%" and whatever is not
-// printable UTF-8 are written %XX, so that no two identities share a key.
+// MakeKey builds the key "kind:part:part". Within a part, it percent-encodes ":", "[", "]", "%" and anything but
+// printable UTF-8, so that different parts always give different keys.
 func MakeKey(kind string, parts ...string) Key {
 	size := len(kind)
 	for _, part := range parts {
@@ -24,7 +24,7 @@ func MakeKey(kind string, parts ...string) Key {
 	return Key(b.String())
 }
 
-// Steps returns the key extended by one part: the steps joined with dots. A dot within a step is escaped as %2E.
+// Steps appends a dotted path to the key: k.Steps("a", "b") is k + ":a.b". A dot within a step is escaped as %2E.
 func (k Key) Steps(steps ...string) Key {
 	var b strings.Builder
 	b.WriteString(string(k))
@@ -38,7 +38,7 @@ func (k Key) Steps(steps ...string) Key {
 	return Key(b.String())
 }
 
-// Member returns the key extended by one part: a list member in brackets.
+// Member appends a list member to the key: k.Member("x") is k + ":[x]".
 func (k Key) Member(member string) Key {
 	var b strings.Builder
 	b.WriteString(string(k) + ":[")
@@ -71,13 +71,13 @@ func escape(b *strings.Builder, s, special string) {
 	}
 }
 
-// Kind is the key's kind.
+// Kind returns the part before the first colon, like "file".
 func (k Key) Kind() string {
 	kind, _, _ := strings.Cut(string(k), ":")
 	return kind
 }
 
-// Parts are the identity's parts, unescaped.
+// Parts returns the colon-separated parts after the kind, unescaped.
 func (k Key) Parts() []string {
 	parts := strings.Split(string(k), ":")[1:]
 	for i, part := range parts {

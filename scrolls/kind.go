@@ -9,24 +9,23 @@ type Kind struct {
 	Version int // version of the attribute encoding, stored with every glyph
 	// Doc is one paragraph of Markdown that describes the kind, its backups and its undo.
 	Doc string
-	// LabelAttr names the attribute that defaults to the block's label ("path" for file "/etc/motd" {}). It may be
-	// empty.
+	// LabelAttr, if set, names the attribute that defaults to the block's label: "path" for file "/etc/motd" {}.
 	LabelAttr string
-	// Divided means that the key has more parts than LabelAttr, so glyphs with the same label can be different
-	// resources.
+	// Divided means that the key depends on more than LabelAttr, so one label can name several resources.
 	Divided bool
 	// Local means that LabelAttr is a name only within golem, not on the host. In a module, it is prefixed with the
 	// module's path, unless the glyph has global = true.
 	Local bool
-	// Renames means that the label itself is part of the key. Changing the label then declares a new resource, unless
-	// moved_from names the old key.
+	// Renames means that the key contains a name chosen by the user, as for a command. Changing that name declares a
+	// new resource, unless moved_from names the old key.
 	Renames bool
 	// Combines lets leaves that share a key set different attributes. Otherwise they must declare the same content.
 	Combines bool
 	// NoAdopt, if set, forbids adopting this kind. It is the error message, and should name an alternative.
 	NoAdopt string
 	Attrs   []Attr
-	// Identity returns the unescaped parts of the key after the kind. It is called on checked attributes only.
+	// Identity returns the unescaped parts of the key after the kind. The loader also calls it with altered attributes,
+	// to find out which ones affect the key.
 	Identity func(a Attrs) []string
 	// Shape, if set, builds the key in place of MakeKey, for keys that need Key.Steps or Key.Member.
 	Shape func(a Attrs) Key
@@ -39,14 +38,14 @@ type Kind struct {
 	// Brings, if set, returns the glyphs of other kinds that a glyph implies. The loader inserts them next to it, with
 	// the same meta-arguments.
 	Brings func(a Attrs) []Brought
-	// Facts, where set, returns the facts of the host that a glyph changes, by their names in the language's `host`.
+	// Facts, if set, returns the host facts that applying the glyph sets, keyed by their names in the `host` object.
 	Facts func(a Attrs) map[string]string
 	// Surface returns the file system path that a glyph changes. base is true if the glyph declares the whole object,
 	// not an edit of it; a path has at most one such glyph. Surface is nil for kinds without a path.
 	Surface func(a Attrs) (path string, base bool)
 }
 
-// KeyOf is the key of a glyph with these attributes.
+// KeyOf returns the key of a glyph with these attributes.
 func (k *Kind) KeyOf(a Attrs) Key {
 	if k.Shape != nil {
 		return k.Shape(a)
@@ -62,7 +61,8 @@ type Brought struct {
 	After bool
 	// Public means that none of the attributes can come from a sensitive value.
 	Public bool
-	// Joins declares the glyph only if another leaf that shares the implying glyph's key implies it, too.
+	// Joins makes the glyph conditional: it is added only if several leaves declare the implying glyph, and one of them
+	// implies this glyph without Joins.
 	Joins bool
 }
 
@@ -75,8 +75,7 @@ type Attr struct {
 	Exact bool
 	// Keys marks a list of other glyphs' keys, such as a trigger.
 	Keys bool
-	// File marks a string that names a local file, relative to the scroll's
-	// directory: the loader hashes it and puts a FileRef in its place.
+	// File marks a string that names a file, relative to its module's directory. The loader replaces it with a FileRef.
 	File bool
 	// URL lets a File attribute be a URL. The loader leaves a string that contains "://" unchanged.
 	URL bool

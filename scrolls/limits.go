@@ -16,12 +16,12 @@ import (
 
 // Resource limits for loading. Without them, a few lines with nested loops or doubling values could use all memory.
 const (
-	// maxSourceFile is the largest file of HCL.
+	// maxSourceFile is the maximum size of an HCL file, in bytes.
 	maxSourceFile = 64 << 20
 	// maxValue limits the total size of one value: the bytes of its strings, plus valueCost for each element.
 	maxValue  = funcs.MaxValue
 	valueCost = 16
-	// maxDeclared bounds the glyphs, and the instances of blocks, of a scroll.
+	// maxDeclared limits the total number of glyphs, block instances and modules in a scroll.
 	maxDeclared = 100_000
 	// maxMemory limits the heap's growth during a load. maxCPUTime limits the time to evaluate one expression, or to
 	// parse a module's files. They catch the cases that the limits above miss.
@@ -50,7 +50,6 @@ func (l *loader) setPosition(place hcl.Range) {
 	l.position.Store(&loadPosition{at: place, file: l.result.Files[place.Filename]})
 }
 
-// cpuTimeUsed returns the processor time that this process has used.
 func cpuTimeUsed() time.Duration {
 	var used syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &used) != nil {

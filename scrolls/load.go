@@ -27,9 +27,10 @@ type Options struct {
 	Read func(g *Glyph) (map[string]string, error)
 	// Facts are the attributes of the host object, as plain values.
 	Facts map[string]any
-	// LeftOut, if set, reports whether the run excludes a glyph. An excluded glyph does not change Facts.
+	// LeftOut, if set, reports whether the run excludes a glyph. Facts that such a glyph would set, like a new
+	// hostname, are ignored.
 	LeftOut func(g *Glyph) bool
-	// Inventory is the language's `hosts`, and Member its entry for this host. Both may be nil.
+	// Inventory supplies the `hosts` object, and Member is the host that the scroll is loaded for. Both may be nil.
 	Inventory *Inventory
 	Member    *Member
 	// HostDisk, if set, reads files on a remote host: HostPolicy, and all absolute paths in the scroll.
@@ -37,12 +38,12 @@ type Options struct {
 	// Offline loads the scroll for a remote host without connecting to it. The host's facts and files are then unknown
 	// values, and so are sensitive variables that have no value.
 	Offline bool
-	// Environ is searched for GOLEM_VAR_x.
+	// Environ holds NAME=value entries. GOLEM_VAR_x sets the variable x.
 	Environ  []string
 	VarFiles []string
-	// Piped, where set, returns the bytes of one of VarFiles that is a pipe, and nil for an ordinary file.
+	// Piped, if set, is called for each of VarFiles. It returns the contents of a pipe, and nil for a regular file.
 	Piped func(name string) ([]byte, error)
-	// Identity is a file with the keys that open encrypted files of variables; "" for none.
+	// Identity is the path of the age or ssh key that decrypts variable files, or "".
 	Identity string
 	// ReadIdentity, if set, returns the contents of the Identity file.
 	ReadIdentity func() ([]byte, error)
@@ -52,7 +53,7 @@ type Options struct {
 	// DefaultName returns the name for a scroll that sets none, given its Source. If it returns "", the name comes from
 	// the path.
 	DefaultName func(source string) string
-	// HostPolicy is a file with the host's own policy; it need not exist.
+	// HostPolicy is the path of the host's golem.hcl, which need not exist.
 	HostPolicy string
 	// Note, if set, is called with the absolute path of every file that the load reads or looks for. Calls may be
 	// concurrent.
@@ -103,19 +104,18 @@ type loader struct {
 	// them.
 	secrets     mask.Index
 	scannedRefs map[scopedReference]bool
-	// isPublicText is true for a text that went into a sensitive expression unmarked, and false for one that is
-	// declared sensitive.
+	// isPublicText is true for a string that was seen unmarked in a sensitive expression, and so is no secret. It is
+	// false for a string that the scroll explicitly declares sensitive. See collectSecrets.
 	isPublicText map[string]bool
 	// skipped is the set of entries in Scroll.Skipped.
-	skipped map[Skipped]bool
-	// adoptions are the instances of all adopt blocks.
+	skipped   map[Skipped]bool
 	adoptions []adoption
 	// needs are the dependencies of all scroll blocks. children and parents describe the tree of scrolls, by path.
 	needs    []need
 	children map[string][]childScroll
 	parents  map[string]string
-	// traced has the traced copies of values (see output_uses.go). enclosingUses are the outputs used by for_each and
-	// when of the scroll blocks being read.
+	// traced holds copies of values, marked with the module outputs that they derive from (see output_uses.go).
+	// enclosingUses are the outputs that the for_each and when of the enclosing scroll blocks use.
 	traced        map[contextRoot]map[string]cty.Value
 	enclosingUses []OutputUse
 	// claims maps each claimed name to the scrolls that claim it.
@@ -128,10 +128,10 @@ type loader struct {
 	position         atomic.Pointer[loadPosition] // read by runWithLimits
 	isHashing        atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
 	declarationCount int                          // number of glyphs, instances and modules
-	isOverLimit      bool                         // declared has exceeded its limit, and the error is recorded
+	isOverLimit      bool                         // declarationCount is over its limit, and the error is recorded
 }
 
-// kindInfo is a kind with its attributes by name.
+// kindInfo is a Kind with its attributes indexed by name.
 type kindInfo struct {
 	Kind
 	attrs   map[string]*Attr
@@ -175,7 +175,7 @@ func (l *loader) parseScroll(path string, then func(bodies []*hclsyntax.Body, va
 	return then(bodies, vars)
 }
 
-// LoadText loads a scroll of one file from its text; it has no directory.
+// LoadText loads a single-file scroll from a string. Relative file names are resolved against "/".
 func LoadText(text string, o Options) (*Scroll, error) {
 	l := newLoader(o)
 	const name = "the scroll"
@@ -297,7 +297,8 @@ func sortedAttrs(body *hclsyntax.Body) []string {
 	return names
 }
 
-// checkEmpty rejects a scroll without glyphs, unless it sets a name, which shows that it is empty on purpose.
+// checkEmpty rejects a scroll without glyphs, unless it depends on unread data, or sets a name to show that it is empty
+// on purpose.
 func (l *loader) checkEmpty(root *hclsyntax.Body, named bool) {
 	if len(l.result.Glyphs()) > 0 || named || len(l.unknownReasons) > 0 {
 		return

@@ -12,12 +12,12 @@ import (
 	"golem/scrolls/internal/mask"
 )
 
-// A masker evaluates a sensitive expression once more, with a token in the place of each sensitive part (ADR 0106). It
-// builds its result from unmarked values and tokens alone. An expression that it cannot take apart becomes one token.
+// A masker re-evaluates a sensitive expression with a placeholder (mask.Token) for each sensitive part, so that a diff
+// can show the rest (ADR 0106). The result has only public values and tokens. Unsupported expressions become tokens.
 type masker struct {
 	l   *loader
 	ctx *hcl.EvalContext
-	// maskedVars has the masked variables of the template and the loops around the expression.
+	// maskedVars holds the masked values of the template and loop variables that are in scope.
 	maskedVars map[string]cty.Value
 }
 
@@ -31,10 +31,10 @@ type definition struct {
 	isMasked, ok bool
 }
 
-// tokenSafeFuncs are the functions that pass a token in their arguments through unchanged.
+// tokenSafeFuncs are the functions that copy a mask.Token from their arguments to their result unchanged.
 var tokenSafeFuncs = []string{"chomp", "concat", "flatten", "indent", "join", "jsonencode", "merge", "trimspace", "yamlencode"}
 
-// recordMasked adds a sensitive text to the glyph's Masked, if any part of the text is public.
+// recordMasked stores a string argument in g.Masked, with tokens for its sensitive parts, if any part of it is public.
 func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
 	value, ok := masker{l: l, ctx: ctx}.mask(attr.Expr)
 	if !ok || value.Type() != cty.String || strings.TrimSpace(mask.ReplaceTokens(value.AsString(), "")) == "" {
@@ -46,7 +46,7 @@ func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.Eval
 	g.Masked[attr.Name] = value.AsString()
 }
 
-// mask returns the masked value of an expression. It fails if a condition or a loop is sensitive.
+// mask evaluates expr with tokens for its sensitive parts. It fails on a sensitive condition or loop collection.
 func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
 	actual, diags := expr.Value(m.ctx)
 	if diags.HasErrors() || !actual.IsWhollyKnown() {
@@ -95,7 +95,6 @@ func (m masker) maskParts(expr hclsyntax.Expression) (cty.Value, bool) {
 	return cty.NilVal, true
 }
 
-// maskToLiterals returns the masked values of expressions as literals.
 func (m masker) maskToLiterals(exprs ...hclsyntax.Expression) (all []hclsyntax.Expression, ok bool) {
 	for _, expr := range exprs {
 		value, ok := m.mask(expr)
@@ -107,7 +106,7 @@ func (m masker) maskToLiterals(exprs ...hclsyntax.Expression) (all []hclsyntax.E
 	return all, true
 }
 
-// evalUnmarked evaluates expr. It returns cty.NilVal if the result is sensitive, or if a token causes an error.
+// evalUnmarked evaluates expr. It returns cty.NilVal for a sensitive result or an error, which a mask.Token may cause.
 func (m masker) evalUnmarked(expr hclsyntax.Expression) cty.Value {
 	value, diags := expr.Value(m.ctx)
 	if diags.HasErrors() || value.ContainsMarked() {
@@ -228,7 +227,7 @@ func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 	return masker{m.l, ctx, masked.AsValueMap()}.mask(expr)
 }
 
-// withTokens returns a value with a token for each marked value in it.
+// withTokens replaces each sensitive part of value with a mask.Token.
 func withTokens(value cty.Value) cty.Value {
 	return replaceMarked(value, func(marked cty.Value) string {
 		bare, _ := marked.UnmarkDeep()
@@ -247,7 +246,7 @@ func MaskedDiff(old, next *Glyph, attr string, unified func(old, next []byte) st
 	return mask.Diff(unified([]byte(from.Masked), []byte(to.Masked)), from, to)
 }
 
-// maskedText returns a text argument, and whether its sensitive parts are known.
+// maskedText returns a string argument in clear and masked form. It returns false if the whole value must stay hidden.
 func (g *Glyph) maskedText(attr string) (mask.Text, bool) {
 	text, isText := g.Attrs[attr].(string)
 	masked, isKnown := g.Masked[attr]

@@ -51,7 +51,6 @@ func describeConversionError(err error) string {
 	return "in " + b.String() + ", " + at.Error()
 }
 
-// withLeadingSpace prefixes s with a space, unless it is empty.
 func withLeadingSpace(s string) string {
 	if s == "" {
 		return ""
@@ -74,7 +73,6 @@ func describeType(t cty.Type) string {
 	return "a " + name
 }
 
-// quoteUnlessSecret returns name in quotes, or fallback if the name is sensitive.
 func quoteUnlessSecret(name, fallback string, secret bool) string {
 	if secret {
 		return fallback

@@ -19,7 +19,7 @@ func (l *loader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax.Attr
 	}
 	switch attr.Name {
 	case "for_each", "when":
-		return true // already evaluated by instances
+		return true // loader.instances has already evaluated these
 	case "protect", "on_undeclare", "moved_from":
 		if kind.isCheck {
 			return false

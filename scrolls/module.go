@@ -13,10 +13,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// maxModuleDepth limits the nesting of modules.
 const maxModuleDepth = 32
 
-// callArguments are the arguments of a scroll block that are not inputs of its module.
+// callArguments are a scroll block's own arguments. Any others are inputs of its module (see isInput).
 var callArguments = []string{"source", "for_each", "when", "needs", "moved_from", "claims"}
 
 // isInput reports whether an argument of a scroll block is an input of its module. needs, moved_from and claims are
@@ -152,7 +151,6 @@ func isDir(path string) bool {
 	return err == nil && st.IsDir()
 }
 
-// moduleTitle returns a module's directory as messages show it.
 func (l *loader) moduleTitle(dir string) string {
 	rel, err := filepath.Rel(l.module.root().dir, dir)
 	if err != nil || rel == "." {
@@ -237,10 +235,8 @@ func (l *loader) assignInputs(block *hclsyntax.Block, inputs map[string]*variabl
 	l.assignVariables(order, inputs)
 }
 
-// outputArguments are the arguments of an output block.
 var outputArguments = []string{"value", "description", "sensitive"}
 
-// readOutputs evaluates a module's output blocks.
 func (l *loader) readOutputs(body *hclsyntax.Body) {
 	outputs := map[string]cty.Value{}
 	first := map[string]*hclsyntax.Block{}

@@ -44,5 +44,5 @@ func (l *loader) hasBlock(body *hclsyntax.Body, kind *kindInfo, label string) bo
 	})
 }
 
-// isGlobal reports whether a glyph of a Local kind has a name that holds for the whole host, without its module's path.
+// isGlobal reports whether g has global = true, which keeps the module's path out of its name (see Kind.Local).
 func isGlobal(g *Glyph) bool { return g.Attrs["global"] == true }

@@ -21,14 +21,13 @@ func CheckName(name string) error {
 	return nil
 }
 
-// validName matches valid scroll names.
 var validName = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // topArguments are the arguments allowed at the top level of a scroll or module.
 var topArguments = []string{"name", "claims"}
 
-// readName sets the scroll's name from --name, the name argument, or the path, in that order of precedence. It reports
-// whether the scroll has a name argument.
+// readName checks the top-level arguments, and sets the scroll's name from the first of --name, the name argument,
+// Options.DefaultName and the path. It reports whether the scroll has a name argument.
 func (l *loader) readName(root *hclsyntax.Body) (written bool) {
 	for _, key := range sortedAttrs(root) {
 		attr := root.Attributes[key]

@@ -68,8 +68,8 @@ func (l *loader) resolveNeeds() {
 	}
 }
 
-// addLeafNeeds makes the leaves of n's scroll depend on the leaves under the paths in to. It returns an error message
-// unless those come earlier in the source.
+// addLeafNeeds makes every leaf under n.scroll depend on every leaf under the given paths. It returns an error message
+// if a needed leaf does not come earlier in the source, and otherwise "".
 func (l *loader) addLeafNeeds(n need, to []string) string {
 	of := func(scrolls ...string) (leaves []*Leaf, last int) {
 		for i, leaf := range l.result.Leaves {

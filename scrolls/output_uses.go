@@ -22,7 +22,7 @@ import (
 type OutputUse struct {
 	Attr   string `json:"attr,omitempty"` // "" for a for_each or when, which decides whether the glyph exists
 	Module string `json:"module"`         // path of the module's scroll block
-	Hash   string `json:"hash,omitempty"` // of the output's name and value; "" if the value is sensitive
+	Hash   string `json:"hash,omitempty"` // hash of the output's name and value; "" if the value is sensitive
 }
 
 // A contextRoot identifies the object "scroll", "local", "var" or "each" of one evaluation context.
@@ -31,7 +31,7 @@ type contextRoot struct {
 	name string
 }
 
-// setTraced stores the traced copy of root.name. It ignores cty.NilVal.
+// setTraced stores value, which has funcs.TraceMarks, as the traced copy of root.name in ctx. It ignores cty.NilVal.
 func (l *loader) setTraced(ctx *hcl.EvalContext, root, name string, value cty.Value) {
 	if value == cty.NilVal {
 		return
@@ -43,7 +43,8 @@ func (l *loader) setTraced(ctx *hcl.EvalContext, root, name string, value cty.Va
 	l.traced[key][name] = value
 }
 
-// trace evaluates expr on the traced copies. It returns cty.NilVal if expr refers to none.
+// trace re-evaluates expr so that the result has a funcs.TraceMark for each module output that it derives from. It
+// returns cty.NilVal if expr refers to no such value.
 func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Value {
 	if len(l.traced) == 0 {
 		return cty.NilVal
@@ -67,13 +68,13 @@ func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Valu
 		return cty.NilVal
 	}
 	value, diags := expr.Value(child)
-	if diags.HasErrors() { // the ordinary evaluation reports real errors; assume that all copies were used
+	if diags.HasErrors() { // loader.eval reports real errors; assume that the result uses every traced value
 		_, marks := cty.ObjectVal(child.Variables).UnmarkDeep()
 		return cty.DynamicVal.WithMarks(marks)
 	}
 	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
-		if index, ok := n.(*hclsyntax.IndexExpr); ok { // HCL drops the marks of an object's index
-			key, _ := index.Key.Value(child) // unknown inside a for expression
+		if index, ok := n.(*hclsyntax.IndexExpr); ok { // in object[key], HCL drops the key's marks; restore them
+			key, _ := index.Key.Value(child) // ignore errors: loop variables are not defined in child
 			value = value.WithSameMarks(key)
 		}
 		return nil
@@ -81,7 +82,7 @@ func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Valu
 	return value
 }
 
-// traceOutput stores the traced copy of an output of the current module.
+// traceOutput stores a copy of an output's value in tracedOutputs, with a funcs.TraceMark that identifies the output.
 func (l *loader) traceOutput(name string, expr hclsyntax.Expression, value cty.Value) {
 	mark := funcs.TraceMark{Module: l.module.path}
 	if !value.ContainsMarked() && numbersInRange(cty.UnknownAsNull(value)) {
@@ -90,8 +91,8 @@ func (l *loader) traceOutput(name string, expr hclsyntax.Expression, value cty.V
 	l.module.tracedOutputs[name] = cmp.Or(l.trace(expr, l.ctx), value).Mark(mark)
 }
 
-// markLike returns the traced copy of a variable's value, given that of its input. If the input does not
-// convert to that value, as with defaults, its marks cover the whole value.
+// markLike copies the marks of a module's input to the variable's final value. If the two differ by more than a type
+// conversion, as when defaults were filled in, it marks the value as a whole.
 func markLike(value, tracedInput cty.Value) cty.Value {
 	if typed, err := funcs.Convert(tracedInput, value.Type()); err == nil {
 		if bare, _ := typed.UnmarkDeep(); bare.RawEquals(value) {
@@ -102,7 +103,7 @@ func markLike(value, tracedInput cty.Value) cty.Value {
 	return value.WithMarks(marks)
 }
 
-// traceScroll returns the traced copy of value, which expressions see for the scroll block at path.
+// traceScroll returns value, the outputs of the scroll block at path, with a funcs.TraceMark on each output.
 func (l *loader) traceScroll(path string, value cty.Value) cty.Value {
 	if module := l.module.modules[path]; module != nil {
 		return cty.ObjectVal(module.tracedOutputs)
@@ -130,7 +131,7 @@ func (l *loader) traceInstances(block *hclsyntax.Block, all []instance) {
 	for n, i := range all {
 		if collection != cty.NilVal {
 			all[n].uses = appendUses(nil, "", cty.True.WithSameMarks(collection))
-			// A set has no index, but its values are its keys, and so cannot change.
+			// Indexing fails for a set. That is fine: each.value then equals each.key, and cannot change.
 			if element, diags := hcl.Index(collection, cty.StringVal(i.key), nil); !diags.HasErrors() {
 				l.setTraced(i.ctx, "each", "value", element)
 			}
@@ -141,7 +142,7 @@ func (l *loader) traceInstances(block *hclsyntax.Block, all []instance) {
 	}
 }
 
-// glyphUses returns the outputs that one instance of a glyph block uses, sorted.
+// glyphUses returns the module outputs that one instance of a glyph block uses, sorted.
 func (l *loader) glyphUses(block *hclsyntax.Block, kind *kindInfo, i instance) []OutputUse {
 	uses := slices.Concat(l.enclosingUses, i.uses)
 	for name, attr := range block.Body.Attributes {
@@ -155,7 +156,7 @@ func (l *loader) glyphUses(block *hclsyntax.Block, kind *kindInfo, i instance) [
 	return slices.Compact(uses)
 }
 
-// appendUses appends the outputs in a traced value, which may be cty.NilVal, as uses by attr.
+// appendUses appends an OutputUse of attr for each funcs.TraceMark in traced, which may be cty.NilVal.
 func appendUses(uses []OutputUse, attr string, traced cty.Value) []OutputUse {
 	if traced == cty.NilVal {
 		return uses

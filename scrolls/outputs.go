@@ -27,7 +27,7 @@ type Output struct {
 	Unknown string
 }
 
-// Outputs returns the scroll's outputs in the order of their names. Sensitive values are in clear.
+// Outputs returns the scroll's outputs, sorted by name. Sensitive values are not redacted.
 func (c *Console) Outputs() []Output {
 	var all []Output
 	for _, block := range c.l.module.body.Blocks {
@@ -55,7 +55,7 @@ func (c *Console) Outputs() []Output {
 // OutputsFile is the name of the file beside an inventory that has its hosts' saved outputs.
 const OutputsFile = "golem.outputs.json"
 
-// SavedOutputs are the contents of an OutputsFile: values by the name of the host, and of the output.
+// SavedOutputs are the contents of an OutputsFile: values keyed by host name, then by output name.
 type SavedOutputs map[string]map[string]json.RawMessage
 
 // OutputsPath returns the path of the inventory's OutputsFile, which need not exist.
@@ -90,7 +90,6 @@ func (inv *Inventory) ReadOutputs() (SavedOutputs, error) {
 	return saved, nil
 }
 
-// describeOutputsError explains why text could not be decoded as SavedOutputs.
 func describeOutputsError(text []byte, err error) string {
 	wrong, isSyntax := errors.AsType[*json.SyntaxError](err)
 	if !isSyntax {

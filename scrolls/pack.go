@@ -28,10 +28,10 @@ type packedScroll struct {
 type packedGlyph struct {
 	Exact  ExactAttrs           `json:"exact,omitempty"`
 	Places map[string][6]int32  `json:"places,omitempty"`
-	Files  map[string]ExactText `json:"files,omitempty"` // a hash, or a path on the host
+	Files  map[string]ExactText `json:"files,omitempty"` // a local file's hash, or hostFilePrefix and a remote path
 }
 
-// A PackedFile is a file of this machine that a packed scroll names by its hash.
+// A PackedFile is a local file that a packed scroll refers to by its hash.
 type PackedFile struct {
 	Path   string
 	SHA256 string
@@ -77,7 +77,6 @@ func (s *Scroll) Pack() (data []byte, files []PackedFile, err error) {
 	return data, files, nil
 }
 
-// fileHash returns the hash of one of the glyph's Files.
 func (g *Glyph) fileHash(file string) string {
 	attr, name, inFolder := strings.Cut(file, "/")
 	ref, _ := g.Attrs[attr].(map[string]any)
@@ -143,8 +142,8 @@ type SourceText struct {
 	Text []byte
 }
 
-// Retell converts the errors that a remote host reported back to Diagnostics. Snippets come from the scroll's Files,
-// and from the host's files in own.
+// Retell converts the errors that a remote host reported back into Diagnostics. Snippets come from s.Files, or from
+// own, the source files that the host sent.
 func (s *Scroll) Retell(reported []Told, own []SourceText) *Diagnostics {
 	d := &Diagnostics{Files: s.parsedFiles()}
 	for _, source := range own {
@@ -164,7 +163,6 @@ func (s *Scroll) Retell(reported []Told, own []SourceText) *Diagnostics {
 	return d
 }
 
-// isWithin reports whether the range lies within file.
 func (r *ToldRange) isWithin(file *hcl.File) bool {
 	return file != nil && 0 <= r.Start.Byte && r.Start.Byte <= r.End.Byte && r.End.Byte <= len(file.Bytes) &&
 		1 <= r.Start.Line && r.Start.Line <= r.Start.Byte+1

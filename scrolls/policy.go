@@ -11,14 +11,15 @@ import (
 type Policy struct {
 	OnExhaust  string        `json:"OnExhaust"`  // "rollback" or "keep"
 	Timeout    time.Duration `json:"Timeout"`    // for one external command
-	MaxRemoves int           `json:"MaxRemoves"` // the most glyphs that an unattended run may remove; -1: the built-in guard
+	MaxRemoves int           `json:"MaxRemoves"` // the most glyphs that an unattended run may remove; -1: the default limit
 	Retry      Retry         `json:"Retry"`
-	// StaysUp is 0 for the default time, as in older journals, and negative for no wait. Read it with UpTime.
+	// StaysUp is how long a started unit must keep running. 0 means the default, since older journals lack the field;
+	// negative means no wait. Read it with UpTime.
 	StaysUp time.Duration `json:"StaysUp,omitempty"`
 	// OnWorse is the reaction to a run that makes the host's health worse: "rollback", "report", "ignore", or "" if
 	// unset.
 	OnWorse string `json:"OnWorse,omitempty"`
-	// IgnoreChecks has one pattern a line, so that policies stay comparable. Read it with IgnoredChecks.
+	// IgnoreChecks holds newline-separated patterns, since a slice would break == on Policy. See IgnoredChecks.
 	IgnoreChecks string `json:"IgnoreChecks,omitempty"`
 	// SetsRetry reports that the scroll or the host has a retry block.
 	SetsRetry bool `json:"SetsRetry,omitempty"`
@@ -58,8 +59,8 @@ var BuiltinPolicy = Policy{
 	},
 }
 
-// PolicyAt returns the policy of the scroll at path, or of its nearest ancestor that has one. The single leaf of a flat
-// scroll gets the root's policy.
+// PolicyAt returns the policy of the scroll at path, or else of its nearest ancestor, or else BuiltinPolicy. The single
+// leaf of a scroll without scroll blocks gets the root's policy.
 func PolicyAt(policies map[string]Policy, path string) Policy {
 	for ; ; path = path[:max(strings.LastIndexByte(path, '/'), 0)] {
 		if policy, ok := policies[path]; ok {

@@ -101,8 +101,7 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 	return ""
 }
 
-// innerPolicyOf is policyOf for a scroll inside another one. It refuses to change the settings that hold for a whole
-// run.
+// innerPolicyOf is policyOf for a nested scroll. It rejects changes to the run-wide on_worse and ignore_checks.
 func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	policy := l.policyOf(body, inherited)
 	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": policy.IgnoreChecks != inherited.IgnoreChecks}
@@ -155,7 +154,6 @@ func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	return policy
 }
 
-// readPolicy stores the settings of a policy block in policy.
 func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
 	l.rejectLabels(block, "A policy block has no label.")
 	l.readSettings(block.Body, "policy", policySettings, policy)
@@ -182,7 +180,6 @@ func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
 	}
 }
 
-// readSettings evaluates the arguments of a policy or retry block, and stores them in policy.
 func (l *loader) readSettings(body *hclsyntax.Body, where string, knobs map[string]policySetting, policy *Policy) {
 	for _, name := range sortedAttrs(body) {
 		attr := body.Attributes[name]

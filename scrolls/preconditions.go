@@ -10,8 +10,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// withPreconditions calls read, which reads the leaves of a scroll, unless a precondition in the scroll's body fails.
-// If a condition needs data that could not be read, those leaves cannot be planned.
+// withPreconditions checks the precondition blocks in body and, unless one fails, calls read to load the leaves. If a
+// condition needs data that could not be read, it marks those leaves as impossible to plan.
 func (l *loader) withPreconditions(body *hclsyntax.Body, read func()) {
 	diags, unknowns, leaves := len(l.diags), len(l.unknownReasons), len(l.result.Leaves)
 	for _, block := range body.Blocks {

@@ -23,8 +23,8 @@ func (g *Glyph) Redact(text string) string {
 	return s.Redact(text, g.Key)
 }
 
-// SecretTexts returns the texts and numbers in a glyph's sensitive arguments. The longest come first, since one may
-// be part of another. Names in a map are left out, so that a message can still say which variable is wrong.
+// SecretTexts returns the strings and numbers in g's sensitive arguments, longest first, since one may contain another.
+// It omits map keys, so that a message can still name the variable that is wrong.
 func (g *Glyph) SecretTexts() []string {
 	var all []string
 	for _, attr := range g.Secret {

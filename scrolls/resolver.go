@@ -37,7 +37,6 @@ func (l *loader) resolveNames(body *hclsyntax.Body) {
 	w.exposeValues(slices.Collect(maps.Keys(w.values)))
 }
 
-// localAttrs lists the locals by name.
 func (l *loader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribute {
 	attrs := map[string]*hclsyntax.Attribute{}
 	for _, block := range body.Blocks {
@@ -71,9 +70,9 @@ func (s *moduleCall) name() string { return "scroll." + strings.Join(s.labels, "
 type nameResolver struct {
 	l      *loader
 	locals map[string]*hclsyntax.Attribute
-	data   map[string]*hclsyntax.Block // the data blocks, by name
-	calls  map[string]*moduleCall      // by name
-	order  []*moduleCall               // in source order
+	data   map[string]*hclsyntax.Block
+	calls  map[string]*moduleCall // keyed by moduleCall.name
+	order  []*moduleCall          // in source order
 	values map[string]cty.Value
 	done   map[string]bool
 	failed map[string]bool // names with an error in their own value or in a dependency
@@ -81,7 +80,6 @@ type nameResolver struct {
 	visiting map[string]bool
 }
 
-// findCalls collects the moduleCalls in body.
 func (w *nameResolver) findCalls(body *hclsyntax.Body, steps []string, whens []*hclsyntax.Attribute) {
 	for _, block := range body.Blocks {
 		if block.Type != "scroll" || len(block.Labels) != 1 {
@@ -173,7 +171,7 @@ func (w *nameResolver) deps(name string) (deps []string, ok bool) {
 	return slices.Compact(deps), ok
 }
 
-// exprs returns the expressions that determine a name's value.
+// exprs returns the expressions that the named local, data block or module call depends on.
 func (w *nameResolver) exprs(name string) []hcl.Expression {
 	if local, ok := strings.CutPrefix(name, "local."); ok {
 		return []hcl.Expression{w.locals[local].Expr}
@@ -189,8 +187,7 @@ func (w *nameResolver) exprs(name string) []hcl.Expression {
 	return exprs
 }
 
-// callExprs returns the expressions that a scroll block's outputs depend on: for_each, when and inputs, including those
-// of nested scroll blocks.
+// callExprs returns the expressions of all arguments except source, in block and in its nested scroll blocks.
 func callExprs(block *hclsyntax.Block) []hcl.Expression {
 	var exprs []hcl.Expression
 	for name, attr := range block.Body.Attributes {
@@ -206,8 +203,8 @@ func callExprs(block *hclsyntax.Block) []hcl.Expression {
 	return exprs
 }
 
-// referencedNames returns the names that a reference matches. whole is true if a local refers to the entire `local`
-// object.
+// referencedNames returns the locals, data blocks or module calls that a reference matches. whole is true if from is a
+// local and refers to the entire `local` object.
 func (w *nameResolver) referencedNames(traversal hcl.Traversal, from string) (names []string, whole bool) {
 	root, first := splitReference(traversal)
 	switch {
@@ -239,7 +236,7 @@ func (w *nameResolver) referencedNames(traversal hcl.Traversal, from string) (na
 	return names, false
 }
 
-// referenceSteps are the names and keys that follow a reference's root.
+// referenceSteps returns the names and string keys after a reference's root: a and b for data.a["b"].
 func referenceSteps(traversal hcl.Traversal) []string {
 	var steps []string
 	for _, t := range traversal[1:] {
@@ -258,7 +255,7 @@ func referenceSteps(traversal hcl.Traversal) []string {
 	return steps
 }
 
-// evaluate computes a name's value. Only its dependencies are put into the context, which avoids quadratic time.
+// evaluate computes the named local, data block or module call. To avoid quadratic time, the context gets only deps.
 func (w *nameResolver) evaluate(name string, deps []string) {
 	w.exposeValues(deps)
 	if local, ok := strings.CutPrefix(name, "local."); ok {
@@ -349,7 +346,6 @@ func (l *loader) instanceOutputs(block *hclsyntax.Block, path string, ctx *hcl.E
 	return cty.ObjectVal(below)
 }
 
-// splitPath splits the last step off a path.
 func splitPath(path string) (dir, last string) {
 	at := strings.LastIndexByte(path, '/')
 	if at < 0 {

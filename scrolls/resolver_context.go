@@ -6,7 +6,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// exposeValues adds the values of the named locals, modules and data blocks to the module's evaluation context.
+// exposeValues sets `local`, `scroll` and `data` in the module's evaluation context to hold only the named values.
 func (w *nameResolver) exposeValues(names []string) {
 	locals := map[string]cty.Value{}
 	tree, data := objectTree{}, objectTree{}

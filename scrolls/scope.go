@@ -25,7 +25,7 @@ type scope struct {
 	variables       []*variable
 	// declared holds the declared names under "var", "local" and "scroll".
 	declared map[string]map[string]bool
-	// derivedIDs has the ids of the locals that derive from `hosts` alone.
+	// derivedIDs holds the cache id (derivedValue.id) of each local that depends only on `hosts`.
 	derivedIDs map[string]int64
 	// definitions has the expressions of the sensitive locals and inputs, by names like "local.x" and "var.x".
 	definitions map[string]*definition
@@ -33,7 +33,7 @@ type scope struct {
 	modules map[string]*scope
 	// instances caches, by path, the instances of the scroll blocks that were evaluated for their outputs.
 	instances     map[string][]instance
-	tracedOutputs map[string]cty.Value // see output_uses.go
+	tracedOutputs map[string]cty.Value // the outputs, each with its funcs.TraceMark
 	outputs       cty.Value
 	ctx           *hcl.EvalContext
 }

@@ -44,15 +44,15 @@ type Glyph struct {
 	Attrs Attrs  `json:"Attrs"`
 	// Secret names the attributes whose values must not be shown, sorted.
 	Secret []string `json:"Secret"`
-	// SecretParts are the sensitive values within those attributes, sorted: the password in a URL or in a file's
-	// content. They include the generated secrets that the attributes were computed from. The journal keeps them for
-	// runs without a scroll. They are no part of the content id.
+	// SecretParts are the sensitive values within the Secret attributes, sorted, like the password in a URL. They
+	// include the generated secrets that the attributes were computed from. The journal stores them to redact runs
+	// without a scroll. They do not affect the content id.
 	SecretParts []string `json:"SecretParts,omitempty"`
-	// SecretEntries has, for a map in Secret, the names of its sensitive entries, sorted. Its other entries are public.
-	// A map that is not listed is sensitive as a whole.
+	// SecretEntries lists the sensitive keys, sorted, of each map attribute in Secret. The map's other entries are
+	// public. A map that is not listed is sensitive as a whole.
 	SecretEntries map[string][]string `json:"SecretEntries,omitempty"`
-	// Masked has, for a text in Secret, the same text with a token for each sensitive part (see MaskedDiff). A text
-	// that is not listed is sensitive as a whole.
+	// Masked holds copies of the string attributes in Secret, with a placeholder for each sensitive part (see
+	// MaskedDiff). A string that is not listed is sensitive as a whole.
 	Masked map[string]string `json:"Masked,omitempty"`
 	// Withheld names the attributes that are hidden only because their value comes from a file that is not
 	// world-readable. They are also in Secret, unless they are part of the key.
@@ -76,12 +76,12 @@ type Glyph struct {
 
 	unknownAttrs []string // the arguments that need data which could not be read
 
-	// The journal does not store the fields below. Protect and all later fields are excluded from the content id.
+	// The journal does not store the fields below. Only Kind and Attrs affect the content id.
 
-	// MovedFrom is the key whose record this glyph takes over; "" for none.
+	// MovedFrom is the glyph's previous key, whose journal record it takes over, or "".
 	MovedFrom Key `json:"MovedFrom"`
-	// FormerKeys are the keys that it may have had under another path of its module, the likeliest first. The plan
-	// makes one of them MovedFrom.
+	// FormerKeys are the keys that the glyph may have had before its module was renamed or it became global, the
+	// likeliest first. The plan uses the one in the journal as MovedFrom.
 	FormerKeys []Key  `json:"FormerKeys,omitempty"`
 	Label      string `json:"Label"`
 	Each       string `json:"Each"` // the instance's for_each key
@@ -105,8 +105,8 @@ type FileRef struct {
 
 // A Leaf is a scroll that contains glyphs instead of other scrolls. Each leaf succeeds or fails on its own.
 type Leaf struct {
-	// Path is the leaf's name: its path below the root, joined with "/"; the only
-	// leaf of a flat scroll has the lineage's name.
+	// Path is the labels of the scroll blocks from the root down to the leaf, joined with "/". If the root itself is
+	// the leaf, Path is Scroll.Name.
 	Path   string `json:"Path"`
 	Policy Policy `json:"Policy"`
 	// Needs are the paths of earlier leaves that this one depends on. If one of them fails, this leaf is skipped.
@@ -125,27 +125,27 @@ type Leaf struct {
 // A Scroll is the result of a load: a flat list of leaves in source order, each with its policy.
 type Scroll struct {
 	Name string `json:"Name"` // identifies the scroll in the journal (its lineage)
-	// Defaulted is true when no name was written and none was given.
+	// Defaulted is set if neither a name argument nor --name supplied Name.
 	Defaulted bool   `json:"Defaulted"`
 	Dir       string `json:"Dir"`    // absolute; the directory it was read from
 	Source    string `json:"Source"` // the path as the user gave it, made absolute
 	// Digest is a hash over every source file, every file read by a function and every variable's value.
 	Digest string  `json:"Digest"`
 	Leaves []*Leaf `json:"Leaves"`
-	// Entry is the name of the inventory's host that the scroll was loaded for; "" for none. In that case, the caller
-	// may set LostEntry to the Entry of the last apply, and the plan warns.
+	// Entry is the inventory name of the host that the scroll was loaded for, or "". If it is "" but the last apply had
+	// such a name, the caller puts that name in LostEntry, and the plan warns.
 	Entry     string `json:"Entry,omitempty"`
 	LostEntry string `json:"LostEntry,omitempty"`
-	// Data are the values that it reads from the host, in the order in which they were read.
+	// Data holds the results of the scroll's data blocks, in the order in which they were read.
 	Data []*Datum `json:"Data"`
 	// Open counts the glyphs that were omitted from the leaves because they depend on unread host data.
 	Open int `json:"Open"`
 	// Skipped are the blocks that may declare more keys on another host, or with other variables.
 	Skipped []Skipped `json:"Skipped,omitempty"`
-	// BlankFiles are the files of variables that have nothing in them.
+	// BlankFiles lists the variable files that are empty or contain only white space.
 	BlankFiles []string `json:"BlankFiles,omitempty"`
-	// Written is set if the source has a glyph block or a module. The scroll is then not explicitly empty, even if
-	// for_each and when leave no glyphs.
+	// Written is set if the source has a glyph block or a module, even if for_each and when leave no glyphs. It
+	// distinguishes such a scroll from one that is deliberately empty.
 	Written bool `json:"Written"`
 	// Policies holds the effective policy of each scroll by path ("" for the root). A removed leaf uses that of its
 	// nearest ancestor.
@@ -153,7 +153,7 @@ type Scroll struct {
 	// Files are the sources, by name, for the snippets of later diagnostics.
 	Files map[string]*hcl.File `json:"Files"`
 
-	blockTypes map[string]bool // the types of all blocks in Files
+	blockTypes map[string]bool // see BlockTypes
 }
 
 // Glyphs returns every glyph of the scroll in source order.

@@ -25,7 +25,7 @@ func (g *Glyph) recordSecretEntries(attr string, value cty.Value) {
 	g.SecretEntries[attr] = slices.Sorted(slices.Values(names))
 }
 
-// sensitivePart returns the sensitive part of an argument in Secret.
+// sensitivePart returns the value of a sensitive argument. For a map, it omits the public entries.
 func (g *Glyph) sensitivePart(attr string) any {
 	names, listed := g.SecretEntries[attr]
 	entries, isMap := g.Attrs[attr].(map[string]any)

@@ -46,7 +46,7 @@ func (l *loader) collectSecrets(expr hcl.Expression, ctx *hcl.EvalContext, resul
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		switch n := n.(type) {
 		case *hclsyntax.ScopeTraversalExpr:
-			// A large map that each instance of a block indexes is walked once.
+			// Scan each reference only once, except each.*: all instances of a block may index the same large map.
 			if at := (scopedReference{l.module, n}); !l.scannedRefs[at] {
 				l.scannedRefs[at] = n.Traversal.RootName() != "each"
 				evaluate(n)

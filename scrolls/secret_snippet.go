@@ -56,7 +56,7 @@ func hiddenRanges(file *hcl.File, d *hcl.Diagnostic, start, end int) []hiddenRan
 	return mergeRanges(all)
 }
 
-// mergeRanges merges ranges that overlap, and puts the last one first.
+// mergeRanges merges overlapping ranges, and returns them in descending order.
 func mergeRanges(all []hiddenRange) []hiddenRange {
 	slices.SortFunc(all, func(a, b hiddenRange) int { return cmp.Compare(a.from, b.from) })
 	var out []hiddenRange
@@ -111,7 +111,7 @@ func containsLiteral(expr hclsyntax.Expression) bool {
 	return found
 }
 
-// referenceRoots are the names with which a reference begins.
+// referenceRoots are the root names that containsLiteral accepts as references, like var in var.x.
 var referenceRoots = []string{"var", "local", "each", "scroll", "host", "hosts", "path"}
 
 // isUnquotedSecret reports whether an "Unknown variable" error is about a sensitive value with forgotten quotes. The
@@ -124,7 +124,6 @@ func (d *Diagnostics) isUnquotedSecret(one *hcl.Diagnostic) bool {
 	return len(hiddenRanges(d.Files[at.Filename], one, at.Start.Byte, at.End.Byte)) > 0
 }
 
-// redactedDetail returns a diagnostic's detail with secrets removed.
 func (d *Diagnostics) redactedDetail(one *hcl.Diagnostic) string {
 	if d.isUnquotedSecret(one) {
 		return "There is no variable of the name that stands here. If it is meant as text, write it in quotes."
@@ -132,8 +131,8 @@ func (d *Diagnostics) redactedDetail(one *hcl.Diagnostic) string {
 	return mask.URLs(one.Detail)
 }
 
-// hide replaces the range in an excerpt of the file, and moves the diagnostic's own ranges
-// accordingly. An offset in the excerpt is that in the file plus by.
+// hide replaces v with Hidden in text, an excerpt of the file, and adjusts d's ranges to match. Adding by to a file
+// offset gives the offset in text.
 func (v hiddenRange) hide(text []byte, by int, d *hcl.Diagnostic) []byte {
 	from, to := v.from+by, v.to+by
 	if text[to-1] == '\n' { // keep the newline that ends a heredoc

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	minSecretLen = 6 // a shorter value may be a common word, so only texts about its own glyph hide it
-	minPINLen    = 4 // messages hide a value of this length if it has a digit
+	minSecretLen = 6 // a shorter secret may be a common word, so it is normally hidden only in texts about its glyph
+	minPINLen    = 4 // RedactMessage also hides secrets from this length up, if they contain a digit
 )
 
 // plainWord matches a short ordinary word. Such a word is not hidden merely because a line of a sensitive argument
@@ -27,11 +27,11 @@ type Secrets struct {
 	values  mask.Set // the sensitive values themselves
 	context mask.Set // the lines of the arguments that contain those values; other glyphs may have the same lines
 	glyphs  map[Key][]*Glyph
-	scroll  *Scroll // its paths are public; may be nil
+	scroll  *Scroll // set by AllowPathsOf; may be nil
 }
 
-// AllowPathsOf keeps the paths that a scroll declares readable where they are only an argument beside a secret. The plan
-// shows them in its keys anyway.
+// AllowPathsOf stops RedactMessage from hiding a path that scroll manages merely because it is part of a sensitive
+// argument. The plan shows these paths in its keys anyway.
 func (s *Secrets) AllowPathsOf(scroll *Scroll) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +107,7 @@ func (s *Secrets) RedactMessage(text string, about ...Key) string {
 	return s.replace(text, found, about, (*Glyph).secretValues)
 }
 
-// replace hides the spans in found, and the texts of the glyphs named in about. The glyphs' keys remain readable.
+// replace hides the spans in found, URL passwords, and texts(g) for each glyph named in about, but not their keys.
 func (s *Secrets) replace(text string, found []mask.Span, about []Key, texts func(*Glyph) []string) string {
 	if text == "" || len(found)+len(s.glyphs) == 0 {
 		return mask.URLs(text)

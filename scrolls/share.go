@@ -13,8 +13,8 @@ import (
 type Share struct {
 	Leaf  string `json:"Leaf"`
 	Glyph *Glyph `json:"Glyph"` // as the leaf last applied it
-	// Gone means that the leaf no longer declares the key. Glyph then holds only the settings that still apply: a vote
-	// to keep the data, or everything if it had on_undeclare = "leave".
+	// Gone means that the leaf no longer declares the key. Glyph then holds only its UnanimousForGood attribute, like
+	// purge = false, or all attributes if it had on_undeclare = "leave".
 	Gone bool `json:"Gone"`
 }
 
@@ -26,8 +26,8 @@ const (
 	OneValue SumRule = iota
 	// AddsUp merges lists into their union.
 	AddsUp
-	// FromTheStart is like OneValue, for an attribute needed to create the resource. The first leaf takes it from later
-	// leaves.
+	// FromTheStart is like OneValue, for an attribute needed at creation, like a user's uid. The leaf that creates the
+	// resource uses the value even if only a later leaf sets it.
 	FromTheStart
 	// Unanimous is like OneValue, but the result is true only if every leaf sets it to true.
 	Unanimous
@@ -35,7 +35,7 @@ const (
 	UnanimousForGood
 )
 
-// SharesIn returns the shares of a managed glyph. If it is not shared, the result is a single share for leaf.
+// SharesIn returns each leaf's declaration of g. If g is not shared, it returns g itself as the declaration of leaf.
 func (g *Glyph) SharesIn(leaf string) []Share {
 	if g.Shares != nil {
 		return g.Shares
@@ -43,7 +43,7 @@ func (g *Glyph) SharesIn(leaf string) []Share {
 	return []Share{{Leaf: leaf, Glyph: g}}
 }
 
-// LeavesIn lists the leaves that still declare a managed glyph. If it is not shared, that is only leaf.
+// LeavesIn returns the paths of the leaves that still declare g. If g is not shared, it returns just leaf.
 func (g *Glyph) LeavesIn(leaf string) []string {
 	var leaves []string
 	for _, s := range g.SharesIn(leaf) {
@@ -68,7 +68,7 @@ func (k *Kind) isPerLeaf(attr string) bool {
 	return k.sumRule(attr) == AddsUp || k.sumRule(attr).needsUnanimity()
 }
 
-// commonAttrs returns the attributes that leaves have to agree on.
+// commonAttrs returns the attributes on which all leaves that declare the same key must agree.
 func (k *Kind) commonAttrs(a Attrs) Attrs {
 	c := maps.Clone(a)
 	maps.DeleteFunc(c, func(name string, _ any) bool { return k.isPerLeaf(name) })
@@ -83,7 +83,7 @@ func (k *Kind) sameContent(a, b Attrs) bool {
 // sameValue reports whether attr has the same canonical value in a and b.
 func (k *Kind) sameValue(a, b Attrs, attr string) bool {
 	if attr == k.LabelAttr || reflect.DeepEqual(a[attr], b[attr]) {
-		return true // equal keys imply equivalent labels
+		return true // a and b have the same key, so even different labels name the same resource
 	}
 	if attr == "ensure" {
 		return isAbsent(a) == isAbsent(b)
@@ -109,7 +109,6 @@ func (k *Kind) equalExceptLists(a, b Attrs) bool {
 
 func isAbsent(a Attrs) bool { return a["ensure"] == "absent" }
 
-// validate calls k.Check, if the kind has one.
 func (k *Kind) validate(a Attrs) []Problem {
 	if k.Check == nil {
 		return nil
@@ -203,8 +202,8 @@ func (l *loader) checkShares(all []*Glyph, reported map[[2]Place]bool) {
 	}
 }
 
-// shareImpliedGlyphs adds an implied glyph (see Brought.Joins) to the other leaves that share a key, so that their
-// arguments are merged into it, too.
+// shareImpliedGlyphs adds the implied glyphs with Brought.Joins to their leaves, if another leaf already declares them,
+// so that every leaf's arguments are merged. all holds the declarations of one shared key.
 func (l *loader) shareImpliedGlyphs(all []*Glyph, declared map[Key]*Glyph) {
 	brings := l.kinds[all[0].Kind].Brings
 	if brings == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// A Skipped is a block that produced no glyphs: its when is false, its for_each is empty, or it needs unread data.
+// A Skipped is a block or instance that yields no glyph: its when is false, its for_each is empty, or data is unread.
 type Skipped struct {
 	Kind string `json:"Kind"` // "" for any kind
 	Name string `json:"Name"` // the first part of its key; "" for any name
@@ -42,7 +42,7 @@ func (l *loader) recordSkipped(block *hclsyntax.Block, ctx *hcl.EvalContext) {
 		}
 		l.addSkipped(s)
 	case block.Type != "scroll":
-	case block.Body.Attributes["source"] != nil: // the module is not read
+	case block.Body.Attributes["source"] != nil: // a skipped module is not loaded, so it might declare any key
 		l.addSkipped(Skipped{})
 	default:
 		for _, inner := range block.Body.Blocks {
@@ -82,7 +82,7 @@ func firstKeyPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) 
 	return name
 }
 
-// withoutFunctions returns a context with the same names, and no function.
+// withoutFunctions returns a copy of ctx and its parents with their variables, but no functions.
 func withoutFunctions(ctx *hcl.EvalContext) *hcl.EvalContext {
 	if ctx == nil {
 		return &hcl.EvalContext{}

@@ -70,7 +70,7 @@ func decodeSource(role, name string, src []byte) ([]byte, error) {
 	return text, nil
 }
 
-// readScrollFile reads and parses a file of a scroll.
+// readScrollFile reads and parses one file. An editor's unsaved buffer overrides the file on disk.
 func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
 	if text, open := l.opts.Unsaved[name]; open {
 		src = []byte(text)
@@ -169,8 +169,8 @@ func dropRepeatedQuoteErrors(diags hcl.Diagnostics) hcl.Diagnostics {
 // heredocWithRest matches the rest of a line that begins a heredoc, if a blank or a comment follows the marker.
 var heredocWithRest = pattern.Of(`^(<<-?[\pL_][\pL\d_-]*)((?:[ \t]+(?:#.*|//.*)?|#.*))(?:\n|$)`)
 
-// explainHeredoc names the cause where something follows the marker of a heredoc. It drops the later diagnostics,
-// because the parser took the heredoc's text for HCL.
+// explainHeredoc rewrites the error for a blank or comment after a heredoc's opening marker. It drops the later
+// diagnostics, because the parser read the heredoc's text as HCL.
 func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
 	for _, d := range diags {
 		if d.Subject == nil || d.Subject.Start.Byte >= len(src) {
@@ -224,7 +224,7 @@ func findInvalidUTF8(src []byte, name string) (at hcl.Range, found bool) {
 	return hcl.Range{}, false
 }
 
-// CheckPath returns the error that Load would, if there is no scroll at a path.
+// CheckPath returns the error that Load would return if path has no scroll, without loading it.
 func CheckPath(path string) error {
 	_, _, err := (&loader{result: &Scroll{}}).findFiles(path)
 	return err
@@ -242,7 +242,7 @@ func (l *loader) findFiles(path string) (files, vars []string, err error) {
 		return nil, nil, fmt.Errorf("read scroll %s: %w", path, unwrapPathError(err))
 	}
 	if cleaned, err := os.Stat(filepath.Clean(path)); err != nil || !os.SameFile(st, cleaned) {
-		path = abs // filepath.Join would clean the path, and so change its meaning
+		path = abs // path has ".." after a symbolic link, which filepath.Join would remove wrongly
 	}
 	l.result.Source, l.result.Dir = abs, abs
 	dir := path
@@ -340,7 +340,6 @@ func (l *loader) parseFiles(files []string, shown string) ([]*hclsyntax.Body, er
 	return bodies, nil
 }
 
-// mergeBodies combines the bodies of several files into one.
 func mergeBodies(bodies []*hclsyntax.Body) *hclsyntax.Body {
 	if len(bodies) == 1 {
 		return bodies[0]

@@ -33,16 +33,15 @@ type storedShare struct {
 	Leaf  string          `json:"leaf"`
 	Gone  bool            `json:"gone,omitempty"`
 	Glyph json.RawMessage `json:"glyph"`
-	// Also lists the following leaves that have an identical share.
+	// Also lists the next leaves in Glyph.Shares whose declarations equal this one (see maxUngroupedShares).
 	Also []string `json:"also,omitempty"`
 }
 
-// maxUngroupedShares is the number of shares above which identical ones are stored once. That saves space, since the
-// journal gets a new version of the glyph for each leaf that is added.
+// If more than maxUngroupedShares leaves declare a key, consecutive identical declarations are stored once. That saves
+// space, since the journal gets a new version of the glyph for each leaf that is added.
 const maxUngroupedShares = 16
 
-// MarshalStored returns the glyph as the journal holds it: equal glyphs give equal
-// bytes, whatever leaf or file they are declared in.
+// MarshalStored encodes the glyph for the journal. Equal glyphs give equal bytes, regardless of their leaf or file.
 func (g *Glyph) MarshalStored() ([]byte, error) { return g.AppendStored(nil) }
 
 // AppendStored appends the result of MarshalStored to b.

@@ -80,7 +80,6 @@ func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.V
 	return all
 }
 
-// maxCachedTemplates is how many parsed templates a loader keeps.
 const maxCachedTemplates = 64
 
 // parseTemplate parses a template, and caches the result.

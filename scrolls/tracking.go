@@ -17,7 +17,7 @@ func (l *loader) trackPath(path string) {
 	for i := range path {
 		isBeforeDotDot := strings.HasPrefix(path[i:], "/../") || path[i:] == "/.."
 		if i > 0 && filepath.IsAbs(path) && isBeforeDotDot {
-			l.trackAbsPath(path[:i]) // it may be a link, which decides where ".." leads
+			l.trackAbsPath(path[:i]) // track the part before "..", too: if it is a link, it decides where ".." leads
 		}
 	}
 	l.trackAbsPath(path)
@@ -52,7 +52,7 @@ func (n trackingFS) ReadDir(name string) ([]fs.DirEntry, error) {
 	return fs.ReadDir(n.FS, name)
 }
 
-// BlockTypes returns the types of all blocks that the scroll and its modules are written with.
+// BlockTypes returns the block types used in the source files, at the top level or in scroll blocks.
 func (s *Scroll) BlockTypes() map[string]bool { return s.blockTypes }
 
 // dropSyntaxTrees frees the syntax trees, which take more memory than the glyphs of a large scroll.

@@ -20,13 +20,12 @@ var reservedBlocks = map[string]bool{
 // rootBlocks are allowed only at the top level of a scroll or module.
 var rootBlocks = map[string]bool{"variable": true, "locals": true, "output": true, "data": true}
 
-// readBody reads one scroll of the tree: its policy, and either its glyphs or the scrolls
-// in it. path is its name below the root, "" for the root itself.
+// readBody reads the policy of the scroll at path ("" for the root), and either its glyphs or its nested scrolls.
 func (l *loader) readBody(body *hclsyntax.Body, path string, policy Policy) {
 	switch outer := policy; {
 	case path == "":
 		policy = l.policyOf(body, policy)
-	case body == l.module.body: // a module's run-wide settings apply only when it is the root
+	case body == l.module.body: // ignore the run-wide on_worse and ignore_checks of an included module
 		policy = l.policyOf(body, policy)
 		policy.OnWorse, policy.IgnoreChecks = outer.OnWorse, outer.IgnoreChecks
 	default:
@@ -68,7 +67,6 @@ func (l *loader) readBody(body *hclsyntax.Body, path string, policy Policy) {
 	l.readChildren(scrolls, path, policy)
 }
 
-// failMixedBlocks refuses a scroll that holds both glyphs and scrolls, and shows one of each.
 func (l *loader) failMixedBlocks(glyph, scroll *hclsyntax.Block) {
 	l.failConflict(scroll.DefRange(), glyph.DefRange(), "Glyphs and scrolls mixed",
 		"A scroll has either glyphs or scroll blocks, not both. Put the glyphs into a scroll block of their own.")
@@ -89,7 +87,6 @@ func (l *loader) suggestKind(given string) string {
 	return fmt.Sprintf(" The kinds are %s.", strings.Join(kinds, ", "))
 }
 
-// readChildren reads the scroll blocks nested in the scroll at path.
 func (l *loader) readChildren(blocks []*hclsyntax.Block, path string, policy Policy) {
 	first := map[string]*hclsyntax.Block{}
 	for _, block := range blocks {
@@ -166,7 +163,6 @@ func (l *loader) checkScrollBlock(block *hclsyntax.Block) {
 	}
 }
 
-// readScrollInstance reads one instance of a scroll block.
 func (l *loader) readScrollInstance(block *hclsyntax.Block, path string, policy Policy, ctx *hcl.EvalContext) {
 	defer l.enterScope(l.module, ctx)()
 	l.readNeeds(block, path)
@@ -190,7 +186,6 @@ func (l *loader) readScrollContents(block *hclsyntax.Block, path string, policy 
 	l.readModuleBody(policy)
 }
 
-// readModuleBody reads the top-level body of the current module.
 func (l *loader) readModuleBody(policy Policy) {
 	body, path := l.module.body, l.module.path
 	l.readClaims(body.Attributes["claims"], path)
@@ -213,26 +208,23 @@ func (l *loader) requireLabel(block *hclsyntax.Block) (string, bool) {
 	return block.Labels[0], true
 }
 
-// rejectLabels records an error with the given detail if the block has a label.
 func (l *loader) rejectLabels(block *hclsyntax.Block, detail string) {
 	if len(block.Labels) > 0 {
 		l.fail("Too many labels", detail, block.LabelRanges[0])
 	}
 }
 
-// rejectBlocks records an error with the given detail for each block in body.
 func (l *loader) rejectBlocks(body *hclsyntax.Body, detail string) {
 	for _, inner := range body.Blocks {
 		l.fail("Unsupported block type", detail, inner.DefRange())
 	}
 }
 
-// readLeaf reads the glyphs of one leaf.
 func (l *loader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, path string, policy Policy) {
 	leaf := &Leaf{Path: path, Policy: policy, At: body.SrcRange}
 	since, unsure := len(l.unknownReasons), l.unknownForEach
 	if path == "" {
-		leaf.Path = l.result.Name // the only leaf of a flat scroll
+		leaf.Path = l.result.Name // the root itself is the leaf, so name it after the scroll
 	}
 	for _, block := range blocks {
 		for _, g := range l.evalGlyphBlock(block) {
@@ -242,13 +234,12 @@ func (l *loader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Bloc
 	}
 	leaf.Checks = l.readChecks(checks, leaf.Path)
 	l.markIncomplete(leaf, since, l.unknownForEach > unsure)
-	if len(leaf.Glyphs) > 0 || leaf.Lacks != "" { // omit a leaf without glyphs
+	if len(leaf.Glyphs) > 0 || leaf.Lacks != "" { // keep an empty leaf only if unread data made it empty
 		l.result.Leaves = append(l.result.Leaves, leaf)
 	}
 }
 
-// readChecks reads a leaf's check blocks. Identical checks are merged; checks with the same key and different contents
-// are an error.
+// readChecks reads a leaf's check blocks. See addCheck for duplicates.
 func (l *loader) readChecks(blocks []*hclsyntax.Block, leaf string) []*Glyph {
 	var all []*Glyph
 	for _, block := range blocks {
@@ -270,14 +261,15 @@ func (l *loader) readChecks(blocks []*hclsyntax.Block, leaf string) []*Glyph {
 	return all
 }
 
-// addCheck appends a check to all, unless an identical one is there.
+// addCheck appends g to all, unless an identical check is there. A different check with the same key is an error,
+// unless its headers differ.
 func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 	at := slices.IndexFunc(all, func(o *Glyph) bool { return o.Key == g.Key })
 	if at < 0 || len(g.unknownAttrs) > 0 {
 		return append(all, g)
 	}
 	other := all[at]
-	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // a different request; keys omit headers, which may be sensitive
+	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // needs its own key: keys omit headers, which may be sensitive
 		g.Key += "'"
 		return l.addCheck(all, g, kind)
 	}

@@ -18,7 +18,6 @@ func (l *loader) runLateValidations() {
 	}
 }
 
-// validationArguments are the arguments of a validation or precondition block.
 var validationArguments = []string{"condition", "error_message"}
 
 // checkValidation checks the structure of a validation or precondition block.
@@ -66,7 +65,6 @@ func usesComputedNames(expr hcl.Expression) bool {
 	return slices.ContainsFunc(expr.Variables(), func(t hcl.Traversal) bool { return slices.Contains([]string{"local", "scroll", "data"}, t.RootName()) })
 }
 
-// validationMessage returns the error detail for a failed validation block.
 func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl.Expression) (string, bool) {
 	text, ok := l.eval(expr, l.ctx)
 	if !ok {

@@ -20,7 +20,7 @@ import (
 type variableInput struct {
 	expr   hcl.Expression
 	value  cty.Value // set if already evaluated, as for a module's input
-	traced cty.Value // the traced copy of value, if it derives from an output
+	traced cty.Value // value with funcs.TraceMarks, if it derives from a module output
 	at     hcl.Range // position of the input's name
 	text   string    // raw text from a flag or the environment
 	source string    // the source for messages: "--var", or a file name
@@ -110,7 +110,6 @@ func (l *loader) collectInputs(known map[string]*variable, autoFiles []string) (
 	return values, nil
 }
 
-// hasSecretVariable reports whether one of the variables is sensitive.
 func hasSecretVariable(known map[string]*variable) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret })
 }
@@ -131,9 +130,9 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 	}
 	file, diags := parseFile(src, name)
 	if !sealed && !shared && !hasSecretVariable(known) {
-		l.result.Files[name] = file // enables snippets, which could otherwise reveal a secret
+		l.result.Files[name] = file // allow source snippets, since the file has no secrets
 	} else {
-		for _, d := range diags { // parser errors quote the source
+		for _, d := range diags { // replace the parser's details, which may quote a secret
 			if d.Summary == bareCRSummary {
 				continue
 			}

@@ -41,14 +41,13 @@ func (l *loader) resolveVariables(root *hclsyntax.Body, autoFiles []string) erro
 	}
 	for _, d := range l.diags[before:] {
 		if d.Severity == hcl.DiagError && d.Summary != "Undeclared variable" {
-			return nil // the values in a file with errors are unknown
+			return nil // a variable file has errors; do not also report its variables as missing
 		}
 	}
 	l.assignVariables(order, values)
 	return nil
 }
 
-// declareVariables reads the variable blocks of a module.
 func (l *loader) declareVariables(root *hclsyntax.Body) []*variable {
 	known := map[string]*variable{}
 	l.module.declared["var"] = map[string]bool{}
@@ -93,10 +92,8 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 	l.module.variables = order
 }
 
-// variableArguments are the arguments of a variable block.
 var variableArguments = []string{"type", "default", "description", "sensitive", "nullable"}
 
-// declareVariable reads one variable block.
 func (l *loader) declareVariable(block *hclsyntax.Block) *variable {
 	name, ok := l.requireLabel(block)
 	if !ok {
@@ -123,7 +120,7 @@ func (l *loader) declareVariable(block *hclsyntax.Block) *variable {
 	return v
 }
 
-// readVariableArgument reads one argument of a variable block; the default is read when the variable needs it.
+// readVariableArgument reads one argument of a variable block. It leaves default to inputOrDefault.
 func (l *loader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
 	switch arg := attr.Name; arg {
 	case "type":
@@ -140,7 +137,6 @@ func (l *loader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
 	}
 }
 
-// readVariableType reads a variable's type constraint.
 func (l *loader) readVariableType(v *variable, attr *hclsyntax.Attribute) {
 	typ, defaults, diags := typeexpr.TypeConstraintWithDefaults(attr.Expr)
 	for _, d := range diags {
@@ -207,7 +203,6 @@ func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
 	return typed
 }
 
-// describeMismatch explains why a value does not have the variable's type.
 func (v *variable) describeMismatch(value cty.Value, g *variableInput, err error) string {
 	complex := func(t cty.Type) bool { return !t.IsPrimitiveType() }
 	switch {
@@ -250,9 +245,9 @@ func (l *loader) inputOrDefault(v *variable, g *variableInput) (value cty.Value,
 		return value, place, false
 	}
 	if l.opts.Offline && (v.secret || l.skippedEncrypted) {
-		return value, place, false // unknown, but not an error
+		return value, place, false // offline, a missing secret is an unknown value, not an error
 	}
-	if l.opts.AllowUnset { // treat the value like unread data
+	if l.opts.AllowUnset { // for an editor: treat the variable as unknown, like a data block that was not read
 		l.readErrors["var."+v.name] = "it has no value yet"
 		return value, place, false
 	}

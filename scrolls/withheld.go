@@ -11,13 +11,12 @@ import (
 // value. The user did not ask for that, so the mark never causes an error or a change on the host.
 type withheldMark struct{}
 
-// isOnlyWithheld reports whether withheldMark is the only mark.
 func isOnlyWithheld(marks cty.ValueMarks) bool {
 	_, has := marks[withheldMark{}]
 	return has && len(marks) == 1
 }
 
-// evalPublic is eval for an argument that golem must print, like when. It unmarks a value that is only withheld.
+// evalPublic is eval for an argument that golem must print, like when. It drops withheldMark if it is the only mark.
 func (l *loader) evalPublic(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
 	value, ok := l.eval(expr, ctx)
 	if bare, marks := value.UnmarkDeep(); isOnlyWithheld(marks) {
