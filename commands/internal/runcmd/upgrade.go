@@ -112,8 +112,8 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 	return g, err
 }
 
-// upgradeToRollBack returns the number of the newest upgrade. If recovery is about to undo an upgrade step, it returns
-// that step's number instead, so that the upgrade before it is not rolled back as well.
+// upgradeToRollBack returns the number of the newest upgrade. It returns 0 if recovery is about to undo that upgrade,
+// whose step has no number yet, so that the upgrade before it is not rolled back as well.
 func upgradeToRollBack(env *command.Env) (int64, error) {
 	snap, err := env.Snapshot()
 	if err != nil {
