@@ -1,11 +1,11 @@
 // Package applytest runs whole applies on throw-away hosts, for the tests of package apply and of each kind. Tests import it
-// with a dot, from a package with the suffix _test:
+// from a package with the suffix _test:
 //
-//	h := HostWith(t, map[string]string{"/etc/motd": "found"})
+//	h := applytest.HostWith(t, map[string]string{"/etc/motd": "found"})
 //	was := h.Fingerprint(t, true)
-//	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "new"))))
+//	h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", applytest.FileGlyph("/etc/motd", "new"))))
 //	h.MustApply(t, nil) // destroy
-//	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+//	if diff := applytest.Compare(was, h.Fingerprint(t, true)); diff != "" {
 //		t.Error(diff)
 //	}
 //
