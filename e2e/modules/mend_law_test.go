@@ -43,6 +43,14 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 		commit(m, "/srv/repo/shop", map[string]string{"app.py": greeter("first"), "requirements.txt": "greeting==1\n"})
 		return []string{`name = "shop"`, `repository = "/srv/repo/shop"`, `command = ["python", "app.py"]`, "port = 8000", `health = "/"`}
 	},
+	"mariadb": func(*machine.Machine) []string { return []string{`name = "shop"`} },
+	"app": func(m *machine.Machine) []string {
+		commit(m, "/srv/repo/shop", map[string]string{"index.html": "the page\n"})
+		return []string{
+			`name = "shop"`, `repository = "/srv/repo/shop"`, `packages = ["python3"]`, "port = 8000", `health = "/"`,
+			`command = ["python3", "-m", "http.server", "8000"]`,
+		}
+	},
 	"pull": func(m *machine.Machine) []string {
 		newPulledRepo(m).commit("1", "-S/root/ada")
 		return []string{`repository = "` + pulledFrom + `"`, `keys = [file("key")]`, `schedule = "2199-01-01"`}

@@ -14,6 +14,7 @@ import (
 // use returns a scroll block for a module, and copies the module to where golem add puts it.
 func use(m *machine.Machine, label, module string, inputs ...string) string {
 	m.T.Helper()
+	m.WantsEffect = true
 	m.CopyTree(machine.ModulesDir+"/"+module, machine.Site+"/modules/"+module)
 	return fmt.Sprintf("scroll %q {\nsource = \"./modules/%s\"\n%s\n}\n", label, module, strings.Join(inputs, "\n"))
 }
