@@ -29,7 +29,8 @@ var Kind = port.Kind{
 		Doc: "An archive that apt installs packages from. golem writes a source in `/etc/apt/sources.list.d` and its key in " +
 			"`/etc/apt/keyrings`, and has apt read the archive's lists. An `apt` after it can name packages of the archive: the " +
 			"same plan shows them. apt accepts the key for this archive alone. When you remove the glyph from the scroll, the " +
-			"files are again what they were, and the archive's lists go.",
+			"files are again what they were, and the archive's lists go. The plan names each package that stays installed, " +
+			"and that no other archive updates.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The name of the source's file, without `.sources`. Defaults to the label."},
 			{Name: "url", Type: cty.String, Exposed: packages.SourcesDir, Required: true, Doc: "Where the archive is, like `https://download.docker.com/linux/debian`. A login in it goes to a file that only root can read."},
