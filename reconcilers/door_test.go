@@ -30,6 +30,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"internal/dpkg internal/passwd/lock.go", "O_RDWR", "locks"},
 	{"accounts/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
 	{"internal/configtest/files.go", "os.Remove", "empty files and directories that a configuration test has just created"},
+	{"internal/configtest/test.go", "os.RemoveAll", "the temporary home that golem has just made for a configuration test"},
 	{"containers/networkenact.go", "os.Remove", "an empty file"},
 	{"kernel/procsys.go command/boot.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
 	{"repository/lists.go", "os.Remove", "apt's lists are a cache"},
