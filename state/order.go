@@ -66,7 +66,10 @@ func (d *decoder) readOrders(snap *Snapshot) (err error) {
 
 func (d *decoder) readOrder(lineage int64) (keys []scrolls.Key, err error) {
 	text, err := d.c.meta(fmt.Sprint(orderRowPrefix, lineage))
-	if err != nil || text == "" {
+	if err != nil {
+		return nil, err
+	}
+	if text == "" {
 		return d.orderFromRevisions(lineage)
 	}
 	if keys, ok := decodeKeysFast([]byte(text)); ok {
