@@ -60,7 +60,7 @@ var commonDataAttrs = []Attr{
 	{Name: "sensitive", Type: cty.Bool, Doc: "Whether the value is hidden."},
 }
 
-// dataName returns the name of a data block in a nameResolver.
+// dataName returns the name of a data block in a definitionEvaluator.
 func dataName(steps ...string) string { return "data." + strings.Join(steps, "\x00") }
 
 func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {

@@ -13,7 +13,7 @@ import (
 
 // resolveNames evaluates a module's locals, data blocks and child modules, which may refer to each other in any order.
 func (l *loader) resolveNames(body *hclsyntax.Body) {
-	w := &nameResolver{
+	w := &definitionEvaluator{
 		l: l, locals: l.localAttrs(body), data: l.dataBlocks(body), calls: map[string]*moduleCall{}, values: map[string]cty.Value{},
 		done: map[string]bool{}, failed: map[string]bool{}, visiting: map[string]bool{},
 	}
@@ -66,8 +66,8 @@ type moduleCall struct {
 
 func (s *moduleCall) name() string { return "scroll." + strings.Join(s.labels, "\x00") }
 
-// A nameResolver evaluates locals, data blocks and modules in dependency order.
-type nameResolver struct {
+// A definitionEvaluator evaluates locals, data blocks and modules in dependency order.
+type definitionEvaluator struct {
 	l      *loader
 	locals map[string]*hclsyntax.Attribute
 	data   map[string]*hclsyntax.Block
@@ -80,7 +80,7 @@ type nameResolver struct {
 	visiting map[string]bool
 }
 
-func (w *nameResolver) findCalls(body *hclsyntax.Body, steps []string, whens []*hclsyntax.Attribute) {
+func (w *definitionEvaluator) findCalls(body *hclsyntax.Body, steps []string, whens []*hclsyntax.Attribute) {
 	for _, block := range body.Blocks {
 		if block.Type != "scroll" || len(block.Labels) != 1 {
 			continue
@@ -111,7 +111,7 @@ func hasSource(block *hclsyntax.Block) bool {
 	return slices.ContainsFunc(block.Body.Blocks, func(b *hclsyntax.Block) bool { return b.Type == "scroll" && hasSource(b) })
 }
 
-func (w *nameResolver) visit(name string, path []string) {
+func (w *definitionEvaluator) visit(name string, path []string) {
 	if w.done[name] {
 		return
 	}
@@ -138,7 +138,7 @@ func (w *nameResolver) visit(name string, path []string) {
 }
 
 // failCycle reports a dependency cycle at the declaration of its first name.
-func (w *nameResolver) failCycle(names []string) {
+func (w *definitionEvaluator) failCycle(names []string) {
 	summary, shown := "Values refer to each other in a circle", strings.ReplaceAll(strings.Join(names, " → "), "\x00", ".")
 	if !slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "local.") }) {
 		summary, shown = "Locals refer to each other in a circle", strings.ReplaceAll(shown, "local.", "")
@@ -155,7 +155,7 @@ func (w *nameResolver) failCycle(names []string) {
 }
 
 // deps returns the names that name depends on directly, sorted.
-func (w *nameResolver) deps(name string) (deps []string, ok bool) {
+func (w *definitionEvaluator) deps(name string) (deps []string, ok bool) {
 	ok = true
 	for _, expr := range w.exprs(name) {
 		for _, traversal := range expr.Variables() {
@@ -172,7 +172,7 @@ func (w *nameResolver) deps(name string) (deps []string, ok bool) {
 }
 
 // exprs returns the expressions that the named local, data block or module call depends on.
-func (w *nameResolver) exprs(name string) []hcl.Expression {
+func (w *definitionEvaluator) exprs(name string) []hcl.Expression {
 	if local, ok := strings.CutPrefix(name, "local."); ok {
 		return []hcl.Expression{w.locals[local].Expr}
 	}
@@ -205,7 +205,7 @@ func callExprs(block *hclsyntax.Block) []hcl.Expression {
 
 // referencedNames returns the locals, data blocks or module calls that a reference matches. whole is true if from is a
 // local and refers to the entire `local` object.
-func (w *nameResolver) referencedNames(traversal hcl.Traversal, from string) (names []string, whole bool) {
+func (w *definitionEvaluator) referencedNames(traversal hcl.Traversal, from string) (names []string, whole bool) {
 	root, first := splitReference(traversal)
 	switch {
 	case root == "local" && first == "":
@@ -256,7 +256,7 @@ func referenceSteps(traversal hcl.Traversal) []string {
 }
 
 // evaluate computes the named local, data block or module call. To avoid quadratic time, the context gets only deps.
-func (w *nameResolver) evaluate(name string, deps []string) {
+func (w *definitionEvaluator) evaluate(name string, deps []string) {
 	w.exposeValues(deps)
 	if local, ok := strings.CutPrefix(name, "local."); ok {
 		if value, ok := w.l.evalLocal(local, w.locals[local].Expr); ok {

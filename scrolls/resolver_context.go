@@ -7,7 +7,7 @@ import (
 )
 
 // exposeValues sets `local`, `scroll` and `data` in the module's evaluation context to hold only the named values.
-func (w *nameResolver) exposeValues(names []string) {
+func (w *definitionEvaluator) exposeValues(names []string) {
 	locals := map[string]cty.Value{}
 	tree, data := objectTree{}, objectTree{}
 	for _, name := range names {

@@ -23,8 +23,8 @@ var linkedFiles = map[string][]string{
 	"app": {"python-app/release.sh", "python-app/settings.sh.tftpl", "python-app/start.sh"},
 }
 
-// keywords lists, by module, the other names under which people look for it.
-var keywords = map[string]string{
+// searchTermsByModule lists, by module, the other names under which people look for it.
+var searchTermsByModule = map[string]string{
 	"app": "php php-fpm wordpress laravel symfony node nodejs npm express next nextjs javascript typescript deno bun " +
 		"ruby rails puma go golang rust java dotnet elixir binary static hugo",
 	"mariadb":    "mysql",
@@ -35,7 +35,7 @@ var keywords = map[string]string{
 // ForKeyword returns the name of the module for a language or program, like "php" or "node-app"; "" if there is none.
 func ForKeyword(word string) string {
 	word = strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(word), "-app"), ".js")
-	for name, words := range keywords {
+	for name, words := range searchTermsByModule {
 		if slices.Contains(strings.Fields(words), word) {
 			return name
 		}

@@ -106,7 +106,7 @@ func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
 	if before.Revision != p.Revision {
 		err = r.env.WithReader(func(journal *state.Reader) error {
 			all, err := journal.Revisions(p.Name)
-			before = status.FindMatch(before, slices.DeleteFunc(all, func(rev *state.Revision) bool { return rev.Number > p.Revision }))
+			before = status.MatchAfterRevisions(before, slices.DeleteFunc(all, func(rev *state.Revision) bool { return rev.Number > p.Revision }))
 			return err
 		})
 	}

@@ -55,12 +55,12 @@ func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error
 		return stamped, err
 	}
 	all, err := journal.Revisions(scroll)
-	return FindMatch(stamped, all), err
+	return MatchAfterRevisions(stamped, all), err
 }
 
-// FindMatch returns the commit that a scroll matches after revisions, given oldest first. stamped, from the Stamp,
+// MatchAfterRevisions returns the commit that a scroll matches after revisions, given oldest first. stamped, from the Stamp,
 // holds until a later revision changes the scroll. After a partial change, the result is the zero Match.
-func FindMatch(stamped Match, revisions []*state.Revision) Match {
+func MatchAfterRevisions(stamped Match, revisions []*state.Revision) Match {
 	var rollback *state.Revision
 	for _, rev := range slices.Backward(revisions) {
 		if rollback != nil && rev.Number > rollback.Run.Target {

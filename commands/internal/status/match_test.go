@@ -51,7 +51,7 @@ func TestLawExpectPassesOnlyAHostThatMatches(t *testing.T) {
 				stamp = stamp.Advance(Match{Commit: commit, Revision: len(revisions)})
 			}
 			for expected, leaves := range commits {
-				h := &Host{OK: true, Scrolls: []Scroll{{MatchesCommit: FindMatch(stamp, revisions).Commit}}}
+				h := &Host{OK: true, Scrolls: []Scroll{{MatchesCommit: MatchAfterRevisions(stamp, revisions).Commit}}}
 				h.Expect(expected, func(a, b string) bool { return a < b })
 				if (h.OK && leaves != host) || (!h.OK && mustPass && expected == commit) {
 					t.Fatalf("the host has %v, and commit %s has %v, but OK is %t", host, expected, leaves, h.OK)
