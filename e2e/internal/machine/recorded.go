@@ -71,7 +71,7 @@ func (m *Machine) Recorded(topic string, lines ...string) {
 const (
 	Simulates = "apt-get -y -q -o APT::Get::AutomaticRemove=false -s -o APT::Get::Show-User-Simulation-Note=false " +
 		"--allow-downgrades --allow-change-held-packages --allow-remove-essential install "
-	Queries = "dpkg-query -W -f '${Package}␟${Architecture}␟${Version}␟${Status}␟${Essential}␟${Protected}␟${Provides}␟${Pre-Depends}␟" +
+	Queries = "dpkg-query -W -f '${Package}␟${Architecture}␟${Version}␟${Status}␟${Essential}␟${Protected}␟${Important}␟${Provides}␟${Pre-Depends}␟" +
 		"${Depends}␟${Recommends}␟${Suggests}␟${Conffiles}␟${Priority}␞' "
 )
 

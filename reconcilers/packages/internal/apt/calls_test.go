@@ -50,7 +50,7 @@ func (s *script) answer(c host.Command) (fake.Answer, bool, error) {
 	if c.Argv[0] == "dpkg-query" {
 		var out string
 		for name, status := range map[string]string{"dpkg": "installed", "a": "installed", "b": "installed", "old": "config-files"} {
-			out += name + "\x1famd64\x1f1\x1finstall ok " + status + strings.Repeat("\x1f", 9) + "\x1e"
+			out += name + "\x1famd64\x1f1\x1finstall ok " + status + strings.Repeat("\x1f", 10) + "\x1e"
 		}
 		return fake.Answer{Out: out}, true, nil
 	}
