@@ -33,7 +33,7 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 		}
 		t.scroll = nil
 	})
-	return f.showOutputs(ctx)
+	return f.printHostResults(ctx)
 }
 
 // Try runs golem try on one host. If the user has a terminal, the remote command is attached to it.
@@ -59,7 +59,7 @@ func (f *Fleet) Try(ctx context.Context) (int, error) {
 		return f.combinedExitCode(ctx), nil
 	}
 	f.showConfirmed()
-	return f.showOutputs(ctx)
+	return f.printHostResults(ctx)
 }
 
 // runInteractive runs a remote command with the local terminal in raw mode, forwarding keystrokes and resizes.
@@ -102,7 +102,7 @@ func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error)
 	defer f.setUp()()
 	t := f.targets[0]
 	if t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, JobOptions{}, "working"); t.exitCode() != exitOK {
-		return f.showOutputs(ctx)
+		return f.printHostResults(ctx)
 	}
 	f.progress.stop()
 	f.showWarnings(f.targets)
@@ -134,7 +134,7 @@ type forwardedResultJSON struct {
 	Result   json.RawMessage     `json:"result,omitempty"` // the command's own JSON output
 }
 
-func (f *Fleet) showOutputs(ctx context.Context) (int, error) {
+func (f *Fleet) printHostResults(ctx context.Context) (int, error) {
 	f.progress.stop()
 	if err := f.commonLocalError(); err != nil {
 		return 0, err

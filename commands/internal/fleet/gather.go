@@ -22,5 +22,5 @@ func PrintPerHost[T any](ctx context.Context, f *Fleet, read func(*Host, RemoteS
 			t.firstOutcome = &Outcome{Stdout: out.Bytes()}
 		}
 	})
-	return f.showOutputs(ctx)
+	return f.printHostResults(ctx)
 }

@@ -49,7 +49,7 @@ func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader)
 		f.showErrors(f.targets, joinNames)
 		return exitOK, status.WriteMetrics(f.Screen.Out, hosts, true)
 	case JSON:
-		_, err := f.showOutputs(ctx)
+		_, err := f.printHostResults(ctx)
 		return code, err
 	}
 	f.showWarnings(f.targets)

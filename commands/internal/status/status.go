@@ -53,15 +53,15 @@ type Scroll struct {
 	FailingChecks []Finding `json:"failing_checks"`
 	FailedUnits   []Finding `json:"failed_units"`
 	// MatchesCommit is the commit whose scroll is fully applied, even if applying it changed nothing. It may be empty.
-	MatchesCommit string     `json:"matches_commit"`
-	Checkouts     []Checkout `json:"checkouts"`
+	MatchesCommit string            `json:"matches_commit"`
+	Checkouts     []ManagedCheckout `json:"checkouts"`
 
 	Origin     Origin `json:"-"`
 	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
 }
 
-// A Checkout is a working tree that a git glyph manages, with the commit that golem last checked out there.
-type Checkout struct {
+// A ManagedCheckout is a working tree that a git glyph manages, with the commit that golem last checked out there.
+type ManagedCheckout struct {
 	Path   string `json:"path"`
 	Commit string `json:"commit"`
 }

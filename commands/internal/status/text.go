@@ -99,7 +99,7 @@ func showTable(out *plan.Printer, rows []row, extraHeaders ...string) error {
 
 // showCheckouts prints each distinct path and commit that git glyphs checked out, with the hosts that have it.
 func showCheckouts(out *plan.Printer, hosts []*Host) error {
-	hostsOf := map[Checkout][]int{}
+	hostsOf := map[ManagedCheckout][]int{}
 	for i, h := range hosts {
 		for _, s := range h.Scrolls {
 			for _, c := range s.Checkouts {

@@ -236,13 +236,13 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 }
 
 // checkoutsOf returns the git glyphs of a scroll with their recorded commits.
-func (c *collector) checkoutsOf(name string) ([]status.Checkout, error) {
-	all := []status.Checkout{}
+func (c *collector) checkoutsOf(name string) ([]status.ManagedCheckout, error) {
+	all := []status.ManagedCheckout{}
 	for _, a := range c.snap.Applied {
 		if a.Lineage != name || a.Key.Kind() != "git" {
 			continue
 		}
-		checkout := status.Checkout{Path: a.Resource}
+		checkout := status.ManagedCheckout{Path: a.Resource}
 		if record := c.snap.Records[a.Sort+":"+a.Resource]; record != nil && len(record.After) > 0 {
 			if err := json.Unmarshal(record.After, &checkout); err != nil {
 				return nil, fmt.Errorf("read the commit of %s: %w", a.Key, err)
