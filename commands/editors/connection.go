@@ -16,7 +16,8 @@ type connection struct {
 	in *io.PipeReader
 }
 
-// connect starts to read from an editor. A read of standard input cannot be interrupted, so a goroutine does it.
+// connect returns a connection to an editor. It reads the input through a pipe, because Close can interrupt a read from
+// a pipe, but not from standard input.
 func connect(in io.Reader, out io.WriteCloser) *connection {
 	r, w := io.Pipe()
 	go func() {

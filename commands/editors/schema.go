@@ -117,7 +117,7 @@ func (p Golem) policySchema() map[string]*hclschema.BlockSchema {
 	return map[string]*hclschema.BlockSchema{"policy": blockSchema("", body, p.keywordDoc("policy"))}
 }
 
-// dependentBlockSchema describes a block whose first label selects one of kinds, and with it the body's schema.
+// dependentBlockSchema describes a block whose first label names one of the kinds. That kind defines the arguments.
 func (p Golem) dependentBlockSchema(word string, kinds []scrolls.Kind) *hclschema.BlockSchema {
 	b := blockSchema("kind", nil, p.keywordDoc(word))
 	b.Labels[0].IsDepKey, b.Labels[0].Completable = true, true

@@ -44,7 +44,7 @@ type Golem struct {
 	LoadOpen func(ctx context.Context, scroll string, texts map[string]string) error
 }
 
-// A server serves one editor. jrpc2 never calls it concurrently.
+// A server holds the state of one editor's session. jrpc2 runs its handlers one at a time.
 type server struct {
 	Golem
 	schema           *hclschema.BodySchema
@@ -188,8 +188,8 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 	return nil
 }
 
-// findScrollOf returns the path of a file's scroll. That is its directory, unless the directory cannot be listed or
-// several files in it set the top-level "name"; then it is the file itself.
+// findScrollOf returns the path of the scroll that a file belongs to, normally the file's directory. It returns the
+// file itself if the directory cannot be listed, or if several files there set the top-level "name".
 func findScrollOf(path string) string {
 	dir := filepath.Dir(path)
 	files, err := scrolls.Files(dir)

@@ -17,7 +17,7 @@ import (
 type Run struct {
 	Options
 	WasPrompted    bool // the user was prompted, which already printed a blank line
-	SharesTerminal bool // golem try's child process uses the terminal until the plan is shown
+	SharesTerminal bool // golem try's child process owns the terminal until the plan is shown
 
 	lastSeq          int
 	terminalReleased bool // ReleaseTerminal was called
@@ -63,7 +63,7 @@ func (w *Run) ReleaseTerminal() {
 	w.live, w.terminalReleased = nil, true
 }
 
-// Close clears the live lines from the screen.
+// Close erases the live progress view, if there is one. The Run remains usable.
 func (w *Run) Close() {
 	if w.live != nil {
 		w.live.clear()
@@ -107,7 +107,8 @@ func (w *Run) ShowHeartbeat(ev apply.Event) {
 
 // logEvent writes an event as a line of text. It buffers the line if more events follow immediately.
 func (w *Run) logEvent(ev apply.Event) {
-	// Skip the start and the successful end of a leaf with nothing to do, or of an empty cleanup phase (plan.WaveLeaf).
+	// Do not log the start or the successful end of a leaf with nothing to do. The cleanup phase (plan.WaveLeaf) counts
+	// as such a leaf if it has no glyphs.
 	quiet := ev.Leaf == plan.WaveLeaf && ev.Glyphs == 0
 	if ev.Type == "leaf_started" {
 		w.startedLeaves[ev.Leaf] = !quiet

@@ -9,8 +9,8 @@ import (
 	"golem/plan"
 )
 
-// WatchInterrupt prints a notice when ctx is cancelled, naming the step that golem is still finishing. Call end before
-// printing the report.
+// WatchInterrupt prints a notice when ctx is cancelled, naming the step that golem is still finishing. Call the
+// returned function before printing the report.
 func (w *Run) WatchInterrupt(ctx context.Context) (end func()) {
 	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -24,7 +24,8 @@ func (w *Run) WatchInterrupt(ctx context.Context) (end func()) {
 	})
 }
 
-// printInterruptNotice prints nothing before the first leaf starts, because golem then exits immediately.
+// printInterruptNotice reports the interrupt and the step that is still running. It is silent with --quiet, and before
+// the first leaf starts, when golem exits immediately.
 func (w *Run) printInterruptNotice() {
 	w.mu.Lock()
 	at, applies := w.activity, w.isApplying

@@ -32,7 +32,7 @@ const ClearBelow = "\r\x1b[K\x1b[C\x1b[J\r"
 // resize has rewrapped it. The cursor is never hidden, because golem may be killed before it could restore it.
 type liveView struct {
 	// writeMu is held while writing to the terminal. It is separate from mu, so that a suspended terminal (Ctrl-S) does
-	// not block the run. Lock it before mu.
+	// not block the run. Lock writeMu before mu.
 	writeMu    sync.Mutex
 	frame      string // the text that is currently on the screen
 	frameWidth int    // the terminal's width when frame was drawn
@@ -52,7 +52,7 @@ type liveView struct {
 type liveLeaf struct {
 	name        string
 	done, total int
-	outcome     state.Outcome // "" while it runs
+	outcome     state.Outcome // "" until the leaf has ended
 	failed      bool
 	attempt     int // attempt number of the current activity
 	batchSize   int // number of glyphs that are being applied together
@@ -121,7 +121,7 @@ func (v *liveView) startRedrawing() {
 	}()
 }
 
-// clear takes the lines off the screen. The next event draws them again.
+// clear stops redrawing and erases the view. The next event or activity restarts it.
 func (v *liveView) clear() {
 	v.mu.Lock()
 	if v.stop != nil {

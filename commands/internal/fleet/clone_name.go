@@ -14,8 +14,8 @@ import (
 // A scroll at the top of a git repository is named after the clone's directory, which may differ between clones. This
 // file finds the name under which a host knows such a scroll.
 
-// AppliedClones maps the name of each scroll on a host to its last applied git checkout. The checkout is zero unless
-// the scroll is named after a clone's top directory and has not been destroyed.
+// AppliedClones maps each scroll name on a host to the git checkout from which the scroll was last applied. The value
+// is zero for a destroyed scroll, and for one that is not named after a clone's top directory.
 type AppliedClones map[string]state.Checkout
 
 // ReadAppliedClones reads a host's AppliedClones from its journal.

@@ -27,7 +27,7 @@ type conn struct {
 	// extraConnectTime returns how much longer than loginTimeout ssh may take to connect. It is called at most once,
 	// when loginTimeout expires.
 	extraConnectTime atomic.Pointer[func() time.Duration]
-	// lastLoginLine is the last output of a login that never reached start.sh.
+	// lastLoginLine is the last line that the host printed, if the login failed before start.sh ran.
 	lastLoginLine string
 
 	writeMu sync.Mutex
@@ -44,7 +44,7 @@ type conn struct {
 	closing   chan struct{}
 	closeOnce sync.Once
 
-	hasScroll, hasPlan bool // the scroll, or the saved plan, was already sent over this connection
+	hasScroll, hasPlan bool // whether the scroll and the saved plan were already sent over this connection
 }
 
 func newConn(ssh *exec.Cmd) *conn {
@@ -133,7 +133,7 @@ func (c *conn) listen() {
 			case <-c.exited:
 				return
 			case <-ticker.C:
-				_ = c.send(framePing, nil) // the reader notices a connection that has ended
+				_ = c.send(framePing, nil) // the reading goroutine detects a lost connection
 			}
 		}
 	}()
@@ -148,7 +148,7 @@ func (c *conn) isAlive() bool {
 	}
 }
 
-// abort kills the connection, and records cause unless it was aborted before.
+// abort kills the connection. If it is called several times, the first cause is kept.
 func (c *conn) abort(cause error) {
 	c.mu.Lock()
 	if c.abortErr == nil {
@@ -207,8 +207,8 @@ func (c *conn) closeAfterFailure() error {
 	return &connLostError{c.stderr.lastLines()}
 }
 
-// call sends a request and waits for the response. onFrame receives the frames that arrive first, and reports whether
-// it expected them. Cancelling ctx interrupts the remote golem, which still responds.
+// call sends a request and waits for the response. Frames that precede the response go to onFrame, which returns false
+// to reject one as a protocol error. Cancelling ctx interrupts the remote golem, which still responds.
 func (c *conn) call(ctx context.Context, r request, onFrame func(frame) bool) (*response, error) {
 	body, err := json.Marshal(r)
 	switch {

@@ -98,7 +98,7 @@ func (h *Host) hookEnv() []string {
 	return []string{"GOLEM_HOST=" + h.InventoryEntry.Name, "GOLEM_ADDRESS=" + address}
 }
 
-// isConsistent reports whether the run is fully applied, fully rolled back, or never started on the host.
+// isConsistent reports whether the host's apply completed, was fully rolled back, or never started.
 func (t *target) isConsistent() bool {
 	o := t.applyOutcome
 	switch {

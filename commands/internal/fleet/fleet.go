@@ -19,16 +19,16 @@ import (
 	"golem/state"
 )
 
-// A Fleet runs one command on several hosts. Methods like Plan and Apply print per-host failures and return an exit
-// code; their error result is for failures of the command as a whole.
+// A Fleet runs one CLI command on several hosts. Methods like Plan and Apply print each host's failures and return an
+// exit code. They return an error when the command fails as a whole.
 type Fleet struct {
 	Hosts   []*Host
 	Command Command
 	Screen  Screen
-	// LoadScroll returns a host's scroll. It is nil, or returns nil, if the command needs none.
+	// LoadScroll loads a host's scroll. If the CLI command needs no scroll, LoadScroll is nil or returns nil.
 	LoadScroll func(context.Context, *Host, RemoteSource) (*scrolls.Scroll, error)
 
-	Dir             string   // where git compares commits: the inventory's directory, or "."
+	Dir             string   // directory in which git compares commits: the inventory's, or "."
 	Version         string   // golem's version
 	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
 	ConnectionFlags []string // HostFlags without --on
@@ -39,8 +39,8 @@ type Fleet struct {
 	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
-	SaveTo        string    // plan --out
-	SavedPlan     *PlanFile // the saved plan that the command names, or nil
+	SaveTo        string    // the path given to plan --out
+	SavedPlan     *PlanFile // the plan file given on the command line, or nil
 
 	targets   []*target
 	programs  binaryCache
@@ -123,7 +123,7 @@ type Screen struct {
 	Secrets         *scrolls.Secrets // values to redact in messages and errors
 }
 
-// A target holds the command's state and results for one host.
+// A target holds one host's connection, progress and results during a CLI command.
 type target struct {
 	*Host
 	conn         *conn // nil between logins
@@ -135,10 +135,10 @@ type target struct {
 	planDownload *planDownload // nil without --out
 	class        *hostClass
 
-	firstOutcome    *Outcome // result of the command or, for an apply, of its planning run
+	firstOutcome    *Outcome // result of the remote command; for an apply, result of the planning phase
 	applyOutcome    *Outcome // result of applying the approved plan
 	rollbackOutcome *Outcome // result of --rollback-all
-	err             error    // the error that prevented an outcome
+	err             error    // why the host returned no Outcome, like a failed login
 	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
 	reboot *rebootStatus // nil unless a reboot was requested
@@ -149,7 +149,7 @@ type target struct {
 	isDrained    atomic.Bool // the "before" hooks have run, and the "after" hooks have not
 }
 
-// setUp creates the targets and starts the progress view. end stops the view and closes all connections.
+// setUp creates the targets and starts the progress view. The returned function stops it and disconnects all hosts.
 func (f *Fleet) setUp() (end func()) {
 	f.programs.version = f.Version
 	if runtime.GOOS == "linux" {
@@ -171,9 +171,9 @@ func (f *Fleet) setUp() (end func()) {
 	}
 }
 
-// forEachParallel calls do for each target in order, at most f.Parallel at a time. It skips the targets that mayStart
-// rejects, and starts none after ctx is cancelled. If there are more hosts than f.Parallel, it disconnects each host
-// after its call.
+// forEachParallel calls do(t) for each target in order, at most f.Parallel at a time. It skips the targets that
+// mayStart rejects, and stops starting calls once ctx is cancelled. If the fleet has more than f.Parallel hosts, each
+// host is disconnected when its call returns.
 func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart func(*target) bool, do func(*target)) {
 	var working sync.WaitGroup
 	slots := make(chan struct{}, f.Parallel)
@@ -183,7 +183,7 @@ func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart
 			<-slots
 			continue
 		}
-		endLogin := f.sudoTrial.registerLogin(t.Host) // before the goroutine starts, so that later hosts see it
+		endLogin := f.sudoTrial.registerLogin(t.Host) // register before the goroutine starts, so later hosts can wait
 		working.Go(func() {
 			defer func() { <-slots }()
 			defer endLogin()
@@ -323,14 +323,14 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	return a.Outcome, nil
 }
 
-// handleFrame processes a frame that arrives while a command runs, and reports whether o allows that kind of frame. It
-// forwards requests for standard input to wanted.
+// handleFrame processes a frame from a running remote command, and reports whether the job's options allow that kind of
+// frame. It signals each request for standard input on the wanted channel.
 func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- struct{}) bool {
 	switch {
 	case got.kind == frameInputRequest && o.ForwardStdin:
 		select {
 		case wanted <- struct{}{}:
-		default: // wanted is full, because sendInput has returned
+		default: // the channel is full, because sendInput has returned
 		}
 	case got.kind == framePlanFile && o.SavePlan:
 		if err := t.planDownload.write(got.body); err != nil {
@@ -355,8 +355,8 @@ func newTicket() string { return rand.Text() }
 // reconnectTimeout limits the attempts to reconnect to a host that was lost during a run.
 const reconnectTimeout = time.Minute
 
-// fetchOutcome reconnects and returns the outcome of the job whose OutcomeID is ticket. Its errors do not wrap their
-// causes, because context.Canceled would make a host that is still running count as skipped.
+// fetchOutcome reconnects and returns the outcome of the job whose OutcomeID is ticket. Errors are copied as text
+// instead of wrapped: a wrapped context.Canceled would make a host that is still applying count as skipped.
 func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
 	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"
 	if err := f.reconnect(ctx, t, reconnectTimeout); err != nil {

@@ -97,7 +97,7 @@ func (f *Fleet) runInteractive(ctx context.Context, t *target, o JobOptions, key
 	return outcome, errors.Join(err, term.Restore(stdin, modes))
 }
 
-// CaptureOutput runs a command on the first host and, if it succeeds, passes its standard output to keep.
+// CaptureOutput runs f.Command on the first host. On success, it passes the standard output to the keep callback.
 func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
@@ -109,7 +109,7 @@ func (f *Fleet) CaptureOutput(ctx context.Context, keep func(text string) error)
 	return exitOK, keep(string(t.firstOutcome.Stdout))
 }
 
-// WithFirstHost connects to the first host, and calls do with a RemoteSource for it.
+// WithFirstHost connects to the first host, and passes that host and its RemoteSource to the callback.
 func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, RemoteSource) error) error {
 	defer f.setUp()()
 	t := f.targets[0]

@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// PrintPerHost calls read, which may query the host, and then, on success, write. Both run locally, concurrently for
-// different hosts. The written output is printed as in Forward.
+// PrintPerHost builds each host's output locally, and prints it as Forward does. The read callback queries a host; if
+// it succeeds, the write callback formats its result. Hosts are processed concurrently.
 func PrintPerHost[T any](ctx context.Context, f *Fleet, read func(*Host, RemoteSource) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {

@@ -25,18 +25,18 @@ type Clone struct {
 	// IsOlder is set by CompareWithHost if the clone's commit is an ancestor of the host's commit (status.Match).
 	IsOlder bool `json:",omitempty"`
 	Shallow bool `json:",omitempty"`
-	// Has is the host's applied commit if the clone's history contains it; Lacks, if it does not. Compare sets them.
+	// Compare stores the host's applied commit in Has if the clone's history contains it, and in Lacks if not.
 	Has   string `json:",omitempty"`
 	Lacks string `json:",omitempty"`
 	// Unknown is the reason why git could not determine or compare the commit.
 	Unknown string `json:",omitempty"`
 }
 
-// gitTimeout limits each git command. A run can continue without the result.
+// gitTimeout limits each git command. An apply can proceed without git's answer.
 const gitTimeout = 10 * time.Second
 
-// runGit runs a git command in dir that neither writes nor fetches. It unsets GIT_DIR and related variables, which are
-// set if a git hook runs golem.
+// runGit runs git in dir, with optional locks and fetching disabled. It unsets GIT_DIR and related variables, which
+// golem inherits when a git hook starts it.
 func runGit(ctx context.Context, dir string, args ...string) (string, error) {
 	out, err := runLocal(ctx, host.Command{
 		Argv:  append([]string{"git", "--no-optional-locks", "-c", "core.fsmonitor=", "-c", "protocol.allow=never", "-C", dir}, args...),
@@ -125,7 +125,7 @@ func parseAncestry(log string, isShallow bool) (a status.Ancestry) {
 	if !isShallow && len(ids) < maxAncestors {
 		a.CutAt = 0
 	}
-	a.Ancestors = strings.Join(ids[min(1, len(ids)):], " ") // the first is the commit itself
+	a.Ancestors = strings.Join(ids[min(1, len(ids)):], " ") // skip ids[0], which is the commit itself
 	return a
 }
 
@@ -147,8 +147,8 @@ func HeadCommit(ctx context.Context, dir string) string {
 	return commit
 }
 
-// ResolveCommit resolves a git revision name to a commit ID in the first of dirs that has it. If none does, a name of
-// at least 7 hex digits is returned unchanged. An empty name gives "".
+// ResolveCommit resolves a git revision name to a commit ID, trying the clone at each of dirs in turn. If no clone
+// knows the name but it consists of at least 7 hex digits, it is returned unchanged. An empty name gives "".
 func ResolveCommit(ctx context.Context, name string, dirs ...string) (id string, err error) {
 	if name == "" {
 		return "", nil
@@ -209,8 +209,8 @@ func (c Clone) Compare(ctx context.Context, dir, applied string) Clone {
 	return c
 }
 
-// CompareWithHost is like Compare, but also sets Has if the clone contains matched, the commit whose whole scroll the
-// host has. After a squash merge, a clone can contain matched but not applied.
+// CompareWithHost is like Compare, but also sets Has if the clone contains the host's matched commit (status.Match).
+// After a squash merge, a clone may contain the matched commit but lack the applied one.
 func (c Clone) CompareWithHost(ctx context.Context, dir, applied, matched string) Clone {
 	if matched != "" && c.Compare(ctx, dir, matched).Has == matched {
 		c.Has = applied
@@ -220,7 +220,7 @@ func (c Clone) CompareWithHost(ctx context.Context, dir, applied, matched string
 	return c.Compare(ctx, dir, applied)
 }
 
-// IsSameScroll reports whether an applied scroll has the same path in a clone of the same repository.
+// IsSameScroll reports whether c and the applied checkout refer to the same path in the same git repository.
 func (c Clone) IsSameScroll(applied state.Checkout) bool {
 	same := func(a, b string) bool { return a != "" && a == b }
 	isSameRepository := same(c.Root, applied.Root) || same(c.Remote, applied.Remote) || same(c.Has, applied.Commit)

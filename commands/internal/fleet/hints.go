@@ -8,7 +8,8 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A remote golem suggests commands as if the user were logged in there. To work from the local machine, they need --on.
+// A remote golem suggests commands as if the user were logged in to its host. This file adds --on to those commands, so
+// that they work from the local machine.
 
 // suggestedCommandPattern matches the start of a suggested golem command, even across a line break.
 var suggestedCommandPattern = pattern.Of(`\bgolem(\s+(?:backups|check|confirm|destroy|history|kept|pause|recover|resume|rollback|show|state|status|upgrade)\b)`)

@@ -16,7 +16,7 @@ type Host struct {
 	Name           string          // display name, unique within one command
 	InventoryEntry *scrolls.Member // the inventory entry, or nil
 	Sudo           bool
-	// SuggestedName is the inventory host or @GROUP that Name may be a misspelling of, or "".
+	// SuggestedName is a "did you mean" suggestion for Name: a similar inventory host or @GROUP, or "".
 	SuggestedName string
 	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.
 	IsImplicitLocal bool
@@ -26,7 +26,7 @@ type Host struct {
 	overridesUser bool     // --on names a different user than the inventory
 }
 
-// sshArgs returns the ssh arguments that select the host. more is placed after the host's own options.
+// sshArgs returns the ssh arguments that select the host. Extra arguments are placed after the host's own options.
 func (h *Host) sshArgs(more ...string) []string {
 	var args []string
 	if h.port != "" {
@@ -38,9 +38,9 @@ func (h *Host) sshArgs(more ...string) []string {
 	return slices.Concat(args, h.sshOptions, more, []string{"--", h.host})
 }
 
-// SelectHosts resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. A word that
-// starts with "!" excludes hosts, and one with "&" intersects, regardless of its position. If there are only such
-// words, they apply to @all.
+// SelectHosts resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. Regardless
+// of position, "!X" removes the hosts of X from the selection, and "&X" restricts the selection to them. If --on
+// consists of such filters alone, they apply to @all.
 func SelectHosts(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, error) {
 	var wanted, required, unwanted []string
 	for word := range strings.SplitSeq(strings.Join(on, ","), ",") {
@@ -86,7 +86,7 @@ func (h *Host) overlaps(other *Host) bool {
 	return h.equal(other) || (h.InventoryEntry != nil && h.InventoryEntry == other.InventoryEntry)
 }
 
-// intersectHosts keeps only the hosts that every word selects. An empty result is an error.
+// intersectHosts keeps the hosts that match every "&" filter of --on, given in words. An empty result is an error.
 func intersectHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
 	for _, word := range words {
 		named, err := resolveHosts(word, inventory)
@@ -105,8 +105,8 @@ func intersectHosts(hosts []*Host, words []string, inventory *scrolls.Inventory)
 	return hosts, nil
 }
 
-// excludeHosts removes the hosts that words select. An unknown name is an error, because a typo would otherwise change
-// the very host that the user meant to exclude.
+// excludeHosts removes the hosts that match any "!" filter of --on, given in words. An unknown name is an error;
+// otherwise a typo would let golem change the host that the user meant to exclude.
 func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
 	left := slices.Clone(hosts)
 	for _, word := range words {
@@ -150,7 +150,7 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--on: %w", err)
 		}
-		// Prefer the address's inventory entry: without its groups and variables, the scroll could omit glyphs.
+		// Use the inventory host with this address, if any: the scroll may depend on its groups and variables.
 		members = membersWithAddress(a, inventory)
 		if m := inventory.Member(a.host); len(members) != 1 && m != nil && isUserOverride(a) {
 			members, login = []*scrolls.Member{m}, a.user
@@ -177,7 +177,8 @@ func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 	return hosts, nil
 }
 
-// isUserOverride reports whether a has the form USER@NAME. With a port, the same name may lead to another machine.
+// isUserOverride reports whether the address has the form USER@NAME, meaning another login to the inventory host NAME.
+// An address with a port does not count, because the port may lead to a different machine.
 func isUserOverride(a address) bool { return a.user != "" && a.port == "" }
 
 func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {

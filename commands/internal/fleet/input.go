@@ -14,8 +14,8 @@ import (
 // inputWindow is the maximum number of chunks in flight.
 const inputWindow = 16
 
-// sendInput sends one chunk of in for each value from wanted, and an empty chunk at EOF. A read from a pipe cannot be
-// cancelled, so the call may outlive the command.
+// sendInput sends one chunk of input for each request on the wanted channel, and an empty chunk at EOF. A read from a
+// pipe cannot be cancelled, so sendInput may outlive the remote command.
 func (c *conn) sendInput(in io.Reader, wanted <-chan struct{}) {
 	chunk, began := make([]byte, chunkSize), false
 	for range wanted {

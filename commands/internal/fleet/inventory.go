@@ -32,7 +32,7 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("read inventory %s: %w", path, errors.Unwrap(err))
 	}
-	// Make an unparsable file an error; by default Ansible only warns and lists no hosts. It also needs a UTF-8 locale.
+	// Make Ansible fail on an unparsable file; by default it warns and lists no hosts. Ansible also needs a UTF-8 locale.
 	env := []string{"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true", "ANSIBLE_ASK_VAULT_PASS=false"}
 	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
 		env = append(env, "LC_ALL=C.UTF-8")

@@ -19,7 +19,7 @@ import (
 	"golem/scrolls"
 )
 
-// A Job is one command that the remote golem runs, with its options, streams and outcome.
+// A Job is one CLI command that the remote golem runs, with its options, streams and outcome.
 type Job struct {
 	JobOptions
 	Stdin, Stdout, Stderr *os.File
@@ -35,7 +35,7 @@ type Job struct {
 	ResultJSON []byte
 }
 
-// A plannedRun is the state that the planning run passes to the run that applies the plan.
+// A plannedRun is the state that a remote apply carries over from its planning phase to its applying phase.
 type plannedRun struct {
 	Prints        []plan.Fingerprint
 	Recovered     *apply.Recovered
@@ -118,7 +118,8 @@ func (j *Job) sendPlanFile() error {
 	return nil
 }
 
-// openStreams gives the job pipes or a terminal. end closes them after forwarding all output.
+// openStreams connects the job's standard streams to pipes or a pseudo-terminal. The returned function waits until the
+// output has been copied, and closes the streams.
 func (j *Job) openStreams() (end func(), err error) {
 	if j.Terminal != nil {
 		return j.openTerminal()
@@ -169,8 +170,8 @@ func (j *Job) openTerminal() (end func(), err error) {
 	}, nil
 }
 
-// startCopy copies from the pipe with the ends r and w to dst, in the background. end closes the pipe, without waiting
-// for a daemon that has inherited w.
+// startCopy copies a pipe's read end r to dst in the background. The returned function closes both ends and finishes
+// the copy, without waiting for EOF if a daemon has inherited the write end w.
 func startCopy(r, w *os.File, dst io.Writer) (end func()) {
 	var ended atomic.Bool
 	done := make(chan struct{})
@@ -257,8 +258,8 @@ func (stalePlanError) Hint() string { return "run the command again, to see the 
 
 func truncateHash(hash string) string { return hash[:min(len(hash), 20)] }
 
-// RecordReport copies a run's report into the outcome, before the report is printed. held is true if the run ended with
-// ErrAwaitingApproval.
+// RecordReport copies a run's report into j.Outcome, before the report is printed. Pass held=true if the run stopped
+// with ErrAwaitingApproval.
 func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	r.Recovered = cmp.Or(r.Recovered, j.planned.Recovered)
 	if r.Plan == nil {

@@ -43,8 +43,8 @@ type localError struct{ error }
 
 func (e localError) Unwrap() error { return e.error }
 
-// withRemote calls do with a RemoteSource for the host. A connection failure overrides do's result, because a try() or
-// a default in the scroll could hide it as a missing file.
+// withRemote passes the host's RemoteSource to the callback. If the connection fails, that error replaces the
+// callback's result, because a try() or a default in the scroll could have treated it as a missing file.
 func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource) error) error {
 	first, err := f.query(ctx, t, request{Facts: true})
 	if err != nil {
@@ -54,7 +54,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource)
 	if name, _ := first.Facts["hostname"].(string); name == "" || strings.Contains(name, "/") || name == ".." {
 		return fmt.Errorf("it calls itself %.80q, which is no hostname", name)
 	}
-	var mu sync.Mutex // guards broken: an interrupted load may still call ask after do returns
+	var mu sync.Mutex // guards "broken": an interrupted load may still call ask() after do() returns
 	var broken error
 	ask := func(r request) (*response, error) {
 		mu.Lock()
@@ -124,7 +124,7 @@ func (f *Fleet) loadScroll(ctx context.Context, t *target) (scroll *scrolls.Scro
 	return scroll, err
 }
 
-// packScroll loads the host's scroll, and stores it in encoded form for later commands.
+// packScroll loads the host's scroll, and stores it in t.scroll, encoded for sending.
 func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	scroll, err := f.loadScroll(ctx, t)
 	if scroll == nil || err != nil {
@@ -149,7 +149,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	return err
 }
 
-// recordLoadError records on the host that the scroll of an unattended apply did not load, as a local run would.
+// recordLoadError records on the host, for golem status, that the scroll of an unattended apply failed to load.
 func (f *Fleet) recordLoadError(ctx context.Context, t *target) {
 	if f.Command.Unattended && !f.Command.IsUndo && errors.As(t.err, new(*scrolls.Diagnostics)) {
 		o := JobOptions{StopAfterPlan: true, LoadError: f.Screen.Secrets.RedactMessage(t.err.Error())}
@@ -207,7 +207,7 @@ func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFil
 		return nil, err
 	}
 	slices.Sort(a.Lacks)
-	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // the host cannot request other files
+	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // filter our own list, so the host cannot request arbitrary files
 		_, lacks := slices.BinarySearch(a.Lacks, file.SHA256)
 		return !lacks
 	}), nil
@@ -229,7 +229,7 @@ func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
 	return nil
 }
 
-// sendBytes uploads src under name. The host keeps the file until the connection ends.
+// sendBytes uploads src as a file with the given name. The host keeps the file until the connection ends.
 func (c *conn) sendBytes(ctx context.Context, name string, src io.Reader) (err error) {
 	chunk := make([]byte, chunkSize)
 	sent := c.send(frameFileStart, []byte(name))

@@ -25,12 +25,14 @@ const (
 	lineMarker = "golem-far-end: "
 	// sudoPrompt is passed to sudo -p, so that golem can recognize the password prompt.
 	sudoPrompt = "[golem: sudo wants the password]"
-	// maxLoginOutput limits the bytes skipped while looking for lineMarker, maxStderrBytes the kept tail of stderr.
+	// maxLoginOutput limits the bytes skipped while looking for lineMarker. maxStderrBytes limits how much of ssh's
+	// standard error is kept.
 	maxLoginOutput = 1 << 20
 	maxStderrBytes = 8 << 10
 )
 
-// baseSSHOptions disable prompts, because many hosts connect at once, and override settings for interactive use.
+// baseSSHOptions disable prompts, because many hosts connect at once. They also turn off any port forwarding and
+// RemoteCommand that the user configured for interactive logins.
 var baseSSHOptions = []string{"-o", "BatchMode=yes", "-o", "ClearAllForwardings=yes", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
 
 // noMultiplexOptions stop ssh from reusing an open connection.
@@ -63,7 +65,7 @@ type unreachableError struct{ error }
 
 func (e unreachableError) Unwrap() error { return e.error }
 
-// login connects to a host and starts golem there. fresh forces a new connection even if ssh is set up to multiplex.
+// login connects to a host and starts golem there. If fresh is true, ssh does not reuse a multiplexed connection.
 func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -175,7 +177,7 @@ type markedLineReader struct {
 	lastUnmarked string // the last non-blank line without the marker
 }
 
-// next skips to the next line that starts with lineMarker and word, and returns the rest of that line.
+// next skips to the next line with the prefix lineMarker+word, and returns the text after that prefix.
 func (m *markedLineReader) next(word string) (string, error) {
 	for m.bytesLeft > 0 {
 		line, err := m.reader.ReadSlice('\n')

@@ -15,11 +15,11 @@ import (
 
 const sshErrorExitCode = 255
 
-// noSudoMessage is printed by startCommand on a host without sudo.
+// noSudoMessage is the error that the shell code from startCommand prints on a host without sudo.
 const noSudoMessage = "sudo is not installed"
 
-// loginError closes the connection after a failed login. If ssh exited by itself, the returned error quotes its last
-// output; otherwise it is the reason why golem aborted the connection.
+// loginError closes the connection after a failed login, and returns the cause: golem's reason for aborting the
+// connection or, if ssh exited by itself, the last lines that ssh printed.
 func (c *conn) loginError(h *Host, err error) error {
 	if !errors.Is(err, io.EOF) && !errors.As(err, new(*writeError)) {
 		c.abort(err)

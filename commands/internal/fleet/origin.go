@@ -40,7 +40,7 @@ func RunStartTime(id string) (time.Time, bool) {
 	return time.Unix(parsed.Time().UnixTime()), true
 }
 
-// memoize returns the cached value of key in table, calling read only the first time. It is safe for concurrent use.
+// memoize returns the value cached in table under key, calling read() on first use. It is safe for concurrent use.
 func memoize[T any](f *Fleet, table *map[string]func() T, key string, read func() T) T {
 	f.mu.Lock()
 	if *table == nil {

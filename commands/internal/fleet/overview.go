@@ -129,8 +129,8 @@ func (f *Fleet) showOrder() error {
 	return errors.Join(err, showHooks(out, f.filterTargets(func(t *target) bool { return !t.hasFailed() })))
 }
 
-// showPauses lists the paused hosts right before the prompt, because approval overrides a pause and their plans may
-// have scrolled away.
+// showPauses lists the paused hosts right before the approval prompt. Approving overrides a pause, and the warning in a
+// host's plan may have scrolled off the screen.
 func (f *Fleet) showPauses() (err error) {
 	if len(f.targets) == 1 {
 		return nil
@@ -179,8 +179,8 @@ func isIrreversible(section string) bool {
 // maxRepeatedLines is the most lines that a plan section may have and still be repeated in full for each host.
 const maxRepeatedLines = 4
 
-// collapseRepeatedSections replaces each long section that an earlier host's plan showed with a reference to that host.
-// shown maps sections to their first host. The list of irreversible changes is never collapsed.
+// collapseRepeatedSections replaces each long plan section that was already printed for another host with a reference
+// to that host. The shown map records each section's first host. Irreversible changes are never collapsed.
 func collapseRepeatedSections(text, host string, shown map[string]string) string {
 	var folded strings.Builder
 	for _, section := range splitSections(text) {

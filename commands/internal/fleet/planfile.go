@@ -25,11 +25,11 @@ const (
 	hostListName   = "hosts.json"
 )
 
-// A PlanFile is an open plan file. It is either a multi-host file, or an ordinary one that is offered to any host.
+// A PlanFile is an open saved plan. It holds one plan per host, or a single-host plan that is sent to every host.
 type PlanFile struct {
 	name       string
 	file       *os.File
-	hosts      []savedHost // nil for an ordinary file
+	hosts      []savedHost // nil for a single-host plan file
 	singlePlan savedHost
 }
 
@@ -97,7 +97,7 @@ func (f *PlanFile) readIndex() error {
 // Close closes the file. It ignores errors, since the file was only read.
 func (f *PlanFile) Close() { f.file.Close() }
 
-// Hosts returns the file's host names as a value for --on, or "" for an ordinary plan file.
+// Hosts returns the file's host names as a value for --on, or "" for a single-host plan file, which lists none.
 func (f *PlanFile) Hosts() string {
 	names := make([]string, len(f.hosts))
 	for i, h := range f.hosts {

@@ -111,7 +111,7 @@ func (p *binaryCache) find(arch string) (string, error) {
 		fmt.Sprintf("put %s of the same version into %s; make install and the packages do that", name, dir))
 }
 
-// readProgram hashes a binary. It keeps the file open, so that the upload matches the hash even after an upgrade.
+// readProgram hashes a golem binary. It keeps the file open, so the upload matches even if the file is replaced.
 func readProgram(path string) (*golemBinary, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -26,9 +26,9 @@ type progressView struct {
 	screen     Screen
 	isTerminal bool
 
-	writeMu   sync.Mutex // held while writing, and during pause; lock it before mu
+	writeMu   sync.Mutex // held while writing, and by pause(); lock writeMu before mu
 	frame     string     // the text that is currently on the screen
-	hasLogged bool       // log has written a line
+	hasLogged bool       // at least one log line was written
 
 	mu     sync.Mutex
 	lines  []*progressLine
@@ -88,7 +88,7 @@ func (b *progressView) start(targets []*target) {
 	}(b.done)
 }
 
-// stop takes the lines off the screen.
+// stop ends the redrawing, and erases the status lines.
 func (b *progressView) stop() {
 	b.mu.Lock()
 	if b.done != nil {
@@ -99,7 +99,7 @@ func (b *progressView) stop() {
 	b.pause(func() {})
 }
 
-// pause clears the status lines, and calls do with exclusive use of the terminal.
+// pause erases the status lines, and runs the callback with exclusive use of the terminal.
 func (b *progressView) pause(do func()) {
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()

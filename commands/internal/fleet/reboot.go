@@ -60,13 +60,13 @@ func (f *Fleet) reportActivity(t *target, activity string) {
 	}
 }
 
-// awaitReboot polls a host until its reboot has a result. RebootTimeout applies to each boot separately.
+// awaitReboot polls a host until its reboot has a result. A second reboot, after a rollback, gets a new RebootTimeout.
 func (f *Fleet) awaitReboot(ctx context.Context, t *target) error {
 	hint := "the host goes on by itself; golem --on " + t.Name + " history shows the result"
 	r, activity := t.reboot, "rebooting"
 	began := time.Now()
 	deadline := began.Add(f.RebootTimeout)
-	var why error // the latest reason why the host does not count as rebooted
+	var why error // why the last poll found the reboot unfinished, for the timeout error
 	for pause := minPollInterval; time.Now().Before(deadline); {
 		f.progress.setActivity(t.Host, activity)
 		select {
@@ -124,7 +124,7 @@ func rebootActivity(progress *apply.RebootProgress) string {
 	return "rebooting"
 }
 
-// queryRebootProgress asks a host for the state of its reboot. If it must log in, it avoids multiplexing, because a
+// queryRebootProgress asks a host for the state of its reboot. Any new login bypasses ssh multiplexing, because the
 // shared connection may date from before the reboot.
 func (f *Fleet) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)

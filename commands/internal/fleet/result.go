@@ -27,7 +27,7 @@ const (
 	outcomeNotBack     state.Outcome = "not_back"    // the host did not respond after its reboot
 )
 
-// lastOutcome returns the outcome of the apply if there was one, or else the first outcome. It may be nil.
+// lastOutcome returns applyOutcome if it is set, and otherwise firstOutcome, which may be nil.
 func (t *target) lastOutcome() *Outcome { return cmp.Or(t.applyOutcome, t.firstOutcome) }
 
 // hasPendingPlan reports whether the host has a plan that waits to be applied.
@@ -64,8 +64,8 @@ func (t *target) isOnlyBlocked() bool {
 	return !hasOtherError && o != nil && o.OnlyBlocked && len(o.Faults) == 0
 }
 
-// stopsDependents reports whether this host's failure skips the hosts that depend on it. Leaves that --no-repeat
-// excluded count as a failure here only if it excluded the whole scroll.
+// stopsDependents reports whether the hosts that depend on t must be skipped because t failed. If t's only failure is
+// that --no-repeat skipped leaves, its dependents are skipped only if those leaves are the whole scroll.
 func (t *target) stopsDependents() bool {
 	if t.isOnlyBlocked() {
 		return t.lastOutcome().Blocks.CoversScroll() || t.blocked.CoversScroll()
@@ -95,7 +95,7 @@ func (o *Outcome) output() []byte {
 	return o.Stdout
 }
 
-// jsonOutput returns the output if it is one JSON value; nil if not.
+// jsonOutput returns o.Stdout if it is one JSON value, and otherwise nil.
 func (o *Outcome) jsonOutput() json.RawMessage {
 	if !json.Valid(o.output()) {
 		return nil
@@ -239,8 +239,8 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	return run
 }
 
-// classifyOutcome returns the host's overall outcome. ran is true if the run applied its plan, and reported is then the
-// outcome in its report.
+// classifyOutcome returns the host's overall outcome. If the host started to apply its plan, pass ran=true and the
+// outcome from its report.
 func (t *target) classifyOutcome(reported state.Outcome, ran bool) state.Outcome {
 	switch code := t.exitCode(); {
 	case t.wasSkipped():

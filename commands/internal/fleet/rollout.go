@@ -101,7 +101,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	return exitInterrupted, nil
 }
 
-// planHost starts an ordinary run on the host, which recovers, plans, and stops before approval.
+// planHost runs the planning phase on one host: the remote golem does crash recovery, plans, and stops before approval.
 func (f *Fleet) planHost(ctx context.Context, t *target) {
 	if f.Command.Words[0] != "rollback" {
 		t.err = f.packScroll(ctx, t)
@@ -120,8 +120,8 @@ func (f *Fleet) planHost(ctx context.Context, t *target) {
 	}
 }
 
-// shareBlocks replans hosts without the leaves that --no-repeat excludes on another host with the same scroll.
-// Otherwise a host that missed a bad release would get it after the others rolled it back.
+// shareBlocks replans hosts to skip the leaves that --no-repeat skips on any other host with the same scroll. Otherwise
+// a host that missed a bad release would receive it after other hosts had rolled it back.
 func (f *Fleet) shareBlocks(ctx context.Context) {
 	pending := f.filterTargets((*target).hasPendingPlan)
 	for _, t := range pending {
@@ -165,7 +165,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	return err
 }
 
-// rollOut applies the approved plans in batches. A planning failure counts towards MaxFailures when its host is next.
+// rollOut applies the approved plans in batches. A host that failed to plan counts towards MaxFailures in its turn.
 func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 	if f.RollbackAll && slices.ContainsFunc(f.targets, (*target).stopsRollout) {
 		return // every change would be rolled back anyway
@@ -205,7 +205,8 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
 	}
 }
 
-// rollBackAll undoes this run in reverse batch order. After an "after" hook fails, it drains no further host.
+// rollBackAll undoes this rollout in reverse batch order. Once an "after" hook has failed, hosts that would have to be
+// drained are no longer rolled back.
 func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *sync.Map) {
 	for _, batch := range slices.Backward(batches) {
 		begun := slices.DeleteFunc(slices.Clone(batch), func(t *target) bool { return !t.hasStarted })
@@ -218,7 +219,7 @@ func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *
 	}
 }
 
-// applyHost drains a host, applies its plan, confirms and reboots as needed, and undrains it if it is consistent.
+// applyHost drains a host, applies its plan, confirms and reboots as needed, and undrains the host if t.isConsistent().
 func (f *Fleet) applyHost(ctx context.Context, t *target) {
 	if t.err = f.drain(ctx, t); t.err != nil {
 		return
@@ -236,7 +237,7 @@ func (f *Fleet) applyHost(ctx context.Context, t *target) {
 	}
 }
 
-// confirmHost confirms a run with --confirm-within over a new login, which proves that the host is still reachable.
+// confirmHost runs golem confirm for --confirm-within. It logs in anew, to prove that the host is still reachable.
 func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	within := f.Command.ConfirmWithin
 	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
@@ -257,7 +258,8 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	}
 }
 
-// watchInterrupt prints the hosts that are still applying when ctx is cancelled. Call end before printing results.
+// watchInterrupt prints the hosts that are still applying when ctx is cancelled. Call the returned function before
+// printing the results.
 func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end func()) {
 	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

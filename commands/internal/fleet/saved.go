@@ -27,8 +27,8 @@ type planDownload struct {
 	sourceFiles map[string]bool
 }
 
-// preparePlanDownloads checks the path of --out before any host is contacted, and creates a temporary directory. end
-// removes that directory.
+// preparePlanDownloads checks the path of --out before any host is contacted, and creates a temporary directory for the
+// hosts' plans. The returned function removes that directory.
 func (f *Fleet) preparePlanDownloads() (end func(), err error) {
 	if st, err := os.Lstat(f.SaveTo); err == nil && !(st.Mode().IsRegular() && plan.IsSaved(f.SaveTo)) {
 		return nil, fmt.Errorf("save the plan to %s: something else is there already, and stays", f.SaveTo)

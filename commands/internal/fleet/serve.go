@@ -19,8 +19,8 @@ import (
 
 // A CommandRunner gives the remote side access to golem's ordinary commands.
 type CommandRunner interface {
-	// Look opens the root and journal that the flags in args select, and calls do instead of running the command. It
-	// returns nil on success, or an Outcome that describes the failure.
+	// Look opens the root and the journal selected by the flags in args, and runs the callback instead of the CLI
+	// command. It returns nil on success, or an Outcome that describes the failure.
 	Look(ctx context.Context, args []string, do func(LocalHost) error) *Outcome
 	// Run runs a command line, and fills in the job's Outcome.
 	Run(ctx context.Context, args []string, job *Job)
@@ -75,8 +75,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, version, dir string
 	}
 }
 
-// readFrames handles interrupts and input immediately, and sends all other frames to the channel in order. It ends when
-// the connection is closed or has been idle for too long.
+// readFrames reads the local golem's frames until the connection closes or is idle for too long. It handles pings,
+// interrupts, input and resizes itself, and passes all other frames to the channel in order.
 func (s *server) readFrames(in io.Reader, frames chan<- frame) {
 	hangUp := sync.OnceFunc(func() { close(s.disconnected) })
 	defer hangUp()
@@ -161,8 +161,8 @@ func (s *server) handleRequest(ctx context.Context, r request) (a response) {
 	return a
 }
 
-// handleQuery answers a request that needs the host or its journal. readErr is an error that the scroll may handle, for
-// example with a default.
+// handleQuery fills in the response to a query about the host or its journal. The scroll loader may recover from
+// readErr, for example by using a default. The second error fails the whole request.
 func handleQuery(here LocalHost, r request, a *response) (readErr, failed error) {
 	switch {
 	case r.Facts:
@@ -242,7 +242,7 @@ func (o *outbox) sendLoop(w io.Writer) {
 		o.queue = nil
 		o.mu.Unlock()
 		if data != nil {
-			_, _ = w.Write(data) // the reader notices a connection that has ended
+			_, _ = w.Write(data) // readFrames detects a lost connection
 			continue
 		}
 		select {

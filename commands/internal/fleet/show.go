@@ -17,7 +17,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A targetGroup is a set of hosts with the same key, like identical output.
+// A targetGroup is a set of hosts for which groupBy computed the same key, for example the same output text.
 type targetGroup struct {
 	key     string
 	targets []*target
@@ -79,7 +79,8 @@ func showBlock(out *plan.Printer, targets []*target, text string) error {
 	return out.Printf("%s\n%s\n\n", out.Bold(title), strings.Trim(text, "\n"))
 }
 
-// splitHeading splits a plan into its first line, without the host's own name, and the rest.
+// splitHeading splits the plan text in o.Stdout into its heading line, with the hostname removed, and its body. If
+// there is no such heading, the body is the whole text.
 func (o *Outcome) splitHeading() (first, rest string) {
 	text := string(o.output())
 	first, rest, _ = strings.Cut(text, "\n")
@@ -155,7 +156,7 @@ func (f *Fleet) showPlanErrors() {
 	})
 }
 
-// showErrors prints the hosts' warnings and errors, each once with all hosts that have it.
+// showErrors prints the hosts' warnings and errors. Hosts with identical messages are reported together.
 func (f *Fleet) showErrors(targets []*target, subject func([]*target) string) {
 	f.showWarnings(targets)
 	errs := map[*target][]error{}
@@ -187,8 +188,8 @@ func (f *Fleet) showWarnings(targets []*target) {
 	}
 }
 
-// revisionAndTimePattern matches the revision number and duration in a report. They are removed so that reports can be
-// grouped; the summary table still shows them.
+// revisionAndTimePattern matches the revision number and duration in a report. Removing them lets golem group hosts
+// whose reports are otherwise equal. The summary table still shows both values.
 var revisionAndTimePattern = pattern.Of(`\sas\srevision\s\d+\sin\s\S*\ds|\sas\srevision\s\d+\sin\s\d+ms|\sin\s\S+\sThis\sattempt\sis\srevision\s\d+`)
 
 // showResults prints the results of the runs. The hosts are already changed, so a write error is only a warning.

@@ -50,8 +50,8 @@ type hostClass struct {
 	stage    int
 }
 
-// assignStages gives each host its class, and each class its stage. Classes that depend on each other, because hosts
-// are in several groups, share a stage. undoes reverses the order.
+// assignStages groups the hosts into classes, and puts each class in a later stage than the classes it needs (earlier,
+// for an undo). Classes that need each other, because their hosts are in several groups, share a stage.
 func assignStages(targets []*target, undoes bool) {
 	var classes []*hostClass
 	byGroups := map[string]*hostClass{}
@@ -90,7 +90,7 @@ func assignStages(targets []*target, undoes bool) {
 	}
 }
 
-// dependencies returns the classes that this one needs, directly or not.
+// dependencies returns the classes that c needs, directly or transitively.
 func (c *hostClass) dependencies(classes []*hostClass) map[*hostClass]bool {
 	found := map[*hostClass]bool{}
 	for open := []*hostClass{c}; len(open) > 0; open = open[1:] {

@@ -19,8 +19,8 @@ import (
 // An OfflineLoader loads a scroll for an inventory host without connecting to it.
 type OfflineLoader func(m *scrolls.Member, path string) (*scrolls.Scroll, error)
 
-// Status asks each host for its status, and prints the results as a table, JSON or Prometheus metrics. It compares the
-// hosts' commits with expected or, if that is empty, with each other.
+// Status asks each host for its status, and prints the results as a table, JSON or Prometheus metrics. It compares each
+// host's commit with the expected commit or, if none is given, with the other hosts' commits.
 func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader) (int, error) {
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
@@ -108,8 +108,9 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 	return err
 }
 
-// markAssigned sets IsAssigned on the scrolls that the inventory lists for a host, and adds a problem for each missing
-// one. It matches by path first, since loading a scroll for its name needs files and keys that may be unavailable.
+// markAssigned sets IsAssigned on the scrolls that the inventory lists for a host, and adds a problem for each one that
+// the host lacks. It matches scrolls by path first, and then by name. Finding the name means loading the scroll, which
+// needs files and keys that may be unavailable.
 func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
 	for _, path := range m.Scrolls {
 		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })
@@ -142,8 +143,8 @@ func (f *Fleet) isAppliedFrom(ctx context.Context, applied status.Origin, path s
 	return memoize(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) }).IsSameScroll(applied.Checkout)
 }
 
-// adaptNextStep rewrites the hosts' suggested command so that it works from the local machine. If only some hosts are
-// affected, it names the first few.
+// adaptNextStep rewrites a problem's suggested command so that it works from the local machine. If the problem affects
+// only some hosts, the added --on lists at most status.MaxHostNames of them.
 func (f *Fleet) adaptNextStep(next string, hosts []int) string {
 	if rest, isGolem := strings.CutPrefix(next, "golem "); isGolem && len(hosts) == len(f.targets) {
 		return "golem " + f.HostFlags + " " + rest

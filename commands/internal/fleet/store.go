@@ -15,12 +15,12 @@ import (
 	"time"
 )
 
-// These prefixes name the temporary entries in the directory of the uploaded binary. A remote golem locks the entries
-// that it uses, so that a later one can remove those of a killed process.
+// Name prefixes of the temporary files and directories beside the uploaded binary. A remote golem locks them while they
+// are in use, so that a later process can recognize and remove the leftovers of a killed one.
 const (
 	filesPrefix   = "files-"   // a directory with a scroll's files, named by hash
 	outcomePrefix = "outcome-" // a job's stored Outcome, named by its OutcomeID
-	tempPrefix    = "new-"     // an entry that is still being created
+	tempPrefix    = "new-"     // a file or directory that is still being created
 )
 
 const (
@@ -125,7 +125,8 @@ func (s *uploadDir) finishUploads() error {
 	return s.err
 }
 
-// pathOf returns the path of a file by its hash; "" if it was not sent, because the journal has it.
+// pathOf returns the path of the uploaded file with the given hash. It returns "" for a file that was not uploaded
+// because the journal already has it.
 func (s *uploadDir) pathOf(hash string) string {
 	if !s.receivedFiles[hash] {
 		return ""
@@ -146,7 +147,7 @@ func (s *uploadDir) planFile() (string, error) {
 	return filepath.Abs(filepath.Join(s.filesDir, planFileName))
 }
 
-// close removes the scroll's files.
+// close removes the uploaded files and their directory.
 func (s *uploadDir) close() {
 	if s.filesDir != "" {
 		os.RemoveAll(s.filesDir)
@@ -158,8 +159,8 @@ func (s *uploadDir) outcomePath(ticket string) string {
 	return filepath.Join(s.dir, outcomePrefix+filepath.Base(ticket))
 }
 
-// reserveOutcome creates and locks the outcome file for ticket, a job's OutcomeID; keep writes and unlocks it. The file
-// matters only if the connection is lost, so errors like a full disk are ignored.
+// reserveOutcome creates and locks a job's outcome file; ticket is the job's OutcomeID. The returned function writes
+// and unlocks the file. Errors like a full disk are ignored, since the file matters only if the connection is lost.
 func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	if ticket == "" {
 		return func(*Outcome) {}
@@ -176,8 +177,8 @@ func (s *uploadDir) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	}
 }
 
-// awaitOutcome waits for another process to finish the job whose OutcomeID is ticket. It returns nil if that process
-// died or never received the job, or if ctx is cancelled or gone is closed first.
+// awaitOutcome waits for another process to finish the job whose OutcomeID is ticket, and returns its outcome. It
+// returns nil if that process died or never received the job, if ctx is cancelled, or if the gone channel closes.
 func (s *uploadDir) awaitOutcome(ctx context.Context, ticket string, gone <-chan struct{}) *Outcome {
 	f, err := os.Open(s.outcomePath(ticket))
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A sudoTrial tests the sudo password on one host before the others get it. If that host rejects it, it is not sent
-// again, because repeated failures could lock a centrally managed account.
+// A sudoTrial tests the sudo password on one host before sending it to any other. A password that fails this test is
+// never sent again, because repeated failures could lock a centrally managed account.
 type sudoTrial struct {
 	logins sync.Map // maps *Host to *firstLogin
 
@@ -23,15 +23,15 @@ type firstLogin struct {
 	markDone func()
 }
 
-// registerLogin marks h's first login as in progress until end is called, so that awaitEarlierLogins can wait for it.
-// Repeated calls for h return the same idempotent end.
+// registerLogin marks h's first login as in progress, so that awaitEarlierLogins can wait for it. The returned function
+// marks that login as finished. Both functions may be called repeatedly for the same host.
 func (t *sudoTrial) registerLogin(h *Host) (end func()) {
 	over := make(chan struct{})
 	login, _ := t.logins.LoadOrStore(h, &firstLogin{done: over, markDone: sync.OnceFunc(func() { close(over) })})
 	return login.(*firstLogin).markDone
 }
 
-// answerSudo gives sudo the password if it asks.
+// answerSudo sends the password if sudo prompts for it during the login.
 func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
 	defer f.sudoTrial.registerLogin(h)()
 	select {
@@ -85,8 +85,8 @@ func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	return nil
 }
 
-// awaitEarlierLogins waits for the hosts listed before h, so that the first host in order tests the password. It
-// returns early once the password is accepted or rejected.
+// awaitEarlierLogins waits for the logins of the hosts before h in f.Hosts, so that the sudo password is tested on the
+// earliest host. It returns early once the password is accepted or rejected.
 func (f *Fleet) awaitEarlierLogins(h *Host, own *conn) {
 	for _, earlier := range f.Hosts {
 		if earlier == h || f.sudoTrial.isDecided() {

@@ -42,8 +42,8 @@ func (t *terminal) resize(size TerminalSize) error {
 	return unix.IoctlSetWinsize(t.fd, unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(size.Columns), Row: uint16(size.Rows)})
 }
 
-// handleFrame forwards keystrokes or a new size, and reports whether the keys include Ctrl-C. The pty is not a
-// controlling terminal, so the kernel sends no signal for either.
+// handleFrame passes keystrokes or a new size to the pty, and reports whether Ctrl-C should interrupt the job. The pty
+// is not a controlling terminal, so the kernel sends neither SIGINT nor SIGWINCH.
 func (t *terminal) handleFrame(f frame) (interrupts bool) {
 	if f.kind == frameResize {
 		var size TerminalSize

@@ -15,8 +15,8 @@ import (
 	"golem/state"
 )
 
-// queryPastRuns asks a host for the runs that it can roll back. name selects a scroll; "" selects all. A run started
-// with --on takes its start time from its ID, so that it does not depend on the host's clock.
+// queryPastRuns asks a host for the named scroll's runs that can be rolled back; "" means all scrolls. For runs started
+// with --on, the start time is taken from the run ID, so that it does not depend on the host's clock.
 func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
 	asked := time.Now()
 	a, err := f.query(ctx, t, request{QueryRuns: &name})
@@ -39,7 +39,7 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 	return a.Runs, nil
 }
 
-// maxClockSkew is how far a host's clock may be off before golem stops ordering releases by it.
+// maxClockSkew is how far a host's clock may be off before golem distrusts its timestamps for ordering releases.
 const maxClockSkew = time.Minute
 
 // prepareRollback sets each host's command so that all hosts roll back the same release.
@@ -94,8 +94,9 @@ func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
 	return nil
 }
 
-// setUndoCommand sets t's command to undo r, or marks t unaffected if there is nothing to undo. It destroys a host's
-// first release only if hasEarlierRelease (on any host), so that a rollback never removes a scroll everywhere.
+// setUndoCommand sets t.command to undo the run r, or marks t unaffected if there is nothing to undo. If r first
+// installed the scroll on t, the undo is a destroy. That requires an earlier release on some host (hasEarlierRelease),
+// so that a rollback never removes a scroll from every host.
 func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 	if r == nil || (!r.Changed && !r.IsInterrupted && r.Before == 0) {
 		t.isUnaffected = true
@@ -112,7 +113,8 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 	}
 }
 
-// undoCommands returns a shell line that undoes a release, with one command per target revision, which varies by host.
+// undoCommands returns a shell line that undoes a release. Revision numbers vary by host, so the line has one golem
+// command for each revision to roll back to.
 func (f *Fleet) undoCommands(release []*apply.PastRun) string {
 	var commands []string
 	for _, g := range groupBy(f.targets, func(t *target) string {
@@ -130,7 +132,8 @@ func (f *Fleet) undoCommands(release []*apply.PastRun) string {
 	return strings.Join(commands, "; ")
 }
 
-// noteUncertainHosts adds warnings about hosts that may still have the bad release. undone is any run of that release.
+// noteUncertainHosts adds warnings about hosts that may still have the release that is being rolled back. The argument
+// is any host's run of that release.
 func (f *Fleet) noteUncertainHosts(undone *apply.PastRun) {
 	if away := f.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
 		f.notes = append(f.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
@@ -141,8 +144,8 @@ func (f *Fleet) noteUncertainHosts(undone *apply.PastRun) {
 	}
 }
 
-// prepareUpgradeRollback excludes the hosts that the newest upgrade did not change, since they would roll back an older
-// one. Upgrades that were started on the hosts themselves have no ID, and count as one run.
+// prepareUpgradeRollback marks the hosts that the newest upgrade did not change as unaffected, so that they do not roll
+// back an older upgrade. Upgrades started without --on have no run ID, and all count as the same upgrade.
 func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 	runs := make([]*apply.PastRun, len(f.targets))
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
@@ -166,12 +169,12 @@ func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 	}
 }
 
-// rollBackHost rolls this run back on one host, for --rollback-all.
+// rollBackHost undoes the current rollout's changes on one host, for --rollback-all.
 func (f *Fleet) rollBackHost(ctx context.Context, t *target) {
 	isUntouched := t.applyOutcome != nil && !t.applyOutcome.Ran
 	isUnconfirmed := t.applyOutcome != nil && t.applyOutcome.AwaitsConfirmation && !t.isConfirmed
 	if isUntouched || isUnconfirmed || t.reboot.hasFailed() {
-		return // an unconfirmed run or a failed reboot is rolled back by the host itself, if at all
+		return // nothing was applied, or any rollback is left to the host itself (unconfirmed run, failed reboot)
 	}
 	err := f.runRollback(ctx, t)
 	isBack := err == nil && f.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy()
@@ -222,7 +225,7 @@ func (f *Fleet) runRollback(ctx context.Context, t *target) error {
 	return err
 }
 
-// scrollUndoCommand returns the command that undoes this run on a host, or nil if the run changed nothing there.
+// scrollUndoCommand returns the CLI command that undoes this rollout on a host, or nil if the host was not changed.
 func (f *Fleet) scrollUndoCommand(ctx context.Context, t *target) (*Command, error) {
 	name := ""
 	if t.firstOutcome.Run != nil {

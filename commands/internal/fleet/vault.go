@@ -21,8 +21,8 @@ var (
 	decryptedFile     = pattern.Of(`(?m)^Decrypt(?: of "b'(.*)'"|.*) successful with secret`)
 )
 
-// markVaultVariables marks as sensitive the variables of each vault file that log, from ansible-inventory, names. If a
-// vault is outside group_vars and host_vars or cannot be parsed, it marks all variables.
+// markVaultVariables marks the variables from Ansible Vault files as sensitive. It finds those files in the log of
+// ansible-inventory. If one is outside group_vars and host_vars or cannot be parsed, all variables are marked.
 func markVaultVariables(ctx context.Context, inv *scrolls.Inventory, log string, env []string) error {
 	var files []string
 	for _, match := range decryptedFile().FindAllStringSubmatch(log, -1) {

@@ -141,13 +141,15 @@ type JobOptions struct {
 	IsPlainRollback bool         `json:",omitempty"`
 	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
 	LoadError string `json:",omitempty"`
-	// StopAfterPlan stops the run after planning. ApprovedPlan is that run's Outcome.Shown, which a later run must match.
+	// StopAfterPlan ends the job after planning. To apply that plan, send a second job with ApprovedPlan set to the first
+	// job's Outcome.Shown. The second job plans again, and fails if the plans differ.
 	StopAfterPlan bool            `json:",omitempty"`
 	ApprovedPlan  json.RawMessage `json:",omitempty"`
 	// OutcomeID, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
 	OutcomeID string `json:",omitempty"`
-	// SavePlan asks for the plan file that --out writes. SavedPlanName is the user's name for an uploaded plan file, which
-	// becomes the command's argument. Sources is the digest of the scroll's files, or "" if they are missing.
+	// SavePlan asks the host to send its plan file, for --out. SavedPlanName, if set, runs the command on the uploaded
+	// plan file, and is that file's name in error messages. Sources is the digest of the scroll's local files, or "" if
+	// they are missing.
 	SavePlan      bool   `json:",omitempty"`
 	SavedPlanName string `json:",omitempty"`
 	Sources       string `json:",omitempty"`
@@ -189,7 +191,8 @@ type Outcome struct {
 	// LacksSources is true if an upgrade succeeded without some apt sources or packages. The rollout continues, but ends
 	// with exitPartial.
 	LacksSources bool `json:",omitempty"`
-	// Blocks lists the leaves of Scroll that --no-repeat skips here. OnlyBlocked is true if that is the only failure.
+	// Scroll is the scroll's name. Blocks lists its leaves that --no-repeat skips on this host. OnlyBlocked is true if
+	// those skipped leaves are the only failure.
 	Scroll      string       `json:",omitempty"`
 	Blocks      apply.Blocks `json:",omitempty"`
 	OnlyBlocked bool         `json:",omitempty"`

@@ -17,8 +17,8 @@ import (
 
 // Shells lists the shells that golem has a completion script for.
 //
-// golem does not use the scripts of urfave/cli. They cut a word at its first colon, which every key contains. They also
-// let bash expand the candidates, so a file name in the journal could run a command.
+// golem does not use the scripts of urfave/cli. They cut a word at its first colon, which breaks keys like
+// file:/etc/motd. They also let bash expand the candidates, so a file name in the journal could run a command.
 var Shells = []string{"bash", "zsh", "fish"}
 
 // A Completion is a word that the shell may offer, with its description.
@@ -27,7 +27,7 @@ type Completion struct{ Word, Description string }
 // A commandLine is the parsed state of a partly typed command line.
 type commandLine struct {
 	command     *cli.Command
-	flags       []cli.Flag // the flags that command accepts
+	flags       []cli.Flag // the flags of the current subcommand and its parents
 	flagValues  map[string]string
 	openJournal JournalOpener
 	args        []string // the positional arguments before the word being completed
@@ -36,7 +36,7 @@ type commandLine struct {
 	flagsEnded  bool     // "--" was seen
 }
 
-// A JournalOpener opens the journal that the values of --root and --state name.
+// A JournalOpener opens a journal, given the values of --root and --state.
 type JournalOpener func(root, journal string) (*state.Reader, error)
 
 // FindUnknownCommand returns the first unknown subcommand in args, with its parent command. It returns nil if there is
@@ -55,7 +55,7 @@ func FindUnknownCommand(root *cli.Command, args []string) (*cli.Command, string)
 	return nil, ""
 }
 
-// Complete returns the completions of the last word. given holds the values of flags that precede words.
+// Complete returns the completions for the last of words. The given map holds the values of flags parsed earlier.
 func Complete(root *cli.Command, given map[string]string, words []string, open JournalOpener) []Completion {
 	if len(words) == 0 {
 		words = []string{""}
@@ -180,7 +180,8 @@ func (t *commandLine) completeArgument() []Completion {
 	return all
 }
 
-// completeFromJournal opens the journal and calls list. It returns nil on errors, which completion cannot show.
+// completeFromJournal opens the journal and returns the callback's completions. On an error it returns nil, because
+// shell completion cannot show errors.
 func (t *commandLine) completeFromJournal(list func(*state.Reader, *state.Snapshot) []Completion) []Completion {
 	r, err := t.openJournal(t.flagValues["root"], t.flagValues["state"])
 	if err != nil {

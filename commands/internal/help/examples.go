@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-// examples has the lines that each command's help shows. The tests run them.
+// examples lists the example command lines in each command's --help. The tests run them.
 var examples = []struct {
 	command string
 	lines   []string

@@ -64,7 +64,8 @@ func extractSection(page, heading string) string {
 	return "# " + heading + "\n" + strings.TrimRight(text, "\n") + "\n"
 }
 
-// ListKinds prints each kind's summary, then the other words that Explain accepts. It wraps at columns, unless 0.
+// ListKinds prints each kind's summary, then the keywords, topics and modules that Explain accepts. Lines are wrapped
+// to the given number of columns; 0 disables wrapping.
 func ListKinds(out *plan.Printer, columns int) error {
 	width := 0
 	for _, kind := range reconcilers.All {

@@ -20,7 +20,7 @@ var supportedHostFlags = map[string][]string{
 	"golem console":  {"on", "inventory", "sudo"},
 }
 
-// relevantFlags returns flags without the hostFlags that the command ignores. command is a full name, like "golem fmt".
+// relevantFlags filters out the hostFlags that a command ignores. Pass the command's full name, like "golem fmt".
 func relevantFlags(command string, flags []cli.Flag) []cli.Flag {
 	own, limited := supportedHostFlags[command]
 	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool {

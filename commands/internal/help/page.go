@@ -6,7 +6,7 @@ import (
 	"golem/plan"
 )
 
-// LayOutPage formats Markdown for a terminal: it wraps paragraphs and lists, and turns table rows into entries.
+// LayOutPage formats Markdown for a terminal: it wraps paragraphs and lists, and turns tables into definition lists.
 func LayOutPage(page string, width int) string {
 	var out, block []string
 	flush := func() {
@@ -49,13 +49,13 @@ func wrapBlock(text string, width int) string {
 	return hangingIndent(text, width, 0)
 }
 
-// hangingIndent wraps text, and indents all lines after the first to column.
+// hangingIndent wraps text, and indents every line but the first by the given number of columns.
 func hangingIndent(text string, width, column int) string {
 	return strings.Join(plan.Wrap(text, width-column), "\n"+strings.Repeat(" ", column))
 }
 
-// formatTableRow puts a row's name and short cells on one line, and its last cell, the description, below. It skips a
-// header row, which it recognizes by an empty last cell and a first cell without backticks.
+// formatTableRow formats a Markdown table row as a heading made of the leading cells, with the last cell (the
+// description) indented below. It returns nil for a header row: one with an empty last cell and no leading backtick.
 func formatTableRow(line string, width int, hasDefaults bool) []string {
 	cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), "|"), " | ")
 	last := strings.TrimSpace(cells[len(cells)-1])

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A DiffersError reports that a directory's files differ from the module's: it holds another module or an edited copy.
+// A DiffersError reports that a directory holds a different module than the one being added, or an edited copy of it.
 type DiffersError struct {
 	Dir   string
 	Files []string // relative to Dir

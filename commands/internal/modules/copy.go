@@ -77,7 +77,7 @@ func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	return c, nil
 }
 
-// readFiles fills in c.base and c.onDisk. from is nil for a copy without an OriginFile.
+// readFiles fills in c.base and c.onDisk. Pass nil if the copy has no OriginFile.
 func (c *Copy) readFiles(from *origin) (err error) {
 	packed, dir := firstReleaseZip, c.Module.Name
 	if from != nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 )
 
-// A Conflict is a place that both the user and golem have changed.
+// A Conflict is a place in a module's copy that both the user and golem's new version of the module have changed.
 type Conflict struct {
 	File string `json:"file"` // relative to the copy
-	Line int    `json:"line"` // in the user's file; 0 for the whole file
+	Line int    `json:"line"` // line number in the user's file; 0 if the whole file conflicts
 	// Reason describes the conflict.
 	Reason string `json:"reason"`
 	// Yours and Golems are the user's and golem's changes to the original text, as diff lines.
@@ -24,7 +24,7 @@ func merge(name, base, yours, golems string) (string, []Conflict, error) {
 	yourEdits, golemsEdits := lineEdits(base, yours), lineEdits(base, golems)
 	var conflicts []Conflict
 	var head string // lines that the user added at the top stay first
-	shift := 0      // converts an offset in base to an offset in yours
+	shift := 0      // added to an offset in the base text, gives the offset in the user's text
 	for _, own := range yourEdits {
 		touched := slices.DeleteFunc(slices.Clone(golemsEdits), func(other udiff.Edit) bool { return !editsConflict(own, other, len(base)) })
 		if len(touched) > 0 {
@@ -62,8 +62,8 @@ func editsConflict(own, other udiff.Edit, size int) bool {
 	return !isOutside || (other.Start == other.End && strings.Contains(own.New, other.New))
 }
 
-// lineEdits returns the edits that turn before into after. udiff gives up after 100 changed lines and replaces the rest
-// as a whole, so each edit is diffed again.
+// lineEdits returns the line-based edits from the first text to the second. After 100 changed lines, udiff puts all
+// remaining differences into one large edit, so each edit is diffed again recursively.
 func lineEdits(before, after string) []udiff.Edit {
 	var all []udiff.Edit
 	for _, e := range udiff.Lines(before, after) {

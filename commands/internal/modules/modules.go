@@ -23,7 +23,7 @@ var linkedFiles = map[string][]string{
 	"app": {"python-app/release.sh", "python-app/settings.sh.tftpl", "python-app/start.sh"},
 }
 
-// searchTermsByModule lists, by module, the other names under which people look for it.
+// searchTermsByModule maps a module's name to the space-separated terms that users may type instead.
 var searchTermsByModule = map[string]string{
 	"app": "php php-fpm wordpress laravel symfony node nodejs npm express next nextjs javascript typescript deno bun " +
 		"ruby rails puma go golang rust java dotnet elixir binary static hugo",
@@ -95,7 +95,7 @@ func readModule(name string) (Module, error) {
 	}, nil
 }
 
-// textBetween returns the text after the first start, up to the next end.
+// textBetween returns the text between the first start marker and the following end marker.
 func textBetween(text, start, end string) string {
 	_, text, _ = strings.Cut(text, start)
 	text, _, _ = strings.Cut(text, end)

@@ -17,10 +17,10 @@ import (
 	"golem/reconcilers/port"
 )
 
-// OriginFile records which module and version a copy was made from (ADR 0107).
+// OriginFile names the file in a module's copy that records the source module and golem's version (ADR 0107).
 const OriginFile = ".golem-origin"
 
-// firstReleaseZip has the modules of the release 245d7e80, whose copies have no OriginFile. It never changes.
+// firstReleaseZip holds the modules of release 245d7e80, which wrote no OriginFile. The archive never changes.
 //
 //go:embed first_release.zip
 var firstReleaseZip []byte

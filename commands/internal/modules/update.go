@@ -46,7 +46,7 @@ func (e *ConflictError) Hint() string {
 // writes nothing.
 func (c *Copy) Update(version string) ([]Change, error) {
 	switch {
-	case c.Age == Current && c.GolemVersion != "": // without an OriginFile, go on to write one
+	case c.Age == Current && c.GolemVersion != "": // up to date, and the OriginFile exists
 		return nil, nil
 	case c.Age == Newer:
 		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")

@@ -17,8 +17,8 @@ type Origin struct {
 	Ancestry // the history of Scroll.MatchesCommit
 }
 
-// MarkBehind adds a problem for each scroll whose commit is older than on another host (Behind), or cannot be ordered
-// against it (Differs). isAncestor queries the local clone.
+// MarkBehind compares each scroll's commit across hosts. It adds a Behind problem if another host has a newer commit,
+// or else a Differs problem if the order of the commits is unknown. isAncestor queries the local git clone.
 func MarkBehind(hosts []*Host, isAncestor func(older, newer string) bool) {
 	distinct := map[string][]Scroll{} // by scroll name, one entry per distinct commit and ancestry
 	for _, h := range hosts {
@@ -65,8 +65,8 @@ func (s Scroll) lastCommit() string {
 	return strings.TrimSuffix(cmp.Or(s.MatchesCommit, s.Commit), "-dirty")
 }
 
-// Expect adds problems and clears OK unless the host's scrolls match commit, which may be abbreviated. It checks the
-// scrolls that the inventory assigns to the host; failing that, those from git; failing that, all.
+// Expect adds a problem and clears h.OK for each scroll that differs from the given, possibly abbreviated, commit. It
+// checks the first non-empty set of: the scrolls assigned by the inventory, the scrolls applied from git, all scrolls.
 func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) {
 	compared := slices.DeleteFunc(slices.Clone(h.Scrolls), func(s Scroll) bool { return !s.IsAssigned })
 	if len(compared) == 0 {

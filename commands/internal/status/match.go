@@ -10,15 +10,15 @@ import (
 
 // A Match identifies the git commit whose version of a scroll is fully applied on a host (ADR 0121).
 type Match struct {
-	Commit   string `json:"commit"`   // with "-dirty" if files differed from it; empty if the host matches none
+	Commit   string `json:"commit"`   // ends in "-dirty" if there were uncommitted changes; empty if no commit matches
 	Revision int    `json:"revision"` // the scroll's newest revision when the match was recorded
 	Ancestry
 }
 
 // An Ancestry is the recent history of a commit. It lets golem order commits that the local clone lacks.
 type Ancestry struct {
-	Ancestors string `json:"ancestors,omitempty"` // ids of AncestorLength digits, separated by spaces
-	Time      int64  `json:"time,omitempty"`      // of the commit, in Unix seconds
+	Ancestors string `json:"ancestors,omitempty"` // abbreviated commit IDs (AncestorLength), separated by spaces
+	Time      int64  `json:"time,omitempty"`      // the commit's time, in Unix seconds
 	// CutAt is the time of the oldest listed commit if Ancestors is incomplete, and otherwise 0.
 	CutAt int64 `json:"cut_at,omitempty"`
 }
@@ -31,8 +31,9 @@ func (a Ancestry) HasAncestor(commit string) bool {
 	return len(commit) >= AncestorLength && strings.Contains(a.Ancestors, commit[:AncestorLength])
 }
 
-// Advance returns the match to record after a run of next's commit with unchanged declarations. It keeps m, with next's
-// Revision, if next has no commit, is a dirty copy of m's commit, or may be older than it.
+// Advance returns the Match to record after applying next.Commit left the scroll's declarations unchanged. Normally
+// that is next. If next.Commit is empty, is m.Commit with uncommitted changes, or may be older than m.Commit, Advance
+// returns m with its Revision updated.
 func (m Match) Advance(next Match) Match {
 	mayBeAncestor := m.HasAncestor(next.Commit) || (next.Time < m.CutAt && !next.HasAncestor(m.Commit))
 	if next.Commit == "" || next.Commit == m.Commit+"-dirty" || mayBeAncestor {
@@ -48,7 +49,7 @@ type RevisionLister interface {
 	Revisions(lineage string) ([]*state.Revision, error)
 }
 
-// ReadMatch returns the commit that a scroll matches now. path is the journal's path.
+// ReadMatch returns the git commit whose version of the scroll is fully applied now. path is the journal's path.
 func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error) {
 	stamped := cmp.Or(ReadStamp(path, scroll), &Stamp{}).Match
 	if snap, err := journal.Names(); err != nil || stamped.Revision == snap.Revision(scroll) {
@@ -58,8 +59,9 @@ func ReadMatch(path string, journal RevisionLister, scroll string) (Match, error
 	return MatchAfterRevisions(stamped, all), err
 }
 
-// MatchAfterRevisions returns the commit that a scroll matches after revisions, given oldest first. stamped, from the Stamp,
-// holds until a later revision changes the scroll. After a partial change, the result is the zero Match.
+// MatchAfterRevisions returns the git commit that a scroll matches after the given revisions, oldest first. The stamped
+// Match, read from the scroll's Stamp, stays valid until a later revision changes the scroll. After a partial change,
+// the result is the zero Match.
 func MatchAfterRevisions(stamped Match, revisions []*state.Revision) Match {
 	var rollback *state.Revision
 	for _, rev := range slices.Backward(revisions) {

@@ -14,7 +14,8 @@ import (
 	"golem/state"
 )
 
-// A storedPause is the pause file's content. It is outside the journal, so that pausing need not wait for a run's lock.
+// A storedPause is the content of the pause file. The file is separate from the journal, so that golem pause need not
+// wait for a running apply to release its lock.
 type storedPause struct {
 	plan.Pause
 	// Boot and Uptime measure the pause's age within one boot, even if the clock jumps.
@@ -22,7 +23,7 @@ type storedPause struct {
 	Uptime time.Duration `json:"uptime"`
 }
 
-// ReadPause returns the host's pause, or nil if it has none or it expired. A damaged file pauses indefinitely.
+// ReadPause returns the host's active pause (golem pause), or nil. A damaged pause file counts as an indefinite pause.
 func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	file := journal + state.PauseSuffix
 	info, err := os.Lstat(file)

@@ -128,7 +128,7 @@ func (h *Host) addScrollProblems(s Scroll) {
 	}
 }
 
-// addFailedRun adds a problem if r failed. show is the command that shows r's revision.
+// addFailedRun adds a problem if r failed. The suggested next step is r.Hint, or else the given golem show command.
 func (h *Host) addFailedRun(scroll string, r Run, show string) {
 	if r.Failed {
 		h.AddProblem(Failed, scroll, fmt.Sprintf("the last %s failed: %s", r.Command, r.Cause), cmp.Or(r.Hint, show))

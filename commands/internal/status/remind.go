@@ -10,7 +10,7 @@ import (
 
 const reminderInterval = 24 * time.Hour
 
-// RemindOfFailedUnits calls notify if failed is not empty, unless it succeeded for the same units in the last day.
+// RemindOfFailedUnits calls notify if units have failed, unless the same units were reported in the last 24 hours.
 func RemindOfFailedUnits(journal, scroll string, failed []string, now time.Time, notify func() error) error {
 	file := stampFile(journal, scroll) + "-units"
 	if len(failed) == 0 {

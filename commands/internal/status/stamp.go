@@ -30,8 +30,8 @@ type Stamp struct {
 	Match    Match  `json:"match,omitzero"` // from the last successful apply of the whole scroll
 }
 
-// NoScroll is the scroll name for the Stamp of a failed apply that matches no applied scroll: either the scroll is new,
-// or it has moved and does not load.
+// NoScroll is the placeholder scroll name for the Stamp of a failed apply that cannot be attributed to an applied
+// scroll. That happens if the scroll is new, or if it has moved and does not load.
 const NoScroll = ""
 
 // RemoveStamp removes a scroll's stamp, if there is one.
@@ -66,8 +66,8 @@ func ReadStamp(journal, scroll string) *Stamp {
 	return &s
 }
 
-// LastRun returns a scroll's last run, from its stamp or its newest revision, whichever is later. Either may be nil. It
-// returns nil if neither describes a run.
+// LastRun returns a scroll's last run, from its stamp or its newest revision, whichever is later. Both arguments may be
+// nil. The result is nil if no run is recorded.
 func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run {
 	madeNoRevision := stamp != nil && stamp.Outcome != ""
 	switch {
@@ -102,8 +102,8 @@ func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run 
 	return r
 }
 
-// CachedUpgradeCount returns the result of count, cached under key. The key must change whenever the count may change.
-// An empty key never matches the cache.
+// CachedUpgradeCount returns the cached counts of available upgrades, or calls count() if the cache has a different
+// key. The key must change whenever the counts may change. An empty key always causes a recount.
 func CachedUpgradeCount(journal, key string, count func() (UpgradeCounts, error)) (*UpgradeCounts, error) {
 	var cached struct {
 		UpgradeCounts
@@ -130,8 +130,8 @@ func readJSON(file string, value any) error {
 	return json.Unmarshal(text, value)
 }
 
-// writeStatusFile stores value as JSON, without fsync. If the content is unchanged, it updates only the mtime. It
-// creates no file unless the journal exists.
+// writeStatusFile stores value as JSON, without fsync. If the content is unchanged, it updates only the mtime. If the
+// journal does not exist, the file is not written.
 func writeStatusFile(journal, file string, value any, now time.Time) error {
 	text, err := json.Marshal(value)
 	if err != nil {

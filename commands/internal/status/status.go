@@ -26,7 +26,7 @@ type Host struct {
 	Problems      []Problem         `json:"problems"` // worst first
 	Scrolls       []Scroll          `json:"scrolls"`
 	FailedUnits   []Finding         `json:"failed_units"` // only units that belong to no scroll
-	Upgrades      *UpgradeCounts    `json:"upgrades"`     // nil if apt could not count them
+	Upgrades      *UpgradeCounts    `json:"upgrades"`     // nil if apt could not count the available upgrades
 	LastUpgrade   *Run              `json:"last_upgrade"`
 	Reboot        []string          `json:"reboot"` // the reasons why the host needs a reboot
 	Paused        *plan.Pause       `json:"paused"`
@@ -66,7 +66,7 @@ type ManagedCheckout struct {
 	Commit string `json:"commit"`
 }
 
-// A Finding is a drifted key, a failing check or a failed unit.
+// A Finding names a drifted glyph, a failing check or a failed systemd unit, with the cause.
 type Finding struct {
 	Name  string `json:"name"`
 	Cause string `json:"cause"`
