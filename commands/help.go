@@ -24,7 +24,8 @@ import (
 	"golem/state"
 )
 
-// init makes --help omit the global flags that a command ignores, and the library's marker on repeatable flags.
+// init trims --help: it hides the global flags that a command ignores, and the "[ --flag … ]" suffix that the cli
+// library adds to repeatable flags.
 func init() {
 	cli.HelpPrinter = help.Print
 	describe, repeated := cli.FlagStringer, pattern.Of(` \[ --[^\]]* \]`)
@@ -155,7 +156,7 @@ func schemaCommand() *command.Spec {
 
 // showHelp runs golem help COMMAND as golem COMMAND --help.
 func (a *app) showHelp(words []string) error {
-	root := a.newRoot("") // a fresh one, because a.root has already parsed its arguments
+	root := a.newRoot("") // build a new root command: a.root has already parsed its arguments
 	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "help" })
 	at := root
 	for _, word := range words {

@@ -56,8 +56,8 @@ import (
 	"golem/reconcilers"
 )
 
-// Main runs golem with the given arguments and streams, and returns the exit code. built is the version that the linker
-// set, or "dev".
+// Main runs golem with the given arguments and streams, and returns the exit code. The built parameter is the version
+// set by the linker, or "dev".
 func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	if code, handled := reconcilers.Inside(args); handled {
 		return code
@@ -76,7 +76,7 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	defer stop()
 	go func() {
 		<-ctx.Done()
-		// A second signal kills golem, which the journal survives. SIGHUP is exempt: a closing terminal sends it twice.
+		// Let a second signal kill golem; the journal is crash-safe. Ignore SIGHUP: a closing terminal sends it twice.
 		signal.Ignore(syscall.SIGHUP)
 		stop()
 	}()
@@ -134,7 +134,7 @@ func (a *app) reportError(err error) command.ExitCode {
 	return code
 }
 
-// newRoot builds the root command. If the argument is a command's name, that is the only subcommand built.
+// newRoot builds the root command with just the named subcommand, or with all subcommands if none has that name.
 func (a *app) newRoot(only string) *cli.Command {
 	root := &cli.Command{
 		Name: "golem", Usage: "configure this host from a file, and undo it exactly",

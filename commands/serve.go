@@ -39,7 +39,8 @@ func serveCommand() *command.Spec {
 // A server runs command lines for fleet.Serve.
 type server struct{ stderr *os.File }
 
-// Look implements fleet.CommandRunner. It opens the host that args select, and calls do instead of the command.
+// Look implements fleet.CommandRunner. It opens the host as the command line in args would, but then runs the callback
+// instead of that command. It returns nil on success.
 func (s server) Look(ctx context.Context, args []string, do func(fleet.LocalHost) error) *fleet.Outcome {
 	a := &app{ui: &ui.UI{Stdout: s.stderr, Stderr: s.stderr}}
 	a.runOverride = func(ctx context.Context, env *command.Env) error {
@@ -73,8 +74,8 @@ func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
 	}
 }
 
-// runNested runs a command line inside the serve command. It keeps ctx's cancellation but drops its values, in which
-// the cli library would find a parent command.
+// runNested runs a command line inside golem far-end. It keeps ctx's cancellation but drops ctx's values, from which
+// the cli library would take far-end to be the parent command.
 func (a *app) runNested(ctx context.Context, args []string) error {
 	own, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -202,7 +202,7 @@ func flagArgCount(flag cli.Flag, hasValue bool) int {
 	return 1
 }
 
-// peekCommandName returns the first argument after the global flags, so that only this command has to be built. It
+// peekCommandName returns the first argument after the global flags, so that the caller can build just that command. It
 // returns "" if all commands are needed.
 func peekCommandName(args []string) string {
 	var common cli.Command

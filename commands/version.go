@@ -2,7 +2,7 @@ package commands
 
 import "runtime/debug"
 
-// versionNumber is golem's version. A release has the tag "v" and this number. .ci/package/version reads this line.
+// versionNumber is golem's version, tagged in git with a "v" prefix. .ci/package/version parses this constant.
 const versionNumber = "1.1.0"
 
 // version is the full version of this golem. Main sets it.
@@ -19,8 +19,8 @@ func builtVersion(given string) string {
 	return versionNumber
 }
 
-// versionOf returns versionNumber plus the git commit, if that is known and the build is not a release. A saved plan
-// requires the same version, so a build of another commit refuses it.
+// versionOf returns versionNumber, with the git commit appended for a non-release build whose commit is known. Saved
+// plans record this version, so a golem built from another commit refuses them.
 func versionOf(info *debug.BuildInfo) string {
 	commit, dirty := "", ""
 	for _, s := range info.Settings {

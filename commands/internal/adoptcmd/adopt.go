@@ -115,7 +115,7 @@ func (opts *options) runRemote(ctx context.Context, env *command.Env) error {
 	}))
 }
 
-// recordGlyphs records the glyphs in text as managed by the scroll that --name names.
+// recordGlyphs parses text as HCL, and journals its glyphs as managed by the scroll given with --name.
 func recordGlyphs(ctx context.Context, env *command.Env, text string) error {
 	adopted, err := scrolls.LoadText(text, scrolls.Options{Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(env.Host), Name: env.Global.Name})
 	if err != nil {

@@ -65,8 +65,8 @@ func (opts *options) scanHost(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// chooseScrollName returns an unused name for the scanned scroll. Applying it under the name of another scroll would
-// undo that scroll.
+// chooseScrollName returns a name for the scanned scroll: --name, or else one based on the hostname. The name must be
+// unused, because applying the scan under an existing scroll's name would undo that scroll.
 func chooseScrollName(env *command.Env, applied []state.Applied) (string, error) {
 	isTaken := func(name string) bool {
 		return slices.ContainsFunc(applied, func(a state.Applied) bool { return a.Lineage == name })
@@ -84,8 +84,8 @@ func chooseScrollName(env *command.Env, applied []state.Applied) (string, error)
 	return name, nil
 }
 
-// findMismatches plans the draft's glyphs for keys, and returns the reason for each that is invalid or would change the
-// host. Diagnostics do not name the invalid key, so it is found by bisection.
+// findMismatches plans the draft's glyphs with the given keys, and returns a reason for each glyph that is invalid or
+// would change the host. Diagnostics do not name the key, so invalid glyphs are found by bisection.
 func findMismatches(ctx context.Context, env *command.Env, draft *adopt.Draft, keys []scrolls.Key) (map[scrolls.Key]string, error) {
 	bad, err := planDraft(ctx, env, draft.Only(keys))
 	refusal, isRefused := errors.AsType[*scrolls.Diagnostics](err)

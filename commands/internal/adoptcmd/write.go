@@ -98,8 +98,8 @@ func (opts *options) writeScan(env *command.Env, result scanResult) error {
 	return nil
 }
 
-// writeScanFiles creates all of the files in dir, or none. The files, and dir if it is new, are private to the user,
-// because a scan includes texts like crontabs that other users cannot read on the host.
+// writeScanFiles creates all of the files in dir, or none. A new dir and all files but git's ignore file are private to
+// the user, because a scan includes texts like crontabs that other users cannot read on the host.
 func writeScanFiles(dir string, files []adopt.File) (err error) {
 	var made []string
 	defer func() {
@@ -133,7 +133,7 @@ func writeScanFiles(dir string, files []adopt.File) (err error) {
 	return nil
 }
 
-// makeDirs creates dir and its missing parents, and appends them to made. privateDir, if created, gets mode 0700.
+// makeDirs creates dir and its missing parents, appending each new path to *made. privateDir gets mode 0700 if created.
 func makeDirs(dir, privateDir string, made *[]string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -114,7 +114,7 @@ func IgnoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error
 	}
 	ignored := policies[""].IgnoredChecks()
 	for _, scroll := range applied {
-		if len(scroll.Leaves) > 0 { // all leaves have the patterns of the outermost scroll
+		if len(scroll.Leaves) > 0 { // every leaf inherits the outermost scroll's patterns, so one leaf is enough
 			ignored = append(ignored, scroll.Leaves[0].Policy.IgnoredChecks()...)
 		}
 	}

@@ -68,7 +68,7 @@ func (env *Env) Prepare() (err error) {
 // IsRemote reports whether --on was given, which makes this golem the controller.
 func (env *Env) IsRemote() bool { return env.parsed.IsSet("on") }
 
-// WithHost opens the host, calls do, and closes the host, which deletes the files that a plan downloaded.
+// WithHost opens the host, runs the callback, and closes the host. Closing deletes the files downloaded for a plan.
 func (env *Env) WithHost(do func() error) (err error) {
 	if err := env.RejectFlags("--%s goes with --on", flagsRequiringOn...); err != nil {
 		return err
@@ -176,7 +176,7 @@ func (env *Env) OpenForeignReader() (*state.Reader, error) {
 	return state.Read(env.JournalPath, state.Options{KnownKinds: KindNames()})
 }
 
-// WithReader calls do with the journal open for reading.
+// WithReader runs the callback with the journal open for reading.
 func (env *Env) WithReader(do func(*state.Reader) error) error {
 	r, err := env.OpenReader()
 	if err != nil {
@@ -198,7 +198,7 @@ func (env *Env) Snapshot() (*state.Snapshot, error) {
 	return readJournal(env, (*state.Reader).Snapshot)
 }
 
-// SnapshotWithoutGlyphs is a cheaper Snapshot that omits the fields that grow with the scroll (see Reader.Outline).
+// SnapshotWithoutGlyphs is a cheaper Snapshot. It omits the fields whose size grows with the scroll (Reader.Outline).
 func (env *Env) SnapshotWithoutGlyphs() (*state.Snapshot, error) {
 	return readJournal(env, (*state.Reader).Outline)
 }

@@ -79,7 +79,7 @@ func (e PausedError) Error() string {
 // Hint says how to get past the pause.
 func (PausedError) Hint() string { return `golem resume ends the pause; a typed "yes" passes it once` }
 
-// DidYouMean prefixes hint with the known word that is closest to the given one, if any is close.
+// DidYouMean prefixes hint with "did you mean X?" if a known word X closely resembles the given word.
 func DidYouMean(given string, known []string, hint string) string {
 	if like := scrolls.Likeliest(given, known); like != "" {
 		return fmt.Sprintf("did you mean %s? %s", like, hint)

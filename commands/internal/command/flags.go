@@ -108,7 +108,7 @@ func StringsFlag(dst *[]string, name, usage string) cli.Flag {
 	return &cli.StringSliceFlag{Name: name, Usage: usage, Destination: dst}
 }
 
-// The following flags control output. The Env reads them, so they need no field in a command's options.
+// The following flags control output. Env reads their values itself, so commands need not store them.
 
 func JSONFlag() cli.Flag { return &cli.BoolFlag{Name: "json", Usage: "print JSON"} }
 
@@ -185,7 +185,8 @@ func (env *Env) HostFlagsText() string {
 	return host.CommandText(append(words, env.AccessFlags()...))
 }
 
-// AccessFlags returns the user's --inventory, --state, --root and --sudo, so a later command reaches the same journals.
+// AccessFlags returns whichever of --inventory, --state, --root and --sudo are set, as command-line arguments. A
+// follow-up command needs them to reach the same journals.
 func (env *Env) AccessFlags() (words []string) {
 	for _, name := range []string{"inventory", "state", "root"} {
 		if env.parsed.IsSet(name) {

@@ -29,12 +29,12 @@ type Spec struct {
 	ReadOnly         bool                // never writes: --on may stream its output, and mixed results are not "partly done"
 	ReadsStdin       bool                // --on forwards stdin to the host
 	SingleHost       bool                // --on may name only one host
-	CreatesSecretKey bool                // store a new key for data "secret" if there is none, as the values will be applied
+	CreatesSecretKey bool                // store a key for data "secret" if missing, as the secrets will be applied
 	OnForgottenSudo  ForgottenSudoAction // subcommands inherit it
 
-	// CheckArgs checks the number of arguments. If it is nil, that is left to Run.
+	// CheckArgs checks the number of arguments. If CheckArgs is nil, Run must do any such check itself.
 	CheckArgs func(*Env) error
-	// Prepare, if set, runs before Run or RunRemote. It validates flags, and sets the fields above that depend on them.
+	// Prepare, if set, runs before Run or RunRemote. It validates flags, and may adjust Spec fields such as ReadOnly.
 	Prepare func(*Env) error
 	// Run runs the command on this host.
 	Run RunFunc

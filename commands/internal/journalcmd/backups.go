@@ -30,7 +30,7 @@ type backupsOptions struct {
 	all  bool   // backups delete --all
 }
 
-// BackupsCommand defines golem backups under the given name. Its older name, kept, still works but is hidden.
+// BackupsCommand defines golem backups under the given name: "backups", or the old name "kept", which --help hides.
 func BackupsCommand(name string) *command.Spec {
 	var opts backupsOptions
 	return &command.Spec{

@@ -60,8 +60,8 @@ func listRevisions(env *command.Env, r *state.Reader) error {
 	})
 }
 
-// printNewestRelease names the revision that golem rollback would undo, if the last row is a repair, a rollback or
-// another run that it skips. It prints only to a terminal, so that a pipe gets nothing but rows.
+// printNewestRelease names the revision that golem rollback would undo, if rollback would skip the last revision (a
+// repair, for example). It prints only to a terminal, so that piped output stays a plain table.
 func printNewestRelease(out *plan.Printer, r *state.Reader, revisions []*state.Revision) error {
 	if len(revisions) == 0 || out.Columns(0) == 0 {
 		return nil
@@ -170,8 +170,8 @@ func (opts *showOptions) revisionArgs(env *command.Env) (id, other string, err e
 	return env.Args.First(), opts.against.Value, nil
 }
 
-// revisionToCompare looks up other, written as "4" or "web@4", which defaults to the revision before rev. It returns
-// nil for revision 0, or if that default was pruned.
+// revisionToCompare returns the revision to compare rev with: the one named by the last argument ("4" or "web@4"), or
+// by default rev's predecessor. It returns nil for revision 0, or if the default revision was pruned.
 func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*state.Revision, error) {
 	number := rev.Number - 1
 	if other != "" {

@@ -236,7 +236,7 @@ func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) er
 		return err
 	}
 	pruned, err := apply.Prune(journal, command.Now().Add(-keep), 1)
-	if err == nil { // this also enables the retention block of golem.hcl for this journal
+	if err == nil { // MarkPruned also turns on automatic pruning by golem.hcl's retention block
 		err = runcmd.MarkPruned(journal, command.Now())
 	}
 	if err = errors.Join(err, journal.Close()); err != nil {
@@ -245,8 +245,8 @@ func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) er
 	return env.UI.PrintResult("pruned", pruned, func(out *plan.Printer) error { return out.Say("%s", pruned.Sentence()) })
 }
 
-// checkAndOpenJournal opens the journal for writing only if check accepts its state, so that a mistyped command neither
-// creates nor locks a journal.
+// checkAndOpenJournal calls check on a read-only snapshot, and opens the journal for writing if that succeeds. A
+// mistyped command thus neither creates nor locks a journal.
 func checkAndOpenJournal(ctx context.Context, env *command.Env, check func(*state.Snapshot) error) (*state.Journal, error) {
 	snap, err := env.Snapshot()
 	if err == nil {

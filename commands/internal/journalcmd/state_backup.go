@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// prepareBackup handles the file name "-": it checks that stdout can take the backup, and limits --on to one host.
+// prepareBackup handles a backup to stdout ("-"): it rejects --json and a terminal, and limits --on to one host.
 func prepareBackup(env *command.Env) error {
 	switch {
 	case env.Args.First() != "-":

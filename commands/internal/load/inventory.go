@@ -22,8 +22,8 @@ type InventoryError struct{ error }
 
 func (e InventoryError) Unwrap() error { return e.error }
 
-// ReadInventory returns the inventory that --inventory names, or else the one that findInventory finds. It returns nil
-// if there is none.
+// ReadInventory returns the inventory given with --inventory, or else searches for one with findInventory. It returns
+// nil if there is no inventory, with --inventory none, and on the remote side of --on.
 func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) {
 	return l.inventoryFor(ctx, cmp.Or(l.Paths...))
 }
@@ -31,7 +31,8 @@ func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) 
 // inventoryFor is like ReadInventory for the scroll at the given path. An empty path means the current directory.
 func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.Inventory, err error) {
 	path := l.env.Global.Inventory
-	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // under --on, the controller reads it
+	// With --on, only the controller reads the inventory.
+	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory {
 		return l.Inventory, nil
 	}
 	if path == "" {
@@ -114,7 +115,7 @@ func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
 }
 
 // HostsForScroll returns the inventory's hosts that use the scroll at path or have no scroll assigned. An empty path
-// means all hosts, or the current directory if that is a scroll below the inventory's directory.
+// selects all hosts, except inside a scroll directory below the inventory's, where it means ".".
 func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Member, error) {
 	inventory, err := l.inventoryFor(ctx, path)
 	if inventory == nil {
@@ -137,21 +138,21 @@ func (l *Loader) addInventory(ctx context.Context, o *scrolls.Options) (err erro
 	return err
 }
 
-// localEntry returns this host's inventory entry: the one named hostname, or else the one that the journal recorded at
-// the last apply. That record is keyed by hostname, so a cloned and renamed machine does not inherit it.
+// localEntry returns this host's inventory entry, or nil. It looks up hostname, and then the inventory name journaled
+// by the last apply. That name is stored per hostname, so a cloned and renamed machine does not inherit it.
 func (l *Loader) localEntry(hostname string) *scrolls.Member {
 	if m := l.Inventory.Member(hostname); m != nil || l.Inventory == nil {
 		return m
 	}
 	alias, err := l.env.ReadRow(state.AliasRow(hostname))
-	if err != nil { // a command that needs the journal reports that itself
+	if err != nil { // any command that needs the journal reports this error later
 		return nil
 	}
 	return l.Inventory.Member(alias)
 }
 
-// LocalScroll returns the path of this host's scroll and the options to load it with. If the user names the inventory's
-// directory, and that holds no scroll, the scroll of the host's entry is used.
+// LocalScroll returns the path of this host's scroll and the options to load it with. If the user's path is the
+// inventory's directory and holds no scroll, LocalScroll picks the scroll that the inventory assigns to this host.
 func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Options, err error) {
 	if path, err = l.scrollPath(); err != nil {
 		return "", o, err
@@ -182,8 +183,8 @@ func (l *Loader) isInScrollBelowInventory() bool {
 	return isAbove && scrolls.CheckPath(".") == nil
 }
 
-// ScrollPathFor returns the path of a host's scroll. A scroll that the user names, or whose directory the user is in,
-// wins over the one that the inventory assigns. m may be nil.
+// ScrollPathFor returns the scroll path for inventory host m, which may be nil. In order of preference: the path on the
+// command line, "." if that is a scroll below the inventory's directory, the scroll assigned to m, and finally ".".
 func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 	hasNone := m == nil || len(m.Scrolls) == 0
 	if hasNone || len(l.Paths) > 0 || l.isInScrollBelowInventory() {

@@ -24,7 +24,7 @@ import (
 	"golem/state"
 )
 
-// A Loader loads scrolls for one command. It reads the inventory and each pipe only once.
+// A Loader loads scrolls for one CLI command. It reads the inventory and each piped --var-file only once.
 type Loader struct {
 	Paths        []string           // the arguments that name a scroll; more than one is a usage error
 	Choice       *plan.Choice       // --target and --exclude
@@ -151,8 +151,8 @@ func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remot
 	return o
 }
 
-// trackSources returns a callback for scrolls.Options.Note that passes each file a saved plan depends on to record. It
-// adds the inventory and its outputs, and omits the user's age key, because somebody else may apply the plan.
+// trackSources wraps record as a callback for scrolls.Options.Note, to collect a saved plan's source files. It records
+// the inventory and its outputs file at once. It skips the user's age key, because somebody else may apply the plan.
 func (l *Loader) trackSources(record func(path string)) func(string) {
 	if l.Inventory != nil {
 		if path, err := scrolls.Abs(l.Inventory.Path); err == nil {
@@ -195,8 +195,8 @@ func (l *Loader) Inputs(path string) plan.SavedInputs {
 	return in
 }
 
-// ScrollChanges reloads the scroll of a saved plan and, if it has changed, returns the reason why the plan is stale. A
-// deleted scroll or variables file does not make it stale, because the plan file is self-contained.
+// ScrollChanges reloads a saved plan's scroll and, if the scroll has changed, returns the reason why the plan is stale.
+// The plan file is self-contained, so it stays valid if the scroll or a variables file was deleted.
 func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string {
 	in := saved.Body.Inputs
 	if l.env.Job != nil && l.env.Job.Sources != "" && l.env.Job.Sources != in.Sources {

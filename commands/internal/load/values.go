@@ -25,8 +25,8 @@ func (l *Loader) DataReader(ctx context.Context) DataReader {
 	}
 }
 
-// SecretKeyErr returns the error, if any, from reading the key for generated secrets. Unlike other errors of data
-// blocks, it fails the whole command rather than single leaves.
+// SecretKeyErr returns any error from reading or creating the key for generated secrets. Callers must abort on this
+// error, whereas other errors of data blocks fail only the affected leaves.
 func (l *Loader) SecretKeyErr() error { return l.secretKey.Err }
 
 // DataChanges reads the scroll's data blocks again, and returns a message for each whose result has changed.
@@ -45,7 +45,7 @@ func (l *Loader) DataChanges(ctx context.Context, scroll *scrolls.Scroll) []stri
 	return changes
 }
 
-// valuesDiffer reports whether any value in fresh differs from d's. A name that d lacks counts as empty.
+// valuesDiffer reports whether any freshly read value differs from d.Values. A value missing from d counts as "".
 func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
 	for name, value := range fresh {
 		if d.Values[name] != value {

@@ -94,8 +94,8 @@ func newScreen(u *ui.UI) fleet.Screen {
 	}
 }
 
-// reachableHosts returns the hosts of --on. Ansible inventories often list the controller itself, which is skipped
-// unless the user named it or no other host is selected.
+// reachableHosts returns the hosts of --on, without the local machine, which Ansible inventories often list. The local
+// machine is kept if the user named it or if it is the only host selected.
 func reachableHosts(ctx context.Context, env *command.Env, loader *load.Loader) ([]*fleet.Host, error) {
 	hosts, err := loader.SelectedHosts(ctx)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(h *fleet.Host) bool { return h.IsImplicitLocal })
@@ -116,7 +116,7 @@ type scrollSource struct {
 	commandName string
 }
 
-// check finds the load errors that need no connection, like a wrong path or a missing age key.
+// check reports the scroll errors that can be found before connecting, like a wrong path or a missing age key.
 func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 	if err := s.loader.BufferPipes(); err != nil {
 		return err
@@ -177,7 +177,7 @@ func notInInventoryError(h *fleet.Host, inventory *scrolls.Inventory) error {
 	return port.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
 }
 
-// RunSavedPlan gives f the plan file, which must hold a plan for each host, and calls run.
+// RunSavedPlan opens the plan file, checks that it has a plan for each host, sets f.SavedPlan, and calls run.
 func RunSavedPlan(ctx context.Context, f *fleet.Fleet, file string, run func(context.Context) (int, error)) error {
 	saved, err := fleet.OpenPlanFile(file)
 	if err != nil {

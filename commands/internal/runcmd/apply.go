@@ -125,8 +125,8 @@ func (opts *runOptions) checkJSONApproval(env *command.Env) error {
 	return nil
 }
 
-// allowsCache reports whether this apply may end early on a cached empty plan. It may not if that would skip --reboot,
-// --confirm-within or a usage error.
+// allowsCache reports whether this apply may end early on a cached empty plan. It returns false if ending early would
+// skip --reboot, --confirm-within or a usage error.
 func (opts *runOptions) allowsCache(env *command.Env) bool {
 	hasLaterStep := opts.reboot.enabled || opts.confirmWithin.Value != 0
 	return !hasLaterStep && opts.checkJSONApproval(env) == nil && opts.isCacheable(env)

@@ -42,7 +42,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	if err := a.checkNoNewPause(p); err != nil {
 		return false, err
 	}
-	// Record the secrets and the inventory entry before the run uses them, so that a crash cannot lose them.
+	// Journal the secrets and the host's inventory name before making changes, so that a crash cannot lose them.
 	err := secrets.Record(journal, a.goal.desiredScroll())
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
 		err = recordEntry(a.env, journal, a.goal.lineage, entry)
@@ -62,7 +62,8 @@ func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
 	return a.showAndAsk(ctx, p)
 }
 
-// showAndAsk shows the plan and asks for a "yes", except with --auto-approve or if the controller of --on asks instead.
+// showAndAsk shows the plan and asks for a "yes". It skips the question with --auto-approve, or if the controller of
+// --on handles the approval.
 func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	if err := a.showPlan(p); err != nil || a.env.UI.InRollout() {
 		return err == nil, err
@@ -114,8 +115,8 @@ func (a *approval) checkDataUnchanged(ctx context.Context) error {
 	return nil
 }
 
-// checkNoNewPause fails if the host was paused while the run waited for the lock or for the answer. A typed "yes"
-// overrides only the pause that was shown with the plan.
+// checkNoNewPause fails if the host was paused while golem waited for the journal's lock or for the user's approval. A
+// typed "yes" overrides only the pause that was shown with the plan.
 func (a *approval) checkNoNewPause(p *plan.Plan) error {
 	shown, now := p.Paused, a.opts.effectivePause(a.env)
 	if a.env.UI.InRollout() {
@@ -131,8 +132,8 @@ func (a *approval) checkNoNewPause(p *plan.Plan) error {
 	return nil
 }
 
-// checkTerminal fails early if the run would have to ask but has no terminal. It shows the plan without creating,
-// locking or recovering the journal.
+// checkTerminal shows the plan and returns ui.ErrNoTerminal if there are changes to approve but no terminal to ask at.
+// It does not create, lock or recover the journal.
 func (a *approval) checkTerminal(ctx context.Context) error {
 	if a.opts.isUnattended() || a.env.UI.CanAsk() {
 		return nil

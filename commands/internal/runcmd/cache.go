@@ -25,15 +25,15 @@ import (
 	"golem/state"
 )
 
-// A planCache remembers that an apply had nothing to do, together with every file that it read. While those files stay
-// the same, plan and apply answer without loading the scroll (ADR 0031).
+// A planCache stores the empty plan of an apply that had nothing to do, and the list of files that the apply read.
+// While those files are unchanged, golem plan and golem apply finish without loading the scroll (ADR 0031).
 type planCache struct {
 	env     *command.Env
 	planner *planner
 
 	mu        sync.Mutex        // guards entry.Inputs
-	entry     *unchanged.Memory // the entry being collected; nil unless tracing
-	canReplan bool              // update may plan again after the run, and cache that plan
+	entry     *unchanged.Memory // the cache entry being built; nil unless file reads are being traced
+	canReplan bool              // allows planCache.update to plan again after the run, and cache that plan
 }
 
 func newPlanCache(pl *planner) *planCache { return &planCache{env: pl.env, planner: pl} }
@@ -80,14 +80,15 @@ func (c *planCache) startTracing() {
 	}
 }
 
-// stopTracing discards the recording, because the run's own plan will not be cached.
+// stopTracing stops recording file reads and discards the unfinished cache entry, so this run's plan is not cached.
 func (c *planCache) stopTracing() {
-	// A cached plan would skip any host-changing command that planning ran, like apt-get update for version = "latest".
+	// Cache nothing if planning itself changed the host, as apt-get update does for version = "latest": a cache hit
+	// would skip that step.
 	c.canReplan = c.entry != nil && !c.env.Host.Trace.Changed()
 	c.entry, c.env.Host.Trace, c.planner.loader.OnRead = nil, nil, nil
 }
 
-// update fills the cache after a successful apply. It ignores errors: without an entry, the next run just plans again.
+// update fills the cache after a successful apply, if possible. It ignores errors, which only cause a later cache miss.
 func (c *planCache) update(ctx context.Context, scroll *scrolls.Scroll, report *apply.Report) {
 	isClean := report.Plan != nil && report.Recovered == nil && !report.Partial()
 	switch {
@@ -100,7 +101,7 @@ func (c *planCache) update(ctx context.Context, scroll *scrolls.Scroll, report *
 	}
 }
 
-// minGlyphsToReplan is the scroll size from which a cache entry saves more time than the extra plan costs.
+// minGlyphsToReplan is the smallest scroll for which planning again after an apply, to fill the cache, pays off.
 var minGlyphsToReplan = 100
 
 // replan computes the plan that the next run would make, and caches it if it is empty (ADR 0061). It reopens the host

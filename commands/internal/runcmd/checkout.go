@@ -29,8 +29,8 @@ type historyReader interface {
 	StepsOf(run int64) ([]*state.Step, error)
 }
 
-// readCheckout returns the last applied revision, which is empty if there is none, and the git state of g's scroll
-// relative to that revision.
+// readCheckout returns the last applied revision (a zero Revision if there is none), and the git state of g's scroll
+// compared with that revision. It also stores the git state in pl.clone.
 func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g goal) (last *state.Revision, c fleet.Clone, err error) {
 	last, err = journal.LastApplied(g.lineage)
 	last = cmp.Or(last, &state.Revision{})
@@ -51,7 +51,7 @@ func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g go
 	return last, c, cmp.Or(err, ctx.Err())
 }
 
-// loadClone reads the scroll's git state into pl.clone. Empty plans need it, because annotate skips git for them.
+// loadClone reads the scroll's git state into pl.clone. Call it for an empty plan, for which annotate skips git.
 func (pl *planner) loadClone(ctx context.Context, g goal) error {
 	return pl.env.WithReader(func(journal *state.Reader) error {
 		_, _, err := pl.readCheckout(ctx, journal, g)
@@ -59,7 +59,8 @@ func (pl *planner) loadClone(ctx context.Context, g goal) error {
 	})
 }
 
-// checkScrollName is like checkDefaultName, but accepts the same scroll from another clone of its repository.
+// checkScrollName rejects an unnamed scroll whose default name was already applied from another directory. It makes an
+// exception for the same scroll in another clone of the git repository.
 func (pl *planner) checkScrollName(ctx context.Context, journal historyReader, g goal, snap *state.Snapshot) error {
 	taken := checkDefaultName(g.scroll, snap)
 	if taken == nil {
@@ -126,7 +127,7 @@ func prependWarning(p *plan.Plan, about, message string) {
 	p.Warnings = slices.Insert(p.Warnings, 0, plan.Warning{Key: about, Message: message})
 }
 
-// An outdatedCheckoutError reports that the checkout lacks the last applied commit, or that git cannot determine that.
+// An outdatedCheckoutError reports that the git checkout lacks, or may lack, the commit last applied to the host.
 type outdatedCheckoutError struct{ why, advice string }
 
 func (e *outdatedCheckoutError) Error() string { return "refused by --ff-only: " + e.why }
@@ -136,7 +137,8 @@ func (e *outdatedCheckoutError) Hint() string {
 	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
 }
 
-// checkAncestor returns nil if checkout c contains the commit of last. If last has no commit, any commit in c will do.
+// checkAncestor returns nil if checkout c contains the git commit of the last applied revision. If that revision
+// recorded no commit, c only has to be at some commit.
 func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outdatedCheckoutError {
 	advice := "pull first"
 	if c.Shallow {
@@ -170,7 +172,7 @@ func describeRevision(env *command.Env, r *state.Revision) string {
 	return fmt.Sprintf("%s %s applied at %s", subject, env.UserOf(r.Run), plan.Minute(at))
 }
 
-// warnOfOtherScrolls adds a warning for each scroll that remains on a host after the inventory assigned it a new one.
+// warnOfOtherScrolls warns in p of each scroll that stays applied when the inventory assigns the host a new scroll.
 func warnOfOtherScrolls(journal historyReader, p *plan.Plan) error {
 	snap, err := journal.Names()
 	if err != nil {

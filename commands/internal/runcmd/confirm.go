@@ -119,8 +119,8 @@ func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journ
 	return command.ExitPartial
 }
 
-// quietOptions returns apply.Options that print no events except the periodic heartbeat. Call done before printing
-// anything else.
+// quietOptions returns apply.Options that print only the periodic heartbeat. Call the returned function to stop the
+// heartbeat before printing anything else.
 func quietOptions(env *command.Env, journal *state.Journal, name string) (o apply.Options, done func()) {
 	events := env.UI.NewDisplay(env.UI.JSON, false)
 	return apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun(name, nil), Tell: events.ShowHeartbeat, Watch: events.SetActivity}, events.Close
@@ -157,14 +157,15 @@ func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, erro
 	return nil, port.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
 }
 
-// shouldWaitForLock reports whether to wait for the lock's holder, such as cron or the rollback unit. It is false if
-// the holder may be the unconfirmed run itself: that would confirm changes not yet made, which could lock the user out.
+// shouldWaitForLock reports whether to wait for the process holding the journal's lock, such as a cron job. It returns
+// false if that process may be the unconfirmed run, still at work. Waiting would then confirm changes made after the
+// user typed golem confirm, and those could lock the user out.
 func shouldWaitForLock(locked *state.LockedError, unfinished *state.Dead) bool {
 	return unfinished == nil || locked.PID != 0 && locked.PID != unfinished.Run.PID
 }
 
-// readPendingRun returns a snapshot without glyphs. It fails unless a run awaits confirmation and matches --name. It
-// neither creates nor locks the journal.
+// readPendingRun returns a journal snapshot, without glyphs, if a run awaits confirmation. It fails if there is no such
+// run, or if --name names another scroll. It neither creates nor locks the journal.
 func readPendingRun(env *command.Env) (*state.Snapshot, error) {
 	snap, err := env.SnapshotWithoutGlyphs()
 	if err != nil {
@@ -182,7 +183,7 @@ func readPendingRun(env *command.Env) (*state.Snapshot, error) {
 	return snap, nil
 }
 
-// nothingPendingError reports that no run is pending, and mentions it if the last run was rolled back automatically.
+// nothingPendingError returns apply.ErrNothingPending, with details if the last revision undid an unconfirmed run.
 func nothingPendingError(env *command.Env, r *state.Reader) error {
 	all, err := r.Revisions(env.Global.Name)
 	if err != nil {

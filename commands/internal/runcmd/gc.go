@@ -33,7 +33,7 @@ func (p gcPace) growthPercent(inUse int64) int {
 // currentPace is nil until setGCPace is called.
 var currentPace atomic.Pointer[gcPace]
 
-// setGCPace sets the pace, starting with the next collection. It does nothing if the user has set GOGC.
+// setGCPace sets how far the heap may grow, starting with the next collection. It does nothing if GOGC is set.
 func setGCPace(p gcPace) {
 	if os.Getenv("GOGC") == "" && currentPace.Swap(&p) == nil {
 		adjustGC([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})

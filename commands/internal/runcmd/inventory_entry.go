@@ -50,9 +50,9 @@ func (g goal) inventoryEntry() string {
 	return ""
 }
 
-// recordEntryAfterRun journals the host's inventory name after an apply or destroy. approve does so too, but an empty
-// plan skips approve, and a run may change the hostname. The name is cleared only by a complete run without an
-// inventory entry that either had work to do or used --inventory none.
+// recordEntryAfterRun journals the host's inventory name after an apply or destroy. approval.approve records the name
+// too, but is not called for an empty plan, and the hostname may have changed since. A run without an inventory name
+// clears the recorded one, provided that the run was complete and either made changes or used --inventory none.
 func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, report *apply.Report) error {
 	if report.Plan == nil || (g.command != "apply" && g.command != "destroy") {
 		return nil
@@ -69,8 +69,8 @@ func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, repor
 	return err
 }
 
-// recordEntry journals entry, this host's name in the inventory, under the scroll's name and, unless entry is empty,
-// under the hostname. It writes only values that have changed.
+// recordEntry journals this host's inventory name (entry) under the scroll's name. A non-empty inventory name is also
+// stored under the hostname. Unchanged rows are not rewritten.
 func recordEntry(env *command.Env, journal *state.Journal, lineage, entry string) error {
 	rows := map[state.Row]string{state.EntryRow.Of(lineage): entry}
 	if entry != "" {

@@ -31,8 +31,8 @@ type notifiedError struct{ error }
 
 func (e notifiedError) Unwrap() error { return e.error }
 
-// notifyFailureHook runs the on_failure command of the host's golem.hcl if an unattended run without a terminal failed.
-// If such a run succeeded, the command is still notified of the scroll's failed systemd units.
+// notifyFailureHook reports a failed run to the on_failure hook of the host's golem.hcl. After a successful run it
+// reports the scroll's failed systemd units instead. It acts only for unattended runs without a terminal.
 func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
 	hasTerminal := isatty.IsTerminal(r.env.UI.Stdout.Fd()) || isatty.IsTerminal(r.env.UI.Stdin.Fd())
 	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
@@ -82,7 +82,7 @@ func failureJSON(env *command.Env, report *apply.Report, runErr error) []byte {
 	return b.Bytes()
 }
 
-// An errorLine is the JSON for a run that ended before it had a plan, or for failed units.
+// An errorLine is the JSON for a failure that has no run report, such as a load error or failed systemd units.
 type errorLine struct {
 	FormatVersion string      `json:"format_version"`
 	Type          string      `json:"type"`
@@ -102,8 +102,8 @@ func newErrorLine(env *command.Env, err error) errorLine {
 	}
 }
 
-// notifyFailedUnits runs on_failure for the failed units of the scroll that was just applied. A failed scheduled job is
-// not drift, so no run would ever fail because of it.
+// notifyFailedUnits runs the on_failure hook for the failed systemd units of the scroll just applied. A failed
+// scheduled job would otherwise go unreported: it is not drift, so the apply succeeds.
 func (r *runner) notifyFailedUnits(ctx context.Context) error {
 	if !r.opts.appliesScroll() || r.report == nil || !r.env.Host.Systemd() {
 		return nil

@@ -86,8 +86,8 @@ func resume(_ context.Context, env *command.Env) error {
 	})
 }
 
-// effectivePause returns the pause that applies to this run, or nil. Rollbacks ignore a pause, including the destroy
-// with which --on rolls back a host's first run.
+// effectivePause returns the host's pause, or nil if there is none or this run is a rollback. The destroy with which
+// --on undoes a host's first apply also counts as a rollback.
 func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 	if opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "") {
 		return nil
@@ -95,8 +95,8 @@ func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
 	return env.CurrentPause()
 }
 
-// runUnlessPaused calls run, unless the run is unattended and the host is paused. In that case it returns a
-// PausedError, without even recovering an interrupted run.
+// runUnlessPaused returns a PausedError if the host is paused and golem is unattended; it then does not even recover an
+// interrupted run. Otherwise it calls the given function.
 func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
 	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
 		err = command.PausedError{Pause: p}
@@ -117,8 +117,8 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 	return err
 }
 
-// reportBlocksWhilePaused sends the controller the rolled-back changes that --no-repeat must skip (apply.Blocks).
-// Paused hosts report them too, because people often pause a host right after a rollback. It changes nothing.
+// reportBlocksWhilePaused sends the controller the rolled-back changes that --no-repeat must skip (apply.Blocks). A
+// paused host must still report these, because people often pause a host right after a rollback. The host is only read.
 func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
 	isNeeded := r.env.Job != nil && r.opts.noRepeat && !r.opts.again && r.opts.planFile == ""
 	if !isNeeded {

@@ -75,7 +75,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	// Create the key for plan files first: doing so writes to the journal, on which the plan is based.
+	// Create the key for plan files before planning: creating it changes the journal on which the plan is based.
 	var key plan.SealKey
 	if opts.out.IsSet {
 		if key, err = ensureSealKey(ctx, env); err != nil {

@@ -32,7 +32,7 @@ func ensureSealKey(ctx context.Context, env *command.Env) (key plan.SealKey, err
 	}
 	defer func() { err = errors.Join(err, journal.Close()) }()
 	if err = state.PlanKeyRow.Load(journal, &key); err != nil || key.Identity != "" {
-		return key, err // another plan may have created the key before we got the lock
+		return key, err // another golem may have created the key before we got the lock
 	}
 	if key, err = plan.NewSealKey(); err != nil {
 		return key, err
@@ -71,7 +71,7 @@ func (pl *planner) savePlan(ctx context.Context, file string, g goal, p *plan.Pl
 		own.Files = nil // the source text is only needed for snippets in diagnostics
 		body.Scroll = &own
 	}
-	if p.Empty() { // annotate skipped git, but applying even an empty plan records the commit
+	if p.Empty() { // annotate did not read git for an empty plan, but applying the plan must record the commit
 		if err := pl.loadClone(ctx, g); err != nil {
 			return err
 		}

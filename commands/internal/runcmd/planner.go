@@ -19,7 +19,7 @@ import (
 	"golem/state"
 )
 
-// plannerOptions holds the flags that determine a plan. plan shares them with the commands that change the host.
+// plannerOptions holds the flags that determine a plan. Both golem plan and the commands that change the host use them.
 type plannerOptions struct {
 	destroy                    bool // golem destroy, or --destroy
 	rollback                   bool // golem rollback
@@ -75,7 +75,7 @@ type goal struct {
 
 	// These are set only when a plan file is applied.
 	saved    *plan.Saved
-	expected *apply.Saved // the fresh plan must match this
+	expected *apply.Saved // the plan recomputed at apply time must match this
 }
 
 // desiredScroll returns the scroll that the host should match, or nil for a destroy.
@@ -128,8 +128,9 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 	return g, detectLostEntry(pl.env, g.desiredScroll())
 }
 
-// checkLineage rejects a default name that a scroll in another directory has taken. It also rejects a destroy or
-// rollback of a scroll that was never applied, which would only create an empty journal.
+// checkLineage validates g's scroll name. It rejects the name reserved for upgrades, and a default name taken by a
+// scroll in another directory. It also refuses to destroy or roll back a scroll that was never applied, since that
+// would only create an empty journal.
 func (pl *planner) checkLineage(ctx context.Context, g goal) error {
 	if g.lineage == port.UpgradeLineage && !pl.opts.upgrade.enabled {
 		return errUpgradeLineage
@@ -223,8 +224,8 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 	return p, nil
 }
 
-// planWithTrials implements plan --try. It runs p's captured commands on a copy of the host, and plans again with their
-// changes. A failing command is only reported, because it may depend on earlier changes of the plan.
+// planWithTrials implements plan --try. It runs p's captured command glyphs on a copy of the host, and plans again with
+// their changes. A glyph's failure is printed but not fatal: the glyph may depend on changes not yet applied.
 func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*plan.Plan, error) {
 	journal, err := pl.env.OpenReader()
 	if err != nil {

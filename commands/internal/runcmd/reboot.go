@@ -69,8 +69,8 @@ func newReboot(env *command.Env, enabled bool) (*reboot, error) {
 	return r, checks.CanReboot(env.Host)
 }
 
-// runApply calls apply.Run. Before that it prints, once, any check that failed after an earlier reboot. Afterwards it
-// records in the journal whether a reboot is due.
+// runApply wraps apply.Run. First it prints any unreported check failures from an earlier reboot. With --reboot, it
+// also records in the journal whether a reboot is due after a successful run.
 func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, error) {
 	if news, err := apply.RebootNews(o.Journal); err != nil {
 		return &apply.Report{}, err
@@ -102,7 +102,7 @@ func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, 
 	return report, nil
 }
 
-// announce sets p.Reboots if --reboot will or may reboot the host after p. It keeps a value that is already set.
+// announce sets p.Reboots, if still nil, when --reboot will or may reboot the host after p is applied.
 func (r *reboot) announce(p *plan.Plan) error {
 	if !r.enabled || p.Reboots != nil {
 		return nil
@@ -126,8 +126,8 @@ func (r *reboot) announce(p *plan.Plan) error {
 	return err
 }
 
-// addRebootToPlan sets p.Reboots, and returns hostReasons plus p's own reasons for a reboot. With a reason, the reboot
-// is marked as certain. Without one it is marked as possible, unless p is empty.
+// addRebootToPlan returns hostReasons plus p's own reasons for a reboot, and sets p.Reboots: certain if there is a
+// reason, and otherwise just possible. An empty plan with no reason to reboot is left unchanged.
 func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string, error) {
 	why := slices.Concat(hostReasons, apply.RebootsFor(p))
 	if len(why) == 0 && p.Empty() {
@@ -163,7 +163,7 @@ func (r *reboot) startIfDue(ctx context.Context) error {
 	}
 	say := func(text string) {
 		if !r.env.UI.JSON {
-			_ = r.env.UI.WarnIfPrintFailed(r.env.UI.PrintSentence(text)) // always nil
+			_ = r.env.UI.WarnIfPrintFailed(r.env.UI.PrintSentence(text)) // WarnIfPrintFailed always returns nil
 		}
 	}
 	if len(r.reasons) == 0 {

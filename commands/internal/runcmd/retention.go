@@ -24,9 +24,9 @@ func applyRetention(env *command.Env, journal *state.Journal) {
 	}
 }
 
-// pruneIfDue prunes old history at most once a day, and not while a run is unfinished. A journal that predates the
-// retention block keeps its history until the user has run golem state prune once. A journal with exactly one revision
-// counts as new.
+// pruneIfDue prunes old history at most once a day, and not while a run is unfinished. Automatic pruning starts by
+// itself only for a new journal, meaning one with exactly one revision. An older journal keeps its history until the
+// user has run golem state prune once.
 func pruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) error {
 	last, err := state.PrunedAtRow.Text(journal)
 	if err != nil {

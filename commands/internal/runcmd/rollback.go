@@ -70,7 +70,8 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// offerEarlierRelease makes g undo the last applied scroll change even if a later run failed. A person must approve it.
+// offerEarlierRelease handles a rollback after a failed run that changed nothing: it makes g undo the release applied
+// before that run. Call it only if a person will approve the plan.
 func offerEarlierRelease(env *command.Env, g *goal) error {
 	return env.WithReader(func(journal *state.Reader) error {
 		past, err := apply.ReadPastRuns(journal, g.lineage)
@@ -81,7 +82,7 @@ func offerEarlierRelease(env *command.Env, g *goal) error {
 	})
 }
 
-// describeRollback lists in p.Notes the revisions that p undoes, except the current user's that have no git commit.
+// describeRollback lists in p.Notes the undone revisions that have a git commit or were applied by another user.
 func describeRollback(env *command.Env, journal historyReader, p *plan.Plan) error {
 	undone, err := apply.UndoneRevisions(journal, p.Name, p.Back)
 	var texts []string

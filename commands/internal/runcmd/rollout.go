@@ -70,7 +70,8 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
 	f.Command.NoRepeat = opts.noRepeat
 	f.Batch, f.RollbackAll, f.RebootTimeout = batch, rollout.rollbackAll, opts.reboot.timeout
-	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll { // the last two imply --max-failures 0
+	// With --batch or --rollback-all, --max-failures defaults to 0.
+	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll {
 		f.MaxFailures = rollout.maxFailures.Value
 	}
 	return f, nil

@@ -17,7 +17,7 @@ import (
 	"golem/state"
 )
 
-// A runner carries out one command that changes the host.
+// A runner carries out one CLI command that changes the host, such as golem apply.
 type runner struct {
 	env     *command.Env
 	opts    *runOptions
@@ -34,8 +34,8 @@ func newRunner(env *command.Env, opts *runOptions) *runner {
 	return &runner{env: env, opts: opts, planner: pl, cache: newPlanCache(pl)}
 }
 
-// supervise calls run through runUnlessPaused. Unless a pause stopped the run, it then records the result for golem
-// status, and reports an unattended run's failure to on_failure.
+// supervise passes the given function to runUnlessPaused. It then records the result for golem status, and reports an
+// unattended failure to the on_failure hook. Both steps are skipped if a pause stopped the run.
 func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
 	err := r.runUnlessPaused(ctx, run)
 	if !errors.As(err, new(command.PausedError)) {
@@ -102,8 +102,8 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	return r.finish(ctx, reboot)
 }
 
-// canSkipConfirm reports whether a run may go on although --confirm-within failed with err. A host without systemd
-// cannot roll back on a timer, which does not matter if there is nothing to do.
+// canSkipConfirm reports whether err, from setting up --confirm-within, can be ignored. That is the case if the host
+// lacks systemd for the timed rollback, but the plan is empty anyway.
 func (r *runner) canSkipConfirm(ctx context.Context, g goal, err error) bool {
 	if !errors.As(err, new(*checks.NoSystemdError)) {
 		return false
@@ -142,9 +142,9 @@ func (r *runner) endPlanning(g goal) {
 }
 
 // recordInputs journals the scroll's secrets and the host's inventory name after apply.Run has succeeded. It also
-// reports the data blocks whose default is now outdated.
+// reports the data blocks that fell back to their default but now read a different value.
 func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goal) error {
-	if r.report.Plan != nil && r.report.Plan.Empty() { // for any other plan, approve has recorded the secrets
+	if r.report.Plan != nil && r.report.Plan.Empty() { // approval.approve records the secrets of a non-empty plan
 		if err := secrets.Record(journal, g.desiredScroll()); err != nil {
 			return err
 		}

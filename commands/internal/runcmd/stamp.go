@@ -90,8 +90,8 @@ func (r *runner) matchAfterRun(ctx context.Context) (status.Match, error) {
 	return r.advanceMatch(before)
 }
 
-// advanceMatch returns the git commit that the host now matches, normally the one just applied. If the run made only
-// repairs or no changes, the host still matches before.Commit too, and the newer of the two is returned.
+// advanceMatch returns the git commit that the host now matches, normally the commit just applied. If the run changed
+// nothing or only repaired drift, the previously matched commit is still valid, and is kept if it may be newer.
 func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
 	p, clone := r.report.Plan, r.planner.clone
 	next := status.Match{Commit: clone.Commit, Revision: r.report.Revision, Ancestry: clone.Ancestry}
@@ -113,9 +113,10 @@ func (r *runner) advanceMatch(before status.Match) (_ status.Match, err error) {
 	return before.Advance(next), err
 }
 
-// affectsStatus reports whether golem status should show this run as the scroll's last. A run that began its changes
-// always counts. Otherwise, errors that a person saw and a locked journal do not count. Nor does a no-op run with
-// --target or --exclude, or a no-op rollback without --to, which would hide an earlier failure.
+// affectsStatus reports whether golem status should show this run as the scroll's latest. A run that began its changes
+// always counts. A successful no-op counts, except with --target or --exclude or as a rollback without --to, where it
+// would hide an earlier failure. A failure before any change counts only for an unattended apply or upgrade, since a
+// person would have seen the error; even then, some causes are ignored, like a usage error or a locked journal.
 func (r *runner) affectsStatus(runErr error) bool {
 	switch {
 	case r.report != nil && r.report.Ran():

@@ -109,7 +109,7 @@ func (opts *tryOptions) writeScroll(env *command.Env, text string) error {
 }
 
 func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
-	// The reader of a pipe runs on the real host: `golem try -- curl … | sh` would install for real.
+	// Only the first command of a pipeline runs on the host's copy: `golem try -- curl … | sh` would install for real.
 	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
 		return port.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
@@ -141,7 +141,7 @@ func quotePipeline(argv []string) string {
 	return "'" + strings.ReplaceAll(host.CommandText(argv), "'", `'\''`) + " | …'"
 }
 
-// attachTerminal connects the tried command to golem's terminal and streams. done closes the terminal.
+// attachTerminal connects the user's command to golem's terminal and streams. The returned function closes /dev/tty.
 func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	session := capture.Session{Output: env.UI.Stderr, Asks: !opts.autoApprove}
 	if env.Job != nil && env.Job.Input != nil {
@@ -160,7 +160,7 @@ func (opts *tryOptions) attachTerminal(env *command.Env) (done func()) {
 	return done
 }
 
-// errNoChanges ends a try whose command changed nothing, so that no scroll and no revision is recorded.
+// errNoChanges ends golem try if the user's command changed nothing, so that no scroll or revision is recorded.
 var errNoChanges = errors.New("the command changed nothing")
 
 // showAndAskTry is showAndAsk for golem try. With --live, it defers the question until the command has run.

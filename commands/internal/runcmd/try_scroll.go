@@ -22,8 +22,8 @@ import (
 	"golem/state"
 )
 
-// chooseTryName returns the scroll name for a tried command: --name, or else an unused name based on the program. If an
-// earlier try used the name, revision is its next revision, and otherwise 0.
+// chooseTryName returns the scroll name for golem try: --name, or else an unused name based on the program. It also
+// returns the next revision number if an earlier golem try is still applied under that name, and otherwise 0.
 func chooseTryName(env *command.Env, argv []string) (name string, revision int, err error) {
 	snap, err := env.Snapshot()
 	if err != nil {
@@ -92,8 +92,8 @@ func resolveProgram(argv []string) ([]string, error) {
 	return append([]string{abs}, argv[1:]...), nil
 }
 
-// tryWorkDir returns the directory in which the named user runs a tried command: normally the current one. If that is
-// outside the user's home and not everybody may enter it, it returns the home, or "/" if the home is missing.
+// tryWorkDir returns the working directory for golem try --user: normally the current directory. If that directory is
+// outside the user's home and closed to other users, the result is the home, or "/" if the home is missing.
 func tryWorkDir(name string) (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -141,7 +141,7 @@ const tryInputsComment = `# golem runs this command again only when this block c
 #   env = { INPUTS = filesha256("/path/to/script") }
 `
 
-// noRetryPolicy keeps a tried command from being retried, because it may have consumed its input.
+// noRetryPolicy turns off retries for golem try, because the command's first attempt may have consumed stdin.
 const noRetryPolicy = "policy {\n  retry {\n    max_attempts = 1\n  }\n}\n"
 
 func loadScrollText(ctx context.Context, env *command.Env, text string) (*scrolls.Scroll, error) {

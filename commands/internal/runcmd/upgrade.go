@@ -112,8 +112,8 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 	return g, err
 }
 
-// upgradeToRollBack returns the number of the newest upgrade. It returns 0 if recovery is about to undo that upgrade,
-// whose step has no number yet, so that the upgrade before it is not rolled back as well.
+// upgradeToRollBack returns the number of the newest upgrade. An interrupted upgrade that recovery is about to undo has
+// no number yet, so the result is 0. This keeps the previous upgrade from being rolled back as well.
 func upgradeToRollBack(env *command.Env) (int64, error) {
 	snap, err := env.Snapshot()
 	if err != nil {
@@ -145,11 +145,11 @@ func upgradeToRollBack(env *command.Env) (int64, error) {
 		"golem history lists the upgrades; retention { upgrades = N } in "+env.SettingsPath()+" keeps more of them")
 }
 
-// errUpgradeLineage rejects a scroll command whose --name is the name under which upgrades are recorded.
+// errUpgradeLineage rejects the use of port.UpgradeLineage, under which upgrades are journaled, as a scroll's name.
 var errUpgradeLineage = port.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
 
-// finishIncompleteUpgrade ends an upgrade that succeeded without some apt sources or packages. It notifies on_failure
-// before the host reboots. Under --on the host counts as done, and the controller exits 3.
+// finishIncompleteUpgrade ends an upgrade that succeeded but had to skip some apt sources or packages. It runs the
+// on_failure hook before any reboot. Under --on the host counts as done, and the controller exits 3.
 func (r *runner) finishIncompleteUpgrade(ctx context.Context, reboot *reboot) error {
 	r.notifyFailureHook(ctx, command.ExitPartial)
 	if err := reboot.startIfDue(ctx); err != nil || r.env.Job != nil {

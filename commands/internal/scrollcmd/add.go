@@ -107,7 +107,7 @@ func listModules(out *plan.Printer, all []listedModule) error {
 	return out.Printf("\ngolem add NAME copies one to modules/NAME, and prints a block that uses it.\n%s", update)
 }
 
-// copyModule copies the module's missing files into the scroll's directory, and reports that on stderr.
+// copyModule writes the module's missing files to scrollDir/modules/NAME, and prints a summary on stderr.
 func copyModule(env *command.Env, all []modules.Module, m modules.Module, scrollDir, release string) error {
 	dir := filepath.Join(scrollDir, "modules", m.Name)
 	found, err := modules.ReadCopy(all, dir, release)

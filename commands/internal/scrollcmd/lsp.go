@@ -51,7 +51,7 @@ func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts m
 		_, err := fleet.ReadInventory(ctx, scroll)
 		return err
 	}
-	loader := load.New(env) // a new one each time, because the inventory may have been edited
+	loader := load.New(env) // use a new Loader each time, because the inventory may have been edited
 	loader.ValidateOnly = true
 	members, err := loader.HostsForScroll(ctx, scroll)
 	if err != nil {

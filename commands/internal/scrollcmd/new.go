@@ -65,8 +65,8 @@ func newScrollRemote(ctx context.Context, env *command.Env) error {
 	return remote.ExitError(f.CaptureOutput(ctx, func(text string) error { return writeStarter(env, dir, text) }))
 }
 
-// targetDirAndName returns the directory for the new scroll, and its name from --name or the directory argument. The
-// name is "" if neither was given.
+// targetDirAndName returns the new scroll's directory and name. The name is --name, or else the base name of the
+// directory argument, or "" if neither was given.
 func targetDirAndName(env *command.Env) (dir, name string, err error) {
 	dir = cmp.Or(env.Args.First(), ".")
 	switch {
@@ -125,8 +125,8 @@ func PlanCommandLine(env *command.Env, dir string) string {
 	return plan.Printable(line)
 }
 
-// chooseName returns name, or the hostname if name is "". It rejects the name of an applied scroll, which the new one
-// would replace.
+// chooseName returns the new scroll's name, by default the hostname. It rejects a name already in use on the host,
+// because applying the new scroll would replace the existing one.
 func chooseName(env *command.Env, name string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(env.Host))
 	const choose = "--name NAME gives the new scroll another name"

@@ -90,7 +90,7 @@ func (opts *outputOptions) run(ctx context.Context, env *command.Env) error {
 	return opts.writeOutputs(env, env.UI.Stdout, outputs)
 }
 
-// readOutputs returns a scroll's outputs, or only the one that the command names.
+// readOutputs evaluates a scroll's output blocks. It returns all of them, or just the one named on the command line.
 func readOutputs(env *command.Env, path string, o scrolls.Options, read load.DataReader) ([]scrolls.Output, error) {
 	o.Read = func(g *scrolls.Glyph) (map[string]string, error) {
 		values, err := read(g)
@@ -123,12 +123,12 @@ func readOutputs(env *command.Env, path string, o scrolls.Options, read load.Dat
 
 type outputJSON struct {
 	Sensitive bool `json:"sensitive"`
-	Value     any  `json:"value"` // null if it is hidden
+	Value     any  `json:"value"` // null for a sensitive output
 }
 
 func isSecretOutput(o scrolls.Output) bool { return o.IsSensitive || o.IsWithheld }
 
-// writeOutputs prints the outputs that have a value, and returns an error for each of the others.
+// writeOutputs prints the scroll outputs whose value is known, and returns one joined error for the unknown ones.
 func (opts *outputOptions) writeOutputs(env *command.Env, w io.Writer, all []scrolls.Output) error {
 	var failures []error
 	var text strings.Builder
@@ -248,8 +248,8 @@ func (opts *outputOptions) saveOutputs(env *command.Env, inventory *scrolls.Inve
 	return env.UI.WarnIfPrintFailed(env.UI.Printer().Say(result, plan.Printable(path)))
 }
 
-// mergeOutputs returns a host's new saved outputs. An unknown output keeps its saved value, and a secret one is
-// removed. If isPartial is set, saved outputs that were not read this time are kept.
+// mergeOutputs returns the output values to save for one host. An output whose value is unknown keeps its saved value,
+// and a secret output is dropped. If isPartial is set, saved outputs that were not read this time are kept.
 func mergeOutputs(saved map[string]json.RawMessage, outputs []scrolls.Output, isPartial bool) map[string]json.RawMessage {
 	entry := map[string]json.RawMessage{}
 	if isPartial {

@@ -32,7 +32,7 @@ type validator struct {
 	loader *load.Loader
 }
 
-// validate checks the scroll for each host of --on or of the inventory. If there are none, it checks it for this host.
+// validate checks the scroll for each host of --on or of the inventory, or else for this machine.
 func validate(ctx context.Context, env *command.Env) error {
 	v := &validator{env: env, loader: load.New(env)}
 	v.loader.ValidateOnly = true
@@ -78,7 +78,7 @@ func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagno
 	return scroll.Warn(problems...)
 }
 
-// localWarnings is like warningsOf, but takes the keys that this host's other scrolls manage into account.
+// localWarnings returns the scroll's warnings, taking into account the glyphs that other scrolls manage on this host.
 func (v *validator) localWarnings(scroll *scrolls.Scroll) *scrolls.Diagnostics {
 	warnings := warningsOf(scroll, nil)
 	if warnings == nil || v.env.Host == nil {
@@ -220,7 +220,7 @@ type fleetValidationJSON struct {
 	Hosts []validationJSON `json:"hosts"`
 }
 
-// maxHostNames is the most hosts that an "is valid for" message lists by name. Beyond that it prints a count.
+// maxHostNames limits the host names listed in an "is valid for" message. A larger group is shown as a count.
 const maxHostNames = 10
 
 func (v *validator) printHostGroup(result string, group []hostResult) error {

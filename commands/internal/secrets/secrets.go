@@ -37,8 +37,8 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
 }
 
-// readOrCreateKey returns the journal's key for secrets. A missing key is created only if Spec.CreatesSecretKey is set.
-// Other commands get a random placeholder and write nothing.
+// readOrCreateKey returns the journal's key for secrets. If there is none, it generates a random key, and stores it if
+// Spec.CreatesSecretKey is set. Otherwise the new key is just a placeholder.
 func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
@@ -60,7 +60,7 @@ func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlace
 		return nil, false, err
 	}
 	key, err = decodeKey(state.SecretKeyRow.Text(journal))
-	if err == nil && key == nil { // another run may have created one before we got the lock
+	if err == nil && key == nil { // still no key, now that we hold the lock against other runs
 		key, err = fresh, journal.Do(func(tx *state.Tx) error { return state.SecretKeyRow.SetText(tx, hex.EncodeToString(fresh)) })
 	}
 	return key, false, errors.Join(err, journal.Close())
@@ -85,8 +85,8 @@ type appliedSecret struct {
 	Label string `json:"label"`
 }
 
-// Record adds the secrets of scroll, which may be nil, to the journal's list. It writes nothing if each is already the
-// newest version of its id.
+// Record lists the scroll's data "secret" blocks in the journal, for golem secret. It skips the write if the list is
+// already up to date. The scroll may be nil.
 func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
 	if scroll == nil || len(scroll.Data) == 0 {
 		return nil
@@ -157,7 +157,7 @@ func sortedIDs(all []appliedSecret) []string {
 	return slices.Compact(ids)
 }
 
-// findVersions returns all versions of the secret whose id, or else whose label, is name.
+// findVersions returns all recorded versions of the named secret. It matches name against ids first, then labels.
 func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 	ids := []string{name}
 	if !slices.Contains(sortedIDs(all), name) {
@@ -175,8 +175,8 @@ func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 	return slices.DeleteFunc(all, func(k appliedSecret) bool { return k.ID != ids[0] }), nil
 }
 
-// valueInUse returns the value of the newest secret version that a managed glyph uses. After a rollback or a failed
-// leaf, that may be an older one. If no version is in use, it returns the value of the newest.
+// valueInUse returns the value of the newest secret version that a managed glyph uses; a rollback or a failed leaf can
+// leave later versions unused. If no version is in use, it falls back to the last one recorded.
 func valueInUse(r *state.Reader, versions []appliedSecret) (string, error) {
 	key, err := decodeKey(state.SecretKeyRow.Text(r))
 	if err != nil {

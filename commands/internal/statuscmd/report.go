@@ -79,8 +79,8 @@ func readReport(env *command.Env, file string) ([]byte, error) {
 	return data, err
 }
 
-// parseFleetReport returns the hosts in the JSON output of --on, or nil for any other text. It skips messages before
-// and after the JSON.
+// parseFleetReport returns the per-host results in the output of golem --on … --json, or nil for any other text. It
+// skips messages before and after the JSON.
 func parseFleetReport(data []byte) []apply.HostRun {
 	data, err := scrolls.Decoded(data)
 	if !bytes.HasPrefix(data, []byte("{")) {

@@ -121,7 +121,8 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	return err
 }
 
-// A collector fills in a host's status. A journal error or an unknown --name stops it; other errors become problems.
+// A collector fills in a host's status. It aborts on a journal error or an unknown --name, and lists other errors in
+// Host.Problems.
 type collector struct {
 	*status.Host
 	env     *command.Env
@@ -180,7 +181,7 @@ func (c *collector) addUnknown(subject string, err error) {
 	}
 }
 
-// lastRun returns nil for a scroll that never ran.
+// lastRun returns the named scroll's most recent run, or nil if the scroll never ran.
 func (c *collector) lastRun(name string) (run *status.Run, err error) {
 	var newest *state.Revision
 	if number := c.snap.Revision(name); number > 0 {
@@ -296,7 +297,7 @@ func (c *collector) addFailedUnits(ctx context.Context, applied []*scrolls.Scrol
 	return err
 }
 
-// addNotInEffect lists the services that have not loaded a file which a scroll changed.
+// addNotInEffect lists the services that have yet to reload a file changed by a scroll.
 func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scroll) error {
 	if c.snap.NotInEffect == "" {
 		return nil
@@ -342,7 +343,7 @@ func (c *collector) addPending() error {
 	addUndo := func(scroll, text, next string) {
 		c.PendingUndo = true
 		if !slices.ContainsFunc(c.Scrolls, func(row status.Scroll) bool { return row.Name == scroll }) {
-			scroll = "" // an upgrade and a first run have no row of their own
+			scroll = "" // report it under the host: upgrades and first runs are not in c.Scrolls
 		}
 		c.AddProblem(status.Undo, scroll, text, next)
 	}

@@ -40,8 +40,8 @@ func (u *UI) CanAsk() bool {
 
 // Ask prints a question and reports whether the user typed "yes".
 func (u *UI) Ask(ctx context.Context, question string) (bool, error) {
-	// Input typed before the question appeared must not answer it. Scripts that drive a terminal are the exception.
-	// They are recognized by reading stdout from a pipe, or by closing the input faster than a person could.
+	// Ignore input typed before the question appeared, unless a script is driving the terminal. Assume a script if
+	// stdout is not a terminal, or if the input ends faster than a person could close it.
 	early, ended := "", false
 	if isatty.IsTerminal(u.Stdout.Fd()) {
 		var err error
@@ -85,8 +85,8 @@ func readLine(ctx context.Context, r io.Reader) (string, error) {
 	return awaitLine(ctx, func() (string, error) { return bufio.NewReader(r).ReadString('\n') })
 }
 
-// awaitLine calls next, and returns early if ctx is cancelled. A terminal read cannot be interrupted, so its goroutine
-// then leaks.
+// awaitLine calls next in a goroutine, and waits for its result or for ctx to be cancelled. Cancelling leaks the
+// goroutine, because a terminal read cannot be interrupted.
 func awaitLine(ctx context.Context, next func() (string, error)) (string, error) {
 	type result struct {
 		line string

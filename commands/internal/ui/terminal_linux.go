@@ -15,9 +15,9 @@ func hasPendingInput(tty int) bool {
 // dropInput discards the unread input of a terminal.
 func dropInput(tty int) error { return unix.IoctlSetInt(tty, unix.TCFLSH, unix.TCIFLUSH) }
 
-// AllowJobControl gives SIGTTIN and SIGTTOU their default action, which os/signal cannot do. In a pipe, sudo keeps its
-// command in the background until one of these signals stops it. sudo-rs 0.2.5 starts the command with both ignored,
-// so a read from the terminal would fail.
+// AllowJobControl resets SIGTTIN and SIGTTOU to their default action, which os/signal cannot do. In a pipeline, sudo
+// keeps golem in the background until one of these signals stops golem. But sudo-rs 0.2.5 starts programs with both
+// signals ignored, so reading the terminal would fail.
 func AllowJobControl() {
 	const maskSize = 8
 	var byDefault [4]uint64 // the kernel's struct sigaction, with SIG_DFL

@@ -124,7 +124,7 @@ func (u *UI) Printer() *plan.Printer {
 // PrintSentence writes a sentence to stdout, wrapped to the terminal's width.
 func (u *UI) PrintSentence(text string) error { return display.SentencePrinter(text)(u.Printer()) }
 
-// PrintResult prints a command's result. With --json it writes value under the key name, and otherwise it calls text.
+// PrintResult prints a command's result: with --json as a JSON field of the given name, or else via the text callback.
 func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error) error {
 	if u.JSON {
 		return plan.WriteJSON(u.Stdout, map[string]any{"format_version": plan.FormatVersion, name: value})
@@ -132,8 +132,8 @@ func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error)
 	return text(u.Printer())
 }
 
-// WarnIfPrintFailed turns an error from printing a result into a warning, and always returns nil. The host has already
-// changed by then, and the exit code must say so.
+// WarnIfPrintFailed turns an error from printing a result into a warning, and always returns nil. Use it after making
+// changes, when exit code 1 would wrongly mean that nothing was changed.
 func (u *UI) WarnIfPrintFailed(err error) error {
 	if err != nil && !errors.Is(err, unix.EPIPE) {
 		u.PrintError(fmt.Errorf("print what was done: %w", err))
