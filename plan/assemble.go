@@ -68,7 +68,7 @@ func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
 	}
 }
 
-// planBatch lets the reconciler plan the combined effects of a batch, like the dependencies of one apt transaction.
+// planBatch lets the reconciler plan the combined effects of several turns, like the dependencies that apt installs.
 func (pl *planner) planBatch(batch []*port.Turn) {
 	if err := reconcilers.Of(batch[0].Request).PlanBatch(pl.Context, pl.World, batch); err != nil {
 		pl.addTurnError(batch[port.TurnAt(err)].Request, err)

@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A Backup is a file with content that golem did not write. The run saves it before overwriting or deleting it.
+// A Backup names a file that the run saves before overwriting or deleting it, because golem did not write its content.
 type Backup struct {
 	Path   string `json:"path"`
 	Reason string `json:"reason"`

@@ -25,8 +25,8 @@ type cachedLeaf struct {
 // Traced reports whether host.Trace recorded everything that the plan read from the host.
 func (p *Plan) Traced() bool { return p.isFullyTraced }
 
-// Nothing encodes a plan without changes for the cache; TellNothing decodes it. It returns false if the plan cannot be
-// cached, for example because the decoded plan would print differently.
+// Nothing encodes a plan that has nothing to do, so that it can be cached; TellNothing decodes it. It returns false if
+// the plan cannot be cached, for example because the decoded plan would print differently.
 func (p *Plan) Nothing() (json.RawMessage, bool) {
 	hasWork := !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0
 	hasUnfinishedRun := p.Recovers != nil || p.Pending != nil || p.Busy != nil
@@ -48,7 +48,7 @@ func (p *Plan) Nothing() (json.RawMessage, bool) {
 	return text, true
 }
 
-// TellNothing decodes a plan that Nothing encoded. The result can be printed, but not applied.
+// TellNothing decodes a cached plan, as encoded by [Plan.Nothing]. The result can be printed, but not applied.
 func TellNothing(text json.RawMessage) (*Plan, error) {
 	var n cachedPlan
 	if err := json.Unmarshal(text, &n); err != nil {

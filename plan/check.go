@@ -45,8 +45,8 @@ func (pl *planner) scheduleChecks() {
 }
 
 // mustRunCheck reports whether c is pending from an earlier run, or this run changes c's leaf or fires a trigger in it.
-// For a check with monitor = true, only the first applies: otherwise it runs with the host's health checks before and
-// after the run, which a plan does not list.
+// For a check with monitor = true, it reports just whether c is pending: monitors normally run with the host's health
+// checks before and after the run, which a plan does not list.
 func (pl *planner) mustRunCheck(c Check) bool {
 	if checks.IsMonitor(c.Glyph) {
 		return pl.plan.isCarriedOver(c.Leaf, c.Name())
@@ -62,8 +62,10 @@ func (pl *planner) mustRunCheck(c Check) bool {
 }
 
 // resolvePendingCheck maps a pending check in the journal to checks of the current scroll, so that renaming a leaf or
-// editing a check does not hide a failure. It prefers the same check in the same leaf, then the same check in a leaf
-// that took over the old leaf's glyphs, and finally any check with that name or in such a leaf.
+// editing a check does not hide a failure. It returns the first of these that exists:
+//   - the check with the same name in the same leaf;
+//   - the checks with the same name in a successor, which is a leaf that took over glyphs from the old leaf;
+//   - all checks that have the same name, or are in the old leaf or a successor.
 func (pl *planner) resolvePendingCheck(d state.Due) []Check {
 	leaves := []string{d.Leaf}
 	for _, leaf := range pl.Scroll.Leaves {

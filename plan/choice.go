@@ -28,14 +28,14 @@ func MakeChoice(targets, excludes []string) *Choice {
 	return &Choice{Targets: targets, Excludes: excludes}
 }
 
-// LeavesOut reports whether the choice excludes g. Unlike Pick, it does not consider moved_from or implicitly declared
-// glyphs, so g must have neither.
+// LeavesOut reports whether the choice excludes g. Use Pick instead if g has a moved_from or implicitly declares other
+// glyphs: LeavesOut ignores those related keys.
 func (c *Choice) LeavesOut(g *scrolls.Glyph) bool {
 	return c != nil && !selector{Choice: c}.isSelected(candidate{g.Key, g.Key, g.Leaf, g})
 }
 
-// Picks is the set of keys selected for a run; nil selects all keys. For a shared key it also has one entry per leaf,
-// under state.Slot.
+// Picks is the set of keys selected for a run; nil selects all keys. If several leaves declare a key, the map also
+// records under state.Slot(key, leaf) whether the key is selected in each leaf.
 type Picks map[scrolls.Key]bool
 
 // Has reports whether key is selected.
@@ -77,7 +77,7 @@ func (c *Choice) Pick(scroll *scrolls.Scroll, lineage string, applied []state.Ap
 		return nil, errors.New("--target and --exclude: together they leave out everything")
 	}
 	for _, n := range all {
-		if picked := picks[n.id]; n.id != n.key { // a shared key has an entry for every leaf, selected or not
+		if picked := picks[n.id]; n.id != n.key { // record whether a shared key is selected in this leaf
 			picks[n.key], picks[n.id] = picks[n.key] || picked, picked
 		}
 	}
@@ -118,10 +118,10 @@ func matchesAny(pattern string, scroll *scrolls.Scroll, all []candidate) bool {
 // A selector applies a Choice to the glyphs of one scroll.
 type selector struct {
 	*Choice
-	exactKeys map[string]scrolls.Key // arguments that equal a key, and so are not treated as patterns
+	exactKeys map[string]scrolls.Key // --target and --exclude values that equal a key, and so match literally
 }
 
-// findExactKeys finds the arguments that equal a glyph's key, escaped or not.
+// findExactKeys maps each text that spells a candidate's key, in raw or escaped form, to that key.
 func findExactKeys(texts []string, all []candidate) map[string]scrolls.Key {
 	keys := map[string]scrolls.Key{}
 	for _, n := range all {

@@ -79,7 +79,8 @@ func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 }
 
 // excludeUnreadableData returns an error for each leaf whose data blocks could not be read, and for each leaf that
-// needs such a leaf. The returned choice excludes these leaves and every applied key that they might declare.
+// needs such a leaf. The returned choice excludes these leaves. It also excludes every applied key that they might
+// still declare, so that the run does not remove it.
 func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice) {
 	lacking = map[string]error{}
 	if p.Scroll == nil {

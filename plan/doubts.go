@@ -16,7 +16,7 @@ import (
 // A Doubt is a warning about a part of a valid scroll that has no effect. The validate and plan commands print it.
 type Doubt struct {
 	scrolls.PlacedProblem
-	Glyph *scrolls.Glyph // nil for a variable file
+	Glyph *scrolls.Glyph // nil if the warning is about a variable file
 }
 
 // Doubts returns warnings about empty variable files, and about triggers that watch an unknown key or precede the
@@ -71,9 +71,9 @@ type declaredTrigger struct {
 	glyph *scrolls.Glyph
 }
 
-// misorderedTriggerWarnings warns of triggers that watch leader's command but are declared above it: they do not fire
-// when leader reruns the command. A trigger is exempt if it also watches every key that leader watches, or if another
-// leaf declares the same glyph below the command and watches it there.
+// misorderedTriggerWarnings warns of triggers that are declared above a command glyph that they watch. They do not fire
+// when leader, the command's own trigger, reruns the command. A trigger gets no warning if it also watches every key in
+// leader.On, or if another leaf repeats its declaration below the command.
 func misorderedTriggerWarnings(above []declaredTrigger, leader declaredTrigger, below []declaredTrigger) (all []Doubt) {
 	if !canStartChain(leader.Trigger) {
 		return nil
@@ -134,8 +134,8 @@ func (k *knownKeys) mayContain(text string) bool {
 		slices.ContainsFunc(k.skipped, func(s scrolls.Skipped) bool { return s.MayDeclare(text) })
 }
 
-// suggestKey returns the declared key that text probably meant: the same identity with another kind, or else the most
-// similar key. It never suggests own, and returns "" if no key is similar.
+// suggestKey returns the declared key that text probably meant: one that differs only in its kind prefix, or else the
+// most similar key, or "". It skips the key passed as own, which belongs to the glyph that has the trigger.
 func (k *knownKeys) suggestKey(text string, own scrolls.Key) string {
 	kind, identity, _ := strings.Cut(text, ":")
 	best, least := "", 0

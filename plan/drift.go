@@ -45,8 +45,8 @@ type DriftedKey struct {
 	Secret bool
 }
 
-// CompareDrift computes drift from two plans for one host. inForce reapplies the applied glyphs, so each of its changes
-// was caused by the host. wanted applies the current scroll; if it is nil, only the host's changes are listed.
+// CompareDrift computes drift from two plans for one host. The inForce plan reapplies the journal's glyphs, so it
+// reveals changes made on the host. The wanted plan applies the current scroll; pass nil to list only host changes.
 func CompareDrift(inForce, wanted *Plan) *Drift {
 	d := &Drift{Head: inForce.Head, Still: inForce.Summary().Unchanged}
 	at := map[scrolls.Key]int{}

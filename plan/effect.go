@@ -10,8 +10,8 @@ import (
 // Forecast returns the prediction of which changed files will take effect. Package apply verifies it during the run.
 func (p *Plan) Forecast() *reconcilers.Forecast { return p.forecast }
 
-// addOverdueTriggers marks a trigger as pending if an earlier run changed a file that it watches before the trigger was
-// declared, and the service has not loaded that file since.
+// addOverdueTriggers creates the plan's forecast, and marks overdue triggers as pending. A trigger is overdue if an
+// earlier run changed a watched file before the trigger was declared, and the service has not loaded the file since.
 func (pl *planner) addOverdueTriggers() {
 	isEditable := pl.Back == nil && len(pl.Scroll.Leaves) > 0 && pl.Scroll.Source != "golem try"
 	forecast := reconcilers.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
@@ -24,7 +24,7 @@ func (pl *planner) addOverdueTriggers() {
 	}
 }
 
-// warnNotInEffect lists the changed files that no service will load, or that their readers ignore.
+// warnNotInEffect lists the changed files that no service will load, or that the program they configure ignores.
 func (pl *planner) warnNotInEffect() {
 	p := pl.plan
 	for _, leaf := range p.leavesAndCleanup() {
@@ -41,8 +41,8 @@ func (pl *planner) warnNotInEffect() {
 	p.NotInEffect = p.forecast.Findings(pl.Context, pl.World)
 }
 
-// NotInEffect formats the "Not in effect" section of a plan or report, or returns "" if all is empty. A suggested fix
-// that is too long for one line wraps only between list items, so that it stays valid HCL.
+// NotInEffect formats the "Not in effect" section of a plan or report, or returns "" if there are no findings. A
+// suggested fix that is too long for one line wraps only between list items, so that it stays valid HCL.
 func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
 	if len(all) == 0 {
 		return ""

@@ -53,7 +53,7 @@ type expansion struct {
 	expandedFrom map[scrolls.Key]scrolls.Key
 }
 
-// appendExpanded appends the expansion of g to all, or g itself if it has none.
+// appendExpanded appends the glyphs that g expands to, or g itself if g needs no expansion.
 func (x *expansion) appendExpanded(ctx context.Context, all []*scrolls.Glyph, g *scrolls.Glyph) ([]*scrolls.Glyph, error) {
 	expander := reconcilers.ExpanderOf(g.Kind)
 	if expander == nil {

@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// A Fingerprint holds hashes of one turn's inputs and actions. A saved plan is valid while all of them match.
+// A Fingerprint holds hashes of one turn's inputs and actions. Comparing fingerprints detects a stale saved plan.
 type Fingerprint = Print
 
 // Print is the former name of Fingerprint. The struct is still declared under this name, because apidiff would report
@@ -71,8 +71,8 @@ func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 // dataSizePattern matches the size that a plan prints after a data path, like "(32.6 kB)".
 var dataSizePattern = pattern.Of(`\([^()]*\d (bytes?|[kMGTPE]B)\)`)
 
-// withoutSizes returns a copy of changes without data sizes, so that a running program's writes do not make a plan
-// stale.
+// withoutSizes returns a copy of changes with sizes like "(32.6 kB)" removed from the messages about data, so that a
+// saved plan does not become stale whenever a running program writes more data.
 func withoutSizes(changes []port.Change) []port.Change {
 	strip := func(text string) string {
 		if !strings.Contains(text, "data") {
@@ -174,7 +174,7 @@ func Moved(was, is []Fingerprint) []string {
 		}
 	}
 	if n := len(all); n > 1 && strings.HasPrefix(all[n-1], "pending triggers") {
-		all = all[:n-1] // omit globalFingerprint's difference, which follows from the others
+		all = all[:n-1] // drop the line about pending triggers: it follows from the other differences
 	}
 	return all
 }

@@ -61,8 +61,8 @@ func (p *Plan) graphNodes() []markup.Node {
 	return nodes
 }
 
-// splitLeafPath yields each segment of a leaf's path, with the prefix that ends in it. Slashes within a quoted for_each
-// key do not split.
+// splitLeafPath yields each prefix of a leaf's path with its last segment: "a/b" gives ("a", "a") and ("a/b", "b"). A
+// slash within a quoted for_each key is not a separator.
 func splitLeafPath(path string) func(yield func(end, step string) bool) {
 	return func(yield func(end, step string) bool) {
 		start, quoted := 0, false

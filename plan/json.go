@@ -54,7 +54,7 @@ type Remaining struct {
 	Reason string `json:"reason"`
 }
 
-// RemainingOf returns the by-product that t keeps, or nil.
+// RemainingOf describes the by-product, like a package's dependency, that t leaves on the host, or returns nil.
 func RemainingOf(t *port.Turn) *Remaining {
 	if byProduct := reconcilers.TellByProduct(t); byProduct != nil && byProduct.Op == state.Noop {
 		return &Remaining{validUTF8(byProduct.Name), validUTF8(byProduct.Why)}
@@ -82,7 +82,7 @@ type ChangeJSON struct {
 	Leaves       []string    `json:"leaves,omitempty"` // the leaves that share the key
 }
 
-// reasonInJSON returns a change's reason, with a fallback for changes whose text shows only a verb.
+// reasonInJSON returns the "reason" field of a change. If c.Reason is empty, it uses c.Detail, "added" or "changed".
 func reasonInJSON(c LeafChange) string {
 	overwritesFile := c.Op == state.Install && c.Effect == port.EffectWrite && c.There
 	switch {

@@ -62,7 +62,7 @@ func (pl *planner) applyChoice() error {
 	return nil
 }
 
-// isLeafSelected reports whether any declared or applied glyph of the leaf is selected.
+// isLeafSelected reports whether the run includes the whole scroll, or any declared or applied glyph of the leaf.
 func (pl *planner) isLeafSelected(leaf *scrolls.Leaf) bool {
 	return pl.selection == nil || slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return pl.selection.hasIn(g.Key, g.Leaf) }) ||
 		slices.ContainsFunc(pl.appliedByLeaf[leaf.Path], func(a *state.Applied) bool { return pl.selection[a.Key] })
@@ -127,7 +127,7 @@ func (pl *planner) mentionExcludedLayer(r port.Request, err error) error {
 	return err
 }
 
-// listStillPending lists the triggers and checks that stay pending because they are excluded from the run.
+// listStillPending fills in LeftOut.Due: the triggers and checks that stay pending because the run excludes them.
 func (pl *planner) listStillPending() {
 	left := pl.plan.LeftOut
 	if left == nil {

@@ -43,7 +43,7 @@ type Input struct {
 type Back struct {
 	Revision int
 	// Since holds the lineage's steps on systemd units after Revision, oldest first. The rollback starts the units that
-	// they stopped.
+	// these steps stopped.
 	Since []*state.Step
 }
 
@@ -56,7 +56,7 @@ type planner struct {
 	applied       map[scrolls.Key]*state.Applied // the applied glyphs of this lineage
 	appliedByLeaf map[string][]*state.Applied    // nil if the whole scroll is selected
 	selection     Picks
-	leafIndex     map[string]int // by path; removed leaves come first
+	leafIndex     map[string]int // index in plan.Leaves by leaf path, until assembleLeaves splits the leaves
 
 	allGlyphs            []*scrolls.Glyph // every declared glyph, in source order
 	selectedGlyphs       []*scrolls.Glyph // the declared glyphs that the run includes
@@ -77,8 +77,8 @@ type planner struct {
 
 	diagnostics []scrolls.PlacedProblem
 	otherErrors error // errors without a position in the scroll
-	// errorCount counts all errors, and unavailableCount those caused by something temporarily unavailable, like the
-	// network. unavailableKeys lists the glyphs that the latter affect.
+	// errorCount counts the errors found so far, and unavailableCount the temporary ones, like a network failure.
+	// unavailableKeys lists the glyphs that have a temporary error.
 	errorCount, unavailableCount int
 	unavailableKeys              []scrolls.Key
 }
@@ -197,7 +197,8 @@ func (pl *planner) loadSnapshot() error {
 	return nil
 }
 
-// LeftTo maps each by-product that another lineage failed to remove to that lineage, which alone retries the removal.
+// LeftTo returns the by-products that other lineages failed to remove, each mapped to the lineage that failed. Only
+// that lineage retries the removal.
 func LeftTo(snap *state.Snapshot, lineage string) map[string]string {
 	others := maps.Clone(snap.Stuck)
 	maps.DeleteFunc(others, func(_, owner string) bool { return owner == lineage })
@@ -324,8 +325,8 @@ func (pl *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scr
 	pl.diagnostics = append(pl.diagnostics, placed)
 }
 
-// addTurnError records the error of a turn as a diagnostic at the affected glyph, or as a plain error if the scroll
-// does not declare that glyph.
+// addTurnError records an error from planning r. It becomes a diagnostic at the affected glyph's source position, or a
+// plain error if the scroll does not declare that glyph.
 func (pl *planner) addTurnError(r port.Request, err error) {
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys

@@ -33,7 +33,8 @@ func (p *Plan) leafNeeds() []LeafNeeds {
 	return all
 }
 
-// addDependentLeaves adds a NeedsError to lacking for each leaf in run that depends on a leaf in lacking.
+// addDependentLeaves extends lacking, the map of leaves that cannot be planned, with a NeedsError for each leaf that
+// depends on one of them. It considers only the leaf paths listed in run.
 func (p Part) addDependentLeaves(lacking map[string]error, run []string) {
 	needsOf := p.needsByLeaf()
 	for _, leaf := range p.Scroll.Leaves { // one pass suffices: a leaf depends only on earlier leaves

@@ -8,9 +8,9 @@ import (
 	"golem/reconcilers/port"
 )
 
-// firstObstructedLeaf returns the first leaf that cannot be applied until the object at r, of the given type, is
-// removed. For example, a file must not be edited through a symlink that will be removed, and nothing can be created
-// beneath a non-directory. It returns math.MaxInt if there is no such leaf.
+// firstObstructedLeaf returns the index of the first leaf that cannot be applied until the existing object at r is
+// removed, or math.MaxInt if there is none. For example, a file must not be edited through a symlink that will be
+// removed, and nothing can be created beneath a non-directory.
 func (pl *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 	first := math.MaxInt
 	if objectType != host.File {
@@ -39,7 +39,7 @@ func (pl *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 	return first
 }
 
-// firstDeclaringLeaf returns the first leaf that declares a glyph on the resource, or math.MaxInt.
+// firstDeclaringLeaf returns the index of the first leaf that declares a glyph on the resource, or math.MaxInt.
 func (r *resource) firstDeclaringLeaf() int {
 	if i := slices.IndexFunc(r.tasks, func(task *leafTask) bool { return len(task.Set) > 0 }); i >= 0 {
 		return r.tasks[i].leafIndex

@@ -11,8 +11,8 @@ import (
 // Order returns the declared and the previously applied keys, in the order that the journal should store. Declared keys
 // follow source order, and any other key stays after its old predecessor.
 //
-// stays reports whether a key keeps its old version because its leaf did not complete. Such keys keep their old order
-// within the leaf, and stay after every glyph that their undo may need.
+// The stays callback reports whether a key keeps its old version because its leaf did not complete. Such keys keep
+// their old order within the leaf, and come after the glyphs that their undo may need.
 func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Key {
 	if p.isOrderUnchanged() {
 		return p.declaredKeys
@@ -56,8 +56,8 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 	return order
 }
 
-// movePredecessorsBefore returns order with the glyphs listed in before placed ahead of key. Glyphs with an undo
-// command are not moved, because that command may need the glyphs ahead of them.
+// movePredecessorsBefore returns order with the given glyphs moved ahead of key. A glyph that has an undo command is
+// not moved, because its undo may need the glyphs that now precede it.
 func movePredecessorsBefore(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []scrolls.Key {
 	free := map[scrolls.Key]bool{}
 	for _, a := range before {
@@ -86,7 +86,7 @@ func (p *Plan) Reordered() []scrolls.Key {
 	}
 	places := p.oldPositions()
 	order := slices.DeleteFunc(p.Order(func(scrolls.Key, string) bool { return false }), func(key scrolls.Key) bool {
-		// Use a shared key's leaves after the run: they can change even in a run that journals no step.
+		// Keep a slot only if its leaf shares the key after the run. Even a run without steps can change those leaves.
 		if k := p.sharedKeys[state.KeyOfSlot(key)]; k != nil && k.finalGlyph != nil {
 			return !slices.ContainsFunc(k.finalGlyph.LeavesIn(k.finalGlyph.Leaf), func(leaf string) bool { return state.Slot(k.key, leaf) == key })
 		}

@@ -11,8 +11,8 @@ import (
 	"golem/state"
 )
 
-// needsByLeaf maps each leaf to the leaves that it depends on in this run. Besides its declared needs, these are the
-// earlier leaves of any module whose outputs cause a change in the leaf (ADR 0115).
+// needsByLeaf maps each leaf to the leaves that it depends on in this run. These include its declared needs. If a
+// module's output causes a change in the leaf, they also include that module's required, earlier leaves (ADR 0115).
 func (p Part) needsByLeaf() map[string][]string {
 	needs, modules := map[string][]string{}, p.changingModules()
 	for i, leaf := range p.Scroll.Leaves {
@@ -30,8 +30,8 @@ func (p Part) needsByLeaf() map[string][]string {
 }
 
 // isRequiredLeaf reports whether leaf is in module and must succeed before the module's outputs are used. A leaf with
-// on_exhaust = "keep" is optional, unless the whole module has that policy. An example is a leaf that requests a
-// certificate and has a self-signed fallback.
+// on_exhaust = "keep" is optional, like one that requests a certificate and has a self-signed fallback. If the whole
+// module has that policy, all its leaves are required.
 func (p Part) isRequiredLeaf(leaf *scrolls.Leaf, module string) bool {
 	if !strings.HasPrefix(leaf.Path+"/", module+"/") {
 		return false
@@ -39,7 +39,7 @@ func (p Part) isRequiredLeaf(leaf *scrolls.Leaf, module string) bool {
 	return leaf.Policy.OnExhaust != "keep" || scrolls.PolicyAt(p.Scroll.Policies, module).OnExhaust == "keep"
 }
 
-// changingModules returns, by leaf, the modules whose outputs add, change or remove one of its glyphs.
+// changingModules maps each leaf to the modules whose outputs add, change or remove one of the leaf's glyphs.
 func (p Part) changingModules() map[string][]string {
 	hasUses := slices.ContainsFunc(p.Scroll.Glyphs(), func(g *scrolls.Glyph) bool { return len(g.Uses) > 0 })
 	if !hasUses && !slices.ContainsFunc(p.Applied, func(a state.Applied) bool { return len(a.Glyph.Uses) > 0 }) {
@@ -75,7 +75,7 @@ func (p Part) changingModules() map[string][]string {
 	return modules
 }
 
-// isChangedBy reports whether the module output in use may be why g differs from old, its applied version (nil if new).
+// isChangedBy reports whether a module's output may be why g differs from its applied version, old (nil if g is new).
 func isChangedBy(use scrolls.OutputUse, old, g *scrolls.Glyph) bool {
 	if old == nil {
 		return true

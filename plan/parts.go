@@ -26,7 +26,7 @@ type leafTurns struct {
 type removal struct {
 	*port.Turn
 	leaf        int
-	oldPosition int // index of its first glyph in the last applied scroll
+	oldPosition int // lowest index of the removed glyphs in the last applied scroll
 	// isShared is true if other leaves act on the same resource. Such a removal never runs ahead of its leaf, because a
 	// failed leaf must be undone before the next leaf builds on its changes.
 	isShared bool
@@ -35,8 +35,8 @@ type removal struct {
 // orderLeafParts returns the leaves in execution order. Each runs its removals, then its declared glyphs, and then its
 // journal-only turns.
 //
-// An undo may need anything declared above it, so the removals of later leaves run before those of an earlier leaf.
-// Such a later leaf appears in several parts. It still fails as a whole: if one part fails, all parts are undone.
+// Undoing a glyph may need anything declared above it, so a later leaf's removals may run before an earlier leaf's. The
+// later leaf is then split into several parts. It still fails as a whole: if one part fails, all parts are undone.
 func (pl *planner) orderLeafParts() []*Leaf {
 	leaves := pl.groupTurnsByLeaf()
 	var parts []*Leaf
@@ -106,7 +106,8 @@ func (pl *planner) groupTurnsByLeaf() []leafTurns {
 	return leaves
 }
 
-// restoreParentsFirst adjusts positions so that a deleted directory is restored before the paths inside it.
+// restoreParentsFirst reorders the removals that bring back deleted paths, so that a directory is restored before its
+// contents. It does so by raising the directory's oldPosition, since higher positions run first.
 func restoreParentsFirst(leaves []leafTurns) {
 	var back []*removal
 	dirs := map[string]*removal{}
@@ -159,8 +160,7 @@ func (l *leafTurns) forbidsEarlyRemoval(r removal) bool {
 	return false
 }
 
-// postponeRemoval delays r if its undo regenerates data from files that a later turn restores. It reports whether it
-// did.
+// postponeRemoval reschedules r and returns true if r's undo regenerates data from files that a later turn restores.
 func postponeRemoval(leaves []leafTurns, at int, r removal) bool {
 	if r.Retires {
 		return false // the new version runs later, and regenerates the data anyway

@@ -12,8 +12,8 @@ func (n candidate) matches(pattern string) bool {
 	return port.Trigger{On: []string{pattern, escapeBrackets(pattern)}}.Matches(n.key) || matchesLeaf(n.leaf, pattern)
 }
 
-// matchesLeaf reports whether pattern matches leaf or one of its ancestors. A segment without a key matches every
-// instance of a for_each block.
+// matchesLeaf reports whether pattern matches leaf or one of its ancestors. A pattern segment without brackets, like
+// site, matches every instance of a for_each block, like site["a"].
 func matchesLeaf(leaf, pattern string) bool {
 	for at := leaf; at != ""; at = parentLeaf(at) {
 		if ok, _ := path.Match(pattern, at); ok || at == pattern {
@@ -35,7 +35,7 @@ func matchesLeaf(leaf, pattern string) bool {
 // A leafSegment is one segment of a leaf's path: a block name and an optional for_each key, with its brackets.
 type leafSegment struct{ block, key string }
 
-// matches reports whether the pattern segment s matches other. In a key, * also matches slashes.
+// matches reports whether the pattern segment s matches other. Within a for_each key, * also matches slashes.
 func (s leafSegment) matches(other leafSegment) bool {
 	if ok, _ := path.Match(s.block, other.block); !ok && s.block != other.block {
 		return false

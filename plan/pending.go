@@ -17,12 +17,12 @@ type Pending struct {
 	Within   time.Duration `json:"within"`   // the time allowed for confirming
 	Unit     string        `json:"unit"`     // name of the systemd units that roll the run back
 	Boot     string        `json:"boot"`     // ID of the boot in which the run started
-	Due      time.Duration `json:"due"`      // the deadline, as uptime of that boot
+	Due      time.Duration `json:"due"`      // the deadline, as uptime of the boot named by Boot
 	Until    time.Time     `json:"until"`    // the deadline, as wall-clock time
 	// Failed lists the failed checks, one per line. If it is set, the run is only waiting to be rolled back.
 	Failed string `json:"failed,omitempty"`
-	// Worse is true if those checks failed at the end of the run, and false if they failed after a reboot. If it is
-	// true, no systemd unit is set up to roll the run back.
+	// Worse is true if the checks in Failed failed at the end of the run, rather than after a reboot. No systemd unit
+	// is set up to roll back such a run.
 	Worse bool `json:"worse,omitempty"`
 }
 

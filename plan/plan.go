@@ -26,7 +26,7 @@ type Head struct {
 	Recovers *Recovery `json:"Recovers"`
 	// Busy is set if another golem is running, so the plan may be based on an intermediate state.
 	Busy *state.Holder `json:"Busy"`
-	// Pending is set if an earlier run awaits golem confirm or its rollback, which blocks all other runs.
+	// Pending is set if an earlier run awaits golem confirm or a rollback. Meanwhile, all other runs are blocked.
 	Pending *Pending      `json:"Pending"`
 	Unknown []scrolls.Key `json:"Unknown"` // managed keys of kinds that this golem does not know
 	Lost    int           `json:"Lost"`    // number of runs missing from a journal that was restored from a backup
@@ -45,7 +45,7 @@ type Head struct {
 	Unplanned []Unplanned `json:"Unplanned"`
 	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
-	// NotInEffect lists the changed files that no service will load, or that their readers ignore.
+	// NotInEffect lists the changed files that no service will load, or that the program they configure ignores.
 	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
 }
 
@@ -83,7 +83,7 @@ type Plan struct {
 	forecast         *reconcilers.Forecast
 
 	// The next three fields describe the state after the run, across all lineages.
-	neededPaths    []string // paths and other port.ResourceNames, sorted
+	neededPaths    []string // the paths and other resources (as port.ResourceName) that glyphs need, sorted
 	managedGlyphs  map[scrolls.Key]*scrolls.Glyph
 	keysByResource map[string][]scrolls.Key // by port.ResourceName
 
@@ -93,8 +93,8 @@ type Plan struct {
 	isDeclaredBefore func(key, other scrolls.Key) bool // see port.World.Before
 }
 
-// WaveLeaf is the leaf name under which the journal stores the steps of the cleanup phase. Like a leaf, that phase
-// fails independently. No declared leaf can have this name.
+// WaveLeaf is the leaf name under which the journal stores the steps of the cleanup phase at the end of a run. The
+// phase succeeds or fails independently of the real leaves. No declared leaf can have this name.
 const WaveLeaf = "(last wave)"
 
 // A Leaf holds the planned turns of one leaf. A leaf whose removals must run early is split into several Leaf values.
@@ -285,7 +285,7 @@ func (p *Plan) Leads(key scrolls.Key, dir string) bool {
 	return true
 }
 
-// Declares returns the glyph that manages a single-glyph resource after the run, or nil.
+// Declares returns the glyph that manages a resource after the run, or nil. It assumes one glyph per resource.
 func (p *Plan) Declares(sort, resource string) *scrolls.Glyph {
 	if keys := p.keysByResource[port.ResourceName(sort, resource)]; len(keys) > 0 {
 		return p.managedGlyphs[keys[len(keys)-1]]

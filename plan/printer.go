@@ -52,7 +52,7 @@ func (out *Printer) Say(format string, args ...any) error {
 // Count formats n with the singular or plural noun, like "2 files".
 func Count(n int, one, many string) string { return layout.Count(n, one, many) }
 
-// Seconds formats a duration in seconds. Longer durations are rounded more coarsely.
+// Seconds formats s seconds as a duration, like "1.5s" or "2m3s". Longer durations are rounded more coarsely.
 func Seconds(s float64) string {
 	d := time.Duration(s * float64(time.Second))
 	switch {
@@ -64,10 +64,10 @@ func Seconds(s float64) string {
 	return d.Round(time.Second).String()
 }
 
-// Columns returns the width available to text that starts at column from: at least 24, or 0 if there is no limit.
+// Columns returns the width left for text that starts at the given column: at least 24, or 0 if there is no limit.
 func (out *Printer) Columns(from int) int { return out.width.Columns(from) }
 
-// Table writes rows under a header, with aligned columns. If rows is empty, it writes the text in none instead.
+// Table writes rows under a header, with aligned columns. If there are no rows, it writes its last argument instead.
 func (out *Printer) Table(header []string, rows [][]string, none string) error {
 	if len(rows) == 0 {
 		return out.Printf("%s\n", none)

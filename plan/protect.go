@@ -49,8 +49,8 @@ func (pl *planner) checkProtection() {
 	)
 }
 
-// removedProtectedKeys returns the protected keys that t removes; a rename or move does not count. It reads the flag
-// from the applied glyph, because the step's copy of the glyph may be older.
+// removedProtectedKeys returns the protected keys that t removes; a rename or move does not count. It reads Protect
+// from pl.applied, because the step's copy of the glyph may be out of date.
 func (pl *planner) removedProtectedKeys(t *port.Turn) []string {
 	var keys []string
 	if t.Step == nil {

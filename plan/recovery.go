@@ -26,7 +26,7 @@ type Recovery struct {
 	keepReason     error    // why the interrupted upgrade is not undone; nil if it is
 	mayConvertData bool     // a server in the interrupted upgrade may have converted its data
 	mayRollBackAll bool     // the policy may roll back the completed leaves, too
-	mayDropUndo    bool     // a command's failed undo is abandoned if that command runs again
+	mayDropUndo    bool     // a command glyph's failed undo is abandoned if the glyph runs again
 	otherLineages  []string // the lineages whose undo failed; empty if this lineage is among them
 }
 

@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// LearnSecrets adds the sensitive values of a scroll, a snapshot and some steps to secrets. Each of them may be nil.
+// LearnSecrets adds the sensitive values in scroll, snap and steps to secrets. Any of those three sources may be nil.
 func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.Snapshot, steps []*state.Step) {
 	if scroll != nil {
 		secrets.AllowPathsOf(scroll)
@@ -61,7 +61,7 @@ func secretsIn(snap *state.Snapshot) *scrolls.Secrets {
 	return secrets
 }
 
-// secretsOfRevisions returns the sensitive values of revisions, which may be nil, and of steps.
+// secretsOfRevisions returns the sensitive values in the given steps and revisions. It skips nil revisions.
 func secretsOfRevisions(steps []*state.Step, all ...*state.Revision) *scrolls.Secrets {
 	secrets := &scrolls.Secrets{}
 	LearnSecrets(secrets, nil, nil, steps)
@@ -75,7 +75,7 @@ func secretsOfRevisions(steps []*state.Step, all ...*state.Revision) *scrolls.Se
 	return secrets
 }
 
-// redactOutcomes returns outcomes with redacted failures: an older golem may have journaled a secret in one.
+// redactOutcomes returns a copy of leaves with redacted failure messages: an older golem may have journaled secrets.
 func redactOutcomes(secrets *scrolls.Secrets, leaves []state.LeafOutcome) []state.LeafOutcome {
 	all := leaves[:0:0]
 	for _, leaf := range leaves {
@@ -93,7 +93,7 @@ func redactValue(secrets *scrolls.Secrets, value any) any {
 	return port.RedactValue(value, func(text string) string { return secrets.Redact(text) })
 }
 
-// redactJSON redacts the values in a JSON text. It returns a text without secrets unchanged, byte for byte.
+// redactJSON hides the secrets in a JSON text. If it finds none, it returns the text unchanged, byte for byte.
 func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage {
 	var value any
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -133,8 +133,8 @@ func (pl *planner) redact() {
 	}
 }
 
-// maskDiffs replaces the diffs of sensitive content with masked ones. It checks the applied glyph for sensitivity,
-// because the copy in the resource's record is not updated when an unchanged value is marked sensitive.
+// maskDiffs replaces the diffs of sensitive content with masked ones. It looks up the old glyph in pl.applied, because
+// the copy in t.Record is not updated when the user marks an unchanged value as sensitive.
 func (pl *planner) maskDiffs(t *port.Turn) {
 	changedLines := func(old, next []byte) string { return port.UnifiedWith(0, old, next) }
 	for i := range t.Changes {
@@ -154,8 +154,8 @@ func (pl *planner) maskDiffs(t *port.Turn) {
 	}
 }
 
-// hostIsSecret reports whether a glyph sets the host name from a sensitive value. An unrelated secret that happens to
-// equal the name does not count, because reports are merged by host name.
+// hostIsSecret reports whether a glyph sets the host name from a sensitive value. The name stays visible if it merely
+// equals an unrelated secret, because it is needed to merge the reports of several hosts.
 func (pl *planner) hostIsSecret() bool {
 	names := func(g *scrolls.Glyph) bool {
 		if g == nil || len(g.Secret) == 0 {

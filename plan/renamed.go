@@ -7,8 +7,8 @@ import (
 	"golem/state"
 )
 
-// followRenames returns a scroll in which each glyph's MovedFrom is set to the first of its FormerKeys that is managed
-// and no longer declared.
+// followRenames returns s with MovedFrom set on the glyphs of renamed blocks. For each glyph, it picks the first key in
+// FormerKeys that is still managed but no longer declared. It does not modify s.
 func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scrolls.Scroll {
 	hasFormerKeys := func(leaf *scrolls.Leaf) bool {
 		return slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return len(g.FormerKeys) > 0 })

@@ -131,9 +131,9 @@ func (pl *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
 	pl.plan.neededPaths = append(pl.plan.neededPaths, reconcilers.Keeps(pl.World, resource, g)...)
 }
 
-// followMovedResource handles a removed glyph that Locate found on a different resource than the journal lists. It
-// schedules dropping the glyph from the old record, and returns it with the new resource, where it is undone. Any other
-// glyph is returned unchanged.
+// followMovedResource handles a glyph that is no longer declared, and whose resource has moved since it was applied. It
+// schedules dropping the glyph from the old resource's record, and returns a copy that names the new resource, so that
+// the undo happens there. Any other glyph is returned unchanged.
 func (pl *planner) followMovedResource(was state.Applied) state.Applied {
 	spot, moved := pl.locations[was.Glyph]
 	if !moved || pl.findDeclared(was.Key) != nil {
@@ -150,14 +150,14 @@ func (pl *planner) followMovedResource(was state.Applied) state.Applied {
 	return was
 }
 
-// scheduleRemoval assigns the removal of an applied glyph to a leaf. now is the declaration of the same key on another
-// resource, and next is the glyph that names it in moved_from. Both may be nil.
+// scheduleRemoval assigns the removal of an applied glyph to a leaf. If the glyph's key moves to another resource, pass
+// its new declaration as now. If another glyph names the key in moved_from, pass that glyph as next. Both may be nil.
 func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) {
 	r := pl.resourceFor(was.Sort, was.Resource)
 	leaf := r.leafForRemoval(was, pl.leafIndex[was.Leaf])
 	isRenamed := next != nil && pl.locations[next].Resource == was.Resource
 	if now != nil {
-		leaf = min(leaf, pl.leafIndex[now.Leaf]) // remove it from the old resource before applying it to the new one
+		leaf = min(leaf, pl.leafIndex[now.Leaf]) // remove the glyph from its old resource first
 	} else if isRenamed {
 		leaf = pl.leafIndex[next.Leaf] // replace the old key with the new one in a single turn
 	}
@@ -181,8 +181,9 @@ func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) 
 	}
 }
 
-// leafForRemoval returns the index of the leaf that removes was: the leaf that declares its replacement, or else own.
-// On a resource that can hold several glyphs, only a base (a whole file, directory or link) replaces another base.
+// leafForRemoval returns the index of the leaf that declares a replacement for the applied glyph, or else the index of
+// the glyph's own leaf. On a resource that can hold several glyphs, it counts as a replacement only if both glyphs are
+// bases (a whole file, directory or link).
 func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	shared := reconcilers.Shared(was.Sort)
 	if shared && !isBase(was.Glyph) {
@@ -196,8 +197,8 @@ func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	return own
 }
 
-// removeEditsWithBase makes the turn that adds or removes a whole file also remove the edits (like lines) that later
-// leaves would remove. After that turn, the edits may no longer match the content.
+// removeEditsWithBase moves the removal of a file's edits (like lines) from later leaves into the task that adds or
+// removes the whole file. Once that task has run, the edits may no longer match the file's content.
 func (r *resource) removeEditsWithBase() {
 	if len(r.tasks) == 1 && len(r.tasks[0].abandon) == 0 {
 		return
@@ -205,7 +206,7 @@ func (r *resource) removeEditsWithBase() {
 	if slices.ContainsFunc(r.tasks, func(task *leafTask) bool { return slices.ContainsFunc(task.Set, isBase) }) {
 		for _, task := range r.tasks {
 			if !hasBase(task.abandon) {
-				moveEntries(&task.Drop, task.abandon) // an edit left in a declared file would count as drift
+				moveEntries(&task.Drop, task.abandon) // remove edits despite "leave": they would count as drift
 			}
 		}
 	}
@@ -232,15 +233,14 @@ func (r *resource) removeEditsWithBase() {
 		})
 	}
 	if into != nil && (!hasBase(into.abandon) || slices.ContainsFunc(into.Set, isBase)) {
-		// Edits cannot be left in a file that is removed or replaced.
+		// The file is removed or replaced, so remove even the edits with on_undeclare = "leave".
 		moveEntries(&into.Drop, into.abandon)
 	}
 }
 
 func isBase(g *scrolls.Glyph) bool { return reconcilers.FormOf(g).IsBase() }
 
-// isMetadataOnly reports whether g sets only a file's mode or owner. A record always lists such a layer before all
-// edits.
+// isMetadataOnly reports whether g sets only a file's mode or owner. A record lists such glyphs before content edits.
 func isMetadataOnly(sort string, g *scrolls.Glyph) bool {
 	return sort == port.PathSort && !isBase(g) && reconcilers.FormOf(g).Edit == nil
 }
@@ -268,7 +268,9 @@ func (task *leafTask) changesBase(record *state.Record) bool {
 	})
 }
 
-// layerOrder returns the order of a resource's layers after the run, or nil if the order of the task's Set suffices.
+// layerOrder returns the order of a resource's layers (its glyphs, from all lineages) after the run. It returns nil if
+// there is a single task, and no other layers to order its glyphs against.
+//
 // Lineages keep the order in which they were first applied. This lineage's layers follow source order, even if they are
 // excluded from the run. A layer that is no longer declared stays after its old predecessor.
 func (pl *planner) layerOrder(r *resource) []scrolls.Key {

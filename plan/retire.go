@@ -10,9 +10,9 @@ import (
 	"golem/state"
 )
 
-// scheduleEarlyUndos sets undoFirst for changed glyphs, like commands, whose old version must be undone with the run's
-// removals, while everything declared above it still exists. That is needed if a glyph above it is removed, if several
-// such glyphs change at once, or if the kind's UndoesApart requires it.
+// scheduleEarlyUndos handles changed glyphs whose old version is undone before the new one is applied, like command
+// glyphs. Setting undoFirst moves that undo among the run's removals, when everything declared above the glyph still
+// exists. It is set if an earlier glyph is removed, if several such glyphs change, or if Kind.UndoesApart requires it.
 func (pl *planner) scheduleEarlyUndos() {
 	type version struct {
 		task  *leafTask

@@ -77,8 +77,8 @@ func diffDeclarations(previous, is *state.Revision, secrets *scrolls.Secrets) []
 	return all
 }
 
-// declarationIDFunc returns a function that identifies a declaration across the revisions: by its key, or by key and
-// leaf if the key is shared in any of them.
+// declarationIDFunc returns a function that identifies a declaration across the revisions. The ID is the key, combined
+// with the leaf if any revision declares that key in several leaves.
 func declarationIDFunc(revisions ...*state.Revision) func(key scrolls.Key, leaf string) scrolls.Key {
 	shared := map[scrolls.Key]bool{}
 	for _, rev := range revisions {

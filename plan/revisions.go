@@ -75,8 +75,8 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
 }
 
-// outcomeText describes the revision's outcome. It shows "partial" as "rolled back" if every leaf either was rolled
-// back or changed nothing.
+// outcomeText describes the revision's outcome. It shows "partial" as "rolled back" if a leaf was rolled back and the
+// run left no changes behind.
 func (r RevisionRow) outcomeText() string {
 	undone := RolledBackWhole(r.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == "rolled_back" },
 		func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })

@@ -61,7 +61,7 @@ type SavedBody struct {
 	Blobs     []SavedBlob               `json:"blobs"`
 	// Exact holds the attributes that JSON cannot represent exactly, by index in glyphsAndChecks.
 	Exact map[int]scrolls.ExactAttrs `json:"exact,omitempty"`
-	// Tried holds the results of the commands that were test-run to preview their changes, by resource sort.
+	// Tried holds the results of the command glyphs that were test-run to preview their changes, by resource sort.
 	Tried map[string]json.RawMessage `json:"tried,omitempty"`
 	// Inputs allows reloading the scroll, to detect whether it has changed since the plan.
 	Inputs SavedInputs `json:"inputs"`
@@ -77,7 +77,7 @@ type SavedInputs struct {
 	Inventory string   `json:"inventory,omitempty"` // an absolute path
 	// Piped holds the content of the VarFiles that were pipes, keyed by their names on the command line.
 	Piped map[string][]byte `json:"piped,omitempty"`
-	// Sources is a digest of the scroll's files, if another machine loaded it. The other fields are empty then.
+	// Sources is a digest of the scroll's files. It replaces all other fields if another machine loaded the scroll.
 	Sources string `json:"sources,omitempty"`
 }
 
@@ -108,8 +108,8 @@ func NewSealKey() (SealKey, error) {
 	return SealKey{id.String(), hex.EncodeToString(token)}, nil
 }
 
-// Collect adds the local files that the scroll's glyphs refer to, and replaces their paths in Glyph.Files with hashes.
-// It fails if a file has changed since the scroll was loaded.
+// Collect lists in b.Blobs the local files that the glyphs use, and replaces their paths in Glyph.Files with hashes. It
+// fails if a file has changed since the scroll was loaded.
 func (b *SavedBody) Collect() error {
 	if b.Scroll == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// writeBufferSize is the buffer size for streaming JSON. encoding/json would hold several copies of the whole text.
+// writeBufferSize is the buffer size for streaming JSON. Streaming avoids encoding/json's copies of the whole text.
 
 const writeBufferSize = 64 << 10
 
@@ -61,7 +61,7 @@ func readStream(r io.Reader, into any) error {
 	return jsonv2.UnmarshalRead(r, into, streamOptions())
 }
 
-// A skippedValue discards a JSON value, and records only whether it was present.
+// A skippedValue discards a JSON value, and records only whether it was present and non-null.
 type skippedValue struct{ isPresent bool }
 
 func (s *skippedValue) UnmarshalJSONFrom(dec *jsontext.Decoder) error {

@@ -174,8 +174,8 @@ func omittedLinesText(n int) string {
 	return "… " + Count(n, "more line; --verbose shows it", "more lines; --verbose shows them all")
 }
 
-// truncateListing shortens each path's diff separately, so that a long diff does not hide the paths after it. taken is
-// the number of lines that the first maxPaths paths occupy.
+// truncateListing shortens each path's diff separately, so that a long diff does not hide the paths after it. It
+// returns the shortened lines, and how many of them belong to the first maxPaths paths.
 func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
 	isBeneath := func(line string) bool { return line != "" && strings.HasPrefix(line[1:], port.ListingIndent) }
 	for paths := 0; len(lines) > 0; paths++ {
@@ -194,7 +194,7 @@ func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
 	return short, taken
 }
 
-// Listing writes sentence, followed by listing: the paths that a command changed, with their diffs.
+// Listing writes an introductory sentence, and then a listing of changed paths with their diffs.
 func (out *Printer) Listing(sentence, listing string) error {
 	var b strings.Builder
 	b.WriteString("\n" + out.width.WrapParagraph(Printable(sentence)) + "\n")

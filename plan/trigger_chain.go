@@ -7,8 +7,8 @@ import (
 	"golem/scrolls"
 )
 
-// A command that is run by its trigger counts as changed, so it sets off the triggers that watch it. This applies only
-// to triggers declared below the command, so a chain has no cycle and fires in one pass (ADR 0092).
+// A command glyph that is run by its trigger counts as changed, so it sets off the triggers that watch it. Only
+// triggers declared below the command are set off, so a chain has no cycle and fires in one pass (ADR 0092).
 
 // canStartChain reports whether firing t can set off other triggers.
 func canStartChain(t port.Trigger) bool { return t.Action == "run" }
@@ -18,7 +18,8 @@ func (t Trigger) isTriggeredBy(leader Trigger) bool {
 	return canStartChain(leader.Trigger) && t.Glyph.Key != leader.Glyph.Key && t.Matches(leader.Glyph.Key)
 }
 
-// Followers returns the triggers that become pending when leader runs its command: those below it that watch it.
+// Followers returns the triggers that become pending when leader reruns its command glyph. These are the triggers that
+// watch the glyph and come after leader in the list.
 func Followers(triggers []Trigger, leader Trigger) (all []Trigger) {
 	if !canStartChain(leader.Trigger) {
 		return nil

@@ -23,8 +23,8 @@ type Trigger struct {
 	// Shared is true if several leaves share the glyph's key, so Name alone may not be unique.
 	Shared bool
 
-	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves with
-	// their own "check" trigger for it, so that a change in one of them sets off only that leaf's trigger.
+	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves that
+	// have their own "check" trigger for the directory. A change in such a leaf sets off only that leaf's trigger.
 	checkingLeaves map[string]bool
 }
 
@@ -49,7 +49,7 @@ func (t Trigger) Calls(part state.StepGlyph) bool {
 // A Due is a trigger that the run has to fire.
 type Due struct {
 	Trigger
-	// Because lists the changed keys that set off the trigger. It is empty if only an earlier run did.
+	// Because lists the keys whose change in this run sets off the trigger. Causes from earlier runs are not listed.
 	Because []scrolls.Key
 	// Late is true if the trigger fires at the end of the run instead of the end of its leaf.
 	Late bool
@@ -99,8 +99,8 @@ func (pl *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
 	}
 }
 
-// loadPending maps the triggers and checks that earlier runs left pending to the current scroll. A trigger follows its
-// glyph into any leaf, and a check follows its leaf.
+// loadPending maps the triggers and checks that earlier runs left pending to the current scroll. A trigger is matched
+// even if its glyph moved to another leaf, and a check even if its leaf was renamed.
 func (pl *planner) loadPending() {
 	for _, d := range pl.snap.Due {
 		if d.Lineage != pl.Lineage {
@@ -111,7 +111,7 @@ func (pl *planner) loadPending() {
 				pl.carryOverPending(d, t.Leaf, t.Name())
 				pl.pendingTriggers[t.ID()] = &Due{Trigger: *t}
 			} else if pl.selection != nil {
-				pl.carryOverPending(d, d.Leaf, d.Name) // no longer declared, but only a run of the whole scroll may drop it
+				pl.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll may drop an undeclared trigger
 			} else if t := triggerOfRemovedGlyph(d.Name); t != nil {
 				pl.plan.Triggers = append(pl.plan.Triggers, *t)
 				pl.carryOverPending(d, t.Leaf, d.Name)
@@ -158,7 +158,7 @@ func (p *Plan) isCarriedOver(leaf, name string) bool {
 	return slices.ContainsFunc(p.LeftDue, func(d state.Due) bool { return d.Leaf == leaf && d.Name == name })
 }
 
-// Trigger finds a declared trigger by its ID; nil if there is none.
+// Trigger returns the trigger in p.Triggers that has the given ID, or nil.
 func (p *Plan) Trigger(id string) *Trigger {
 	if i := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return (!t.Shared || strings.Contains(id, t.Leaf)) && t.ID() == id }); i >= 0 {
 		return &p.Triggers[i]
@@ -197,9 +197,11 @@ func (pl *planner) updatePendingTriggers(t *port.Turn) {
 	}
 }
 
-// Firing returns the triggers that fire at the end of leaf, or of the whole run if late is set, in source order. due
-// reports whether a trigger ID is pending. fire also includes chained triggers (see Followers), which become pending
-// only once their command has run. met holds the triggers that need not fire, because their unit restarts anyway.
+// Firing selects the triggers for the end of leaf, or for the end of the run if late is set. The due callback reports
+// whether a trigger ID is pending.
+//
+// The first result lists the triggers to fire, in source order, including those that an earlier one will set off (see
+// Followers). The second lists the triggers that can be skipped because their unit restarts anyway.
 func Firing(triggers []Trigger, due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
 	here := func(t Trigger) bool { return !t.Left && (late || t.Leaf == leaf) }
 	fires := func(t Trigger) bool { return here(t) && due(t.ID()) }
@@ -224,9 +226,9 @@ func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire,
 	return Firing(p.Triggers, due, leaf, late)
 }
 
-// FiringBefore returns the leaf's pending commands that must run before the given turns instead of at the leaf's end.
-// That is the case if a turn starts a unit that is declared below the command and watches it, so that the unit starts
-// with the command's result. Pending commands that such a command watches are included, ahead of it.
+// FiringBefore returns the pending triggers of command glyphs that must fire before the given turns, instead of at the
+// leaf's end. A command runs early if a turn starts a unit that watches it and is declared below it, so that the unit
+// starts with the command's result. If an early command watches another pending command, the watched one runs first.
 func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*port.Turn) []Trigger {
 	var starting []scrolls.Key
 	for _, t := range turns {
@@ -257,11 +259,11 @@ func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*p
 	return before
 }
 
-// runsCommand reports whether the trigger runs a command, rather than acting on a unit or a directory.
+// runsCommand reports whether the trigger reruns a command glyph, rather than acting on a unit or a directory.
 func (t Trigger) runsCommand() bool { return t.Action == "run" }
 
-// startsProgram reports whether the trigger runs an external program, whose effects a plan cannot predict. Only the
-// check of a recursive directory does not.
+// startsProgram reports whether the trigger runs an external program, whose effects a plan cannot predict. That is true
+// of every action except "check", which rechecks a recursive directory.
 func (t Trigger) startsProgram() bool { return t.Action != "check" }
 
 func (pl *planner) isPending(name string) bool { return pl.pendingTriggers[name] != nil }
@@ -282,7 +284,7 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 		d := pl.pendingTriggers[t.ID()]
 		delete(pl.pendingTriggers, t.ID())
 		for _, follower := range pl.plan.Followers(t) {
-			// A command that several leaves share may run in each of them; list it as a cause only once.
+			// A command glyph that several leaves share may run in each leaf; list it as a cause only once.
 			if due := pl.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) {
 				pl.markPending(follower, t.Glyph.Key)
 			}

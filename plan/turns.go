@@ -55,7 +55,7 @@ func (pl *planner) locateResources() {
 	}
 }
 
-// planAllTurns plans the turns of all resources. Resources are planned concurrently, and the turns of each in sequence.
+// planAllTurns plans the turns of all resources. It handles resources concurrently, but one resource's turns in order.
 func (pl *planner) planAllTurns() {
 	type failure struct {
 		at      int // index in resourceOrder
@@ -137,8 +137,8 @@ func (pl *planner) planResourceTurns(w *port.World, res *resource) (port.Request
 	return port.Request{}, nil
 }
 
-// appendRequests appends the task's requests to all, one per turn. common holds the fields that they share, and set the
-// glyphs to apply.
+// appendRequests appends up to three requests for the task, each based on common: one to undo an old version early, one
+// to apply the glyphs in set and remove those in task.Drop, and one to forget those in task.abandon.
 func (task *leafTask) appendRequests(all []port.Request, common port.Request, set []*scrolls.Glyph) []port.Request {
 	if r := common; task.undoFirst != nil {
 		r.Drop, r.Retires = map[scrolls.Key]*scrolls.Glyph{task.undoFirst.Key: task.undoFirst}, true

@@ -14,9 +14,9 @@ import (
 	"golem/state"
 )
 
-// RetryWithoutUnavailable calls try, and retries it without the leaves that need something unavailable, like the
-// network, and without their dependents. It returns the excluded leaves, each with its error. It fails if no leaf
-// remains, or if try fails for another reason.
+// RetryWithoutUnavailable calls try. If that fails because something like the network is unavailable, it excludes the
+// affected leaves and their dependents, and calls try again. Leaves with unreadable data blocks are excluded from the
+// start. It returns the error of each excluded leaf. It fails if no leaf remains, or if try fails for another reason.
 func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
 	lacking, choice := in.excludeUnreadableData()
 	if len(lacking) > 0 && in.selectsNothing(choice) {
@@ -40,7 +40,7 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 	return lacking, err
 }
 
-// A Part is a scroll together with the selection that a run applies to it.
+// A Part is a scroll together with its applied glyphs and the --target and --exclude selection of a run.
 type Part struct {
 	Scroll  *scrolls.Scroll // nil for an empty scroll
 	Lineage string
@@ -49,7 +49,7 @@ type Part struct {
 }
 
 // affectedLeaves returns an error for each selected leaf that contains an unavailable key or depends on such a leaf.
-// whole is true if no other leaf remains.
+// The second result is true if all selected leaves are affected, or if the selection is invalid.
 func (p Part) affectedLeaves(missing *port.UnavailableError) (leaves map[string]error, whole bool) {
 	picks, err := p.Choice.Pick(p.Scroll, p.Lineage, p.Applied)
 	if err != nil {

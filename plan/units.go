@@ -21,7 +21,7 @@ func (p *Plan) EffectsOf(happened func(leaf string, u port.UnitEffect, fired boo
 	return p.EffectsWith(nil, happened)
 }
 
-// EffectsWith is like EffectsOf, for a run that replaced some turns. instead maps planned turns to their replacements.
+// EffectsWith is like EffectsOf, but takes a map from planned turns to the turns that the run executed in their place.
 func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, happened func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
 	var all []unitEffect
 	for _, leaf := range p.leavesAndCleanup() {
@@ -58,7 +58,7 @@ type unitEffect struct {
 	coveredReasons []string // the entries of reasons, and the shorter reasons that they contain
 }
 
-// newUnitEffect wraps e. includes lists the shorter reasons that e.Reason already contains.
+// newUnitEffect wraps e. The further arguments are reasons that e.Reason already contains, so merging skips them.
 func newUnitEffect(e port.UnitEffect, includes ...string) unitEffect {
 	return unitEffect{e, []string{e.Reason}, append([]string{e.Reason}, includes...)}
 }
@@ -73,7 +73,8 @@ func (e *unitEffect) addReasons(other unitEffect) {
 	e.coveredReasons = append(e.coveredReasons, other.coveredReasons...)
 }
 
-// mergeEffectsByUnit keeps the strongest effect on each unit, and adds the reasons of the others to it.
+// mergeEffectsByUnit keeps the strongest effect on each unit (the first in port.UnitVerbs), and adds to it the reasons
+// of the weaker effects that still matter.
 func mergeEffectsByUnit(all []unitEffect) []port.UnitEffect {
 	rank := func(do string) int { return slices.Index(port.UnitVerbs, do) }
 	var merged []unitEffect
@@ -129,8 +130,8 @@ func (pl *planner) addDependentUnits() {
 	}
 }
 
-// correctStopReasons handles units that golem only ceases to manage, but that another change stops anyway, like the
-// removal of their package. It rewrites their change's reason to mention the stop.
+// correctStopReasons finds the units that golem would just forget, but that another change stops, like the removal of
+// their package. It rewrites the reason shown for each such unit to mention the stop.
 func (pl *planner) correctStopReasons() {
 	stops := map[string]port.UnitEffect{}
 	for _, e := range pl.plan.Effects() {

@@ -45,8 +45,9 @@ func sameDeclaration(a, b *scrolls.Glyph) bool {
 	return areTreatedAlike && (port.WrittenAlike(a.Attrs, b.Attrs) || reflect.DeepEqual(withoutSourcePaths(a.Attrs), withoutSourcePaths(b.Attrs)))
 }
 
-// sameSensitivity reports whether both glyphs hide the same values. A stored glyph that hides a whole map or text also
-// matches: older versions of golem could not hide parts, and upgrading golem must not rewrite records.
+// sameSensitivity reports whether both glyphs hide the same values. A stored glyph that hides a whole map or text
+// matches a declared one that hides just parts of it: older versions of golem could not hide parts, and upgrading golem
+// must not rewrite records.
 func sameSensitivity(stored, declared *scrolls.Glyph) bool {
 	sameEntries := stored.SecretEntries == nil || maps.EqualFunc(stored.SecretEntries, declared.SecretEntries, slices.Equal)
 	sameMasks := len(stored.Masked) == 0 || maps.Equal(stored.Masked, declared.Masked)

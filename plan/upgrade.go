@@ -34,7 +34,7 @@ func (out *Printer) writeKeptBack(b *strings.Builder, u *port.Upgrade) {
 	layout.Section(b, out.Bold("Kept back"), lines)
 }
 
-// writeUpgradeNotices lists the units that an upgrade does not restart, and other remarks. It also warns of a likely
+// writeUpgradeNotices writes the units that an upgrade does not restart, followed by u.Notes. It also warns of a likely
 // reboot, unless the plan already announces one.
 func (out *Printer) writeUpgradeNotices(b *strings.Builder, u *port.Upgrade, isRebootAnnounced bool) {
 	if u == nil {

@@ -104,7 +104,7 @@ func countByVerb(changes []port.Change) Tally {
 	return t
 }
 
-// formatCounts joins the counts of the journal-only verbs if silent is set, and of the other verbs if not.
+// formatCounts joins the counts of the verbs that change the host or, if silent is set, of the journal-only verbs.
 func (t Tally) formatCounts(silent bool, format func(n int, v Verb) string) string {
 	var parts []string
 	for _, known := range verbs {

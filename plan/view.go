@@ -40,7 +40,7 @@ type ByProductView struct {
 	port.ByProduct
 }
 
-// A RunView is a triggered action that does not affect a systemd unit, like a command.
+// A RunView is a triggered action on something other than a systemd unit, like rerunning a command glyph.
 type RunView struct {
 	Action string      `json:"Action"`
 	Key    scrolls.Key `json:"Key"`
@@ -122,7 +122,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	for _, leaf := range v.Leaves {
 		out.writeLeaf(p, leaf)
 		for _, c := range leaf.Changes {
-			for _, effect := range c.Irreversible { // repeated in a section of its own, so that it is not overlooked
+			for _, effect := range c.Irreversible { // repeat these under "Cannot be undone", so that they are not overlooked
 				warnings = append(warnings, "  "+out.width.LabeledText(Printable(string(c.Key)), Printable(effect), 2))
 			}
 			if c.Adopts {

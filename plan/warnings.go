@@ -15,7 +15,7 @@ import (
 	"golem/scrolls"
 )
 
-// A Warning reports surprising behaviour of a glyph, like putting a sensitive value where every user can read it.
+// A Warning reports something that may not work as intended, like a sensitive value that every user can read.
 type Warning struct {
 	Leaf     string `json:"leaf"` // "" if the warning is not about a glyph
 	Key      string `json:"key"`  // a glyph's key, a data block's name, a variable file or "inventory"
@@ -46,8 +46,8 @@ func (pl *planner) warnOfMissingInventory() {
 	}
 }
 
-// warnOfNewSecrets warns that generated secrets will change if the journal seems lost: the scroll has no revision, yet
-// one of its resources is labelled as created by golem.
+// warnOfNewSecrets warns that generated secrets are about to change. It does so when the journal seems lost: the scroll
+// has no revision, yet one of its resources is labelled as created by golem.
 func (pl *planner) warnOfNewSecrets() {
 	if known := pl.Snapshot.Lineages[pl.Lineage]; known != nil && known.Revision > 0 {
 		return
@@ -92,13 +92,13 @@ func (pl *planner) warnOfExposedSecrets() {
 		pl.addTurnWarnings(t.Leaf, t)
 	}
 	for _, d := range pl.plan.Due {
-		if d.Effect != nil && d.Effect.Unit == "" { // the trigger reruns a command
+		if d.Effect != nil && d.Effect.Unit == "" { // the trigger does not act on a unit; it may rerun a command glyph
 			pl.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
 		}
 	}
 }
 
-// addTurnWarnings copies t's warnings to the plan. If t journals no glyph, it copies only those marked Standing.
+// addTurnWarnings copies t's warnings to the plan. If t changes no glyph, it copies only the warnings marked Standing.
 func (pl *planner) addTurnWarnings(leaf string, t *port.Turn) {
 	for _, w := range t.Warnings {
 		key := w.Key

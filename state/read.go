@@ -73,8 +73,8 @@ func (r *Reader) Close() error {
 	return err
 }
 
-// readConsistently runs fn, and runs it again if the database file changed meanwhile. That file changes only in the
-// checkpoint at the end of a run. The write-ahead log is only ever read from a copy.
+// readConsistently runs fn, and runs it again if the database file changed meanwhile. That happens when a writer
+// closes, prunes or migrates the journal. Ordinary commits go to the write-ahead log, which a Reader reads from a copy.
 func (r *Reader) readConsistently(fn func(*conn) error) error {
 	for range maxReadAttempts {
 		if r.c == nil {

@@ -7,8 +7,8 @@ import (
 	"golem/reconcilers/host"
 )
 
-// indexObservations returns a function that looks up a path in the encoded observations. It decodes entries on demand,
-// because a plan asks for each file only once.
+// indexObservations returns a function that looks up a path's cached state in looks, or nil if looks is corrupt. The
+// function decodes the state on each call, because a plan asks for each file only once.
 func indexObservations(looks []byte) host.Known {
 	at := map[string][]int{} // the offsets of each directory's entries, sorted by name
 	r := &reader{buf: looks}

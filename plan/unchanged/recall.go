@@ -19,8 +19,9 @@ import (
 	"golem/state"
 )
 
-// Recall returns the plan cached in file if all its inputs are unchanged. Otherwise it returns known, the cached state
-// of the host's files. Both are nil if file is damaged, belongs to another user or was saved with another key.
+// Recall returns the plan cached in file if all its inputs are unchanged. Otherwise it returns the cached state of the
+// host's files, to speed up planning. Both results are nil if the cache is unusable, for example because file is
+// damaged, belongs to another user or was saved with another key.
 func Recall(ctx context.Context, file string, key [32]byte, journal string, h *host.Host) (plan json.RawMessage, known host.Known) {
 	r := openCacheFile(file)
 	if r == nil || !bytes.Equal(r.readN(len(key)), key[:]) {

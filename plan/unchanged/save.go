@@ -73,7 +73,7 @@ func (m *Memory) Save(file string) error {
 // isOldEnough reports whether a timestamp is so far before the run's start that any later write would alter it.
 func (m *Memory) isOldEnough(changed int64) bool { return host.TimestampReliable(changed, m.Began) }
 
-// writeCacheFile atomically writes a file that only golem's user can read, and evicts old entries.
+// writeCacheFile atomically writes a file that only golem's user can read, and trims the cache to maxCacheFiles files.
 func writeCacheFile(file string, data []byte) error {
 	dir := filepath.Dir(file)
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {

@@ -29,7 +29,7 @@ type Palette struct {
 	Red, Green, Yellow, Cyan, Bold, Faint func(...string) string
 }
 
-// NewPalette returns the palette for a stream. Without color, it only expands tabs.
+// NewPalette returns the palette for a stream. If color is false, the palette's functions just expand tabs.
 func NewPalette(w io.Writer, color bool) Palette {
 	r := lipgloss.NewRenderer(w)
 	r.SetHasDarkBackground(true) // otherwise lipgloss queries the terminal, which may never answer

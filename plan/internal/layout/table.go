@@ -29,7 +29,7 @@ func sum(widths []int) int {
 	return all
 }
 
-// Table returns rows under a header, with aligned columns. faint styles the header.
+// Table formats rows under a header, with aligned columns. The header is styled with the faint function.
 func (w Width) Table(header []string, rows [][]string, faint func(...string) string) string {
 	width := make([]int, len(header))
 	for _, row := range append([][]string{header}, rows...) {

@@ -9,7 +9,7 @@ import (
 // A Width is the number of columns that a line may have; 0 for no limit, as in a pipe.
 type Width int
 
-// Columns returns the width available to text that starts at column from: at least 24, or 0 if there is no limit.
+// Columns returns the width left for text that starts at the given column: at least 24, or 0 if there is no limit.
 func (w Width) Columns(from int) int {
 	if w == 0 {
 		return 0
@@ -17,7 +17,7 @@ func (w Width) Columns(from int) int {
 	return max(int(w)-from, 24)
 }
 
-// Fits reports whether text fits on the line if it starts at column from.
+// Fits reports whether text fits on the line if it starts at the given column.
 func (w Width) Fits(from int, text string) bool {
 	return w == 0 || from+runewidth.StringWidth(text) <= int(w)
 }
@@ -91,7 +91,8 @@ func (w Width) WrapAtPunctuation(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// HangingIndent wraps text that starts at column first, and indents the following lines to column rest.
+// HangingIndent wraps text and indents its continuation lines by rest spaces. The argument first is the column at which
+// the caller prints the first line.
 func (w Width) HangingIndent(text string, first, rest int) string {
 	return strings.Join(hardWrap(text, w.Columns(max(first, rest))), "\n"+strings.Repeat(" ", rest))
 }
@@ -105,7 +106,8 @@ func (w Width) IndentBlock(text string, indent int) string {
 	return lead + strings.Join(Wrap(text, w.Columns(indent)), "\n"+lead) + "\n"
 }
 
-// LabeledText formats a label that starts at column at, with text beside it or, if that does not fit, below it.
+// LabeledText puts text beside label if both fit on the line, and below label otherwise. The last argument is the
+// column at which the caller prints the label.
 func (w Width) LabeledText(label, text string, at int) string {
 	if w.Fits(at+runewidth.StringWidth(label)+2, text) {
 		return label + "  " + text

@@ -41,7 +41,7 @@ const collapseThreshold = 30
 // A Page holds the parts of a plan that the HTML function renders.
 type Page struct {
 	Heading, Summary string
-	OtherText        string // the rest of the plan's text, without leaves and units
+	OtherText        string // the plan's body as plain text, without the sections on leaves and units
 	Units            []port.UnitEffect
 	Leaves           []Leaf
 }
