@@ -16,8 +16,8 @@ import (
 // adoptedLeaf names the leaf that holds adopted glyphs until a scroll declares them.
 const adoptedLeaf = "adopted"
 
-// Adopt starts managing a scroll's glyphs, in addition to those that its lineage already has. It fails unless the host
-// already matches them. o needs only Journal, Host, HostName and Run.
+// Adopt adds the glyphs of the given scroll to those that golem already manages under the scroll's name. It fails
+// unless the host already matches the new glyphs. Of the Options, it needs only Journal, Host, HostName and Run.
 func Adopt(ctx context.Context, o Options, adopted *scrolls.Scroll) error {
 	snap, err := o.Journal.Snapshot()
 	if err != nil {

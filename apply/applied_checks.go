@@ -85,8 +85,8 @@ func (n *storedChecks) add(path string, policy scrolls.Policy, checks ...*scroll
 	return nil
 }
 
-// commitAfterUndo commits the revision of a recovery or automatic rollback. The stored checks of the earlier revision
-// become valid again.
+// commitAfterUndo commits rev, the revision of a recovery or automatic rollback. rev inherits the leaf settings and the
+// stored checks of the revision numbered earlier.
 func commitAfterUndo(tx *state.Tx, j *state.Journal, rev *state.Revision, earlier int) error {
 	if err := commitWithOldSettings(tx, j, rev, earlier); err != nil || earlier == 0 {
 		return err

@@ -33,7 +33,7 @@ type Options struct {
 	Reboots bool
 	// Try runs eligible commands in a sandbox while planning, so that the plan shows the files that they change.
 	Try bool
-	// Refreshed skips updating data like apt's package lists, because the run that showed the plan already did.
+	// Refreshed means that data like apt's package lists was already updated for this plan, and is not fetched again.
 	Refreshed bool
 	// Unattended is true if nobody reviews the plan (--auto-approve).
 	Unattended bool
@@ -47,7 +47,7 @@ type Options struct {
 	Watch   func(Activity) // receives the current activity whenever it changes; may be nil
 	// Loaded receives the scroll that a rollback rebuilt from the journal. It may be nil.
 	Loaded func(*scrolls.Scroll)
-	Run    state.Run // the command, user and source to record in the journal
+	Run    state.Run // the golem subcommand, user and scroll source to record in the journal
 	Now    func() time.Time
 
 	// Deprecated: use NoObserve.
@@ -117,7 +117,7 @@ type engine struct {
 	store  *store
 	writer *journalWriter
 
-	savedPlanDiff   savedDiff // set by recover, like the next two
+	savedPlanDiff   savedDiff // set by recover, as are failedUndos and overdueRollback
 	failedUndos     undoFailures
 	overdueRollback *Returned            // the rollback of an earlier run that nobody confirmed, or nil
 	planResult                           // set by makePlan
@@ -135,7 +135,8 @@ func newEngine(o Options) *engine {
 	}
 }
 
-// recover cleans up after earlier runs. A saved plan is checked first, so that a stale one changes nothing.
+// recover undoes the unfinished work of earlier runs, and rolls back a run whose confirmation is overdue. It first
+// compares a saved plan with the journal, so that a stale plan changes nothing.
 func (e *engine) recover(ctx context.Context) (err error) {
 	if e.Scroll != nil {
 		e.Journal.Expect(e.Scroll.Glyphs())
@@ -170,7 +171,8 @@ func (e *engine) makePlan(ctx context.Context) error {
 	return err
 }
 
-// approve asks Options.Approve whether to apply the plan. It does not ask about a plan that must not run now.
+// approve asks Options.Approve whether to apply the plan. It fails without asking if an earlier run awaits
+// confirmation, a reboot is under way, or an unattended run would exceed max_removes.
 func (e *engine) approve(ctx context.Context) error {
 	if e.plan.Pending != nil {
 		return &PendingError{e.plan.Pending}
@@ -234,7 +236,8 @@ func (e *engine) commit() error {
 	return clearStepLogs(e.Journal, e.Host)
 }
 
-// endEarly ends a run that has not executed its plan. The recovery may still have changed the host.
+// endEarly returns Run's results when the plan was not executed. It wraps err in a TouchedError if an earlier run was
+// recovered or rolled back, since that changed the host.
 func (e *engine) endEarly(err error) (*Report, error) {
 	if err != nil && (e.report.Recovered != nil || e.overdueRollback != nil) {
 		err = &TouchedError{err}
@@ -242,7 +245,7 @@ func (e *engine) endEarly(err error) (*Report, error) {
 	return e.report, err
 }
 
-// end ends a run that has executed all or part of its plan.
+// end completes the report and returns Run's results, after all or part of the plan was executed.
 func (e *engine) end(ctx context.Context, err error) (*Report, error) {
 	if err == nil {
 		err = ctx.Err()

@@ -126,8 +126,8 @@ func Return(ctx context.Context, o Options, inside bool) (*Returned, error) {
 	return r, removeRollbackUnit(context.WithoutCancel(ctx), o.Journal, o.Host, rollbackUnitName(o.Journal.Path()), !inside)
 }
 
-// rollBackOverdue rolls back a run that is still pending after its deadline, for example because its rollback unit was
-// removed.
+// rollBackOverdue rolls back a run that is still unconfirmed after its deadline, for example because somebody removed
+// the systemd unit that should have rolled it back.
 func (rc *recoverer) rollBackOverdue(ctx context.Context) (*Returned, error) {
 	snap, p, err := readPending(rc.journal)
 	if err != nil || p == nil || timeLeft(p, rc.host) > 0 {
@@ -144,7 +144,7 @@ func (rc *recoverer) rollBackOverdue(ctx context.Context) (*Returned, error) {
 	return r, removeRollbackUnit(ctx, rc.journal, rc.host, p.Unit, true)
 }
 
-// rollBackUnhealthy rolls back the run that is pending because it broke a check. It returns nil if there is none.
+// rollBackUnhealthy performs the rollback scheduled for a run that broke a check. It returns nil if none is scheduled.
 func (rc *recoverer) rollBackUnhealthy() (*Returned, error) {
 	snap, p, err := readPending(rc.journal)
 	if err != nil || p == nil || !p.Worse {
@@ -170,8 +170,8 @@ func (e *engine) rollBackOwnRun() error {
 	return nil
 }
 
-// rollBackPending undoes the pending run, and journals that as a revision. If a step cannot be undone and a rollback
-// unit will retry, it journals only the other steps, and the run stays pending.
+// rollBackPending undoes the run that p describes, and journals the rollback as a revision. If an undo fails and a
+// systemd unit will retry it, the successful undos are journaled without a revision, and the run stays pending.
 func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Returned, error) {
 	was, err := rc.journal.Revision(p.Lineage, p.Revision)
 	if err != nil {
@@ -181,8 +181,8 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 	if err != nil {
 		return nil, err
 	}
-	// A step that is still Intended had a failed undo. The rollback for a broken check must retry that undo too. While
-	// a run awaits confirmation, each recovery retries it instead.
+	// A step with status Intended is one whose undo failed earlier. A rollback for a broken check (p.Worse) retries
+	// that undo here. For a run that awaits confirmation, each recovery retries it instead.
 	isToUndo := func(s *state.Step) bool { return s.Status == state.Done || (p.Worse && s.Status == state.Intended) }
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !isToUndo(s) && !wasUndoneAfterRun(s) })
 	steps := slices.DeleteFunc(slices.Clone(all), wasUndoneAfterRun)
@@ -219,8 +219,8 @@ func wasUndoneAfterRun(s *state.Step) bool {
 	return s.Status == state.Reversed && !decodeCause(s.Detail).isWithinLeaf()
 }
 
-// commitRollback journals the rollback in one transaction. If golem crashes before that, the next rollback starts over,
-// which is safe because undos are idempotent. all includes the steps that were undone earlier.
+// commitRollback journals the rollback in one transaction. If golem crashes first, the next rollback starts over, which
+// is safe because undos are idempotent. The given steps include those that an earlier attempt undid.
 func (rc *recoverer) commitRollback(p *plan.Pending, was *state.Revision, r *Returned, all []*state.Step) error {
 	u := &r.undo
 	r.Worse = r.health.broken

@@ -24,8 +24,8 @@ type batch struct {
 	steps      []*state.Step // set once the intents are journaled
 }
 
-// runBatch applies a batch, and reports the result. failure fails only the leaf, and the caller must then undo the
-// returned steps. err comes from the journal.
+// runBatch applies a batch of turns, and updates the report. A non-nil failure means that the leaf has failed, and the
+// caller must undo the returned steps. A non-nil err is a journal error.
 func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Turn) (steps []*state.Step, failure, err error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err(), nil
@@ -73,7 +73,7 @@ func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, 
 	}, func(failure error) error {
 		retried = true
 		if len(b.steps) == 0 {
-			x.world.Forget() // others may change the host while this waits
+			x.world.Forget() // drop cached observations: the host may change before the retry
 			return nil
 		}
 		return x.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
@@ -84,8 +84,8 @@ func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, 
 	return failed, err
 }
 
-// applyTurns has the reconciler apply a batch and verify the result. Only the reconciler of paths syncs its own
-// changes, so that writing one file does not wait for every disk.
+// applyTurns has the reconciler apply a batch and verify the result. It marks the host as needing a full sync, except
+// for paths: their reconciler syncs each change itself, so that writing one file does not wait for every disk.
 func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err error) {
 	x.guard.cached = checkResults{}
 	if b.turns[0].Sort != port.PathSort {
@@ -293,7 +293,7 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOfTurn(turns[0]), swap.ErrMoved))
 		}
 	}
-	for _, t := range turns { // the steps of by-products have no leaf yet
+	for _, t := range turns { // steps that remove by-products, like parent directories, have no leaf yet
 		t.Step.Lineage, t.Step.Leaf = x.record.Lineage, b.leaf
 		if err := checkApproved(t); err != nil {
 			return turns, err
@@ -309,7 +309,7 @@ func isDeferred(t *port.Turn) bool { return t.Deferred != nil }
 
 // replanTurn computes one turn again from the current host.
 func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
-	if planned.ByProduct() { // not planned again: the reconciler checks it when it removes it
+	if planned.ByProduct() { // reuse the planned turn: the reconciler checks a by-product while removing it
 		planned.Step.Leaf = b.leaf
 		if err := b.reconciler.Prepare(x.world, planned); err != nil {
 			return nil, err
@@ -324,8 +324,8 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	r := planned.Request
 	r.Record, r.Previous, r.Planned = x.world.Records[name], x.changes.latestTurns[name], planned
 	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, x.canReuseObservations()
-	// Simulate the pending undo, as the plan did, so that the failed run's leftovers do not satisfy the command's
-	// guards.
+	// This turn reruns a command glyph whose undo failed. Simulate that undo, as the plan did, so that leftovers of the
+	// earlier execution do not satisfy the command's guards.
 	if s := x.undoReplacedBy(planned); s != nil {
 		if err := b.reconciler.Foresee(x.world, s); err != nil {
 			return nil, err
@@ -351,8 +351,8 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	return t, b.reconciler.Prepare(x.world, t)
 }
 
-// isPlannedElsewhere reports whether a leaf has failed and every effect in now appears in some planned batch. A batch
-// that takes over work planned for the failed leaf differs from its own plan, but is still approved.
+// isPlannedElsewhere reports whether a leaf has failed, and each effect of a recomputed batch appears in some planned
+// batch. A batch that takes over the failed leaf's work differs from its own plan, but is still approved.
 func (x *executor) isPlannedElsewhere(now port.Sight) bool {
 	parts, ok := now.(port.Parted)
 	if !ok || !slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {

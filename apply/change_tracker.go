@@ -47,11 +47,11 @@ func (s *changeTracker) recordLeafOutcome(outcome state.Outcome) {
 	s.hasDeviated = s.hasDeviated || outcome != Settled
 }
 
-// isAsPlanned reports whether no leaf has failed, and all steps so far changed only plain files and directories.
+// isAsPlanned reports whether every finished leaf succeeded, and the steps changed only plain files and directories.
 func (s *changeTracker) isAsPlanned() bool { return !s.hasDeviated }
 
-// changedExternally reports whether somebody else changed a resource since the plan: the recomputed turn, now, sees
-// neither the predicted nor the originally observed state. It returns false if this run may be the cause.
+// changedExternally reports whether somebody else changed a resource since the plan: its current state differs from
+// both the predicted and the originally observed state. It returns false if this run may be the cause.
 func (s *changeTracker) changedExternally(p *plan.Plan, planned, now *port.Turn) bool {
 	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || (now.SawBeyond && len(s.changed) > 0)
 	inTree := func(dir string) bool { return host.Beneath(planned.Resource, dir) }
@@ -70,8 +70,8 @@ func changesOnlyPlainPath(t *port.Turn) bool {
 		len(t.Touches) == 0 && !t.RunsPrograms && !host.HoldsNames(t.Resource)
 }
 
-// firstTurn returns the plan's first turn with a step on the same resource. That turn observed the real host, while
-// later ones saw a prediction.
+// firstTurn returns the plan's first turn that has a step on the given turn's resource, or else the given turn. The
+// first turn observed the real host, while later ones saw a prediction.
 func (s *changeTracker) firstTurn(p *plan.Plan, planned *port.Turn) *port.Turn {
 	if s.firstTurns == nil {
 		s.firstTurns = map[string]*port.Turn{}

@@ -44,8 +44,9 @@ func (x *executor) runChecks(ctx context.Context, leaf string) error {
 	return nil
 }
 
-// canFailLeaf reports whether a failure of c fails its leaf. A check with monitor = true does so only if it passed
-// before the run, on_worse is not "ignore", and no other leaf changes the host (a later leaf might make it pass).
+// canFailLeaf reports whether a failure of c fails its leaf, which is always true of an ordinary check. A check with
+// monitor = true must have passed before the run, on_worse must differ from "ignore", and its leaf must be the only one
+// that changes the host (a later leaf might make the check pass).
 func (g *healthGuard) canFailLeaf(c plan.Check) bool {
 	if !checks.IsMonitor(c.Glyph) {
 		return true
@@ -57,7 +58,8 @@ func (g *healthGuard) canFailLeaf(c plan.Check) bool {
 // runCheck runs a check, with retries. After a failed attempt it waits for the leaf's units first: a service may need
 // that time to answer, and a unit's error is more helpful than the check's.
 func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) error {
-	// Wait first if there is no retry, or for a monitor check, which old workers could pass just after a reload.
+	// Wait for the started units first if the check gets only one attempt. Do the same for monitor = true, because a
+	// service's old workers could pass the check just after a reload.
 	if x.retrier.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) {
 		if err := x.awaitUnits(ctx, leaf); err != nil {
 			return err
@@ -106,7 +108,7 @@ func (x *executor) beginUnitWatch(policy scrolls.Policy) {
 	}
 }
 
-// endUnitWatch ends the shared wait, so that reconcilers wait for each unit as they start it. An undo needs that.
+// endUnitWatch stops watching started units as a group. Reconcilers then wait for each unit, as an undo requires.
 func (x *executor) endUnitWatch() { x.world.Started, x.watch = nil, unitWatch{} }
 
 // recordUnitStart restarts the waiting period if a unit was started since the last call.

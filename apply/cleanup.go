@@ -28,7 +28,7 @@ func (x *executor) runCleanup(ctx context.Context) error {
 	})
 	swept, err := reconcilers.Sweep(ctx, x.world)
 	if ctx.Err() != nil {
-		return nil // commit this run, and leave the cleanup to the next
+		return nil // interrupted: commit this run, and leave the cleanup to the next run
 	}
 	if err != nil {
 		return err
@@ -56,8 +56,8 @@ type neededPaths struct {
 	managed   []string // the managed paths, sorted; nil until every leaf has ended
 }
 
-// isNeeded reports whether anything must exist at or below path after the run. While leaves are running, the plan
-// decides. Afterwards the managed paths decide, because a failed leaf does not need the paths that it never created.
+// isNeeded reports whether anything must exist at or below path after the run. It consults the plan while leaves are
+// running, and n.managed afterwards, because a failed leaf may never have created its planned paths.
 func (n *neededPaths) isNeeded(path string) bool {
 	if (n.managed == nil && n.plan.Needed(path)) || plan.Covers(n.managed, path) {
 		return true
@@ -100,8 +100,8 @@ func (n *neededPaths) keep(turns []*port.Turn) {
 	}
 }
 
-// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. runOrSkipLeaf misses some,
-// because it is not called for a part of a split leaf that has only postponed removals.
+// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. runOrSkipLeaf cancels most of
+// them, but never sees a part of a split leaf that consists only of postponed removals.
 func (x *executor) keepPostponed() {
 	for _, part := range x.plan.Leaves {
 		if r := x.report.leafByPath[part.Path]; r != nil && (r.Outcome == RolledBack || r.Outcome == Kept) {
@@ -110,8 +110,8 @@ func (x *executor) keepPostponed() {
 	}
 }
 
-// postponeRemovals returns the leaf without the removals of resources that a command's failed undo may still need. A
-// later run removes them, once that undo has succeeded.
+// postponeRemovals returns the leaf without the removals that must wait: a command glyph's undo failed or was skipped,
+// and may still need those resources. A later run removes them, once that undo has succeeded.
 func (x *executor) postponeRemovals(leaf *plan.Leaf) *plan.Leaf {
 	command := x.lastCommandNotUndone()
 	if command == "" {
@@ -141,7 +141,7 @@ func (x *executor) postponeRemovals(leaf *plan.Leaf) *plan.Leaf {
 	return &own
 }
 
-// lastCommandNotUndone returns the last command, in scroll order, whose undo failed or was skipped, or "".
+// lastCommandNotUndone returns the last command glyph, in scroll order, whose undo failed or was skipped, or "".
 func (x *executor) lastCommandNotUndone() (last scrolls.Key) {
 	consider := func(key scrolls.Key, g *scrolls.Glyph, sort, resource string) {
 		record := x.world.Records[host.RecordKey(sort, resource)]

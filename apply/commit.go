@@ -100,7 +100,7 @@ func (e *engine) journalUpdates() error {
 	if hasNewChecks {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
 	}
-	if order != nil { // a later undo depends on the order
+	if order != nil { // removing a command glyph later depends on the order of the keys
 		e.writer.enqueue(func(tx *state.Tx) error { return tx.SetOrder(e.Lineage, order) })
 	}
 	return e.writer.commitWithoutSync(e.writeUpdates)
@@ -133,7 +133,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 		all[leaf.Path] = d
 	}
 	if e.report.outcome() == Settled && e.plan.LeftOut == nil {
-		return all, nil // no earlier settings survive
+		return all, nil // every leaf succeeded in full, so none keeps its earlier settings
 	}
 	before, err := readLeafSettings(e.Journal, e.Lineage, e.plan.Revision)
 	for leaf, was := range before {
@@ -207,8 +207,9 @@ func expandSharedKeys(applied []state.InForce) []state.InForce {
 	return all
 }
 
-// sortLeaves sorts each leaf after the glyphs that its last command may need. A partial run can interleave the keys of
-// different leaves, but a rollback applies whole leaves.
+// sortLeaves orders leaves by the position in keys of their last command glyph with an undo, or else their first glyph.
+// Each command then follows the glyphs that it may need. A partial run can interleave the keys of different leaves, but
+// a rollback applies whole leaves.
 func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 	if !slices.ContainsFunc(leaves, func(d state.Declared) bool { return slices.ContainsFunc(d.Glyphs, reconcilers.UndoNeeds) }) {
 		return
@@ -224,7 +225,7 @@ func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
 				g = later
 			}
 		}
-		return max(places[g.Key], places[state.Slot(g.Key, d.Leaf)]) // only one of the two keys is in the map
+		return max(places[g.Key], places[state.Slot(g.Key, d.Leaf)]) // listed under its plain key or, if shared, its per-leaf key
 	}
 	slices.SortStableFunc(leaves, func(a, b state.Declared) int { return place(a) - place(b) })
 }

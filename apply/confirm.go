@@ -20,11 +20,11 @@ import (
 type Confirm struct {
 	Within  time.Duration // measured from the end of the run
 	Program string        // the path of this binary, which is copied next to the journal
-	Args    []string      // the arguments that make the copy roll the run back
+	Args    []string      // the arguments with which the copied binary rolls the run back
 }
 
-// armRollback cancels an earlier run's unfinished reboot, whose checks must not judge this run. With --confirm-within
-// it then installs the systemd units that roll this run back. They must exist before the first change.
+// armRollback installs the systemd units that roll back an unconfirmed --confirm-within run. Call it before the first
+// change. For any run, it first cancels an earlier run's unfinished reboot, whose checks must not judge this run.
 func (e *engine) armRollback(ctx context.Context) error {
 	c := e.Confirm
 	if err := cancelAbandonedReboot(ctx, e.Options); err != nil || c == nil {
@@ -94,8 +94,8 @@ func removeStaleUnits(ctx context.Context, j *state.Journal, h *host.Host) error
 	return removeRollbackUnit(ctx, j, h, rollbackUnitName(j.Path()), true)
 }
 
-// removeRollbackUnit removes a rollback unit and, unless a reboot still needs it, the copy of golem that it runs. If
-// waiting is true it also stops the unit's service, so that service itself must pass false.
+// removeRollbackUnit removes a systemd rollback unit and, unless a reboot still needs it, the copy of golem that it
+// runs. With waiting set, it also stops the service, so a caller running inside that service must pass false.
 func removeRollbackUnit(ctx context.Context, j *state.Journal, h *host.Host, unit string, waiting bool) error {
 	if err := checks.Disarm(ctx, h, unit, waiting); err != nil {
 		return err
@@ -104,7 +104,7 @@ func removeRollbackUnit(ctx context.Context, j *state.Journal, h *host.Host, uni
 		return err
 	}
 	if reboots, err := readRebootLog(j); err != nil || reboots.isArmed() {
-		return err // the next boot runs the same copy
+		return err // keep the copy of golem: the checks after the reboot need it
 	}
 	return j.Unpin()
 }
@@ -143,7 +143,7 @@ func (e *PendingError) Error() string {
 	return "not applied: " + e.Pending.Sentence()
 }
 
-// Hint names the commands that end the wait.
+// Hint names the golem commands that confirm or roll back the pending run.
 func (*PendingError) Hint() string {
 	return "golem confirm keeps it; golem recover --unconfirmed rolls it back now"
 }
@@ -186,12 +186,12 @@ type Confirmed struct {
 	Revision int    `json:"revision"`
 	// Recovered is set if the run had been interrupted. Its unfinished leaf was undone.
 	Recovered *Recovered `json:"recovered"`
-	// Part is 0 unless a rollback had undone part of the run. It is then the revision that records the rest.
+	// Part is the new revision that records the changes still applied after an unfinished rollback, or else 0.
 	Part int `json:"part,omitempty"`
 }
 
 // ConfirmRun keeps the run that awaits confirmation, and cancels its rollback. If an unfinished rollback has already
-// undone part of the run, a new revision records the remainder.
+// undone part of the run, a new revision records the changes that are still applied.
 func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	recovered, err := newRecoverer(o, newEmitter(o)).recover(ctx)
 	if err != nil {

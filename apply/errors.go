@@ -113,8 +113,8 @@ func uniqueLines(lines []string) []string {
 	return kept
 }
 
-// A retriesError holds the errors of the first and the last attempt. Users need the first, because retrying may have
-// caused the last, as with a half-finished migration. Unwrap returns the last.
+// A retriesError holds the errors of an operation's first and last attempts. Users need the first error, because
+// retrying may itself cause a different one, as with a half-finished migration. Unwrap returns the last error.
 type retriesError struct{ first, last error }
 
 const lastAttemptPrefix = "at the last attempt: "
@@ -128,14 +128,14 @@ func (e *retriesError) Error() string {
 	return e.first.Error() + "\n" + lastAttemptPrefix + e.last.Error()
 }
 
-// Diagnose returns the diagnostics of the first attempt. The cause also has the last error, if that differs.
+// Diagnose returns the first attempt's cause and diagnostics. A different last error is appended to the cause.
 func (e *retriesError) Diagnose() (cause string, found []host.Diagnostic) {
 	cause, found = host.Diagnose(e.first)
 	last := e.lastIfDifferent()
 	if last == "" {
 		return cause, found
 	}
-	if log, _ := findLogCause(found); log < 0 { // the report prints the log's line first anyway
+	if log, _ := findLogCause(found); log < 0 { // with a log, the report already prints the line that explains the failure
 		cause = appendLineOnce(cause, host.CauseLine(programOutput(found)))
 	}
 	return cause + "\n" + lastAttemptPrefix + last, found
@@ -144,7 +144,7 @@ func (e *retriesError) Diagnose() (cause string, found []host.Diagnostic) {
 // numberPattern matches the timestamps, process ids and addresses in which two outputs of the same error differ.
 var numberPattern = pattern.Of(`[[:xdigit:]]*\d[[:xdigit:]]*`)
 
-// lastIfDifferent returns the last error as one line, or "" if it adds nothing to the first.
+// lastIfDifferent summarizes the last attempt's error, or returns "" if it only repeats the first attempt's.
 func (e *retriesError) lastIfDifferent() string {
 	firstCause, first := host.Diagnose(e.first)
 	lastCause, last := host.Diagnose(e.last)
@@ -199,7 +199,7 @@ func (e *undoError) Hint() string {
 	return fmt.Sprintf("the next run tries again; to leave %[2]s as it is, run: golem state forget %[1]s", keyOfStep(e.step), stepName(e.step))
 }
 
-// stepName returns the key of a step's glyph, or its resource if several glyphs can share that.
+// stepName returns the key of a step's glyph. For a resource that can hold several glyphs, it returns the resource.
 func stepName(s *state.Step) string {
 	if reconcilers.Shared(s.Sort) {
 		return s.Resource

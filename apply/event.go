@@ -105,8 +105,8 @@ type activityTracker struct {
 	onChange    func(Activity) // may be nil
 }
 
-// beginActivity starts an activity, and returns the function that ends it. An empty Leaf is inherited from the
-// enclosing activity, as are Key and What if both are empty.
+// beginActivity starts an activity, and returns the function that ends it. If d.Leaf is empty, it is copied from the
+// enclosing activity. So are d.Key and d.What, if both are empty.
 func (p *activityTracker) beginActivity(d Activity) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -187,8 +187,8 @@ func (p *activityTracker) sendHeartbeat() {
 	p.delayHeartbeat(gap)
 }
 
-// listen starts heartbeats, and reports each activity to watch, including the host's commands. No event is emitted
-// after end is called.
+// listen starts heartbeats, and passes each activity to the watch callback, including programs run on the host. The
+// returned function stops all further events.
 func (e *emitter) listen(watch func(Activity)) (end func()) {
 	if watch != nil {
 		e.onChange = func(d Activity) { watch(d.redacted(&e.host.Secrets)) }

@@ -28,10 +28,10 @@ type executor struct {
 	changes  changeTracker
 	watch    unitWatch
 
-	unfinishedLeaves  map[string]*leafProgress // leaves that have run one part, and have another to come
+	unfinishedLeaves  map[string]*leafProgress // split leaves that have finished a part, by path
 	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
 	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
-	commandUndoLeaves []*plan.Leaf             // the leaves that undo a command; computed on first use
+	commandUndoLeaves []*plan.Leaf             // leaves that drop a command glyph with an undo; set lazily
 	mayRollBack       bool                     // the whole run may be rolled back after its commit
 	isRefiring        bool                     // triggers are firing after the undo of their leaf
 }
@@ -49,8 +49,8 @@ func newExecutor(planned planResult, record *runRecord, report *Report, events *
 	return x
 }
 
-// run applies each leaf, cleans up, and fires the triggers that are still due. A leaf's failure goes into the report,
-// and the next leaf continues. A returned error, like one from the journal, ends the run.
+// run applies each leaf, cleans up, and fires the triggers that are still due. A leaf's failure is added to the report,
+// and the later leaves still run. A returned error, like one from the journal, aborts the apply.
 func (x *executor) run(ctx context.Context) error {
 	var active []*plan.Leaf
 	isActive := map[string]bool{}
@@ -105,8 +105,8 @@ func (x *executor) beginHostWrite() (end func()) {
 	return markUnsynced(x.world.Host)
 }
 
-// failedNeeds returns the failed leaves among needs. If a needed leaf had nothing to do, or was itself skipped for its
-// needs, the search continues with that leaf's needs.
+// failedNeeds returns the leaves that failed, among the given leaves and their direct or indirect dependencies. The
+// search stops at a failed leaf, but continues through one that was skipped because a dependency failed.
 func (r *Report) failedNeeds(needs []string) []string {
 	var failed []string
 	for _, need := range needs {
@@ -141,8 +141,8 @@ func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, fail
 	return nil
 }
 
-// mustRun reports whether the executor has to run a leaf. A leaf with needs runs even if it has only postponed
-// removals, because a failed need must cancel them.
+// mustRun reports whether the executor has to run a leaf. A leaf that depends on others runs even if its only work is
+// removals postponed to the cleanup, because a failed dependency must cancel those removals.
 func mustRun(p *plan.Plan, leaf *plan.Leaf) bool {
 	return hasTriggersOrChecks(p, leaf.Path) || sharesChangingKey(p, leaf) ||
 		slices.ContainsFunc(leaf.Turns, func(t *port.Turn) bool { return t.Step != nil || (t.Postpone && len(leaf.Needs) > 0) })

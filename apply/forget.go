@@ -122,8 +122,8 @@ func namesResource(sort, resource string, name scrolls.Key) bool {
 	return string(name) == resource || (rest == resource && isOfSort)
 }
 
-// newestLineage returns the lineage that was applied last. By-products belong to no lineage, so forgetting one is
-// recorded there.
+// newestLineage returns the lineage of the most recently applied glyph, or else the first lineage by name. Forget
+// records a forgotten by-product in that lineage, because by-products have none of their own.
 func newestLineage(snap *state.Snapshot) string {
 	if n := len(snap.Applied); n > 0 {
 		return snap.Applied[n-1].Lineage
@@ -131,7 +131,7 @@ func newestLineage(snap *state.Snapshot) string {
 	return slices.Min(slices.Collect(maps.Keys(snap.Lineages)))
 }
 
-// withImplied returns the managed glyphs that a implies, like the fstab line of a mount, followed by a itself.
+// withImplied returns the managed glyphs that the given glyph implies, like a mount's fstab line, and then the glyph.
 func withImplied(snap *state.Snapshot, a state.Applied) []state.Applied {
 	var all []state.Applied
 	for _, key := range reconcilers.Brings(a.Glyph) {

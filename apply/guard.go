@@ -43,8 +43,8 @@ type checkResults struct {
 	messages                    []string
 }
 
-// runPolicy returns the policy for the whole run. A rollback or destroy may have no scroll, so it combines the host's
-// policy with that of the last apply, and at most reports broken checks.
+// runPolicy returns the policy for the whole run. A rollback or destroy may have no scroll, so it gets the host's
+// policy combined with the last apply's, and any on_worse other than "ignore" becomes "report".
 func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 	if o.Back == nil && !o.Destroy {
 		return p.PolicyAt(""), nil
@@ -100,8 +100,8 @@ func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
 	return ctx.Err()
 }
 
-// relevantChecks lists the checks of all applied scrolls that may have to pass after the run. changing holds the leaves
-// that change the host.
+// relevantChecks lists the checks of all applied scrolls that may have to pass after the run. The changing map holds
+// the leaves that change the host.
 func relevantChecks(o Options, p *plan.Plan, changing map[string]bool) (counted []appliedCheck, err error) {
 	except := ""
 	if len(p.AllChecks) == 0 && p.LeftOut == nil {
@@ -146,8 +146,8 @@ func (g *healthGuard) isOnlyChangingLeaf(leaf string) bool {
 	return g.changingLeaves[leaf] && leaf != plan.WaveLeaf
 }
 
-// compare returns the baseline's checks that fail now, using cached results where possible. It includes the scrolls'
-// checks only if all is set.
+// compare returns the checks that passed before the run and fail now, using cached results where possible. It runs the
+// built-in checks and, if the argument all is true, the scrolls' checks too.
 func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	var open passedChecks
 	if !g.cached.ranBuiltIn {
@@ -167,8 +167,8 @@ func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	return g.cached.broken
 }
 
-// checkAfterLeaf fails the run's only changing leaf if it broke a built-in check and on_worse is unset. For an upgrade,
-// the checks of all scrolls count too.
+// checkAfterLeaf returns an error if the leaf broke a built-in check or, in an upgrade, any scroll's check. It does
+// nothing if on_worse is set, or if other leaves change the host too.
 func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
 	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
@@ -232,7 +232,7 @@ func (g *healthGuard) requiresRollback() bool {
 	return g.onWorse() == rollBackOnWorse && len(g.report.Worse) > 0 && len(g.report.changedLeaves()) > 0
 }
 
-// maxScopePaths limits the paths in a checks.Scope, because the journal stores them. A larger run gets all checks.
+// maxScopePaths limits the paths in a checks.Scope, which the journal stores. Beyond it, the whole host is checked.
 const maxScopePaths = 200
 
 // eachChangingTurn calls visit for each turn that may change the host. The cleanup's turns come last.

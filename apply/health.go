@@ -26,7 +26,7 @@ type passedChecks struct {
 	BuiltIn *checks.Health `json:"built_in,omitempty"`
 }
 
-// withoutReplaced returns h without the checks that a run changed or removed. leaves holds the run's outcomes.
+// withoutReplaced returns h without the checks that a run changed or removed, given the outcomes of the run's leaves.
 func (h passedChecks) withoutReplaced(leaves []state.LeafOutcome) passedChecks {
 	isAsBefore := func(leaf string) bool {
 		return !slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Leaf == leaf && (l.Outcome == Settled || l.Outcome == Kept) })
@@ -72,7 +72,7 @@ func (c appliedCheck) equals(g *scrolls.Glyph) bool {
 	return c.Glyph.Key == g.Key && bytes.Equal(host.Encode(c.Glyph.Attrs), host.Encode(g.Attrs))
 }
 
-// listChecks returns the checks of all applied scrolls but the one named except, which may be empty.
+// listChecks returns the checks of the applied scrolls. A non-empty except argument names a scroll to omit.
 func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedCheck, err error) {
 	snap, err := j.Outline()
 	if err != nil {
@@ -144,7 +144,8 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 	return worse, notes
 }
 
-// restartFailedUnits tries once to start each unit that ran before and has failed. Its message names those started.
+// restartFailedUnits tries once to start each unit that ran before and has failed. It returns a message naming the
+// units that it started, if any.
 func (c healthChecker) restartFailedUnits(ctx context.Context, before passedChecks, expected checks.Expected) (notes []string) {
 	w := c.newWorld()
 	defer w.Close()
@@ -180,7 +181,7 @@ func (c healthChecker) runOnce(ctx context.Context, check appliedCheck) error {
 	return checks.Run(ctx, w, g)
 }
 
-// runWithRetries retries a check as its leaf's policy allows, and at least until the host's uptime reaches until.
+// runWithRetries retries a check as its leaf's policy allows, and at least until the host reaches the given uptime.
 func (c healthChecker) runWithRetries(ctx context.Context, check appliedCheck, until time.Duration) error {
 	h, policy := c.host, cmp.Or(check.Policy.Retry, scrolls.BuiltinPolicy.Retry)
 	began, delay := checks.Uptime(h), min(policy.BaseDelay, policy.MaxDelay)
@@ -221,7 +222,7 @@ type baseline struct {
 	Boot     string          `json:"boot"`
 	OnWorse  string          `json:"on_worse,omitempty"`
 	Before   passedChecks    `json:"before"`
-	Expected checks.Expected `json:"expected"` // the effects of the whole plan
+	Expected checks.Expected `json:"expected"` // the stops, removals and restarts that the plan announced
 }
 
 // readBaseline returns the baseline of a run, or nil if the run recorded none.
@@ -249,9 +250,9 @@ type healthAfterUndo struct {
 	requiresRollback bool // the policy demands a rollback of the whole run
 }
 
-// checkAfterUndo restarts the units that have failed since a run began, and compares the host with the run's baseline.
-// leaves holds the run's outcomes after the undo. If any leaf stays applied, the plan's stops and removals are still
-// expected.
+// checkAfterUndo restarts the units that have failed since a run began, and compares the host's health with the run's
+// baseline. It takes the outcomes of the run's leaves after the undo. If any leaf stays applied, the plan's stops and
+// removals do not count as damage.
 func (rc *recoverer) checkAfterUndo(ctx context.Context, run int64, leaves []state.LeafOutcome) (after healthAfterUndo, err error) {
 	b, err := readBaseline(rc.journal, run)
 	if b == nil || b.OnWorse == ignoreWorse || !rc.host.Booted {

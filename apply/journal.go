@@ -65,15 +65,15 @@ func (w *journalWriter) commit(fn func(*state.Tx) error) error {
 // noExtraWrite is the argument to journalWriter.commit that commits only the queued writes.
 func noExtraWrite(*state.Tx) error { return nil }
 
-// markUnsynced marks the host as unsynced now, and again when end is called: a sync in between covers only part of the
-// work.
+// markUnsynced marks the host as having unsynced writes. The returned function marks it again after the writes, because
+// a sync in between covers only some of them.
 func markUnsynced(h *host.Host) (end func()) {
 	h.MarkUnsynced()
 	return h.MarkUnsynced
 }
 
-// A runRecord is the journal's record of the current run. It is written with the first intent or trigger, so a run that
-// fails before either leaves no trace.
+// A runRecord is the journal's record of the current run. It is written just before the first step, trigger or due
+// check, so a run that fails earlier leaves no trace.
 type runRecord struct {
 	state.Run
 	host            *host.Host
@@ -170,8 +170,8 @@ type metaReader interface {
 	Meta(name string) (string, error)
 }
 
-// clearStepLogs deletes the change logs of commands and packages that no undo can need any more. Call it after a run or
-// an undo is committed.
+// clearStepLogs deletes the logs of files changed by command glyphs and packages, once no undo can need them. Call it
+// after a run or an undo is committed.
 func clearStepLogs(j *state.Journal, h *host.Host) error {
 	reboots, err := readRebootLog(j)
 	if err != nil {

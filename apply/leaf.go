@@ -22,8 +22,8 @@ type leafProgress struct {
 	pausedAt     time.Time // when the leaf's latest part finished
 }
 
-// runLeaf applies a leaf, or one part of it, batch by batch. If anything fails, undoFailedLeaf takes over. A returned
-// error comes from the journal, and ends the run. last is true if no other leaf follows.
+// runLeaf applies a leaf, or one part of it, batch by batch, and calls undoFailedLeaf if anything fails. A returned
+// error comes from the journal, and ends the run. Set last for the run's final leaf.
 func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error {
 	var done []*state.Step
 	rest := leaf.Turns
@@ -65,7 +65,7 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 			return x.undoFailedLeaf(ctx, leaf, batch, done, steps, failure)
 		}
 		done = append(done, steps...)
-		if whyIrreversible(steps) != nil { // journal them as done now, so that a recovery does not undo them
+		if whyIrreversible(steps) != nil { // journal the steps as done now, so that a crash recovery keeps them
 			if err := x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
 				return err
 			}
@@ -80,8 +80,8 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 	return x.commitLeaf(leaf, done, last)
 }
 
-// verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes. It appends the steps of triggers to done.
-// An error fails the leaf.
+// verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes to disk. It appends the steps of triggers
+// to *done. An error fails the leaf.
 func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.Step) error {
 	err := x.runTriggersAndChecks(ctx, leaf, done)
 	if err == nil {
@@ -108,7 +108,7 @@ func (x *executor) commitLeaf(leaf *plan.Leaf, done []*state.Step, last bool) er
 		return errors.Join(x.journalLeafEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
 	}
 	if last {
-		x.writer.enqueue(end) // commitRevision writes it, and emits the event
+		x.writer.enqueue(end) // commitRevision commits this write, and emits "leaf_ended"
 		return nil
 	}
 	if err := x.writer.commit(end); err != nil {

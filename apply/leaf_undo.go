@@ -15,8 +15,8 @@ import (
 )
 
 // undoFailedLeaf undoes a failed leaf, newest step first, and journals the result. It keeps the leaf's changes instead
-// if they must not be undone, or if the policy is on_exhaust = "keep" and the run was not interrupted. done holds the
-// steps of earlier batches, and failed those of the failed batch.
+// if they are irreversible, or if the policy is on_exhaust = "keep" and the run was not interrupted. The slices done
+// and failed hold the steps of the finished batches and of the failed batch.
 func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.endUnitWatch()
 	if why := whyIrreversible(done); why != nil {
@@ -73,7 +73,8 @@ func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*stat
 	return u
 }
 
-// journalFailedCleanup marks the by-products of a failed cleanup as stuck, except paths, which every run retries.
+// journalFailedCleanup marks the by-products that the cleanup failed to remove, so that only this lineage's runs retry
+// them. Paths are left unmarked, so every run retries those.
 func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 	for _, s := range steps {
 		if len(s.Glyphs) == 0 && s.Sort != port.PathSort {
@@ -85,8 +86,8 @@ func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 	return nil
 }
 
-// keepFailedLeaf ends a failed leaf without undoing its earlier batches. It undoes the failed batch, and then applies
-// again the turns that preceded the failed one. Due triggers and checks are left for the next run.
+// keepFailedLeaf ends a failed leaf without undoing its earlier batches. It undoes the failed batch, and then reapplies
+// that batch's turns up to, but excluding, the failed turn. Due triggers and checks are left for the next run.
 func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.events.leafFailed(x.report, leaf.Path, failure)
 	x.report.markFailedGlyph(leaf.Path, failure)
@@ -126,8 +127,8 @@ func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	return nil
 }
 
-// undoPartOfLeaf undoes some steps of a kept leaf, journals that, and reports whether the undo is complete. An error
-// comes from the journal.
+// undoPartOfLeaf undoes some steps of a failed leaf that keeps its other changes. It journals the undo, and reports
+// whether it is complete. An error comes from the journal.
 func (x *executor) undoPartOfLeaf(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) (bool, error) {
 	u := x.undoLeafSteps(ctx, leaf, steps, finished, failure)
 	x.triggers.resetTriggers(leaf, u.undoneSteps())
@@ -143,8 +144,8 @@ func (x *executor) undoPartOfLeaf(ctx context.Context, leaf string, steps []*sta
 // Some glyphs imply others, as a mount implies its line in /etc/fstab (ADR 0028). An implied glyph must not outlive its
 // failed parent, even in a kept leaf: the line of a failed mount could stop the next boot.
 
-// undoOrphans undoes the implied glyphs of a kept leaf whose parent glyph failed or was not reached. It returns the
-// steps that remain applied. An error comes from the journal.
+// undoOrphans undoes each implied glyph, like a mount's fstab line, whose parent glyph failed or was not reached. It
+// returns the leaf's steps that remain applied. An error comes from the journal.
 func (x *executor) undoOrphans(ctx context.Context, leaf *plan.Leaf, done []*state.Step, failure error) ([]*state.Step, error) {
 	orphans := orphanedKeys(leaf, done)
 	for _, s := range slices.Backward(slices.Clone(done)) {

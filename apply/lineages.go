@@ -23,8 +23,8 @@ func (*UnsettledError) Hint() string {
 	return "run golem recover, which also says what is wrong"
 }
 
-// checkNoUnfinishedRun refuses to edit the journal while a run awaits recovery or confirmation. Both rely on the
-// current lineages and keys.
+// checkNoUnfinishedRun returns an error while a run awaits recovery or confirmation. The journal must not be edited
+// then, because finishing that run relies on the current lineages and keys.
 func checkNoUnfinishedRun(action string, snap *state.Snapshot) error {
 	if snap.Unsettled() {
 		return &UnsettledError{action}
@@ -165,8 +165,8 @@ func moveKey(tx *state.Tx, snap *state.Snapshot, a state.Applied, to string) err
 	return nil
 }
 
-// commitJournalOnlyRun journals a run that does not touch the host, and commits its revision. write adds the run's
-// steps. earlier is the lineage's newest revision.
+// commitJournalOnlyRun journals a run that does not touch the host, and commits its revision. The write callback adds
+// the run's steps. Pass the number of the lineage's newest revision as earlier.
 func commitJournalOnlyRun(
 	tx *state.Tx, j *state.Journal, run state.Run, lineage, leaf string, earlier int, write func(run int64) error,
 ) (*state.Revision, error) {

@@ -29,8 +29,8 @@ type Bar struct {
 
 	hint   string
 	undone []*state.Revision // the revisions that were rolled back
-	// refusal, if set, fails any unattended run that repeats the change. Otherwise the block applies only with
-	// Options.NoRepeat, and only skips leaves.
+	// refusal is the error that fails an unattended run that repeats the change. If it is nil, the Bar takes effect
+	// only with Options.NoRepeat, and skips the repeating leaves instead of failing the run.
 	refusal error
 	// repeatingLeaves returns the leaves of a run that would repeat the change.
 	repeatingLeaves func(*planner) ([]string, error)
@@ -95,8 +95,8 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 	return pl.excludeLeaves(ctx, blocked)
 }
 
-// Blocks maps the leaves that --no-repeat leaves out on one host to the reasons, so that a rollout can leave them out
-// on its other hosts too.
+// Blocks maps each leaf that --no-repeat skips on one host to the reason, so that a rollout can skip the same leaves on
+// its other hosts.
 type Blocks map[string]string
 
 // allLeaves is the key in Blocks that matches every leaf.
@@ -150,7 +150,7 @@ func (pl *planner) matchBlocks(blocks []Bar) (map[string]error, error) {
 	return blocked, nil
 }
 
-// IsOnlyBlocked reports whether --no-repeat left leaves out, and nothing else went wrong.
+// IsOnlyBlocked reports whether --no-repeat skipped some leaves, and everything else succeeded.
 func (r *Report) IsOnlyBlocked() bool {
 	hasFailedLeaf := slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome != Settled && !l.isBlocked() })
 	return !hasFailedLeaf && len(r.Worse)+len(r.RolledBackFor) == 0 && slices.ContainsFunc(r.Leaves, (*LeafReport).isBlocked)
@@ -388,7 +388,7 @@ func (l *LeafReport) failedAfterChange() bool {
 	if len(l.fireCounts) > 0 || slices.ContainsFunc(l.Glyphs, wasChanged) {
 		return true
 	}
-	// The first step failed. That changed nothing if it was a path, which is replaced atomically, or a download.
+	// The leaf's first step failed. The host is unchanged if that step was a download or an atomic write of a path.
 	kind := reconcilers.KindOf(scrolls.Key(failure.Key).Kind())
 	isHarmless := (kind != nil && kind.Sort == port.PathSort) || host.LacksNetwork(failure.err)
 	return l.undoneSteps > 0 && !isHarmless

@@ -73,14 +73,14 @@ func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar)
 			},
 		}
 		ofCommits := ofScroll
-		ofCommits.undone = nil // the scroll is not at fault
+		ofCommits.undone = nil // only the checked-out commit is blocked, not this version of the scroll
 		ofCommits.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneCommit(pl.plan, j, back) }
 		blocks = append(blocks, ofScroll, ofCommits)
 	}
 	return blocks
 }
 
-// leavesWithUndoneCommit lists the leaves whose git checkout would follow its branch to a commit that back undid.
+// leavesWithUndoneCommit lists the leaves whose git checkout would advance to a commit that the given rollback undid.
 func leavesWithUndoneCommit(p *plan.Plan, j historyReader, back *state.Revision) (leaves []string, err error) {
 	for c := range p.EachChange {
 		if !c.FollowsSource {
@@ -122,9 +122,9 @@ func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string
 	return again == nil && err == nil, err
 }
 
-// uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and the leaves that
-// they need exactly as before the rollback. So an unrelated commit does not apply them again. earlier holds the
-// revisions before the rollback, and since holds the rollback and all later ones.
+// uncorrectedLeaves returns the leaves that a rollback changed, if the scroll still declares them and their
+// dependencies as it did before the rollback. This keeps an unrelated commit from applying them again. The lineage's
+// revisions are passed in two slices, split so that since[0] is the rollback.
 func uncorrectedLeaves(j historyReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
 	revs := revisionList{j, earlier}
 	runs, err := revs.undoableRuns(1)

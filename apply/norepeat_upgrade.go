@@ -21,7 +21,7 @@ const upgradeSearchDepth = 20
 type pastUpgrade struct {
 	*reconcilers.UpgradeRecord
 	revision *state.Revision
-	// undone lists the packages that were rolled back, and rebootFailures the checks that failed after the reboot.
+	// undone lists the rolled-back packages. rebootFailures lists the checks that failed after the reboot.
 	undone, rebootFailures []string
 }
 
@@ -74,8 +74,8 @@ func UpgradeBlocks(j journalReader, timeout time.Duration) ([]reconcilers.Upgrad
 	return slices.DeleteFunc(log.Blocks, func(b reconcilers.UpgradeBlock) bool { return !b.IsActive(timeout) }), err
 }
 
-// refreshBlocks adds a block for each upgrade that was rolled back after its run, and drops the versions that later
-// upgrades have reached.
+// refreshBlocks adds a block for each recent rolled-back upgrade that lacks one. It unblocks a package version once a
+// later upgrade has installed that version or a newer one.
 func (log *failureLog) refreshBlocks(j journalReader) error {
 	all, err := j.Revisions(port.UpgradeLineage)
 	if err != nil {
@@ -141,8 +141,8 @@ func (e *engine) logUpgrade(log *failureLog) error {
 	return nil
 }
 
-// blockLegacyUpgrades returns a Bar for each rolled-back upgrade of a golem before 1.2.0. It refuses an upgrade that
-// repeats the whole set of versions.
+// blockLegacyUpgrades returns a Bar for each rolled-back upgrade that a golem older than 1.2.0 made. Each Bar refuses
+// an upgrade that repeats the whole set of package versions.
 func blockLegacyUpgrades(j journalReader, all []*state.Revision, blameless []int) (blocks []Bar, err error) {
 	upgrades, err := recentUpgrades(j, all, blameless)
 	upgradedSince := map[string]bool{}

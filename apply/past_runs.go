@@ -18,8 +18,8 @@ import (
 type PastRuns struct {
 	// Newest has the run of each scroll's newest revision.
 	Newest []PastRun
-	// Undoable has each scroll's last changes that are still in effect, newest first. If the scroll's newest run failed
-	// without a change, that run precedes them.
+	// Undoable lists each scroll's latest runs whose changes are still applied, newest first. If the scroll's newest
+	// run failed without changing anything, it is listed too.
 	Undoable []PastRun
 	// Undone has the ids of the runs that somebody rolled back lately.
 	Undone []string
@@ -36,7 +36,7 @@ type PastRun struct {
 	// Stays is the reason why the run cannot be rolled back automatically, or "".
 	Stays string `json:",omitempty"`
 
-	Commit, Digest string // of the scroll
+	Commit, Digest string // the scroll's git commit and content digest
 	Versions       string // the commits of checkouts and the "latest" package versions that the run chose
 	FollowsSource  bool   // the run chose a new version for an unchanged glyph
 	IsRollback     bool   // somebody ran golem rollback
@@ -45,7 +45,7 @@ type PastRun struct {
 	HasWrongClock  bool   // set by the caller if Started cannot be compared with other hosts' times
 }
 
-// maxUndone and maxUndoable bound the lists of PastRuns for each scroll.
+// maxUndone and maxUndoable limit how far back PastRuns.Undone and PastRuns.Undoable go for each scroll.
 const (
 	maxUndone   = 100
 	maxUndoable = 10
@@ -133,7 +133,7 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 		return &PastRuns{}, err
 	}
 	newest := kept[len(kept)-1]
-	run := PastRun{Lineage: port.UpgradeLineage, Changed: true} // without an origin, if its revision was pruned
+	run := PastRun{Lineage: port.UpgradeLineage, Changed: true} // Origin stays empty if the upgrade's revision was pruned
 	if why := newest.WhyItStays(); why != nil {
 		run.Stays = why.Error()
 	}
@@ -161,8 +161,8 @@ func newPastRun(rev *state.Revision) PastRun {
 	}
 }
 
-// isAutoRollback reports whether a revision undid its own run, because of a check, a missing confirmation or
-// --rollback-all.
+// isAutoRollback reports whether a revision is a rollback that golem started itself, because of a failed check, a
+// missing confirmation or --rollback-all.
 func isAutoRollback(rev *state.Revision) bool {
 	origin := rev.Run.Origin
 	return rev.Run.Command == state.CommandReturn || (origin.Undoes != "" && origin.Undoes == origin.Run)

@@ -22,7 +22,7 @@ func (x *executor) blockFailedUndos(notUndone undoFailures) {
 	}
 }
 
-// checkNotBlocked refuses a turn on a resource whose undo failed, unless the turn replaces that undo.
+// checkNotBlocked refuses a turn on a resource whose undo failed, unless it reruns that command glyph (undoReplacedBy).
 func (x *executor) checkNotBlocked(t *port.Turn) error {
 	leaf, isBlocked := x.blockedResources[host.RecordKey(t.Sort, t.Resource)]
 	if !isBlocked || x.undoReplacedBy(t) != nil {
@@ -35,8 +35,8 @@ func (x *executor) checkNotBlocked(t *port.Turn) error {
 	return fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", subject, leaf)
 }
 
-// undoReplacedBy returns the step whose failed undo can be abandoned because t runs its command again, or nil. Without
-// this, a bug in a command's undo script would block the corrected scroll forever.
+// undoReplacedBy returns the step whose failed undo can be abandoned because t reruns the same command glyph, or nil.
+// Otherwise a bug in the glyph's undo script would block the corrected scroll forever.
 func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 	if len(x.failedUndos) == 0 || !t.Acts || len(t.Set) == 0 {
 		return nil
@@ -48,7 +48,7 @@ func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 	return nil
 }
 
-// dropReplacedUndos abandons the failed undos of commands that the turns run again. tx also holds their intents.
+// dropReplacedUndos abandons the failed undos of command glyphs that the turns rerun. tx must also journal the turns.
 func (x *executor) dropReplacedUndos(tx *state.Tx, turns []*port.Turn) error {
 	for _, t := range turns {
 		s := x.undoReplacedBy(t)

@@ -64,7 +64,7 @@ func (pl *planner) planOnce(ctx context.Context) error {
 			return err
 		}
 		pl.Scroll = target.Scroll
-		// If the failed run left nothing to roll back, repair no drift: that would hide the failure from golem status.
+		// Skip drift repair if the failed run left nothing to undo: a repair would hide the failure from golem status.
 		pl.NoObserve = pl.NoObserve || target.failureNote != ""
 		if pl.Loaded != nil {
 			pl.Loaded(pl.Scroll)
@@ -161,7 +161,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	return nil
 }
 
-// planAvailable makes the plan, and leaves out the leaves that need something that is unavailable now, like a download.
+// planAvailable makes the plan, excluding each leaf that needs something currently unavailable, like a download.
 func (pl *planner) planAvailable(ctx context.Context) error {
 	snap, err := pl.Journal.Snapshot()
 	if err != nil {
@@ -216,8 +216,8 @@ type savedDiff struct {
 	hasNewRevision bool
 }
 
-// checkSaved compares the journal with the one that the saved plan was made from. Where planning is still safe, it
-// returns the differences without an error, so that compareSaved can report them together with the host's.
+// checkSaved lists how the journal has changed since the plan was saved, so that compareSaved can report that together
+// with changes to the host. It returns an error if a run awaits recovery or confirmation, as planning is then unsafe.
 func checkSaved(j *state.Journal, lineage string, saved *Saved) (diff savedDiff, err error) {
 	snap, err := j.Snapshot()
 	if err != nil {
@@ -257,7 +257,7 @@ func (pl *planner) compareSaved(planErr error) error {
 			compare = plan.MovedOnHost
 		}
 		stale = append(stale, compare(pl.Saved.Prints, prints)...)
-	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // the saved plan had no errors
+	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // these errors are new since the plan was saved
 		for _, one := range wrong.Told() {
 			stale = append(stale, "it no longer works: "+one.Detail)
 		}

@@ -12,8 +12,8 @@ import (
 // Pruned describes the data that was deleted from a journal.
 type Pruned struct{ *state.Pruned }
 
-// Prune deletes history older than before. It keeps the data needed for any undo, and for a rollback to the state at
-// that time or later. newest is the number of recent revisions of each scroll to keep regardless.
+// Prune deletes history older than the given time. It keeps the data needed for any undo, and for a rollback to the
+// state at that time or later. The argument newest is how many recent revisions of each scroll to keep regardless.
 func Prune(j *state.Journal, before time.Time, newest int) (*Pruned, error) {
 	return pruneIfIdle(j, "prune the journal", func() (*state.Pruned, error) { return j.Prune(before, newest) })
 }
@@ -39,7 +39,7 @@ func pruneIfIdle(j *state.Journal, action string, drop func() (*state.Pruned, er
 	} else if awaits {
 		return nil, port.WithHint(action+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
-	if err := j.ClearLogs(0); err != nil { // before drop, which may delete the logs' steps
+	if err := j.ClearLogs(0); err != nil { // clear the logs first, because drop() may delete their steps
 		return nil, err
 	}
 	p, err := drop()

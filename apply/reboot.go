@@ -123,8 +123,8 @@ func RebootsFor(p *plan.Plan) (why []string) {
 	return why
 }
 
-// Note journals that a reboot is due after a successful run, and returns the reasons. It returns none if the host needs
-// no reboot. planned holds the reasons that the plan showed.
+// Note journals that a reboot is due after a successful run, and returns the reasons, or none if the host needs no
+// reboot. The planned reasons, which the plan showed, are used if it finds no others.
 func (r *Rebooter) Note(report *Report, planned []string) (why []string, err error) {
 	if why, err = r.Reasons(); err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		return nil, clearStepLogs(r.Journal, r.Host)
 	}
 	if pending, err := r.pendingReboot(); err != nil || pending != nil {
-		return why, err // this run changed nothing, and the checks may still undo the one before it
+		return why, err // reuse the pending reboot: this run changed nothing, so a failed check undoes the earlier run
 	}
 	if reboot := r.log.unfinished(); reboot != nil {
 		if err := r.saveOutcome(reboot, RebootDropped); err != nil {
@@ -170,7 +170,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 	return why, r.save()
 }
 
-// Arm records the host's health, and has the next boot run a copy of program with args, which must call Finish.
+// Arm records the host's health, and has the next boot run a copy of program with args. That process must call Finish.
 func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) error {
 	snap, err := r.Journal.Outline()
 	if err == nil {
@@ -223,8 +223,8 @@ func (r *Rebooter) removeUnit(ctx context.Context, waiting bool) error {
 }
 
 // Finish runs the checks after a boot, and rolls the run back if they fail. It returns nil if no reboot awaits its
-// checks. If the outcome is RebootingAgain, the caller must reboot the host. After an error, the unit calls Finish
-// again.
+// checks. If the outcome is RebootingAgain, the caller must reboot the host. After an error, the systemd unit that Arm
+// installed calls Finish again.
 func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	if !r.log.isArmed() {
 		return nil, r.removeUnit(ctx, false)
@@ -248,8 +248,8 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	return &reboot.Reboot, err
 }
 
-// healthBeforeReboot returns the checks that pass just before a reboot. From the run's baseline it adds the units that
-// used to start at boot.
+// healthBeforeReboot returns the checks that pass just before a reboot. It also includes the units that were set to
+// start at boot before the run.
 func (r *Rebooter) healthBeforeReboot(ctx context.Context, due *rebootEntry) (passedChecks, error) {
 	all, err := listChecks(r.Journal, r.Host, "")
 	if err != nil {
@@ -273,7 +273,7 @@ func (r *Rebooter) brokenChecks(ctx context.Context, before passedChecks) (failu
 	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
 	c := healthChecker{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
 	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
-	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // nobody is there to read notes
+	builtIn, _ := c.brokenChecks(ctx, passedChecks{BuiltIn: before.BuiltIn}, expected) // discard the remarks: no user watches a boot
 	own, _ := c.brokenChecks(ctx, passedChecks{Checks: before.Checks}, expected)
 	failures = slices.Concat(builtIn, own)
 	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {

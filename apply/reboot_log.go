@@ -25,7 +25,7 @@ type Reboot struct {
 	At       string        `json:"at"`
 	Why      []string      `json:"why"`
 	Lineage  string        `json:"lineage"`
-	Revision int           `json:"revision,omitempty"` // the run before the reboot; 0 if it changed nothing
+	Revision int           `json:"revision,omitempty"` // made by the run before the reboot; 0 if that changed nothing
 	Outcome  state.Outcome `json:"outcome"`
 	Checks   int           `json:"checks"`   // how many checks of scrolls passed
 	Services int           `json:"services"` // how many services were checked
@@ -39,7 +39,7 @@ type Reboot struct {
 	// Kernel is the kernel that GRUB should boot, if known. IsTrial is true if GRUB should try it only once.
 	Kernel  string `json:"kernel,omitempty"`
 	IsTrial bool   `json:"trial,omitempty"`
-	// DefaultKernel is the old kernel, if that stays GRUB's default because the new one has failed and is still installed.
+	// DefaultKernel is the old kernel that GRUB keeps booting while a failed new kernel is still installed, or "".
 	DefaultKernel string `json:"default_kernel,omitempty"`
 }
 
@@ -94,7 +94,7 @@ func (log rebootLog) mayUndo(boot string) bool {
 	return r != nil && r.Run != 0 && (log.isArmed() || r.Boot == boot)
 }
 
-// AwaitsReboot reports whether the checks after a reboot may still undo a run, which must then not be pruned.
+// AwaitsReboot reports whether post-reboot checks may still roll back a run. Pruning must wait until they finish.
 func AwaitsReboot(j metaReader) (bool, error) {
 	log, err := readRebootLog(j)
 	return log.mayUndo(host.BootID()), err

@@ -46,7 +46,7 @@ type recoverer struct {
 	writer  *journalWriter
 	retrier *retrier
 	run     state.Run       // the current invocation, under which an automatic rollback is journaled
-	scroll  *scrolls.Scroll // only for its secrets; may be nil
+	scroll  *scrolls.Scroll // used only to redact its secrets; may be nil
 
 	failedUndos undoFailures
 	backups     []state.Kept // made by the latest recovery or rollback
@@ -286,8 +286,9 @@ func (f undoFailures) join() error {
 // unknownOutcomeReason is journaled for a step that was still running when the journal was backed up.
 const unknownOutcomeReason = "it was under way when the copy was made; nobody knows how it ended"
 
-// Restored closes the run that was in progress when a restored journal was backed up. It undoes nothing, because the
-// host has changed since. It returns the keys of the unfinished steps, whose outcome is unknown.
+// Restored is called after a journal is restored from a backup. It marks the run that was in progress during the backup
+// as ended, but undoes nothing, because the host has changed since. It returns the keys of that run's unfinished steps,
+// whose outcome is unknown.
 func Restored(j *state.Journal) ([]string, error) {
 	snap, err := j.Snapshot()
 	if err != nil || (snap.Dead == nil && snap.Pending == nil) {

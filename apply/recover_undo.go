@@ -36,7 +36,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	maps.Copy(rc.failedUndos, u.failed)
 	failed, ended := rc.refireAfterUndo(w, triggers, due, u.undoneSteps()), u.steps
 	if u.cause.keepsRunPending() {
-		ended = u.undoneSteps() // the other steps stay applied
+		ended = u.undoneSteps() // steps whose undo failed stay applied, so their triggers stay due
 	}
 	rc.writer.enqueue(func(tx *state.Tx) error { return due.journalAfterUndo(tx, ended, failed) })
 	return failed, nil
@@ -77,8 +77,8 @@ func triggersFromJournal(snap *state.Snapshot, lineage string, steps []*state.St
 	return addSharedKeyTriggers(all, snap, lineage, steps)
 }
 
-// addSharedKeyTriggers adds the due triggers that the journal's glyphs lack. When a leaf starts to share a key, its
-// triggers are added to the stored glyph only at the end of the leaf.
+// addSharedKeyTriggers adds the due triggers that are missing from the journal's glyphs. That happens when a leaf newly
+// declares a key that another leaf has: its triggers reach the stored glyph only when the leaf ends.
 func addSharedKeyTriggers(all []plan.Trigger, snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
 	for _, d := range snap.Due {
 		i := strings.LastIndexByte(d.Name, ' ')

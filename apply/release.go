@@ -113,8 +113,9 @@ func (r *release) countEarlier(matches func(*release) bool) (n int) {
 	return n
 }
 
-// isSame reports whether two hosts have the same release. The commit decides, unless one of the hosts has several
-// releases of it. Digests alone cannot decide, since each host may have its own variables.
+// isSame reports whether two hosts have the same release. Normally that means the same run or git commit; if a host
+// released one commit several times, the inputs are compared too. Scroll digests alone are not enough, since each host
+// may have its own variables.
 func (r *release) isSame(other *release) bool {
 	own, others := r.countEarlier(r.sharesCommit), other.countEarlier(r.sharesCommit)
 	switch {
@@ -134,8 +135,8 @@ func (r *release) isSame(other *release) bool {
 	return own == others && r.countEarlier(other.sharesInputs)+other.countEarlier(r.sharesInputs) == 0
 }
 
-// newestRelease picks the newest of the hosts' current releases. It prefers the order in the journals and in git to
-// clocks, because a host may catch up on an old release late.
+// newestRelease picks the newest of the hosts' current releases. It orders them by the journals and git history first,
+// and by start time last, because a host may have applied an old release late.
 func newestRelease(current []*release, isAncestor func(older, newer string) bool) (newest *release, isAmbiguous bool) {
 	candidates := slices.DeleteFunc(slices.Clone(current), func(r *release) bool {
 		return slices.ContainsFunc(current, func(other *release) bool { return other.countEarlier(r.isSame) > 0 })
@@ -194,8 +195,8 @@ func runsByHost(releases []*release, hosts int) []*PastRun {
 	return runs
 }
 
-// FailureNote explains that the newest run left nothing to roll back. r.Failed must be set. goFurther is the command
-// that undoes the release before that run, or "" if the plan being shown already does.
+// FailureNote explains that the newest run left nothing to roll back. r.Failed must be set. goFurther is the golem
+// command line that undoes the preceding release, or "" if the plan being shown already undoes it.
 func (r Rollback) FailureNote(goFurther string) string {
 	subject := "the release before it"
 	if commit := cmp.Or(r.Release...).Commit; commit != "" {

@@ -62,8 +62,8 @@ func destructiveVerb(c port.Change) string {
 	return ""
 }
 
-// keepsResource reports whether the resource still exists or runs after a planned change. If the plan expected an
-// earlier leaf to remove it and that leaf failed, removing it now is still covered by the plan.
+// keepsResource reports whether the plan expects the resource to still exist or run after change c. It is false if an
+// earlier leaf was planned to remove the resource, so the removal stays approved if that leaf fails.
 func keepsResource(planned *port.Turn, c port.Change) bool {
 	// A path counts as kept only if the plan merely forgets it: removing an edit may delete an otherwise empty file.
 	if n, ok := host.NodeIn(planned.Leaves); ok {
@@ -79,7 +79,7 @@ func keepsResource(planned *port.Turn, c port.Change) bool {
 	return before != nil
 }
 
-// checkPrerequisites refuses a turn whose planning was deferred to the run, if a turn it requires was not applied.
+// checkPrerequisites refuses a deferred turn (one planned only at apply time) unless the turns it needs were applied.
 func (r *Report) checkPrerequisites(planned *port.Turn) error {
 	if planned.Deferred == nil || !planned.Deferred.Requires {
 		return nil
@@ -113,9 +113,9 @@ func (e *ManyRemovesError) Hint() string {
 	return fmt.Sprintf("if you want that, set policy { max_removes = %d }, run it at a terminal, or use golem destroy", e.Removes)
 }
 
-// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs: by default, more than half
-// of them and more than twenty. A destroy, a rollback and an explicitly empty scroll are exempt. A scroll whose
-// for_each happens to yield nothing is not.
+// checkMaxRemoves refuses an unattended run that would remove more than max_removes glyphs. The default limit is half
+// of the managed glyphs, but at least 20. A destroy, a rollback and an explicitly empty scroll are exempt. The limit
+// does apply to a scroll whose for_each happens to yield nothing.
 func (e *engine) checkMaxRemoves() error {
 	isEmptyScroll := e.Scroll == nil || (len(e.Scroll.Glyphs()) == 0 && !e.Scroll.Written)
 	isDeliberate := e.Destroy || e.Back != nil || isEmptyScroll

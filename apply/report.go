@@ -39,7 +39,7 @@ const (
 // A Report describes a run: its plan, and the outcome of each leaf.
 type Report struct {
 	Type          string        `json:"type"`
-	plan.Document               // without its changes: see ForJSON
+	plan.Document               // Changes is empty until ForJSON fills it in
 	Leaves        []*LeafReport `json:"leaves"`
 	UnitsDone     []UnitReport  `json:"units_done"`
 	Outcome       state.Outcome `json:"outcome"` // settled, partial, rolled_back
@@ -66,7 +66,7 @@ type Report struct {
 	leafByPath    map[string]*LeafReport
 	removalByKey  map[scrolls.Key]*GlyphReport
 	approvedAt    time.Time
-	secrets       *scrolls.Secrets // nil in a report that no run made
+	secrets       *scrolls.Secrets // the values to redact; nil in a report that Run did not create
 	isCommitted   bool             // the journal has the run's revision
 	wroteNothing  bool             // neither the host nor the journal changed
 	rebootReasons []string
@@ -93,7 +93,7 @@ type LeafReport struct {
 
 	byKey             map[scrolls.Key]*GlyphReport
 	fireCounts        map[scrolls.Key]int // how often each glyph's triggers fired
-	refireCounts      map[scrolls.Key]int // how many of those firings followed the leaf's undo
+	refireCounts      map[scrolls.Key]int // how often each glyph's triggers fired after the leaf's undo
 	undoneSteps       int
 	hasLeftovers      bool // some change has no undo
 	passedChecks      int
@@ -126,7 +126,7 @@ type Failure struct {
 	Hint        string            `json:"hint,omitempty"` // advice for the user
 
 	err error
-	// undoErr is err if an undo failed. It is nil if the step's name contains a secret.
+	// undoErr is the undoError that err wraps, if any. It is cleared if the step's name contains a secret.
 	undoErr *undoError
 	// attemptCause is Cause without the failed undo that followed. It is set only if err wraps an attemptUndoError.
 	attemptCause string
@@ -283,8 +283,8 @@ func (l *LeafReport) recordAttempts(tries map[scrolls.Key]int) {
 	}
 }
 
-// glyph returns the report of a leaf's glyph, or nil. The cleanup has no glyphs of its own, so for it the removals of
-// all leaves are searched.
+// glyph returns the report of a leaf's glyph, or nil. For the cleanup (plan.WaveLeaf), which has no glyphs of its own,
+// it searches the removed glyphs of all leaves.
 func (r *Report) glyph(leaf string, key scrolls.Key) *GlyphReport {
 	if l := r.leafByPath[leaf]; l != nil && l.byKey[key] != nil {
 		return l.byKey[key]

@@ -20,10 +20,10 @@ import (
 
 // Outcomes that a HostRun can have, in addition to those of a run.
 const (
-	outcomePlanned    state.Outcome = "planned"     // the output is a plan
-	outcomeNotReached state.Outcome = "not_reached" // the output contains no run
+	outcomePlanned    state.Outcome = "planned"     // the --json output is a plan
+	outcomeNotReached state.Outcome = "not_reached" // the --json output has no report, or ends in an error
 	outcomePaused     state.Outcome = "locked"      // the host is paused
-	outcomeTruncated  state.Outcome = "cut_short"   // the output has events, but no final report
+	outcomeTruncated  state.Outcome = "cut_short"   // the --json output has events, but no final report
 	outcomeUnitFailed state.Outcome = "unit_failed" // the run succeeded, but a unit of its scroll has failed
 )
 
@@ -43,7 +43,7 @@ type HostRun struct {
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Unchanged is true if the host had nothing to do. The table then shows "unchanged" instead of "done".
 	Unchanged bool `json:"-"`
-	// Undone is true if every leaf with work was rolled back. The table then shows that instead of "partly done".
+	// Undone is true if every leaf with work was rolled back. The table then shows "rolled back", not "partly done".
 	Undone bool `json:"-"`
 }
 

@@ -92,7 +92,7 @@ func (l *LeafReport) writeText(out *plan.Printer, b *strings.Builder, width int)
 	lines := plan.Wrap(line, out.Columns(textIndent))
 	fmt.Fprintf(b, "%s  %s\n", label, strings.Join(lines, "\n"+indent(textIndent)))
 	for _, f := range joinUndoFailures(l.Failures) {
-		if !Interrupted(f.err) && !f.isRejectedByUser() && !errors.As(f.err, new(*plan.NeedsError)) { // the summary line covers these
+		if !Interrupted(f.err) && !f.isRejectedByUser() && !errors.As(f.err, new(*plan.NeedsError)) { // the leaf's summary line already names these causes
 			f.writeText(out, b)
 		}
 	}
@@ -309,8 +309,8 @@ func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
-// onlyRolledBack reports whether every leaf that had work was rolled back. r.Outcome does not show that, because
-// unchanged leaves make it "partial".
+// onlyRolledBack reports whether every leaf that had work was rolled back. r.Outcome can be "partial" even then,
+// because unchanged leaves count as successful.
 func (r *Report) onlyRolledBack() bool {
 	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.hasActivity() },
 		func(l *LeafReport) bool { return !l.hasActivity() })

@@ -67,8 +67,8 @@ func (r *Report) markIrreversible(leaf string, s *state.Step) {
 	}
 }
 
-// addIrreversibleCommand records a failure if g is a command without an undo, like a migration: its effect outlasts
-// the rollback of its leaf.
+// addIrreversibleCommand records a failure if g is a command glyph without an undo, like a migration: its effect
+// outlasts the rollback of its leaf.
 func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
 	if g.Kind == "command" && len(port.Strings(g.Attrs, "undo")) == 0 {
 		r.leaf(leaf).hasLeftovers = true
@@ -76,8 +76,8 @@ func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
 	}
 }
 
-// markFailedBatch marks the glyphs of a batch that is about to be undone: those up to the failed turn, or all if the
-// batch is one transaction.
+// markFailedBatch marks the glyph that err names as failed, and the batch's other attempted glyphs as rolled back.
+// Turns after turns[failed] count as attempted only if the batch ran as one transaction.
 func (r *Report) markFailedBatch(leaf string, turns []*port.Turn, failed int, err error) {
 	if turns[0].BatchPlan == nil {
 		turns = turns[:failed+1]

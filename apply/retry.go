@@ -25,7 +25,7 @@ type retrier struct {
 	firstFailure time.Time // zero until an operation of the leaf fails
 }
 
-// usePolicy starts the work on a leaf: it resets the retries, and sets the world's timeouts.
+// usePolicy switches to a leaf's retry policy, clears the time of the first failure, and sets w.Timeout and w.UpTime.
 func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 	if policy.Retry.MaxAttempts == 0 { // the scroll sets no retry policy
 		policy.Retry = scrolls.BuiltinPolicy.Retry
@@ -34,9 +34,9 @@ func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
 	r.leaf, r.policy, r.isExplicit, r.firstFailure = leaf, policy.Retry, policy.SetsRetry, time.Time{}
 }
 
-// run calls attempt until it succeeds, fails permanently, or exhausts the policy. attempt returns the key that failed,
-// and each key has its own count and backoff. cleanUp is called before each wait. run returns the number of attempts
-// for each retried key.
+// run calls attempt() until it succeeds, fails permanently, or exhausts the policy, and calls cleanUp() before each
+// wait. Each failing key that attempt() returns has its own count and backoff. The returned map holds the number of
+// attempts for each retried key.
 func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.Key, error), cleanUp func(failure error) error) (map[scrolls.Key]int, error) {
 	policy := r.policy
 	tries, delays := map[scrolls.Key]int{}, map[scrolls.Key]time.Duration{}
@@ -60,11 +60,11 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		if !r.isExplicit && reconcilers.ConfigRejected(last) {
 			rejections[key]++
 		}
-		if rejections[key] == 2 { // a third attempt would read the same files
+		if rejections[key] == 2 { // the configuration was rejected twice, and a retry would read the same files
 			return tries, err
 		}
 		now := r.now()
-		if (networkDeadline.IsZero() || now.Before(networkDeadline)) && shouldAwaitNetwork(ctx, r.host, err) { // does not count as an attempt
+		if (networkDeadline.IsZero() || now.Before(networkDeadline)) && shouldAwaitNetwork(ctx, r.host, err) { // waiting for the network uses up no attempt
 			if cleanUpErr := cleanUp(err); cleanUpErr != nil {
 				return tries, errors.Join(err, cleanUpErr)
 			}

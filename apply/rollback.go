@@ -44,15 +44,15 @@ type historyReader interface {
 	StepsOf(run int64) ([]*state.Step, error)
 }
 
-// A NoTargetError means that there is no revision to roll back to. Why is the reason, and Way an alternative.
+// A NoTargetError means that there is no revision to roll back to. Its Why field is the reason, and Way is a hint.
 type NoTargetError struct{ Lineage, Why, Way string }
 
 func (e *NoTargetError) Error() string { return fmt.Sprintf("roll back %s: %s", e.Lineage, e.Why) }
 
-// Hint returns the alternative.
+// Hint returns advice for the user, like another golem command to try.
 func (e *NoTargetError) Hint() string { return e.Way }
 
-// FindTarget finds the revision that a rollback restores, and rebuilds its scroll. interrupted is true if the lineage's
+// FindTarget finds the revision that a rollback restores, and rebuilds its scroll. Set interrupted if the lineage's
 // last run still awaits recovery, which will add a revision before the rollback.
 func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*Target, error) {
 	all, err := h.Revisions(lineage)
@@ -162,7 +162,7 @@ func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote strin
 	return choice.Failed[0].Before, choice.FailureNote(undoCommand(release.Lineage, release.Before)), nil
 }
 
-// undoCommand returns the command that brings a scroll back to a revision. Revision 0 is the empty scroll.
+// undoCommand returns the golem command line that brings a scroll back to a revision. Revision 0 is the empty scroll.
 func undoCommand(name string, revision int) string {
 	if revision == 0 {
 		return host.CommandText([]string{"golem", "destroy", "--name", name})
@@ -205,7 +205,7 @@ func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.R
 	return undone, err
 }
 
-// followRollbacks follows full rollbacks from revision at to their targets, and returns the revision where they end.
+// followRollbacks returns the given revision number or, if that revision is a full rollback, its target, recursively.
 func (r revisionList) followRollbacks(at int) (int, error) {
 	for {
 		rev := r.get(at)
@@ -219,8 +219,8 @@ func (r revisionList) followRollbacks(at int) (int, error) {
 	}
 }
 
-// isFullRollback reports whether a rollback's revision declares the same glyphs as its target. If not, --target or
-// --exclude limited it.
+// isFullRollback reports whether a rollback's revision declares the same glyphs as its target. They differ if the
+// rollback failed, or was limited by --target or --exclude.
 func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	if rev.Run.Command == state.CommandRollback && failedEntirely(rev) {
 		return false, nil // do not compare glyphs: identical git glyphs may be at different commits
@@ -239,8 +239,8 @@ func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	return maps.Equal(contentIDs(is), contentIDs(was)), nil
 }
 
-// reverseRenames sets moved_from on the target's glyphs that were renamed since, so that a renamed command is not
-// undone and run again.
+// reverseRenames sets moved_from on the glyphs that were renamed after the target revision, so that the rollback
+// renames a command glyph back instead of undoing and rerunning it.
 func (t *Target) reverseRenames() {
 	was := map[scrolls.Key]scrolls.Key{} // maps a glyph's current key to its key in the target
 	for _, step := range t.Since {
@@ -325,7 +325,8 @@ func copyWithLeaf(g *scrolls.Glyph, leaf string) *scrolls.Glyph {
 	return &own
 }
 
-// OnlyLineage returns the journal's only lineage, for a rollback that names none. It fails unless there is exactly one.
+// OnlyLineage returns the name of the journal's only scroll, for a rollback without --name. It fails if there are none
+// or several. Upgrades do not count as a scroll.
 func OnlyLineage(snap *state.Snapshot) (string, error) {
 	var names []string
 	for name, l := range snap.Lineages {

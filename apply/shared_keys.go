@@ -66,7 +66,7 @@ func (r *Report) hasSucceeded(leaf string) bool {
 	return l != nil && l.Outcome == Settled
 }
 
-// adjustSharedTurns returns the leaf with substituteTurn applied to each key shared with a failed earlier leaf.
+// adjustSharedTurns returns the leaf with a substitute turn for each key that it shares with an earlier, failed leaf.
 func (x *executor) adjustSharedTurns(leaf *plan.Leaf) *plan.Leaf {
 	own := leaf
 	for _, s := range x.plan.SharesOf(leaf.Path) {
@@ -109,7 +109,7 @@ func (x *executor) substituteTurn(planned *port.Turn, s *plan.Share) *port.Turn 
 		t.Set, t.Leave = append(t.Set, next), false
 	}
 	x.report.removeGlyph(s.Leaf, s.Key)
-	if t.ByProduct() { // here: the turn has no glyph left to set or drop
+	if t.ByProduct() { // true if the turn has no glyph left to set or drop
 		t.Set = []*scrolls.Glyph{next}
 		return t
 	}
@@ -157,8 +157,8 @@ func (x *executor) updateShares(leaf string, outcome state.Outcome) func(*state.
 	return inSequence(writes)
 }
 
-// updateShare returns the write for one shared key. If the run may be rolled back, the write is a step, because only
-// steps can be undone.
+// updateShare returns a function that journals the new glyph of a key that several leaves declare. If the run may be
+// rolled back, it journals a step, because only steps can be undone.
 func (x *executor) updateShare(s *plan.Share, current, after *scrolls.Glyph) func(*state.Tx) error {
 	if !x.mayRollBack || !x.record.hasBegun {
 		return func(tx *state.Tx) error { return tx.UpdateGlyph(x.record.Lineage, s.Key, after.Leaf, after) }

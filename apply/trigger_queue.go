@@ -150,8 +150,8 @@ func requestedTriggers(triggers []plan.Trigger, steps []*state.Step, leaf string
 	return fire
 }
 
-// resetTriggers updates the triggers of other leaves after steps of leaf were undone. A trigger that already fired for
-// those steps must fire again. One that only they requested is cleared.
+// resetTriggers updates other leaves' triggers after the given leaf's steps were undone. A trigger that already fired
+// for an undone step becomes due again. Otherwise it is cleared if every step that requested it was undone.
 func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	for _, s := range undone {
 		q.undone[s.ID] = true
@@ -207,7 +207,7 @@ func (q *triggerQueue) journalChecks(tx *state.Tx, steps []*state.Step) error {
 	return nil
 }
 
-// repeatChecks makes a leaf's checks due again after triggers fired. The checks inherit the triggers' requesters.
+// repeatChecks makes a leaf's checks due again after triggers fired, on behalf of the steps that set off the triggers.
 func (q *triggerQueue) repeatChecks(leaf string, fired []plan.Trigger) {
 	if len(fired) == 0 {
 		return
@@ -221,8 +221,8 @@ func (q *triggerQueue) repeatChecks(leaf string, fired []plan.Trigger) {
 	}
 }
 
-// resetChecks clears the checks of a leaf that only undone steps requested. Other requested checks become due again
-// even if they passed, because the state that they tested was undone.
+// resetChecks updates a leaf's checks after an undo. It clears a check if every step that requested it was undone. Any
+// other check becomes due again, even if it passed, because the state that it tested was undone.
 func (q *triggerQueue) resetChecks(leaf string, undone []*state.Step) {
 	for _, s := range undone {
 		q.undone[s.ID] = true

@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// runTriggersAndChecks fires a leaf's due triggers, appends their steps to done, and then runs its due checks.
+// runTriggersAndChecks fires a leaf's due triggers, appends their steps to *done, and then runs its due checks.
 func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *[]*state.Step) error {
 	if x.record.hasBegun || len(x.triggers.due) > 0 {
 		if err := x.flushReconcilers(ctx, leaf); err != nil {
@@ -34,7 +34,7 @@ func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *
 	return x.runChecks(ctx, leaf)
 }
 
-// fireBeforeBatch runs the due commands that the units of a batch need in order to start. It adds their steps to done.
+// fireBeforeBatch fires the due command glyphs that a batch's units need to start, and appends their steps to *done.
 func (x *executor) fireBeforeBatch(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
 	fire := x.plan.FiringBefore(x.triggers.isTriggerDue, leaf, batch...)
 	if len(fire) == 0 {
@@ -50,7 +50,7 @@ func (x *executor) fireBeforeBatch(ctx context.Context, leaf string, batch []*po
 	return nil
 }
 
-// fireAll fires the due triggers among fire, and appends their steps to done.
+// fireAll fires each of the given triggers that is due, and appends the resulting steps to *done.
 func (x *executor) fireAll(ctx context.Context, fire []plan.Trigger, done *[]*state.Step) error {
 	if err := x.ensureBegun(); err != nil {
 		return err
@@ -70,7 +70,7 @@ func (x *executor) flushReconcilers(ctx context.Context, leaf string) error {
 	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.world) })
 }
 
-// fireIfDue fires a trigger if it is due. A trigger that is chained to a command is due only if that command ran.
+// fireIfDue fires a trigger if it is due. A trigger chained to a command glyph becomes due when that command runs.
 func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
 	if ctx.Err() != nil || !x.triggers.isDue(dueIDOf(t)) {
 		return nil, ctx.Err()
@@ -139,9 +139,9 @@ func (x *executor) fireAsStep(ctx context.Context, stepper port.TriggerStepper, 
 	return nil, errors.Join(failure, x.writer.commit(noExtraWrite))
 }
 
-// fireLateTriggers fires the triggers that later leaves requested from earlier ones, each under its own leaf's policy.
-// If one fails, its leaf keeps its changes, and the trigger stays due. Triggers of failed leaves are left for the next
-// run. The triggers of removed glyphs fire last, and do not stay due, because nothing declares them any more.
+// fireLateTriggers fires the triggers that became due after their own leaf had ended, each under that leaf's policy. A
+// trigger that fails stays due, and its leaf keeps its changes. Triggers of failed leaves are left for the next run.
+// Triggers of removed glyphs fire last, and are dropped even if they fail, because nothing declares them any more.
 func (x *executor) fireLateTriggers(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
@@ -154,7 +154,7 @@ func (x *executor) fireLateTriggers(ctx context.Context) {
 	fire, redundant := x.plan.Firing(func(name string) bool {
 		return x.triggers.isTriggerDue(name) && settled(x.plan.Trigger(name).Leaf)
 	}, "", true)
-	defer func() { // clear them last, because a command below may request them again
+	defer func() { // clear redundant triggers last, because a command glyph fired below may request them again
 		for _, t := range redundant {
 			x.triggers.clearDue(dueIDOf(t))
 		}
@@ -201,8 +201,8 @@ func (x *executor) fireLateTriggers(ctx context.Context) {
 	x.retryUnitRepairs(ctx)
 }
 
-// retryUnitRepairs tries once more to start the dependent units that were down before the run. If one stays down, its
-// leaf fails but keeps its changes, since they did not break the unit.
+// retryUnitRepairs tries once more to start the dependent units that were down before the run. If a unit stays down,
+// its leaf fails. The leaf keeps its changes, because the unit was already broken.
 func (x *executor) retryUnitRepairs(ctx context.Context) {
 	failed := reconcilers.FailedRepairs(x.world)
 	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
@@ -237,8 +237,8 @@ func (x *executor) failFinishedLeaf(leaf string, err error) {
 	x.report.leaf(leaf).Outcome = Kept
 }
 
-// followsOnlyIdleCommands reports whether the undone steps request a trigger only indirectly, through commands that
-// never ran. Such a trigger need not fire.
+// followsOnlyIdleCommands reports whether the undone steps request a trigger only indirectly, through command glyphs
+// that never ran. Such a trigger need not fire.
 func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
 	fired := x.report.leaf(t.Leaf).fireCounts
 	isCalled := slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
@@ -280,7 +280,7 @@ func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps []*st
 		}
 		x.triggers.addDue(dueIDOf(t), 0)
 		_, failed := x.fire(ctx, t)
-		if isConfigRefused(failed) { // its configuration was broken before the run
+		if isConfigRefused(failed) { // the service rejects the restored configuration, so it was broken before the run
 			x.triggers.resetTrigger(t, steps)
 			continue
 		}

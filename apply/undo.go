@@ -39,8 +39,8 @@ type undoer struct {
 	retrier *retrier
 }
 
-// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. Only a recovery can be
-// interrupted: it then queues nothing, and the next recovery starts over.
+// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. It ignores cancellation of
+// ctx except during a recovery. A cancelled recovery queues nothing, and the next one starts over.
 func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
 	if u.cause != causeCrash && u.cause != causeEarlierUndoFailed {
 		ctx = context.WithoutCancel(ctx)
@@ -70,7 +70,7 @@ func (u *undoRequest) isFinished(i int) bool {
 	return i < u.finishedSteps || u.steps[i].Status == state.Done
 }
 
-// undoWithRetries runs act, one part of a step's undo. An undo that failed in an earlier run gets only one attempt.
+// undoWithRetries retries act(), one part of a step's undo. An undo that failed in an earlier run gets one attempt.
 func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.Step, act func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -87,9 +87,9 @@ func (d *undoer) undoWithRetries(ctx context.Context, u *undoRequest, s *state.S
 
 // classify fills u.failed, u.irreversible and u.leftovers, given the error from each step's undo.
 //
-// A port.StandsError means that a removed command could not be run again, perhaps because other leaves have removed
-// resources that it needs. Its removal then counts as irreversible. But if that step never finished, or the run stays
-// pending, it counts as failed, so that the undo is retried.
+// Undoing the removal of a command glyph runs the command again. A port.StandsError means that this failed, perhaps
+// because other leaves removed resources that the command needs. Such a step counts as irreversible. If it never
+// finished, or the run stays pending, it counts as failed instead, so that the undo is retried.
 func (u *undoRequest) classify(errs map[*state.Step]error) {
 	for i, s := range u.steps {
 		err := errs[s]
@@ -115,7 +115,7 @@ func (u *undoRequest) undoneSteps() []*state.Step {
 	return slices.DeleteFunc(slices.Clone(u.steps), func(s *state.Step) bool { return u.failed[s] != nil || u.irreversible[s] != nil })
 }
 
-// isCompleteFor reports whether a step was undone, apart from exceptions that the plan announced, like a command
+// isCompleteFor reports whether a step was undone, apart from exceptions that the plan announced, like a command glyph
 // without an undo.
 func (u *undoRequest) isCompleteFor(s *state.Step) bool {
 	return u.failed[s] == nil && u.irreversible[s] == nil && !s.NotRestored
@@ -173,7 +173,7 @@ func (u *undoRequest) journalResult(tx *state.Tx) error {
 	return nil
 }
 
-// whyIrreversible returns the reason why finished steps must not be undone automatically, or nil if they may be.
+// whyIrreversible returns the reason why one of the finished steps must stay applied, or nil if golem may undo all.
 func whyIrreversible(finished []*state.Step) error {
 	for _, s := range finished {
 		if why := reconcilers.WhyItStays(s); why != nil {
@@ -262,7 +262,7 @@ type leafFailure struct {
 	Error       string `json:"error"`
 }
 
-// encodeCause returns the Step.Detail for an undone step. failure, the leaf's error, is used if cause.isWithinLeaf().
+// encodeCause returns the Step.Detail for an undone step. It includes the leaf's error if cause.isWithinLeaf().
 func encodeCause(cause undoCause, failure error) string {
 	if cause.isWithinLeaf() {
 		return string(host.Encode(leafFailure{Interrupted(failure), failure.Error()}))
@@ -306,7 +306,7 @@ func causeOfAutoRollback(rev *state.Revision) undoCause {
 	return decodeCause(rev.Leaves[0].Failures[0])
 }
 
-// isWithinLeaf reports whether the step's own run undoes it, before the leaf ends.
+// isWithinLeaf reports whether the undo happens in the run that made the step, before the step's leaf ends.
 func (c undoCause) isWithinLeaf() bool { return c == causeLeafFailed || c == causeInterrupt }
 
 // keepsRunPending reports whether a failed undo leaves the whole run pending, for a systemd unit to retry.

@@ -44,7 +44,7 @@ func upgradeGaps(u *port.Upgrade) (all []HostFailure) {
 	return all
 }
 
-// LacksOnlySources reports whether an upgrade succeeded, apart from failed apt sources and port.Upgrade.LeftOut.
+// LacksOnlySources reports whether an upgrade is partial only because apt sources failed or packages were left out.
 func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
 
 // reportUpgrade completes the report of an upgrade with its failed apt sources, its purged packages, and the warnings
@@ -81,8 +81,8 @@ func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	}
 }
 
-// upgradeCounts counts the packages that an upgrade has changed, by op. It returns nil for any other run: the journal
-// counts its glyphs.
+// upgradeCounts counts the packages that an upgrade has changed, by operation. It returns nil for other runs, whose
+// counts the journal computes itself.
 func (r *Report) upgradeCounts() map[state.Op]int {
 	if r.Name != port.UpgradeLineage {
 		return nil
