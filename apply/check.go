@@ -111,7 +111,7 @@ func (x *executor) beginUnitWatch(policy scrolls.Policy) {
 // endUnitWatch stops watching started units as a group. Reconcilers then wait for each unit, as an undo requires.
 func (x *executor) endUnitWatch() { x.world.Started, x.watch = nil, unitWatch{} }
 
-// recordUnitStart restarts the waiting period if a unit was started since the last call.
+// recordUnitStart sets watch.lastStart to now if a unit was started since the last call.
 func (x *executor) recordUnitStart() {
 	if s := x.world.Started; s != nil && s.Added != x.watch.startCount {
 		x.watch.startCount, x.watch.lastStart = s.Added, x.record.now()

@@ -204,7 +204,8 @@ func (d *undoer) keepByProducts(steps []*state.Step) error {
 	return nil
 }
 
-// restoreRecords resets the in-memory records of all reversible steps. The ledger is reset only if the undo worked.
+// restoreRecords returns each reversible step's in-memory record to its value before the step. The step's ledger
+// entries are restored too, unless its undo failed.
 func (d *undoer) restoreRecords(u *undoRequest) {
 	for _, s := range slices.Backward(u.steps) {
 		switch {

@@ -94,7 +94,7 @@ func (tx *Tx) dropForeignLog(s *Step) error {
 	return errors.Join(tx.deleteLogRow(UpgradeLog(s.ID)), removeIfExists(file), syncPath(filepath.Dir(file)))
 }
 
-// collectNewSum adds a log's length and checksum to grown if the log has no row yet, or is longer than its row says. A
+// collectNewSum sets grown[name] to a log's size and checksum, if the journal records none or a smaller size. A
 // damaged log keeps its old row, so that Check and any undo report the damage.
 func (l Logs) collectNewSum(name LogName, rows, grown logRows) error {
 	stored, hasRow := rows[name]

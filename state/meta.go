@@ -17,7 +17,7 @@ var (
 	IDRow        = Row{"id"}         // the journal's random id
 	MachineRow   = Row{"machine"}    // the machine id that the journal is bound to
 	RootRow      = Row{"root"}       // the root directory that the journal is bound to
-	PlanKeyRow   = Row{"plan_key"}   // the key that encrypts sensitive values in saved plans
+	PlanKeyRow   = Row{"plan_key"}   // the key that encrypts the body of a saved plan
 	SecretKeyRow = Row{"secret_key"} // the key that generated secrets are derived from
 	SecretsRow   = Row{"secrets"}    // the generated secrets that runs have applied, without their values
 	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically

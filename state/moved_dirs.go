@@ -91,7 +91,7 @@ func (m MovedDir) rewriteValue(value json.RawMessage) json.RawMessage {
 	} else {
 		return value
 	}
-	text, _ := json.Marshal(moved) // texts and valid JSON always encode
+	text, _ := json.Marshal(moved) // Marshal cannot fail on strings or valid JSON
 	return text
 }
 

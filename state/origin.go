@@ -21,7 +21,7 @@ type Checkout struct {
 	Partial bool `json:"partial,omitempty"`
 }
 
-// A storedOrigin is the value of a run's row in the meta table.
+// A storedOrigin is a run's Origin and git checkout, as the meta table stores them in JSON.
 type storedOrigin struct {
 	Origin
 	Checkout Checkout `json:"checkout,omitzero"`

@@ -77,7 +77,8 @@ func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	return c, nil
 }
 
-// readFiles fills in c.base and c.onDisk. Pass nil if the copy has no OriginFile.
+// readFiles loads the copy's original files (c.base) and current files (c.onDisk). If from is nil, it guesses the
+// originals.
 func (c *Copy) readFiles(from *origin) (err error) {
 	packed, dir := firstReleaseZip, c.Module.Name
 	if from != nil {
