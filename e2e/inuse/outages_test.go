@@ -52,8 +52,8 @@ func trying(line string) change {
 func upgrading(name, edit string) change {
 	return func(m *machine.Machine) ([]string, func()) {
 		m.RepoRebuild(name, edit)
-		return []string{"upgrade"}, func() {
-			m.T.Log(m.Run("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "upgrade", "--yes"))
+		return []string{"upgrade"}, func() { // golem may have kept the new version, and repaired the harm
+			m.T.Log(m.Run("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "--reinstall", "--yes", name))
 		}
 	}
 }
