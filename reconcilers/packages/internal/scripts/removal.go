@@ -205,10 +205,7 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 		isDeleted := s.After.Type == host.Absent && s.Before.Type != host.Absent && s.Before.Type != host.Special
 		isShippedFile := t.before.Has(s.Path) && s.Before.Type != host.Dir
 		isItsOwn := (d.paths[s.Path] || liesIn(s.Path, d.made)) && !isShippedFile
-		// A script that finds its restored key may not set up its cache directory again, as that of bind9.
-		isCacheDir := s.Before.Type == host.Dir && d.paths[s.Path] && host.Beneath(s.Path, "/var/cache")
-		comesBack := isCacheDir || changeset.ComesBack(s.Path)
-		if !isDeleted || !isItsOwn || !comesBack {
+		if !isDeleted || !isItsOwn || !changeset.ComesBack(s.Path) {
 			continue
 		}
 		went = append(went, s)
