@@ -265,7 +265,7 @@ func (c *comparison) judge(ctx context.Context, old string, u *systemd.Unit, wai
 	if was.Recycles && isRecyclingCleanly(ctx, c.w.Host, u) {
 		delete(c.watches, id)
 		v := c.judgeActive(old, id)
-		v.left = max(0, upTime-max(age, waited))
+		v.left = max(0, max(upTime, atOnce)-max(age, waited)) // even without stays_up: its next start may crash
 		return v
 	}
 	if c.watches[id] == nil {
