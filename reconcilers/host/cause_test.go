@@ -54,3 +54,11 @@ func TestTheLineOfALogThatSaysWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestCompilerFlagsInABannerAreNoCause(t *testing.T) {
+	const cause = "loading configuration: permission denied"
+	log := []string{"built with  '--prefix=/usr' 'CFLAGS=-Wformat -Werror=format-security'", cause, "exiting (due to fatal error)"}
+	if got := CauseLine(log); got != cause {
+		t.Errorf("the cause is %q, want %q", got, cause)
+	}
+}
