@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-"path"
+	"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
