@@ -89,6 +89,27 @@ func TestAPreconditionRefusesInItsOwnWords(t *testing.T) {
 	}
 }
 
+func TestAPreconditionOfALeafThatIsLeftOutDoesNotCount(t *testing.T) {
+	never := precondition("false", `"Not today."`)
+	const out, in = "job \"out\" {}\n", "job \"in\" {}\n"
+	leaveOut := func(o *Options) { o.LeftOut = func(g *Glyph) bool { return strings.HasSuffix(string(g.Key), "out") } }
+	for _, c := range []struct{ rule, scroll, module, mistake string }{
+		{"in the module", useModule("a"), out + never, ""},
+		{"in the block and the module", useModule("a", never), out + never, ""},
+		{"one glyph is in the run", useModule("a"), out + in + never, "Not today."},
+		{"no glyphs", useModule("a"), never, "Not today."},
+		{"an enclosing scroll", useModule("a"), "scroll \"b\" {\n" + out + "}\n" + never, "Not today."},
+		{"at the top", useModule("a") + never, out, "Not today."},
+		{"the leaf cannot be read", useModule("a"), out + "nothing \"x\" {}\n" + never, "Not today."},
+		{"malformed", useModule("a"), out + "precondition {}", "needs condition and error_message"},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			_, err := loadWithModule(t, c.scroll, c.module, leaveOut)
+			wantMistake(t, err, c.mistake)
+		})
+	}
+}
+
 func TestAPreconditionNeedsItsDataFromTheHost(t *testing.T) {
 	withData := func(o *Options) {
 		o.Data = []DataKind{{Kind: Kind{Name: "probe", Identity: func(Attrs) []string { return nil }}, Gives: []string{"out"}}}

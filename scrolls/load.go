@@ -28,7 +28,7 @@ type Options struct {
 	// Facts are the attributes of the host object, as plain values.
 	Facts map[string]any
 	// LeftOut, if set, reports whether the run excludes a glyph. Facts that such a glyph would set, like a new
-	// hostname, are ignored.
+	// hostname, are ignored. So are the preconditions of a leaf that has only such glyphs.
 	LeftOut func(g *Glyph) bool
 	// Inventory supplies the `hosts` object, and Member is the host that the scroll is loaded for. Both may be nil.
 	Inventory *Inventory

@@ -168,7 +168,7 @@ func (l *loader) readScrollInstance(block *hclsyntax.Block, path string, policy 
 	l.readNeeds(block, path)
 	l.readFormerPaths(block, path)
 	l.readClaims(l.callArgument(block, path, "claims"), path)
-	l.withPreconditions(block.Body, func() { l.readScrollContents(block, path, policy) })
+	l.withPreconditions(block.Body, path, func() { l.readScrollContents(block, path, policy) })
 }
 
 // readScrollContents reads the body of a scroll block, or the module that it includes.
@@ -189,7 +189,7 @@ func (l *loader) readScrollContents(block *hclsyntax.Block, path string, policy 
 func (l *loader) readModuleBody(policy Policy) {
 	body, path := l.module.body, l.module.path
 	l.readClaims(body.Attributes["claims"], path)
-	l.withPreconditions(body, func() { l.readBody(body, path, policy) })
+	l.withPreconditions(body, path, func() { l.readBody(body, path, policy) })
 }
 
 // requireLabel returns a block's label. It records an error unless there is exactly one, and it is not empty.

@@ -31,7 +31,7 @@ claims = var.port == null ? [] : ["tcp:${var.port}"]
 
 precondition {
   condition     = !startswith(data.command.lockout.stdout, "This would lock")
-  error_message = data.command.lockout.stdout
+  error_message = "${data.command.lockout.stdout} If this scroll creates that user, apply its leaf first, as with --target admins."
 }
 
 apt "iproute2" { when = var.port != null }
