@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -148,7 +149,12 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	for _, pattern := range port.Strings(a, "triggered_by") {
 		problems = append(problems, port.CheckTrigger("triggered_by", pattern)...)
 	}
-	return append(problems, port.CheckDuration(a, "timeout")...)
+	if text, ok := a["timeout"].(string); ok {
+		if d, err := time.ParseDuration(text); err != nil || d < time.Millisecond {
+			wrong("timeout", "Not a length of time", `%q is not a length of time of 1ms or more, like "10s" or "24h".`, text)
+		}
+	}
+	return problems
 }
 
 // checkCapture checks what a scroll says of layers.
