@@ -12,7 +12,6 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
 	"golem/commands/internal/ui"
-	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -46,7 +45,7 @@ func (s server) Look(ctx context.Context, args []string, do func(fleet.LocalHost
 	a.runOverride = func(ctx context.Context, env *command.Env) error {
 		loader := load.New(env)
 		err := do(fleet.LocalHost{
-			Facts: func() map[string]any { return facts.Of(env.Host) }, PolicyPath: env.SettingsPath(),
+			Facts: env.Facts, PolicyPath: env.SettingsPath(),
 			ReadData: loader.DataReader(ctx), Journal: env.WithReader, JournalPath: env.JournalPath,
 		})
 		return cmp.Or(err, loader.SecretKeyErr())

@@ -79,6 +79,9 @@ func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 	}); err != nil {
 		return 0, err
 	}
+	if err := storeKeyInCopy(r.path, database.Name()); err != nil {
+		return 0, err
+	}
 	var result Copied
 	err = r.writeTar(database, out, &result)
 	return result.Blobs, err
@@ -220,6 +223,9 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 	}
 	if err == nil {
 		err = moveWALAside(path)
+	}
+	if err == nil {
+		err = restoreKeyFile(path, fresh.Name(), o)
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = &CopyError{file, "it is cut short"}

@@ -14,19 +14,23 @@ const (
 	UnchangedSuffix = ".unchanged" // a directory that caches plans without changes
 	StatusSuffix    = ".status"    // a directory with each scroll's last run, for golem status
 	PauseSuffix     = ".pause"     // exists while unattended runs are paused
+	KeySuffix       = ".key"       // the key for generated secrets
 )
 
 // logInfix separates the journal's file name from a log's name.
 const logInfix = ".watched."
+
+// replacedKeyInfix separates the journal's file name from the time at which a key was replaced.
+const replacedKeyInfix = KeySuffix + ".replaced-"
 
 // ownSuffixes and ownInfixes are appended to the journal's path to name all of its files (see docs/journal.md). An
 // infix is followed by a name or a number.
 var (
 	ownSuffixes = []string{
 		"", "-wal", "-shm", ".lock", ".new", ".backup.new", ".golem", ".golem.new", ".bin", ".blobs", RunningSuffix, ScratchSuffix, UnchangedSuffix,
-		StatusSuffix, PauseSuffix,
+		StatusSuffix, PauseSuffix, KeySuffix,
 	}
-	ownInfixes = []string{logInfix, ".backup-v", ".old-", ".new-"}
+	ownInfixes = []string{logInfix, replacedKeyInfix, ".backup-v", ".old-", ".new-"}
 )
 
 // Owns reports whether a path is one of a journal's files, or lies in one of its directories. The path need not exist.

@@ -37,6 +37,7 @@ func Of(h *host.Host) map[string]any {
 		"memory_bytes": memory(),
 		"init":         h.InitName(),
 		"container":    container(h),
+		"key_file":     "", // set by the caller that knows the journal
 	}
 }
 
@@ -45,6 +46,7 @@ func Blank() map[string]any {
 	return map[string]any{
 		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": ""},
 		"arch": "", "kernel": "", "cpus": 0, "memory_bytes": int64(0), "init": "", "container": "", "address": "", "interface": "",
+		"key_file": "",
 	}
 }
 

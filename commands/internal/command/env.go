@@ -135,17 +135,27 @@ func resolveJournalPath(given, root string) (string, error) {
 	return filepath.Join(home, ".local/state", name), nil
 }
 
+// Facts returns the values of host.* in a scroll.
+func (env *Env) Facts() map[string]any {
+	all, keyFile := facts.Of(env.Host), env.JournalPath+state.KeySuffix
+	if inTree, ok := strings.CutPrefix(keyFile, env.Host.Root+"/"); ok { // under --root, paths are those of the tree
+		keyFile = "/" + inTree
+	}
+	all["key_file"] = keyFile
+	return all
+}
+
 // SettingsPath returns the path of the host's golem.hcl.
 func (env *Env) SettingsPath() string { return filepath.Join(env.Host.Root, "etc/golem/golem.hcl") }
 
 // HostSettings reads the settings in the host's golem.hcl.
 func (env *Env) HostSettings() (scrolls.HostSettings, error) {
-	return scrolls.ReadHostSettings(env.SettingsPath(), facts.Of(env.Host))
+	return scrolls.ReadHostSettings(env.SettingsPath(), env.Facts())
 }
 
 // HostPolicies reads the policy blocks in the host's golem.hcl.
 func (env *Env) HostPolicies() (map[string]scrolls.Policy, error) {
-	return scrolls.HostPolicy(env.SettingsPath(), facts.Of(env.Host))
+	return scrolls.HostPolicy(env.SettingsPath(), env.Facts())
 }
 
 // JournalOptions returns the options for opening this host's journal.

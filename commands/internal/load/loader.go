@@ -116,7 +116,7 @@ func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
 // LocalOptions returns the options for loading a scroll for this host.
 func (l *Loader) LocalOptions(ctx context.Context) scrolls.Options {
 	o := l.baseOptions(ctx)
-	o.Facts, o.HostPolicy, o.Note = facts.Of(l.env.Host), l.env.SettingsPath(), l.OnRead
+	o.Facts, o.HostPolicy, o.Note = l.env.Facts(), l.env.SettingsPath(), l.OnRead
 	if !o.Validating {
 		o.DefaultName = func(source string) string { return fleet.NameInOtherClone(ctx, source, l.appliedClones) }
 	}

@@ -130,8 +130,8 @@ func (r *runner) applySavedPlan(ctx context.Context) error {
 	setGCPace(gcPace{growthAfterLoading, len(saved.Body.Prints)})
 	loader := r.planner.loader
 	changes := slices.Concat(versionMismatch(r.env, saved), loader.ScrollChanges(ctx, saved), loader.DataChanges(ctx, saved.Body.Scroll))
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if err := cmp.Or(ctx.Err(), loader.SecretKeyErr()); err != nil {
+		return err
 	}
 	b := saved.Body
 	return r.execute(ctx, goal{

@@ -1,12 +1,12 @@
-// Package secrets derives the values of data "secret" blocks from a key in the journal, and implements golem secret.
+// Package secrets derives the values of data "secret" blocks from the host's key, and implements golem secret.
 package secrets
 
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,7 +18,7 @@ import (
 	"golem/state"
 )
 
-// A Key derives secrets. The zero value is ready to use, and reads the journal's key on first use.
+// A Key derives secrets. The zero value is ready to use, and reads the host's key on first use.
 type Key struct {
 	Err error // why the key could not be read or created
 
@@ -37,18 +37,21 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
 }
 
-// readOrCreateKey returns the journal's key for secrets. If there is none, it generates a random key, and stores it if
-// Spec.CreatesSecretKey is set. Otherwise the new key is just a placeholder.
-func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlaceholder bool, err error) {
+// readOrCreateKey returns the key for secrets. If there is none, it generates a random key, and stores it in the journal
+// if Spec.CreatesSecretKey is set. Otherwise the new key is just a placeholder. Only Record writes the key file.
+func readOrCreateKey(ctx context.Context, env *command.Env) (key state.SecretKey, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
 			"apply the part with the secret on the running host, or pass the value as a sensitive variable")
 	}
-	key, err = decodeKey(env.ReadRow(state.SecretKeyRow))
+	err = env.WithReader(func(r *state.Reader) error {
+		key, err = r.SecretKey()
+		return err
+	})
 	if err != nil || key != nil {
 		return key, false, err
 	}
-	fresh := make([]byte, 32)
+	fresh := make(state.SecretKey, state.SecretKeySize)
 	if _, err := rand.Read(fresh); err != nil {
 		return nil, false, fmt.Errorf("make the key for secrets: %w", err)
 	}
@@ -59,24 +62,31 @@ func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlace
 	if err != nil {
 		return nil, false, err
 	}
-	key, err = decodeKey(state.SecretKeyRow.Text(journal))
+	key, err = journal.SecretKey()
 	if err == nil && key == nil { // still no key, now that we hold the lock against other runs
-		key, err = fresh, journal.Do(func(tx *state.Tx) error { return state.SecretKeyRow.SetText(tx, hex.EncodeToString(fresh)) })
+		key, err = fresh, journal.Do(func(tx *state.Tx) error { return state.SecretKeyRow.SetText(tx, fresh.Hex()) })
 	}
 	return key, false, errors.Join(err, journal.Close())
 }
 
-// decodeKey decodes the result of reading state.SecretKeyRow. It returns nil if there is no key.
-func decodeKey(text string, err error) ([]byte, error) {
-	if err != nil || text == "" {
-		return nil, err
-	}
-	key, err := hex.DecodeString(text)
+// saveKey makes sure that the key file and the journal both have the current key. It fails if the secret was derived
+// from another key, as after an import while this run waited for the lock or for approval.
+func saveKey(journal *state.Journal, secret *scrolls.Datum) error {
+	key, err := journal.SecretKey()
 	if err != nil {
-		return nil, errors.New("read the key for secrets: the journal is damaged")
+		return err
 	}
-	return key, nil
+	values, err := facts.SecretOf(secret.Glyph.Attrs).Values(key, false)
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(values, secret.Values) {
+		return &plan.StaleError{Why: []string{"the key for secrets has changed"}, Shown: true}
+	}
+	return journal.SyncSecretKey()
 }
+
+func isDerived(d *scrolls.Datum) bool { return d.Glyph.Kind == facts.SecretKind && d.Values != nil }
 
 // An appliedSecret describes a secret that a run has used. The journal lists them, newest last, so that golem secret
 // works without the scroll.
@@ -85,11 +95,14 @@ type appliedSecret struct {
 	Label string `json:"label"`
 }
 
-// Record lists the scroll's data "secret" blocks in the journal, for golem secret. It skips the write if the list is
-// already up to date. The scroll may be nil.
+// Record saves the key of the scroll's data "secret" blocks, and lists the blocks in the journal, for golem secret. It
+// writes nothing if both are up to date. The scroll may be nil.
 func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
-	if scroll == nil || len(scroll.Data) == 0 {
+	if scroll == nil || !slices.ContainsFunc(scroll.Data, isDerived) {
 		return nil
+	}
+	if err := saveKey(journal, scroll.Data[slices.IndexFunc(scroll.Data, isDerived)]); err != nil {
+		return err
 	}
 	var all []appliedSecret
 	if err := state.SecretsRow.Load(journal, &all); err != nil {
@@ -97,7 +110,7 @@ func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
 	}
 	changed := false
 	for _, d := range scroll.Data {
-		if d.Glyph.Kind != facts.SecretKind || d.Values == nil {
+		if !isDerived(d) {
 			continue
 		}
 		one := appliedSecret{facts.SecretOf(d.Glyph.Attrs), d.Glyph.Label}
@@ -178,7 +191,7 @@ func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
 // valueInUse returns the value of the newest secret version that a managed glyph uses; a rollback or a failed leaf can
 // leave later versions unused. If no version is in use, it falls back to the last one recorded.
 func valueInUse(r *state.Reader, versions []appliedSecret) (string, error) {
-	key, err := decodeKey(state.SecretKeyRow.Text(r))
+	key, err := r.SecretKey()
 	if err != nil {
 		return "", err
 	}
