@@ -16,6 +16,7 @@ func TestARemovalCanBeRolledBack(t *testing.T) {
 		machine.Rule{Name: "AServiceFindsItsLinksAndEmptyDirectories", Test: testAServiceFindsItsLinksAndEmptyDirectories},
 		machine.Rule{Name: "AProcessComesBackIntoItsDirectory", Test: testAProcessComesBackIntoItsDirectory},
 		machine.Rule{Name: "TheSameKeyComesBack", Test: testTheSameKeyComesBack},
+		machine.Rule{Name: "OwnersComeBackThatAScriptSetsOnlyOnce", Test: testOwnersComeBack},
 		machine.Rule{Name: "PurgedDataComesBackWithItsOwner", Test: testPurgedDataComesBackWithItsOwner},
 	)
 }
@@ -42,6 +43,24 @@ func comesBackByRollback(m *machine.Machine, y toy, purge bool, use string) {
 func testTheSameKeyComesBack(_ *testing.T, m *machine.Machine) {
 	comesBackByRollback(m, toy{name: "signer", traits: []string{"conffile", "key", "service"}}, false, "signer")
 	comesBackByRollback(m, keeper("sealer"), false, "sealer")
+}
+
+// testOwnersComeBack: like that of bind9, the script sets owners and modes only beside a new key.
+func testOwnersComeBack(_ *testing.T, m *machine.Machine) {
+	const paths = "/etc/zoned/zoned.conf /var/cache/zoned /var/log/zoned"
+	p := toy{name: "zoned", traits: []string{"conffile", "key", "service"}}.version(1)
+	p.Postinst = "[ -e /etc/zoned/key ] || { mkdir /var/log/zoned; chgrp daemon " + paths + "; chmod g+w " + paths + "; }\n" + p.Postinst
+	p.Files["/var/cache/zoned/README"] = "The package ships this directory.\n"
+	p.Files["/lib/systemd/system/zoned.service"] += "[Service]\nExecStartPre=-/bin/sh -c 'stat -c %%G:%%a " + paths + " >/dev/shm/owners'\n"
+	m.Repo(p)
+	m.Declare(aptBlock("zoned", false))
+	m.Apply()
+	for range 2 {
+		m.Destroy()
+		m.Sh("rm /dev/shm/owners; [ ! -e /var/cache/zoned ] && [ ! -e /var/log/zoned ]")
+		rollBackWeb(m)
+		m.Holds("/dev/shm/owners", "daemon:664\ndaemon:775\ndaemon:775\n")
+	}
 }
 
 func testPurgedDataComesBackWithItsOwner(_ *testing.T, m *machine.Machine) {

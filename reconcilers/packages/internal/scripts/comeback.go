@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
-	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -317,84 +315,4 @@ func (v view) restoreTree(t tree) error {
 		return port.RefillTree(v.w.Host, v.w.Blobs, &k)
 	}
 	return port.RestoreKept(v.w.Host, v.w.Blobs, &k, k.Path)
-}
-
-// finishComebacks makes the files of packages that have their old version what they were, where the scripts left them otherwise.
-func (t *transaction) finishComebacks() error {
-	changed := map[string]bool{}
-	for _, c := range t.returning {
-		if c.effect.To.Version != c.Version {
-			continue
-		}
-		set, err := t.changedSince(slices.Concat(c.paths, c.absent))
-		if err != nil {
-			return err
-		}
-		author, _ := t.db.Split(c.effect.Resource)
-		if err := t.revertAs(author, set); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(changeset.Names(set), func(at string) bool { return !strings.HasSuffix(at, "-dist") }) {
-			changed[c.effect.Resource] = true
-		}
-	}
-	if len(changed) == 0 {
-		return nil
-	}
-	return t.restartServices(changed)
-}
-
-// restartServices restarts the services that the scripts started before the files of some packages were back: those of the
-// packages, and of the returning ones that they depend on or that depend on them.
-func (t *transaction) restartServices(changed map[string]bool) error {
-	now, err := t.again()
-	if err != nil {
-		return err
-	}
-	graph, group := dpkg.NewGraph(now.db.Packages), map[string]bool{}
-	returns := func(_, other string, _ dpkg.Relation) bool {
-		return slices.ContainsFunc(t.returning, func(c *comeback) bool { return c.effect.Resource == other })
-	}
-	for _, c := range t.returning {
-		needs := graph.Reach([]string{c.effect.Resource}, depends, returns)
-		for resource := range changed {
-			if needs[resource] {
-				maps.Copy(group, needs)
-			}
-		}
-	}
-	shipped, err := now.readShipment(slices.Collect(maps.Keys(group)))
-	if err != nil {
-		return err
-	}
-	services := slices.DeleteFunc(shipped.unitPatterns(group), func(unit string) bool { return systemd.Suffix(unit) != "service" })
-	started, err := changeset.StartedUnits(t.ctx, t.w, services)
-	if err == nil {
-		err = changeset.ForgetFailures(t.ctx, t.w, services) // a unit may have hit its start limit
-	}
-	for _, id := range started {
-		if failure := systemd.Restart(t.ctx, t.w, id); failure != nil { // a later glyph may bring a file that it needs
-			cause, _, _ := strings.Cut(failure.Error(), "\n")
-			t.remains(id, "it did not restart with its restored files: "+cause)
-		}
-	}
-	return err
-}
-
-// changedSince returns the change set from the Before of some paths to what the transaction made of them. It leaves out state,
-// which a service may have changed since it started.
-func (t *transaction) changedSince(paths []changeset.Path) (set []changeset.Path, err error) {
-	t.w.Forget()
-	for _, p := range paths {
-		if p.After, err = changeset.Look(t.w.Host, t.w.Dirs, string(p.Path)); err != nil {
-			return nil, err
-		}
-		isInUse := changeset.IsState(string(p.Path)) && p.After.Type == host.File
-		if !p.After.SameContent(p.Before) && !isInUse {
-			p.Temp = swap.TempName()
-			set = append(set, p)
-		}
-	}
-	changeset.Sort(set)
-	return set, nil
 }

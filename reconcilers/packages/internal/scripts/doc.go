@@ -12,7 +12,7 @@
 //     evict.go moves data to the backups.
 //   - transaction.go runs a transaction. reversal.go then undoes the layers of packages that were purged or downgraded, through
 //     package changeset; regenerated.go, accounts.go, alternatives.go, downgrade.go and units.go help it.
-//   - removal.go saves what went with a package, and comeback.go restores it in a rollback.
+//   - removal.go saves what went with a package. A rollback restores it before the scripts (comeback.go) or after (comeback_finish.go).
 //   - restore_data.go restores the data that a script deletes against the plan. runtime.go deals with runtime files.
 //   - found_dirs.go restores the directories from before golem that dpkg removes. room.go keeps room for the undo of a removal.
 //   - inherit.go passes originals between packages, and to captured commands.

@@ -31,6 +31,8 @@ type removal struct {
 	Trees   []tree         `json:"trees,omitempty"`
 	// Missing are the files of the package that somebody had deleted.
 	Missing []host.Bytes `json:"missing,omitempty"`
+	// Conffiles has the owner and mode of each configuration file that nobody had edited.
+	Conffiles []swap.PathNode `json:"conffiles,omitempty"`
 	// Added are the links and directories among Deleted that people made, and no script.
 	Added []host.Bytes `json:"added,omitempty"`
 	// Continues and Users are those of the package's history.
@@ -114,6 +116,8 @@ func (d *departure) noteConffiles(v view) {
 			d.Missing = append(d.Missing, host.Bytes(at))
 		} else if sum, err := dpkg.MD5(v.w.Host, at); err != nil || sum != c.MD5 {
 			d.edited = append(d.edited, changeset.Path{Path: host.Bytes(at), Before: was, After: host.Nothing()})
+		} else {
+			d.Conffiles = append(d.Conffiles, swap.PathNode{Path: at, Node: host.Node{Type: was.Type, Mode: was.Mode, UID: was.UID, GID: was.GID}})
 		}
 	}
 }
@@ -205,7 +209,9 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 		isDeleted := s.After.Type == host.Absent && s.Before.Type != host.Absent && s.Before.Type != host.Special
 		isShippedFile := t.before.Has(s.Path) && s.Before.Type != host.Dir
 		isItsOwn := (d.paths[s.Path] || liesIn(s.Path, d.made)) && !isShippedFile
-		if !isDeleted || !isItsOwn || !changeset.ComesBack(s.Path) {
+		// A script that finds its restored files may not create its directories for caches and logs again.
+		comesBack := changeset.ComesBack(s.Path) || (d.made[s.Path] && changeset.Within(s.Path, "/var/cache", "/var/log"))
+		if !isDeleted || !isItsOwn || !comesBack {
 			continue
 		}
 		went = append(went, s)

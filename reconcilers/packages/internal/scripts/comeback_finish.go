@@ -1,0 +1,124 @@
+package scripts
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/swap"
+)
+
+// finishComebacks makes the files of packages that have their old version what they were, where the scripts left them otherwise.
+func (t *transaction) finishComebacks() error {
+	changed := map[string]bool{}
+	for _, c := range t.returning {
+		if c.effect.To.Version != c.Version {
+			continue
+		}
+		set, err := t.changedSince(slices.Concat(c.paths, c.absent))
+		if err != nil {
+			return err
+		}
+		author, _ := t.db.Split(c.effect.Resource)
+		if err := t.revertAs(author, set); err != nil {
+			return err
+		}
+		owners, err := t.lostOwners(c)
+		if err == nil {
+			err = t.revertAs(author, owners)
+		}
+		if err != nil {
+			return err
+		}
+		if len(owners) > 0 || slices.ContainsFunc(changeset.Names(set), func(at string) bool { return !strings.HasSuffix(at, "-dist") }) {
+			changed[c.effect.Resource] = true
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	return t.restartServices(changed)
+}
+
+// restartServices restarts the services that the scripts started before the files of some packages were back: those of the
+// packages, and of the returning ones that they depend on or that depend on them.
+func (t *transaction) restartServices(changed map[string]bool) error {
+	now, err := t.again()
+	if err != nil {
+		return err
+	}
+	graph, group := dpkg.NewGraph(now.db.Packages), map[string]bool{}
+	returns := func(_, other string, _ dpkg.Relation) bool {
+		return slices.ContainsFunc(t.returning, func(c *comeback) bool { return c.effect.Resource == other })
+	}
+	for _, c := range t.returning {
+		needs := graph.Reach([]string{c.effect.Resource}, depends, returns)
+		for resource := range changed {
+			if needs[resource] {
+				maps.Copy(group, needs)
+			}
+		}
+	}
+	shipped, err := now.readShipment(slices.Collect(maps.Keys(group)))
+	if err != nil {
+		return err
+	}
+	services := slices.DeleteFunc(shipped.unitPatterns(group), func(unit string) bool { return systemd.Suffix(unit) != "service" })
+	started, err := changeset.StartedUnits(t.ctx, t.w, services)
+	if err == nil {
+		err = changeset.ForgetFailures(t.ctx, t.w, services) // a unit may have hit its start limit
+	}
+	for _, id := range started {
+		if failure := systemd.Restart(t.ctx, t.w, id); failure != nil { // a later glyph may bring a file that it needs
+			cause, _, _ := strings.Cut(failure.Error(), "\n")
+			t.remains(id, "it did not restart with its restored files: "+cause)
+		}
+	}
+	return err
+}
+
+// changedSince returns the change set from the Before of some paths to what the transaction made of them. It leaves out state,
+// which a service may have changed since it started.
+func (t *transaction) changedSince(paths []changeset.Path) (set []changeset.Path, err error) {
+	t.w.Forget()
+	for _, p := range paths {
+		if p.After, err = changeset.Look(t.w.Host, t.w.Dirs, string(p.Path)); err != nil {
+			return nil, err
+		}
+		isInUse := changeset.IsState(string(p.Path)) && p.After.Type == host.File
+		if !p.After.SameContent(p.Before) && !isInUse {
+			p.Temp = swap.TempName()
+			set = append(set, p)
+		}
+	}
+	changeset.Sort(set)
+	return set, nil
+}
+
+// lostOwners returns the change set from the old owners and modes of a package's paths to those that dpkg unpacked. A script that
+// finds its restored key may skip its chown, as that of bind9 does. A path that a script gave to an account is left out.
+func (t *transaction) lostOwners(c *comeback) (set []changeset.Path, err error) {
+	t.w.Forget()
+	paths := slices.Clone(c.paths)
+	for _, f := range c.Conffiles {
+		paths = append(paths, changeset.Path{Path: host.Bytes(f.Path), Before: c.withNewOwner(f.Node)})
+	}
+	for _, p := range paths {
+		now, err := changeset.Look(t.w.Host, t.w.Dirs, string(p.Path))
+		if err != nil {
+			return nil, err
+		}
+		was := now
+		was.UID, was.GID, was.Mode = p.Before.UID, p.Before.GID, p.Before.Mode
+		isAsUnpacked := now.Type == p.Before.Type && now.UID == 0 && now.GID == 0
+		if isAsUnpacked && !host.SameNode(was, now) && !t.w.HasPathRecord(string(p.Path)) {
+			set = append(set, changeset.Path{Path: p.Path, Before: was, After: now, Temp: swap.TempName()})
+		}
+	}
+	changeset.Sort(set)
+	return set, nil
+}
