@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -36,6 +37,15 @@ command "trust" {
 			m.Sh(addOther)
 			m.Destroy()
 			m.Holds("/run/tool-runs", "run\n")
+		}),
+		rule("AfterAPackageWent", func(t *testing.T, m *machine.Machine, addOther string) {
+			m.Repo(machine.Package{Name: "truster", Postinst: "real-update\n", Postrm: "real-update\n"})
+			file, _, _ := strings.Cut(scroll, "command ")
+			m.Declare(file + aptBlock("truster", false))
+			m.Apply()
+			m.Sh(addOther)
+			harness.Says(t, machine.PlanSection(m.Destroy().Stdout, "Generated files"), caBundle)
+			harness.Says(t, m.Plan("--destroy"), "No changes")
 		}),
 		rule("InAFailedLeaf", func(_ *testing.T, m *machine.Machine, addOther string) {
 			m.Declare(scroll + "check \"command\" {\nrun = [\"sh\", \"-c\", \"" + addOther + "; exit 1\"]\n}\n")

@@ -9,24 +9,12 @@ import (
 	"golem/state"
 )
 
-// A tool like update-ca-certificates reads files that the run may remove after it has undone a command. So the command's step only
-// adds the generated file to the ledger, and the last wave runs the tool. After a crash, the next run finds the entry (ADR 0118).
-
-const generatedSort = "generated file"
-
 // GeneratedReconciler runs the tools of the generated files that are out of date.
-var GeneratedReconciler = generatedReconciler{single.New[generatedFile](&port.Kind{Sort: generatedSort}, generators{})}
+var GeneratedReconciler = generatedReconciler{single.New[generatedFile](&port.Kind{Sort: changeset.GeneratedSort}, generators{})}
 
 // A generatedFile is the state of a file that a tool writes.
 type generatedFile struct {
 	Stale bool `json:"stale"`
-}
-
-// regenerateLast schedules the tools of some generated files for the last wave.
-func regenerateLast(w *port.World, t *port.Turn, files []string) {
-	for _, file := range files {
-		port.SetLedgerEntry(t, w, generatedSort, file, &generatedFile{Stale: true})
-	}
 }
 
 type generatedReconciler struct {
@@ -36,7 +24,7 @@ type generatedReconciler struct {
 // Sweep implements port.Reconciler. If a tool has failed, only runs of the same scroll try it again.
 func (r generatedReconciler) Sweep(_ context.Context, w *port.World) (turns []*port.Turn, _ error) {
 	for key, entry := range w.Ledger {
-		if entry != nil && entry.Sort == generatedSort && w.LeftTo[key] == "" {
+		if entry != nil && entry.Sort == changeset.GeneratedSort && w.LeftTo[key] == "" {
 			turns = append(turns, r.SweepTurn(w, entry.Resource, generatedFile{Stale: true}, generatedFile{}, ""))
 		}
 	}
@@ -56,7 +44,7 @@ type generators struct {
 // Rank implements single.Ranker.
 func (generators) Rank() int { return port.RankAboveHome + 1 }
 
-// Enact runs the tool. It has no undo: the undo of the command's step runs the tool again.
+// Enact runs the tool. It has no undo: the undo of the step that scheduled it runs the tool again.
 func (generators) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[generatedFile]) error {
 	if c.Undo {
 		return nil

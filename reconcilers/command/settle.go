@@ -250,7 +250,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	switch {
 	case s.back != nil:
 		t.Displaces, t.BacksUp = s.back.Backups(), slices.Concat(s.back.LostOriginals(), s.back.StaleBackups())
-		regenerateLast(w, t, s.back.StaleFiles())
+		changeset.RegenerateLast(w, t, s.back.StaleFiles())
 	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
 		t.BacksUp = slices.Concat(atRisk(s.found), s.found.StaleBackups())
 	}

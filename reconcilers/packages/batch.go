@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -29,6 +30,8 @@ type batch struct {
 	arriving map[string]string
 	// pulled has the dependencies of each package that is undeclared, once asked needs them.
 	pulled map[*turn]map[string]bool
+	// stale are the generated files that the removals leave out of date.
+	stale []string
 }
 
 // Batch implements port.Reconciler. One transaction installs packages or removes them. Only the
@@ -88,6 +91,9 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	}
 	if err := b.finish(); err != nil {
 		return err
+	}
+	if out := turns[slices.Index(b.turns, b.leader())]; out.Step != nil && !out.LastWave {
+		changeset.RegenerateLast(w, out, b.stale)
 	}
 	if err := b.warnOfUsers(); err != nil {
 		return err

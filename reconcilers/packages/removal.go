@@ -175,6 +175,7 @@ func (b *batch) forecast() error {
 	if err != nil {
 		return err
 	}
+	b.stale = f.Stale
 	for _, t := range b.turns {
 		if n := f.Notes[t.Resource]; n != nil {
 			t.reason += n.Reason

@@ -170,3 +170,14 @@ func Regenerate(w *port.World, keep swap.Keeper, files []string, run func(host.C
 func RegenerateUnwatched(ctx context.Context, w *port.World, keep swap.Keeper, files []string) error {
 	return Regenerate(w, keep, files, func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
 }
+
+// GeneratedSort is the ledger's sort for a generated file that is out of date.
+const GeneratedSort = "generated file"
+
+// RegenerateLast schedules the tools of some generated files for the last wave, because they read files that the run may remove
+// after the turn. After a crash, the next run finds the entries in the ledger (ADR 0118).
+func RegenerateLast(w *port.World, t *port.Turn, files []string) {
+	for _, file := range files {
+		port.SetLedgerEntry(t, w, GeneratedSort, file, &struct{}{})
+	}
+}

@@ -21,10 +21,14 @@ type promise struct {
 	held map[string]bool
 	// unsaved is the data that goes without a backup, because there is no room for one.
 	unsaved map[string]bool
+	// stale has Forecast.Stale, by the leader of the batch.
+	stale map[string][]string
 }
 
 func promiseOf(h *host.Host) *promise {
-	return host.Remember(&h.Cache, "data of packages", func() *promise { return &promise{map[string]bool{}, map[string]bool{}} })
+	return host.Remember(&h.Cache, "data of packages", func() *promise {
+		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}}
+	})
 }
 
 // told is what the earlier batches of a plan have said.
@@ -73,6 +77,7 @@ func (r watched) Forecast(b Batch) (*Forecast, error) {
 		f.Spared[resource] = Spared{WasPurge: wasPurge, To: e.To, Data: dataText(f.verdict.held[resource]...)}
 	}
 	b.Tx.DropIdle()
+	f.Stale = promiseOf(r.w.Host).stale[b.Leader]
 	return f.Forecast, r.foreseeEmptied(b.Tx)
 }
 
@@ -171,6 +176,7 @@ func (f *forecaster) tellUndo() error {
 		return err
 	}
 	r.SetHandedToOtherKinds(f.w)
+	promiseOf(f.w.Host).stale[f.Leader] = r.StaleFiles()
 	for _, p := range r.Paths {
 		f.told.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}

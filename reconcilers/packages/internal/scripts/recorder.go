@@ -53,6 +53,8 @@ type Forecast struct {
 	Spared map[string]Spared
 	// Notes has what the plan adds to each turn.
 	Notes map[string]*Note
+	// Stale lists the generated files whose original cannot come back, so that their tools have to run.
+	Stale []string
 }
 
 // Spared describes a package that is only removed.
