@@ -158,7 +158,13 @@ func (r *Report) IsOnlyBlocked() bool {
 
 // excludeLeaves replans without the blocked leaves and their dependents. If no other leaf can run, the plan is empty.
 func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) error {
-	for _, leaf := range pl.Scroll.Leaves { // one pass is enough: a leaf is declared after the leaves that it needs
+	leaves := slices.Clone(pl.Scroll.Leaves)
+	for _, leaf := range pl.plan.Leaves {
+		if leaf.Gone {
+			leaves = append(leaves, &scrolls.Leaf{Path: leaf.Path})
+		}
+	}
+	for _, leaf := range leaves { // one pass is enough: a leaf is declared after the leaves that it needs
 		needs := leaf.Needs
 		if i := slices.IndexFunc(pl.plan.Leaves, func(l *plan.Leaf) bool { return l.Path == leaf.Path }); i >= 0 {
 			needs = pl.plan.Leaves[i].Needs // includes the modules whose outputs change the leaf

@@ -15,7 +15,7 @@ import (
 	"golem/scrolls"
 )
 
-// appAndSite loads a scroll whose leaves "above", "site" and "old" use the port of the module "app".
+// appAndSite loads a scroll whose leaves "above", "site", "old" and "gate" use the port of the module "app".
 func appAndSite(t *testing.T, release string, port int, siteText string) *scrolls.Scroll {
 	t.Helper()
 	dir := t.TempDir()
@@ -34,6 +34,13 @@ scroll "old" {
   file "/etc/old" {
     when    = scroll.app.port == 80
     content = "old"
+  }
+}
+scroll "gate" {
+  for_each = toset([tostring(scroll.app.port)])
+  file "gate" {
+    path    = "/etc/gate${each.key}"
+    content = "open"
   }
 }
 scroll "other" {
@@ -75,12 +82,13 @@ func TestALeafWaitsForTheOutputsThatChangeIt(t *testing.T) {
 	for range 2 {
 		r := failApp(apply.Options{Scroll: appAndSite(t, "three", 81, "")})
 		applytest.Says(t, applytest.PlanText(t, r.Plan), "site (needs app)")
-		for path, want := range map[string]string{"/etc/site": "80", "/etc/old": "old", "/etc/above": "81", "/etc/other": "three"} {
+		for path, want := range map[string]string{"/etc/site": "80", "/etc/old": "old", "/etc/gate80": "open", "/etc/above": "81", "/etc/other": "three"} {
 			h.Content(t, path, want)
 		}
 	}
 	h.MustApply(t, appAndSite(t, "three", 81, ""))
 	h.Content(t, "/etc/site", "81")
+	h.Content(t, "/etc/gate80", "")
 
 	t.Log("A rollback to the old output waits, too.")
 	failApp(apply.Options{Back: &apply.Back{To: 1}})
@@ -141,4 +149,38 @@ func TestALeafThatAloneKeepsItsChangesHoldsNoUserBack(t *testing.T) {
 		}
 		applytest.Says(t, applytest.OutcomesOf(r), want)
 	}
+}
+
+// gateOfApp is a leaf that exists because of an output of the module "app".
+func gateOfApp() *scrolls.Leaf {
+	g := applytest.FileGlyph("/etc/gate", "open")
+	g.Uses = []scrolls.OutputUse{{Module: "app", Hash: "old"}}
+	return applytest.LeafOf("gate", g)
+}
+
+func TestALeafThatAnOutputRemovesStaysWithoutItsModule(t *testing.T) {
+	for name, next := range map[string]*scrolls.Leaf{
+		"fails after a removal": applytest.LeafOf("app", applytest.FileGlyph("/etc/code", "x")),
+		"cannot be planned":     applytest.LeafOf("app", applytest.Glyph("apt", scrolls.Attrs{"name": "new"})),
+		"lacks data":            {Path: "app", Lacks: "its data cannot be read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("there", "1.0")}, "there=1.0!")
+			h.Machine.Unreachable = true
+			h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("app", applytest.FileGlyph("/etc/old-code", "x")), gateOfApp()))
+			r, err := h.ApplyWith(applytest.ScrollOf(next, motdLeaf()), "run", failsAt("/etc/code", unix.ENOSPC))
+			if err != nil {
+				t.Fatal(err)
+			}
+			applytest.Says(t, applytest.OutcomesOf(r), "motd settled")
+			h.Content(t, "/etc/gate", "open")
+			h.CheckJournal(t)
+		})
+	}
+	t.Run("is blocked", func(t *testing.T) {
+		h := newShopHost(t)
+		h.pull(shopWithApp("old", gateOfApp()), "db settled, app settled, gate settled")
+		h.pull(shopWithApp("bad"), "db settled, app rolled_back, gate skipped")
+		h.pull(shopWithApp("bad"), "app skipped, gate skipped")
+	})
 }

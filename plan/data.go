@@ -104,6 +104,9 @@ func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice)
 	if len(lacking) == 0 {
 		return lacking, p.Choice
 	}
+	for _, a := range p.Applied { // for the leaves that left the scroll
+		all = append(all, a.Leaf)
+	}
 	p.addDependentLeaves(lacking, all)
 	own := *cmp.Or(p.Choice, &Choice{})
 	own.Excludes = slices.Concat(own.Excludes, slices.Sorted(maps.Keys(lacking)))

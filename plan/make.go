@@ -214,30 +214,35 @@ func (pl *planner) oldPosition(key scrolls.Key) int {
 }
 
 // listLeaves lists the run's leaves: first the removed ones in reverse order, then the declared ones in source order.
+// A leaf that a module's output removes comes right after that module.
 func (pl *planner) listLeaves() {
-	declared := map[string]bool{}
-	for _, leaf := range pl.Scroll.Leaves {
-		declared[leaf.Path] = true
+	declared := map[string]int{} // positions, from 1
+	for i, leaf := range pl.Scroll.Leaves {
+		declared[leaf.Path] = i + 1
 	}
 	first := map[string]int{}
 	for _, a := range pl.plan.oldApplied {
-		if !declared[a.Leaf] && pl.selection.Has(a.Key) {
+		if declared[a.Leaf] == 0 && pl.selection.Has(a.Key) {
 			place := pl.oldPosition(a.Key)
 			if was, listed := first[a.Leaf]; !listed || place < was {
 				first[a.Leaf] = place
 			}
 		}
 	}
+	needs := Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: pl.snap.Applied}.needsByLeaf()
+	removedAfter := map[string][]*Leaf{} // by the last leaf that they need; "" for none
 	for _, path := range slices.SortedFunc(maps.Keys(first), func(a, b string) int {
 		return cmp.Or(cmp.Compare(first[b], first[a]), strings.Compare(a, b))
 	}) {
-		pl.addLeaf(&Leaf{Path: path, Gone: true, Policy: pl.plan.PolicyAt(path)})
+		last := slices.MaxFunc(append([]string{""}, needs[path]...), func(a, b string) int { return declared[a] - declared[b] })
+		removedAfter[last] = append(removedAfter[last], &Leaf{Path: path, Gone: true, Policy: pl.plan.PolicyAt(path), Needs: needs[path]})
 	}
-	needs := Part{Scroll: pl.Scroll, Lineage: pl.Lineage, Applied: pl.snap.Applied}.needsByLeaf()
+	pl.addLeaves(removedAfter[""]...)
 	for _, leaf := range pl.Scroll.Leaves {
 		if pl.isLeafSelected(leaf) {
-			pl.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs})
+			pl.addLeaves(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs})
 		}
+		pl.addLeaves(removedAfter[leaf.Path]...)
 		pl.plan.completeLeaves[leaf.Path] = pl.isCompleteAfterRun(leaf)
 	}
 }
@@ -274,9 +279,11 @@ func (pl *planner) loadOrder() {
 	pl.plan.oldApplied = append(pl.plan.oldApplied, unplaced...)
 }
 
-func (pl *planner) addLeaf(leaf *Leaf) {
-	pl.leafIndex[leaf.Path] = len(pl.plan.Leaves)
-	pl.plan.Leaves = append(pl.plan.Leaves, leaf)
+func (pl *planner) addLeaves(leaves ...*Leaf) {
+	for _, leaf := range leaves {
+		pl.leafIndex[leaf.Path] = len(pl.plan.Leaves)
+		pl.plan.Leaves = append(pl.plan.Leaves, leaf)
+	}
 }
 
 // selectGlyphs lists the declared glyphs that the run includes, and rejects keys that another lineage manages.

@@ -34,13 +34,13 @@ func (p *Plan) leafNeeds() []LeafNeeds {
 }
 
 // addDependentLeaves extends lacking, the map of leaves that cannot be planned, with a NeedsError for each leaf that
-// depends on one of them. It considers only the leaf paths listed in run.
+// depends on one of them. It considers only the leaf paths listed in run, which has the declared ones first and in order.
 func (p Part) addDependentLeaves(lacking map[string]error, run []string) {
 	needsOf := p.needsByLeaf()
-	for _, leaf := range p.Scroll.Leaves { // one pass suffices: a leaf depends only on earlier leaves
-		needs := slices.DeleteFunc(needsOf[leaf.Path], func(need string) bool { return lacking[need] == nil })
-		if len(needs) > 0 && lacking[leaf.Path] == nil && slices.Contains(run, leaf.Path) {
-			lacking[leaf.Path] = &NeedsError{needs, "cannot be planned now"}
+	for _, leaf := range run { // one pass suffices: a leaf depends only on earlier leaves
+		needs := slices.DeleteFunc(slices.Clone(needsOf[leaf]), func(need string) bool { return lacking[need] == nil })
+		if len(needs) > 0 && lacking[leaf] == nil {
+			lacking[leaf] = &NeedsError{needs, "cannot be planned now"}
 		}
 	}
 }

@@ -14,17 +14,22 @@ import (
 // needsByLeaf maps each leaf to the leaves that it depends on in this run. These include its declared needs. If a
 // module's output causes a change in the leaf, they also include that module's required, earlier leaves (ADR 0115).
 func (p Part) needsByLeaf() map[string][]string {
-	needs, modules := map[string][]string{}, p.changingModules()
+	needs, above := map[string][]string{}, map[string][]*scrolls.Leaf{}
 	for i, leaf := range p.Scroll.Leaves {
-		all := slices.Clone(leaf.Needs)
-		for _, module := range slices.Compact(slices.Sorted(slices.Values(modules[leaf.Path]))) {
-			for _, earlier := range p.Scroll.Leaves[:i] {
-				if p.isRequiredLeaf(earlier, module) && !slices.Contains(all, earlier.Path) {
-					all = append(all, earlier.Path)
+		needs[leaf.Path], above[leaf.Path] = slices.Clone(leaf.Needs), p.Scroll.Leaves[:i]
+	}
+	for leaf, modules := range p.changingModules() {
+		candidates, isDeclared := above[leaf]
+		if !isDeclared { // listLeaves puts a removed leaf after the leaves that it needs
+			candidates = p.Scroll.Leaves
+		}
+		for _, module := range slices.Compact(slices.Sorted(slices.Values(modules))) {
+			for _, other := range candidates {
+				if p.isRequiredLeaf(other, module) && !slices.Contains(needs[leaf], other.Path) {
+					needs[leaf] = append(needs[leaf], other.Path)
 				}
 			}
 		}
-		needs[leaf.Path] = all
 	}
 	return needs
 }

@@ -57,8 +57,9 @@ func (pl *planner) orderLeafParts() []*Leaf {
 		for _, r := range takeRemovals(leaves, i) {
 			add(r.leaf, r.Turn)
 		}
-		if rest := slices.Concat(leaves[i].applyTurns, leaves[i].journalOnlyTurns); len(rest) > 0 || latest[i] == nil || !pl.plan.Leaves[i].Gone {
-			add(i, rest...) // add even an empty part: the leaf's triggers and checks run here
+		hasEnded := latest[i] != nil && pl.plan.Leaves[i].Gone && len(pl.plan.Leaves[i].Needs) == 0
+		if rest := slices.Concat(leaves[i].applyTurns, leaves[i].journalOnlyTurns); len(rest) > 0 || !hasEnded {
+			add(i, rest...) // add even an empty part: the leaf's triggers and checks run here, and its needs are checked
 		}
 		for _, r := range leaves[i].lateRemovals {
 			add(r.leaf, r.Turn)
