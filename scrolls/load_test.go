@@ -175,6 +175,21 @@ job "b" {
 	}
 }
 
+func TestATwinKeepsItsMetaArguments(t *testing.T) {
+	g := only(t, must(t, `
+job "a" { command = ["x"] }
+job "b" {
+  name         = "a"
+  command      = ["x"]
+  protect      = true
+  on_undeclare = "leave"
+  moved_from   = "job:old"
+}`))
+	if !g.Protect || g.OnUndeclare != "leave" || g.MovedFrom != "job:old" {
+		t.Errorf("protect is %t, on_undeclare %q, and moved_from %q", g.Protect, g.OnUndeclare, g.MovedFrom)
+	}
+}
+
 func TestTwinsMustBeTheSameToTheLastArgument(t *testing.T) {
 	for _, other := range []string{`weight = 2`, `weight = 1` + "\nquiet = true", ``} {
 		text := mistake(t, "job \"a\" {\nweight = 1\n}\njob \"b\" {\nname = \"a\"\n"+other+"\n}")

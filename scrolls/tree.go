@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -318,6 +319,8 @@ func (l *loader) mergeDuplicate(g, other *Glyph) bool {
 	switch {
 	case CID(l.kinds[g.Kind].Kind, g) == CID(l.kinds[other.Kind].Kind, other):
 		other.mergeSecrets(g)
+		other.Protect, other.OnUndeclare = other.Protect || g.Protect, cmp.Or(other.OnUndeclare, g.OnUndeclare)
+		other.MovedFrom = cmp.Or(other.MovedFrom, g.MovedFrom)
 		return true
 	case g.At == other.At:
 		l.fail("Duplicate glyph", fmt.Sprintf("for_each makes %s for the keys %q and %q. Let what names it hold each.key.", g.Key, other.Each, g.Each), g.At)
