@@ -41,7 +41,8 @@ func testWeeksWithABadPackage(t *testing.T, m *machine.Machine) {
 		m.Is("shop.service active")
 	}
 	harness.Says(t, patch(m, 1), "an unattended run does not repeat it")
-	harness.SaysAll(t, m.Golem(3, "status").Stdout, "1 upgrade waits", "worker stays 1", "it is blocked")
+	harness.SaysAll(t, m.Golem(3, "status").Stdout, "1 upgrade is kept back", "worker stays 1", "it is blocked")
+	saysNot(t, m.Golem(3, "status").Stdout, "1 upgrade waits")
 	harness.NewValidator().Fits(t, "status.schema.json", m.Golem(3, "status", "--json").Stdout)
 	m.Repo(worker("4", worksOn))
 	patch(m, 0)

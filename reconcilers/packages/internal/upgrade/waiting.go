@@ -31,7 +31,7 @@ func WaitingKey(w *port.World) (key string, hasApt bool) {
 
 // Waiting describes the upgrades that a host lacks.
 type Waiting struct {
-	// All counts the packages that a plain upgrade at a terminal would upgrade, and Security those with a security update.
+	// All counts the packages that an unattended upgrade would upgrade, and Security those with a security update.
 	All, Security int
 	// KeptBack are the packages that an unattended upgrade leaves, and that are blocked or have a security update.
 	// SecurityKeptBack counts the latter.
@@ -59,7 +59,7 @@ func CountWaiting(ctx context.Context, w *port.World, blocks []Block) (waiting W
 			return dpkg.CompareVersions(version, upTo) <= 0 && slices.ContainsFunc(c.offers[name].Sources[version], isSecurityArchive)
 		})
 	}
-	for _, p := range c.unblocked {
+	for _, p := range c.packages {
 		if p.From != "" {
 			waiting.All++
 		}
