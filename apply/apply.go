@@ -147,6 +147,9 @@ func (e *engine) recover(ctx context.Context) (err error) {
 		}
 	}
 	rc := newRecoverer(e.Options, e.events)
+	if !e.Destroy {
+		rc.applying = e.Lineage
+	}
 	if e.report.Recovered, err = rc.recover(ctx); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -41,11 +42,24 @@ func (x *executor) undoReplacedBy(t *port.Turn) *state.Step {
 	if len(x.failedUndos) == 0 || !t.Acts || len(t.Set) == 0 {
 		return nil
 	}
-	pending := slices.DeleteFunc(x.failedUndos.steps(), func(s *state.Step) bool { return s.Sort != t.Sort || s.Resource != t.Resource })
-	if len(pending) == 1 && pending[0].Lineage == x.record.Lineage && reconcilers.RerunReplacesUndo(pending[0]) {
+	pending := stepsOn(x.failedUndos.steps(), t.Sort, t.Resource)
+	if len(pending) == 1 && pending[0].Lineage == x.record.Lineage && reconcilers.RerunReplacesUndo(pending[0], t.Set[0]) {
 		return pending[0]
 	}
 	return nil
+}
+
+func stepsOn(steps []*state.Step, sort, resource string) []*state.Step {
+	return slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Sort != sort || s.Resource != resource })
+}
+
+// markLastAttempts marks the pending undos of the scroll that is about to be applied, except those that a rerun will replace.
+func (rc *recoverer) markLastAttempts(pending []*state.Step) {
+	for _, s := range pending {
+		reruns := func(g *scrolls.Glyph) bool { return g.Key == keyOfStep(s) && reconcilers.RerunReplacesUndo(s, g) }
+		awaitsRerun := rc.scroll != nil && slices.ContainsFunc(rc.scroll.Glyphs(), reruns) && len(stepsOn(pending, s.Sort, s.Resource)) == 1
+		s.IsLastAttempt = s.Lineage == rc.applying && !awaitsRerun
+	}
 }
 
 // dropReplacedUndos abandons the failed undos of command glyphs that the turns rerun. tx must also journal the turns.
@@ -57,6 +71,9 @@ func (x *executor) dropReplacedUndos(tx *state.Tx, turns []*port.Turn) error {
 		}
 		if err := tx.Reverse(s, "its undo failed, and the command ran again"); err != nil {
 			return err
+		}
+		if s.Glyphs[0].New.Attrs["found"] != nil {
+			t.Step.After.Found = s.After.Found // the original, since `found` has now seen the failed run's result
 		}
 		delete(x.failedUndos, s)
 		delete(x.blockedResources, host.RecordKey(s.Sort, s.Resource))

@@ -40,13 +40,14 @@ type Recovered struct {
 // A recoverer undoes the work of earlier runs: a run that crashed, steps whose undo failed, and a run that waits for
 // its automatic rollback. It works from the journal, without a plan.
 type recoverer struct {
-	journal *state.Journal
-	host    *host.Host
-	events  *emitter
-	writer  *journalWriter
-	retrier *retrier
-	run     state.Run       // the current invocation, under which an automatic rollback is journaled
-	scroll  *scrolls.Scroll // used only to redact its secrets; may be nil
+	journal  *state.Journal
+	host     *host.Host
+	events   *emitter
+	writer   *journalWriter
+	retrier  *retrier
+	run      state.Run       // the current invocation, under which an automatic rollback is journaled
+	scroll   *scrolls.Scroll // may be nil
+	applying string          // the lineage that this invocation applies next; "" for none, and for a destroy
 
 	failedUndos undoFailures
 	backups     []state.Kept // made by the latest recovery or rollback
@@ -110,6 +111,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 	}
 	defer rc.events.beginActivity(Activity{What: "undoing what an interrupted run left"})()
 	var r *Recovered
+	rc.markLastAttempts(snap.Owed)
 	if snap.Dead != nil {
 		r, err = rc.recoverCrashedRun(ctx, snap)
 	}

@@ -26,7 +26,7 @@ type Recovery struct {
 	keepReason     error    // why the interrupted upgrade is not undone; nil if it is
 	mayConvertData bool     // a server in the interrupted upgrade may have converted its data
 	mayRollBackAll bool     // the policy may roll back the completed leaves, too
-	mayDropUndo    bool     // a command glyph's failed undo is abandoned if the glyph runs again
+	mayDropUndo    bool     // one of the failed undos is a command glyph's, which an apply may abandon
 	otherLineages  []string // the lineages whose undo failed; empty if this lineage is among them
 }
 
@@ -44,7 +44,7 @@ func (r *Recovery) describe() string {
 	if r.Owed {
 		text := fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", glyphs, strings.Join(r.Leaves, ", "))
 		if r.mayDropUndo {
-			text += " If a command's undo still fails, golem gives it up when it runs that command again."
+			text += " If a command's undo still fails, an apply gives it up."
 		}
 		return text
 	}
@@ -120,7 +120,7 @@ func (pl *planner) simulateRecovery() error {
 		for _, change := range step.Ledger {
 			setOrDelete(pl.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
 		}
-		recovery.mayDropUndo = recovery.mayDropUndo || reconcilers.RerunReplacesUndo(step)
+		recovery.mayDropUndo = recovery.mayDropUndo || reconcilers.HasUndoScript(step)
 		parts := reconcilers.PartsOf(step)
 		if recovery.Owed && len(parts) == 0 { // a by-product's step has no glyphs, so list its resource
 			recovery.Keys = append(recovery.Keys, scrolls.Key(step.Resource))

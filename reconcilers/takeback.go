@@ -112,14 +112,10 @@ func Stays(s *state.Step, whole bool) string {
 	return ""
 }
 
-// RerunReplacesUndo reports whether the pending undo of a step may be given up when its command runs again. That is so if only the
-// scroll's own script undoes the command: the journal has no original to lose, and the new run brings its own undo.
-func RerunReplacesUndo(s *state.Step) bool {
-	if s.Sort != command.Sort || len(s.Glyphs) != 1 || s.Glyphs[0].New == nil {
-		return false
-	}
-	recordsOriginals := func(g *scrolls.Glyph) bool {
-		return g != nil && (g.Attrs["found"] != nil || (g.Attrs["capture"] != nil && g.Attrs["capture"] != false))
-	}
-	return !recordsOriginals(s.Glyphs[0].Old) && !recordsOriginals(s.Glyphs[0].New)
+// RerunReplacesUndo reports whether applying g, which may be nil, runs a step's command again in place of its pending undo.
+func RerunReplacesUndo(s *state.Step, g *scrolls.Glyph) bool {
+	return HasUndoScript(s) && command.RerunReplacesUndo(s, g)
 }
+
+// HasUndoScript reports whether a step is undone by a script from the scroll, which may never succeed.
+func HasUndoScript(s *state.Step) bool { return s.Sort == command.Sort }

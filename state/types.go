@@ -97,6 +97,8 @@ type Step struct {
 	Stays string `json:"-"`
 	// NotRestored is set together with Stays if an undo restored nothing, and retrying would not help.
 	NotRestored bool `json:"-"`
+	// IsLastAttempt tells the undo of a command to go on without a script that fails.
+	IsLastAttempt bool `json:"-"`
 }
 
 // A Status is the state of a step.

@@ -15,6 +15,8 @@ func TestNothingGetsStuck(t *testing.T) {
 		machine.Rule{Name: "DataComesBackIfAptRefusesAPurge", Test: testDataComesBackIfAptRefuses},
 		machine.Rule{Name: "AMaskIsJudgedAfterItsPackageIsInstalled", Test: testAMaskIsJudgedAfterItsPackage},
 		machine.Rule{Name: "AFileWithoutContentLetsACommandRewriteIt", Test: testAFileWithoutContentLetsACommandRewriteIt},
+		machine.Rule{Name: "ACapturedCommandIsUndoneWithoutItsBrokenUndo", Test: testACapturedCommandWithABrokenUndo},
+		machine.Rule{Name: "ACommandThatCanNeitherGoNorRunAgainGetsANewUndo", Test: testACommandThatCannotGo},
 		machine.Rule{Name: "ADeclaredPathIsNoSecret", Test: testADeclaredPathIsNoSecret},
 		machine.Rule{Name: "ThePlanWarnsThatAClosedUsersCronJobStops", Test: testThePlanWarnsOfAStoppedCronJob},
 	)
@@ -116,6 +118,37 @@ file "/etc/broker.passwd" {
 	}
 	m.Golem(0, "rollback", "--auto-approve", "--name", "web")
 	has("first")
+	m.Destroy()
+	m.Same("after destroy", found)
+}
+
+func testACapturedCommandWithABrokenUndo(t *testing.T, m *machine.Machine) {
+	const scroll = machine.OneAttempt + `command "tool" {
+  run     = ["sh", "-c", "mkdir /opt/tool && echo tool >>/etc/issue"]
+  undo    = ["false"]
+  creates = "/opt/tool"
+  capture = true
+}
+`
+	found := m.Print()
+	m.Declare(scroll + writesAndFails("/dev/null"))
+	m.ApplyFails(3)
+	m.Declare(strings.Replace(scroll, "false", "true", 1))
+	harness.Says(t, m.Plan(), "+ command:tool run")
+	harness.SaysAll(t, m.Apply().Stdout, "its undo (false) failed again", "+ command:tool run")
+	m.Settled()
+	m.Destroy()
+	m.Same("after destroy", found)
+}
+
+func testACommandThatCannotGo(_ *testing.T, m *machine.Machine) {
+	const scroll = machine.OneAttempt + "command \"dir\" {\nrun = [\"mkdir\", \"/opt/dir\"]\nundo = [\"false\", \"/opt/dir\"]\n}\n"
+	found := m.Print()
+	m.Declare(scroll)
+	m.Apply()
+	m.Golem(3, machine.DestroySite...)
+	m.Declare(strings.Replace(scroll, "false", "rmdir", 1))
+	m.Apply()
 	m.Destroy()
 	m.Same("after destroy", found)
 }

@@ -61,7 +61,7 @@ func TestAReverseThatFailsIsOwed(t *testing.T) {
 	command("false", "false")
 	harness.Says(t, m.Golem(3, "apply", "--auto-approve", machine.Site).Stdout, "undo command:bad:")
 	m.Declare(motd("without the command"))
-	harness.Says(t, m.Golem(3, "apply", "--auto-approve", machine.Site).Stdout, "run: golem state forget command:bad")
+	harness.Says(t, m.Golem(3, machine.DestroySite...).Stdout, "run: golem state forget command:bad")
 	harness.Says(t, m.Golem(0, "state", "forget", "command:bad").Stdout, "Forgotten: command:bad.")
 	m.Golem(1, "state", "forget", "command:bad")
 	m.Apply()

@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // Enact undoes what ran before, if that is no longer what is declared, and runs what is.
@@ -176,7 +177,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 		return err
 	}
 	if err := changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, m.Step), held.Regenerated); err != nil {
-		m.Step.Stays = err.Error() // the same tool may be why the step failed
+		m.Step.Stays = port.JoinReasons(m.Step.Stays, err.Error()) // the same tool may be why the step failed
 	}
 	if err := afterFiles(ctx, w, held, reverseParameters(held.Parameters), actions, true); err != nil {
 		return err
@@ -232,13 +233,43 @@ func (e *StuckUndoError) Hint() string {
 // Then it runs again what the step had undone, unless the guards say that this is not needed.
 func (commands) undo(ctx context.Context, w *port.World, store port.Store, m change, old, next *scrolls.Glyph) error {
 	if m.From.Ran != "" && hasUndo(next) && !m.To.Rerun {
-		if err := run(ctx, w, next, "undo"); err != nil {
+		if err := giveUp(ctx, m.Step, run(ctx, w, next, "undo"), "its undo ("+shownArgv(next, "undo")+")"); err != nil {
 			return err
 		}
 	}
 	if err := undoStep(ctx, w, store, m); err != nil {
 		return err
 	}
+	err := rerunOld(ctx, w, m, old, next)
+	if errors.As(err, new(*port.StandsError)) && m.Step.Status == state.Done {
+		return err // the journal records that the old version stays undone
+	}
+	return giveUp(ctx, m.Step, err, "running the old version")
+}
+
+// giveUp returns the error of a script. At the last attempt to undo a step, it notes the error in the step instead (ADR 0122).
+func giveUp(ctx context.Context, s *state.Step, err error, script string) error {
+	if err == nil || !s.IsLastAttempt || ctx.Err() != nil {
+		return err
+	}
+	s.Stays, s.NotRestored = port.JoinReasons(s.Stays, script+" failed again, so golem gave that up"), true
+	return nil
+}
+
+// RerunReplacesUndo reports whether applying g, which may be nil, runs the command of a step again, and so brings a new undo.
+// A change set is never replaced, because it holds originals.
+func RerunReplacesUndo(s *state.Step, g *scrolls.Glyph) bool {
+	m, _, err := Reconciler.Inverse(s)
+	if err != nil || g == nil || len(s.Glyphs) != 1 {
+		return false
+	}
+	old, next := m.Parts()
+	isCaptured := captures(old) || captures(next)
+	return next != nil && !isCaptured && (m.To.Ran != runID(g) || m.To.Asks != "")
+}
+
+// rerunOld runs the version that a step had undone.
+func rerunOld(ctx context.Context, w *port.World, m change, old, next *scrolls.Glyph) error {
 	if m.To.Ran == "" || m.To.Rerun || m.To.Ran == m.From.Ran || !hasUndo(old) || captures(old) {
 		return nil
 	}
