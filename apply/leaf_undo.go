@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -31,7 +32,7 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	x.report.markUndone(leaf.Path, steps)
 	x.report.markFailedGlyph(leaf.Path, failure)
 	u := x.undoLeafSteps(ctx, leaf.Path, steps, len(done), failure)
-	if err := x.refireAfterUndo(ctx, leaf.Path, steps); err != nil {
+	if err := x.refireAfterUndo(ctx, leaf.Path, steps, refusedSteps(failed, failure)); err != nil {
 		x.report.addFailure(leaf.Path, fmt.Errorf("after undoing it: %w", err))
 	}
 	x.triggers.resetChecks(leaf.Path, u.undoneSteps())
@@ -51,6 +52,18 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	}
 	x.paths.keep(leaf.Turns)
 	x.endLeaf(leaf.Path, RolledBack)
+	return nil
+}
+
+// refusedSteps returns the end of a failed batch, from the file that a validate command refused. None of these files
+// was put in place.
+func refusedSteps(batch []*state.Step, failure error) []*state.Step {
+	refused, ok := errors.AsType[*swap.RefusedError](failure)
+	for i, s := range batch {
+		if ok && s.Sort == port.PathSort && s.Resource == refused.Path {
+			return batch[i:]
+		}
+	}
 	return nil
 }
 

@@ -138,11 +138,15 @@ func (q *triggerQueue) journalRequests(tx *state.Tx, steps []*state.Step) error 
 	return nil
 }
 
+func isRequestedBy(t plan.Trigger, steps []*state.Step) bool {
+	return slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
+}
+
 // requestedTriggers returns the triggers that the steps request in leaf, or in any leaf if late is set.
 func requestedTriggers(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
 	called := map[string]bool{}
 	for _, t := range triggers {
-		if slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) }) {
+		if isRequestedBy(t, steps) {
 			called[t.ID()] = true
 		}
 	}

@@ -241,29 +241,29 @@ func (x *executor) failFinishedLeaf(leaf string, err error) {
 // that never ran. Such a trigger need not fire.
 func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
 	fired := x.report.leaf(t.Leaf).fireCounts
-	isCalled := slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
 	leaderRan := slices.ContainsFunc(x.plan.Triggers, func(leader plan.Trigger) bool {
 		return fired[leader.Glyph.Key] > 0 && t.Matches(leader.Glyph.Key)
 	})
-	return !isCalled && !leaderRan
+	return !isRequestedBy(t, steps) && !leaderRan
 }
 
 // refireAfterUndo fires the leaf's triggers that the undone steps had requested, so that services read the restored
-// files. A trigger that fails stays due.
-func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps []*state.Step) error {
+// files. A trigger that fails stays due. The refused steps, which are the last of steps, changed nothing and fire nothing.
+func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps, refused []*state.Step) error {
 	x.isRefiring = true
 	defer func() { x.isRefiring = false }()
 	err := x.flushReconcilers(ctx, leaf)
 	for _, t := range x.plan.Triggers {
-		if t.Leaf == leaf && stepperOf(t) != nil {
+		if t.Leaf == leaf && (stepperOf(t) != nil || isRequestedBy(t, refused)) {
 			x.triggers.resetTrigger(t, steps)
 		}
 	}
-	for _, t := range requestedTriggers(x.plan.Triggers, steps, leaf, false) {
+	applied := steps[:len(steps)-len(refused)]
+	for _, t := range requestedTriggers(x.plan.Triggers, applied, leaf, false) {
 		if stepperOf(t) != nil {
 			continue // this trigger runs as a step, which is undone rather than fired again
 		}
-		if x.followsOnlyIdleCommands(t, steps) {
+		if x.followsOnlyIdleCommands(t, applied) {
 			x.triggers.resetTrigger(t, steps)
 			continue
 		}

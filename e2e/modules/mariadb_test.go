@@ -71,10 +71,15 @@ CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO
 		wantContents(dumped)
 		harness.Says(t, sql("INSERT INTO orders (text) VALUES ('third'); SELECT text FROM texts"), "THIRD")
 	})
-	siteRule(t, m, "an unknown setting is refused", func(t *testing.T) {
+	siteRule(t, m, "an unknown setting is refused without a restart", func(t *testing.T) {
+		pid := m.PID("mariadb")
 		declare("max_nonsense = 1")
 		harness.Says(t, m.ApplyFails(3), "unknown variable")
-		harness.Says(t, sql("SELECT @@max_connections"), "47")
+		declare("max_connections = 47")
+		m.Settled()
+		if m.PID("mariadb") != pid {
+			t.Error("the server was restarted")
+		}
 	})
 	m.Destroy()
 	declare("")
