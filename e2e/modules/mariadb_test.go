@@ -45,6 +45,8 @@ CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO
 		{"a dump that ends between statements", "zcat dump.gz | sed '/^UNLOCK/q' >bad", "not a whole dump"},
 		{"a dump that does not load", "zcat dump.gz | sed 's/^UNLOCK/NONSENSE/' >bad", "NONSENSE"},
 		{"a dump that chooses its database", "mariadb-dump --databases my-shop >bad", "without --databases"},
+		{"a view whose definer can read only one table", `mariadb my-shop -e 'CREATE USER narrow@localhost; GRANT SELECT ON orders TO narrow@localhost'
+zcat dump.gz | sed '/50013 DEFINER/s/my-shop/narrow/' >bad`, "Nothing was restored"},
 		{"a full disk", "cp dump.gz bad; mount -t tmpfs -o size=4k tmpfs " + dumps + "; echo >" + dumps + "/filler", "No space left"},
 	} {
 		siteRule(t, m, c.rule+" changes nothing", func(t *testing.T) {
@@ -71,6 +73,13 @@ CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO
 		wantContents(dumped)
 		harness.Says(t, sql("INSERT INTO orders (text) VALUES ('third'); SELECT text FROM texts"), "THIRD")
 	})
+	for _, definer := range []string{"`gone`@`10.%`", "`other`@`localhost`"} {
+		siteRule(t, m, "the user replaces a definer without rights: "+definer, func(t *testing.T) {
+			m.Sh("mariadb -e 'CREATE USER IF NOT EXISTS other@localhost'; zcat /root/dump.gz | sed 's/`my-shop`@`localhost`/" + definer + "/' >/root/moved")
+			harness.Says(t, m.Sh(restore+"/root/moved 2>&1"), definer+" has no rights")
+			wantContents(dumped)
+		})
+	}
 	siteRule(t, m, "an unknown setting is refused without a restart", func(t *testing.T) {
 		pid := m.PID("mariadb")
 		declare("max_nonsense = 1")

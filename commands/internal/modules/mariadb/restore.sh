@@ -86,14 +86,33 @@ create_new() {
 		FROM mysql.db WHERE '$database' LIKE Db AND Select_priv = 'Y'" | sql
 }
 
+# An object runs with the rights of its definer. A dump from another host or database names definers that have no rights here.
+# definer_edits prints a script for sed that gives their objects to the database's user.
+definer_edits() {
+	local clause known owner named definer statement='^(/\*!|CREATE )'
+	clause="CONCAT('DEFINER=', $(quoted User), '@', $(quoted Host))"
+	known=$(query "SELECT $clause FROM mysql.user WHERE Select_priv = 'Y'; SELECT $clause FROM mysql.db WHERE '$database' LIKE Db;
+		SELECT $clause FROM mysql.tables_priv WHERE Db = '$database'; SELECT $clause FROM mysql.roles_mapping")
+	owner=$(query "SELECT $clause FROM mysql.db WHERE User = '$database' AND '$database' LIKE Db LIMIT 1")
+	named=$(read_file | sed -En "\,$statement,"'s/.*(DEFINER=`[^`]*`@`[^`]*`).*/\1/p' | sort -u)
+	while read -r definer; do
+		[[ $known != *"$definer"* ]] || continue
+		[ -n "$owner" ] || fail "The dump needs the user ${definer#*=}, who has no rights on $database."
+		echo "${definer#*=} has no rights on $database, so ${owner#*=} becomes the definer of its objects." >&2
+		echo "\,$statement,s/$(sed 's/[][\/.*+?^$(){}|]/\\&/g' <<<"$definer")/${owner//\//\\/}/"
+	done <<<"$named"
+}
+
 load_new() {
-	local broken
+	local broken edits
+	edits=$(definer_edits)
 	create_sequences
 	# A table lock would shut that sequence out.
-	read_file | sed -E 's/^ALTER DATABASE `[^`]+`/ALTER DATABASE/; /^LOCK TABLES `.*` WRITE;$/d' | sql --binary-mode "$new"
+	read_file | sed -E -e "$edits" -e 's/^ALTER DATABASE `[^`]+`/ALTER DATABASE/; /^LOCK TABLES `.*` WRITE;$/d' | sql --binary-mode "$new"
 	broken=$(query "SELECT TABLE_NAME FROM $(views_of "$new") EXCEPT SELECT TABLE_NAME FROM $(valid_views_of "$new")")
 	[ -z "$broken" ] || fail "These views of the dump do not work: $broken"
 	new_objects=$(dump_objects "$new")
+	[[ $new_objects != *"\`$new\`."* ]] || fail "A view of the dump has a definer who cannot read all of $database. Grant that, or edit the dump."
 	object_drops "$new" | sql "$new"
 }
 
@@ -150,7 +169,7 @@ report_failure() {
 [ "$(read_file | grep -aciE '^(/\*![0-9]+ )?(USE `|USE [^ ]+;|(CREATE|DROP) DATABASE )')" = 0 ] ||
 	fail "Nothing was restored: $file chooses its own database. Make a dump without --databases."
 collation=$(query "SELECT DEFAULT_COLLATION_NAME FROM SCHEMATA WHERE SCHEMA_NAME = '$database'") || collation=
-[ -n "$collation" ] || fail "Nothing was restored. golem apply starts the server and creates the database."
+[ -n "$collation" ] || fail "Nothing was restored: found no database $database. golem apply starts the server and creates the database."
 
 mkdir -p "$dumps"
 exec 9<"$dumps"
