@@ -141,9 +141,12 @@ func TestADjangoSiteOfTheSecondModulesIsUpdatedWithoutARestart(t *testing.T) {
 	}
 
 	s.Must("sed", "-i", "s/^proxy = .*/app = scroll.app.site/; /^static = try/d", machine.Site+"/main.hcl")
-	s.commit(nil)
+	s.Sh("cd " + shopRepository + "; mkdir staticfiles; ln -s ../vendor /etc/hostname staticfiles")
+	s.commit(map[string]string{"vendor/lib.js": "library"})
 	s.visit(func() { s.Apply() })
 	s.serves(2)
+	harness.Says(t, ask(s.Machine, 80, "shop.test", "/static/vendor/lib.js"), "library")
+	harness.Says(t, ask(s.Machine, 80, "shop.test", "/static/hostname"), "403 Forbidden")
 	harness.Says(t, ask(s.Machine, 80, "shop.test", "/media/a.txt"), "picture")
 	harness.Says(t, s.SQL("postgresql", "shop", "TABLE kept"), "a row")
 }

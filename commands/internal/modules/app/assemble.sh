@@ -28,20 +28,15 @@ link_shared() {
     mkdir -p "$(dirname "$code/$path")"
     rm -rf "${code:?}/$path"
     ln -s "$target" "$code/$path"
-    [ -e "$target" ] || chown -h "$name" "$code/$path"
   done
 }
 
-# nginx follows a link only if the link and its target have one owner.
-chown_links_to_data() {
-  find "$release" -type l -exec sh -c 'find -H "$@" -maxdepth 0 -user "$0" -exec chown -h "$0" "{""}" +' "$name" {} +
-}
-
 link_public() {
-  local page
+  local page root
   [ -d "$code/$public" ] || fail "static names $public, but neither the code nor its build has that directory"
-  is_in_code "$public" || fail "the document root $public leaves the code: it is a link, or is shared"
-  ln -s "code/$public" "$release/public"
+  root=$(realpath "$code/$public")
+  [[ $root/ = "$code"/* ]] || fail "the document root $public leaves the code: it is a link, or is shared"
+  ln -s "$root" "$release/public"
   for page in "${pages[@]}"; do
     [[ -f $release/public$page || -f $release/public$page/index.html ]] || fail "health names $page, but the release has no such page"
   done
@@ -54,6 +49,6 @@ build_code
 chmod -R g+rX,go-w "$code" # root owns the built files now; the application must read them, and must not write beside them
 link_shared                # the build may have replaced a link
 publish_static
-chown_links_to_data
 link_public
+guard_links public/. "${shared_paths[@]/#/code/}"
 as_app "$dir/instance" find "${programs[@]}"

@@ -88,19 +88,56 @@ copy_code() (
 
 # The application owns the public files of its release only while it builds them.
 build_code() {
-  find "$release/code" ! -type l '(' -type d -o -perm -004 ')' -exec chown -h "$name" {} +
+  find "$release/code" '(' -type d -o -perm -004 ')' -exec chown -h "$name" {} +
   run_build
   chown -hR --from="$name" root "$release/code"
 }
+
+# is_publishable PATH accepts a resolved path that holds no secret of another application, and that this application cannot replace.
+is_publishable() {
+  local place
+  [[ $1/ != /var/lib/"$name"[/-]* ]] || return
+  for place in "$release/code" "$dir/venvs" /usr/share /usr/lib "${shared_targets[@]}"; do
+    [[ $1/ != "${place%/}"/* ]] || return 0
+  done
+  return 1
+}
+
+# copy_static CODE PATH OPTION copies a static directory. Root could read any directory, so a link must not choose another user's.
+copy_static() (
+  cd -P "$1/$2" || exit
+  is_publishable "${PWD/#"$1"/$release/code}" || [[ $PWD = "$(realpath "$source")"/* || $(stat -c %U .) = "$name" ]] ||
+    fail "the static directory $2 leaves the code: a link leads to $PWD"
+  cp -al "$3" . "$release/static/$2"
+)
 
 publish_static() {
   local path
   for path in "${static[@]}"; do
     [ -d "$release/code/$path" ] || fail "static names $path, but neither the code nor its build has that directory"
     mkdir -p "$release/static/$path"
-    cp -alf "$release/code/$path/." "$release/static/$path"
+    copy_static "$release/code" "$path" -f
     # A relative link works only from its place in the code.
     find "$release/code/$path/" -type l -printf '%P\0' | xargs -0 -I '{}' ln -sfT "$release/code/$path/{}" "$release/static/$path/{}"
+  done
+}
+
+# guard_links PATH... keeps nginx from other users' files. It follows a link only if the link and its target have one owner. So the
+# application owns every link, except those in the static directories and each PATH that lead to a publishable file of root.
+guard_links() {
+  local path
+  find "$release" -mindepth 2 -type l -exec chown -h "$name" {} +
+  for path in "$@" "${static[@]/#/code/}" "${static[@]/#/static/}"; do publish_links "$release/${path%/}"; done
+}
+
+# The new link names the resolved target, because the application could change a link on the way there.
+publish_links() {
+  local links link target
+  mapfile -td '' links < <(find "$1" -type l -user "$name" -print0)
+  for link in "${links[@]}"; do
+    IFS= read -rd '' target < <(realpath -qez "$link") && [ -O "$target" ] && is_publishable "$target" || continue
+    ln -sfT "$target" "$link"
+    if [[ -d $target && $target = "$release"/* ]]; then publish_links "$target"; fi
   done
 }
 
@@ -108,7 +145,7 @@ publish_static() {
 keep_current_static() {
   local path
   for path in "${static[@]}"; do
-    cp -aln "current/code/$path/." "$release/static/$path" 2>/dev/null || true # that release may have none
+    copy_static "$(realpath current/code)" "$path" -n 2>/dev/null || true # that release may have none
   done
 }
 
@@ -130,6 +167,7 @@ assemble_python() {
   ln -s "../../$1" "$release/venv"
   build_code
   publish_static
+  guard_links
 }
 
 build() {
