@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -105,21 +104,4 @@ func TestWordPressIsReleasedWithItsUploads(t *testing.T) {
 	h.Destroy()
 	h.Must("test", "-s", "/var/lib/shop-shared"+upload)
 	h.Sh("test ! -e /opt/app; test ! -e /srv/shop; test ! -e /run/app-shop.sock")
-}
-
-func TestEachBlockOfTheDeployGuideIsValidWithItsSite(t *testing.T) {
-	t.Parallel()
-	b := harness.NewBox(t)
-	in := harness.Call{Dir: b.Dir}
-	for _, name := range []string{"app", "python-app", "site"} {
-		in.Must(t, 0, "add", name, "server")
-	}
-	b.Write("server/shop-1.4.tar.gz", "")
-	blocks := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"), -1)
-	for _, block := range blocks[1:] {
-		b.Write("server/main.hcl", "name = \"web\"\n"+block[1]+blocks[0][1])
-		if warning := in.Must(t, 0, "validate", "server").Stderr; warning != "" {
-			t.Errorf("%s\n%s", block[1], warning)
-		}
-	}
 }

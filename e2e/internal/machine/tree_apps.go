@@ -13,7 +13,7 @@ var nodeTree = sync.OnceValues(func() (string, error) {
 })
 
 var languagesTree = sync.OnceValues(func() (string, error) {
-	return treeWithPackages("languages", nodeTree, "php-fpm php-mysql wordpress mariadb-server puma", "mariadb")
+	return treeWithPackages("languages", nodeTree, "php-fpm php-mysql wordpress mariadb-server puma composer unzip bundler ruby-dev build-essential", "mariadb")
 })
 
 // treeWithPackages returns a cached copy of a tree with more packages installed, and one of their units disabled.
@@ -40,7 +40,7 @@ func BootNode(t testing.TB) *Machine {
 	return bootForServers(t, nodeTree, nil)
 }
 
-// BootLanguages is BootNode with PHP-FPM, WordPress, MariaDB and puma, too.
+// BootLanguages is BootNode with PHP-FPM, WordPress, MariaDB, puma, Composer and Bundler, too.
 func BootLanguages(t testing.TB) *Machine {
 	t.Helper()
 	return bootForServers(t, languagesTree, nil)

@@ -47,7 +47,7 @@ locals {
   request = [coalesce(var.health, "/"), coalesce(var.domain, "localhost"), var.health == null ? "500" : "400"]
 
   env = merge(
-    { HOME = local.data, PATH = "/usr/local/bin:/usr/bin:/bin" },
+    { HOME = local.data, PATH = "/usr/local/bin:/usr/bin:/bin", LANG = "C.UTF-8" },
     var.port == null ? {} : { PORT = var.port },
     var.uploads == null ? {} : { UPLOADS = local.uploads },
     var.env,

@@ -10,6 +10,9 @@ locals {
   extra_names = [for directive in local.extra_directives : regex("^\\w*", directive)]
   extra_steps = [for directive in local.extra_directives : endswith(directive, "{") ? 1 : endswith(directive, "}") ? -1 : 0]
 
+  # nginx wants the sizes of its buffers to fit each other.
+  extra_sets_buffers = anytrue([for name in local.extra_names : can(regex("^(proxy|fastcgi)_.*(buffers|buffer_size|temp_file)", name))])
+
   # Each proxy_set_header that stands in no block.
   extra_headers = [
     for i in [for i, name in local.extra_names : i if name == "proxy_set_header"] :

@@ -40,6 +40,7 @@ locals {
       [for name, value in local.headers : "proxy_set_header ${name} ${value};" if !contains(local.extra_header_names, lower(name))],
       local.extra_headers,
     )
+    large_headers      = var.app == null || local.extra_sets_buffers ? [] : [try(var.app.fastcgi, null) == null ? "proxy" : "fastcgi"]
     serves_files       = local.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
     shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")
   }

@@ -3,5 +3,5 @@ raise 'planted crash' if fault == 'crash'
 run(lambda do |env|
   File.write("#{Dir.home}/posts", "#{env['QUERY_STRING']}\n", mode: 'a') if env['REQUEST_METHOD'] == 'POST'
   sleep 0.05
-  [fault == '500' ? 500 : 200, {}, [release]]
+  [fault == '500' ? 500 : 200, env['PATH_INFO'] == '/long' ? { 'link' => 'a' * 9000 } : {}, [release]]
 end)

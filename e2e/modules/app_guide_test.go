@@ -1,0 +1,63 @@
+package modules
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+)
+
+func TestEachBlockOfTheDeployGuideIsValidWithItsSite(t *testing.T) {
+	t.Parallel()
+	b := harness.NewBox(t)
+	in := harness.Call{Dir: b.Dir}
+	for _, name := range []string{"app", "python-app", "site"} {
+		in.Must(t, 0, "add", name, "server")
+	}
+	b.Write("server/shop-1.4.tar.gz", "")
+	blocks := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"), -1)
+	for _, block := range blocks[1:] {
+		b.Write("server/main.hcl", "name = \"web\"\n"+block[1]+blocks[0][1])
+		if warning := in.Must(t, 0, "validate", "server").Stderr; warning != "" {
+			t.Errorf("%s\n%s", block[1], warning)
+		}
+	}
+}
+
+// declareFromGuide declares the block below a heading of the guide, with the test's repository.
+func (h *appHost) declareFromGuide(t *testing.T, heading string, siteInputs ...string) {
+	block := regexp.MustCompile("(?s)## " + heading + "\n\n```hcl\n(.*?)```").FindStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"))[1]
+	h.CopyTree(machine.ModulesDir+"/app", machine.Site+"/modules/app")
+	h.Declare(`policy { stays_up = "0s" }` + "\n" + strings.Replace(block, "https://example.org/shop.git", shopRepository, 1) +
+		use(h.Machine, "site", "site", append(siteInputs, `domains = ["shop.test"]`, "app = scroll.shop.site")...))
+}
+
+func TestTheGuidesBlockForPHPInstallsWithComposer(t *testing.T) {
+	h := newAppHost(bootLanguages(t), "composer")
+	h.Sh("export COMPOSER_ALLOW_SUPERUSER=1; cd " + shopRepository + `; composer -nq -d library archive --format=zip --dir=/srv --file=library
+rm -r library; composer -nq update --no-install; cp public/index.php public/view.phtml`)
+	h.declareFromGuide(t, "PHP")
+	h.release()
+	h.visit(h.release)
+	h.rule("the source of a template is not served", func(t *testing.T) { harness.Says(t, h.get("/view.phtml"), "404 Not Found") })
+	h.rule("an answer may have long headers", func(t *testing.T) { harness.Says(t, h.get("/long"), "200 OK") })
+	h.rule("extra may set the buffers", func(t *testing.T) {
+		h.declareFromGuide(t, "PHP", `extra = "fastcgi_buffers 16 4k;"`)
+		h.Apply()
+		answers(h.Machine, 80, "shop.test", "/long", "502 Bad Gateway")
+	})
+}
+
+func TestTheGuidesBlockForRubyInstallsWithBundler(t *testing.T) {
+	h := newAppHost(bootLanguages(t), "puma")
+	h.Sh("cd " + shopRepository + "; sh " + appFixtures + "/pack-puma.sh")
+	h.declareFromGuide(t, "Ruby")
+	h.release()
+	h.visit(h.release)
+	h.rule("an answer may have long headers", func(t *testing.T) { harness.Says(t, h.get("/long"), "200 OK") })
+	h.rule("commands read files as UTF-8", func(t *testing.T) {
+		harness.Says(t, h.Must("shop-run", "ruby", "-e", "puts Encoding.default_external"), "UTF-8")
+	})
+}

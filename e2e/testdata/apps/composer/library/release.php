@@ -1,0 +1,2 @@
+<?php
+function release() { return file_get_contents("release"); }
