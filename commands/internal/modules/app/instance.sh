@@ -4,7 +4,7 @@
 #   instance find PROGRAM...                fails if a program or its interpreter is missing
 #   instance free PORT                      fails if another program listens on the port
 #   instance await PORT PATH HOST LIMIT     waits for an answer with a status below LIMIT, and then lets nginx send requests
-#   instance drain PORT                     has nginx use the other instance, and waits up to five seconds for open requests
+#   instance drain PORT MAIN_PORT           has nginx use the other instance, and waits up to five seconds for open requests
 set -eu
 fail() { echo "Error: $*" >&2 && exit 1; }
 
@@ -38,12 +38,14 @@ drain() {
   local established
   printf -v established ' 0100007F:%04X 01 ' "$1"
   rm -f "$RUNTIME_DIRECTORY/ready"
-  while sleep 0.1 && grep -qF "$established" /proc/net/tcp && ((SECONDS < 5)); do :; done
+  # nginx may have chosen this instance just now. It does not choose the spare while the main one is ready.
+  [ -e "${RUNTIME_DIRECTORY%-*}-$2/ready" ] || sleep 0.1
+  while grep -qF "$established" /proc/net/tcp && ((SECONDS < 5)); do sleep 0.1; done
 }
 
 case $1 in
 find) for program in "${@:2}"; do find_program "$program"; done ;;
 free) if (: <>"/dev/tcp/127.0.0.1/$2") 2>/dev/null; then fail "port $2 is taken by another program"; fi ;;
 await) await "${@:2}" ;;
-drain) drain "$2" ;;
+drain) drain "${@:2}" ;;
 esac

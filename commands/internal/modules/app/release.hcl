@@ -15,7 +15,7 @@ locals {
     for port in local.ports : {
       RuntimeDirectory = "app-${var.name}-${port}"
       ExecStartPost    = "${local.instance} await ${port} ${replace(replace(join(" ", local.request), "%", "%%"), "$", "$$")}"
-      ExecStop         = "${local.instance} drain ${port}"
+      ExecStop         = "${local.instance} drain ${port} ${var.port}"
     }
   ]
 

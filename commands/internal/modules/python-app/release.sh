@@ -28,7 +28,13 @@ linked=(-name .git -o ! -type l '(' ! -uid 0 -o -perm -002 -o ! -gid 0 -perm -02
 find_linked() { find . -mindepth 1 -name __pycache__ -prune -o '(' "${linked[@]}" ')' -prune "$@"; }
 find_copied() { find_linked -o "$@"; }
 
-digest() { sha256sum | cut -c -12; }
+digest() {
+  local sum
+  sum=$(sha256sum)
+  echo "${sum:0:12}"
+}
+
+has_line() { [[ -e $1 && $'\n'$(<"$1")$'\n' = *$'\n'"$2"$'\n'* ]]; }
 
 describe_release() {
   cd "$source"
@@ -44,6 +50,8 @@ find_release() {
   [[ $commit =~ ^[0-9a-f]+$ ]] || commit=code
   id=${commit:0:7}-$(describe_release | digest)
   release=$dir/releases/$id
+  env_digest=$(digest <./env)
+  migration="$id $env_digest" # a new env may name another database, so it counts as a new migration
 }
 
 # as_app runs a program in $release. Only root can open the file "env", and only the application's user evaluates it.
@@ -190,26 +198,24 @@ build() {
   trap - EXIT
 }
 
-# A new env may name another database, so it counts as a new migration.
-migration() { echo "$id $(digest <./env)"; }
-is_migrated() { grep -qsxF "$(migration)" migrated; }
+is_migrated() { has_line migrated "$migration"; }
 
 migrate() {
   build
   ! is_migrated || return 0
   run_migrate
-  end_list migrated "$(migration)"
+  end_list migrated "$migration"
 }
 
 # A release that failed after its migration migrates again at its next attempt: somebody may have restored a dump meanwhile.
-forget_later_migrations() { truncate --size "$(sed "/^$(migration)\$/q" migrated | wc -c)" migrated; }
+forget_later_migrations() { truncate --size "$(sed "/^$migration\$/q" migrated | wc -c)" migrated; }
 
 # A new env can break the application as new code can, so a release is tested with each env.
-is_tested() { grep -qsxF "$(digest <./env)" "$release/tested"; }
+is_tested() { has_line "$release/tested" "$env_digest"; }
 
 is_ready() { is_built && is_tested && is_migrated; }
-is_staged() { is_ready && [ next -ef "$release" ]; }
-is_switched() { is_ready && [ current -ef "$release" ] && [ "$(tail -n 1 history)" = "$id" ]; }
+is_staged() { [ next -ef "$release" ] && is_ready; }
+is_switched() { [ current -ef "$release" ] && is_ready && [ "$(tail -n 1 history)" = "$id" ]; }
 
 link() {
   [ ! "$1" -ef "$release" ] || return 0
@@ -222,7 +228,7 @@ make_ready() {
   migrate
   if ! is_tested; then
     run_before_switch
-    end_list "$release/tested" "$(digest <./env)"
+    end_list "$release/tested" "$env_digest"
   fi
 }
 
