@@ -44,11 +44,16 @@ describe_release() {
   find_copied -type f -exec cksum {} + | LC_ALL=C sort
 }
 
-find_release() {
-  local commit=
+find_commit() {
+  commit=
   [ ! -f "$source/.git/HEAD" ] || read -r commit <"$source/.git/HEAD"
   [[ $commit =~ ^[0-9a-f]+$ ]] || commit=code
-  id=${commit:0:7}-$(describe_release | digest)
+  commit=${commit:0:7}
+}
+
+find_release() {
+  find_commit
+  id=$commit-$(describe_release | digest)
   release=$dir/releases/$id
   env_digest=$(digest <./env)
   migration="$id $env_digest" # a new env may name another database, so it counts as a new migration
@@ -132,6 +137,7 @@ publish_static() {
 
 # guard_links PATH... keeps nginx from other users' files. It follows a link only if the link and its target have one owner. So the
 # application owns every link, except those in the static directories and each PATH that lead to a publishable file of root.
+# shellcheck disable=SC2120 # the module app passes paths
 guard_links() {
   local path
   find "$release" -mindepth 2 -type l -exec chown -h "$name" {} +
@@ -260,6 +266,9 @@ migrate | stage | switch)
   ;;
 "needs migrate" | "needs stage" | "needs switch")
   trap 'exit 0' EXIT # after an error, too: the step then says what is wrong
+  find_commit
+  [ "$2" = switch ] && list=history || list=migrated
+  [[ -e $list && $(<"$list") = *"$commit"-* ]] || exit # a new commit needs the step, so the code need not be read
   find_release
   trap - EXIT
   case $2 in
