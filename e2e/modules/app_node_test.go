@@ -99,7 +99,7 @@ systemctl start ssh; ssh-keyscan localhost >/root/known
 nginx -t; rm /run/nginx.pid; ssh -i /root/key -o UserKnownHostsFile=/root/known localhost true # both leave files at their first use`)
 	declare := func(page string) {
 		h.declare(`repository = "root@localhost:`+shopRepository+`"`, `deploy_key = file("/root/key")`, `known_hosts = file("/root/known")`,
-			`build = [["sh", "-c", "mkdir dist; cp public/release dist/$PAGE"]]`, `static = { "/" = "dist" }`, `env = { PAGE = "`+page+`" }`)
+			`build = [["sh", "-ec", "git rev-parse HEAD; mkdir dist; cp public/release dist/$PAGE"]]`, `static = { "/" = "dist" }`, `env = { PAGE = "`+page+`" }`)
 	}
 	found := h.Print()
 	declare("index.html")
