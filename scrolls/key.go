@@ -2,6 +2,7 @@ package scrolls
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -75,6 +76,23 @@ func escape(b *strings.Builder, s, special string) {
 func (k Key) Kind() string {
 	kind, _, _ := strings.Cut(string(k), ":")
 	return kind
+}
+
+// Matches reports whether the key matches a pattern of path.Match. "KIND:*" matches every key of a kind, and a pattern
+// that ends in "/**" matches everything below.
+func (k Key) Matches(pattern string) bool {
+	key := string(k)
+	if pattern == key {
+		return true
+	}
+	if kind, all := strings.CutSuffix(pattern, ":*"); all && !strings.Contains(kind, ":") && strings.HasPrefix(key, kind+":") {
+		return true // path.Match would stop at a slash
+	}
+	if below, deep := strings.CutSuffix(pattern, "/**"); deep && strings.HasPrefix(key, below+"/") {
+		return true
+	}
+	ok, err := path.Match(pattern, key)
+	return err == nil && ok
 }
 
 // Parts returns the colon-separated parts after the kind, unescaped.

@@ -112,6 +112,7 @@ type loader struct {
 	adoptions []adoption
 	// needs are the dependencies of all scroll blocks. children and parents describe the tree of scrolls, by path.
 	needs    []need
+	neededBy []need
 	children map[string][]childScroll
 	parents  map[string]string
 	// traced holds copies of values, marked with the module outputs that they derive from (see output_uses.go).

@@ -16,13 +16,13 @@ import (
 const maxModuleDepth = 32
 
 // callArguments are a scroll block's own arguments. Any others are inputs of its module (see isInput).
-var callArguments = []string{"source", "for_each", "when", "needs", "moved_from", "claims"}
+var callArguments = []string{"source", "for_each", "when", "needs", "needed_by", "moved_from", "claims"}
 
-// isInput reports whether an argument of a scroll block is an input of its module. needs, moved_from and claims are
-// inputs only if the module declares a variable of that name.
+// isInput reports whether an argument of a scroll block is an input of its module. needs, needed_by, moved_from and
+// claims are inputs only if the module declares a variable of that name.
 func isInput(name string, module *hclsyntax.Body) bool {
 	switch name {
-	case "needs", "moved_from", "claims":
+	case "needs", "needed_by", "moved_from", "claims":
 		return slices.ContainsFunc(module.Blocks, func(b *hclsyntax.Block) bool {
 			return b.Type == "variable" && slices.Equal(b.Labels, []string{name})
 		})

@@ -11,12 +11,13 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 )
 
-// A need is one entry of a needs argument: the scroll is skipped if the needed scroll fails.
+// A need is one entry of a needs or needed_by argument. A scroll is skipped if a scroll that it needs fails.
 type need struct {
-	scroll string // path of the scroll with the needs argument
-	module string // path of the module that contains that scroll block
-	name   string // the needed scroll: a sibling, or a sibling of an enclosing scroll
-	at     hcl.Range
+	scroll      string // path of the scroll with the argument
+	leavesAbove int    // how many leaves are written above that scroll
+	module      string // path of the module that contains that scroll block
+	name        string // a pattern of keys, or the label of a sibling of that scroll or of an enclosing one
+	at          hcl.Range
 }
 
 // A childScroll is a nested scroll block, with the paths of its instances.
@@ -25,32 +26,34 @@ type childScroll struct {
 	paths []string
 }
 
-// readNeeds reads the needs argument of a scroll block, unless that is an input of the block's module.
-func (l *loader) readNeeds(block *hclsyntax.Block, path string) {
-	attr := l.callArgument(block, path, "needs")
+// readNeeds reads the needs or needed_by argument of a scroll block, unless that is an input of the block's module.
+func (l *loader) readNeeds(block *hclsyntax.Block, path, argument string) (all []need) {
+	attr := l.callArgument(block, path, argument)
 	if attr == nil {
-		return
+		return nil
 	}
 	value, ok := l.evalPublicArgument(attr)
 	if !ok {
-		return
+		return nil
 	}
 	list, err := convert.Convert(value, cty.List(cty.String))
 	if err != nil || !list.IsWhollyKnown() {
-		l.fail("Wrong type of value", fmt.Sprintf(`needs is a list of the labels of other scrolls, like ["code"]; %s is given.`, describeValue(value)), attr.Expr.Range())
-		return
+		elements := map[string]string{"needs": `the labels of other scrolls, like ["code"]`, "needed_by": `keys, like ["service:*"]`}
+		l.fail("Wrong type of value", fmt.Sprintf("%s is a list of %s; %s is given.", argument, elements[argument], describeValue(value)), attr.Expr.Range())
+		return nil
 	}
 	for it := list.ElementIterator(); it.Next(); {
 		_, name := it.Element()
 		if name.IsNull() || name.AsString() == "" {
-			l.fail("Label is empty", "One of the labels in needs says nothing.", attr.Expr.Range())
+			l.fail("Label is empty", "One of the labels in "+argument+" says nothing.", attr.Expr.Range())
 			continue
 		}
-		l.needs = append(l.needs, need{path, l.module.path, name.AsString(), attr.Expr.Range()})
+		all = append(all, need{path, len(l.result.Leaves), l.module.path, name.AsString(), attr.Expr.Range()})
 	}
+	return all
 }
 
-// resolveNeeds sets Leaf.Needs from the needs arguments. Needing a scroll whose when is false has no effect.
+// resolveNeeds sets Leaf.Needs from needs and needed_by. Needing a scroll whose when is false has no effect.
 func (l *loader) resolveNeeds() {
 	for _, n := range l.needs {
 		paths, known := l.findNeeded(n)
@@ -66,21 +69,23 @@ func (l *loader) resolveNeeds() {
 			l.fail("Scroll cannot be needed here", why, n.at)
 		}
 	}
+	for _, n := range l.neededBy {
+		if !l.isKey(n.name) {
+			l.fail("Not a key", fmt.Sprintf(`needed_by lists keys or their patterns, like "service:*"; %q is given.`, n.name), n.at)
+		}
+		l.resolveNeededBy(n)
+	}
+}
+
+func (l *loader) isKey(text string) bool {
+	return strings.Contains(text, ":") && l.kinds[Key(text).Kind()] != nil
 }
 
 // addLeafNeeds makes every leaf under n.scroll depend on every leaf under the given paths. It returns an error message
 // if a needed leaf does not come earlier in the source, and otherwise "".
 func (l *loader) addLeafNeeds(n need, to []string) string {
-	of := func(scrolls ...string) (leaves []*Leaf, last int) {
-		for i, leaf := range l.result.Leaves {
-			if slices.ContainsFunc(scrolls, func(scroll string) bool { return leaf.Path == scroll || strings.HasPrefix(leaf.Path, scroll+"/") }) {
-				leaves, last = append(leaves, leaf), i
-			}
-		}
-		return leaves, last
-	}
-	own, _ := of(n.scroll)
-	others, last := of(to...)
+	own, _ := l.leavesOf(n.scroll)
+	others, last := l.leavesOf(to...)
 	for _, leaf := range own {
 		switch {
 		case slices.Contains(others, leaf):
@@ -88,17 +93,31 @@ func (l *loader) addLeafNeeds(n need, to []string) string {
 		case len(others) > 0 && slices.Index(l.result.Leaves, leaf) < last:
 			return fmt.Sprintf("golem applies scrolls in the order written, so a scroll can only need one above it. Move %q above this one.", n.name)
 		}
-		for _, other := range others {
-			if !slices.Contains(leaf.Needs, other.Path) {
-				leaf.Needs = append(leaf.Needs, other.Path)
-			}
-		}
+		leaf.addNeeds(others)
 	}
 	return ""
 }
 
+func (l *Leaf) addNeeds(others []*Leaf) {
+	for _, other := range others {
+		if !slices.Contains(l.Needs, other.Path) {
+			l.Needs = append(l.Needs, other.Path)
+		}
+	}
+}
+
+// leavesOf returns the leaves of some scrolls, and the position of the last one among all leaves.
+func (l *loader) leavesOf(scrolls ...string) (leaves []*Leaf, last int) {
+	for i, leaf := range l.result.Leaves {
+		if slices.ContainsFunc(scrolls, func(scroll string) bool { return leaf.Path == scroll || strings.HasPrefix(leaf.Path, scroll+"/") }) {
+			leaves, last = append(leaves, leaf), i
+		}
+	}
+	return leaves, last
+}
+
 // findNeeded returns the paths of the scrolls that n names. It searches the siblings of n's scroll, then those of each
-// enclosing scroll within the module.
+// enclosing scroll within the module. If no label matches, the name may be a pattern of keys.
 func (l *loader) findNeeded(n need) (paths []string, known bool) {
 	for at := n.scroll; at != n.module; {
 		at = l.parents[at]
@@ -106,7 +125,7 @@ func (l *loader) findNeeded(n need) (paths []string, known bool) {
 			return paths, true
 		}
 	}
-	return nil, false
+	return l.leavesAboveWithKey(n), l.isKey(n.name)
 }
 
 // findDescendant finds a scroll by its path relative to at. A label without a key matches all instances.

@@ -166,7 +166,8 @@ func (l *loader) checkScrollBlock(block *hclsyntax.Block) {
 
 func (l *loader) readScrollInstance(block *hclsyntax.Block, path string, policy Policy, ctx *hcl.EvalContext) {
 	defer l.enterScope(l.module, ctx)()
-	l.readNeeds(block, path)
+	l.needs = append(l.needs, l.readNeeds(block, path, "needs")...)
+	l.neededBy = append(l.neededBy, l.readNeeds(block, path, "needed_by")...)
 	l.readFormerPaths(block, path)
 	l.readClaims(l.callArgument(block, path, "claims"), path)
 	l.withPreconditions(block.Body, path, func() { l.readScrollContents(block, path, policy) })

@@ -33,7 +33,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner["check"] = p.dependentBlockSchema("check", checks.Kinds)
 	inner["adopt"] = blockSchema("", p.keywordBodySchema("key", "for_each", "when"), "Says that a glyph's thing exists, and that golem may take it over.")
 	inner["precondition"] = blockSchema("", p.keywordBodySchema("condition", "error_message"), p.keywordDoc("precondition"))
-	scroll := blockSchema("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.keywordBodySchema("source", "for_each", "when", "needs", "moved_from", "claims").Attributes}, p.keywordDoc("scroll"))
+	scroll := blockSchema("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.keywordBodySchema("source", "for_each", "when", "needs", "needed_by", "moved_from", "claims").Attributes}, p.keywordDoc("scroll"))
 	for range maxScrollDepth {
 		outer := *scroll.Body
 		outer.Blocks = withScrollBlock(inner, scroll)

@@ -21,32 +21,17 @@ func (t Trigger) Argument() string {
 	return t.Action + "_on"
 }
 
-// Matches says whether a change of a key pulls the trigger, in any of its Spellings. "KIND:*" is every key of a kind, and
-// a pattern that ends in "/**" takes everything below, too.
+// Matches says whether a change of a key pulls the trigger, in any of its Spellings.
 func (t Trigger) Matches(key scrolls.Key) bool {
 	var room [4]string
 	for _, spelling := range appendSpellings(room[:0], key) {
 		for _, pattern := range t.On {
-			if matches(pattern, spelling) {
+			if scrolls.Key(spelling).Matches(pattern) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-func matches(pattern, key string) bool {
-	if pattern == key {
-		return true
-	}
-	if kind, all := strings.CutSuffix(pattern, ":*"); all && !strings.Contains(kind, ":") && strings.HasPrefix(key, kind+":") {
-		return true // path.Match would stop at a slash
-	}
-	if below, deep := strings.CutSuffix(pattern, "/**"); deep && strings.HasPrefix(key, below+"/") {
-		return true
-	}
-	ok, err := path.Match(pattern, key)
-	return err == nil && ok
 }
 
 // IsPattern reports whether a text may stand for other keys than the one that it spells.

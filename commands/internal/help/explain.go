@@ -37,7 +37,8 @@ func Explain(name string) (string, error) {
 // KeywordHeadings maps each keyword that golem explain knows to its heading in docs/language.md.
 func KeywordHeadings() map[string]string {
 	return map[string]string{
-		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "module": "Modules", "source": "Modules",
+		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "needed_by": "Scrolls and leaves",
+		"module": "Modules", "source": "Modules",
 		"name": "The top", "locals": "The top", "output": "Modules", "claims": "Claims and preconditions", "precondition": "Claims and preconditions",
 		"glyph": "Glyphs", "ensure": "Glyphs", "for_each": "Glyphs", "when": "Glyphs", "protect": "Glyphs", "on_undeclare": "Glyphs", "moved_from": "Glyphs",
 		"adopt": "Adopt blocks", "validate": "Validate", "variable": "Variables", "host": "Host facts", "data": "Data",
