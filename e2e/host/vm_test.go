@@ -83,7 +83,7 @@ apt-get download $(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depen
 
 func makeVMImages(dir, mirror string) error {
 	tree := filepath.Join(dir, "tree")
-	if err := machine.Debootstrap(tree, mirror); err != nil {
+	if err := machine.Debootstrap(machine.Suite, tree, mirror); err != nil {
 		return err
 	}
 	if err := writeFiles(tree, vmRecipe.files); err != nil {

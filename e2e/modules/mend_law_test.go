@@ -43,6 +43,7 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 		commit(m, "/srv/repo/shop", map[string]string{"app.py": greeter("first"), "requirements.txt": "greeting==1\n"})
 		return []string{`name = "shop"`, `repository = "/srv/repo/shop"`, `command = ["python", "app.py"]`, "port = 8000", `health = "/"`}
 	},
+	"restic":  func(*machine.Machine) []string { return []string{inDirectory, withPassword, `paths = ["/var/mail"]`} },
 	"mariadb": func(*machine.Machine) []string { return []string{`name = "shop"`} },
 	"app": func(m *machine.Machine) []string {
 		commit(m, "/srv/repo/shop", map[string]string{"index.html": "the page\n"})

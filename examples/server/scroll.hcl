@@ -13,6 +13,14 @@ variable "admins" {
   type    = map(list(string))
   default = {}
 }
+variable "backup_repository" { default = null }
+variable "backup_password" {
+  type      = string
+  default   = null
+  sensitive = true
+}
+variable "restore" { default = null }
+variable "take_over" { default = false }
 
 scroll "admins" {
   source = "./modules/admins"
@@ -69,4 +77,13 @@ scroll "tools" {
   source  = "./modules/compose"
   project = "tools"
   compose = file("compose.yaml")
+}
+
+scroll "backup" {
+  when       = var.backup_repository != null
+  source     = "./modules/restic"
+  repository = var.backup_repository
+  password   = var.backup_password
+  restore    = var.restore
+  take_over  = var.take_over
 }

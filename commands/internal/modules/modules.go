@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-//go:embed admins app auto-updates certificate compose firewall mariadb postgresql pull python-app site sshd
+//go:embed admins app auto-updates certificate compose firewall mariadb postgresql pull python-app restic site sshd
 var embeddedModules embed.FS
 
 // linkedFiles lists the targets of each module's symlinks into other modules, because go:embed skips symlinks.
@@ -29,6 +29,7 @@ var searchTermsByModule = map[string]string{
 		"ruby rails puma go golang rust java dotnet elixir binary static hugo",
 	"mariadb":    "mysql",
 	"python-app": "python django flask fastapi gunicorn",
+	"restic":     "backup backups borg",
 	"site":       "nginx",
 }
 

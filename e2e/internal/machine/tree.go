@@ -105,7 +105,7 @@ var BaseTree = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, TreeRecipe, archiveSource)))[:16]
-	tree, err := CachedTree(cache, key, makeTree)
+	tree, err := CachedTree(cache, key, func(tree string) error { return makeTreeOf(Suite, tree, nil) })
 	if err != nil {
 		return "", err
 	}
@@ -154,8 +154,8 @@ func lockedTree(lock *os.File, tree string, make func(tree string) error) (strin
 
 var heldTreeLocks sync.Map // key to file: a lock goes with its last open file
 
-// makeTree makes the tree from the first mirror that has it.
-func makeTree(tree string) error {
+// makeTreeOf makes a release's tree from the first mirror that has it, with more packages in its archive.
+func makeTreeOf(suite, tree string, more []string) error {
 	mirrors := append([]string{""}, OwnMirrors()...)
 	if namedMirror != "" {
 		mirrors = []string{namedMirror}
@@ -165,10 +165,10 @@ func makeTree(tree string) error {
 	var errs []error
 	for _, mirror := range mirrors {
 		err := Unsynced(tree, func(root string) error {
-			if err := Debootstrap(root, mirror); err != nil {
+			if err := Debootstrap(suite, root, mirror); err != nil {
 				return err
 			}
-			return finishTree(root)
+			return finishTree(root, more)
 		})
 		if err == nil {
 			return nil
@@ -179,8 +179,8 @@ func makeTree(tree string) error {
 }
 
 // Debootstrap makes a bare tree; with no mirror, from the one that debootstrap knows.
-func Debootstrap(tree, mirror string) error {
-	args := []string{"--variant=minbase", "--include=" + strings.Join(TreeRecipe.Packages, ","), Suite, tree}
+func Debootstrap(suite, tree, mirror string) error {
+	args := []string{"--variant=minbase", "--include=" + strings.Join(TreeRecipe.Packages, ","), suite, tree}
 	if mirror != "" {
 		args = append(args, mirror)
 	}
@@ -213,13 +213,13 @@ func OwnMirrors() []string {
 }
 
 // finishTree makes a bare tree a host that holds still and needs no network.
-func finishTree(tree string) error {
+func finishTree(tree string, more []string) error {
 	in := InTree(tree)
 	// What debootstrap fetched stays: a host's archive has what the host has.
 	steps := []func() error{
 		func() error { return in("apt-get", "update") },
 		func() error {
-			return in(append([]string{"apt-get", "install", "--yes", "--download-only", "--no-install-recommends"}, archivePackages()...)...)
+			return in(slices.Concat([]string{"apt-get", "install", "--yes", "--download-only", "--no-install-recommends"}, archivePackages(), more)...)
 		},
 		func() error { return fillArchive(tree) },
 		func() error { return in("apt-get", "clean") },

@@ -12,7 +12,7 @@ var wholeTree = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	names := []string{"nginx", "certbot", "pebble", "python3-venv", "curl", "docker-compose", "unattended-upgrades"}
+	names := []string{"nginx", "certbot", "pebble", "python3-venv", "curl", "docker-compose", "unattended-upgrades", "restic", "jq"}
 	fill := func(_, tree string) error {
 		return TreeOver(engines, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
 	}

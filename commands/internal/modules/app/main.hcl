@@ -1,3 +1,9 @@
+# The module restic marks a copy of a server, which must send no mail and charge no customer.
+data "command" "read-only" {
+  run     = ["sh", "-c", "! test -e $0 || cat $0", "/var/lib/golem-restic/read-only"]
+  default = ""
+}
+
 locals {
   code = "/srv/${var.name}"
   data = "/var/lib/${var.name}"
@@ -36,6 +42,9 @@ locals {
     for path in values(local.static) : path
     if !anytrue([for shared in keys(local.shared) : startswith("${path}/", "${trimsuffix(shared, "/")}/")])
   ]
+
+  workers = { for name, worker in var.workers : name => worker if data.command.read-only.stdout == "" }
+  jobs    = { for name, job in var.jobs : name => job if data.command.read-only.stdout == "" }
 
   # The steps of a release are commands. They run when the code or the module's own files change.
   step     = "app-${var.name}"
@@ -101,6 +110,31 @@ directory "shared" {
   owner = var.name
   group = "www-data"
   mode  = "2750"
+}
+
+# The module restic backs this data up. On a new host, "fill" restores the data.
+file "backup" {
+  path    = "/etc/golem-restic.d/app-${var.name}"
+  diff    = "brief"
+  content = <<-END
+    path ${local.data}
+    path ${local.uploads}
+    path ${local.data}-shared
+    unit ${var.name} ${var.name}-spare ${local.socket}
+    unit ${join(" ", concat(formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs))), formatlist("${var.name}-%s.timer", keys(var.jobs))))}
+    code ${local.code}
+    ignore ${local.dir}
+  END
+}
+
+command "fill" {
+  name    = "fill-app-${var.name}"
+  global  = true
+  run     = ["/usr/local/sbin/golem-restic", "fill", "app-${var.name}"]
+  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/app-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
+  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "app-${var.name}"]
+  retry   = false
+  timeout = "24h"
 }
 
 # The code and its build may hold secrets, so only the application and nginx can enter.

@@ -133,7 +133,7 @@ process "app" {
 }
 
 process "workers" {
-  for_each   = var.workers
+  for_each   = local.workers
   name       = "${var.name}-${each.key}"
   command    = concat([local.start], each.value)
   dir        = "${local.current}/code"
@@ -145,7 +145,7 @@ process "workers" {
 }
 
 process "jobs" {
-  for_each = var.jobs
+  for_each = local.jobs
   name     = "${var.name}-${each.key}"
   schedule = each.value.schedule
   command  = concat([local.start], each.value.command)
@@ -157,7 +157,7 @@ process "jobs" {
 
 check "unit" {
   for_each = toset(concat(
-    [for name in keys(var.workers) : "${var.name}-${name}"],
+    [for name in keys(local.workers) : "${var.name}-${name}"],
     local.has_spare ? ["${var.name}-spare"] : [],
     local.has_command && var.health == null ? [var.name] : [],
   ))

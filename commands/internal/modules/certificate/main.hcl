@@ -1,6 +1,12 @@
 # A self-signed certificate comes first, so that a server can start whatever the ACME server does. The link "current" then
 # moves to the certificate that certbot got.
 
+# The module restic marks a copy of a server, which must order and renew no certificate.
+data "command" "read-only" {
+  run     = ["sh", "-c", "! test -e $0 || cat $0", "/var/lib/golem-restic/read-only"]
+  default = ""
+}
+
 locals {
   name   = coalesce(var.name, replace(var.domains[0], "*", "wildcard"))
   dir    = "/etc/certificates/${local.name}"
@@ -9,6 +15,7 @@ locals {
   renewals = "/etc/certificates/_renewals" # one script for all certificates; no name begins with _
 
   ordered  = var.acme != null
+  is_copy  = data.command.read-only.stdout != ""
   by_nginx = local.ordered && var.challenge == "nginx"
   webroot  = "/var/lib/acme-challenge" # the module site serves it, too
   probe    = ".well-known/acme-challenge/probe-${local.name}"
@@ -35,6 +42,31 @@ scroll "key" {
     content = templatefile("manage.sh.tftpl", { name = local.name, domains = var.domains, dir = local.dir, webroot = local.webroot, reload = var.reload, renewals = local.renewals })
     mode    = "0755"
     diff    = "brief"
+  }
+
+  # The module restic backs this data up. On a new host, "fill" restores the data.
+  file "backup" {
+    path    = "/etc/golem-restic.d/certificates"
+    diff    = "brief"
+    content = <<-END
+      path /etc/certificates
+      path /etc/letsencrypt/accounts
+      path /etc/letsencrypt/archive
+      path /etc/letsencrypt/live
+      path /etc/letsencrypt/renewal
+      exclude /etc/certificates/*/manage
+      exclude ${local.renewals}
+    END
+  }
+
+  command "fill" {
+    name    = "fill-certificates"
+    global  = true
+    run     = ["/usr/local/sbin/golem-restic", "fill", "certificates"]
+    onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/certificates", "-a", "-x", "/usr/local/sbin/golem-restic"]
+    undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "certificates"]
+    retry   = false
+    timeout = "24h"
   }
 
   # The key is data, so nothing undoes this.
@@ -87,7 +119,7 @@ scroll "certbot" {
 
   file "before-renewal" {
     path    = "/etc/systemd/system/certbot.service.d/golem.conf"
-    content = "[Service]\nExecStartPre=-${local.renewals}\n"
+    content = "[Service]\nExecStartPre=-${local.renewals}\n${local.is_copy ? "ExecCondition=/bin/false\n" : ""}"
     diff    = "brief"
   }
 
@@ -126,6 +158,7 @@ scroll "certbot" {
   }
 
   check "command" {
+    when    = !local.is_copy
     run     = [local.manage, "is-renewed"]
     monitor = true
   }
@@ -133,7 +166,7 @@ scroll "certbot" {
 
 # A leaf of its own, so that a refusal rolls back neither certbot nor its account.
 scroll "order" {
-  when  = local.ordered
+  when  = local.ordered && !local.is_copy
   needs = ["certbot"]
 
   policy {

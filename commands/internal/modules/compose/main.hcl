@@ -28,6 +28,10 @@ locals {
   logging  = { driver = "json-file", options = { max-size = var.log_size, max-file = "3" } }
   logs     = { for name, service in local.services : name => { logging = local.logging } if !can(service.logging) && !can(service.extends) }
 
+  has_env   = nonsensitive(sensitive(length(var.env) > 0))
+  own_files = compact([local.file, var.log_size != null ? local.override : "", local.has_env ? "${local.dir}/.env" : ""])
+  volumes   = "docker volume ls --quiet --filter label=com.docker.compose.project=${var.project}"
+
   # Versions of compose agree on ' and \ only within double quotes, and on $ only within single ones.
   env = [
     for name, value in var.env :
@@ -60,7 +64,7 @@ file "check" {
 }
 
 file "env" {
-  when      = local.declared && nonsensitive(sensitive(length(var.env) > 0))
+  when      = local.declared && local.has_env
   path      = "${local.dir}/.env"
   content   = join("", local.env)
   mode      = "0600"
@@ -79,6 +83,33 @@ file "logs" {
   path    = local.override
   content = yamlencode(merge(try({ version = local.parsed.version }, {}), { services = local.logs }))
   diff    = "brief"
+}
+
+# The module restic backs this data up. On a new host, "fill" restores the data.
+file "backup" {
+  when    = local.declared
+  path    = "/etc/golem-restic.d/compose-${var.project}"
+  diff    = "brief"
+  content = <<-END
+    path ${local.dir}
+    list-paths ${local.volumes} | xargs -r docker volume inspect --format '{{if and (eq .Driver "local") (not .Options)}}{{.Mountpoint}}{{end}}' | sed '/^$/d'
+    create-paths cd ${local.dir}; ${join(" ", local.program)} up --no-start --no-recreate
+    ${join("\n", formatlist("exclude %s", local.own_files))}
+    owners numeric
+    unit ${local.unit}
+    stop ${var.stop_for_backup ? local.unit : ""}
+  END
+}
+
+command "fill" {
+  when    = local.declared
+  name    = "fill-compose-${var.project}"
+  global  = true
+  run     = ["/usr/local/sbin/golem-restic", "fill", "compose-${var.project}"]
+  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/compose-${var.project}", "-a", "-x", "/usr/local/sbin/golem-restic"]
+  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "compose-${var.project}"]
+  retry   = false
+  timeout = "24h"
 }
 
 # The unit only stops the containers. Taking them down at each reboot would cut them off from their anonymous volumes.

@@ -54,3 +54,10 @@ variable "log_size" {
     error_message = "Write a size with k, m or g, like \"10m\"."
   }
 }
+
+variable "stop_for_backup" {
+  description = "Whether the project stops while the module restic copies files. A copy of a running database's files may not work."
+  type        = bool
+  default     = false
+  nullable    = false
+}

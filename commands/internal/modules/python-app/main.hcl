@@ -1,3 +1,9 @@
+# The module restic marks a copy of a server, which must send no mail and charge no customer.
+data "command" "read-only" {
+  run     = ["sh", "-c", "! test -e $0 || cat $0", "/var/lib/golem-restic/read-only"]
+  default = ""
+}
+
 locals {
   code = "/srv/${var.name}"
   data = "/var/lib/${var.name}"
@@ -13,6 +19,9 @@ locals {
     { for url, path in var.static : url => "${local.current}/static/${path}" },
     var.uploads == null ? {} : { (var.uploads) = local.uploads },
   )
+
+  workers = { for name, worker in var.workers : name => worker if data.command.read-only.stdout == "" }
+  jobs    = { for name, job in var.jobs : name => job if data.command.read-only.stdout == "" }
 
   # The steps of a release are commands. They run when the code or the module's own files change.
   step     = "python-app-${var.name}"
@@ -84,6 +93,30 @@ directory "uploads" {
   owner = var.name
   group = "www-data"
   mode  = "2750"
+}
+
+# The module restic backs this data up. On a new host, "fill" restores the data.
+file "backup" {
+  path    = "/etc/golem-restic.d/python-app-${var.name}"
+  diff    = "brief"
+  content = <<-END
+    path ${local.data}
+    path ${local.uploads}
+    unit ${var.name} ${local.has_socket ? local.socket : ""}
+    unit ${join(" ", concat(formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs))), formatlist("${var.name}-%s.timer", keys(var.jobs))))}
+    code ${local.code}
+    ignore ${local.dir}
+  END
+}
+
+command "fill" {
+  name    = "fill-python-app-${var.name}"
+  global  = true
+  run     = ["/usr/local/sbin/golem-restic", "fill", "python-app-${var.name}"]
+  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/python-app-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
+  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "python-app-${var.name}"]
+  retry   = false
+  timeout = "24h"
 }
 
 file "scripts" {
@@ -194,7 +227,7 @@ process "app" {
 }
 
 process "workers" {
-  for_each   = var.workers
+  for_each   = local.workers
   name       = "${var.name}-${each.key}"
   command    = concat([local.start], each.value)
   dir        = "${local.current}/code"
@@ -207,7 +240,7 @@ process "workers" {
 }
 
 process "jobs" {
-  for_each = var.jobs
+  for_each = local.jobs
   name     = "${var.name}-${each.key}"
   schedule = each.value.schedule
   command  = concat([local.start], each.value.command)
@@ -219,7 +252,7 @@ process "jobs" {
 }
 
 check "unit" {
-  for_each = toset(concat([for name in keys(var.workers) : "${var.name}-${name}"], local.has_socket && var.health == null ? [var.name] : []))
+  for_each = toset(concat([for name in keys(local.workers) : "${var.name}-${name}"], local.has_socket && var.health == null ? [var.name] : []))
   unit     = each.key
   for      = "1ms" # the policy's stays_up watches each start
 }
