@@ -73,7 +73,12 @@ func TestFailMendApplyHoldsForEveryModule(t *testing.T) {
 			if moduleSetups[name] == nil {
 				t.Fatal("add the module to moduleSetups")
 			}
-			m := machine.BootWhole(t)
+			var m *machine.Machine
+			if name == "mariadb" { // the usual host's archive lacks the server
+				m = machine.LargeServerHost(t)
+			} else {
+				m = machine.BootWhole(t)
+			}
 			m.Declare(hurried + use(m, name, name, moduleSetups[name](m)...))
 			m.FailMendApply(machine.Site+"/modules/"+name+"/main.hcl", samples.BuiltKinds(t))
 		})
