@@ -41,7 +41,7 @@ var storedName = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	data, err := os.ReadFile(bin)
-	return fmt.Sprintf("golem-%x", sha256.Sum256(data)), err
+	return fmt.Sprintf("golem-%x", sha256.Sum256(fmt.Append(data[:min(len(data), 8<<10)], len(data)))), err
 })
 
 // storeGolem returns a cache directory in which a host finds golem, so that a test need not send it.

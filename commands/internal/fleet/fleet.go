@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -152,9 +151,6 @@ type target struct {
 // setUp creates the targets and starts the progress view. The returned function stops it and disconnects all hosts.
 func (f *Fleet) setUp() (end func()) {
 	f.programs.version = f.Version
-	if runtime.GOOS == "linux" {
-		go func() { _, _ = f.programs.forArch(runtime.GOARCH)() }() // hash the binary while ssh logs in; login reports any error
-	}
 	f.origin = newOrigin()
 	for _, h := range f.Hosts {
 		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})

@@ -14,9 +14,10 @@ import (
 	"sync"
 
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
 
-// programPrefix, followed by the SHA-256 of the binary, is the file name of golem on a remote host.
+// programPrefix, followed by a hash that identifies the binary, is the file name of golem on a remote host.
 const programPrefix = "golem-"
 
 // IsUploadedBinary reports whether path names a golem binary that --on has uploaded.
@@ -32,11 +33,10 @@ type golemBinary struct {
 	gzipped func() ([]byte, error) // computed when the first host needs an upload
 }
 
-// A binaryCache finds and hashes golem's binary once per architecture.
+// A binaryCache finds golem's binary for each architecture, and hashes each binary once.
 type binaryCache struct {
 	version string
-	mu      sync.Mutex
-	byArch  map[string]func() (*golemBinary, error)
+	byPath  sync.Map
 }
 
 // goArch converts the output of uname -m to a GOARCH. It returns "" for an unsupported architecture.
@@ -64,25 +64,12 @@ func (p *binaryCache) forSystem(system string) (*golemBinary, error) {
 	if kernel != "Linux" || goArch(machine) == "" {
 		return nil, fmt.Errorf("it is %.60s, and golem has no build for that", system)
 	}
-	return p.forArch(goArch(machine))()
-}
-
-func (p *binaryCache) forArch(arch string) func() (*golemBinary, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.byArch == nil {
-		p.byArch = map[string]func() (*golemBinary, error){}
+	path, err := p.find(goArch(machine))
+	if err != nil {
+		return nil, err
 	}
-	if p.byArch[arch] == nil {
-		p.byArch[arch] = sync.OnceValues(func() (*golemBinary, error) {
-			path, err := p.find(arch)
-			if err != nil {
-				return nil, err
-			}
-			return readProgram(path)
-		})
-	}
-	return p.byArch[arch]
+	read, _ := p.byPath.LoadOrStore(path, sync.OnceValues(func() (*golemBinary, error) { return readProgram(path) }))
+	return read.(func() (*golemBinary, error))()
 }
 
 // find returns the path of the Linux binary for arch: the running executable, or one that was installed with it.
@@ -111,19 +98,36 @@ func (p *binaryCache) find(arch string) (string, error) {
 		fmt.Sprintf("put %s of the same version into %s; make install and the packages do that", name, dir))
 }
 
+// buildID matches the ELF note in which the go command stores a hash of the whole binary.
+var buildID = pattern.Of(`Go\x00\x00[\w/-]{83}`)
+
+// hashProgram identifies a binary by its size and its headers with the build ID (ADR 0126). It reads all of a binary
+// that has no build ID.
+func hashProgram(f io.ReadSeeker) (sum []byte, size int64, err error) {
+	head, err := io.ReadAll(io.LimitReader(f, 8<<10))
+	hash := sha256.New()
+	if err == nil && !buildID().Match(head) {
+		_, err = io.Copy(hash, f)
+	}
+	if err == nil {
+		size, err = f.Seek(0, io.SeekEnd)
+	}
+	hash.Write(fmt.Append(head, size))
+	return hash.Sum(nil), size, err
+}
+
 // readProgram hashes a golem binary. It keeps the file open, so the upload matches even if the file is replaced.
 func readProgram(path string) (*golemBinary, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read golem's binary: %w", err)
 	}
-	hash := sha256.New()
-	size, err := io.Copy(hash, f)
+	sum, size, err := hashProgram(f)
 	if err != nil {
 		f.Close()
 		return nil, fmt.Errorf("read golem's binary: %w", err)
 	}
-	return &golemBinary{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
+	return &golemBinary{name: programPrefix + hex.EncodeToString(sum), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
 		defer f.Close()
 		packed, err := compress(io.NewSectionReader(f, 0, size))
 		if err != nil {
