@@ -31,7 +31,10 @@ func (c Command) Brief() string {
 	default:
 		text = CommandText(append([]string{program}, c.Argv[1:]...))
 	}
-	return runewidth.Truncate(text, briefWidth, "…")
+	if runewidth.StringWidth(text) <= briefWidth {
+		return text
+	}
+	return runewidth.Truncate(text, briefWidth-1, "") + "…" // to measure "…", runewidth would fill a table of 2 MB
 }
 
 // gist returns the words that are no options. long keeps long options, too: dpkg is told what to do by one.
