@@ -150,8 +150,12 @@ func (v *view) resolve(name string) (links []string, at string) {
 		var next string
 		next, name, _ = strings.Cut(strings.TrimLeft(name, "/"), "/")
 		at = path.Join(at, next)
+		if v.dirs[at] {
+			continue
+		}
 		n := v.lstat(at)
 		if n.Type == host.Dir && at != "/etc/alternatives" && !v.disks.skipped[at] {
+			v.dirs[at] = true
 			continue
 		}
 		isTrusted := n.UID == 0 || n.UID == v.w.Host.UID

@@ -93,11 +93,12 @@ type view struct {
 	w *port.World
 	Going
 	disks *disks
+	dirs  map[string]bool // the directories that resolve has passed through
 }
 
 func newView(w *port.World, going Going) *view {
 	w.Host.Trace.Lose(host.ErrText("a use may end at any time"))
-	return &view{w, going, disksOf(w)}
+	return &view{w, going, disksOf(w), map[string]bool{}}
 }
 
 // planned returns a path as it will be; false if it stays as it is.
