@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -187,7 +188,11 @@ func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, too
 		wrong("Needs a live host", what+" is made by the host's own tools, and this is a file tree, not a running host.")
 		return mistakes, nil
 	}
-	if _, err := w.Host.Run(ctx, host.QueryTimeout, tool, "--help"); err != nil {
+	help, root := host.Command{Argv: []string{tool, "--help"}, Timeout: host.QueryTimeout}, rootfs.Root(w.Host.Root)
+	if file := root.Program(tool); file != "" {
+		help.ToldBy = []string{root.Real(file)}
+	}
+	if _, err := w.Host.Do(ctx, help); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
