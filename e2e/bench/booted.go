@@ -13,7 +13,7 @@ const needsHost = "a test host, which only root can boot"
 // bootedGoals has Go's benchmarks measure packages, units and --on, on hosts that they boot.
 func bootedGoals() (all []goal, err error) {
 	said := ""
-	for _, b := range [][3]string{{"packages", "Packages|Units|Watching", "5x"}, {"fleet", "OnAHost", "5x"}, {"fleet", "OnManyTrees", "1x"}} {
+	for _, b := range [][3]string{{"packages", "Packages|Units|Watching", "5x"}, {"fleet", "OnManyTrees", "1x"}} {
 		more, err := goTool("test", "golem/e2e/"+b[0], "-vet=off", "-run", "^$", "-bench", "^Benchmark("+b[1]+")$", "-benchtime", b[2])
 		if err != nil {
 			return nil, err
@@ -29,8 +29,6 @@ func bootedGoals() (all []goal, err error) {
 		{"again/systemctl-show", goal{what: "fifty units, nothing to do / `systemctl show`", needs: needsHost}},
 		{"watched/unwatched", goal{what: "installing nginx, watched / unwatched", most: 1.2, needs: needsHost}},
 		{"200MB/20MB", goal{what: "memory when a script changes 200 MB / 20 MB", most: 1.2, needs: needsHost}},
-		{"on/ssh-true", goal{what: "`--on`, ten files, nothing to do / `ssh HOST true`, by the clock", most: 1.5, needs: needsHost}},
-		{"ansible/on", goal{what: "the same: Ansible / golem", needs: "Ansible, and " + needsHost}},
 		{"200/20-a-host", goal{what: "`--on`, time a host at 200 / at 20", most: 1.2, needs: needsHost}},
 		{"MiB-here", goal{what: "`--on`, MiB of memory at 200 hosts", most: 300, needs: needsHost}},
 		{"status-MiB", goal{what: "`--on`, `status`, MiB of memory at 200 hosts", most: 100, needs: needsHost}},

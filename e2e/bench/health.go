@@ -7,7 +7,7 @@ const noise = 3
 
 // healthTable measures what the built-in checks add to a run.
 func healthTable() (string, error) {
-	said, err := goTool("test", "golem/e2e/health", "-vet=off", "-run", "^$", "-bench", "^Benchmark(Health|Effect)$", "-benchtime", "1x")
+	said, err := goTool("test", "golem/e2e/health", "-vet=off", "-run", "^$", "-bench", "^BenchmarkHealth$", "-benchtime", "1x")
 	if err != nil {
 		return "", err
 	}
@@ -23,19 +23,5 @@ func healthTable() (string, error) {
 	for _, units := range []int{0, 500} {
 		text += row("nothing to do", "nothing", units, noise) + row("one file with a reload", "reload", units, 100)
 	}
-	return text + "\n" + effectTable(said), nil
-}
-
-// effectTable compares daily runs with those of the last golem that did not ask whether a change takes effect.
-func effectTable(said string) string {
-	ms := func(name string) float64 { return medianOf(said, "Effect", name+"-ms") }
-	if ms("released-reload") == 0 {
-		return "The runs of 3ab9d3d7 are not measured: that needs git's history.\n"
-	}
-	row := func(title, work string, most float64) string {
-		added := ms("today-"+work) - ms("released-"+work)
-		return fmt.Sprintf("| %s | %.0f | %+.0f | ≤ %g | %s |\n", title, ms("released-"+work), added, most, yesNo(added <= most))
-	}
-	return "| nginx | 3ab9d3d7, ms | added, ms | goal | reached |\n|---|---:|---:|---:|---|\n" +
-		row("nothing to do", "nothing", noise) + row("one file with a reload", "reload", 20)
+	return text, nil
 }

@@ -6,6 +6,7 @@
 // processor's time of whole processes. Each figure is the median of a few runs.
 //
 // BENCH=growth measures only many leaves on one file, and many hosts (growth.go), and BENCH=health only the built-in checks.
+// BENCH=daily measures only the real server beside golem 1.1.0, and --on beside ssh (daily.go).
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
 // the start, booted.go packages, units and --on. goals.go has the table of single figures.
@@ -114,6 +115,7 @@ func report(golem string) error {
 		table func() (string, error)
 	}{
 		{"server", serverTable},
+		{"daily", dailyTable},
 		{"lists", listsTable},
 		{"purge", purgeTable},
 		{"upgrade", upgradeTable},
@@ -121,7 +123,7 @@ func report(golem string) error {
 		{"release", releaseTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},
 	} {
-		if slices.Contains([]string{"lists", "purge", "upgrade", "health", "release", "growth"}, only) && part.name != only {
+		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()

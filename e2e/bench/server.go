@@ -11,11 +11,12 @@ import (
 var serverRuns = []struct {
 	unit, name string
 	goal       float64
+	ofRelease  float64 // the same beside golem 1.1.0
 }{
-	{"ms/first", "first apply", 1.5},
-	{"ms/idle", "nothing to do", 2},
-	{"ms/change", "one file changed, and a reload", 2.5},
-	{"ms/destroy", "destroy", 2},
+	{"ms/first", "first apply", 1.5, 1},
+	{"ms/idle", "nothing to do", 2, 1},
+	{"ms/change", "one file changed, and a reload", 2.5, 0.6},
+	{"ms/destroy", "destroy", 2, 1},
 }
 
 // serverTable measures a real server on booted hosts, three times for each tool.

@@ -30,3 +30,14 @@ func TestTheTableOfDebiansListsJudgesByTheClock(t *testing.T) {
 		t.Errorf("the table is\n%s", text)
 	}
 }
+
+func TestTheDailyTableComparesWithTheReleaseAndWithSSH(t *testing.T) {
+	text := dailyText(`BenchmarkAgainstRelease-2 1 200 released-ms/change 2000 released-ms/first 140 today-ms/change 1800 today-ms/first
+BenchmarkOnAHost-2 41 1.400 on/ssh-true
+`)
+	for _, row := range []string{"| first apply | 2000 | 0.90 | ≤ 1 | yes |", "reload | 200 | 0.70 | ≤ 0.6 | no |", "| 1.40 | ≤ 1.5 | yes |"} {
+		if !strings.Contains(text, row) {
+			t.Errorf("no %q in:\n%s", row, text)
+		}
+	}
+}

@@ -40,28 +40,3 @@ func BenchmarkHealth(b *testing.B) {
 		}
 	}
 }
-
-// BenchmarkEffect reports the wall time of runs on nginx, in turn with today's golem and with the last release that
-// did not ask whether a change takes effect. The scroll is in git, so each run also finds its commit.
-func BenchmarkEffect(b *testing.B) {
-	released := machine.ReleasedGolem(b, "3ab9d3d7")
-	m := machine.Boot(b)
-	m.CopyIn(released, "/root/released")
-	m.Sh("chmod +x /root/released; apt-get install -y -qq --no-install-recommends nginx git >/dev/null; git init -q " + machine.Site)
-	took := map[string][]float64{}
-	for round := range 21 {
-		for name, golem := range map[string]string{"released": "/root/released", "today": "golem"} {
-			conf := "/etc/nginx/conf.d/" + name + ".conf"
-			m.Declare("policy { stays_up = \"0s\" }\n" + file(conf, fmt.Sprintln("#", round)) + triggered("nginx", "reload", conf))
-			m.Sh("cd " + machine.Site + "; git add .; git -c user.name=a -c user.email=a@b commit -qm change")
-			for _, work := range []string{"reload", "warm-up", "nothing"} {
-				began := time.Now()
-				m.Must(golem, "apply", "--auto-approve", "--state", "/var/lib/"+name+"/planroom.db", machine.Site)
-				took[name+"-"+work] = append(took[name+"-"+work], time.Since(began).Seconds()*1000)
-			}
-		}
-	}
-	for name, all := range took {
-		b.ReportMetric(slices.Sorted(slices.Values(all))[len(all)/2], name+"-ms")
-	}
-}

@@ -2,12 +2,15 @@ package packages
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 )
 
@@ -191,5 +194,42 @@ func (tool serverTool) measure(b *testing.B, m *machine.Machine) {
 	}
 	if tool.undeclared != "" {
 		b.ReportMetric(milliseconds(m, tool.undeclared), "ms/destroy")
+	}
+}
+
+// BenchmarkAgainstRelease times the same runs for today's golem and for 1.1.0, each on a machine of its own. The two take
+// turns, so that a change in the machine's speed affects both.
+func BenchmarkAgainstRelease(b *testing.B) {
+	released := machine.ReleasedGolem(b, "3ab9d3d7")
+	today, err := harness.Binary()
+	harness.NoError(b, err)
+	machines := map[string]*machine.Machine{}
+	for name, binary := range map[string]string{"released": released, "today": today} {
+		m := bootServer(b, "golem")
+		m.CopyIn(binary, "/root/golem")
+		m.Must("chmod", "+x", "/root/golem")
+		machines[name] = m
+	}
+	version := 0
+	for _, run := range []struct {
+		name, command string
+		repeats       int
+	}{{"first", "apply", 1}, {"idle", "apply", 21}, {"change", "apply", 11}, {"destroy", "destroy", 1}} {
+		took := map[string][]float64{}
+		for range run.repeats {
+			version++
+			names := []string{"released", "today"}
+			rand.Shuffle(len(names), reflect.Swapper(names))
+			for _, name := range names {
+				if run.name == "first" || run.name == "change" {
+					serverScroll(machines[name], version)
+				}
+				took[name] = append(took[name], milliseconds(machines[name], "/root/golem "+run.command+" --auto-approve "+machine.Site))
+			}
+		}
+		for name, all := range took {
+			slices.Sort(all)
+			b.ReportMetric(all[len(all)/2], name+"-ms/"+run.name)
+		}
 	}
 }
