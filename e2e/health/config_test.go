@@ -14,6 +14,9 @@ import (
 func TestTheServersOwnTests(t *testing.T) {
 	t.Parallel()
 	machine.BootInUse(t).Rules(
+		machine.Rule{Name: "OneChangeWithAReloadRepeatsNoWork", Test: testCallsOfAReload},
+		machine.Rule{Name: "NothingToDoStartsNoAccountTool", Test: testCallsOfNothingToDo},
+		machine.Rule{Name: "AReloadThatBreaksTheConfigurationIsNoticed", Test: testReloadThatWrites},
 		machine.Rule{Name: "ARunningServerIsNotRestartedWithABadConfiguration", Test: testRefusedRestart},
 		machine.Rule{Name: "AnUpgradeSparesAServerThatCouldNotStartAgain", Test: testSparedServer},
 		machine.Rule{Name: "ATestLeavesNothingBehind", Test: testLeavesNothing},

@@ -145,6 +145,9 @@ func (h *Host) MayChange(op, path string) error {
 	return nil
 }
 
+// ChangeCount returns a number that grows whenever golem changes the host.
+func (h *Host) ChangeCount() int64 { return h.changes.Load() }
+
 // Wait lets time pass.
 func (h *Host) Wait(ctx context.Context, d time.Duration) error {
 	if h.Sleep != nil {

@@ -2,6 +2,7 @@ package configtest
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/rootfs"
@@ -47,17 +50,17 @@ func (t Test) AffectedBy(h *host.Host, changed []string) bool {
 }
 
 // scanConfig returns the absolute paths that the configuration names or links to, like certificates and logs. The value is
-// true for a path that it includes. seen has the files and directories of the configuration itself.
-func (t Test) scanConfig(root rootfs.Root) (named, seen map[string]bool) {
+// true for a path that it includes. seen has the files, with their texts, and the directories of the configuration itself.
+func (t Test) scanConfig(root rootfs.Root) (named map[string]bool, seen map[string]string) {
 	const mostFiles, mostBytes = 5000, 1 << 20
-	named, seen = map[string]bool{}, map[string]bool{}
+	named, seen = map[string]bool{}, map[string]string{}
 	for queue := slices.Clone(t.reads); len(queue) > 0 && len(seen) < mostFiles; queue = queue[1:] {
 		at := queue[0]
-		if seen[at] || strings.HasSuffix(at, "-available") { // a link in "-enabled" leads to each such file that is read
+		if _, isSeen := seen[at]; isSeen || strings.HasSuffix(at, "-available") { // a link in "-enabled" leads to each such file that is read
 			continue
 		}
-		seen[at] = true
 		text := root.Head(at, mostBytes)
+		seen[at] = text
 		if text == "" {
 			for _, entry := range root.List(at) {
 				below := path.Join(at, entry.Name())
@@ -88,6 +91,19 @@ func (t Test) scanConfig(root rootfs.Root) (named, seen map[string]bool) {
 		}
 	}
 	return named, seen
+}
+
+// inputs returns the texts of the configuration, and the state of its paths in /etc, like certificates. Other paths that
+// the configuration names are the server's logs and data, and may lie on a network mount.
+func (t Test) inputs(h *host.Host) map[string]string {
+	named, all := t.scanConfig(rootfs.Root(h.Root))
+	for _, p := range slices.AppendSeq(slices.Collect(maps.Keys(all)), maps.Keys(named)) {
+		var st unix.Stat_t
+		if host.Beneath(p, "/etc") && unix.Stat(path.Join(h.Root, p), &st) == nil {
+			all[p] += fmt.Sprint(host.StatOf(&st))
+		}
+	}
+	return all
 }
 
 // noteCreations looks at the paths that the test may create or chown: nginx opens its logs, and gives its directories to the

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/user"
 	"path"
@@ -39,6 +40,21 @@ type memory struct {
 	ignored     []string
 	hung        sync.Map // the error of each test that ran out of time, by its command
 	passedFirst sync.Map // whether each test passed when it first ran, by its ID
+	lastPass    pass
+}
+
+// A pass is the success of a test before a reload. Run reuses it while only that reload has changed the host (ADR 0126).
+type pass struct {
+	id, unit string
+	changes  int64 // the host's ChangeCount
+	inputs   map[string]string
+}
+
+// KeepPass keeps the pass of a unit's test valid after its reload. before is the host's ChangeCount before that reload.
+func KeepPass(h *host.Host, unit string, before int64) {
+	if p := &memoryOf(h).lastPass; p.unit == unit && p.changes == before {
+		p.changes = h.ChangeCount()
+	}
 }
 
 func memoryOf(h *host.Host) *memory {
@@ -109,7 +125,9 @@ func IsShippedFault(fault string) bool {
 
 // Run runs the test. fault is "" if the program accepts its configuration. An error says why the test gave no answer.
 func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
-	fault, _, err = t.run(ctx, h)
+	if p := memoryOf(h).lastPass; p.id != t.ID() || p.changes != h.ChangeCount() || !maps.Equal(p.inputs, t.inputs(h)) {
+		fault, _, err = t.run(ctx, h)
+	}
 	memoryOf(h).passedFirst.LoadOrStore(t.ID(), fault == "" && err == nil)
 	return fault, err
 }
@@ -117,7 +135,11 @@ func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
 // RunBeforeRestart is Run, but omits a fault that the server tolerates, unless the test passed before golem's changes. So one
 // zone that has long been broken does not block the reload of the others.
 func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host) (fault string, err error) {
+	memoryOf(h).lastPass = pass{t.ID(), t.Unit, h.ChangeCount(), t.inputs(h)}
 	fault, isTolerated, err := t.run(ctx, h)
+	if fault != "" || err != nil || t.row.judge != nil { // a test with a judge depends on more than its files
+		memoryOf(h).lastPass = pass{}
+	}
 	if passed, _ := memoryOf(h).passedFirst.Load(t.ID()); isTolerated && passed != true {
 		return "", err
 	}

@@ -32,7 +32,8 @@ func (v *view) findRestarting(ctx context.Context, h *host.Host, s Scope) (crash
 	if s.All {
 		most = 32
 	}
-	units, err := systemd.ShowActivity(ctx, h, young[:min(len(young), most)])
+	young = slices.DeleteFunc(young[:min(len(young), most)], func(id string) bool { return systemd.IsKnownSteady(h, id, v.started[id]) })
+	units, err := systemd.ShowActivity(ctx, h, young)
 	for _, u := range units {
 		crashes := countRecentCrashes(ctx, h, u)
 		hasJustRestarted := u.Restarts > 0 && ages[u.Name] < provenAfter

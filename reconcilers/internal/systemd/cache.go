@@ -11,9 +11,10 @@ import (
 
 // A cache holds a World's units: systemd's answers, and the run's planned changes.
 type cache struct {
-	mu    sync.Mutex
-	seen  map[string]*Unit // by the name that was asked for, and by the unit's own name
-	links *LinkSet         // nil until somebody needs them
+	mu      sync.Mutex
+	seen    map[string]*Unit // by the name that was asked for, and by the unit's own name
+	links   *LinkSet         // nil until somebody needs them
+	linksAt int64            // the host's ChangeCount when links was read
 	// planned says of the units that the run starts or stops whether they will run.
 	planned map[string]bool
 	// coming has the glyph that creates a unit that is not there yet, like "process:backup".
@@ -53,7 +54,7 @@ func (m *Manager) FindAll(ctx context.Context, w *port.World, names ...string) (
 			asked[name] = true
 		}
 	}
-	fresh, err := m.show(ctx, w.Host, ask)
+	fresh, err := m.show(ctx, w.Host, c, ask)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/configtest"
 	"golem/reconcilers/port"
 )
 
@@ -69,8 +70,12 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 			return err
 		}
 	}
+	before := w.Host.ChangeCount()
 	err := m.Change(ctx, w, verb, "--", id)
 	if err == nil {
+		if verb == "reload" {
+			configtest.KeepPass(w.Host, id, before)
+		}
 		return nil
 	}
 	err = m.Explain(ctx, w, verb, id, err)

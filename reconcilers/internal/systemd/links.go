@@ -60,26 +60,22 @@ func Links(w *port.World) (*LinkSet, error) {
 	c := cacheOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.links != nil {
-		return c.links, nil
-	}
-	all, err := readLinks(w.Host)
-	c.links = all
-	return all, err
+	return c.readLinks(w.Host)
 }
 
-func readLinks(h *host.Host) (*LinkSet, error) {
+// readLinks is Links for a caller that has locked the cache.
+func (c *cache) readLinks(h *host.Host) (*LinkSet, error) {
+	changes := h.ChangeCount()
+	if c.links != nil && c.linksAt == changes {
+		return c.links, nil
+	}
 	all := &LinkSet{links: map[string]host.Node{}, dirs: map[string]host.Node{}}
-	for _, dir := range LinkDirs {
-		if err := all.read(h, dir, true); err != nil {
+	for _, dir := range slices.Concat(LinkDirs, scriptDirs) {
+		if err := all.read(h, dir, slices.Contains(LinkDirs, dir)); err != nil {
 			return nil, err
 		}
 	}
-	for _, dir := range scriptDirs {
-		if err := all.read(h, dir, false); err != nil {
-			return nil, err
-		}
-	}
+	c.links, c.linksAt = all, changes
 	return all, nil
 }
 

@@ -14,8 +14,9 @@ type Observer func(verb, unit string) (done func(error))
 
 // actionLog records golem's actions on the units of one host.
 type actionLog struct {
-	observer Observer
-	times    sync.Map // the time of the latest action, by Manager.Label
+	observer   Observer
+	times      sync.Map // the time of the latest action, by Manager.Label
+	seenSteady sync.Map // when a unit was last seen running without automatic restarts, by Manager.Label
 }
 
 func actionLogOf(h *host.Host) *actionLog {

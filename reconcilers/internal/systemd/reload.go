@@ -37,7 +37,7 @@ func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) 
 		return nil
 	}
 	timers := slices.DeleteFunc(UnitsOf(changed), func(id string) bool { return Suffix(id) != "timer" })
-	before, err := m.show(ctx, w.Host, timers)
+	before, err := m.showActivity(ctx, w.Host, timers)
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func DropStandIns(w *port.World) error {
 		return nil
 	}
 	defer Invalidate(w)
-	links, err := readLinks(w.Host)
+	links, err := new(cache).readLinks(w.Host)
 	if err != nil {
 		return err
 	}

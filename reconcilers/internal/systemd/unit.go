@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -151,7 +152,7 @@ const maxAsked = 300
 // Show asks systemd about units. The answers are in the order of the names. Only callers
 // without a World use it; Find and FindAll remember the answers.
 func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
-	return System.show(ctx, h, names)
+	return System.show(ctx, h, &cache{}, names)
 }
 
 // ShowActivity is Show for callers that do not read File, which may be stale. It saves reading the links of all units.
@@ -159,13 +160,13 @@ func ShowActivity(ctx context.Context, h *host.Host, names []string) ([]*Unit, e
 	return System.showActivity(ctx, h, names)
 }
 
-func (m *Manager) show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+func (m *Manager) show(ctx context.Context, h *host.Host, c *cache, names []string) ([]*Unit, error) {
 	all, err := m.showActivity(ctx, h, names)
 	if err != nil || m != System { // for a user's unit, Inspect reads the links
 		return all, err
 	}
 	for some := range slices.Chunk(all, maxAsked) {
-		if err := fileStates(ctx, h, some); err != nil {
+		if err := c.fileStates(ctx, h, some); err != nil {
 			return nil, err
 		}
 	}
@@ -176,6 +177,7 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 	var all []*Unit
 	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
+		began := time.Now()
 		out, err := m.query(ctx, h, args...)
 		if err != nil {
 			return nil, fmt.Errorf("ask %s about %s: %w", m, port.SomeNames(slices.Clone(some)), err)
@@ -184,22 +186,32 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 		if len(blocks) != len(some) {
 			return nil, fmt.Errorf("ask %s about %d units: it answered about %d", m, len(some), len(blocks))
 		}
-		asked := make([]*Unit, len(some))
 		for i, name := range some {
-			if asked[i] = readUnit(name, blocks[i]); asked[i].ID == "" || asked[i].Active == "" {
+			u := readUnit(name, blocks[i])
+			if u.ID == "" || u.Active == "" {
 				return nil, fmt.Errorf("ask %s about %s: it did not say its name and state", m, host.Quoted(name))
 			}
+			if u.Running() && u.Restarts == 0 {
+				actionLogOf(h).seenSteady.Store(m.Label(u.ID), began)
+			}
+			all = append(all, u)
 		}
-		all = append(all, asked...)
 	}
 	return all, nil
+}
+
+// IsKnownSteady reports whether systemd has already answered, since a service's latest start, that the service runs and
+// has had no automatic restart. started is in Unix nanoseconds; 0 if unknown.
+func IsKnownSteady(h *host.Host, id string, started int64) bool {
+	seen, isKnown := actionLogOf(h).seenSteady.Load(id)
+	return isKnown && started != 0 && host.TimestampReliable(started, seen.(time.Time))
 }
 
 // fileStates brings File of units up to date. For a loaded unit systemd tells the state
 // from when it last read the files, and links may have changed since. Systemd is asked
 // again only about units whose links on the disk tell another state.
-func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
-	links, err := readLinks(h)
+func (c *cache) fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
+	links, err := c.readLinks(h)
 	if err != nil {
 		return err
 	}

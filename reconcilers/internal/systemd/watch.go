@@ -32,13 +32,13 @@ func (m *Manager) watch(
 		return -1, nil
 	}
 	Invalidate(w)
-	found, err := m.FindAll(ctx, w, idsOf(units)...)
+	found, err := m.showActivity(ctx, w.Host, idsOf(units))
 	if err != nil {
 		return 0, err
 	}
 	var running []port.StartedUnit // those with a program that may still end
 	for i, started := range units {
-		u := found[started.Unit]
+		u := found[i]
 		started.Restarts = u.Restarts
 		if err := m.checkUp(ctx, w, verb, started, u); err != nil {
 			return i, err
@@ -97,12 +97,12 @@ func (m *Manager) await(
 			}
 		}
 		Invalidate(w)
-		found, err := m.FindAll(ctx, w, ids...)
+		found, err := m.showActivity(ctx, w.Host, ids)
 		if err != nil {
 			return 0, err
 		}
 		for i, started := range units {
-			if err := m.checkUp(ctx, w, verb, started, found[started.Unit]); err != nil {
+			if err := m.checkUp(ctx, w, verb, started, found[i]); err != nil {
 				return i, err
 			}
 		}
@@ -147,11 +147,8 @@ func idsOf(units []port.StartedUnit) []string {
 // someOf names a few units, and counts the others.
 func someOf(ids []string) string {
 	const named = 3
-	switch last := len(ids) - 1; {
-	case last == 0:
-		return ids[0]
-	case last < named:
-		return strings.Join(ids[:last], ", ") + " and " + ids[last]
+	if len(ids) <= named {
+		return port.AndList(ids)
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(ids[:named-1], ", "), len(ids)-named+1)
 }
