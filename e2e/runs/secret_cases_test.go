@@ -49,6 +49,7 @@ var workingSecrets = map[string][2]string{
 	"command.run":            {`["install", "-D", "--suffix=SECRET", "/dev/null", "/srv/plain/result"]`},
 	"command.undo":           {`["rm", "-rf", "/srv/plain", "/srv/SECRET"]`},
 	"command.unless":         {`["test", "-e", "/srv/plain/result", "-a", "SECRET"]`},
+	"command.stdin":          {`"password SECRET\n"`},
 	"command.dir":            {`"/srv/SECRET"`, "mkdir /srv/SECRET"},
 	"git.source":             {`"/srv/repo/SECRET"`, "ln -s app /srv/repo/SECRET"},
 	"git.version":            {`"SECRET"`, "git -C /srv/repo/app tag SECRET"},

@@ -97,7 +97,7 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 			o.As.Groups = append(o.As.Groups, int(group))
 		}
 	}
-	told, err := inMemory(o)
+	told, err := linux.MemoryFile("order", host.Encode(o)) // a socket's messages are shorter than an environment may be
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(pair[0]), unix.Close(pair[1]))
 	}
@@ -120,20 +120,6 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 		}
 		_ = unix.Close(c.ours)
 	}, nil
-}
-
-// inMemory returns an order as a file without a name. A socket's messages are shorter than an environment may be.
-func inMemory(o order) (*os.File, error) {
-	fd, err := linux.MemfdCreate("order", linux.MFD_CLOEXEC)
-	if err != nil {
-		return nil, fmt.Errorf("make a file in memory: %w", err)
-	}
-	f := os.NewFile(uintptr(fd), "order")
-	if _, err := f.Write(host.Encode(o)); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	_, err = f.Seek(0, 0)
-	return f, err
 }
 
 // listen speaks with the process inside until it has ended.

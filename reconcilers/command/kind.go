@@ -23,7 +23,7 @@ var Kind = port.Kind{
 	Sort: Sort, UsesServices: true,
 	Kind: scrolls.Kind{
 		Name: "command", Local: true, Renames: true, Version: 1, LabelAttr: "name",
-		Doc: "A command that golem runs once, and again when `run`, `env`, `user` or `dir` changes, or a key in `triggered_by` " +
+		Doc: "A command that golem runs once, and again when `run`, `stdin`, `env`, `user` or `dir` changes, or a key in `triggered_by` " +
 			"does. When you remove the glyph from the scroll, golem runs `undo`, or undoes the files that `capture` recorded. " +
 			"With neither, the plan warns that the command cannot be undone.",
 		Attrs: []scrolls.Attr{
@@ -49,7 +49,7 @@ var Kind = port.Kind{
 			},
 			{
 				Name: "on_change", Type: cty.String, Default: "`\"replace\"`",
-				Doc: "What happens when `run`, `env`, `user` or `dir` changes. `\"replace\"` undoes the old version, then runs the new one; " +
+				Doc: "What happens when `run`, `stdin`, `env`, `user` or `dir` changes. `\"replace\"` undoes the old version, then runs the new one; " +
 					"`protect` refuses that. `\"rerun\"` undoes nothing: the new version runs on the host as it is. Choose it if the " +
 					"command's result is data, like a database or a key.",
 			},
@@ -69,6 +69,7 @@ var Kind = port.Kind{
 					"glyphs. Only the guard `onlyif` applies then. If these files leave the scroll together with the command, `undo` " +
 					"runs after they are gone, unless `undo` names one of them.",
 			},
+			{Name: "stdin", Type: cty.String, Doc: "The text that `run` reads on standard input. It may be sensitive: other users cannot see it, unlike an argument. `undo`, `found` and the guards do not get it."},
 			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables, in addition to golem's own."},
 			{Name: "user", Type: cty.String, Default: "the user who runs golem", Doc: "The user to run it as, by name or number, with that user's groups and home."},
 			{Name: "dir", Type: cty.String, Default: "`/`", Doc: "The directory to run it in."},
@@ -215,7 +216,7 @@ func checkArgv(attr string, argv []string) []scrolls.Problem {
 
 // runAttrs are the attributes that make up a run. If one of them changes, the command runs
 // again.
-var runAttrs = []string{"run", "env", "user", "dir"}
+var runAttrs = []string{"run", "stdin", "env", "user", "dir"}
 
 // runID identifies what a glyph runs. While it stays the same, the command need not run again.
 func runID(g *scrolls.Glyph) string {

@@ -242,6 +242,9 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 		Argv: port.Strings(g.Attrs, attr), Dir: "/", ClipOutput: true, Timeout: port.Duration(g.Attrs, "timeout", least),
 		Secret: slices.Contains(g.Secret, attr), Changes: attr == "run" || attr == "undo", OwnLocale: true,
 	}
+	if text, ok := g.Attrs["stdin"].(string); ok && attr == "run" {
+		c.Stdin, c.StdinIsFile = []byte(text), true
+	}
 	if dir := port.Str(g.Attrs, "dir"); dir != "" {
 		c.Dir = dir
 	}

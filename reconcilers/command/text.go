@@ -67,6 +67,9 @@ func spelled(g *scrolls.Glyph) string {
 			fmt.Fprintf(&b, "%s: %s\n", attr, host.Quoted(text))
 		}
 	}
+	for line := range strings.Lines(port.Str(g.Attrs, "stdin")) {
+		fmt.Fprintf(&b, "stdin: %s\n", strings.TrimSuffix(line, "\n"))
+	}
 	env := port.Object(g.Attrs, "env")
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if name != "GOLEM_TRY_REVISION" { // golem try sets it, and no person

@@ -115,7 +115,7 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 }
 
 // listFor lists what a command changed in the copy, as far as its secrets and those of its version before allow. With a secret
-// in env, that is the paths alone.
+// in env or stdin, that is the paths alone.
 func listFor(w *port.World, out *capture.Outcome, g *scrolls.Glyph, before *state.Record) (string, error) {
 	secret := slices.Clone(g.Secret)
 	if before != nil {
@@ -123,7 +123,7 @@ func listFor(w *port.World, out *capture.Outcome, g *scrolls.Glyph, before *stat
 			secret = append(secret, layer.Glyph.Secret...)
 		}
 	}
-	if slices.ContainsFunc(secret, func(attr string) bool { return attr != "env" }) {
+	if slices.ContainsFunc(secret, func(attr string) bool { return attr != "env" && attr != "stdin" }) {
 		return "", nil
 	}
 	l := newLister(w, out.View(), out)

@@ -35,6 +35,9 @@ type Command struct {
 	DefaultUmask bool `json:",omitempty"`
 	// Stdin is what it reads; nil: nothing.
 	Stdin []byte
+	// StdinIsFile passes Stdin as a file in memory, and not through a pipe. The command then gets all of its input even
+	// if golem is killed, and can open /dev/stdin as any user.
+	StdinIsFile bool `json:",omitempty"`
 	// Source, where set, is read in place of Stdin, and Sink gets its standard output. They are for more than fits into memory.
 	Source io.Reader `json:"-"`
 	Sink   io.Writer `json:"-"`
@@ -123,9 +126,6 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	cmd.Cancel = func() error { return killTree(cmd.Process.Pid) }
 	cmd.WaitDelay = time.Second
 	cmd.Dir = c.Dir
-	if c.Stdin != nil {
-		cmd.Stdin = bytes.NewReader(c.Stdin)
-	}
 	cmd.Env = slices.DeleteFunc(withHome(withoutVariables(cmd.Environ())), func(line string) bool {
 		name, _, _ := strings.Cut(line, "=")
 		return slices.Contains(c.Unset, name)
@@ -136,9 +136,11 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	cmd.Env = append(cmd.Env, c.Env...)
 	out, errs := c.outputs(func() { kill(ErrTooMuchOutput) })
 	cmd.Stdout, cmd.Stderr = out, errs
-	if c.Source != nil {
-		cmd.Stdin = c.Source
+	closeInput, err := c.connectInput(cmd)
+	if err != nil {
+		return Output{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
+	defer closeInput()
 	if c.Sink != nil {
 		cmd.Stdout = c.Sink
 	}
@@ -156,7 +158,7 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	if c.DefaultUmask {
 		run = withDefaultUmask(run)
 	}
-	err := run()
+	err = run()
 	done := Output{out.Bytes(), errs.Bytes()}
 	if errors.Is(context.Cause(ctx), ErrTooMuchOutput) {
 		return Output{}, &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Err: ErrTooMuchOutput}
@@ -178,6 +180,21 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 		return done, ctx.Err()
 	}
 	return done, failed
+}
+
+// connectInput sets cmd's standard input. Call the returned function after the command has ended.
+func (c Command) connectInput(cmd *exec.Cmd) (release func(), err error) {
+	switch {
+	case c.Source != nil:
+		cmd.Stdin = c.Source
+	case c.StdinIsFile:
+		f, err := linux.MemoryFile("stdin", c.Stdin)
+		cmd.Stdin = f
+		return func() { f.Close() }, err
+	case c.Stdin != nil:
+		cmd.Stdin = bytes.NewReader(c.Stdin)
+	}
+	return func() {}, nil
 }
 
 // withDefaultUmask makes run start its program from a thread that has the umask 022. Other threads keep theirs. In a

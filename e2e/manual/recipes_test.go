@@ -1,0 +1,35 @@
+package manual
+
+import (
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
+)
+
+func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
+	steady.Soak.Only(t, "it installs Apache and ufw")
+	t.Parallel()
+	m := machine.ServerHost(t)
+	m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y apache2 ufw; ufw allow 80/tcp")
+	page := harness.ReadPage(t, "../../docs/ansible.md")
+	const look = "apache2ctl -M; ls /etc/apache2; ufw show added"
+	before, pid := m.Sh(look), m.PID("apache2.service")
+
+	m.Declare(harness.Snippet(t, page, "apache modules") + harness.Snippet(t, page, "password file") + harness.Snippet(t, page, "ufw"))
+	said := m.Apply("--verbose").Stdout
+	harness.SaysAll(t, m.Sh(look), "rewrite_module", "headers_module", "ufw allow 443/tcp")
+	if m.PID("apache2.service") == pid {
+		t.Error("Apache was not restarted")
+	}
+	m.Sh("golem secret anna | runuser -u www-data -- htpasswd -iv /etc/apache2/passwords/staff anna")
+	m.Sh("runuser -u nobody -- test ! -r /etc/apache2/passwords/staff")
+	harness.Hides(t, strings.TrimSpace(m.Golem(0, "secret", "anna").Stdout), said)
+	harness.Says(t, m.Plan(), "No changes.")
+
+	if m.Destroy(); m.Sh(look) != before {
+		t.Errorf("after the destroy, the host has\n%s\nand it had\n%s", m.Sh(look), before)
+	}
+}
