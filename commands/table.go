@@ -80,7 +80,9 @@ func (a *app) buildCommand(spec *command.Spec) *cli.Command {
 		Name: spec.Name, Usage: spec.Usage, ArgsUsage: spec.ArgsUsage, Description: spec.Description,
 		Hidden: spec.Hidden, SkipFlagParsing: spec.SkipFlagParsing, Flags: spec.Flags,
 		Action: func(ctx context.Context, c *cli.Command) error {
-			return a.dispatch(ctx, command.NewEnv(spec, c, a.ui, version))
+			env := command.NewEnv(spec, c, a.ui, version)
+			env.CommandLine = a.args
+			return a.dispatch(ctx, env)
 		},
 	}
 	for _, sub := range spec.Subcommands {

@@ -64,7 +64,7 @@ func (pl *planner) warnOfNewSecrets() {
 		if marked != "" && d.Glyph.Kind == facts.SecretKind {
 			pl.plan.Warnings = append(pl.plan.Warnings, Warning{Key: d.Name, Argument: "id", Message: fmt.Sprintf(
 				"%s has golem's mark, but the journal does not know this scroll. If the journal was lost, this run sets "+
-					"a new secret. To keep the old one, run golem state restore FILE first.", validUTF8(string(marked)))})
+					"a new secret. To keep the old one, run golem state restore FILE or golem state key import FILE first.", validUTF8(string(marked)))})
 		}
 	}
 }

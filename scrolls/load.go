@@ -30,6 +30,8 @@ type Options struct {
 	// LeftOut, if set, reports whether the run excludes a glyph. Facts that such a glyph would set, like a new
 	// hostname, are ignored. So are the preconditions of a leaf that has only such glyphs.
 	LeftOut func(g *Glyph) bool
+	// NoteSensitive, if set, is called with the name of each sensitive variable.
+	NoteSensitive func(name string)
 	// Inventory supplies the `hosts` object, and Member is the host that the scroll is loaded for. Both may be nil.
 	Inventory *Inventory
 	Member    *Member

@@ -79,6 +79,9 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 		if v.secret {
 			value = l.declareSecret(value.Mark(sensitive))
 			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
+			if l.opts.NoteSensitive != nil {
+				l.opts.NoteSensitive(v.name)
+			}
 		}
 		object[v.name] = value
 		if input := values[v.name]; input != nil && input.traced != cty.NilVal {

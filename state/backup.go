@@ -225,7 +225,7 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 		err = moveWALAside(path)
 	}
 	if err == nil {
-		err = restoreKeyFile(path, fresh.Name(), o)
+		err = restoreKeyFile(path, fresh.Name())
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = &CopyError{file, "it is cut short"}

@@ -1,14 +1,18 @@
 package state
 
 import (
+	"archive/tar"
+	"bufio"
 	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // The key for generated secrets is stored twice: in the key file, and in SecretKeyRow. The file takes precedence, and
@@ -80,6 +84,14 @@ func (s *store) SecretKey() (SecretKey, error) {
 	return decodeKeyRow(SecretKeyRow.Text(s))
 }
 
+// AppliedSecretKey returns the key of the last run that applied secrets, or nil if no run has.
+func (s *store) AppliedSecretKey() (SecretKey, error) {
+	if secrets, err := SecretsRow.Text(s); err != nil || secrets == "" {
+		return nil, err
+	}
+	return decodeKeyRow(SecretKeyRow.Text(s))
+}
+
 // SyncSecretKey creates a missing key file from the journal's key, or copies the key file's key into the journal.
 func (j *Journal) SyncSecretKey() error {
 	inFile, fileErr := ReadKeyFile(j.path)
@@ -90,7 +102,7 @@ func (j *Journal) SyncSecretKey() error {
 	if inFile == nil {
 		return writeKeyFile(j.path, j.path+KeySuffix, inRow+"\n", os.Link)
 	}
-	if _, err := keepReplacedKey(j.path, inRow+"\n", j.opts); err != nil {
+	if _, err := KeepReplacedKey(j.path, inRow+"\n"); err != nil {
 		return err
 	}
 	return j.Do(func(tx *Tx) error { return SecretKeyRow.SetText(tx, inFile.Hex()) })
@@ -98,13 +110,13 @@ func (j *Journal) SyncSecretKey() error {
 
 // ReplaceKeyFile writes the key file of the journal at path, which need not exist. If the file had other content, it
 // returns the name of the file which now has that content.
-func ReplaceKeyFile(path string, key SecretKey, o Options) (kept string, err error) {
+func ReplaceKeyFile(path string, key SecretKey) (kept string, err error) {
 	old, err := os.ReadFile(path + KeySuffix)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		err = makeJournalDir(filepath.Dir(path))
 	case err == nil && !bytes.Equal(parseSecretKey(string(old)), key):
-		kept, err = keepReplacedKey(path, string(old), o.withDefaults())
+		kept, err = KeepReplacedKey(path, string(old))
 	}
 	if err != nil {
 		return "", fmt.Errorf("replace the key for secrets: %w", err)
@@ -112,8 +124,8 @@ func ReplaceKeyFile(path string, key SecretKey, o Options) (kept string, err err
 	return kept, writeKeyFile(path, path+KeySuffix, key.Hex()+"\n", os.Rename)
 }
 
-// keepReplacedKey saves a key's text beside the journal, unless the text is blank or already saved. It returns the file.
-func keepReplacedKey(path, text string, o Options) (string, error) {
+// KeepReplacedKey saves a key's text beside the journal, unless the text is blank or already saved. It returns the file.
+func KeepReplacedKey(path, text string) (string, error) {
 	earlier, err := filepath.Glob(escapeGlob(path+replacedKeyInfix) + "*")
 	if err != nil || strings.TrimSpace(text) == "" {
 		return "", err
@@ -123,7 +135,7 @@ func keepReplacedKey(path, text string, o Options) (string, error) {
 			return file, nil
 		}
 	}
-	file := path + replacedKeyInfix + o.Now().UTC().Format("20060102T150405Z")
+	file := path + replacedKeyInfix + time.Now().UTC().Format("20060102T150405Z")
 	if _, err := os.Lstat(file); err == nil { // another key was replaced within this second
 		file += fmt.Sprintf("-%d", len(earlier))
 	}
@@ -172,10 +184,45 @@ func readKeyInCopy(name, database string) (SecretKey, error) {
 }
 
 // restoreKeyFile writes the key file from a copy of the database, if the copy has a key.
-func restoreKeyFile(path, database string, o Options) error {
+func restoreKeyFile(path, database string) error {
 	key, err := readKeyInCopy(path, database)
 	if err == nil && key != nil {
-		_, err = ReplaceKeyFile(path, key, o)
+		_, err = ReplaceKeyFile(path, key)
 	}
 	return err
+}
+
+// ExtractSecretKey reads an exported key, or the key in a backup of a journal. name identifies the input in errors.
+func ExtractSecretKey(name string, in io.Reader) (key SecretKey, err error) {
+	buffered := bufio.NewReader(in)
+	start, err := buffered.Peek(buffered.Size())
+	if errors.Is(err, io.EOF) { // too short for a backup
+		key, err = parseSecretKey(string(start)), nil
+	} else if err == nil {
+		key, err = readKeyInBackup(name, buffered)
+	}
+	if err == nil && key == nil {
+		err = errors.New("it is neither a key of 64 hex digits, nor a backup of a journal that has one")
+	}
+	return key, wrap(err, "read the key for secrets from %s", name)
+}
+
+// readKeyInBackup returns the key in a backup. It needs space for the database in the temporary directory.
+func readKeyInBackup(name string, in io.Reader) (SecretKey, error) {
+	archive := tar.NewReader(in)
+	if head, err := archive.Next(); err != nil || head.Name != backupDatabaseName {
+		return nil, errors.New("it is neither a key nor a backup of a journal")
+	}
+	database, err := os.CreateTemp("", ".golem-*.db")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(database.Name())
+	if _, err = io.Copy(database, archive); err == nil {
+		_, err = io.Copy(io.Discard, in) // or a program that pipes the backup in would fail
+	}
+	if err = errors.Join(err, database.Close()); err != nil {
+		return nil, err
+	}
+	return readKeyInCopy(name, database.Name())
 }

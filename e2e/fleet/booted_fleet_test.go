@@ -94,6 +94,8 @@ func TestAFleetOfRealHosts(t *testing.T) {
 		{"ABundleKeepsItsModes", testABundleKeepsItsModes},
 		{"AnArchiveThatIsAwayStopsOnlyItsLeaf", testAnArchiveThatIsAwayStopsOnlyItsLeaf},
 		{"EachHostMakesItsOwnSecret", testEachHostMakesItsOwnSecret},
+		{"AKeyTravelsToAnotherHost", testAKeyTravelsToAnotherHost},
+		{"ARebuildEndsWithItsSecondCommand", testARebuildEndsWithItsSecondCommand},
 		{"QuietPrintsNoWarningOfATrigger", testQuietPrintsNoWarningOfATrigger},
 		{"TryHasTheUsersTerminal", testTryHasTheUsersTerminal},
 		{"TryReadsAScriptFromAPipe", testTryReadsAScriptFromAPipe},

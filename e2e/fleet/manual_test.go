@@ -49,8 +49,14 @@ file "/etc/later" { content = "${join(" ", local.backends)}: ${var.workers}" }
 // paste runs a snippet of the page at a terminal of its own, and answers some questions with "yes".
 func (f *bootedFleet) paste(name string, questions int, env ...string) string {
 	f.t.Helper()
+	return f.shell(harness.Snippet(f.t, harness.ReadPage(f.t, "../../docs/fleet.md"), name), questions, env...)
+}
+
+// shell is like paste, for any script.
+func (f *bootedFleet) shell(script string, questions int, env ...string) string {
+	f.t.Helper()
 	bin, _ := harness.Binary()
-	cmd := exec.Command("sh", "-ec", harness.Snippet(f.t, harness.ReadPage(f.t, "../../docs/fleet.md"), name))
+	cmd := exec.Command("sh", "-ec", script)
 	path := "PATH=" + f.Dir + "/bin:" + filepath.Dir(bin) + ":" + strings.TrimPrefix(f.Env[0], "PATH=")
 	cmd.Dir, cmd.Env = f.Dir, slices.Concat(f.Env, env, []string{"TERM=xterm", path})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -75,8 +81,11 @@ func testThePagesFirstSteps(f *bootedFleet) {
 func testThePagesPipes(f *bootedFleet) {
 	harness.NoError(f.t, os.Mkdir(f.Dir+"/bin", 0o755))
 	harness.NoError(f.t, os.WriteFile(f.Dir+"/bin/curl", []byte("#!/bin/sh\necho 'echo installed >/etc/installed'\n"), 0o755))
+	steady.NeedPrograms(f.t, "age", "age-keygen")
+	f.shell("age-keygen -y example-key.txt >recipients.txt", 0)
 	f.paste("pipes", 1)
 	f.hosts["web1"].Holds("/etc/installed", "installed\n")
+	f.shell("age -d -i example-key.txt -o web1.backup web1.backup.age", 0)
 	harness.Says(f.t, harness.ReadPage(f.t, f.Dir+"/web1.backup"), "/etc/installed")
 }
 

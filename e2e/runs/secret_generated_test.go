@@ -24,6 +24,9 @@ func TestGeneratedSecrets(t *testing.T) {
 		machine.Rule{Name: "AKeyFileThatIsReplacedDuringARunWins", Test: testAKeyFileThatIsReplacedDuringARunWins},
 		machine.Rule{Name: "ABackupHasTheCurrentKey", Test: testABackupHasTheCurrentKey},
 		machine.Rule{Name: "NoPlanOutlivesItsKey", Test: testNoPlanOutlivesItsKey},
+		machine.Rule{Name: "AnUnattendedRunReplacesNoLostKey", Test: testAnUnattendedRunReplacesNoLostKey},
+		machine.Rule{Name: "AKeyIsImportedInEveryForm", Test: testAKeyIsImportedInEveryForm},
+		machine.Rule{Name: "AKeyInUseIsReplacedOnlyWithApproval", Test: testAKeyInUseIsReplacedOnlyWithApproval},
 		machine.Rule{Name: "AWireGuardKeyIsGeneratedInOneRun", Test: testAWireGuardKeyIsGeneratedInOneRun},
 		machine.Rule{Name: "APublicKeyIsThatOfTheRealTool", Test: testAPublicKeyIsThatOfTheRealTool},
 		machine.Rule{Name: "AProtectedFileInAnEnvironmentChangesNoUnit", Test: testAProtectedFileInAnEnvironmentChangesNoUnit},
@@ -152,7 +155,7 @@ func testALostJournalCanBeGotOver(t *testing.T, m *machine.Machine) {
 
 	m.Sh("rm -r /var/lib/golem")
 	m.Declare(secretProcess(""))
-	said := m.Apply().Stdout
+	said := answer(m, 0, "yes", "golem apply "+machine.Site)
 	harness.SaysAll(t, said, "process:shop has golem's mark", warning, "golem state restore", "is managed again",
 		variables+" the journal has no record of this version")
 	harness.Says(t, m.Read(variables), strings.TrimSpace(m.Golem(0, "secret", "db").Stdout))
@@ -165,7 +168,7 @@ func testALostJournalCanBeGotOver(t *testing.T, m *machine.Machine) {
 	m.Sh("rm -r /var/lib/golem")
 	m.Declare(secretProcess("") + machine.FailingCheck)
 	before := m.Read(variables)
-	m.Golem(3, machine.ApplySite...)
+	answer(m, 3, "yes", "golem apply "+machine.Site)
 	if m.Active("shop.service") != "active" || m.Read(variables) != before {
 		t.Error("after a failed leaf, the process is not as it was")
 	}

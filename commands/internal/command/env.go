@@ -37,6 +37,8 @@ type Env struct {
 	Version string     // golem's full version
 	Job     *fleet.Job // set if a controller started this command with --on
 
+	CommandLine []string // the unparsed arguments, without the program's name
+
 	// OpenHost sets Host and JournalPath. Both stay empty on the controller of --on.
 	Host        *host.Host
 	JournalPath string

@@ -36,7 +36,7 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 	return f.printHostResults(ctx)
 }
 
-// Try runs golem try on one host. If the user has a terminal, the remote command is attached to it.
+// Try runs a command that may ask, like golem try, on one host. It attaches the command to the user's terminal, if any.
 func (f *Fleet) Try(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]

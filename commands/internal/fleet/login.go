@@ -49,16 +49,17 @@ func startCommand(sudo bool, state, root string) string {
 			lines = append(lines, line)
 		}
 	}
-	script, args := shellQuote(strings.Join(lines, " ")), shellQuote(state)+" "+shellQuote(root)
+	script, args := ShellQuote(strings.Join(lines, " ")), ShellQuote(state)+" "+ShellQuote(root)
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
 	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudoMessage + `" >&2; exit 1; }; ` +
 		`exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"`
-	return "exec sh -c " + shellQuote(asRoot) + " " + script + " " + args
+	return "exec sh -c " + ShellQuote(asRoot) + " " + script + " " + args
 }
 
-func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+// ShellQuote quotes a word for a POSIX shell.
+func ShellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // An unreachableError reports that ssh could not connect or log in to a host.
 type unreachableError struct{ error }

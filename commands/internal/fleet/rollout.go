@@ -101,6 +101,11 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	return exitInterrupted, nil
 }
 
+// HasKeyChanged reports whether a host's key for secrets was replaced during Apply.
+func (f *Fleet) HasKeyChanged() bool {
+	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.applyOutcome != nil && t.applyOutcome.KeyChanged })
+}
+
 // planHost runs the planning phase on one host: the remote golem does crash recovery, plans, and stops before approval.
 func (f *Fleet) planHost(ctx context.Context, t *target) {
 	if f.Command.Words[0] != "rollback" {

@@ -110,6 +110,9 @@ var examples = []struct {
 	{"golem state restore", []string{
 		"golem state backup copy && golem --state new.db state restore copy",
 	}},
+	{"golem state key", []string{"golem --on old state key export | golem --on new state key import -"}},
+	{"golem state key export", []string{"golem --on web1 state key export | age -R recipients.txt -o key.age"}},
+	{"golem state key import", []string{"golem --on web1 state key import golem.backup"}},
 	{"golem state prune", []string{"golem state prune --keep 90d"}},
 	{"golem backups", []string{
 		"golem backups list",

@@ -18,8 +18,10 @@ import (
 )
 
 type stateOptions struct {
-	found bool                     // state forget --found
-	keep  command.Optional[string] // state prune --keep
+	found       bool                     // state forget --found
+	keep        command.Optional[string] // state prune --keep
+	force       bool                     // state rebind --force
+	autoApprove bool                     // state key import --auto-approve
 }
 
 // StateCommand defines golem state and its subcommands. None of them changes anything that a scroll manages.
@@ -66,8 +68,9 @@ func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 			Description: "Then take the glyph to the other scroll. The host stays as it is.",
 		},
 		{
-			Name: "rebind", Usage: "make a copied journal belong to this host", CheckArgs: command.NoArgs, Run: rebindJournal,
-			Description: "For a clone of the host: what the journal says must be true of this one, too.",
+			Name: "rebind", Usage: "make a copied journal belong to this host", CheckArgs: command.NoArgs, Run: opts.rebindJournal,
+			Flags:       []cli.Flag{command.BoolFlag(&opts.force, "force", "rebind although much differs on this host")},
+			Description: "For a copied disk: what the journal says must be true of this host, too. A new\nmachine needs only the key for secrets: golem state key import.",
 		},
 		{
 			Name: "export", Usage: "print the journal as JSON, without secrets",
@@ -86,6 +89,7 @@ func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 			Prepare:   prepareRestore, Run: restoreJournal,
 			Description: "The host stays as it is. What golem did after the backup was made is not in it.\n- is standard input.",
 		},
+		opts.keyCommand(),
 		{
 			Name: "prune", Usage: "drop old history that nothing needs any more", CheckArgs: command.NoArgs, Run: opts.pruneHistory,
 			Flags: []cli.Flag{

@@ -10,6 +10,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/commands/internal/runcmd"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -88,7 +89,7 @@ func restoreJournal(ctx context.Context, env *command.Env) error {
 		text += fmt.Sprintf(" The backup was made during a run; whether these were changed is unknown: %s.", strings.Join(unknown, ", "))
 	}
 	if machine != o.Machine {
-		text += " It was made on another machine, or before this one was installed anew: if this host is to go on with it, run golem state rebind."
+		text += " It was made on another machine. If this is a copy of that disk, run golem state rebind. If not, " + newMachineAdvice(env) + "."
 	}
 	return env.UI.PrintSentence(text)
 }
@@ -119,7 +120,7 @@ func readOwner(env *command.Env) (machine, root string, exists bool, err error) 
 }
 
 // rebindJournal makes a journal that was copied from another host or root belong to this one.
-func rebindJournal(ctx context.Context, env *command.Env) error {
+func (opts *stateOptions) rebindJournal(ctx context.Context, env *command.Env) error {
 	o := env.JournalOptions()
 	machine, root, exists, err := readOwner(env)
 	if err != nil {
@@ -131,6 +132,11 @@ func rebindJournal(ctx context.Context, env *command.Env) error {
 	if machine == o.Machine && root == o.Root {
 		return env.UI.Printer().Printf("Nothing to do: the journal belongs here already.\n")
 	}
+	if !opts.force {
+		if err := checkHostIsCopy(ctx, env); err != nil {
+			return err
+		}
+	}
 	o.Rebind, o.Interrupt = true, ctx.Done()
 	journal, err := state.Open(env.JournalPath, o)
 	if err == nil {
@@ -140,6 +146,42 @@ func rebindJournal(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	return env.UI.Printer().Say("Rebound: the journal belongs to %s from now on; it was %s.", describeOwner(o.Machine, o.Root), describeOwner(machine, root))
+}
+
+// checkHostIsCopy fails if a third or more of the journal's glyphs differ on this host. On another machine, the
+// journal would skip commands that never ran there, and an undo would restore the old machine's originals.
+func checkHostIsCopy(ctx context.Context, env *command.Env) error {
+	r, err := env.OpenForeignReader()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	snap, err := r.Snapshot()
+	if err != nil {
+		return err
+	}
+	hint := "on a new machine, " + newMachineAdvice(env) + ". If this is a copy of the disk, add --force"
+	var differing, all int
+	for name := range snap.Lineages {
+		if name == port.UpgradeLineage || snap.Revision(name) == 0 {
+			continue
+		}
+		p, err := runcmd.PlanRepair(ctx, env, name, r, snap)
+		if err != nil {
+			return errors.Join(err, port.WithHint("rebind the journal: golem cannot compare this host with the scroll "+name, hint))
+		}
+		drift := plan.CompareDrift(p, nil)
+		differing, all = differing+len(drift.Moved), all+len(drift.Moved)+drift.Still
+	}
+	if differing == 0 || 3*differing < all {
+		return nil
+	}
+	return port.WithHint(fmt.Sprintf("rebind the journal: this host differs in %d of %s, so an undo could damage it",
+		differing, plan.Count(all, "managed glyph", "managed glyphs")), hint)
+}
+
+func newMachineAdvice(env *command.Env) string {
+	return "move " + env.JournalPath + " away, and take only the key for secrets: golem state key import FILE"
 }
 
 func describeOwner(machine, root string) string {

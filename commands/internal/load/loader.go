@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
@@ -35,6 +36,7 @@ type Loader struct {
 
 	env           *command.Env
 	secretKey     secrets.Key
+	sensitiveVars sync.Map               // the names of sensitive variables; the loads for --on run concurrently
 	pipedVarFiles map[string][]byte      // the content of each --var-file that is a pipe
 	readIdentity  func() ([]byte, error) // set by BufferPipes; if nil, each load reads --identity itself
 }
@@ -110,7 +112,14 @@ func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
 		Name: l.env.Global.Name, Vars: l.env.Global.Vars, VarFiles: l.env.Global.VarFiles, Piped: l.readPipe,
 		Identity: l.env.Global.Identity, ReadIdentity: l.readIdentity, LeftOut: l.Choice.LeavesOut,
 		Interrupt: ctx.Done(), Validating: l.ValidateOnly,
+		NoteSensitive: func(name string) { l.sensitiveVars.Store(name, true) },
 	}
+}
+
+// IsSensitive reports whether a loaded scroll or module has a sensitive variable of that name.
+func (l *Loader) IsSensitive(variable string) bool {
+	_, ok := l.sensitiveVars.Load(variable)
+	return ok
 }
 
 // LocalOptions returns the options for loading a scroll for this host.

@@ -92,7 +92,11 @@ func (opts *runOptions) detectPlanFile(env *command.Env) error {
 
 func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 	r := newRunner(env, opts)
-	return r.supervise(ctx, r.apply)
+	err := r.supervise(ctx, r.apply)
+	if r.hasKeyChanged {
+		opts.printKeyChanged(env, r.planner.loader)
+	}
+	return err
 }
 
 // apply applies a scroll or a saved plan, or destroys a scroll.

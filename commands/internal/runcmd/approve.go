@@ -21,7 +21,8 @@ type approval struct {
 	goal       goal
 	events     *display.Run
 	reboot     *reboot
-	confirmErr error // why --confirm-within cannot work on this host; getConsent returns it
+	confirmErr error  // why --confirm-within cannot work on this host; getConsent returns it
+	plannedKey string // the key for secrets when the plan was approved
 }
 
 // approve shows a plan and reports whether to apply it. apply.Run calls it with the journal locked, before the plan's
@@ -31,6 +32,9 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 		return false, err
 	}
 	if err := a.planner.annotate(ctx, journal, a.goal, p); err != nil { // also enforces --ff-only
+		return false, err
+	}
+	if err := a.checkKeyNotLost(journal, p); err != nil {
 		return false, err
 	}
 	if yes, err := a.getConsent(ctx, p); err != nil || !yes {
@@ -44,6 +48,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	}
 	// Journal the secrets and the host's inventory name before making changes, so that a crash cannot lose them.
 	err := secrets.Record(journal, a.goal.desiredScroll())
+	a.plannedKey = keyInFile(a.env)
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
 		err = recordEntry(a.env, journal, a.goal.lineage, entry)
 	}

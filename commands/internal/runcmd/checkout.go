@@ -22,6 +22,7 @@ import (
 
 // A historyReader is a state.Reader or a state.Journal.
 type historyReader interface {
+	AppliedSecretKey() (state.SecretKey, error)
 	LastApplied(lineage string) (*state.Revision, error)
 	Names() (*state.Snapshot, error)
 	Revisions(lineage string) ([]*state.Revision, error)
@@ -93,6 +94,9 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	p.Paused = pl.opts.effectivePause(pl.env)
 	if p.Empty() || g.lineage == port.UpgradeLineage || g.isTry {
 		return nil
+	}
+	if err := dropWarningsIfKeyIsBack(pl.env, journal, p); err != nil {
+		return err
 	}
 	last, clone, err := pl.readCheckout(ctx, journal, g)
 	if err != nil {

@@ -26,6 +26,8 @@ type plannerOptions struct {
 	upgrade                    upgradeOptions
 	noObserve, noCache, ffOnly bool
 	targets, excludes          []string
+
+	fleetLoader *load.Loader // set by newFleet
 }
 
 func (opts *plannerOptions) noObserveFlag() cli.Flag {

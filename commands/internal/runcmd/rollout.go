@@ -39,7 +39,8 @@ func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
 }
 
 func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need remote.ScrollNeed) (*fleet.Fleet, error) {
-	f, err := remote.NewFleet(ctx, env, newPlanner(env, opts).loader, need)
+	opts.fleetLoader = newPlanner(env, opts).loader
+	f, err := remote.NewFleet(ctx, env, opts.fleetLoader, need)
 	if err == nil {
 		f.Command.IsUndo, f.Command.IsUpgrade = opts.isUndo(), opts.upgrade.enabled
 	}
@@ -86,6 +87,11 @@ func (opts *runOptions) applyRemote(ctx context.Context, env *command.Env) error
 	if err != nil {
 		return err
 	}
+	defer func() {
+		if f.HasKeyChanged() {
+			opts.printKeyChanged(env, opts.fleetLoader)
+		}
+	}()
 	if opts.planFile == "" {
 		return remote.ExitError(f.Apply(ctx))
 	}
