@@ -73,7 +73,7 @@ var testPackages = map[string][]string{
 	"golem/reconcilers/suite": {"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls"},
 	"golem/reconcilers/suite/applytest": {
 		"golem/e2e/steady", "golem/reconcilers/fake", "golem/apply", "golem/plan", "golem/reconcilers", "golem/reconcilers/port", "golem/reconcilers/host",
-		"golem/reconcilers/internal/watch", "golem/state", "golem/scrolls",
+		"golem/reconcilers/suite", "golem/reconcilers/internal/watch", "golem/state", "golem/scrolls",
 	},
 }
 

@@ -24,7 +24,7 @@ func Programs(h *host.Host, run func(c host.Command) (a fake.Answer, found bool,
 		case !found:
 			return out, fmt.Errorf("run %s: %w", c.Argv[0], exec.ErrNotFound)
 		case a.Code != 0:
-			return out, &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
+			return out, &host.CommandError{Argv: c.Argv, Secret: c.Secret, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
 		}
 		return out, nil
 	}

@@ -1,15 +1,14 @@
 package applytest
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
 
@@ -24,21 +23,13 @@ func ProgramsAt(l *TempHost) *ProgramHost {
 	h := &ProgramHost{TempHost: l}
 	programs := fake.Programs{Root: l.RootDir}
 	l.Arrange = func(opened *host.Host) {
-		opened.Booted = true
-		opened.Sleep = func(context.Context, time.Duration) error { return nil }
-		opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		suite.Programs(opened, func(c host.Command) (fake.Answer, bool, error) {
 			if c.Changes {
 				h.Ran = append(h.Ran, strings.Join(c.Argv, " "))
 			}
 			a, ok := programs.Run(c.Argv...)
-			if !ok {
-				return host.Output{}, fmt.Errorf("run %s: no such program", c.Argv[0])
-			}
-			if a.Code != 0 {
-				return host.Output{}, &host.CommandError{Argv: c.Argv, Secret: c.Secret, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
-			}
-			return host.Output{Stdout: []byte(a.Out)}, nil
-		}
+			return a, ok, nil
+		})
 	}
 	return h
 }
@@ -64,11 +55,7 @@ func Command(name string, attrs ...any) *scrolls.Glyph {
 		attr := attrs[i].(string)
 		a[attr] = attrs[i+1]
 		if text, ok := attrs[i+1].(string); ok && slices.Contains([]string{"run", "undo", "found", "unless", "onlyif", "triggered_by"}, attr) {
-			var list []any
-			for _, word := range strings.Fields(text) {
-				list = append(list, word)
-			}
-			a[attr] = list
+			a[attr] = port.AnyList(strings.Fields(text))
 		}
 	}
 	return Glyph("command", a)

@@ -1,15 +1,13 @@
 package applytest
 
 import (
-	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
 
@@ -25,19 +23,10 @@ type PodHost struct {
 func PodHostAt(l *TempHost) *PodHost {
 	h := &PodHost{TempHost: l, Pods: &fake.Pods{State: filepath.Join(l.Dir, "pods")}}
 	l.Arrange = func(opened *host.Host) {
-		opened.Booted = true
-		opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		suite.Programs(opened, func(c host.Command) (fake.Answer, bool, error) {
 			a, ok := h.Run(c.Argv...)
-			out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
-			if !ok {
-				return out, fmt.Errorf("run %s: %w", c.Argv[0], exec.ErrNotFound)
-			}
-			if a.Code != 0 {
-				return out, &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
-			}
-			return out, nil
-		}
-		opened.Sleep = func(context.Context, time.Duration) error { return nil }
+			return a, ok, nil
+		})
 	}
 	return h
 }
@@ -92,18 +81,10 @@ func (h *PodHost) Same(when, want string) {
 
 // Container declares a container. The attributes come in pairs.
 func Container(name, image string, attrs ...any) *scrolls.Glyph {
-	a := scrolls.Attrs{"name": name, "image": image}
-	for i := 0; i+1 < len(attrs); i += 2 {
-		a[attrs[i].(string)] = attrs[i+1]
-	}
-	return Glyph("container", a)
+	return glyphWith("container", scrolls.Attrs{"name": name, "image": image}, attrs)
 }
 
 // Network declares a network. The attributes come in pairs.
 func Network(name, subnet string, attrs ...any) *scrolls.Glyph {
-	a := scrolls.Attrs{"name": name, "subnet": subnet}
-	for i := 0; i+1 < len(attrs); i += 2 {
-		a[attrs[i].(string)] = attrs[i+1]
-	}
-	return Glyph("network", a)
+	return glyphWith("network", scrolls.Attrs{"name": name, "subnet": subnet}, attrs)
 }

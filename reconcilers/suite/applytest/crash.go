@@ -101,9 +101,7 @@ func (h *TempHost) MustDie(t *testing.T, act string, n int) {
 func SomeOf(t *testing.T, calls, every int) []int {
 	t.Helper()
 	seed, err := strconv.ParseUint(flag.Lookup("rapid.seed").Value.String(), 0, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	name := fnv.New64a()
 	name.Write([]byte(t.Name()))
 	draw := rand.New(rand.NewPCG(seed, name.Sum64()))

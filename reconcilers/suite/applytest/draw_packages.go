@@ -133,9 +133,7 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 // InstallBase gives the host the files that the scripts of packages share.
 func (h *PkgHost) InstallBase(t Tester) {
 	h.Machine.Install(fake.Base(), false)
-	if err := h.Machine.Save(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, h.Machine.Save())
 }
 
 // newest is the newest version of a package in the archive.

@@ -360,17 +360,13 @@ func Everything(int) bool { return true }
 // DrawHost is a host with a random tree.
 func DrawHost(t *rapid.T) *TempHost {
 	h := NewTempHost(t)
-	if err := DrawTree(t).Build(h.RootDir); err != nil {
-		t.Fatal(err)
-	}
+	must(t, DrawTree(t).Build(h.RootDir))
 	return h
 }
 
 // TwinsOf are two hosts with the same on them.
 func TwinsOf(t *rapid.T, tree *TreePlan) (a, b *TempHost) {
 	a, b = NewTempHost(t), NewTempHost(t)
-	if err := errors.Join(tree.Build(a.RootDir), tree.Build(b.RootDir)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(tree.Build(a.RootDir), tree.Build(b.RootDir)))
 	return a, b
 }

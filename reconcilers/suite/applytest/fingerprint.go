@@ -51,9 +51,7 @@ func (h *TempHost) Fingerprint(t Tester, times bool) map[string]string {
 		prints[name] = text + xattrText(p) + flagsText(p, st.Mode)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, names := range inodes {
 		sort.Strings(names)
 		for _, name := range names {
@@ -136,7 +134,5 @@ func (h *TempHost) NoTemps(t Tester) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 }

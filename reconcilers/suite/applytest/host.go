@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,8 +17,17 @@ import (
 
 // A Tester is a testing.T or a rapid.T.
 type Tester interface {
+	Helper()
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
+}
+
+// must ends the test at an error.
+func must(t Tester, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // A Cleaner is a Tester that can clean up.
@@ -42,13 +52,9 @@ func NewTempHost(t Tester) *TempHost {
 		base = "/dev/shm"
 	}
 	dir, err := os.MkdirTemp(base, "golem-law-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	h := &TempHost{Dir: dir, RootDir: filepath.Join(dir, "root")}
-	if err := os.Mkdir(h.RootDir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(h.RootDir, 0o755))
 	return h
 }
 
@@ -69,9 +75,7 @@ func (h *TempHost) Remove() { _ = os.RemoveAll(h.Dir) }
 // WriteFile writes a file of the host, with its parent directories.
 func (h *TempHost) WriteFile(t Tester, name, text string) {
 	err := os.MkdirAll(filepath.Dir(h.RootDir+name), 0o755)
-	if err = errors.Join(err, os.WriteFile(h.RootDir+name, []byte(text), 0o644)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, os.WriteFile(h.RootDir+name, []byte(text), 0o644)))
 }
 
 // ReadFile returns the content of a file of the host.
@@ -99,9 +103,7 @@ func (h *TempHost) Contents(t *rapid.T) []string {
 	for name := range h.Fingerprint(t, false) {
 		if st, err := os.Lstat(h.RootDir + name); err == nil && st.Mode().IsRegular() {
 			data, err := os.ReadFile(h.RootDir + name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			all = append(all, string(data))
 		}
 	}
@@ -111,11 +113,5 @@ func (h *TempHost) Contents(t *rapid.T) []string {
 // Lose takes the tokens in a file off the list: their own author destroys them.
 func (h *TempHost) Lose(at string, tokens *[]string) {
 	data, _ := os.ReadFile(at)
-	var left []string
-	for _, token := range *tokens {
-		if !strings.Contains(string(data), token) {
-			left = append(left, token)
-		}
-	}
-	*tokens = left
+	*tokens = slices.DeleteFunc(slices.Clone(*tokens), func(token string) bool { return strings.Contains(string(data), token) })
 }

@@ -22,9 +22,7 @@ func (h *TempHost) Reader(t Tester) *state.Reader {
 		err = nil
 	}
 	r, openErr := state.Read(name, state.Options{Root: h.RootDir})
-	if err := errors.Join(err, openErr); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, openErr))
 	return r
 }
 
@@ -33,9 +31,7 @@ func (h *TempHost) Backups(t Tester) []string {
 	r := h.Reader(t)
 	defer r.Close()
 	list, err := r.KeptList()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var all []string
 	for _, k := range list {
 		if k.Blob == "" {
@@ -43,9 +39,7 @@ func (h *TempHost) Backups(t Tester) []string {
 			continue
 		}
 		data, err := r.ReadBlob(k.Blob)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		all = append(all, string(data))
 	}
 	return all
@@ -55,21 +49,15 @@ func (h *TempHost) Backups(t Tester) []string {
 func (h *TempHost) DeleteBackups(t Tester) {
 	r := h.Reader(t)
 	list, err := r.KeptList()
-	if err := errors.Join(err, r.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, r.Close()))
 	var ids []int64
 	for _, k := range list {
 		ids = append(ids, k.ID)
 	}
 	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	_, err = journal.DropKept(ids)
-	if err := errors.Join(err, journal.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, journal.Close()))
 }
 
 // CheckJournal fails on a damaged journal.
@@ -77,9 +65,7 @@ func (h *TempHost) CheckJournal(t Tester) {
 	r := h.Reader(t)
 	defer r.Close()
 	findings, err := r.Check()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, f := range findings {
 		if f.Level == state.Damage {
 			t.Fatalf("journal: %s: %s", f.What, f.Detail)
@@ -89,19 +75,13 @@ func (h *TempHost) CheckJournal(t Tester) {
 
 // InForce fails unless the keys in force are those that the scroll declares.
 func (h *TempHost) InForce(t *rapid.T, s *scrolls.Scroll, lineage string) {
-	r := h.Reader(t)
-	defer r.Close()
-	snap, err := r.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
 	declared := map[scrolls.Key]bool{}
 	if s != nil {
 		for _, g := range s.Glyphs() {
 			declared[g.Key] = true
 		}
 	}
-	for _, a := range snap.Applied {
+	for _, a := range h.Snapshot(t).Applied {
 		if a.Lineage == lineage && !declared[a.Key] {
 			t.Fatalf("%s is in force after %s", a.Key, Describe(s))
 		}
@@ -119,16 +99,11 @@ func (h *TempHost) Snapshot(t Tester) *state.Snapshot {
 	r := h.Reader(t)
 	defer r.Close()
 	snap, err := r.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return snap
 }
 
 // Revision is the newest of a lineage; 0 for none.
 func (h *TempHost) Revision(t Tester, lineage string) int {
-	if l := h.Snapshot(t).Lineages[lineage]; l != nil {
-		return l.Revision
-	}
-	return 0
+	return h.Snapshot(t).Revision(lineage)
 }

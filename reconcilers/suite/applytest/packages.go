@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -74,9 +73,7 @@ type PkgHost struct {
 func NewPkgHost(t Tester) *PkgHost {
 	h := &PkgHost{TempHost: NewTempHost(t), Stays: map[string]bool{}, Needed: map[string]bool{}}
 	h.Machine = fake.New(h.RootDir)
-	if err := h.Machine.Save(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, h.Machine.Save())
 	h.Arrange = func(opened *host.Host) {
 		RunByApt(opened, h.Machine)
 		if h.Watched {
@@ -91,9 +88,7 @@ func NewPkgHost(t Tester) *PkgHost {
 // Print is the fingerprint of packages and files, less what the plans said would stay.
 func (h *PkgHost) Print(t Tester) map[string]string {
 	prints, err := h.Machine.Print()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return h.Less(prints)
 }
 
@@ -194,9 +189,7 @@ func AptHost(t *testing.T, archive []*fake.Package, there ...string) *PkgHost {
 			}
 		}
 	}
-	if err := h.Machine.Save(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, h.Machine.Save())
 	return h
 }
 
@@ -240,16 +233,4 @@ func WantsOf(words ...string) *scrolls.Scroll {
 		leaf.Glyphs = append(leaf.Glyphs, g)
 	}
 	return ScrollOf(leaves...)
-}
-
-// WriteFile writes a file of the host's.
-func (h *PkgHost) WriteFile(t Tester, path, text string) {
-	name := h.RootDir + path
-	err := os.MkdirAll(name[:strings.LastIndexByte(name, '/')], 0o755)
-	if err == nil {
-		err = os.WriteFile(name, []byte(text), 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -52,29 +52,18 @@ func (h *TempHost) Save(t Tester, s *scrolls.Scroll, lineage string) (*plan.Save
 		return nil, err
 	}
 	key, err := plan.NewSealKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	body := plan.SavedBody{Scroll: s, Destroy: s == nil}
-	if body.Prints, err = p.Prints(); err != nil {
-		t.Fatal(err)
-	}
+	body.Prints, err = p.Prints()
+	must(t, err)
 	file, dir := filepath.Join(h.Dir, "saved.plan"), filepath.Join(h.Dir, "unpacked")
 	head := plan.SavedHead{Lineage: lineage, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: p.Document()}
 	err = errors.Join(body.Collect(), plan.Save(file, head, body, key), os.MkdirAll(dir, 0o700))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	saved, err := plan.OpenSaved(file)
-	if err == nil {
-		err = saved.Unseal(key)
-	}
-	if err == nil {
-		err = saved.Unpack(dir, key)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, saved.Unseal(key))
+	must(t, saved.Unpack(dir, key))
 	return saved, nil
 }
 

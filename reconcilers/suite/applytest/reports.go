@@ -51,18 +51,14 @@ func Changes(r *apply.Report) string {
 // ReportText is a report as a person reads it.
 func ReportText(t Tester, r *apply.Report) string {
 	b := &strings.Builder{}
-	if err := r.Text(plan.NewPrinter(b, plan.Style{})); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.Text(plan.NewPrinter(b, plan.Style{})))
 	return b.String()
 }
 
 // PlanText returns a plan as a person reads it.
 func PlanText(t Tester, p *plan.Plan) string {
 	b := &strings.Builder{}
-	if err := p.Text(plan.NewPrinter(b, plan.Style{})); err != nil {
-		t.Fatal(err)
-	}
+	must(t, p.Text(plan.NewPrinter(b, plan.Style{})))
 	return b.String()
 }
 

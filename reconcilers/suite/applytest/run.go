@@ -41,9 +41,24 @@ func (h *TempHost) ApplyWith(scroll *scrolls.Scroll, lineage string, fault func(
 // ApplyAs is ApplyWith with options of the run's own. A report that is no plan's is of
 // a run that did not come so far.
 func (h *TempHost) ApplyAs(ctx context.Context, o apply.Options, fault func(op, path string) error) (*apply.Report, error) {
+	o.HostName, o.Destroy = "law", o.Scroll == nil && o.Back == nil
+	if o.Approve == nil {
+		o.Approve = func(*plan.Plan) (bool, error) { return true, nil }
+	}
+	report := &apply.Report{}
+	err := h.On(fault, func(opened apply.Options) (err error) {
+		o.Journal, o.Host = opened.Journal, opened.Host
+		report, err = apply.Run(ctx, o)
+		return errors.Join(err, report.Closed(o.Journal.Close()))
+	})
+	return report, err
+}
+
+// On opens the host and its journal for the time of one call.
+func (h *TempHost) On(fault func(op, path string) error, does func(o apply.Options) error) error {
 	host, err := host.OpenHost(h.RootDir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer host.Close() //nolint:errcheck // it only holds the root open
 	if h.Arrange != nil {
@@ -57,15 +72,10 @@ func (h *TempHost) ApplyAs(ctx context.Context, o apply.Options, fault func(op, 
 	}
 	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), so)
 	if err != nil {
-		return &apply.Report{}, err
-	}
-	o.Journal, o.Host, o.HostName, o.Destroy = journal, host, "law", o.Scroll == nil && o.Back == nil
-	if o.Approve == nil {
-		o.Approve = func(*plan.Plan) (bool, error) { return true, nil }
+		return err
 	}
 	defer journal.Close() //nolint:errcheck // after a Death, as the kernel does; else it is closed already
-	report, err := apply.Run(ctx, o)
-	return report, errors.Join(err, report.Closed(journal.Close()))
+	return errors.Join(does(apply.Options{Journal: journal, Host: host}), journal.Close())
 }
 
 // RunChecked applies a scroll. A scroll that this host refuses must be refused before

@@ -2,9 +2,11 @@ package applytest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -28,8 +30,7 @@ func Leaves(glyphs ...[]*scrolls.Glyph) *scrolls.Scroll {
 		if len(own) > 0 {
 			var copies []*scrolls.Glyph // a glyph knows its leaf
 			for _, g := range own {
-				c := *g
-				copies = append(copies, &c)
+				copies = append(copies, new(*g))
 			}
 			leaf := LeafOf(string(rune('a'+i)), copies...)
 			leaf.Policy.Retry.MaxAttempts = 1
@@ -51,6 +52,14 @@ func Glyph(kind string, attrs scrolls.Attrs) *scrolls.Glyph {
 	return &scrolls.Glyph{Kind: kind, Version: k.Version, Attrs: attrs, Key: k.KeyOf(attrs)}
 }
 
+// glyphWith is Glyph with more attributes, in pairs of a name and a value.
+func glyphWith(kind string, attrs scrolls.Attrs, pairs []any) *scrolls.Glyph {
+	for pair := range slices.Chunk(pairs, 2) {
+		attrs[pair[0].(string)] = pair[1]
+	}
+	return Glyph(kind, attrs)
+}
+
 // FileGlyph declares a file with its content.
 func FileGlyph(path, content string) *scrolls.Glyph {
 	return Glyph("file", scrolls.Attrs{"path": path, "content": content})
@@ -63,11 +72,7 @@ func LineGlyph(path, text string) *scrolls.Glyph {
 
 // CommandCheck makes a check that runs a command.
 func CommandCheck(words ...string) *scrolls.Glyph {
-	var run []any
-	for _, word := range words {
-		run = append(run, word)
-	}
-	return &scrolls.Glyph{Kind: "command", Key: scrolls.MakeKey("command", words...), Attrs: scrolls.Attrs{"run": run}}
+	return &scrolls.Glyph{Kind: "command", Key: scrolls.MakeKey("command", words...), Attrs: scrolls.Attrs{"run": port.AnyList(words)}}
 }
 
 // Describe prints a scroll for the log of a failed test.

@@ -3,7 +3,6 @@ package applytest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
 
@@ -57,9 +57,7 @@ func NewUnitHost(t Cleaner) *UnitHost {
 	for name, text := range UnitFiles {
 		err = errors.Join(err, h.Write(LibUnits+name, text))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return h
 }
 
@@ -73,21 +71,13 @@ func UnitHostAt(l *TempHost) *UnitHost {
 
 // RunBySystemd lets a fake systemd answer for a host.
 func RunBySystemd(opened *host.Host, sd *fake.Systemd) {
-	opened.Booted = true
-	opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+	suite.Programs(opened, func(c host.Command) (fake.Answer, bool, error) {
 		if strings.HasSuffix(c.Argv[0], ".golem") || c.Argv[0] == "test" { // the pinned golem, and what accepts a new file
-			return host.Output{}, nil
+			return fake.Answer{}, true, nil
 		}
 		a, ok := sd.Run(c.Argv...)
-		out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
-		if !ok {
-			return out, fmt.Errorf("run %s: no such program", c.Argv[0])
-		}
-		if a.Code != 0 {
-			return out, &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
-		}
-		return out, nil
-	}
+		return a, ok, nil
+	})
 	opened.Sleep = func(_ context.Context, d time.Duration) error { sd.Sleep(d); return nil }
 }
 
@@ -105,11 +95,7 @@ func (h *UnitHost) Declare(glyphs ...*scrolls.Glyph) *apply.Report {
 
 // Service declares a unit. The attributes come in pairs.
 func Service(unit string, attrs ...any) *scrolls.Glyph {
-	a := scrolls.Attrs{"unit": unit}
-	for i := 0; i+1 < len(attrs); i += 2 {
-		a[attrs[i].(string)] = attrs[i+1]
-	}
-	return Glyph("service", a)
+	return glyphWith("service", scrolls.Attrs{"unit": unit}, attrs)
 }
 
 // Is fails unless a unit has an ActiveState.
@@ -160,22 +146,15 @@ func (h *UnitHost) RunChecked(t *rapid.T, s *scrolls.Scroll, stopped map[string]
 // SameBut fails unless two fingerprints are the same, but for units that golem stopped
 // and that it does not start again by itself.
 func SameBut(t Tester, want, got string, stopped map[string]bool) {
-	has := func(text string) map[string]bool {
-		lines := map[string]bool{}
-		for _, line := range strings.Split(text, "\n") {
-			lines[line] = true
-		}
-		return lines
-	}
-	was, is := has(want), has(got)
+	was, is := strings.Split(want, "\n"), strings.Split(got, "\n")
 	var wrong []string
-	for line := range was {
-		if f := strings.Fields(line); !is[line] && !(f[0] == "unit" && stopped[f[1]]) {
+	for _, line := range was {
+		if f := strings.Fields(line); !slices.Contains(is, line) && !(f[0] == "unit" && stopped[f[1]]) {
 			wrong = append(wrong, "is gone: "+line)
 		}
 	}
-	for line := range is {
-		if !was[line] {
+	for _, line := range is {
+		if !slices.Contains(was, line) {
 			wrong = append(wrong, "is new: "+line)
 		}
 	}

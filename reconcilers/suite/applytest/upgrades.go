@@ -54,9 +54,7 @@ func NewUpgradeHost(t *testing.T, old, archive []*fake.Package) *UpgradeHost {
 	for _, dir := range []string{"/etc/systemd/system", "/var/lib/dpkg/updates"} {
 		err = errors.Join(err, os.MkdirAll(h.RootDir+dir, 0o755))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	h.Arrange = func(opened *host.Host) {
 		arrangeApt(opened)
 		h.arrange(opened)
@@ -109,9 +107,7 @@ func Upgrade() apply.Options { return upgradeOptions("upgrade", reconcilers.Upgr
 // Upgrades returns the upgrades that the journal can roll back, the oldest first.
 func (h *UpgradeHost) Upgrades() []reconcilers.UpgradeRecord {
 	all, err := reconcilers.Upgrades(h.Snapshot(h.T))
-	if err != nil {
-		h.T.Fatal(err)
-	}
+	must(h.T, err)
 	return all
 }
 
@@ -172,9 +168,7 @@ func (h *UpgradeHost) EnactAndReboot(o apply.Options, planned ...string) {
 		}
 		return errors.Join(r.Arm(context.Background(), h.program(), "finish-reboot"), h.reboot())
 	})
-	if err != nil {
-		h.T.Fatal(err)
-	}
+	must(h.T, err)
 }
 
 // reboot begins another boot, with an empty /run. The fake's units stay as they are.
@@ -199,9 +193,7 @@ func (h *UpgradeHost) FinishReboot() (result *apply.Reboot, err error) {
 // Print is the fingerprint of all paths, with their times, and of the packages as dpkg tells them.
 func (h *UpgradeHost) Print() map[string]string {
 	prints, err := h.Machine.Print()
-	if err != nil {
-		h.T.Fatal(err)
-	}
+	must(h.T, err)
 	maps.Copy(prints, h.Fingerprint(h.T, true))
 	for _, file := range []string{"/var/lib/dpkg/status", "/var/lib/apt/extended_states"} {
 		prints[file], _, _ = strings.Cut(prints[file], " mtime ") // the fake saves both after each command
@@ -220,8 +212,6 @@ func (h *UpgradeHost) Same(when string, want map[string]string) {
 // Logs lists the logs of watched commands beside the journal.
 func (h *UpgradeHost) Logs() []string {
 	logs, err := filepath.Glob(filepath.Join(h.Dir, "journal", "planroom.db.watched.*"))
-	if err != nil {
-		h.T.Fatal(err)
-	}
+	must(h.T, err)
 	return logs
 }

@@ -1,7 +1,6 @@
 package applytest
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,7 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/suite"
 )
 
 // A UserHost is a TempHost whose accounts fake tools keep.
@@ -26,21 +26,9 @@ func NewUserHost(t Tester) *UserHost {
 	}
 	h := &UserHost{TempHost: NewTempHost(t)}
 	h.Accounts = &fake.Accounts{Root: h.RootDir}
-	if err := errors.Join(h.Accounts.Boot(), os.Mkdir(h.RootDir+"/srv", 0o755)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(h.Accounts.Boot(), os.Mkdir(h.RootDir+"/srv", 0o755)))
 	h.Arrange = func(opened *host.Host) {
-		opened.Booted = true
-		opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
-			did, ok, err := h.Accounts.Run(c.Argv...)
-			out := host.Output{Stdout: []byte(did.Out), Stderr: []byte(did.Err)}
-			if !ok {
-				err = fmt.Errorf("run %s: no such program", c.Argv[0])
-			} else if err == nil && did.Code != 0 {
-				err = &host.CommandError{Argv: c.Argv, Code: did.Code, Message: did.Err, Err: fmt.Errorf("exit status %d", did.Code)}
-			}
-			return out, err
-		}
+		suite.Programs(opened, func(c host.Command) (fake.Answer, bool, error) { return h.Accounts.Run(c.Argv...) })
 	}
 	return h
 }
