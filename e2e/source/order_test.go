@@ -40,7 +40,7 @@ var order = []string{
 	"golem/reconcilers/internal/original", "golem/reconcilers/internal/dpkg",
 	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/configtest", "golem/reconcilers/internal/unitfiles", "golem/reconcilers/internal/unitsyntax", "golem/reconcilers/internal/rootfs",
-	"golem/reconcilers/internal/moves", "golem/reconcilers/internal/watch", "golem/reconcilers/internal/devices",
+	"golem/reconcilers/internal/moves", "golem/reconcilers/internal/watch", "golem/reconcilers/internal/devices", "golem/reconcilers/internal/problem",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/linux", "golem/reconcilers/internal/mountinfo",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",

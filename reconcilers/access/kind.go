@@ -1,12 +1,12 @@
 package access
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -69,25 +69,22 @@ func grantee(a scrolls.Attrs) (what, who string) {
 
 // check finds the mistakes in a glyph that can be found without a host.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := host.CheckPath("path", port.Str(a, "path"))
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	problems := problem.List(host.CheckPath("path", port.Str(a, "path")))
 	_, user := a["user"]
 	_, group := a["group"]
 	switch what, who := grantee(a); {
 	case user && group:
-		wrong("group", "Granted to two", "Both user and group say whom it is for. Declare each on its own.")
+		problems.Addf("group", "Granted to two", "Both user and group say whom it is for. Declare each on its own.")
 	case !user && !group:
-		wrong("", "Granted to nobody", "Write user = \"…\" or group = \"…\".")
+		problems.Addf("", "Granted to nobody", "Write user = \"…\" or group = \"…\".")
 	case who == "" || strings.ContainsAny(who, ":\n\x00"):
-		wrong(what, "Not a name", "%q is no %s's name or number.", who, what)
+		problems.Addf(what, "Not a name", "%q is no %s's name or number.", who, what)
 	}
 	perms := port.Str(a, "perms")
 	letters := strings.ReplaceAll(perms, "X", "x")
 	if letters == "" || strings.Trim(letters, "rwx") != "" ||
 		max(strings.Count(letters, "r"), strings.Count(letters, "w"), strings.Count(letters, "x")) > 1 {
-		wrong("perms", "Not permissions", "%q must be some of r, w and x, each once, like \"rx\"; X stands for x where somebody may execute.", perms)
+		problems.Addf("perms", "Not permissions", "%q must be some of r, w and x, each once, like \"rx\"; X stands for x where somebody may execute.", perms)
 	}
 	return problems
 }

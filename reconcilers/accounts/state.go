@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -175,18 +176,11 @@ func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph
 
 // checkTools returns a mistake for every glyph if the host lacks the tool that its kind needs.
 func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, tool, what string) ([]port.Mistake, error) {
-	var mistakes []port.Mistake
-	wrong := func(summary, detail string) {
-		for _, g := range glyphs {
-			mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{Summary: summary, Detail: detail}})
-		}
-	}
 	if len(glyphs) == 0 {
 		return nil, nil
 	}
 	if !w.Host.Booted {
-		wrong("Needs a live host", what+" is made by the host's own tools, and this is a file tree, not a running host.")
-		return mistakes, nil
+		return problem.OfAll(glyphs, "", "Needs a live host", what+" is made by the host's own tools, and this is a file tree, not a running host."), nil
 	}
 	help, root := host.Command{Argv: []string{tool, "--help"}, Timeout: host.QueryTimeout}, rootfs.Root(w.Host.Root)
 	if file := root.Program(tool); file != "" {
@@ -196,9 +190,9 @@ func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, too
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		wrong("Needs "+tool, fmt.Sprintf("%s is made with %s, which does not run here: %v.", what, tool, err))
+		return problem.OfAll(glyphs, "", "Needs "+tool, fmt.Sprintf("%s is made with %s, which does not run here: %v.", what, tool, err)), nil
 	}
-	return mistakes, nil
+	return nil, nil
 }
 
 // Look reads the user's lines, and looks into its home.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -121,18 +122,15 @@ func checkNumber(a scrolls.Attrs, attr string) []scrolls.Problem {
 
 // checkUser finds the mistakes in a user that can be found without a host.
 func checkUser(a scrolls.Attrs) []scrolls.Problem {
-	problems := slices.Concat(checkName("name", port.Str(a, "name")), checkNumber(a, "uid"), port.CheckEnsure(withoutEndedLinger(a), "name"))
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	problems := problem.List(slices.Concat(checkName("name", port.Str(a, "name")), checkNumber(a, "uid"), port.CheckEnsure(withoutEndedLinger(a), "name")))
 	for _, attr := range []string{"home", "shell"} {
 		if text, ok := a[attr].(string); ok && (!path.IsAbs(text) || path.Clean(text) != text) {
-			wrong(attr, "Path is not absolute", "%q must be a clean path from the root.", text)
+			problems.Addf(attr, "Path is not absolute", "%q must be a clean path from the root.", text)
 		}
 	}
 	for _, attr := range []string{"comment", "home", "shell"} {
 		if strings.ContainsAny(port.Str(a, attr), ":\n\r\x00") {
-			wrong(attr, "Not one field", "It stands in a line of /etc/passwd: it cannot hold \":\" or a line break.")
+			problems.Addf(attr, "Not one field", "It stands in a line of /etc/passwd: it cannot hold \":\" or a line break.")
 		}
 	}
 	if _, given := a["group"]; given {
@@ -142,31 +140,31 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 		problems = append(problems, checkGroupRef("groups", name)...)
 	}
 	if _, given := a["groups"]; a["exclusive"] == true && !given {
-		wrong("exclusive", "Exclusive without groups", "Write which groups are the whole list; groups = [] for none.")
+		problems.Addf("exclusive", "Exclusive without groups", "Write which groups are the whole list; groups = [] for none.")
 	}
 	if text, ok := a["expires"].(string); ok && text != neverExpires {
 		if day, err := time.Parse(time.DateOnly, text); err != nil {
-			wrong("expires", "Not a day", "%q is not a day like \"2031-12-31\", nor \"never\".", text)
+			problems.Addf("expires", "Not a day", "%q is not a day like \"2031-12-31\", nor \"never\".", text)
 		} else if day.Unix() <= 0 { // shadow(5) has no number for it
-			wrong("expires", "Not a day", "%q is too early: the first that can be kept is 1970-01-02, which closes an account as well.", text)
+			problems.Addf("expires", "Not a day", "%q is too early: the first that can be kept is 1970-01-02, which closes an account as well.", text)
 		}
 	}
 	if text, ok := a["password"].(string); ok && !passwordHash().MatchString(text) {
 		// At the block, so that the line with the password is not shown.
-		wrong("", "Password is not a hash", "golem takes a password only as a hash, as mkpasswd or openssl passwd -6 print it: a text that begins like \"$6$\" or \"$y$\".")
+		problems.Addf("", "Password is not a hash", "golem takes a password only as a hash, as mkpasswd or openssl passwd -6 print it: a text that begins like \"$6$\" or \"$y$\".")
 	}
 	for _, key := range declaredKeys(a) {
 		switch {
 		case strings.Contains(key, "PRIVATE KEY"):
-			wrong("", "Private key", "One of authorized_keys is a private key. Write the public one, and take the private one out of the scroll.")
+			problems.Addf("", "Private key", "One of authorized_keys is a private key. Write the public one, and take the private one out of the scroll.")
 		case strings.ContainsAny(key, "\n\r\x00") || !publicKey().MatchString(key):
-			wrong("authorized_keys", "Not an SSH key", "%q is not one line with a public key, like \"ssh-ed25519 AAAA… name\".", key)
+			problems.Addf("authorized_keys", "Not an SSH key", "%q is not one line with a public key, like \"ssh-ed25519 AAAA… name\".", key)
 		case !wholeKey(key):
-			wrong("authorized_keys", "SSH key is cut short", "%q does not hold a whole key, so nobody could log in with it. Copy the whole line from the .pub file.", key)
+			problems.Addf("authorized_keys", "SSH key is cut short", "%q does not hold a whole key, so nobody could log in with it. Copy the whole line from the .pub file.", key)
 		}
 	}
 	if port.Str(a, "name") == "root" && (port.Absent(a) || a["locked"] == true || a["expires"] != nil && a["expires"] != neverExpires) {
-		wrong("name", "Root would be shut out", "golem does not lock, end or remove root's account.")
+		problems.Addf("name", "Root would be shut out", "golem does not lock, end or remove root's account.")
 	}
 	return problems
 }

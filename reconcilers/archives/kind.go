@@ -1,7 +1,6 @@
 package archives
 
 import (
-	"fmt"
 	"maps"
 	"net/url"
 	"path"
@@ -12,6 +11,7 @@ import (
 
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -76,10 +76,7 @@ func fileName(a scrolls.Attrs) string {
 
 // check finds the mistakes in a glyph that can be found without opening the archive.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	var problems problem.List
 	if p := port.Str(a, "path"); !host.Protected[p] || p == "/" || p == "/proc" || p == "/sys" || p == "/dev" {
 		// Of the other directories that a system stands on, only what is in them is declared.
 		problems = append(problems, host.CheckPath("path", p)...)
@@ -87,12 +84,12 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	sum, given := a["sha256"].(string)
 	problems = append(problems, fetch.Check(a, sum, given, "Archive")...)
 	if port.Int(a, "strip", 0) < 0 {
-		wrong("strip", "Not a number of directories", "It must be a whole number, 0 or more.")
+		problems.Addf("strip", "Not a number of directories", "It must be a whole number, 0 or more.")
 	}
 	for _, attr := range []string{"include", "exclude"} {
 		for _, pattern := range port.Strings(a, attr) {
 			if !doublestar.ValidatePattern(pattern) || pattern == "" || strings.HasPrefix(pattern, "/") || path.Clean(pattern) != strings.TrimSuffix(pattern, "/") {
-				wrong(attr, "Not a pattern", "%q is not a pattern of names inside the archive, like \"bin/*\" or \"**/*.conf\".", pattern)
+				problems.Addf(attr, "Not a pattern", "%q is not a pattern of names inside the archive, like \"bin/*\" or \"**/*.conf\".", pattern)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -88,13 +89,7 @@ func (commands) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyp
 	if w.Host.Booted {
 		return nil, nil
 	}
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-			Summary: "Needs a live host", Detail: "A command runs on a host that is up, and this is a file tree.",
-		}})
-	}
-	return mistakes, nil
+	return problem.OfAll(glyphs, "", "Needs a live host", "A command runs on a host that is up, and this is a file tree."), nil
 }
 
 // Look knows nothing of a command: what there is to see depends on the glyph, and LookFor

@@ -4,12 +4,12 @@
 package debconf
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -47,24 +47,21 @@ var (
 var types = []string{"boolean", "string", "select", "multiselect", "password", "text", "note"}
 
 func check(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	var problems problem.List
 	if name := port.Str(a, "question"); !questionName().MatchString(name) {
-		wrong("question", "Not a question's name", "%q is no question of a package, like \"postfix/main_mailer_type\".", name)
+		problems.Addf("question", "Not a question's name", "%q is no question of a package, like \"postfix/main_mailer_type\".", name)
 	} else if !packageName().MatchString(packageOf(a)) {
-		wrong("package", "Not a package's name", "%q can be no Debian package.", packageOf(a))
+		problems.Addf("package", "Not a package's name", "%q can be no Debian package.", packageOf(a))
 	}
 	if typ := port.Str(a, "type"); !slices.Contains(types, typ) {
-		wrong("type", "Unknown word", "%q is no type of a question. Write one of %s.", typ, port.AndList(types))
+		problems.Addf("type", "Unknown word", "%q is no type of a question. Write one of %s.", typ, port.AndList(types))
 	}
 	value := port.Str(a, "value")
 	if strings.ContainsAny(value, "\n\x00") {
-		wrong("value", "Answer has several lines", "An answer is one line.")
+		problems.Addf("value", "Answer has several lines", "An answer is one line.")
 	}
 	if port.Str(a, "type") == "boolean" && value != "true" && value != "false" {
-		wrong("value", "Not an answer to that", "The answer to a boolean question is true or false.")
+		problems.Addf("value", "Not an answer to that", "The answer to a boolean question is true or false.")
 	}
 	return problems
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -78,22 +79,19 @@ func noIdentity(scrolls.Attrs) []string { return nil }
 var sum = pattern.Of(`^[0-9a-fA-F]{64}$`)
 
 func checkHTTPData(a scrolls.Attrs) []scrolls.Problem {
-	problems := port.CheckDuration(a, "timeout")
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	problems := problem.List(port.CheckDuration(a, "timeout"))
 	u, err := url.Parse(port.Str(a, "url"))
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		wrong("url", "Not a URL", "Write an http or https URL, like \"https://example.org/version\".")
+		problems.Add("url", "Not a URL", "Write an http or https URL, like \"https://example.org/version\".")
 	case a["sha256"] == nil && a["certificate"] == nil:
-		wrong("", "Answer is not pinned", "Anybody on the way could change it: write the sha256 of the answer, or the certificate of the server.")
+		problems.Add("", "Answer is not pinned", "Anybody on the way could change it: write the sha256 of the answer, or the certificate of the server.")
 	case a["certificate"] != nil && u.Scheme != "https":
-		wrong("certificate", "Argument without effect", "Only https has certificates.")
+		problems.Add("certificate", "Argument without effect", "Only https has certificates.")
 	}
 	for _, attr := range []string{"sha256", "certificate"} {
 		if text, ok := a[attr].(string); ok && !sum().MatchString(bareSum(text)) {
-			wrong(attr, "Not a checksum", fmt.Sprintf("%q is no SHA-256: that has 64 digits in hex.", text))
+			problems.Add(attr, "Not a checksum", fmt.Sprintf("%q is no SHA-256: that has 64 digits in hex.", text))
 		}
 	}
 	return problems

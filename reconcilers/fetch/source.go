@@ -1,11 +1,11 @@
 package fetch
 
 import (
-	"fmt"
 	"net/url"
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -24,23 +24,20 @@ func Checksum(a scrolls.Attrs) string {
 
 // Check finds what is wrong with a source that may be a URL, and with its checksum. noun is what it is the source of.
 func Check(a scrolls.Attrs, sum string, given bool, noun string) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	var problems problem.List
 	if given && !hexSum().MatchString(sum) {
-		wrong("sha256", "Not a SHA-256", "%q is not 64 digits of hex, as sha256sum prints them.", sum)
+		problems.Addf("sha256", "Not a SHA-256", "%q is not 64 digits of hex, as sha256sum prints them.", sum)
 	}
 	if text, ok := a["source"].(string); ok {
 		u, err := url.Parse(text)
 		switch {
 		case err != nil || u.Scheme != "https" || u.Hostname() == "":
-			wrong("source", "Not an https URL", "%s must begin with \"https://\" and name a host: golem downloads nothing that somebody on the way could change.", Shown(a))
+			problems.Addf("source", "Not an https URL", "%s must begin with \"https://\" and name a host: golem downloads nothing that somebody on the way could change.", Shown(a))
 		case !given:
-			wrong("source", noun+" without a checksum", "What is downloaded must be known beforehand. Write sha256, as sha256sum prints it.")
+			problems.Addf("source", noun+" without a checksum", "What is downloaded must be known beforehand. Write sha256, as sha256sum prints it.")
 		}
 	} else if has := Checksum(a); given && hexSum().MatchString(sum) && has != "" && !strings.EqualFold(has, sum) {
-		wrong("sha256", noun+" has another checksum", "The file has %s. Either it is not the one that is meant, or its new checksum has to be written here.", has)
+		problems.Addf("sha256", noun+" has another checksum", "The file has %s. Either it is not the one that is meant, or its new checksum has to be written here.", has)
 	}
 	return problems
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -51,15 +52,10 @@ type checkouts struct{}
 func (checkouts) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "path") }
 
 func (checkouts) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		if !w.Host.Booted {
-			mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-				Summary: "Needs a live host", Detail: "golem runs git on a running system; this is a file tree.",
-			}})
-		}
+	if w.Host.Booted {
+		return nil, nil
 	}
-	return mistakes, nil
+	return problem.OfAll(glyphs, "", "Needs a live host", "golem runs git on a running system; this is a file tree."), nil
 }
 
 func (checkouts) Look(ctx context.Context, w *port.World, path string) (Checkout, error) {

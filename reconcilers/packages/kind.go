@@ -8,6 +8,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -62,19 +63,15 @@ var (
 
 // check finds mistakes in a glyph's attributes.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a))
+	problems := problem.List(slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a)))
 	if v, ok := a["version"].(string); ok && !packageVers().MatchString(v) {
-		problems = append(problems, scrolls.Problem{
-			Attr: "version", Summary: "Not a version",
-			Detail: fmt.Sprintf("%q is no version of a Debian package. Write it as apt shows it, like \"1:1.2-3\", or its beginning and a star, like \"1.2-*\".", v),
-		})
+		problems.Addf("version", "Not a version",
+			"%q is no version of a Debian package. Write it as apt shows it, like \"1:1.2-3\", or its beginning and a star, like \"1.2-*\".", v)
 	}
 	switch p, ok := a["purge"].(string); {
 	case !ok, slices.Contains([]purge.Mode{purge.Auto, purge.Always, purge.Never}, purge.Mode(p)):
 	default:
-		problems = append(problems, scrolls.Problem{
-			Attr: "purge", Summary: "Not a way to purge", Detail: fmt.Sprintf("%q is neither true, false nor \"auto\".", p),
-		})
+		problems.Addf("purge", "Not a way to purge", "%q is neither true, false nor \"auto\".", p)
 	}
 	return problems
 }

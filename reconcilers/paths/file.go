@@ -3,12 +3,12 @@ package paths
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
@@ -73,7 +73,7 @@ func hasBriefDiff(g *scrolls.Glyph) bool { return g.Attrs["diff"] == "brief" }
 
 // checkFile says what is wrong with a file before any host is looked at.
 func checkFile(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(host.CheckPath("path", port.Str(a, "path")), checkEnsure(a)...)
+	problems := problem.List(append(host.CheckPath("path", port.Str(a, "path")), checkEnsure(a)...))
 	if port.Absent(a) {
 		return problems
 	}
@@ -92,25 +92,19 @@ func checkFile(a scrolls.Attrs) []scrolls.Problem {
 				`group, to change only that; or ensure = "absent".`,
 		})
 	case len(given) == 0 && a["validate"] != nil:
-		problems = append(problems, scrolls.Problem{
-			Attr: "validate", Summary: "Argument without effect", Detail: "It checks new content, and this file has none. Remove it, or write the content.",
-		})
+		problems.Add("validate", "Argument without effect", "It checks new content, and this file has none. Remove it, or write the content.")
 	case len(given) == 0 && isInitial(a):
-		problems = append(problems, scrolls.Problem{
-			Attr: "overwrite", Summary: "Argument without effect", Detail: "It is about the content, and this file has none. Remove it, or write the content.",
-		})
+		problems.Add("overwrite", "Argument without effect",
+			"It is about the content, and this file has none. Remove it, or write the content.")
 	case len(given) > 1:
-		problems = append(problems, scrolls.Problem{
-			Attr: given[1], Summary: "Content given twice",
-			Detail: fmt.Sprintf("Both %s and %s say what is in the file. Keep one.", given[0], given[1]),
-		})
+		problems.Addf(given[1], "Content given twice", "Both %s and %s say what is in the file. Keep one.", given[0], given[1])
 	}
 	if how, ok := a["diff"].(string); ok && how != "full" && how != "brief" {
-		problems = append(problems, scrolls.Problem{Attr: "diff", Summary: "Unknown word", Detail: fmt.Sprintf(`%q is not valid. Write "full" or "brief".`, how)})
+		problems.Addf("diff", "Unknown word", `%q is not valid. Write "full" or "brief".`, how)
 	}
 	if text, ok := a["content_base64"].(string); ok {
 		if _, err := base64.StdEncoding.DecodeString(text); err != nil {
-			problems = append(problems, scrolls.Problem{Attr: "content_base64", Summary: "Content is not base64", Detail: err.Error() + "."})
+			problems.Add("content_base64", "Content is not base64", err.Error()+".")
 		}
 	}
 	return problems

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -94,49 +95,46 @@ var restartWords = []string{"no", "always", "on-success", "on-failure", "on-abno
 
 // check finds mistakes in a process that need no host to be seen.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	var problems problem.List
 	name := port.Str(a, "name")
 	if !nameForm().MatchString(name) || strings.HasSuffix(name, ".service") || strings.HasSuffix(name, ".timer") {
-		wrong("name", "Not a process's name", "%q must be letters, digits, \"_\", \"-\" and \".\", without \".service\": golem makes NAME.service of it.", name)
+		problems.Addf("name", "Not a process's name", "%q must be letters, digits, \"_\", \"-\" and \".\", without \".service\": golem makes NAME.service of it.", name)
 	}
 	problems = append(problems, checkBundle(a)...)
 	problems = append(problems, checkCommand(a)...)
 	problems = append(problems, checkPlace(a)...)
 	for _, key := range slices.Sorted(maps.Keys(port.Object(a, "env"))) {
 		if !port.EnvName().MatchString(key) {
-			wrong("env", "Not a variable's name", "%q cannot be the name of an environment variable.", key)
+			problems.Addf("env", "Not a variable's name", "%q cannot be the name of an environment variable.", key)
 		}
 		if value, _ := port.Object(a, "env")[key].(string); strings.ContainsRune(value, 0) {
-			wrong("env", "Variable holds a NUL byte", "%s holds one, and no environment can.", key)
+			problems.Addf("env", "Variable holds a NUL byte", "%s holds one, and no environment can.", key)
 		}
 	}
 	if text, ok := a["restart"].(string); ok && !slices.Contains(restartWords, text) {
-		wrong("restart", "Unknown restart", "%q is none of %s.", text, strings.Join(restartWords, ", "))
+		problems.Addf("restart", "Unknown restart", "%q is none of %s.", text, strings.Join(restartWords, ", "))
 	}
 	if _, timed := a["schedule"]; timed && strings.TrimSpace(port.Str(a, "schedule")) == "" {
-		wrong("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
+		problems.Addf("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
 	}
 	for _, attr := range []string{"schedule", "user", "dir"} {
 		if why := systemd.Unwritable(port.Str(a, attr)); why != "" {
-			wrong(attr, "Text does not fit into a unit", "%q %s.", port.Str(a, attr), why)
+			problems.Addf(attr, "Text does not fit into a unit", "%q %s.", port.Str(a, attr), why)
 		}
 	}
 	if text, ok := a["state"].(string); ok && text != "running" && text != "stopped" {
-		wrong("state", "Unknown state", "%q is neither \"running\" nor \"stopped\".", text)
+		problems.Addf("state", "Unknown state", "%q is neither \"running\" nor \"stopped\".", text)
 	}
 	limits := port.Object(a, "limits")
 	if text, ok := limits["memory"].(string); ok && !memorySize().MatchString(text) {
-		wrong("limits", "Not an amount of memory", "%q is not an amount of memory, like \"512M\".", text)
+		problems.Addf("limits", "Not an amount of memory", "%q is not an amount of memory, like \"512M\".", text)
 	}
 	if text, ok := limits["cpu"].(string); ok && !cpuShare().MatchString(text) {
-		wrong("limits", "Not a share of processors", "%q is not a share of one processor, like \"50%%\" or \"200%%\".", text)
+		problems.Addf("limits", "Not a share of processors", "%q is not a share of one processor, like \"50%%\" or \"200%%\".", text)
 	}
 	if n, ok := limits["tasks"].(json.Number); ok {
 		if count, err := n.Int64(); err != nil || count < 1 {
-			wrong("limits", "Not a number of tasks", "%s is not a whole number above zero.", n)
+			problems.Addf("limits", "Not a number of tasks", "%s is not a whole number above zero.", n)
 		}
 	}
 	for _, pattern := range port.Strings(a, "restart_on") {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -115,13 +116,7 @@ func (process) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") 
 
 func (process) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, names []string) ([]port.Mistake, error) {
 	if len(glyphs) > 0 && !w.Host.Systemd() {
-		var mistakes []port.Mistake
-		for _, g := range glyphs {
-			mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-				Summary: "Needs a live host", Detail: "A process needs a host that systemd runs, and this is none.",
-			}})
-		}
-		return mistakes, nil
+		return problem.OfAll(glyphs, "", "Needs a live host", "A process needs a host that systemd runs, and this is none."), nil
 	}
 	var all []string
 	for _, name := range names {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -74,33 +75,30 @@ var (
 var own = []string{"URIs", "Suites", "Components", "Signed-By"}
 
 func check(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, format string, args ...any) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-	}
+	var problems problem.List
 	if name := port.Str(a, "name"); !sourceName().MatchString(name) {
-		wrong("name", "Not a source's name", "%q can be no file's name that apt reads: write letters, digits, \"-\", \"_\" and \".\".", name)
+		problems.Addf("name", "Not a source's name", "%q can be no file's name that apt reads: write letters, digits, \"-\", \"_\" and \".\".", name)
 	}
 	if url := port.Str(a, "url"); !oneWord().MatchString(url) || !strings.Contains(url, ":") {
-		wrong("url", "Not an archive's URL", "%q is no URL, like \"https://deb.debian.org/debian\".", url)
+		problems.Addf("url", "Not an archive's URL", "%q is no URL, like \"https://deb.debian.org/debian\".", url)
 	}
 	suites, components := port.Strings(a, "suites"), port.Strings(a, "components")
 	flat := slices.ContainsFunc(suites, func(s string) bool { return strings.HasSuffix(s, "/") })
 	switch {
 	case len(suites) == 0 || slices.ContainsFunc(slices.Concat(suites, components), func(s string) bool { return !oneWord().MatchString(s) }):
-		wrong("suites", "Not a suite", "Write at least one suite, and each suite and component as one word.")
+		problems.Addf("suites", "Not a suite", "Write at least one suite, and each suite and component as one word.")
 	case flat && len(components) > 0:
-		wrong("components", "Argument means nothing here", "A suite that is a directory has no components.")
+		problems.Addf("components", "Argument means nothing here", "A suite that is a directory has no components.")
 	case !flat && len(components) == 0:
-		wrong("components", "Missing argument", "Write the archive's components, like [\"main\"].")
+		problems.Addf("components", "Missing argument", "Write the archive's components, like [\"main\"].")
 	}
 	for _, name := range slices.Sorted(maps.Keys(port.Object(a, "options"))) {
 		if value := port.Str(port.Object(a, "options"), name); !fieldName().MatchString(name) || slices.Contains(own, name) || strings.TrimSpace(value) == "" || strings.Contains(value, "\n") {
-			wrong("options", "Not a field of a source", "%q = %q is none that can be set here.", name, value)
+			problems.Addf("options", "Not a field of a source", "%q = %q is none that can be set here.", name, value)
 		}
 	}
 	if types := typesOf(a); !slices.Contains([]string{"deb", "deb-src", "deb deb-src", "deb-src deb"}, types) {
-		wrong("options", "Not a field of a source", "Types = %q must be \"deb\", \"deb-src\" or \"deb deb-src\".", types)
+		problems.Addf("options", "Not a field of a source", "Types = %q must be \"deb\", \"deb-src\" or \"deb deb-src\".", types)
 	}
 	return append(problems, checkKey(a)...)
 }

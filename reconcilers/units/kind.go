@@ -1,10 +1,9 @@
 package units
 
 import (
-	"fmt"
-
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -85,19 +84,17 @@ var userName = pattern.Of(`^[A-Za-z_][A-Za-z0-9_.@$-]*$`)
 
 // check finds mistakes in a service that need no host to be seen.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(systemd.CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit", "user")...)
+	problems := problem.List(append(systemd.CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit", "user")...))
 	if user, ok := a["user"].(string); ok && !userName().MatchString(user) {
-		problems = append(problems, scrolls.Problem{Attr: "user", Summary: "Not a user's name", Detail: fmt.Sprintf("%q is no login name. Leave user out for a unit of the system.", user)})
+		problems.Addf("user", "Not a user's name", "%q is no login name. Leave user out for a unit of the system.", user)
 	}
 	if port.Absent(a) {
 		return problems
 	}
 	state, hasState := a["state"].(string)
 	if hasState && state != "running" && state != "stopped" {
-		problems = append(problems, scrolls.Problem{
-			Attr: "state", Summary: "Unknown state",
-			Detail: fmt.Sprintf("%q is not a state. Write \"running\" or \"stopped\", or leave it out: then golem neither starts nor stops the unit.", state),
-		})
+		problems.Addf("state", "Unknown state",
+			"%q is not a state. Write \"running\" or \"stopped\", or leave it out: then golem neither starts nor stops the unit.", state)
 	}
 	for _, attr := range []string{"reload_on", "restart_on"} {
 		for _, pattern := range port.Strings(a, attr) {
@@ -107,10 +104,10 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if masked := port.Bool(a, "masked"); masked != nil && *masked {
 		const why = "A masked unit can be neither started nor enabled. Leave out one of the two."
 		if state == "running" {
-			problems = append(problems, scrolls.Problem{Attr: "masked", Summary: "Masked and running", Detail: why})
+			problems.Add("masked", "Masked and running", why)
 		}
 		if enabled := port.Bool(a, "enabled"); enabled != nil && *enabled {
-			problems = append(problems, scrolls.Problem{Attr: "masked", Summary: "Masked and enabled", Detail: why})
+			problems.Add("masked", "Masked and enabled", why)
 		}
 	}
 	return problems

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -84,10 +85,7 @@ func noSystemd(h *host.Host, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*sc
 		}
 		why += ". A service is the state of a unit of systemd."
 	}
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{Attr: "unit", Summary: "Service needs a live host", Detail: why}})
-	}
+	mistakes := problem.OfAll(glyphs, "unit", "Service needs a live host", why)
 	if len(gone) > 0 {
 		return nil, mistakes, fmt.Errorf("restore %s: this host does not run systemd now", gone[0].Key)
 	}

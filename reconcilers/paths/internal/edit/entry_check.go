@@ -7,54 +7,52 @@ import (
 
 	"golem/reconcilers/entry"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
 // checkEntry finds the mistakes of an entry that can be seen without its file.
 func checkEntry(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(host.CheckPath("path", port.Str(a, "path")), CheckValidate(a)...)
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	problems := problem.List(append(host.CheckPath("path", port.Str(a, "path")), CheckValidate(a)...))
 	format := FormatOf(a)
 	_, known := entry.Formats[format]
 	switch {
 	case format == "":
-		wrong("path", "Format is not known", "The file's name does not say how it is written. Add format = "+FormatNames()+".")
+		problems.Add("path", "Format is not known", "The file's name does not say how it is written. Add format = "+FormatNames()+".")
 	case !known:
-		wrong("format", "Format is not known", fmt.Sprintf("There is no format %q. Write %s.", format, FormatNames()))
+		problems.Add("format", "Format is not known", fmt.Sprintf("There is no format %q. Write %s.", format, FormatNames()))
 	}
 	if dialect, said := a["dialect"].(string); said && known && !slices.ContainsFunc(entry.Dialects(), func(d entry.Grammar) bool { return d.Name == dialect && d.Format == format }) {
 		detail := fmt.Sprintf("The format %q has none.", format)
 		if names := dialectNames(format); names != "" {
 			detail = fmt.Sprintf("There is no dialect %q of the format %q. Write %s.", dialect, format, names)
 		}
-		wrong("dialect", "Dialect is not known", detail)
+		problems.Add("dialect", "Dialect is not known", detail)
 	}
 	steps, why := entrySteps(a)
 	if why != "" {
-		wrong("key", "Key cannot be read", why)
+		problems.Add("key", "Key cannot be read", why)
 	} else if _, member := a["member"]; len(steps) == 0 && !member {
-		wrong("key", "Key has no steps", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
+		problems.Add("key", "Key has no steps", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
 	}
 	problems = append(problems, checkWish(a)...)
 	if gone := port.Bool(a, "absent"); gone != nil && *gone && len(steps) > 0 && steps[len(steps)-1].Place {
-		wrong("key", "A place in a list cannot be absent", "The members behind it would move up, and the next run would take away one more.")
+		problems.Add("key", "A place in a list cannot be absent", "The members behind it would move up, and the next run would take away one more.")
 	}
 	if _, given := a["document"]; given {
 		switch n := port.Int(a, "document", 0); {
 		case n < 0:
-			wrong("document", "Document is no whole number", "The documents of a stream are numbered from 0.")
+			problems.Add("document", "Document is no whole number", "The documents of a stream are numbered from 0.")
 		case n > 0 && format != "yaml":
-			wrong("document", "Only YAML has documents", "A file of another format is one document.")
+			problems.Add("document", "Only YAML has documents", "A file of another format is one document.")
 		}
 	}
 	if len(problems) == 0 {
 		editor, _ := editorOf(a)
 		if checker, ok := editor.(entry.Checker); ok {
 			if attr, detail := checker.Check(EntrySetting(a)); detail != "" {
-				wrong(attr, "The format cannot hold it", detail)
+				problems.Add(attr, "The format cannot hold it", detail)
 			}
 		}
 	}
@@ -63,10 +61,7 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 
 // checkWish checks the arguments that say what the key is to hold.
 func checkWish(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	var problems problem.List
 	var given []string
 	for _, name := range []string{"value", "member", "word"} {
 		if _, ok := a[name]; ok {
@@ -80,26 +75,26 @@ func checkWish(a scrolls.Attrs) []scrolls.Problem {
 	separator, parted := a["separator"].(string)
 	switch {
 	case isWord && (word == "" || strings.ContainsAny(word, " \t\r\n\x00") || separator != "" && strings.Contains(word, separator)):
-		wrong("word", "Not one word", "A word is not empty, and holds no blank and nothing that separates words.")
+		problems.Add("word", "Not one word", "A word is not empty, and holds no blank and nothing that separates words.")
 	case parted && (!isWord || separator == ""):
-		wrong("separator", "Argument means nothing here", "It says what stands between the words of a text; write a word too.")
+		problems.Add("separator", "Argument means nothing here", "It says what stands between the words of a text; write a word too.")
 	}
 	switch {
 	case len(given) == 0:
-		wrong("", "Entry without a value", "Write value = …, member = … for a member of a list, word = … for a word in a text, or absent = true.")
+		problems.Add("", "Entry without a value", "Write value = …, member = … for a member of a list, word = … for a word in a text, or absent = true.")
 	case len(given) > 1:
-		wrong(given[1], "Entry says two things", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
+		problems.Add(given[1], "Entry says two things", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
 	}
 	_, before := a["before"]
 	_, after := a["after"]
 	_, member := a["member"]
 	switch {
 	case before && after:
-		wrong("after", "Place given twice", "Both before and after say where the member is put. Keep one.")
+		problems.Add("after", "Place given twice", "Both before and after say where the member is put. Keep one.")
 	case before && !member:
-		wrong("before", "Only a member has a place", "before says where a new member of a list is put; this entry has none.")
+		problems.Add("before", "Only a member has a place", "before says where a new member of a list is put; this entry has none.")
 	case after && !member:
-		wrong("after", "Only a member has a place", "after says where a new member of a list is put; this entry has none.")
+		problems.Add("after", "Only a member has a place", "after says where a new member of a list is put; this entry has none.")
 	}
 	return problems
 }

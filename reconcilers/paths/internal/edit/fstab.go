@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/mountinfo"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -45,24 +46,21 @@ var FstabKind = port.Kind{
 var oneWord = pattern.Of(`^[^\s#\x00]+$`)
 
 func checkFstab(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	var problems problem.List
 	target, source := port.Str(a, "target"), port.Str(a, "source")
 	swap := IsSwap(a)
 	if !strings.HasPrefix(target, "/") && !(swap && strings.Contains(target, "=")) || strings.ContainsAny(target, "\n\x00") {
-		wrong("target", "Path is not absolute", fmt.Sprintf("%q is not an absolute path, like \"/data\".", target))
+		problems.Add("target", "Path is not absolute", fmt.Sprintf("%q is not an absolute path, like \"/data\".", target))
 	}
 	switch {
 	case swap && source != "":
-		wrong("source", "Argument means nothing here", "Swap space is mounted on no directory: its target is the device or file itself.")
+		problems.Add("source", "Argument means nothing here", "Swap space is mounted on no directory: its target is the device or file itself.")
 	case !swap && (strings.TrimSpace(source) == "" || strings.ContainsAny(source, "\n\x00")):
-		wrong("source", "Missing argument", "Say what is mounted, as /etc/fstab has it, like source = \"LABEL=data\".")
+		problems.Add("source", "Missing argument", "Say what is mounted, as /etc/fstab has it, like source = \"LABEL=data\".")
 	}
 	for _, attr := range []string{"type", "options"} {
 		if text, ok := a[attr].(string); ok && !oneWord().MatchString(text) {
-			wrong(attr, "Not one word", fmt.Sprintf("%q must be one word, as in /etc/fstab.", text))
+			problems.Add(attr, "Not one word", fmt.Sprintf("%q must be one word, as in /etc/fstab.", text))
 		}
 	}
 	return problems

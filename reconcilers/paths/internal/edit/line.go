@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -69,7 +70,7 @@ func lineIdentity(a scrolls.Attrs) []string {
 }
 
 func checkLine(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "match", "before", "after")...)
+	problems := problem.List(append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "match", "before", "after")...))
 	problems = append(problems, CheckValidate(a)...)
 	text, written := a["line"].(string)
 	switch {
@@ -77,40 +78,32 @@ func checkLine(a scrolls.Attrs) []scrolls.Problem {
 	case !written:
 		problems = append(problems, scrolls.Problem{Summary: "Missing argument", Detail: `A line needs the argument "line".`})
 	case text == "":
-		problems = append(problems, scrolls.Problem{
-			Attr: "line", Summary: "Line is empty", Detail: "An empty line cannot be told from any other empty line.",
-		})
+		problems.Add("line", "Line is empty", "An empty line cannot be told from any other empty line.")
 	case strings.ContainsAny(text, "\n\r\x00"):
-		problems = append(problems, scrolls.Problem{
-			Attr: "line", Summary: "Line holds a line break",
-			Detail: "A line is one line, without its ending. Declare several lines as several glyphs.",
-		})
+		problems.Add("line", "Line holds a line break", "A line is one line, without its ending. Declare several lines as several glyphs.")
 	}
 	return append(problems, checkLineWords(a)...)
 }
 
 // checkLineWords checks the arguments that take one of a few words, and which others they cannot stand beside.
 func checkLineWords(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	var problems problem.List
 	many, several := a["on_many"].(string)
 	if ensure, ok := a["ensure"].(string); ok && ensure != "present" && ensure != "absent" {
-		wrong("ensure", "Unknown word", fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", ensure))
+		problems.Add("ensure", "Unknown word", fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", ensure))
 	}
 	if several && !slices.Contains([]string{"error", "first", "last", "all"}, many) {
-		wrong("on_many", "Unknown word", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", many))
+		problems.Add("on_many", "Unknown word", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", many))
 	}
 	switch _, match := a["match"]; {
 	case several && port.Absent(a):
-		wrong("on_many", "Argument means nothing here", "Where a line is to be absent, every one goes.")
+		problems.Add("on_many", "Argument means nothing here", "Where a line is to be absent, every one goes.")
 	case several && !match:
-		wrong("on_many", "Argument means nothing here", "It says which of several matches is meant; write a match too.")
+		problems.Add("on_many", "Argument means nothing here", "It says which of several matches is meant; write a match too.")
 	}
 	for _, attr := range []string{"before", "after"} {
 		if _, ok := a[attr]; ok && port.Absent(a) && !isBetween(a) {
-			wrong(attr, "Argument means nothing here", "A line that is to be absent has no place.")
+			problems.Add(attr, "Argument means nothing here", "A line that is to be absent has no place.")
 		}
 	}
 	return problems

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/entry"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -279,21 +280,16 @@ func rowError(attr, summary string, n int, format string, args ...any) error {
 
 // checkRegexps checks that attributes are regular expressions.
 func checkRegexps(a scrolls.Attrs, attrs ...string) []scrolls.Problem {
-	var problems []scrolls.Problem
+	var problems problem.List
 	for _, attr := range attrs {
 		text, ok := a[attr].(string)
 		if !ok {
 			continue
 		}
 		if _, err := regexp.Compile(text); err != nil {
-			problems = append(problems, scrolls.Problem{
-				Attr: attr, Summary: "Not a regular expression",
-				Detail: port.Sentence(err) + " In a string of HCL a backslash is written twice: \"\\\\s\".",
-			})
+			problems.Add(attr, "Not a regular expression", port.Sentence(err)+" In a string of HCL a backslash is written twice: \"\\\\s\".")
 		} else if text == "" {
-			problems = append(problems, scrolls.Problem{
-				Attr: attr, Summary: "Regular expression is empty", Detail: "An empty one matches every line. Leave it out, or write what the line looks like.",
-			})
+			problems.Add(attr, "Regular expression is empty", "An empty one matches every line. Leave it out, or write what the line looks like.")
 		}
 	}
 	return problems

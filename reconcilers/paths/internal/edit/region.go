@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -52,7 +53,7 @@ func canonicalRegion(a scrolls.Attrs) scrolls.Attrs {
 }
 
 func checkRegion(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "before", "after")...)
+	problems := problem.List(append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "before", "after")...))
 	problems = append(append(problems, checkPlace(a)...), CheckValidate(a)...)
 	problems = append(problems, checkMarkers(a)...)
 	if len(problems) > 0 {
@@ -61,32 +62,26 @@ func checkRegion(a scrolls.Attrs) []scrolls.Problem {
 	begin, end := RegionMarkers(a)
 	for i, line := range regionBody(a) {
 		if is := strings.Trim(line, " \t"); is == begin || is == end {
-			problems = append(problems, scrolls.Problem{
-				Attr: "content", Summary: "Content holds a marker",
-				Detail: fmt.Sprintf("Line %d of it is %q, which marks where the block begins or ends.", i+1, is),
-			})
+			problems.Addf("content", "Content holds a marker", "Line %d of it is %q, which marks where the block begins or ends.", i+1, is)
 		}
 	}
 	if strings.ContainsRune(port.Str(a, "content"), 0) {
-		problems = append(problems, scrolls.Problem{Attr: "content", Summary: "Content holds a NUL byte", Detail: "A block is lines of text."})
+		problems.Add("content", "Content holds a NUL byte", "A block is lines of text.")
 	}
 	return problems
 }
 
 // checkMarkers checks the arguments that make up a block's markers.
 func checkMarkers(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	wrong := func(attr, summary, detail string) {
-		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
-	}
+	var problems problem.List
 	for _, attr := range []string{"name", "comment", "marker_begin", "marker_end"} {
 		text, ok := a[attr].(string)
 		switch {
 		case !ok:
 		case strings.Trim(text, " \t") == "":
-			wrong(attr, "Marker is empty", "An empty line marks nothing: any other empty line would be taken for it.")
+			problems.Add(attr, "Marker is empty", "An empty line marks nothing: any other empty line would be taken for it.")
 		case strings.ContainsAny(text, "\n\r\x00"):
-			wrong(attr, "Marker holds a line break", "A marker is one line.")
+			problems.Add(attr, "Marker holds a line break", "A marker is one line.")
 		}
 	}
 	_, begins := a["marker_begin"]
@@ -94,23 +89,23 @@ func checkMarkers(a scrolls.Attrs) []scrolls.Problem {
 	_, comment := a["comment"]
 	switch {
 	case begins && !ends:
-		wrong("marker_begin", "Only one marker", "Write marker_end too.")
+		problems.Add("marker_begin", "Only one marker", "Write marker_end too.")
 	case ends && !begins:
-		wrong("marker_end", "Only one marker", "Write marker_begin too.")
+		problems.Add("marker_end", "Only one marker", "Write marker_begin too.")
 	case begins && comment:
-		wrong("comment", "Argument means nothing here", "marker_begin and marker_end are the whole lines.")
+		problems.Add("comment", "Argument means nothing here", "marker_begin and marker_end are the whole lines.")
 	case begins && strings.Trim(port.Str(a, "marker_begin"), " \t") == strings.Trim(port.Str(a, "marker_end"), " \t"):
-		wrong("marker_end", "Markers are the same", "Where the block begins cannot be told from where it ends.")
+		problems.Add("marker_end", "Markers are the same", "Where the block begins cannot be told from where it ends.")
 	case !begins && !comment && commentStyle(port.Str(a, "path")) == "":
-		wrong("path", "File type has no comments", "A file of this type holds none that could mark a block. Use an entry, declare the whole file, or write comment or the markers.")
+		problems.Add("path", "File type has no comments", "A file of this type holds none that could mark a block. Use an entry, declare the whole file, or write comment or the markers.")
 	case !begins:
 		if _, last := commentParts(a); last != "" && strings.Contains(port.Str(a, "name"), last) {
-			wrong("name", "Marker ends too soon", fmt.Sprintf("It holds %q, which ends the comment.", last))
+			problems.Add("name", "Marker ends too soon", fmt.Sprintf("It holds %q, which ends the comment.", last))
 		}
 	}
 	if text := port.Str(a, "indent"); strings.Trim(text, " \t") != "" {
 		if n, err := strconv.Atoi(text); err != nil || n < 0 || n > 200 {
-			wrong("indent", "Not an indentation", "Write spaces and tabs, or a number of spaces up to 200.")
+			problems.Add("indent", "Not an indentation", "Write spaces and tabs, or a number of spaces up to 200.")
 		}
 	}
 	return problems

@@ -1,0 +1,30 @@
+// Package problem collects the reasons for which a kind refuses glyphs.
+package problem
+
+import (
+	"fmt"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A List has the problems of one glyph's arguments.
+type List []scrolls.Problem
+
+// Add appends a problem of the argument attr.
+func (l *List) Add(attr, summary, detail string) {
+	*l = append(*l, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+}
+
+// Addf is Add with a format for the detail.
+func (l *List) Addf(attr, summary, format string, args ...any) {
+	l.Add(attr, summary, fmt.Sprintf(format, args...))
+}
+
+// OfAll gives the same problem to each glyph.
+func OfAll(glyphs []*scrolls.Glyph, attr, summary, detail string) (mistakes []port.Mistake) {
+	for _, g := range glyphs {
+		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{Attr: attr, Summary: summary, Detail: detail}})
+	}
+	return mistakes
+}
