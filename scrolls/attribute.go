@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
 	"strconv"
@@ -104,9 +105,7 @@ func (l *loader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute)
 	case kind.isData:
 		known = nil
 	}
-	for name := range kind.attrs {
-		known = append(known, name)
-	}
+	known = slices.AppendSeq(known, maps.Keys(kind.attrs))
 	l.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, suggestArgument(attr.Name, known)), attr.NameRange)
 }
 

@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -209,10 +210,7 @@ func (r *inventoryReader) read(body *hclsyntax.Body) {
 
 // newMember merges a host's block with the blocks of its groups. The group "all" has the lowest precedence.
 func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlock) *Member {
-	m := &Member{Name: name, Address: own.address, Groups: own.groups}
-	if m.Address == "" {
-		m.Address = name
-	}
+	m := &Member{Name: name, Address: cmp.Or(own.address, name), Groups: own.groups}
 	var all []*inventoryBlock
 	for _, group := range append([]string{"all"}, own.groups...) {
 		if groups[group] != nil {

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -333,11 +334,7 @@ func (b *blobDir) syncFiles(names []string) error {
 // afterCommit removes the blobs that the transaction has inserted from the pending set.
 func (b *blobDir) afterCommit() {
 	b.pendingBytes, b.walBytes = 0, b.walBytes+b.pendingBytes
-	for hash, w := range b.pending {
-		if w.inserted {
-			delete(b.pending, hash)
-		}
-	}
+	maps.DeleteFunc(b.pending, func(_ string, w *pendingBlob) bool { return w.inserted })
 }
 
 // afterRollback marks all pending blobs as not inserted, so that the next transaction inserts them again.

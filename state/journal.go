@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -32,9 +33,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.PID == 0 {
-		o.PID = os.Getpid()
-	}
+	o.PID = cmp.Or(o.PID, os.Getpid())
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -153,7 +153,7 @@ func (p *pruner) glyphRefs() (map[int64]bool, error) {
 }
 
 // eachJSON runs a query with one JSON column, and calls use with each decoded value.
-func eachJSON[T any](c *conn, what string, use func(T), query string) error {
+func eachJSON[T any](c *conn, what string, use func(T), query string, args ...any) error {
 	return c.query(func(scan scanner) error {
 		var text []byte
 		if err := scan(&text); err != nil {
@@ -165,7 +165,7 @@ func eachJSON[T any](c *conn, what string, use func(T), query string) error {
 		}
 		use(body)
 		return nil
-	}, query)
+	}, query, args...)
 }
 
 // blobRefs returns the hashes of all blobs that some row, or one of the given glyphs, refers to.

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -248,18 +247,9 @@ func (d *decoder) readInterruptedRun(snap *Snapshot) error {
 	}
 	dead.Run.Started = timeFromNanos(started)
 	ended := map[string]bool{}
-	err = d.c.query(func(scan scanner) error {
-		var body []byte
-		if err := scan(&body); err != nil {
-			return err
-		}
-		var o LeafOutcome
-		if err := json.Unmarshal(body, &o); err != nil {
-			return d.c.damagedError(fmt.Sprintf("a leaf's end in run %d cannot be decoded", id), err)
-		}
+	err = eachJSON(d.c, fmt.Sprintf("a leaf's end in run %d", id), func(o LeafOutcome) {
 		ended[o.Leaf] = true
 		dead.Leaves = append(dead.Leaves, o)
-		return nil
 	}, "SELECT body FROM leaf_ends WHERE run = ? ORDER BY id", id)
 	if err != nil {
 		return err

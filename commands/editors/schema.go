@@ -3,6 +3,7 @@ package editors
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,9 +55,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 
 func withScrollBlock(blocks map[string]*hclschema.BlockSchema, scroll *hclschema.BlockSchema) map[string]*hclschema.BlockSchema {
 	all := map[string]*hclschema.BlockSchema{"scroll": scroll}
-	for name, b := range blocks {
-		all[name] = b
-	}
+	maps.Copy(all, blocks)
 	return all
 }
 

@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -46,9 +47,7 @@ func (t *turn) summarize(g *scrolls.Glyph, old ...scrolls.Key) *summary {
 
 // wanted adds a path that the archive has.
 func (s *summary) wanted(p *plannedPath, name string) {
-	if name == "" {
-		name = "the directory itself"
-	}
+	name = cmp.Or(name, "the directory itself")
 	if p.want.Type == host.Dir {
 		if name != "the directory itself" {
 			s.dirs++
@@ -117,12 +116,8 @@ func (s *summary) released(p *plannedPath, name string) {
 
 // acts says whether anything changes for the glyph.
 func (s *summary) acts() bool {
-	for _, names := range [][]string{s.fresh, s.changed, s.replaced, s.gone, s.restored, s.madeDirs, s.goneDirs, s.dirMeta} {
-		if len(names) > 0 {
-			return true
-		}
-	}
-	return false
+	changes := [][]string{s.fresh, s.changed, s.replaced, s.gone, s.restored, s.madeDirs, s.goneDirs, s.dirMeta}
+	return slices.ContainsFunc(changes, func(names []string) bool { return len(names) > 0 })
 }
 
 // judge works out what happens for each glyph, and how a person is told.

@@ -121,8 +121,7 @@ func (p Archive) List(ctx context.Context, a scrolls.Attrs, bounds Bounds) (*Lis
 
 // broken says why an archive cannot be read to its end.
 func (l *lister) broken(err error) error {
-	var bound *boundError
-	if errors.As(err, &bound) {
+	if bound, ok := errors.AsType[*boundError](err); ok {
 		return &HostileError{Archive: l.from, Faults: []string{bound.Error()}}
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -21,9 +22,7 @@ func (c *comparison) names() error {
 	}
 	slices.SortFunc(c.order, changeset.Compare)
 	after, before := map[inode]string{}, map[inode]string{}
-	for id, at := range c.kept {
-		after[id] = at
-	}
+	maps.Copy(after, c.kept)
 	for _, at := range c.order {
 		p := c.found[at]
 		if isNamed(p.After) {

@@ -147,8 +147,7 @@ func (c *cage) explain(err error) error {
 	case err == nil && c.err != nil:
 		return c.err
 	}
-	var failed *host.CommandError
-	if errors.As(err, &failed) && errors.Is(failed.Err, unix.EPERM) && failed.Code < 0 {
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && errors.Is(failed.Err, unix.EPERM) && failed.Code < 0 {
 		return &UnavailableError{failed.Err.Error()}
 	}
 	return err

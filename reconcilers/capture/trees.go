@@ -158,8 +158,5 @@ func syncAround(h *host.Host, dir string) error {
 		return fmt.Errorf("open %s: %w", host.Quoted(dir), err)
 	}
 	defer unix.Close(fd)
-	if err := linux.Syncfs(fd); err != nil {
-		return fmt.Errorf("sync the file system of %s: %w", host.Quoted(dir), err)
-	}
-	return nil
+	return host.Wrap(linux.Syncfs(fd), "sync the file system of", dir)
 }

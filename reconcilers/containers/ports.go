@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -38,9 +39,7 @@ func parsePort(text string) (portMapping, bool) {
 	p := portMapping{ip: strings.Trim(m[1], "[]"), via: m[4]}
 	p.host, _ = strconv.Atoi(m[2]) // digits, at most five
 	p.in, _ = strconv.Atoi(m[3])
-	if p.via == "" {
-		p.via = "tcp"
-	}
+	p.via = cmp.Or(p.via, "tcp")
 	return p, (p.ip == "" || address(p.ip).IsValid()) && p.host > 0 && p.host < 1<<16 && p.in > 0 && p.in < 1<<16
 }
 

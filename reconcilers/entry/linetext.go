@@ -13,8 +13,7 @@ import (
 
 // placed gives an error a place in the text, if it has none.
 func placed(text []byte, offset int, err error) error {
-	var p *PlaceError
-	if errors.As(err, &p) && p.Line == 0 {
+	if p, ok := errors.AsType[*PlaceError](err); ok && p.Line == 0 {
 		return at(text, offset, "%s", p.Why)
 	}
 	return err
@@ -22,8 +21,7 @@ func placed(text []byte, offset int, err error) error {
 
 // ofValue says of an error that the wished value is what is wrong.
 func ofValue(err error) error {
-	var p *PlaceError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*PlaceError](err); ok {
 		p.Value = true
 	}
 	return err

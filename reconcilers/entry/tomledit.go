@@ -1,5 +1,7 @@
 package entry
 
+import "slices"
+
 // A tomlEdit finds out how to make a wish true of a text.
 type tomlEdit struct {
 	sheet *sheet
@@ -192,12 +194,7 @@ func (e *tomlEdit) listAt(steps []Step) ([]any, bool) {
 
 // blockOf is the block of a table, -1 if it has no header.
 func (e *tomlEdit) blockOf(steps []Step) int {
-	for i, b := range e.sheet.blocks {
-		if len(b.path) == len(steps) && meant(b.path, steps) {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(e.sheet.blocks, func(b block) bool { return len(b.path) == len(steps) && meant(b.path, steps) })
 }
 
 // dotted is the last row whose dotted key makes a table, -1 for none.

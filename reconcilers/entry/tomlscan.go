@@ -307,8 +307,7 @@ func parsedTOML(text []byte) (v map[string]any, err error) {
 	var doc map[string]any
 	if err := toml.Unmarshal(text[start:], &doc); err != nil {
 		place := &PlaceError{Why: strings.TrimPrefix(err.Error(), "toml: ")}
-		var where *toml.DecodeError
-		if errors.As(err, &where) {
+		if where, ok := errors.AsType[*toml.DecodeError](err); ok {
 			place.Line, place.Column = where.Position()
 			place.Why = nameWholeCharacter(place, text[start:])
 		}

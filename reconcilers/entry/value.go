@@ -33,27 +33,10 @@ func sameValue(a, b any) bool {
 		return ok && (a == b || sameNumber(string(a), string(b)))
 	case []any:
 		b, ok := b.([]any)
-		if !ok || len(a) != len(b) {
-			return false
-		}
-		for i := range a {
-			if !sameValue(a[i], b[i]) {
-				return false
-			}
-		}
-		return true
+		return ok && slices.EqualFunc(a, b, sameValue)
 	case map[string]any:
 		b, ok := b.(map[string]any)
-		if !ok || len(a) != len(b) {
-			return false
-		}
-		for name := range a {
-			other, there := b[name]
-			if !there || !sameValue(a[name], other) {
-				return false
-			}
-		}
-		return true
+		return ok && maps.EqualFunc(a, b, sameValue)
 	}
 	switch b.(type) {
 	case []any, map[string]any: // which cannot be compared

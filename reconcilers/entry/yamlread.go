@@ -66,17 +66,9 @@ func (y *yamlReader) next(pos, limit int) int {
 	return limit
 }
 
-// sameLine skips spaces and tabs.
-func (y *yamlReader) sameLine(pos, limit int) int {
-	for pos < limit && (y.text[pos] == ' ' || y.text[pos] == '\t') {
-		pos++
-	}
-	return pos
-}
-
 // ends says whether nothing but a comment follows on a line.
 func (y *yamlReader) ends(pos, limit int) bool {
-	p := y.sameLine(pos, limit)
+	p := skipBlank(y.text, pos, limit)
 	return p >= limit || y.text[p] == '\n' || y.text[p] == '\r' || y.text[p] == '#' && p > pos
 }
 
@@ -242,13 +234,7 @@ func (y *yamlReader) blockKind(pos, limit int) byte {
 // mapKey finds the end of a name and its colon, if one begins at pos.
 func (y *yamlReader) mapKey(pos, limit int) (end, colon int, ok bool) {
 	stop := min(y.lineEnd(pos), limit)
-	start := pos
-	for start < stop && (y.text[start] == '&' || y.text[start] == '!') { // of the name
-		for start < stop && !isSpace(y.text[start]) {
-			start++
-		}
-		start = y.sameLine(start, stop)
-	}
+	start := y.skipProperties(pos, stop) // of the name
 	if start >= stop {
 		return 0, 0, false
 	}
@@ -258,7 +244,7 @@ func (y *yamlReader) mapKey(pos, limit int) (end, colon int, ok bool) {
 		if err != nil {
 			return 0, 0, false
 		}
-		colon := y.sameLine(end, stop)
+		colon := skipBlank(y.text, end, stop)
 		return end, colon, y.indicator(colon, limit, ':')
 	case '[', '{', '|', '>', '#', '%', '@', '`':
 		return 0, 0, false
@@ -369,4 +355,15 @@ func (y *yamlReader) extent(n *yamlNode, pos, limit int) (end, next int, err err
 		return line, p, nil
 	}
 	return limit, -1, nil
+}
+
+// skipProperties steps over the anchor and the tag of a node.
+func (y *yamlReader) skipProperties(pos, limit int) int {
+	for pos < limit && (y.text[pos] == '&' || y.text[pos] == '!') {
+		for pos < limit && !isSpace(y.text[pos]) {
+			pos++
+		}
+		pos = skipBlank(y.text, pos, limit)
+	}
+	return pos
 }

@@ -124,12 +124,12 @@ func (d *yamlDoc) openEnd(n *yamlNode) int {
 // markedKey reads a name behind a question mark. Its value stands behind a colon in the same column.
 func (y *yamlReader) markedKey(e *yamlEntry, pos, limit int) {
 	col := pos - y.lineStart(pos)
-	start := y.sameLine(pos+1, limit)
+	start := skipBlank(y.text, pos+1, limit)
 	e.keyEnd = min(y.plain(start, min(y.lineEnd(start), limit)), limit)
 	e.from = e.keyEnd
 	e.name, e.named = yamlName(y.text[start:e.keyEnd])
 	for line := y.nextLine(pos); line < limit; line = y.nextLine(line) {
-		p := y.sameLine(line, limit)
+		p := skipBlank(y.text, line, limit)
 		if p-line == col && y.indicator(p, limit, ':') {
 			e.named = e.named && line == y.nextLine(pos)
 			e.from = p + 1
@@ -152,13 +152,7 @@ func (y *yamlReader) quotedLines(n *yamlNode, pos, limit int) int {
 		}
 		from = colon + 1
 	}
-	p := y.sameLine(from, limit)
-	for p < limit && (y.text[p] == '&' || y.text[p] == '!') {
-		for p < limit && !isSpace(y.text[p]) {
-			p++
-		}
-		p = y.sameLine(p, limit)
-	}
+	p := y.skipProperties(skipBlank(y.text, from, limit), limit)
 	if p >= limit || !has(`"'`, y.text[p]) {
 		return pos
 	}

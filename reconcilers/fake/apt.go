@@ -16,8 +16,7 @@ func (m *Machine) Run(argv []string, dir string) (Answer, error) {
 		return Answer{}, err
 	}
 	a, err := m.run(argv, dir)
-	var dead killed
-	if errors.As(err, &dead) {
+	if dead, ok := errors.AsType[killed](err); ok {
 		return a, dead.err
 	}
 	if reads(argv) {
@@ -277,12 +276,7 @@ func (m *Machine) configureAll() (Answer, error) {
 }
 
 func (m *Machine) ready(p *Package) bool {
-	for _, any := range relations(p.Depends) {
-		if !m.installed().satisfies(any) {
-			return false
-		}
-	}
-	return true
+	return m.installed().satisfiesAll(p.Depends)
 }
 
 func md5Text(s string) string { return fmt.Sprintf("%x", md5sum(s)) }

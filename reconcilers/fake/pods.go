@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +27,6 @@ type Pods struct {
 type podMemory struct {
 	Engines map[string]*Engine
 	Next    int
-	Calls   []string // what changed something, with the engine
 }
 
 // An Engine is one of them.
@@ -80,10 +80,7 @@ var (
 )
 
 func (p *Pods) memory() *podMemory {
-	m := &podMemory{Engines: map[string]*Engine{}}
-	if p.held != nil {
-		m = p.held
-	}
+	m := cmp.Or(p.held, &podMemory{Engines: map[string]*Engine{}})
 	if p.State != "" {
 		if data, err := os.ReadFile(p.State); err == nil {
 			m = &podMemory{Engines: map[string]*Engine{}}
@@ -128,9 +125,6 @@ func (p *Pods) Change(engine string, change func(e *Engine)) {
 	change(m.Engines[engine])
 	p.save(m)
 }
-
-// Calls are the commands so far that changed something.
-func (p *Pods) Calls() []string { return p.memory().Calls }
 
 // Print is a fingerprint of all that the engines have. An id of what bears a label is not
 // in it: that is new whenever the thing is made.
@@ -226,7 +220,6 @@ func (p *Pods) Run(argv ...string) (Answer, bool) {
 	run := podRun{m: m, e: m.Engines[argv[0]], engine: argv[0]}
 	out, err := run.act(argv[1:])
 	if run.changed {
-		m.Calls = append(m.Calls, strings.Join(argv, " "))
 		p.save(m)
 	}
 	var said podError

@@ -73,12 +73,7 @@ func (p *Package) is(r relation) bool {
 	if p.Name == r.name && r.holds(p.Version) {
 		return true
 	}
-	for _, any := range relations(p.Provides) {
-		if any[0].name == r.name && r.op == "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(relations(p.Provides), func(any []relation) bool { return any[0].name == r.name && r.op == "" })
 }
 
 // A set is a choice of packages, by id.
@@ -93,6 +88,10 @@ func (s set) satisfies(any []relation) bool {
 		}
 	}
 	return false
+}
+
+func (s set) satisfiesAll(depends string) bool {
+	return !slices.ContainsFunc(relations(depends), func(any []relation) bool { return !s.satisfies(any) })
 }
 
 // candidate is the newest version of a name in the archive.
@@ -205,12 +204,7 @@ func (s *solver) fits(p *Package) bool {
 			}
 		}
 	}
-	for _, any := range relations(p.Depends) {
-		if !s.next.satisfies(any) {
-			return false
-		}
-	}
-	return true
+	return s.next.satisfiesAll(p.Depends)
 }
 
 // part takes one of two packages away that conflict.

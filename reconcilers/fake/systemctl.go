@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -162,9 +163,7 @@ func (s *Systemd) start(m *memory, name string) Answer {
 	}
 	if path.Ext(name) != ".service" {
 		l.Sub = map[string]string{".socket": "listening", ".timer": "waiting", ".path": "waiting", ".mount": "mounted"}[path.Ext(name)]
-		if l.Sub == "" {
-			l.Sub = "active"
-		}
+		l.Sub = cmp.Or(l.Sub, "active")
 		return Answer{}
 	}
 	return s.startService(m, name, l, d, failed)
@@ -205,10 +204,7 @@ func (s *Systemd) startService(m *memory, name string, l *life, d definition, fa
 }
 
 func serviceType(d definition) string {
-	if typ := d.one("Service", "Type"); typ != "" {
-		return typ
-	}
-	return "simple"
+	return cmp.Or(d.one("Service", "Type"), "simple")
 }
 
 // stop stops a unit and every unit that needs it.
@@ -243,12 +239,8 @@ func (s *Systemd) withdraw(m *memory, name string) {
 // started though nothing says so.
 func (s *Systemd) triggers(name string) string {
 	d := parse(s.find(name).text)
-	for _, to := range []string{d.one("X-Hidden", "Service"), d.one("Socket", "Service"), d.one("Timer", "Unit"), d.one("Path", "Unit")} {
-		if to != "" {
-			return to
-		}
-	}
-	return strings.TrimSuffix(name, path.Ext(name)) + ".service"
+	namesake := strings.TrimSuffix(name, path.Ext(name)) + ".service"
+	return cmp.Or(d.one("X-Hidden", "Service"), d.one("Socket", "Service"), d.one("Timer", "Unit"), d.one("Path", "Unit"), namesake)
 }
 
 // reread is daemon-reload.

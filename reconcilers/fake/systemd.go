@@ -4,6 +4,7 @@
 package fake
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -176,9 +177,7 @@ func (s *Systemd) Print() string {
 func (s *Systemd) with(do func(*memory) Answer) Answer {
 	m := &memory{Lives: map[string]*life{}, Logs: map[string][]string{}, Calls: map[string]int{}, Now: 5_000_000, Pids: 100}
 	if s.State == "" {
-		if s.held == nil {
-			s.held = m
-		}
+		s.held = cmp.Or(s.held, m)
 		s.tick(s.held)
 		defer s.tick(s.held)
 		return do(s.held)

@@ -130,8 +130,7 @@ func Download(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 	}
 	file := filepath.Join(dir, "file")
 	if err := fetch(ctx, w, link, file, sum); err != nil {
-		var down *DownloadError
-		if errors.As(err, &down) {
+		if down, ok := errors.AsType[*DownloadError](err); ok {
 			down.From = from
 			cacheOf(w.Host).fail(sum, down)
 		}
@@ -237,8 +236,7 @@ func onlyHTTPS(req *http.Request, via []*http.Request) error {
 
 // withoutURL removes the URL from an error of net/http. It may have a password in it.
 func withoutURL(err error) error {
-	var ue *url.Error
-	if errors.As(err, &ue) {
+	if ue, ok := errors.AsType[*url.Error](err); ok {
 		return ue.Err
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -50,12 +51,7 @@ func Retryable(err error) bool {
 	if errors.As(err, &own) {
 		return own.Retryable()
 	}
-	for _, one := range passing {
-		if errors.Is(err, one) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(passing, func(one error) bool { return errors.Is(err, one) })
 }
 
 // Retryable says that a program may succeed the next time, unless there is no such program.

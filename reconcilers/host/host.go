@@ -18,6 +18,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,9 +115,7 @@ type Host struct {
 
 // OpenHost opens the file tree at root; "" is "/".
 func OpenHost(root string) (*Host, error) {
-	if root == "" {
-		root = "/"
-	}
+	root = cmp.Or(root, "/")
 	fd, err := unix.Open(root, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("open root %s: %w", root, err)

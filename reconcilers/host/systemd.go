@@ -34,12 +34,7 @@ func HoldsUnits(p string) bool {
 	if p == Fstab {
 		return true
 	}
-	for _, dir := range UnitDirs {
-		if Beneath(p, dir) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(UnitDirs, func(dir string) bool { return Beneath(p, dir) })
 }
 
 // sharedUserUnitDirs have the units of all users, and homeUnitDirs those of one, below its home. A generator makes units of

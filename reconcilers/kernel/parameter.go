@@ -169,10 +169,7 @@ func target(v single.View[Parameter], effect port.Effect, to Parameter) single.T
 
 // difference tells how a value becomes another.
 func difference(now, to Parameter) string {
-	was := now.Value
-	if was == "" {
-		was = "none"
-	}
+	was := cmp.Or(now.Value, "none")
 	switch live, boot := now.Value != to.Value || now.There != to.There, !now.Same(to.File) || !now.late().Same(to.late()); {
 	case live && boot:
 		return was + " → " + to.Value + ", now and at boot"

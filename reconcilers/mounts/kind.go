@@ -12,6 +12,7 @@ package mounts
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -67,10 +68,5 @@ func checkMountPoint(target string) []scrolls.Problem {
 
 // hasOption says whether one of some options is among those of a mount.
 func hasOption(options string, names ...string) bool {
-	for _, name := range names {
-		if strings.Contains(","+options+",", ","+name+",") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(","+options+",", ","+name+",") })
 }

@@ -1,6 +1,7 @@
 package mounts
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -177,10 +178,7 @@ func flagWords(s, have settings) []string {
 
 // remount runs mount(8) and returns the new settings.
 func (e *enactment) remount(now Mount, options []string) (settings, error) {
-	source := now.Source
-	if source == "" {
-		source = "none"
-	}
+	source := cmp.Or(now.Source, "none")
 	if err := e.run("mount", "-o", strings.Join(options, ","), "--", source, e.target); err != nil {
 		return nil, err
 	}

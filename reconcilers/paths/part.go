@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -148,7 +149,7 @@ func awaitFile(w *port.World, t *port.Turn) error {
 		}
 		return errNoFile(host.Quoted(t.Resource), after.part.Glyph)
 	}
-	once := ", once " + orElse(who, "a command") + " has put the file there"
+	once := ", once " + cmp.Or(who, "a command") + " has put the file there"
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		if c.Reason += once; len(c.Notes) > 0 {
@@ -158,13 +159,6 @@ func awaitFile(w *port.World, t *port.Turn) error {
 		}
 	}
 	return nil
-}
-
-func orElse(text, other string) string {
-	if text == "" {
-		return other
-	}
-	return text
 }
 
 // partHolds says whether a file is as the part declares it.

@@ -81,8 +81,7 @@ func (e *TurnError) Unwrap() error { return e.Err }
 
 // TurnAt returns which turn of a batch an error is about: the first, unless a TurnError says so.
 func TurnAt(err error) int {
-	var own *TurnError
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*TurnError](err); ok {
 		return own.At
 	}
 	return 0

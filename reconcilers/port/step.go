@@ -1,6 +1,8 @@
 package port
 
 import (
+	"cmp"
+
 	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/state"
@@ -109,10 +111,7 @@ func (t *Turn) Supersede(kind *Kind, key scrolls.Key, g *scrolls.Glyph, reason s
 
 // Part adds one glyph's part to the turn, for people and for the journal.
 func (t *Turn) Part(kind *Kind, key scrolls.Key, old, next *scrolls.Glyph, op state.Op, c Change, changed bool) {
-	g := next
-	if g == nil {
-		g = old
-	}
+	g := cmp.Or(next, old)
 	c.Key, c.Kind, c.Op = key, g.Kind, op
 	c.keepCause()
 	t.Changes = append(t.Changes, c)

@@ -115,10 +115,7 @@ func (b *Batch) renameOver(dirfd int, name string, s *Replacement) error {
 	if !host.Untouched(now, s.From) {
 		return fmt.Errorf("replace %s: %w", host.Quoted(s.Path), ErrMoved)
 	}
-	if err := unix.Renameat(dirfd, s.Temp, dirfd, name); err != nil {
-		return fmt.Errorf("replace %s: %w", host.Quoted(s.Path), err)
-	}
-	return nil
+	return host.Wrap(unix.Renameat(dirfd, s.Temp, dirfd, name), "replace", s.Path)
 }
 
 // remove takes a path away. A directory goes only if it is empty. A file or link gets the temporary
@@ -226,10 +223,7 @@ func (b *Batch) putBack(dirfd int, name, path, temp string) error {
 	if errors.Is(err, unix.EEXIST) {
 		err = linux.Renameat2(dirfd, temp, dirfd, name, linux.RENAME_EXCHANGE)
 	}
-	if err != nil {
-		return fmt.Errorf("restore what was at %s: %w", host.Quoted(path), err)
-	}
-	return nil
+	return host.Wrap(err, "restore what was at", path)
 }
 
 // inTheWay is why something is kept that came to a path while golem was about to write it.

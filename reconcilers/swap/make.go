@@ -202,8 +202,7 @@ func (b *Batch) write(fd int, path string, data []byte) error {
 // WithoutPath takes the path off an error of package os. That path is a temporary one, which means
 // nothing to people.
 func WithoutPath(err error) error {
-	var pe *os.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*os.PathError](err); ok {
 		return pe.Err
 	}
 	return err

@@ -91,10 +91,7 @@ func (b *Batch) setTime(fd int, path string, mtime int64) error {
 		return err
 	}
 	times := []unix.Timespec{{Nsec: linux.UTIME_OMIT}, unix.NsecToTimespec(mtime)}
-	if err := unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", fd), times, 0); err != nil {
-		return fmt.Errorf("set time of %s: %w", host.Quoted(path), err)
-	}
-	return nil
+	return host.Wrap(unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", fd), times, 0), "set time of", path)
 }
 
 func (b *Batch) setLinkMeta(dirfd int, name, path string, want host.Node) error {

@@ -19,10 +19,7 @@ func (b *Batch) syncFile(fd int, path string) error {
 	for errors.Is(err, unix.EINTR) {
 		err = unix.Fsync(fd)
 	}
-	if err != nil {
-		return fmt.Errorf("sync %s: %w", host.Quoted(path), err)
-	}
-	return nil
+	return host.Wrap(err, "sync", path)
 }
 
 // sync makes the batch durable so far: each changed directory, or whole file systems. what is "temps"

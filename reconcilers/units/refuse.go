@@ -51,10 +51,7 @@ func (t *turn) refuseEnabling(file string) error {
 	case "indirect":
 		why = "indirect: it is not enabled itself; enable the unit that its file names with Also=, or an instance of it"
 	case "generated":
-		source := u.Source
-		if source == "" {
-			source = u.Fragment
-		}
+		source := cmp.Or(u.Source, u.Fragment)
 		why = "made by a generator at every boot: it cannot be enabled here, only where it is made from (" + host.Quoted(source) + ")"
 	case "transient":
 		why = "transient: it has no file, and is gone after the next boot"

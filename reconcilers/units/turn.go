@@ -153,10 +153,7 @@ func (t *turn) readRecord() error {
 		return nil
 	}
 	t.found = &unitState{}
-	if err := json.Unmarshal(t.Record.Found, t.found); err != nil {
-		return fmt.Errorf("read what was found of %s: %w", host.Quoted(t.Resource), err)
-	}
-	return nil
+	return host.Wrap(json.Unmarshal(t.Record.Found, t.found), "read what was found of", t.Resource)
 }
 
 // look reads the unit's state.

@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -168,9 +169,7 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 			facts, effect = append(facts, fact.text), port.Effect(fact.effect)
 		}
 	}
-	if effect == "" {
-		effect = port.EffectWrite
-	}
+	effect = cmp.Or(effect, port.EffectWrite)
 	return effect, strings.Join(facts, "; ")
 }
 

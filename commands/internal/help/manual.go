@@ -1,6 +1,7 @@
 package help
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,9 +37,7 @@ func buildManPages(c *cli.Command, name, version string, common []cli.Flag) map[
 	for _, sub := range subs {
 		if name == "golem" {
 			full := name + "-" + sub.Name
-			for file, text := range buildManPages(sub, full, version, common) {
-				pages[file] = text
-			}
+			maps.Copy(pages, buildManPages(sub, full, version, common))
 			p.writeEntry(`\fB`+escapeRoff(full)+`\fR(1)`, sub.Usage)
 			continue
 		}

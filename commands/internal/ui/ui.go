@@ -41,10 +41,7 @@ func (u *UI) PrintError(err error) {
 		return
 	}
 	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
-		width := TerminalWidth(u.Stderr)
-		if width == 0 {
-			width = 78
-		}
+		width := cmp.Or(TerminalWidth(u.Stderr), 78)
 		var text strings.Builder
 		if werr := diags.Write(&text, uint(width), u.UsesColor(u.Stderr)); werr == nil {
 			fmt.Fprintf(u.Stderr, "%s", u.Redactor().Redact(text.String()))

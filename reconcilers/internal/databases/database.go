@@ -226,7 +226,7 @@ func reshaped(ctx context.Context, s *server, now Database, owner string, extens
 	}
 	to.Added = slices.Concat(among(now.Added, to.Extensions), missing)
 	to.Extensions = slices.Concat(to.Extensions, missing)
-	return to, joinFacts(facts...), nil
+	return to, port.JoinReasons(facts...), nil
 }
 
 // handTo gives the database another owner. PostgreSQL merges an owner's rights into its ownership, so golem notes the

@@ -183,18 +183,6 @@ func failed(err error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
 }
 
-// joinFacts joins the texts that are not empty.
-func joinFacts(facts ...string) string {
-	text := ""
-	for _, fact := range facts {
-		if text != "" && fact != "" {
-			text += "; "
-		}
-		text += fact
-	}
-	return text
-}
-
 // without returns the names that are not among others, in their order.
 func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })

@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,9 +74,7 @@ func (b *sandbox) run(ctx context.Context, cmd host.Command) (out host.Output, e
 			cmd.Unset = append(cmd.Unset, name)
 		}
 	}
-	if cmd.Timeout == 0 {
-		cmd.Timeout = b.timeout
-	}
+	cmd.Timeout = cmp.Or(cmd.Timeout, b.timeout)
 	return b.isolated(ctx, cmd)
 }
 

@@ -255,7 +255,7 @@ func describeNewUser(a scrolls.Attrs, to User) string {
 	for _, database := range slices.Sorted(maps.Keys(levels)) {
 		grants = append(grants, levels[database]+" on "+host.Quoted(database))
 	}
-	return joinFacts(login, strings.Join(grants, ", "))
+	return port.JoinReasons(login, strings.Join(grants, ", "))
 }
 
 // describeUserChange tells what changes of an existing user.
@@ -281,5 +281,5 @@ func describeUserChange(now, to User) string {
 	for _, database := range databasesOf(now, to) {
 		facts = append(facts, describeGrant(now, to, database))
 	}
-	return joinFacts(facts...)
+	return port.JoinReasons(facts...)
 }

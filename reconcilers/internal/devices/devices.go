@@ -4,6 +4,7 @@ package devices
 import (
 	"context"
 	"path"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -64,10 +65,6 @@ func Missing(w *port.World, source string) bool {
 
 // IsRemote reports whether a type of file system has a server or a program behind it.
 func IsRemote(typ string) bool {
-	for _, prefix := range []string{"nfs", "cifs", "smb", "fuse", "ceph", "glusterfs", "9p", "virtiofs", "davfs", "sshfs"} {
-		if strings.HasPrefix(typ, prefix) {
-			return true
-		}
-	}
-	return false
+	prefixes := []string{"nfs", "cifs", "smb", "fuse", "ceph", "glusterfs", "9p", "virtiofs", "davfs", "sshfs"}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(typ, prefix) })
 }

@@ -3,6 +3,8 @@ package dpkg
 import (
 	"cmp"
 	"strings"
+
+	"golem/reconcilers/port"
 )
 
 // CompareVersions orders two Debian versions as dpkg does (deb-version(7)). It returns less
@@ -18,10 +20,7 @@ func splitVersion(v string) (epoch, upstream, revision string) {
 	if before, after, ok := strings.Cut(v, ":"); ok {
 		epoch, v = before, after
 	}
-	upstream = v
-	if at := strings.LastIndexByte(v, '-'); at >= 0 {
-		upstream, revision = v[:at], v[at+1:]
-	}
+	upstream, revision, _ = port.CutLast(v, '-')
 	return epoch, upstream, revision
 }
 

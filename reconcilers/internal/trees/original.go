@@ -2,7 +2,6 @@ package trees
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -30,10 +29,7 @@ func readStored(text json.RawMessage, resource string) (s stored, err error) {
 	if len(text) > 0 {
 		err = json.Unmarshal(text, &s)
 	}
-	if err != nil {
-		return s, fmt.Errorf("read the record of the paths beneath %s: %w", host.Quoted(resource), err)
-	}
-	return s, nil
+	return s, host.Wrap(err, "read the record of the paths beneath", resource)
 }
 
 // A tree is a recursive directory that golem has applied.

@@ -2,6 +2,7 @@ package trees
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -123,11 +124,7 @@ func (t *turn) eachName(dir string, do func(visit) error) error {
 
 // decideLinked decides on the files with several names, once the walk has seen all that lie in the directory.
 func (t *turn) decideLinked() error {
-	files := make([][]visit, 0, len(t.linked))
-	for _, names := range t.linked {
-		files = append(files, names)
-	}
-	slices.SortFunc(files, func(a, b []visit) int { return strings.Compare(a[0].path, b[0].path) })
+	files := slices.SortedFunc(maps.Values(t.linked), func(a, b []visit) int { return strings.Compare(a[0].path, b[0].path) })
 	for _, names := range files {
 		var all claims
 		for _, v := range names {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -47,9 +48,7 @@ func Archive(path, name string, more scrolls.Attrs) *scrolls.Glyph {
 		panic(err)
 	}
 	attrs := scrolls.Attrs{"path": path, "source": map[string]any(known[name])}
-	for attr, value := range more {
-		attrs[attr] = value
-	}
+	maps.Copy(attrs, more)
 	g := Glyph("archive", attrs)
 	g.Files = map[string]string{"source": filepath.Join(ArchiveDir(), name)}
 	return g

@@ -119,8 +119,7 @@ func putEntry(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error
 		out, receipt, err = format.Put(content, wish)
 	}
 	if err != nil {
-		var place *entry.PlaceError
-		if errors.As(err, &place) {
+		if place, ok := errors.AsType[*entry.PlaceError](err); ok {
 			attr := "key"
 			if place.Value {
 				attr = "value"

@@ -47,18 +47,8 @@ func numberedWith(content, word []byte) func(yield func(numberedRow) bool) {
 			if at < 0 {
 				return
 			}
-			at += from
-			r := row{start: from + bytes.LastIndexByte(content[from:at], '\n') + 1, stop: len(content), end: len(content)}
+			r := rowAround(content, from, from+at)
 			n += bytes.Count(content[from:r.start], []byte("\n"))
-			if r.start == 0 && bytes.HasPrefix(content, bom) {
-				r.start = len(bom)
-			}
-			if i := bytes.IndexByte(content[at:], '\n'); i >= 0 {
-				r.stop, r.end = at+i, at+i+1
-			}
-			if r.stop > r.start && content[r.stop-1] == '\r' {
-				r.stop--
-			}
 			if !yield(numberedRow{r, n}) {
 				return
 			}

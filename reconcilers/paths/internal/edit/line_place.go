@@ -43,6 +43,21 @@ func rows(content []byte) iter.Seq2[int, row] {
 	}
 }
 
+// rowAround returns the line that has the offset at. The line begins at from or later.
+func rowAround(content []byte, from, at int) row {
+	r := row{start: from + bytes.LastIndexByte(content[from:at], '\n') + 1, stop: len(content), end: len(content)}
+	if r.start == 0 && bytes.HasPrefix(content, bom) {
+		r.start = len(bom)
+	}
+	if i := bytes.IndexByte(content[at:], '\n'); i >= 0 {
+		r.stop, r.end = at+i, at+i+1
+	}
+	if r.stop > r.start && content[r.stop-1] == '\r' {
+		r.stop--
+	}
+	return r
+}
+
 // rowsWith returns the lines that contain one of two words, in their order. It is quick, since it does not
 // look at the others.
 func rowsWith(content, word, other []byte) iter.Seq[row] {
@@ -55,16 +70,7 @@ func rowsWith(content, word, other []byte) iter.Seq[row] {
 	return func(yield func(row) bool) {
 		from, a, b := 0, next(word, 0), next(other, 0)
 		for at := min(a, b); at < len(content); at = min(a, b) {
-			r := row{start: from + bytes.LastIndexByte(content[from:at], '\n') + 1, stop: len(content), end: len(content)}
-			if r.start == 0 && bytes.HasPrefix(content, bom) {
-				r.start = len(bom)
-			}
-			if i := bytes.IndexByte(content[at:], '\n'); i >= 0 {
-				r.stop, r.end = at+i, at+i+1
-			}
-			if r.stop > r.start && content[r.stop-1] == '\r' {
-				r.stop--
-			}
+			r := rowAround(content, from, at)
 			if !yield(r) {
 				return
 			}
