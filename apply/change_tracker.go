@@ -66,8 +66,9 @@ func (s *changeTracker) changedExternally(p *plan.Plan, planned, now *port.Turn)
 // files may depend on.
 func changesOnlyPlainPath(t *port.Turn) bool {
 	plain := func(n host.Node) bool { return n.Type == host.File || n.Type == host.Dir || n.Type == host.Absent }
-	return t.Sort == port.PathSort && t.Replacement != nil && plain(t.Replacement.From) && plain(t.Replacement.To) &&
-		len(t.Touches) == 0 && !t.RunsPrograms && !host.HoldsNames(t.Resource)
+	replacesPlainNode := t.Replacement != nil && plain(t.Replacement.From) && plain(t.Replacement.To)
+	affectsOtherFiles := len(t.Touches) > 0 || t.RunsPrograms || host.HoldsNames(t.Resource)
+	return t.Sort == port.PathSort && replacesPlainNode && !affectsOtherFiles
 }
 
 // firstTurn returns the plan's first turn that has a step on the given turn's resource, or else the given turn. The

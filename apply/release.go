@@ -153,7 +153,8 @@ func newestRelease(current []*release, isAncestor func(older, newer string) bool
 	}
 	newest = slices.MaxFunc(candidates, compareStart)
 	return newest, slices.ContainsFunc(candidates, func(r *release) bool {
-		return (r.HasWrongClock || newest.HasWrongClock) && r.host != newest.host && !r.isSame(newest)
+		clocksMayDiffer := (r.HasWrongClock || newest.HasWrongClock) && r.host != newest.host
+		return clocksMayDiffer && !r.isSame(newest)
 	})
 }
 

@@ -198,7 +198,8 @@ func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.R
 	for at := revs.newest(); at > to && err == nil; at-- {
 		at, err = revs.followRollbacks(at)
 		rev := revs.get(at)
-		if isChange := rev != nil && rev.ChangesScroll() && !rev.Run.GoesBack(); isChange && at > to {
+		isChange := rev != nil && rev.ChangesScroll() && !rev.Run.GoesBack()
+		if isChange && at > to {
 			undone = append(undone, rev)
 		}
 	}

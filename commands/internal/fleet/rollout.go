@@ -88,7 +88,8 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	f.progress.stop()
 	f.showResults()
 	notDone := f.filterTargets(func(t *target) bool {
-		return t.hasFailed() || t.wasSkipped() || (t.applyOutcome != nil && t.applyOutcome.LacksSources)
+		lacksSources := t.applyOutcome != nil && t.applyOutcome.LacksSources
+		return t.hasFailed() || t.wasSkipped() || lacksSources
 	})
 	switch {
 	case ctx.Err() == nil && len(notDone) == 0:
