@@ -3,7 +3,6 @@ package machine
 import (
 	"fmt"
 	"os"
-	"sync"
 	"testing"
 	"time"
 
@@ -80,18 +79,11 @@ func Cable(a *Machine, aAddress string, b *Machine, bAddress string) {
 	b.Sh(fmt.Sprintf(plug, bAddress, aAddress))
 }
 
-var balancerTree = sync.OnceValues(func() (string, error) {
-	names := []string{"haproxy", "socat"}
-	return CachedOver("balancer", func(base, tree string) error {
-		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
-	}, names)
-})
-
 // BootBalancer boots a host whose archive has haproxy and socat.
 func BootBalancer(t testing.TB) *Machine {
 	t.Helper()
 	Need(t)
-	tree, err := balancerTree()
+	tree, err := serverTree()
 	if err != nil {
 		t.Fatalf("no tree with haproxy: %v", err)
 	}

@@ -78,7 +78,9 @@ func WithSources(tree, sources string, fetch func() error) error {
 			return err
 		}
 	}
-	err = in("apt-get", "-o", "Acquire::Check-Valid-Until=false", "-o", "Acquire::Check-Date=false", "update")
+	// Translations and the small hash table of LeanApt would double the time of this update.
+	err = in("apt-get", "-o", "Acquire::Check-Valid-Until=false", "-o", "Acquire::Check-Date=false",
+		"-o", "Acquire::Languages=none", "-o", "APT::Cache-HashTableSize=196613", "update")
 	if err == nil {
 		err = fetch()
 	}

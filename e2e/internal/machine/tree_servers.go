@@ -32,7 +32,8 @@ var serverTree = sync.OnceValues(func() (string, error) {
 	if steady.Packages.Runs() {
 		names = slices.Clone(CommonPackages)
 	}
-	names = append(names, "age") // for the manual
+	names = append(names, "age")              // for the manual
+	names = append(names, "haproxy", "socat") // for BootBalancer
 	if HasNewNeovim() {
 		names = append(names, "neovim")
 	}
