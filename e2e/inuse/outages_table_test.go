@@ -5,8 +5,9 @@ import "golem/e2e/internal/machine"
 // cluster is the directory with the settings of PostgreSQL.
 var cluster = "/etc/postgresql/" + postgresVersion + "/main"
 
-// usualOutages is how many of the first rows run outside the soak: one for each of apply, try, upgrade and destroy.
-const usualOutages = 4
+// usualOutages is how many of the first rows run outside the soak: an apply and a try. The harm of an upgrade and of a destroy
+// is also in TestARunIsJudgedByTheHost and TestWhoUsesAPackageAMountOrADatabase.
+const usualOutages = 2
 
 // outages are chosen by what happens to hosts, and not by what golem can see. No scroll has a check.
 var outages = []outage{

@@ -6,6 +6,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // TestACommandsUndoOnAHostThatMovedOn has one host for rules of captured commands whose work others have built on.
@@ -36,7 +37,8 @@ func testFilesOfACommandsPackageKeepWhatIsOthers(_ *testing.T, m *machine.Machin
 		"/etc/base/menu", "/etc/base/counted", "/var/lib/base/plugins", "/var/lib/dpkg/alternatives/toy")
 }
 
-func testACommandsCertificateGoesAlone(_ *testing.T, m *machine.Machine) {
+func testACommandsCertificateGoesAlone(t *testing.T, m *machine.Machine) {
+	steady.Repeats(t, "TestOneUndoForPackages")
 	m.Write("/root/own.crt", certificate("own"))
 	m.Declare(captured("cp /root/own.crt /usr/local/share/ca-certificates/; update-ca-certificates"))
 	m.Apply()

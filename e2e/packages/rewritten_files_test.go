@@ -7,6 +7,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // TestFilesThatToolsWriteAnew has one host for rules of files that a tool wrote for golem's package, and later for another.
@@ -71,7 +72,8 @@ func testPAMStillTakesCorrectPasswords(_ *testing.T, m *machine.Machine) {
 	destroyBesideALaterOne(m, own, later, false, "/etc/pam.d/common-auth", "/var/lib/pam/auth")
 }
 
-func testTheCABundleKeepsTheCertificatesOfOthers(_ *testing.T, m *machine.Machine) {
+func testTheCABundleKeepsTheCertificatesOfOthers(t *testing.T, m *machine.Machine) {
+	steady.Repeats(t, "TestOneUndoForPackages")
 	own, later := twoToys("ca", "certificate")
 	destroyBesideALaterOne(m, own, later, false, "/etc/ssl/certs/ca-certificates.crt")
 }

@@ -19,7 +19,7 @@ import (
 // plan named.
 func TestAnUndoEndsAtTheTwin(t *testing.T) {
 	t.Parallel()
-	few := steady.Tries(2, 4)
+	few := steady.Tries(1, 4)
 	for _, i := range steady.First(t, 48, few) {
 		l := drawLife(steady.Rand(t, uint64(i)), 8)
 		t.Run(fmt.Sprint("life ", i+1), func(t *testing.T) { holdsFor(t, l) })

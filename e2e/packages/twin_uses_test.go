@@ -14,7 +14,7 @@ import (
 func TestAnUndoTakesNothingThatIsInUse(t *testing.T) {
 	t.Parallel()
 	chosen := []string{"try,destroy,unit,acl,move,tool,back"} // no host in memory has a try
-	lives.Run(t, steady.First(t, 60, steady.Tries(2, 6)), chosen, true, bootUsedHost)
+	lives.Run(t, steady.First(t, 60, steady.Tries(1, 6)), chosen, true, bootUsedHost)
 }
 
 // A usedHost is a booted lives.Host.

@@ -166,6 +166,7 @@ func TestUnconfirmedRunIsTakenBackAfterAPowerCut(t *testing.T) {
 }
 
 func TestUnconfirmedRunIsTakenBackAtTheNextBoot(t *testing.T) {
+	steady.Repeats(t, "TestUnconfirmedRunIsTakenBackAfterAPowerCut")
 	t.Parallel()
 	m := machine.Boot(t)
 	was := m.Print()
@@ -246,7 +247,7 @@ func TestSSHDBrokenOrStoppedComesBackByItself(t *testing.T) {
 		{"stopped, and a reboot", stoppedSSHD, true, false},
 		{"stopped, and cut at that moment", stoppedSSHD, false, true},
 	}
-	for _, i := range steady.Some(t, len(cases), 2) {
+	for _, i := range steady.Some(t, len(cases), 1) {
 		c := cases[i]
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -10,6 +10,7 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
+	"golem/e2e/steady"
 )
 
 // A mark is a text that somebody other than golem wrote on the host.
@@ -30,13 +31,15 @@ type othersRun struct {
 }
 
 // TestOthersBytesSurvive writes marks before a change, a repair, a rollback and a destroy. After each run, a mark is in place,
-// or in a backup that the plan named, or the plan said that it cannot be undone.
+// or in a backup that the plan named, or the plan said that it cannot be undone. Outside the soak it takes ten samples:
+// reconcilers/suite checks the same of each kind without a booted host.
 func TestOthersBytesSurvive(t *testing.T) {
 	t.Parallel()
 	m := machine.BootPodman(t)
 	all := samples.All(t)
 	samples.SetUp(m, all...)
-	for _, s := range all {
+	for _, i := range steady.Outer(t, len(all), 10) {
+		s := all[i]
 		t.Run(s.Name, func(t *testing.T) {
 			own := *m
 			own.T = t

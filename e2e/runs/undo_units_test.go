@@ -140,6 +140,7 @@ func runsOnTheOldFiles(m *machine.Machine, after string) {
 // TestSSHDComesBackOnItsOwnConfiguration: sshd stopped, on a configuration that it cannot
 // start with: the way back puts that right before it starts it.
 func TestSSHDComesBackOnItsOwnConfiguration(t *testing.T) {
+	steady.Repeats(t, "TestEveryWayBackStartsWhatRunsOnTheOldFiles")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Sh("systemctl start ssh.service")

@@ -55,6 +55,15 @@ func OneShard(t testing.TB, why string) {
 	}
 }
 
+// Repeats skips a story whose rule make test-hosts checks in another test. Every shard of the soak runs the story, and so
+// do the jobs on other releases.
+func Repeats(t testing.TB, other string) {
+	t.Helper()
+	if os.Getenv("GOLEM_SUITE") == "" {
+		Soak.Only(t, "it repeats "+other)
+	}
+}
+
 // usual returns a few of the numbers below cases, which chance picked once.
 func usual(t testing.TB, cases, few int) []int {
 	draw := rand.New(rand.NewPCG(seed, uint64(cases)^nameHash(t)))
