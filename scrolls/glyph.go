@@ -207,17 +207,5 @@ func revealsSecret(g *Glyph, problem Problem) bool {
 
 // containsValue reports whether text contains any string or map key of value.
 func containsValue(text string, value any) bool {
-	switch v := value.(type) {
-	case string:
-		return v != "" && strings.Contains(text, v)
-	case []any:
-		return slices.ContainsFunc(v, func(one any) bool { return containsValue(text, one) })
-	case map[string]any:
-		for name := range v {
-			if containsValue(text, name) || containsValue(text, v[name]) {
-				return true
-			}
-		}
-	}
-	return false
+	return !AllTexts(value, func(part string) bool { return part == "" || !strings.Contains(text, part) })
 }

@@ -123,12 +123,7 @@ func (s *summary) acts() bool {
 // judge works out what happens for each glyph, and how a person is told.
 func (t *turn) judge() {
 	t.Changes, t.Noops, t.Step.Glyphs = nil, nil, nil
-	var drops []scrolls.Key
-	for _, key := range slices.Sorted(maps.Keys(t.Drop)) {
-		if !t.Moves[key] {
-			drops = append(drops, key)
-		}
-	}
+	drops := slices.DeleteFunc(slices.Sorted(maps.Keys(t.Drop)), func(key scrolls.Key) bool { return t.Moves[key] })
 	for _, g := range t.Set {
 		old := t.Layer(g.Key)
 		if old == nil && len(drops) > 0 { // the next version of an archive, under another file name

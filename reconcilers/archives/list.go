@@ -223,10 +223,7 @@ func (l *lister) stripped(name string) (string, bool) {
 		return name, true
 	}
 	parts := strings.Split(name, "/")
-	if name == "" || len(parts) < l.strip {
-		return "", false
-	}
-	if len(parts) == l.strip {
+	if name == "" || len(parts) <= l.strip {
 		return "", false
 	}
 	return strings.Join(parts[l.strip:], "/"), true

@@ -256,12 +256,7 @@ func pairKeyword(s *sheet, near *row, t target, raw string) string {
 // aheadKeyword implements lineFormat.ahead: what an included file says first would win, and so
 // a new key comes before it.
 func aheadKeyword(s *sheet, block int) int {
-	for i, r := range s.rows {
-		if r.block == block && r.kind == pairRow && strings.EqualFold(r.key, "Include") {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(s.rows, func(r row) bool { return r.block == block && r.kind == pairRow && strings.EqualFold(r.key, "Include") })
 }
 
 // mostlyOneBlank says that in most rows one blank stands between key and value.

@@ -4,6 +4,7 @@ package facts
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"net"
 	"os"
 	"runtime"
@@ -80,10 +81,7 @@ func Hostname(h *host.Host) string {
 			return name
 		}
 	}
-	if name := strings.TrimSpace(port.ReadSmall(h, "/etc/hostname")); name != "" {
-		return name
-	}
-	return "localhost"
+	return cmp.Or(strings.TrimSpace(port.ReadSmall(h, "/etc/hostname")), "localhost")
 }
 
 // osRelease reads os-release(5). A value that is not given there is empty.

@@ -265,11 +265,9 @@ func (m *Machine) unneeded(s set, important bool, auto func(id string) bool) []s
 			all = append(all, relations(s[id].Recommends)...)
 		}
 		for _, any := range all {
-			for _, r := range any {
-				for _, other := range slices.Sorted(maps.Keys(s)) {
-					if s[other].is(r) {
-						visit(other)
-					}
+			for other, p := range s {
+				if slices.ContainsFunc(any, p.is) {
+					visit(other)
 				}
 			}
 		}
@@ -279,11 +277,5 @@ func (m *Machine) unneeded(s set, important bool, auto func(id string) bool) []s
 			visit(id)
 		}
 	}
-	var gone []string
-	for _, id := range slices.Sorted(maps.Keys(s)) {
-		if !needed[id] {
-			gone = append(gone, id)
-		}
-	}
-	return gone
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(id string) bool { return needed[id] })
 }

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -133,10 +134,7 @@ func (h *Host) UserName(uid int) string {
 	if name, ok := h.Names().userNames[uid]; ok {
 		return name
 	}
-	if name := h.plannedName(uid); name != "" {
-		return name
-	}
-	return strconv.Itoa(uid)
+	return cmp.Or(h.plannedName(uid), strconv.Itoa(uid))
 }
 
 // GroupName spells a group for people.
@@ -144,10 +142,7 @@ func (h *Host) GroupName(gid int) string {
 	if name, ok := h.Names().groupNames[gid]; ok {
 		return name
 	}
-	if name := h.plannedName(gid); name != "" {
-		return name
-	}
-	return strconv.Itoa(gid)
+	return cmp.Or(h.plannedName(gid), strconv.Itoa(gid))
 }
 
 // NSSName asks the system's name services whose a number is; "" for nobody.

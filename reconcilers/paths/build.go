@@ -94,7 +94,7 @@ func (t *turn) putEdits() error {
 	missing := t.want.Type == host.Absent
 	switch t.want.Type {
 	case host.File:
-		data, err := t.read(t.want)
+		data, err := readContent(t.w, t.Resource, t.want)
 		if err != nil {
 			return err
 		}
@@ -228,7 +228,7 @@ func (t *turn) putDiff(key scrolls.Key) string {
 	}
 	r, i := memoOf(t.Turn), t.is.of(key, t.edits)
 	// An earlier turn put the edit on and made no diff. The texts before and after are made again.
-	content, err := t.read(r.on)
+	content, err := readContent(t.w, t.Resource, r.on)
 	for j := 0; err == nil; j++ {
 		g := t.toPut(&t.edits[j])
 		var put port.PutResult

@@ -3,11 +3,12 @@ package paths
 import (
 	"bytes"
 	"errors"
-	"fmt"
+	"io"
 	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths/internal/edit"
+	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
 )
@@ -38,26 +39,23 @@ func (t *turn) recall() error {
 	if len(t.edits)+len(t.surface.edits) == 0 || t.now.Type != host.File || t.now.Data != nil || t.now.Size > host.MaxEditSize {
 		return nil
 	}
-	data, err := t.read(t.now)
+	data, err := readContent(t.w, t.Resource, t.now)
 	t.now.Data = data
 	return err
 }
 
-// read returns the content of a file that is small enough to be edited.
-func (t *turn) read(n host.Node) ([]byte, error) {
+// readContent returns the content of a file that is small enough to be edited.
+func readContent(w *port.World, path string, n host.Node) ([]byte, error) {
 	if n.Data != nil {
 		return n.Data, nil
 	}
-	src, err := swap.Open(n, t.w.Blobs)
+	src, err := swap.Open(n, w.Blobs)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", host.Quoted(t.Resource), err)
+		return nil, host.Wrap(err, "read", path)
 	}
 	defer src.Close()
-	var buf bytes.Buffer
-	if _, err := buf.ReadFrom(src); err != nil {
-		return nil, fmt.Errorf("read %s: %w", host.Quoted(t.Resource), err)
-	}
-	return host.NonNil(buf.Bytes()), nil
+	data, err := io.ReadAll(src)
+	return host.NonNil(data), host.Wrap(err, "read", path)
 }
 
 // findBeneath works out what golem's layers lie on. To do that it takes golem's edits off.

@@ -85,7 +85,7 @@ func (t *turn) diff(a, b host.Node) string {
 // atHand returns the node with its content, if that is small and can be read.
 func (t *turn) atHand(n host.Node) host.Node {
 	if n.Type == host.File && n.Data == nil && n.Size <= host.InlineSize && (n.Local != "" || n.Blob != "") {
-		if data, err := t.read(n); err == nil {
+		if data, err := readContent(t.w, t.Resource, n); err == nil {
 			n.Data = data
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -37,12 +36,9 @@ func editsOnly(s *state.Step, before, after host.Node) bool {
 	if s.Before == nil && s.After == nil || before.SameContent(after) && (before.Type != host.File || host.MetaDiffers(before, after) == "") {
 		return false
 	}
-	for _, n := range []host.Node{before, after} {
-		if n.Type != host.File && n.Type != host.Absent {
-			return false
-		}
-	}
-	return editsIn(s.Before) && editsIn(s.After)
+	isEditable := func(n host.Node) bool { return n.Type == host.File || n.Type == host.Absent }
+	staysEditable := isEditable(before) && isEditable(after)
+	return staysEditable && editsIn(s.Before) && editsIn(s.After)
 }
 
 // editsIn says whether all layers of a record are edits.
@@ -279,16 +275,10 @@ func (e *unedit) redressed(n host.Node) host.Node {
 }
 
 func (e *unedit) read(n host.Node) ([]byte, error) {
-	if n.Data != nil || n.Type != host.File {
+	if n.Type != host.File {
 		return n.Data, nil
 	}
-	src, err := swap.Open(n, e.w.Blobs)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", host.Quoted(e.step.Resource), err)
-	}
-	defer src.Close()
-	data, err := io.ReadAll(src)
-	return host.NonNil(data), host.Wrap(err, "read", e.step.Resource)
+	return readContent(e.w, e.step.Resource, n)
 }
 
 // torn says whether the file may be half written. Only a file that is written in its place can be.

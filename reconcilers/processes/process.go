@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -198,10 +199,7 @@ func inOrder(a, b string) int {
 		}
 		return 1
 	}
-	if d := rank(a) - rank(b); d != 0 {
-		return d
-	}
-	return strings.Compare(a, b)
+	return cmp.Or(rank(a)-rank(b), strings.Compare(a, b))
 }
 
 func isUnitFile(p string) bool { return strings.HasPrefix(p, systemd.Dir) }

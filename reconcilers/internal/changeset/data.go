@@ -222,10 +222,7 @@ func (pl *planner) isRewritten(p *Path) bool {
 
 // explains reports whether golem or a package manager put a path there as it is.
 func (pl *planner) explains(at string) bool {
-	if pl.isGolemsWork(at) {
-		return true
-	}
-	if pl.rules.Regenerated[at] {
+	if pl.isGolemsWork(at) || pl.rules.Regenerated[at] {
 		return true
 	}
 	if others := pl.shared[at]; len(others) > 0 {

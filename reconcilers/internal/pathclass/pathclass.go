@@ -85,12 +85,7 @@ func join(dir, names, suffixes string) (paths []string) {
 // Has reports whether a path is in one of the columns, or lies below one that is.
 func (c Class) Has(at string) bool {
 	holds := func(top string) bool { return at == top || host.Beneath(at, top) }
-	for _, r := range table() {
-		if r.class&c != 0 && slices.ContainsFunc(r.paths, holds) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(table(), func(r row) bool { return r.class&c != 0 && slices.ContainsFunc(r.paths, holds) })
 }
 
 // Paths lists the paths in the columns.

@@ -28,13 +28,7 @@ func rows(content []byte) iter.Seq2[int, row] {
 			from = len(bom)
 		}
 		for n := 0; from < len(content); n++ {
-			r := row{start: from, stop: len(content), end: len(content)}
-			if i := bytes.IndexByte(content[from:], '\n'); i >= 0 {
-				r.stop, r.end = from+i, from+i+1
-			}
-			if r.stop > r.start && content[r.stop-1] == '\r' {
-				r.stop--
-			}
+			r := rowAround(content, from, from)
 			if !yield(n, r) {
 				return
 			}
