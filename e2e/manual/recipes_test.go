@@ -12,7 +12,7 @@ import (
 func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 	steady.Soak.Only(t, "it installs Apache and ufw")
 	t.Parallel()
-	m := machine.ServerHost(t)
+	m := machine.HostWithArchive(t, []string{"apache2", "ufw"})
 	m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y apache2 ufw; ufw allow 80/tcp")
 	page := harness.ReadPage(t, "../../docs/ansible.md")
 	const look = "apache2ctl -M; ls /etc/apache2; ufw show added"
