@@ -96,6 +96,7 @@ func TestAFleetOfRealHosts(t *testing.T) {
 		{"EachHostMakesItsOwnSecret", testEachHostMakesItsOwnSecret},
 		{"AKeyTravelsToAnotherHost", testAKeyTravelsToAnotherHost},
 		{"ARebuildEndsWithItsSecondCommand", testARebuildEndsWithItsSecondCommand},
+		{"ALostKeyStopsOnlyAnUnattendedRollout", testALostKeyStopsOnlyAnUnattendedRollout},
 		{"QuietPrintsNoWarningOfATrigger", testQuietPrintsNoWarningOfATrigger},
 		{"TryHasTheUsersTerminal", testTryHasTheUsersTerminal},
 		{"TryReadsAScriptFromAPipe", testTryReadsAScriptFromAPipe},

@@ -62,3 +62,18 @@ scroll "sshd" {
 	f.hosts["web2"].Holds("/var/lib/rebuilt/j.db.key", key+"\n")
 	f.hosts["web2"].Holds("/etc/rebuilt", f.on(0, "web2", "--state", "/var/lib/rebuilt/j.db", "secret", "token").Stdout)
 }
+
+func testALostKeyStopsOnlyAnUnattendedRollout(f *bootedFleet) {
+	f.scroll("lost", `data "secret" "token" {}
+process "lost" {
+  command = ["/bin/sleep", "infinity"]
+  env     = { TOKEN = data.secret.token.value }
+}`)
+	args := []string{"--state", "/var/lib/lost/j.db", "apply", "lost.hcl", "--auto-approve"}
+	f.on(0, "web2", args...)
+	f.hosts["web2"].Sh("rm /var/lib/lost/j.db /var/lib/lost/j.db.key")
+	cmd, term := f.atTerminal("web2", args...)
+	harness.Says(f.t, f.ends(cmd, 3, term), "golem --on web2 --state /var/lib/lost/j.db state key import FILE")
+	harness.Says(f.t, f.shell("golem --on web2 --state /var/lib/lost/j.db apply lost.hcl", 1), "sets a new secret")
+	f.on(0, "web2", "--state", "/var/lib/lost/j.db", "destroy", "lost.hcl", "--auto-approve")
+}
