@@ -3,8 +3,9 @@
 #
 #   marks      the random marks of the snapshots that this host wrote
 #   nonempty   the paths and dumps that had data in the last whole snapshot
-#   succeeded  has the time of the last whole snapshot
+#   succeeded  has the time of the last whole snapshot, and a hash of its repository's address
 #   failure    why the last backup failed
+#   damaged    the next backup must read the whole repository
 #   stopped    the units that a backup has stopped
 
 fail_backup() {
@@ -65,7 +66,7 @@ back_up() {
 
 	save $state/nonempty <$meta/nonempty
 	rm -rf $stage $state/filled/* $state/failure
-	touch $state/succeeded
+	repository_hash | save $state/succeeded
 	find_uncovered | save $state/uncovered
 	maintain_repository
 	on_exit=
@@ -106,7 +107,8 @@ stage_dumps() {
 # stage_paths ITEM adds the item's paths to $sources, and records each with its target, type, mode, owner and time.
 stage_paths() {
 	local all path real own=() owner=%U:%G
-	touch "$meta/items/$1/"{paths,users,groups}
+	touch "$meta/items/$1/"{paths,links,users,groups}
+	findmnt --list --noheadings --output TARGET >"$meta/items/$1/mounts"
 	all=$(paths_of "$1" 2>"$errors") || faults+=" The paths of $1 cannot be listed: $(cause)."
 	while IFS= read -r path && [ -n "$path" ]; do
 		if has_files "$path"; then compare_with_last "$path" true; else compare_with_last "$path" false; fi
@@ -116,6 +118,11 @@ stage_paths() {
 			faults+=" ${path@Q} leads to a name with a tab or a line break: name the directory around it."
 			continue
 		fi
+		if [[ -n $directory && $real/ = "$(realpath "$directory")"/* ]]; then
+			faults+=" $path lies in the repository, which no backup includes: give the repository a directory of its own."
+			continue
+		fi
+		links_to "$path" >>"$meta/items/$1/links"
 		owner=$(stat -c %U:%G "$real")
 		if has_numeric_owners "$1" || [[ $owner = *UNKNOWN* ]]; then owner=$(stat -c +%u:+%g "$real"); fi
 		printf '%s\t' "$path" "$real" "$owner" >>"$meta/items/$1/paths"
@@ -124,6 +131,12 @@ stage_paths() {
 	done <<<"$all"
 	sources+=("${own[@]}")
 	[ ${#own[@]} = 0 ] || has_numeric_owners "$1" || record_accounts "$meta/items/$1" "${own[@]}"
+}
+
+# links_to PATH prints each symbolic link among a path and its parents, with the link's target, outermost first.
+links_to() {
+	[[ $1 != /*/* ]] || links_to "${1%/*}"
+	[ ! -L "$1" ] || printf '%s\t%s\n' "$1" "$(readlink "$1")"
 }
 
 has_numeric_owners() { [ "$(field "$1" owners)" = numeric ]; }
@@ -146,6 +159,8 @@ write_snapshot() {
 	local code=0 pattern options=(--exclude '*.before-restore-[0-9]*' --exclude '*.golem-restoring' --exclude "$cache")
 	[ -z "$directory" ] || options+=(--exclude "$(realpath "$directory")")
 	all_fields exclude | while IFS= read -r pattern; do options+=(--exclude "$pattern"); done
+	# restic's own search for the parent fails if any snapshot's file is damaged.
+	if [ -n "$snapshots" ]; then options+=(--parent "$(newest_snapshot | cut -d' ' -f5)"); else options+=(--force); fi
 	restic backup --tag $kind --tag "series-$(<$state/series)" --tag "epoch-$epoch" --tag "serial-$serial-$mark" "${options[@]}" "${sources[@]}" || code=$?
 	[ $code != 0 ] || return 0
 	[ $code = 3 ] || fail_backup "No backup was made: $(cause)."
@@ -187,8 +202,9 @@ stop_units() {
 	[ ! -e "$1" ] || xargs systemctl stop <"$1"
 }
 
+# start_units LIST goes on if a unit does not start, since that unit would block all later backups. The program fails at its end.
 start_units() {
 	[ -e "$1" ] || return 0
-	xargs systemctl start "${@:2}" <"$1"
+	xargs systemctl start "${@:2}" <"$1" || exit_code=1
 	rm "$1"
 }

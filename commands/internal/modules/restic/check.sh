@@ -58,7 +58,7 @@ check() {
 	reason=$(reason_not_to_write)
 	[ -z "$reason" ] || fail "$reason"
 	[ ! -e $state/failure ] || fail "$(grep . $state/failure || echo "The last backup failed: the disk of $state is full.")"
-	[ -e $state/succeeded ] || fail "This host has no backup yet. Make one: golem-restic run"
+	has_backup || fail "This host has no backup yet in this repository. Make one: golem-restic run"
 	! is_overdue || fail "The last whole backup is $(age_of "@$(stat -c %Y $state/succeeded)"). Make one: golem-restic run"
 	[ ! -e $state/left-out ] || fail "$(sort -u $state/left-out | paste -sd' ') If that is right, delete $state/left-out."
 	uncovered=$(read_state uncovered | without_known | paste -sd, | sed 's/,/, /g')

@@ -19,7 +19,7 @@ fail() {
 
 # lock waits for a running backup or restore. Programs inherit the lock, so it outlasts a killed script until they end.
 lock() {
-	mkdir -p $state/{pending,filled}
+	mkdir -p $state/{pending,filled,manual}
 	exec 9<$state
 	flock 9
 }
@@ -39,8 +39,11 @@ random_id() { od -An -N4 -tx4 /dev/urandom | tr -d ' '; }
 names_in() { [ ! -d "$1" ] || find "$1" -mindepth 1 -maxdepth 1 -regex '.*/[A-Za-z0-9][A-Za-z0-9._-]*' -printf '%f\n' | sort; }
 pending_names() { names_in $state/pending | paste -sd' '; }
 
+# whole_lines drops empty lines, and ends the last line.
+whole_lines() { awk NF; }
+
 # field ITEM WORD prints the values of the item's lines that begin with that word.
-field() { sed -En "s/\r$//; s/^(\xef\xbb\xbf)?$2 //p" "$items/$1"; }
+field() { sed -En "s/\r$//; s/^(\xef\xbb\xbf)?$2 //p" "$items/$1" | whole_lines; }
 all_fields() { for each in $(names_in $items); do field "$each" "$1"; done; }
 
 # call ITEM WORD [ARGUMENT] runs the item's command of that name, if it has one.
@@ -50,8 +53,11 @@ call() {
 	[ -z "$line" ] || bash -eo pipefail -c "$line${3:+ \"\$1\"}" "$1" "${@:3}" </dev/null
 }
 
-paths_of() { field "$1" path && call "$1" list-paths; }
+paths_of() { field "$1" path && call "$1" list-paths | whole_lines; }
 has_files() { [ -e "$1" ] && [ -n "$(find -H "$1" ! -type d -print -quit)" ]; }
+
+repository_hash() { sha256sum <$etc/repository; }
+has_backup() { [ "$(read_state succeeded)" = "$(repository_hash)" ]; }
 
 # plain_restic runs restic on the repository. No other program gets the repository's secrets.
 plain_restic() (

@@ -10,6 +10,9 @@
 
 is_new_host() { [ ! -e $state/series ]; }
 
+# has_only_other_series: the repository has snapshots, and none is of this host's data, as after an apply with a mistyped repository.
+has_only_other_series() { [[ -n $snapshots && $snapshots != *" $(<$state/series) "* ]]; }
+
 # A cloned virtual machine often keeps its machine id, but gets another UUID.
 machine() { cat /etc/machine-id /sys/class/dmi/id/product_uui[d] | sha256sum | cut -c -16; }
 
@@ -23,6 +26,7 @@ open_repository() {
 	! is_new_host || [ "${1:-none}" = none ] || may_create=false
 	[ -z "$directory" ] || ! has_files "$directory/keys" || may_create=false # only its file "config" is lost
 	$may_create || fail "The repository does not open: $why. Check the inputs repository, password, env and ssh_key."
+	! has_backup || fail "The repository with this host's backups is gone: $why. If its disk is not mounted, mount it. To start anew, delete $state/succeeded."
 	restic init >/dev/null || fail "The repository cannot be created: $(cause)."
 }
 
@@ -36,7 +40,13 @@ join() {
 	local wanted=$1 may_take_over=$2 read_only=$3 news=
 	lock
 	if is_new_host && $read_only; then news="This host is now read-only."; fi
-	if is_new_host || has_changed_choice "$wanted"; then choose_data; fi
+	if is_new_host || has_changed_choice "$wanted"; then
+		choose_data
+	elif [[ ${wanted:-none} != none && ! -e $state/choice ]]; then
+		read_snapshots
+		! has_only_other_series || fail "Nothing was restored: this host was set up without the repository's data." \
+			"To keep the host's data, apply without restore. To replace it, run: golem-restic restore $wanted"
+	fi
 	[ -z "$wanted" ] || save $state/choice <<<"$wanted"
 	keep_key
 	if $read_only; then
@@ -53,7 +63,7 @@ join() {
 has_changed_choice() { [ -e $state/restored ] && [ -n "$(pending_names)" ] && [[ -n $1 && $1 != "$(read_state choice)" ]]; }
 
 choose_data() {
-	local line name
+	local line name filled
 	read_snapshots
 	if [[ -z $wanted && -n $snapshots ]]; then
 		fail "The repository has another host's data, up to $(describe "$(newest_snapshot)")." \
@@ -79,12 +89,15 @@ choose_data() {
 		for name in $(pending_names); do queue_job "$name" "$line" merge; done
 	fi
 	news="Ready to restore $(describe "$line"). The key for secrets is back."
+	filled=$(names_in $state/filled | paste -sd' ')
+	[ -z "$filled" ] || news+=" Data that is restored already stays. To replace that too, run \"golem-restic restore $wanted $filled\"."
 	[ "$line" = "$(newest_snapshot)" ] || news+=" The repository has newer snapshots: see golem-restic list."
 }
 
 # adopt_snapshot LINE MODE gives a new host the key and the series of the fetched snapshot, and makes all its items pending.
 adopt_snapshot() {
 	local name
+	rm -f $state/{writer,inputs,succeeded}
 	save $state/key <"$tmp/meta/key"
 	save $state/fingerprint <"$tmp/meta/fingerprint"
 	for name in $(names_in "$tmp/meta/items"); do queue_job "$name" "$1" "$2"; done
@@ -93,13 +106,27 @@ adopt_snapshot() {
 	cut -d' ' -f4 <<<"$1" | save $state/series
 }
 
-# The input "paths" is restored before the leaves that declare its accounts and directories. Their plan must find these.
+# The input "paths" is restored before the leaves that declare its accounts, links and directories. Their plan must find these.
 prepare_paths() {
-	local job=$state/pending/paths path owner bits type
+	local job=$state/pending/paths path target owner bits type
 	create_accounts
+	while IFS=$'\t' read -r path target; do
+		exists "$path" || awaits_mount "$path" || (umask 022 && mkdir -p "$(realpath -m "${path%/*}/")" && ln -sT -- "$target" "$path")
+	done <"$job/links"
 	while IFS=$'\t' read -r path _ owner bits _ type; do
-		[ "$type" != directory ] || exists "$path" || install -d -o "${owner%:*}" -g "${owner#*:}" -m "$bits" "$path"
+		[[ $type = directory && ! -e $path ]] || continue
+		awaits_mount "$path" || install -d -o "${owner%:*}" -g "${owner#*:}" -m "$bits" "$(realpath -m "$path")"
 	done <"$job/paths"
+}
+
+# awaits_mount PATH: the path lies below a mount of the old host that this host lacks. golem mounts only on an empty directory.
+awaits_mount() {
+	local real mount
+	real=$(realpath -m "$1")
+	while IFS= read -r mount; do
+		[[ $real != "$mount"/* ]] || mountpoint -q "$mount" || return 0
+	done <"$job/mounts"
+	return 1
 }
 
 # keep_key records golem's key the first time. Later, it puts that key back if golem has another.

@@ -130,8 +130,9 @@ scroll "restore" {
     timeout = "24h"
   }
 
+  # A new repository, schedule or role makes a backup due. The hash then changes this check, so the run does not count as harmful.
   check "command" {
-    run     = [local.program, "check"]
+    run     = [local.program, "check", substr(sha256(jsonencode([local.access_hash, var.schedule, var.read_only])), 0, 6)]
     monitor = true
   }
 }

@@ -36,7 +36,7 @@ cd /
 # shellcheck source=/dev/null
 . $etc/settings
 tmp=$(mktemp -dp /run golem-restic.XXXXXX) # in memory, since a disk may be full
-errors=$tmp/errors on_exit=
+errors=$tmp/errors exit_code=0 on_exit=
 trap 'rm -rf "$tmp"; $on_exit' EXIT
 
 case $#:$* in
@@ -55,6 +55,7 @@ case $#:$* in
 
 # The modules call these.
 1:open) open_repository "$RESTORE" "$READ_ONLY" ;;
+"2:check "*) check ;;
 1:close) close_repository ;;
 1:join) join "$RESTORE" "$TAKE_OVER" "$READ_ONLY" ;;
 1:has-joined) has_joined "$RESTORE" "$TAKE_OVER" "$READ_ONLY" ;;
@@ -62,3 +63,4 @@ case $#:$* in
 "2:fill "* | "2:unfill "*) "$@" ;;
 *) usage >&2 && exit 2 ;;
 esac
+exit $exit_code

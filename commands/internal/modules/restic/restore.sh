@@ -67,11 +67,13 @@ fill() {
 	[ -e "$job" ] || return 0
 	[ -e "$items/$name" ] || fail "No scroll declares the data $name."
 	cmp -s $state/key "$key_file" || fail "Nothing was restored: golem has another key for secrets than the snapshot. Apply the whole scroll."
-	for other in $(pending_names); do
-		if [ -e "$items/$other" ] && is_database "$other" && ! is_database "$name"; then
-			[ "$(<"$state/pending/$other/mode")" = replace ] || [ -z "$(field "$name" unit)" ] || fail "$name waits for $other, which is not restored yet."
-		fi
-	done
+	if is_database "$name"; then
+		touch "$job/tried" # the item goes if golem rolls its leaf back
+	elif [ -n "$(field "$name" unit)" ]; then
+		for other in $(pending_names); do
+			! is_unfilled_database "$other" || fail "$name waits for $other, which is not restored yet. To go on without it, run: golem-restic skip $other"
+		done
+	fi
 	[ -e "$job/fetched" ] || fetch_job
 	load_dumps
 	place_files
@@ -82,6 +84,11 @@ fill() {
 }
 
 is_database() { [ -n "$(field "$1" load)" ]; }
+
+is_unfilled_database() {
+	[ "$(<"$state/pending/$1/mode")" != replace ] || return 1
+	[ -e "$state/pending/$1/tried" ] || { [ -e "$items/$1" ] && is_database "$1"; }
+}
 
 # unfill ITEM is the undo of fill. The undo of a leaf may take a new database along, so the item is pending again.
 unfill() {
@@ -99,13 +106,14 @@ unfill() {
 }
 
 # restore SNAPSHOT [ITEM...] replaces data by hand. An item is pending only while its files move, so no apply repeats a failed attempt.
+# The jobs wait in $state/manual until all are fetched, so that old rows do not end up beside new uploads.
 restore() {
 	local line name job names=("${@:2}")
 	lock
 	read_snapshots
 	line=$(find_snapshot "$1")
 	fetch_meta "$line"
-	if is_new_host; then
+	if is_new_host || { [ $# = 1 ] && has_only_other_series; }; then
 		[ $# = 1 ] || fail "This host has not joined the repository. Run golem apply, or name no data, to replace all of it."
 		adopt_snapshot "$line" replace
 		save $state/choice <<<"$1"
@@ -119,16 +127,24 @@ restore() {
 		[ -d "$tmp/meta/items/$name" ] || fail "The snapshot has no data $name. It has: $(names_in "$tmp/meta/items" | paste -sd' ')"
 		[[ -e $items/$name || -e $state/pending/$name ]] || fail "No scroll declares the data $name."
 	done
+	drop_manual_jobs
 	for name in "${names[@]}"; do
+		job=$state/manual/$name
+		[ ! -e "$job" ] || continue # named twice
+		make_job "$name" "$line" replace
+		mv -T $state/new-job "$job"
+		[ ! -e "$state/pending/$name" ] || drop_downloads "$state/pending/$name"
+		[ ! -e "$items/$name" ] || fetch_job
+	done
+	for name in "${names[@]}"; do
+		[ -e "$state/manual/$name" ] || continue
+		job=$state/new-job
+		mv -T "$state/manual/$name" "$job"
 		if [ ! -e "$items/$name" ]; then # its leaf has failed
-			queue_job "$name" "$line" replace
+			make_pending "$name"
 			echo "The next golem apply restores $name from $(describe "$line")."
 			continue
 		fi
-		job=$state/new-job
-		make_job "$name" "$line" replace
-		[ ! -e "$state/pending/$name" ] || drop_downloads "$state/pending/$name"
-		fetch_job
 		load_dumps
 		make_pending "$name"
 		job=$state/pending/$name
@@ -146,10 +162,16 @@ skip() {
 	drop_job "$state/pending/$1"
 }
 
-discard_job_downloads() { drop_downloads "$job"; }
+drop_manual_jobs() { for each in "$state"/manual/*; do drop_job "$each"; done; }
+
+discard_job_downloads() {
+	drop_downloads "$job"
+	drop_manual_jobs
+}
 
 fail_fetch() {
-	[ "$job" != $state/new-job ] || fail "Nothing of $name was restored: $*."
+	[[ $* = "a disk is full"* ]] || touch $state/damaged # new snapshots would share a damaged file's blocks
+	[[ $job = "$state"/pending/* ]] || fail "Nothing of $name was restored: $*."
 	fail "Nothing of $name was restored: $*. Apply again. To take another snapshot for it, first run: golem-restic restore ID $name"
 }
 
@@ -163,7 +185,7 @@ fetch_job() {
 	! is_database "$name" || fetch_dumps
 	call "$name" create-paths 2>"$errors" || fail_fetch "$(tail -n 1 "$errors")"
 	declared=$(paths_of "$name")
-	create_accounts
+	if [[ $name = paths && $mode = merge ]]; then prepare_paths; else create_accounts; fi # the disks are mounted by now
 	while IFS=$'\t' read -r path source owner bits time type; do
 		if ! grep -qxF -- "$path" <<<"$declared"; then
 			echo "$path is in the snapshot $snapshot, but was not restored, since the scroll does not name it." | tee -a $state/left-out
@@ -280,14 +302,15 @@ place_files() {
 	start_units "$job/stopped"
 }
 
-# clear_directory DIRECTORY ASIDE moves a directory's contents, since it may be a mount point. Mounts below it stay.
+# clear_directory DIRECTORY ASIDE moves a directory's contents, since it may be a mount point. Mounts below it stay, and so does the repository.
 clear_directory() {
-	local mounts entry
+	local staying entry
 	[ -d "$1" ] || return 0
-	mounts=$'\n'$(findmnt --list --noheadings --output TARGET | sed 's|$|/|')
+	staying=$'\n'$(findmnt --list --noheadings --output TARGET | sed 's|$|/|')
+	[ -z "$directory" ] || staying+=$'\n'$(realpath -m "$directory")/
 	mkdir -p "$2"
 	for entry in "$1"/*; do
-		[[ $entry = */@(.golem-restoring|lost+found) || $mounts = *$'\n'"$entry"/* ]] || printf '%s\0' "$entry"
+		[[ $entry = */@(.golem-restoring|lost+found) || $staying = *$'\n'"$entry"/* ]] || printf '%s\0' "$entry"
 	done | xargs -0r mv --backup=numbered -t "$2"
 	rmdir --ignore-fail-on-non-empty "$2"
 }
