@@ -169,7 +169,11 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	places := slices.DeleteFunc(openSecrets(r.m), func(place string) bool { return slices.Contains(prepared, place) })
 	r.golem(ok, "state", "export")
 	r.golem(ok, "show")
-	destroyed, undone := r.traced([]int{0, 3}, "destroy", "--auto-approve", "--json", "--name", "web")
+	codes := []int{0, 3}
+	if slices.ContainsFunc(r.cases, func(c secretCase) bool { return c.argument == "undo" && !c.works }) {
+		codes = append(codes, 1) // the plan refuses the missing program if no other glyph of the round could bring it
+	}
+	destroyed, undone := r.traced(codes, "destroy", "--auto-approve", "--json", "--name", "web")
 	if destroyed.Code != 0 { // an undo whose program is the bare secret
 		for _, c := range r.cases {
 			if c.argument == "undo" && !c.works {
