@@ -290,27 +290,24 @@ func transportOf(a scrolls.Attrs, name string) http.RoundTripper {
 	}
 	transport := &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
 	if address != "" {
-		transport = resolving(name, address)
+		transport.Proxy, transport.DialContext = nil, resolving(name, address)
 	}
 	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: !verifies}
 	return transport
 }
 
-// resolving returns a transport that connects to an address for one host name, also after a redirect. The Host header and the
+// resolving returns a dialer that connects to an address for one host name, also after a redirect. The Host header and the
 // name that TLS verifies stay those of the URL.
-func resolving(name, address string) *http.Transport {
-	return &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, network, target string) (net.Conn, error) {
-			asked, number, err := net.SplitHostPort(target)
-			if err != nil {
-				return nil, err
-			}
-			if strings.EqualFold(asked, name) {
-				target = net.JoinHostPort(address, number)
-			}
-			return new(net.Dialer).DialContext(ctx, network, target)
-		},
+func resolving(name, address string) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, target string) (net.Conn, error) {
+		asked, number, err := net.SplitHostPort(target)
+		if err != nil {
+			return nil, err
+		}
+		if strings.EqualFold(asked, name) {
+			target = net.JoinHostPort(address, number)
+		}
+		return new(net.Dialer).DialContext(ctx, network, target)
 	}
 }
 

@@ -2,13 +2,13 @@ package checks
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"unicode"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -17,20 +17,15 @@ import (
 var headerName = pattern.Of("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 
 // checkHeaders finds the mistakes in the headers of an http check. It quotes no value.
-func checkHeaders(a scrolls.Attrs) (problems []scrolls.Problem) {
+func checkHeaders(a scrolls.Attrs) (problems problem.List) {
 	headers := port.Object(a, "headers")
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		value, _ := headers[name].(string)
-		var detail string
 		switch {
 		case !headerName().MatchString(name):
-			detail = fmt.Sprintf("%q is not the name of a header, like \"Host\".", name)
-		case strings.ContainsFunc(value, unicode.IsControl):
-			detail = fmt.Sprintf("The value of %s has a line break or another control character. trimspace() removes one at the end.", name)
-		default:
-			continue
+			problems.Addf("headers", "Not a header", "%q is not the name of a header, like \"Host\".", name)
+		case strings.ContainsFunc(port.Str(headers, name), unicode.IsControl):
+			problems.Addf("headers", "Not a header", "The value of %s has a line break or another control character. trimspace() removes one at the end.", name)
 		}
-		problems = append(problems, scrolls.Problem{Attr: "headers", Summary: "Not a header", Detail: detail})
 	}
 	return problems
 }

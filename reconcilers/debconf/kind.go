@@ -4,6 +4,7 @@
 package debconf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -68,11 +69,8 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 
 // packageOf returns the package that asks a glyph's question.
 func packageOf(a scrolls.Attrs) string {
-	if name := port.Str(a, "package"); name != "" {
-		return name
-	}
-	name, _, _ := strings.Cut(port.Str(a, "question"), "/")
-	return name
+	prefix, _, _ := strings.Cut(port.Str(a, "question"), "/")
+	return cmp.Or(port.Str(a, "package"), prefix)
 }
 
 func isPassword(a scrolls.Attrs) bool { return port.Str(a, "type") == "password" }

@@ -91,11 +91,8 @@ func accountArgs(args []string) (flags map[string]string, words []string) {
 }
 
 func (a *Accounts) lines(file string) []string {
-	text, err := os.ReadFile(a.Root + file)
-	if err != nil || len(text) == 0 {
-		return nil
-	}
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	lines, _ := readLines(a.Root + file) // a file that cannot be read has none
+	return lines
 }
 
 // edit rewrites a file whole, if it is there.
@@ -110,9 +107,19 @@ func (a *Accounts) edit(file string, edit func(lines []string) []string) error {
 	if err != nil {
 		return err
 	}
-	text := strings.Join(append(edit(a.lines(file)), ""), "\n")
+	text := joinLines(edit(a.lines(file)))
 	temp := a.Root + file + "+"
 	return errors.Join(os.WriteFile(temp, []byte(text), st.Mode()), os.Rename(temp, a.Root+file))
+}
+
+// editAll makes the same edit in some files, up to the first error.
+func (a *Accounts) editAll(edit func(lines []string) []string, files ...string) error {
+	for _, file := range files {
+		if err := a.edit(file, edit); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func add(line string) func([]string) []string {
@@ -180,10 +187,7 @@ func (a *Accounts) useradd(flags map[string]string, name string) (Answer, error)
 		}
 	}
 	if err == nil && !system {
-		err = a.edit(subuid, add(name+":100000:65536"))
-		if err == nil {
-			err = a.edit(subgid, add(name+":100000:65536"))
-		}
+		err = a.editAll(add(name+":100000:65536"), subuid, subgid)
 	}
 	return Answer{}, err
 }
@@ -206,22 +210,14 @@ func (a *Accounts) usermod(flags map[string]string, name string) (Answer, error)
 
 // leave takes a name out of the lists of members, in one file.
 func leave(name string) func([]string) []string {
-	return each(func(f []string) {
-		list := strings.Split(f[3], ",")
-		f[3] = strings.Join(slices.DeleteFunc(list, func(m string) bool { return m == name }), ",")
-	})
+	return each(func(f []string) { f[3] = strings.Join(except(strings.Split(f[3], ","), name), ",") })
 }
 
 func (a *Accounts) userdel(name string) (Answer, error) {
 	if !a.has(passwd, name) {
 		return Answer{Err: "userdel: user '" + name + "' does not exist", Code: 6}, nil
 	}
-	err := a.edit(passwd, drop(name))
-	for _, file := range []string{shadow, subuid, subgid} {
-		if err == nil {
-			err = a.edit(file, drop(name))
-		}
-	}
+	err := a.editAll(drop(name), passwd, shadow, subuid, subgid)
 	for _, file := range []string{group, gshadow} {
 		if err == nil {
 			err = a.edit(file, leave(name))
@@ -254,11 +250,7 @@ func (a *Accounts) groupdel(name string) (Answer, error) {
 	if !a.has(group, name) {
 		return Answer{Err: "groupdel: group '" + name + "' does not exist", Code: 6}, nil
 	}
-	err := a.edit(group, drop(name))
-	if err == nil {
-		err = a.edit(gshadow, drop(name))
-	}
-	return Answer{}, err
+	return Answer{}, a.editAll(drop(name), group, gshadow)
 }
 
 func (a *Accounts) gpasswd(user, name string) (Answer, error) {
@@ -270,9 +262,5 @@ func (a *Accounts) gpasswd(user, name string) (Answer, error) {
 			f[3] = strings.TrimPrefix(strings.Join(append(list, user), ","), ",")
 		}
 	})
-	err := a.edit(group, join)
-	if err == nil {
-		err = a.edit(gshadow, join)
-	}
-	return Answer{}, err
+	return Answer{}, a.editAll(join, group, gshadow)
 }

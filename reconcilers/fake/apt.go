@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"maps"
@@ -89,13 +90,12 @@ func (m *Machine) query(format string, names []string) Answer {
 		if len(names) > 0 && !slices.Contains(names, id) {
 			continue
 		}
-		want := i.Want
 		version := i.Version
 		if i.Status == "not-installed" {
 			version = ""
 		}
 		fields := []string{
-			"${Package}", i.Name, "${Architecture}", i.Arch, "${Version}", version, "${Status}", want + " ok " + i.Status,
+			"${Package}", i.Name, "${Architecture}", i.Arch, "${Version}", version, "${Status}", i.Want + " ok " + i.Status,
 			"${Essential}", map[bool]string{true: "yes", false: "no"}[i.Essential], "${Provides}", i.Provides,
 			"${Depends}", i.Depends, "${Recommends}", i.Recommends, "${Conflicts}", i.Conflicts, "${Conffiles}", strings.TrimPrefix(i.conffileLines(), "\n"),
 			"${Priority}", "optional", "${Protected}", "no", "${Important}", "", "${Pre-Depends}", "", "${Suggests}", "", "${Breaks}", "", "${Replaces}", i.Replaces, `\n`, "\n", `\t`, "\t",
@@ -144,11 +144,8 @@ func (m *Machine) policy(out *strings.Builder, name string) {
 			versions[p.Version] = true
 		}
 	}
-	known := len(versions) > 0
+	known := len(versions) > 0 || slices.ContainsFunc(m.Archive, func(p *Package) bool { return p.is(relation{name: name}) })
 	have := m.Packages[id]
-	for _, p := range m.Archive {
-		known = known || p.is(relation{name: name})
-	}
 	if !known && have == nil {
 		return
 	}
@@ -187,10 +184,8 @@ func (m *Machine) mark(words []string) Answer {
 			return Answer{Err: "E: Unable to locate package " + name, Code: 100}
 		}
 		switch words[0] {
-		case "auto":
-			i.Auto = true
-		case "manual":
-			i.Auto = false
+		case "auto", "manual":
+			i.Auto = words[0] == "auto"
 		case "hold":
 			i.Want = "hold"
 		case "unhold":
@@ -215,13 +210,10 @@ func (m *Machine) dpkg(flags map[string]string, words []string) (Answer, error) 
 	if configure {
 		return m.configureAll()
 	}
-	ids := map[string]bool{}
+	ids, left := map[string]bool{}, m.installed()
 	for _, name := range words {
 		ids[m.find(name)] = true
-	}
-	left := m.installed()
-	for id := range ids {
-		delete(left, id)
+		delete(left, m.find(name))
 	}
 	for id, p := range left {
 		for _, any := range relations(p.Depends) {
@@ -247,10 +239,8 @@ func (m *Machine) configureAll() (Answer, error) {
 		again = false
 		for _, id := range slices.Sorted(maps.Keys(m.Packages)) {
 			i := m.Packages[id]
-			if i.Status != "unpacked" && i.Status != "half-configured" {
-				continue
-			}
-			if !m.ready(i.Package) {
+			isPending := i.Status == "unpacked" || i.Status == "half-configured"
+			if !isPending || !m.installed().satisfiesAll(i.Depends) {
 				continue
 			}
 			text, err := m.configure(id)
@@ -275,11 +265,7 @@ func (m *Machine) configureAll() (Answer, error) {
 	return Answer{}, nil
 }
 
-func (m *Machine) ready(p *Package) bool {
-	return m.installed().satisfiesAll(p.Depends)
-}
-
-func md5Text(s string) string { return fmt.Sprintf("%x", md5sum(s)) }
+func md5Text(s string) string { return fmt.Sprintf("%x", md5.Sum([]byte(s))) }
 
 func (m *Machine) download(words []string, dir string) (Answer, error) {
 	if m.Unreachable {

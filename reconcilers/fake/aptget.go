@@ -1,7 +1,6 @@
 package fake
 
 import (
-	"crypto/md5"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,8 +8,6 @@ import (
 	"slices"
 	"strings"
 )
-
-func md5sum(s string) [md5.Size]byte { return md5.Sum([]byte(s)) }
 
 // A request is what one apt-get is asked to do.
 type request struct {
@@ -66,7 +63,7 @@ func (m *Machine) aptGet(flags map[string]string, words []string, dir string) (A
 func (r *request) wantUpgrades(mayRemove bool) {
 	now := r.m.installed()
 	for _, id := range slices.Sorted(maps.Keys(now)) {
-		newest := r.m.candidate(id)
+		newest := r.m.Candidate(id)
 		if newest == nil || Compare(newest.Version, now[id].Version) <= 0 || r.m.Packages[id].Want == "hold" {
 			continue
 		}
@@ -92,16 +89,16 @@ func (r *request) word(verb, word string) Answer {
 	}
 	name, version, pinned := strings.Cut(word, "=")
 	id := m.find(name)
-	known := m.Packages[id] != nil || m.candidate(id) != nil
+	known := m.Packages[id] != nil || m.Candidate(id) != nil
 	if bare := strings.TrimSuffix(id, "-"); !known && bare != id || verb == "remove" || verb == "purge" {
-		if m.Packages[bare] == nil && m.candidate(bare) == nil {
+		if m.Packages[bare] == nil && m.Candidate(bare) == nil {
 			return Answer{Err: "E: Unable to locate package " + bare, Code: 100}
 		}
 		r.away = append(r.away, bare)
 		r.purge[bare] = verb == "purge"
 		return Answer{}
 	}
-	p := m.candidate(id)
+	p := m.Candidate(id)
 	if have := m.Packages[id]; have.there() && (p == nil || Compare(have.Version, p.Version) >= 0) {
 		p = have.Package
 	}
@@ -138,12 +135,8 @@ func (r *request) act(verb string) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	if r.has("--auto-remove") || verb == "autoremove" {
-		for _, id := range m.unneeded(next, r.flags["APT::AutoRemove::RecommendsImportant"] != "false", func(id string) bool {
-			return auto[id] && !slices.Contains(r.named, id) || !m.Packages[id].there() && !slices.Contains(r.named, id)
-		}) {
-			delete(next, id)
-		}
+	if verb == "autoremove" {
+		next.dropUnneeded(func(id string) bool { return (auto[id] || !m.Packages[id].there()) && !slices.Contains(r.named, id) })
 	}
 	brings, takes := r.difference(next)
 	if a := r.refuse(brings, takes, next); a.Code != 0 {
@@ -152,19 +145,16 @@ func (r *request) act(verb string) (Answer, error) {
 	if r.has("-s") {
 		return Answer{Out: r.simulated(brings, takes, next)}, nil
 	}
-	if m.Unreachable {
-		for _, id := range brings {
-			if _, err := os.Stat(m.path("/var/cache/apt/archives/" + next[id].file())); err != nil && r.files[id] == "" {
-				return Answer{Err: "E: Failed to fetch " + next[id].file(), Code: 100}, nil
-			}
+	for _, id := range brings {
+		if m.Unreachable && r.files[id] == "" && !m.exists("/var/cache/apt/archives/"+next[id].file()) {
+			return Answer{Err: "E: Failed to fetch " + next[id].file(), Code: 100}, nil
 		}
 	}
-	for _, id := range brings {
-		if m.Near {
-			break
-		}
-		if err := m.Cache(next[id]); err != nil {
-			return Answer{}, err
+	if !m.Near {
+		for _, id := range brings {
+			if err := m.Cache(next[id]); err != nil {
+				return Answer{}, err
+			}
 		}
 	}
 	if r.has("--download-only") {
@@ -175,15 +165,14 @@ func (r *request) act(verb string) (Answer, error) {
 
 // marks are the marks that count: those on the host, or those in a file.
 func (r *request) marks() (map[string]bool, error) {
-	auto := map[string]bool{}
-	file, other := r.flags["Dir::State::extended_states"]
-	if !other {
-		for id, i := range r.m.Packages {
-			auto[id] = i.Auto
-		}
-		return auto, nil
+	if file, other := r.flags["Dir::State::extended_states"]; other {
+		return r.m.marksIn(file)
 	}
-	return r.m.marksIn(file)
+	auto := map[string]bool{}
+	for id, i := range r.m.Packages {
+		auto[id] = i.Auto
+	}
+	return auto, nil
 }
 
 // marksIn reads a file of marks.
@@ -191,16 +180,12 @@ func (m *Machine) marksIn(file string) (map[string]bool, error) {
 	auto := map[string]bool{}
 	text, err := os.ReadFile(file)
 	for _, stanza := range strings.Split(string(text), "\n\n") {
-		name := ""
-		for _, line := range strings.Split(stanza, "\n") {
-			if n, ok := strings.CutPrefix(line, "Package: "); ok {
-				name = n
-			}
-			if a, ok := strings.CutPrefix(line, "Architecture: "); ok && a != m.Native {
-				name += ":" + a
-			}
-			auto[name] = auto[name] || line == "Auto-Installed: 1"
+		fields := fieldsOf(stanza)
+		name := fields["Package"]
+		if arch, ok := fields["Architecture"]; ok && arch != m.Native {
+			name += ":" + arch
 		}
+		auto[name] = auto[name] || fields["Auto-Installed"] == "1"
 	}
 	return auto, err
 }
@@ -228,10 +213,8 @@ func (s set) without(next set) []string {
 		}
 		seen[id] = true
 		for _, who := range slices.Sorted(maps.Keys(s)) {
-			for _, any := range relations(s[who].Depends) {
-				if slices.ContainsFunc(any, s[id].is) {
-					visit(who)
-				}
+			if s[id].isNamedIn(s[who].Depends) {
+				visit(who)
 			}
 		}
 		takes = append(takes, id)

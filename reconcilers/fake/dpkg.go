@@ -143,37 +143,19 @@ func (p *Package) stanza(more string) string {
 	return text
 }
 
+func fieldsOf(stanza string) map[string]string { return pairs(strings.Split(stanza, "\n"), ": ") }
+
 // readStatus reads packages as a status file has them.
 func readStatus(text string) map[string]*Installed {
 	all := map[string]*Installed{}
 	for _, stanza := range strings.Split(text, "\n\n") {
-		i := &Installed{Package: &Package{}}
-		for _, line := range strings.Split(stanza, "\n") {
-			field, value, _ := strings.Cut(line, ": ")
-			switch field {
-			case "Package":
-				i.Name = value
-			case "Version":
-				i.Version = value
-			case "Architecture":
-				i.Arch = value
-			case "Depends":
-				i.Depends = value
-			case "Recommends":
-				i.Recommends = value
-			case "Conflicts":
-				i.Conflicts = value
-			case "Provides":
-				i.Provides = value
-			case "Replaces":
-				i.Replaces = value
-			case "Essential":
-				i.Essential = value == "yes"
-			case "Status":
-				if f := strings.Fields(value); len(f) == 3 {
-					i.Want, i.Status = f[0], f[2]
-				}
-			}
+		f := fieldsOf(stanza)
+		i := &Installed{Package: &Package{
+			Name: f["Package"], Version: f["Version"], Arch: f["Architecture"], Essential: f["Essential"] == "yes",
+			Depends: f["Depends"], Recommends: f["Recommends"], Conflicts: f["Conflicts"], Provides: f["Provides"], Replaces: f["Replaces"],
+		}}
+		if status := strings.Fields(f["Status"]); len(status) == 3 {
+			i.Want, i.Status = status[0], status[2]
 		}
 		if i.Name != "" {
 			all[i.Name] = i // of the native architecture, as everything in tests of this
@@ -257,11 +239,8 @@ func (k killed) Error() string { return k.err.Error() }
 
 // step saves the machine as it is and asks whether to go on.
 func (m *Machine) step(what string) error {
-	if err := m.Save(); err != nil {
+	if err := m.Save(); err != nil || m.Step == nil {
 		return err
-	}
-	if m.Step == nil {
-		return nil
 	}
 	if err := m.Step(what); err != nil {
 		return killed{err}

@@ -13,9 +13,8 @@ import (
 
 // put notes a package as unpacked, with what dpkg keeps of it.
 func (m *Machine) put(id string, p *Package) {
-	was := m.Packages[id]
 	i := &Installed{Package: p, Want: "install", Status: "unpacked"}
-	if was != nil {
+	if was := m.Packages[id]; was != nil {
 		i.Auto, i.Shipped = was.Auto, was.Shipped
 	}
 	m.Packages[id] = i

@@ -1,17 +1,18 @@
 package fake
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// pairs are options like KEY=VALUE, by key.
-func pairs(list []string) map[string]string {
+// pairs returns the values of texts like KEY=VALUE, by key.
+func pairs(list []string, separator string) map[string]string {
 	all := map[string]string{}
 	for _, text := range list {
-		key, value, _ := strings.Cut(text, "=")
+		key, value, _ := strings.Cut(text, separator)
 		all[key] = value
 	}
 	return all
@@ -28,17 +29,14 @@ func (r *podRun) create(options map[string][]string, words []string) (string, er
 		return "", podError(words[0] + ": image not known")
 	}
 	c := &Container{
-		ID: r.id(), Name: name, Image: i.ID, Ref: words[0], Cmd: words[1:], Labels: pairs(options["label"]),
+		ID: r.id(), Name: name, Image: i.ID, Ref: words[0], Cmd: words[1:], Labels: map[string]string{},
 		Env: options["env"], Ports: options["publish"], Mounts: options["mount"], Networks: options["network"],
 	}
 	if len(i.Names) > 0 {
 		c.Ref = i.Names[0]
 	}
-	for key, value := range i.Labels {
-		if _, own := c.Labels[key]; !own {
-			c.Labels[key] = value
-		}
-	}
+	maps.Copy(c.Labels, i.Labels)
+	maps.Copy(c.Labels, pairs(options["label"], "="))
 	if err := r.network(c); err != nil {
 		return "", err
 	}
@@ -152,7 +150,7 @@ func (r *podRun) pull(name string) error {
 // name gives an image a name. It takes that from the image that has it, which stays.
 func (r *podRun) name(i *Image, name string) {
 	for _, other := range r.e.Images {
-		other.Names = slices.DeleteFunc(slices.Clone(other.Names), func(n string) bool { return n == name })
+		other.Names = except(other.Names, name)
 	}
 	i.Names = append(i.Names, name)
 }
@@ -164,7 +162,7 @@ func (r *podRun) rmi(name string) error {
 		return podError(name + ": image not known")
 	}
 	if len(i.Names) > 1 && slices.Contains(i.Names, name) {
-		i.Names = slices.DeleteFunc(slices.Clone(i.Names), func(n string) bool { return n == name })
+		i.Names = except(i.Names, name)
 		return nil
 	}
 	for _, c := range r.e.Containers {
@@ -180,7 +178,7 @@ func (r *podRun) makeNetwork(options map[string][]string, name string) error {
 	if r.e.Networks[name] != nil {
 		return r.refused(name, "network", "create", "lan")
 	}
-	n := &Network{ID: r.id(), Name: name, Driver: "bridge", Labels: pairs(options["label"]), Options: pairs(options["opt"])}
+	n := &Network{ID: r.id(), Name: name, Driver: "bridge", Labels: pairs(options["label"], "="), Options: pairs(options["opt"], "=")}
 	for option, field := range map[string]*string{"driver": &n.Driver, "subnet": &n.Subnet, "gateway": &n.Gateway} {
 		if list := options[option]; len(list) > 0 {
 			*field = list[0]
@@ -219,7 +217,7 @@ func (r *podRun) connect(on bool, network, name string) error {
 	case on:
 		c.Networks = append(c.Networks, network)
 	default:
-		c.Networks = slices.DeleteFunc(c.Networks, func(n string) bool { return n == network })
+		c.Networks = except(c.Networks, network)
 	}
 	return nil
 }

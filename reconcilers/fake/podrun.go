@@ -46,13 +46,14 @@ func (r *podRun) act(args []string) (string, error) {
 	case "ps":
 		return r.ps(options), nil
 	case "inspect":
-		return r.inspect(words)
+		return inspectEach(r, words, r.find, r.tell, "inspect", "--type", "container", "none")
 	case "image inspect":
 		return r.inspectImage(options["format"][0], words[0])
 	case "network ls":
 		return strings.Join(slices.Sorted(maps.Keys(r.e.Networks)), "\n") + "\n", nil
 	case "network inspect":
-		return r.inspectNetworks(words)
+		find := func(name string) *Network { return r.e.Networks[name] }
+		return inspectEach(r, words, find, r.tellNetwork, "network", "inspect", "none")
 	case "version":
 		said, err := engineAnswers[r.engine]()
 		a, _ := Replay(said, r.engine, "version", "--format", "{{.Client.Version}}")

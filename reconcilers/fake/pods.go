@@ -107,16 +107,21 @@ func (p *Pods) save(m *podMemory) {
 	if p.held = m; p.State == "" {
 		return
 	}
-	data, err := json.Marshal(m)
-	if err == nil {
-		err = os.WriteFile(p.State+".new", data, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(p.State+".new", p.State)
-	}
-	if err != nil {
+	if err := saveJSON(p.State, m); err != nil {
 		panic(err)
 	}
+}
+
+// saveJSON replaces a file in one step, so that a kill leaves it whole.
+func saveJSON(file string, value any) error {
+	data, err := json.Marshal(value)
+	if err == nil {
+		err = os.WriteFile(file+".new", data, 0o600)
+	}
+	if err == nil {
+		err = os.Rename(file+".new", file)
+	}
+	return err
 }
 
 // Change lets a test, or somebody on the host, change what an engine has.
@@ -138,10 +143,7 @@ func (p *Pods) Print() string {
 				id = "-"
 				delete(labels, "golem.make")
 			}
-			nets := slices.Clone(c.Networks)
-			slices.Sort(nets)
-			env := slices.Clone(c.Env)
-			slices.Sort(env)
+			nets, env := slices.Sorted(slices.Values(c.Networks)), slices.Sorted(slices.Values(c.Env))
 			lines = append(lines, fmt.Sprintf("%s container %s %s %s %v %v %v %v %v %v %s %v %s", engine, c.Name, id, c.Ref, c.Cmd, env,
 				labels, c.Ports, c.Mounts, nets, c.Restart, status(c), c.Data))
 		}
@@ -168,11 +170,9 @@ func (p *Pods) Print() string {
 }
 
 // podError is what an engine says when it refuses something.
-type podError string
+func podError(text string) error { return &refusal{Answer{Err: "Error: " + text, Code: 125}} }
 
-func (e podError) Error() string { return string(e) }
-
-// A refusal is what a real engine was seen to say, and how it ended.
+// A refusal is what an engine says to a command that fails, and how it ends.
 type refusal struct{ Answer }
 
 func (e *refusal) Error() string { return e.Err }
@@ -196,12 +196,8 @@ func (r *podRun) refused(name string, command ...string) error {
 	if !ok || a.Code == 0 { // docker has a network called none
 		return podError(name + " not found")
 	}
-	var lines []string
-	for line := range strings.Lines(a.Err) {
-		if !strings.HasPrefix(line, "time=") { // a warning about the host
-			lines = append(lines, line)
-		}
-	}
+	isWarning := func(line string) bool { return strings.HasPrefix(line, "time=") } // about the host
+	lines := slices.DeleteFunc(strings.SplitAfter(a.Err, "\n"), isWarning)
 	a.Err = strings.TrimSpace(strings.Join(lines, ""))
 	recorded := command[len(command)-1]
 	if command[0] == "create" {
@@ -222,14 +218,10 @@ func (p *Pods) Run(argv ...string) (Answer, bool) {
 	if run.changed {
 		p.save(m)
 	}
-	var said podError
-	var real *refusal
-	switch {
-	case errors.As(err, &real):
-		return Answer{Out: out, Err: real.Err, Code: real.Code}, true
-	case errors.As(err, &said):
-		return Answer{Out: out, Err: "Error: " + string(said), Code: 125}, true
-	case err != nil:
+	if said, ok := errors.AsType[*refusal](err); ok {
+		return Answer{Out: out, Err: said.Err, Code: said.Code}, true
+	}
+	if err != nil {
 		panic(err) // what was recorded cannot be read
 	}
 	return Answer{Out: out}, true

@@ -11,7 +11,7 @@ import (
 
 // ps answers with JSON, an object a line. podman before 5 has one list.
 func (r *podRun) ps(options map[string][]string) string {
-	var all []any
+	var lines []string
 	for _, id := range slices.Sorted(maps.Keys(r.e.Containers)) {
 		c, shows := r.e.Containers[id], true
 		for _, filter := range options["filter"] {
@@ -28,38 +28,37 @@ func (r *podRun) ps(options map[string][]string) string {
 			continue
 		}
 		if r.engine == "podman" {
-			all = append(all, map[string]any{"Id": id, "Names": []string{c.Name}, "Labels": c.Labels})
+			lines = append(lines, jsonText(map[string]any{"Id": id, "Names": []string{c.Name}, "Labels": c.Labels}))
 			continue
 		}
 		var labels []string
 		for _, key := range slices.Sorted(maps.Keys(c.Labels)) {
 			labels = append(labels, key+"="+c.Labels[key])
 		}
-		all = append(all, map[string]any{"ID": id, "Names": c.Name, "Labels": strings.Join(labels, ",")})
+		lines = append(lines, jsonText(map[string]any{"ID": id, "Names": c.Name, "Labels": strings.Join(labels, ",")}))
 	}
-	var lines strings.Builder
-	for _, c := range all {
-		text, _ := json.Marshal(c)
-		lines.WriteString(string(text) + "\n")
-	}
-	return lines.String()
+	return joinLines(lines)
 }
 
-func (r *podRun) inspect(names []string) (string, error) {
+func jsonText(value any) string {
+	text, _ := json.Marshal(value)
+	return string(text)
+}
+
+// inspectEach answers inspect for containers or networks. recorded is the command whose refusal a missing name gets.
+func inspectEach[T any](r *podRun, names []string, find func(string) *T, tell func(*T) any, recorded ...string) (string, error) {
 	all, missing := []any{}, ""
 	for _, name := range names {
-		c := r.find(name)
-		if c == nil {
+		if found := find(name); found != nil {
+			all = append(all, tell(found))
+		} else {
 			missing = cmp.Or(missing, name)
-			continue
 		}
-		all = append(all, r.tell(c))
 	}
-	out, _ := json.Marshal(all)
 	if missing != "" {
-		return string(out), r.refused(missing, "inspect", "--type", "container", "none")
+		return jsonText(all), r.refused(missing, recorded...)
 	}
-	return string(out), nil
+	return jsonText(all), nil
 }
 
 // tell is a container as inspect tells of it.
@@ -111,15 +110,9 @@ func (c *Container) mounted() []map[string]any {
 	mounts := []map[string]any{}
 	for _, text := range c.Mounts {
 		m := map[string]any{"RW": !strings.Contains(text, ",readonly")}
-		for _, part := range strings.Split(text, ",") {
-			key, value, _ := strings.Cut(part, "=")
-			switch key {
-			case "type":
-				m["Type"] = value
-			case "target":
-				m["Destination"] = value
-			case "source":
-				m["Source"] = value
+		for key, value := range pairs(strings.Split(text, ","), "=") {
+			if field, ok := map[string]string{"type": "Type", "target": "Destination", "source": "Source"}[key]; ok {
+				m[field] = value
 			}
 		}
 		if m["Type"] == "volume" {
@@ -159,28 +152,9 @@ func (r *podRun) inspectImage(format, name string) (string, error) {
 	case format == "{{.Id}}":
 		return r.sha(i.ID) + "\n", nil
 	case format == "{{json .RepoTags}}":
-		names, _ := json.Marshal(i.Names)
-		return string(names) + "\n", nil
+		return jsonText(i.Names) + "\n", nil
 	}
-	labels, _ := json.Marshal(i.Labels)
-	return string(labels) + "\n", nil
-}
-
-func (r *podRun) inspectNetworks(names []string) (string, error) {
-	all, missing := []any{}, ""
-	for _, name := range names {
-		n := r.e.Networks[name]
-		if n == nil {
-			missing = cmp.Or(missing, name)
-			continue
-		}
-		all = append(all, r.tellNetwork(n))
-	}
-	out, _ := json.Marshal(all)
-	if missing != "" {
-		return string(out), r.refused(missing, "network", "inspect", "none")
-	}
-	return string(out), nil
+	return jsonText(i.Labels) + "\n", nil
 }
 
 // tellNetwork is a network as inspect tells of it.
@@ -189,9 +163,8 @@ func (r *podRun) tellNetwork(n *Network) any {
 	if n.Subnet != "" {
 		subnets = append(subnets, map[string]string{"subnet": n.Subnet, "gateway": n.Gateway})
 	}
-	told := map[string]any{"name": n.Name, "id": n.ID, "driver": n.Driver, "internal": n.Internal, "labels": n.Labels, "options": n.Options, "subnets": subnets}
 	if r.engine == "docker" {
-		told = map[string]any{"Name": n.Name, "Id": n.ID, "Driver": n.Driver, "Internal": n.Internal, "Labels": n.Labels, "Options": n.Options, "IPAM": map[string]any{"Config": subnets}}
+		return map[string]any{"Name": n.Name, "Id": n.ID, "Driver": n.Driver, "Internal": n.Internal, "Labels": n.Labels, "Options": n.Options, "IPAM": map[string]any{"Config": subnets}}
 	}
-	return told
+	return map[string]any{"name": n.Name, "id": n.ID, "driver": n.Driver, "internal": n.Internal, "labels": n.Labels, "options": n.Options, "subnets": subnets}
 }

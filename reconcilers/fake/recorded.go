@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/txtar"
@@ -52,14 +53,13 @@ func Recorded(release, topic string) ([]Said, error) {
 // Replay answers a command as the real program did, and so one that differs only in its last word, like an id in place of a
 // name. It says false for one that was not recorded.
 func Replay(all []Said, argv ...string) (Answer, bool) {
-	alike := func(a, b []string) bool { return strings.Join(a, "\x00") == strings.Join(b, "\x00") }
 	for _, s := range all {
-		if alike(s.Argv, argv) {
+		if slices.Equal(s.Argv, argv) {
 			return s.Answer, true
 		}
 	}
 	for _, s := range all {
-		if n := len(argv) - 1; len(s.Argv) == n+1 && alike(s.Argv[:n], argv[:n]) {
+		if n := len(argv) - 1; len(s.Argv) == n+1 && slices.Equal(s.Argv[:n], argv[:n]) {
 			return s.Answer, true
 		}
 	}

@@ -18,7 +18,6 @@ import (
 //	remove-line PATH TEXT
 //	rm -rf PATH
 //	adduser NAME                     adds a user with a group, unless there is one
-//	deluser NAME
 //	update-index DIR PATH            writes a file anew, with a numbered block for each file in the directory
 //	dpkg-divert --add PATH [--rename]
 //	dpkg-divert --remove PATH [--rename]
@@ -51,14 +50,11 @@ func (m *Machine) runLine(program string, args []string) error {
 			return append(lines, rest)
 		})
 	case program == "remove-line":
-		return m.removeLines(args[0], func(line string) bool { return line == rest })
+		return m.edit(args[0], func(lines []string) []string { return except(lines, rest) })
 	case program == "rm" && args[0] == "-rf":
 		return m.removeAll(last)
 	case program == "adduser":
 		return m.AddUser(last)
-	case program == "deluser":
-		isUsers := func(line string) bool { return strings.HasPrefix(line, last+":") }
-		return errors.Join(m.removeLines("/etc/passwd", isUsers), m.removeLines("/etc/group", isUsers))
 	case program == "update-index":
 		return m.updateIndex(args[0], last)
 	case program == "dpkg-divert":
@@ -154,21 +150,18 @@ func (m *Machine) exists(at string) bool {
 	return err == nil
 }
 
-// lines returns the lines of a file; none if there is no file.
-func (m *Machine) lines(at string) ([]string, error) {
-	text, err := os.ReadFile(m.path(at))
+func (m *Machine) lines(at string) ([]string, error) { return readLines(m.path(at)) }
+
+// readLines returns the lines of a file; none if there is no file.
+func readLines(file string) ([]string, error) {
+	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) || len(text) == 0 {
 		return nil, nil
 	}
 	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n"), err
 }
 
-func joinLines(lines []string) string {
-	if len(lines) == 0 {
-		return ""
-	}
-	return strings.Join(lines, "\n") + "\n"
-}
+func joinLines(lines []string) string { return strings.Join(append(slices.Clip(lines), ""), "\n") }
 
 // edit writes a file, if a change of its lines changes anything.
 func (m *Machine) edit(at string, change func(lines []string) []string) error {
@@ -180,8 +173,9 @@ func (m *Machine) edit(at string, change func(lines []string) []string) error {
 	return m.write(at, joinLines(next))
 }
 
-func (m *Machine) removeLines(at string, matches func(line string) bool) error {
-	return m.edit(at, func(lines []string) []string { return slices.DeleteFunc(lines, matches) })
+// except returns a copy of a list without one word.
+func except(list []string, word string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(other string) bool { return other == word })
 }
 
 // announce tells a watcher of a change.

@@ -33,39 +33,19 @@ func relations(field string) [][]relation {
 
 // Compare orders the plain versions that tests use: numbers with dots.
 func Compare(a, b string) int {
-	as, bs := strings.Split(a, "."), strings.Split(b, ".")
-	for n := range max(len(as), len(bs)) {
-		var x, y int
-		if n < len(as) {
-			x, _ = strconv.Atoi(as[n])
-		}
-		if n < len(bs) {
-			y, _ = strconv.Atoi(bs[n])
-		}
-		if c := cmp.Compare(x, y); c != 0 {
-			return c
-		}
+	if a == "" && b == "" {
+		return 0
 	}
-	return 0
+	firstA, restA, _ := strings.Cut(a, ".")
+	firstB, restB, _ := strings.Cut(b, ".")
+	x, _ := strconv.Atoi(firstA)
+	y, _ := strconv.Atoi(firstB)
+	return cmp.Or(cmp.Compare(x, y), Compare(restA, restB))
 }
 
 func (r relation) holds(version string) bool {
 	c := Compare(version, r.version)
-	switch r.op {
-	case "":
-		return true
-	case "=":
-		return c == 0
-	case ">=":
-		return c >= 0
-	case "<=":
-		return c <= 0
-	case "<<":
-		return c < 0
-	case ">>":
-		return c > 0
-	}
-	return false
+	return r.op == "" || map[string]bool{"<<": c < 0, "<=": c <= 0, "=": c == 0, ">=": c >= 0, ">>": c > 0}[r.op]
 }
 
 // is says whether a package is, or provides, what a relation names.
@@ -76,15 +56,18 @@ func (p *Package) is(r relation) bool {
 	return slices.ContainsFunc(relations(p.Provides), func(any []relation) bool { return any[0].name == r.name && r.op == "" })
 }
 
+// isNamedIn says whether a package meets any relation of a field like Depends.
+func (p *Package) isNamedIn(field string) bool {
+	return slices.ContainsFunc(slices.Concat(relations(field)...), p.is)
+}
+
 // A set is a choice of packages, by id.
 type set map[string]*Package
 
 func (s set) satisfies(any []relation) bool {
-	for _, r := range any {
-		for _, p := range s {
-			if p.is(r) {
-				return true
-			}
+	for _, p := range s {
+		if slices.ContainsFunc(any, p.is) {
+			return true
 		}
 	}
 	return false
@@ -94,8 +77,8 @@ func (s set) satisfiesAll(depends string) bool {
 	return !slices.ContainsFunc(relations(depends), func(any []relation) bool { return !s.satisfies(any) })
 }
 
-// candidate is the newest version of a name in the archive.
-func (m *Machine) candidate(name string) *Package {
+// Candidate is the newest version of a name in the archive.
+func (m *Machine) Candidate(name string) *Package {
 	var best *Package
 	for _, p := range m.Archive {
 		if m.id(p) == name && (best == nil || Compare(p.Version, best.Version) > 0) {
@@ -154,11 +137,10 @@ func (s *solver) fix() bool {
 		p := s.next[id]
 		for _, any := range relations(p.Conflicts) {
 			for _, other := range slices.Sorted(maps.Keys(s.next)) {
-				if other == id || !s.next[other].is(any[0]) {
-					continue
+				if other != id && s.next[other].is(any[0]) {
+					s.part(id, other)
+					return true
 				}
-				s.part(id, other)
-				return true
 			}
 		}
 		for _, any := range relations(p.Depends) {
@@ -177,7 +159,7 @@ func (s *solver) fix() bool {
 			if s.next.satisfies(any) || s.refused[id+" recommends"] {
 				continue
 			}
-			if c := s.m.candidate(any[0].name); c != nil && s.fits(c) {
+			if c := s.m.Candidate(any[0].name); c != nil && s.fits(c) {
 				s.next[s.m.id(c)], s.brought[s.m.id(c)] = c, true
 				return true
 			}
@@ -192,16 +174,12 @@ func (s *solver) fits(p *Package) bool {
 	if s.refused[s.m.id(p)] || s.next[s.m.id(p)] != nil {
 		return false
 	}
-	for id, other := range s.next {
-		for _, any := range relations(p.Conflicts) {
-			if other.is(any[0]) {
-				return false
-			}
-		}
-		for _, any := range relations(other.Conflicts) {
-			if id != s.m.id(p) && p.is(any[0]) {
-				return false
-			}
+	excludes := func(a, b *Package) bool {
+		return slices.ContainsFunc(relations(a.Conflicts), func(any []relation) bool { return b.is(any[0]) })
+	}
+	for _, other := range s.next {
+		if excludes(p, other) || excludes(other, p) {
+			return false
 		}
 	}
 	return s.next.satisfiesAll(p.Depends)
@@ -227,7 +205,7 @@ func (s *solver) bring(id string, any []relation) {
 		var best *Package
 		for _, p := range s.m.Archive {
 			at := s.m.id(p)
-			if !p.is(r) || s.refused[at] || s.keep[at] || p != s.m.candidate(at) && s.next[at] != nil {
+			if !p.is(r) || s.refused[at] || s.keep[at] || p != s.m.Candidate(at) && s.next[at] != nil {
 				continue
 			}
 			if best == nil || at == best.Name && Compare(p.Version, best.Version) > 0 {
@@ -251,8 +229,8 @@ func (s *solver) bring(id string, any []relation) {
 	s.refused[id] = true
 }
 
-// unneeded are the packages that apt would remove of its own accord.
-func (m *Machine) unneeded(s set, important bool, auto func(id string) bool) []string {
+// dropUnneeded deletes the packages that apt would remove of its own accord.
+func (s set) dropUnneeded(auto func(id string) bool) {
 	needed := map[string]bool{}
 	var visit func(id string)
 	visit = func(id string) {
@@ -260,15 +238,9 @@ func (m *Machine) unneeded(s set, important bool, auto func(id string) bool) []s
 			return
 		}
 		needed[id] = true
-		all := relations(s[id].Depends)
-		if important {
-			all = append(all, relations(s[id].Recommends)...)
-		}
-		for _, any := range all {
-			for other, p := range s {
-				if slices.ContainsFunc(any, p.is) {
-					visit(other)
-				}
+		for other, p := range s {
+			if p.isNamedIn(s[id].Depends) || p.isNamedIn(s[id].Recommends) {
+				visit(other)
 			}
 		}
 	}
@@ -277,5 +249,5 @@ func (m *Machine) unneeded(s set, important bool, auto func(id string) bool) []s
 			visit(id)
 		}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(id string) bool { return needed[id] })
+	maps.DeleteFunc(s, func(id string, _ *Package) bool { return !needed[id] })
 }

@@ -6,21 +6,13 @@ import (
 	"os"
 	"path"
 	"slices"
-	"sort"
 	"strings"
 )
 
 // systemctl answers systemctl: one verb, its options, its units.
 func (s *Systemd) systemctl(m *memory, args []string) Answer {
-	var words []string
-	options := map[string]string{}
-	for _, arg := range args {
-		if name, value, _ := strings.Cut(arg, "="); strings.HasPrefix(arg, "--") {
-			options[name] = value
-			continue
-		}
-		words = append(words, arg)
-	}
+	isOption := func(arg string) bool { return strings.HasPrefix(arg, "--") }
+	options, words := pairs(args, "="), slices.DeleteFunc(slices.Clone(args), isOption)
 	if len(words) == 0 {
 		return Answer{Err: "fake systemctl: no verb", Code: 1}
 	}
@@ -46,7 +38,6 @@ func (s *Systemd) systemctl(m *memory, args []string) Answer {
 	case "cat":
 		return Answer{Out: s.find(names[0]).text}
 	case "daemon-reload":
-		m.Calls["daemon-reload"]++
 		s.reread(m)
 		return Answer{}
 	case "cancel":
@@ -178,13 +169,11 @@ func (s *Systemd) startService(m *memory, name string, l *life, d definition, fa
 		return failed("exit-code")
 	case strings.HasPrefix(exec, "/fake/slow"):
 		l.Active, l.Sub, l.Ends = "activating", "start", m.Now+3_000_000
-		return Answer{}
 	case strings.HasPrefix(exec, "/fake/waits"):
 		l.Active, l.Sub, l.Ends, l.PID, l.Job = "inactive", "dead", m.Now+8_000_000, 0, m.Pids
 		return Answer{Code: -1}
 	case strings.HasPrefix(exec, "/fake/hangs") && m.dontBlock:
 		l.Active, l.Sub = "activating", "start"
-		return Answer{}
 	case strings.HasPrefix(exec, "/fake/hangs"):
 		l.Active, l.Sub = "activating", "start"
 		return Answer{Err: "Job for " + name + " timed out.", Code: 1}
@@ -195,10 +184,8 @@ func (s *Systemd) startService(m *memory, name string, l *life, d definition, fa
 			l.Active, l.Sub = "active", "exited"
 		}
 		m.Calls["ran "+name]++
-		return Answer{}
-	}
-	if after := lifetime(d); after > 0 {
-		l.Ends = m.Now + after
+	case lifetime(d) > 0:
+		l.Ends = m.Now + lifetime(d)
 	}
 	return Answer{}
 }
@@ -323,7 +310,7 @@ func (s *Systemd) show(m *memory, wanted, names []string) Answer {
 				lines = append(lines, key+"="+value)
 			}
 		}
-		sort.Strings(lines)
+		slices.Sort(lines)
 		blocks = append(blocks, strings.Join(lines, "\n"))
 	}
 	return Answer{Out: strings.Join(blocks, "\n\n") + "\n"}
@@ -387,8 +374,7 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 		}
 	}
 	for _, property := range []string{"RequiredBy", "BoundBy", "ConsistsOf", "ConflictedBy", "TriggeredBy", "WantedBy", "PropagatesReloadTo"} {
-		sort.Strings(by[property])
-		props[property] = strings.Join(by[property], " ")
+		props[property] = strings.Join(slices.Sorted(slices.Values(by[property])), " ")
 	}
 	return props
 }
@@ -398,11 +384,10 @@ func (s *Systemd) aliases(id string) []string {
 	var names []string
 	for _, dir := range s.dirs() {
 		for at, target := range s.links(dir) {
-			if path.Dir(at) == "." && at != id && path.Base(target) == id && !slices.Contains(names, at) {
+			if path.Dir(at) == "." && at != id && path.Base(target) == id {
 				names = append(names, at)
 			}
 		}
 	}
-	sort.Strings(names)
-	return names
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }

@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -105,7 +104,7 @@ func (s *Systemd) Run(argv ...string) (Answer, bool) {
 		return s.with(func(m *memory) Answer {
 			answer := s.systemctl(m, argv[1:])
 			if err := s.writeInvocationLinks(m); err != nil {
-				return Answer{Err: err.Error(), Code: 1}
+				return answerOf(err)
 			}
 			return answer
 		}), true
@@ -187,20 +186,13 @@ func (s *Systemd) with(do func(*memory) Answer) Answer {
 		err = json.Unmarshal(data, m)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Answer{Err: err.Error(), Code: 1}
+		return answerOf(err)
 	}
 	s.tick(m)
 	a := do(m)
 	s.tick(m)
-	data, err = json.Marshal(m)
-	if err == nil {
-		err = os.WriteFile(s.State+".new", data, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(s.State+".new", s.State)
-	}
-	if err != nil {
-		return Answer{Err: err.Error(), Code: 1}
+	if err := saveJSON(s.State, m); err != nil {
+		return answerOf(err)
 	}
 	return a
 }
@@ -228,12 +220,8 @@ func (s *Systemd) ended(m *memory, name string, l *life) {
 	u := parse(l.Text)
 	at := l.Ends
 	l.Ends, l.PID, l.Exited = 0, 0, at
-	if l.Job != 0 {
+	if l.Job != 0 || l.Sub == "start" {
 		l.Active, l.Sub, l.Entered, l.Job = "active", "running", at, 0
-		return
-	}
-	if l.Sub == "start" {
-		l.Active, l.Sub, l.Entered = "active", "running", at
 		return
 	}
 	if l.Sub == "auto-restart" {
@@ -271,10 +259,7 @@ func (m *memory) log(name, line string) { m.Logs[name] = append(m.Logs[name], li
 // journal answers journalctl.
 func (m *memory) journal(args []string) Answer {
 	name, most := "", 10
-	for i, arg := range args {
-		if arg == "-u" || arg == "--unit" {
-			name = args[i+1]
-		}
+	for _, arg := range args {
 		if strings.HasPrefix(arg, exitLogPrefix) {
 			name = arg
 		}
@@ -283,11 +268,11 @@ func (m *memory) journal(args []string) Answer {
 		}
 		if n, ok := strings.CutPrefix(arg, "--lines="); ok {
 			if _, err := fmt.Sscan(n, &most); err != nil {
-				return Answer{Err: err.Error(), Code: 1}
+				return answerOf(err)
 			}
 		}
 	}
 	lines := m.Logs[name]
 	lines = lines[max(0, len(lines)-most):]
-	return Answer{Out: strings.Join(append(slices.Clone(lines), ""), "\n")}
+	return Answer{Out: joinLines(lines)}
 }

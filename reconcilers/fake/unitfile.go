@@ -8,7 +8,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
 )
 
@@ -17,11 +16,9 @@ func (s *Systemd) dirs() []string {
 	if s.Home != "" {
 		return []string{s.Home + "/.config/systemd/user", fmt.Sprintf("/run/user/%d/systemd/user", os.Geteuid()), "/etc/systemd/user", "/usr/lib/systemd/user"}
 	}
-	return systemDirs
-}
-
-var systemDirs = []string{
-	"/etc/systemd/system", "/run/systemd/system", "/run/systemd/generator", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system",
+	return []string{
+		"/etc/systemd/system", "/run/systemd/system", "/run/systemd/generator", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system",
+	}
 }
 
 // A definition is a unit file with its drop-ins: values by section and name.
@@ -142,10 +139,9 @@ func (s *Systemd) find(name string) place {
 }
 
 func (s *Systemd) dropIns(name string) string {
-	text, dirs := "", s.dirs()
-	for i := len(dirs) - 1; i >= 0; i-- {
-		files, _ := filepath.Glob(s.Root + dirs[i] + "/" + name + ".d/*.conf")
-		sort.Strings(files)
+	text := ""
+	for _, dir := range slices.Backward(s.dirs()) {
+		files, _ := filepath.Glob(s.Root + dir + "/" + name + ".d/*.conf")
 		for _, file := range files {
 			if data, err := os.ReadFile(file); err == nil {
 				text += "\n" + string(data)
@@ -214,11 +210,9 @@ func (s *Systemd) fileState(name string) string {
 	switch {
 	case p.linked:
 		return "linked" + suffix(p.path)
-	case indirect:
-		return "indirect"
-	case d.installable():
+	case !indirect && d.installable():
 		return "disabled"
-	case len(d.list("Install", "Also")) > 0:
+	case indirect || len(d.list("Install", "Also")) > 0:
 		return "indirect"
 	}
 	return "static"

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -59,10 +60,7 @@ func assigned(all []assignment, name string) setting {
 			matched = a.setting
 		}
 	}
-	if named.file != "" {
-		return named
-	}
-	return matched
+	return cmp.Or(named, matched)
 }
 
 // bootValue returns what the host boots a parameter with, and the last broader parameter that resets it, with the value that it

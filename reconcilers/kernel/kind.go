@@ -14,6 +14,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -68,16 +69,15 @@ var ModuleKind = port.Kind{
 var parameterName = pattern.Of(`^[A-Za-z0-9_][A-Za-z0-9_@:+-]*([./][A-Za-z0-9_@:+-]+)+$`)
 
 func checkParameter(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
+	var problems problem.List
 	if name := port.Str(a, "name"); !parameterName().MatchString(name) {
-		problems = append(problems, scrolls.Problem{Attr: "name", Summary: "Not a parameter's name", Detail: fmt.Sprintf(
-			"%q is no parameter of the kernel. Write it as sysctl does, like \"vm.swappiness\".", name)})
+		problems.Addf("name", "Not a parameter's name", "%q is no parameter of the kernel. Write it as sysctl does, like \"vm.swappiness\".", name)
 	}
 	switch value := port.Str(a, "value"); {
 	case value == "true" || value == "false":
-		problems = append(problems, scrolls.Problem{Attr: "value", Summary: "Not a parameter's value", Detail: "The kernel's words for true and false are 1 and 0."})
+		problems.Add("value", "Not a parameter's value", "The kernel's words for true and false are 1 and 0.")
 	case strings.TrimSpace(value) == "" || strings.ContainsAny(value, "\n\x00"):
-		problems = append(problems, scrolls.Problem{Attr: "value", Summary: "Not a parameter's value", Detail: "A value is one line that is not empty."})
+		problems.Add("value", "Not a parameter's value", "A value is one line that is not empty.")
 	}
 	return problems
 }

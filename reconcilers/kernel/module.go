@@ -112,19 +112,18 @@ func (modules) Want(_ context.Context, w *port.World, v single.View[Module]) (si
 	if err := v.Now.Refuse(w, file, v.Glyph.Key); err != nil {
 		return single.Target[Module]{}, &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: err}
 	}
-	var does []string
+	reason := "already loaded"
 	if w.Host.Booted && !v.Now.Loaded {
-		to.Loaded = true
-		does = append(does, "loaded now")
+		to.Loaded, reason = true, "loaded now"
 	}
 	if v.Now.boots == "" {
 		to.File, to.boots = v.Now.With(w, "# Made by golem: change the scroll, not this file.\n"+v.Resource+"\n"), file
-		does = append(does, "loaded at boot")
+		reason = "loaded at boot"
+		if to.Loaded != v.Now.Loaded {
+			reason = "loaded now and at boot"
+		}
 	}
-	if len(does) == 0 {
-		does = []string{"already loaded"}
-	}
-	return moduleTarget(v, port.EffectWrite, to, strings.Replace(strings.Join(does, " and "), "now and loaded at", "now and at", 1)), nil
+	return moduleTarget(v, port.EffectWrite, to, reason), nil
 }
 
 func moduleTarget(v single.View[Module], effect port.Effect, to Module, reason string) single.Target[Module] {

@@ -36,8 +36,8 @@ const dir = "/usr/lib/locale"
 
 func pathOf(name string) string { return dir + "/" + spelled(name) }
 
-// spelled returns a locale's name as libc has it.
-func spelled(name string) string { return nameOf(name).inLibc() }
+// spelled returns a locale's name as libc's directories and `locale -a` have it.
+func spelled(name string) string { return nameOf(name).with(".utf8") }
 
 func (locales) Name(g *scrolls.Glyph) string { return nameOf(port.Str(g.Attrs, "name")).String() }
 

@@ -42,9 +42,6 @@ func (n name) with(charset string) string {
 // String returns the usual spelling.
 func (n name) String() string { return n.with(".UTF-8") }
 
-// inLibc returns the spelling of libc's directories and of `locale -a`.
-func (n name) inLibc() string { return n.with(".utf8") }
-
 // source returns the name of the description that localedef reads.
 func (n name) source() string { return n.language + n.modifier }
 

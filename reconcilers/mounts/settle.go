@@ -151,8 +151,7 @@ func hidden(w *port.World, target string) (string, error) {
 	if len(names) == 0 {
 		return "", err
 	}
-	slices.Sort(names)
-	return path.Join(target, names[0]), err
+	return path.Join(target, slices.Min(names)), err
 }
 
 // Prepare notes the directories that golem makes to mount something on. For an unmounted file system, it names the users, and

@@ -117,15 +117,13 @@ func serviceText(g *scrolls.Glyph) string {
 	b.WriteString(mark)
 	unitSection(&b, a)
 	b.WriteString("\n[Service]\n")
-	if values, ok := port.Object(a, "settings")["Type"]; !ok {
-		typ := "exec"
-		if timed {
-			typ = "oneshot"
-		}
-		fmt.Fprintf(&b, "Type=%s\n", typ)
-	} else {
-		fmt.Fprintf(&b, "Type=%s\n", strings.Join(settingValues(values), ""))
+	typ := "exec"
+	if values, ok := port.Object(a, "settings")["Type"]; ok {
+		typ = strings.Join(settingValues(values), "")
+	} else if timed {
+		typ = "oneshot"
 	}
+	fmt.Fprintf(&b, "Type=%s\n", typ)
 	fmt.Fprintf(&b, "ExecStart=%s\n", systemd.CommandLine(argv(g)))
 	if dir := port.Str(a, "dir"); dir != "" {
 		fmt.Fprintf(&b, "WorkingDirectory=%s\n", systemd.Literal(dir))
@@ -179,8 +177,7 @@ func envLines(b *strings.Builder, g *scrolls.Glyph) {
 	}
 	env := port.Object(g.Attrs, "env")
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		value, _ := env[name].(string)
-		fmt.Fprintf(b, "Environment=%s\n", systemd.Quote(name+"="+value))
+		fmt.Fprintf(b, "Environment=%s\n", systemd.Quote(name+"="+port.Str(env, name)))
 	}
 }
 
@@ -195,8 +192,7 @@ func hiddenEnv(g *scrolls.Glyph) string {
 	b.WriteString(mark)
 	quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`", `$`, `\$`)
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		value, _ := env[name].(string)
-		fmt.Fprintf(&b, "%s=\"%s\"\n", name, quoted.Replace(value))
+		fmt.Fprintf(&b, "%s=\"%s\"\n", name, quoted.Replace(port.Str(env, name)))
 	}
 	return b.String()
 }

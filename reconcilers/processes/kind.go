@@ -100,9 +100,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if !nameForm().MatchString(name) || strings.HasSuffix(name, ".service") || strings.HasSuffix(name, ".timer") {
 		problems.Addf("name", "Not a process's name", "%q must be letters, digits, \"_\", \"-\" and \".\", without \".service\": golem makes NAME.service of it.", name)
 	}
-	problems = append(problems, checkBundle(a)...)
-	problems = append(problems, checkCommand(a)...)
-	problems = append(problems, checkPlace(a)...)
+	problems = slices.Concat(problems, checkBundle(a), checkCommand(a), checkPlace(a))
 	for _, key := range slices.Sorted(maps.Keys(port.Object(a, "env"))) {
 		if !port.EnvName().MatchString(key) {
 			problems.Addf("env", "Not a variable's name", "%q cannot be the name of an environment variable.", key)
@@ -184,10 +182,8 @@ func checkCommand(a scrolls.Attrs) []scrolls.Problem {
 	if len(command) == 0 || command[0] == "" {
 		return one("Command is empty", "The first word is the program.")
 	}
-	for _, word := range command {
-		if strings.ContainsRune(word, 0) {
-			return one("Command holds a NUL byte", "No argument can hold one.")
-		}
+	if strings.ContainsRune(strings.Join(command, ""), 0) {
+		return one("Command holds a NUL byte", "No argument can hold one.")
 	}
 	program := command[0]
 	files := port.Object(a, "bundle")

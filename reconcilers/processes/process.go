@@ -39,10 +39,8 @@ type pathState struct {
 
 // at is what a State has at a path; nil for nothing.
 func (s State) at(p string) *pathState {
-	for i := range s.Paths {
-		if s.Paths[i].Path == p {
-			return &s.Paths[i]
-		}
+	if i := slices.IndexFunc(s.Paths, func(one pathState) bool { return one.Path == p }); i >= 0 {
+		return &s.Paths[i]
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -72,11 +73,11 @@ func settingLines(b *strings.Builder, a scrolls.Attrs, which func(name string) b
 
 // checkPlace finds mistakes in a process's directory and in the units that it follows.
 func checkPlace(a scrolls.Attrs) []scrolls.Problem {
-	var problems []scrolls.Problem
-	if dir, ok := a["dir"].(string); ok {
-		if !path.IsAbs(dir) || path.Clean(dir) != dir || strings.TrimSpace(dir) != dir {
-			problems = append(problems, scrolls.Problem{Attr: "dir", Summary: "Path is not absolute", Detail: fmt.Sprintf("%q must be a clean path from the root, like \"/srv/app\".", dir)})
-		}
+	var problems problem.List
+	dir, given := a["dir"].(string)
+	isClean := path.IsAbs(dir) && path.Clean(dir) == dir && strings.TrimSpace(dir) == dir
+	if given && !isClean {
+		problems.Addf("dir", "Path is not absolute", "%q must be a clean path from the root, like \"/srv/app\".", dir)
 	}
 	for _, attr := range []string{"after", "requires"} {
 		for _, name := range port.Strings(a, attr) {

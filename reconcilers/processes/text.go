@@ -1,7 +1,7 @@
 package processes
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,10 +32,8 @@ func (t *turn) brief(g *scrolls.Glyph) string {
 	if !slices.Contains(g.Secret, "command") {
 		text += " that runs " + host.CommandText(port.Strings(g.Attrs, "command"))
 	}
-	if files := port.Object(g.Attrs, "bundle"); len(files) == 1 {
-		text += " with a bundle of 1 file"
-	} else if len(files) > 1 {
-		text += fmt.Sprintf(" with a bundle of %d files", len(files))
+	if files := port.Object(g.Attrs, "bundle"); len(files) > 0 {
+		text += " with a bundle of " + port.Counted(len(files), "file")
 	}
 	if on, ok := g.Attrs["enabled"].(bool); ok && !on {
 		text += ", not enabled"
@@ -110,11 +108,9 @@ func (t *turn) removal() string {
 	if t.old.timed {
 		goes = append(goes, "timer")
 	}
-	for p := range t.old.paths {
-		if strings.HasPrefix(p, bundleDir+"/") {
-			goes = append(goes, "bundle")
-			break
-		}
+	isInBundle := func(p string) bool { return strings.HasPrefix(p, bundleDir+"/") }
+	if slices.ContainsFunc(slices.Collect(maps.Keys(t.old.paths)), isInBundle) {
+		goes = append(goes, "bundle")
 	}
 	text := port.AndList(goes) + " removed; golem created it"
 	if len(t.stops()) > 0 {

@@ -96,8 +96,7 @@ func fields(text string) string {
 			all = append(all, line)
 		}
 	}
-	slices.Sort(all)
-	return strings.Join(all, "\n")
+	return strings.Join(sorted(all), "\n")
 }
 
 // Compared leaves out apt's lists: they are a cache.

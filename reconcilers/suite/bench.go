@@ -35,14 +35,10 @@ func New(t *rapid.T, s Subject, kind *port.Kind) *Bench {
 		base = "/dev/shm"
 	}
 	root, err := os.MkdirTemp(base, "golem-suite-")
-	if err != nil {
-		t.Fatal(err)
-	}
 	b := &Bench{T: t, Kind: kind, Root: root, Store: Store{}, subject: s}
+	b.Must(err)
 	h, err := host.OpenHost(root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b.Must(err)
 	b.newWorld(h)
 	b.print = s.Host(b)
 	b.Declare(s.Samples[kind.Name](t))

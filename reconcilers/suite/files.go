@@ -46,30 +46,20 @@ func (b *Bench) DrawFiles(texts ...string) {
 func (b *Bench) PrintFiles() string {
 	var out strings.Builder
 	b.Must(filepath.WalkDir(b.Root, func(p string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
+		b.Must(err)
 		var st unix.Stat_t
-		if err := unix.Lstat(p, &st); err != nil {
-			return err
-		}
+		b.Must(unix.Lstat(p, &st))
 		fmt.Fprintf(&out, "%s %o %d:%d", strings.TrimPrefix(p, b.Root), st.Mode, st.Uid, st.Gid)
 		switch st.Mode & unix.S_IFMT {
 		case unix.S_IFREG:
 			data, err := os.ReadFile(p)
-			if err != nil {
-				return err
-			}
+			b.Must(err)
 			x, err := host.ReadXattrs(host.LinkXattrs{Path: p})
 			fmt.Fprintf(&out, " %q %d %v", data, st.Mtim.Nano(), x)
-			if err != nil {
-				return err
-			}
+			b.Must(err)
 		case unix.S_IFLNK:
 			target, err := os.Readlink(p)
-			if err != nil {
-				return err
-			}
+			b.Must(err)
 			out.WriteString(" -> " + target)
 		}
 		out.WriteByte('\n')

@@ -17,7 +17,7 @@ func findByID(ctx context.Context, w *port.World, kind, id string) (*server, add
 	if err := port.RefuseTree(w); err != nil {
 		return nil, address{}, err
 	}
-	var why error
+	why := port.Refuse("no server of this host has it")
 	for _, at := range addressesOf(kind, id) {
 		s, err := connect(ctx, w, at, 0)
 		trouble := troubleOf(err)
@@ -30,9 +30,6 @@ func findByID(ctx context.Context, w *port.World, kind, id string) (*server, add
 		case kind == databaseKind && s.database(at.Name) != nil, kind == userKind && s.user(at) != nil:
 			return s, at, nil
 		}
-	}
-	if why == nil {
-		why = port.Refuse("no server of this host has it")
 	}
 	return nil, address{}, why
 }

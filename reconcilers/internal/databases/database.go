@@ -59,7 +59,7 @@ type (
 func (databases) Name(g *scrolls.Glyph) string { return databaseAt(g.Attrs).resource() }
 
 func (databases) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	return needsLiveHost(w, glyphs), nil
+	return needsLiveHost(w, databaseKind, glyphs), nil
 }
 
 // Look is never called. LookFor looks instead, since the glyph names the server.

@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -87,20 +87,14 @@ var UserKind = port.Kind{
 	},
 }
 
-type problems []scrolls.Problem
-
-func (p *problems) add(attr, summary, format string, args ...any) {
-	*p = append(*p, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
-}
-
 // checkServer checks the arguments that choose the server, and returns the engine.
-func (p *problems) checkServer(a scrolls.Attrs) string {
+func checkServer(p *problem.List, a scrolls.Attrs) string {
 	at := databaseAt(a)
 	if engineNames[at.Engine] == "" || a["engine"] == "" {
-		p.add("engine", "Unknown engine", "%q is neither \"postgresql\" nor \"mariadb\".", port.Str(a, "engine"))
+		p.Addf("engine", "Unknown engine", "%q is neither \"postgresql\" nor \"mariadb\".", port.Str(a, "engine"))
 	}
 	if a["port"] != nil && (at.Port < 1 || at.Port > 65535) {
-		p.add("port", "Not a port", "Write a whole number from 1 to 65535.")
+		p.Addf("port", "Not a port", "Write a whole number from 1 to 65535.")
 	}
 	return at.Engine
 }
@@ -113,44 +107,44 @@ const (
 )
 
 // checkName checks a name for an engine. limit is MariaDB's.
-func (p *problems) checkName(attr, engine, name string, limit int) {
+func checkName(p *problem.List, attr, engine, name string, limit int) {
 	const summary = "Not a name"
 	switch {
 	case name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
-		p.add(attr, summary, "%q must be one line of text, and not empty.", name)
+		p.Addf(attr, summary, "%q must be one line of text, and not empty.", name)
 	case engine == postgresql && len(name) > maxPostgreSQLName:
-		p.add(attr, summary, "%q has %d bytes, and PostgreSQL allows %d.", name, len(name), maxPostgreSQLName)
+		p.Addf(attr, summary, "%q has %d bytes, and PostgreSQL allows %d.", name, len(name), maxPostgreSQLName)
 	case engine == mariadb && utf8.RuneCountInString(name) > limit:
-		p.add(attr, summary, "%q is too long: MariaDB allows %d characters.", name, limit)
+		p.Addf(attr, summary, "%q is too long: MariaDB allows %d characters.", name, limit)
 	case engine == mariadb && (strings.HasSuffix(name, " ") || strings.ContainsFunc(name, func(r rune) bool { return r > 0xffff })):
-		p.add(attr, summary, "MariaDB cannot store %q: a name has no emoji, and no space at its end.", name)
+		p.Addf(attr, summary, "MariaDB cannot store %q: a name has no emoji, and no space at its end.", name)
 	}
 }
 
 var settingForm = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9_.@-]*$`)
 
 func checkDatabase(a scrolls.Attrs) []scrolls.Problem {
-	var p problems
-	engine := p.checkServer(a)
-	p.checkName("name", engine, port.Str(a, "name"), maxMariaDBDatabase)
+	var p problem.List
+	engine := checkServer(&p, a)
+	checkName(&p, "name", engine, port.Str(a, "name"), maxMariaDBDatabase)
 	if owner, ok := a["owner"].(string); ok && engine == mariadb {
-		p.add("owner", "Argument without effect", "A MariaDB database has no owner. Write grants = { %q = \"all\" } in its database_user.", port.Str(a, "name"))
+		p.Addf("owner", "Argument without effect", "A MariaDB database has no owner. Write grants = { %q = \"all\" } in its database_user.", port.Str(a, "name"))
 	} else if ok {
-		p.checkName("owner", engine, owner, 0)
+		checkName(&p, "owner", engine, owner, 0)
 	}
 	for _, attr := range []string{"encoding", "collation"} {
 		if text, ok := a[attr].(string); ok && !settingForm().MatchString(text) {
-			p.add(attr, "Not a name", "%q is no %s: that has only letters, digits, \"_\", \"-\", \".\" and \"@\".", text, attr)
+			p.Addf(attr, "Not a name", "%q is no %s: that has only letters, digits, \"_\", \"-\", \".\" and \"@\".", text, attr)
 		}
 	}
 	extensions := port.Strings(a, "extensions")
 	if len(extensions) > 0 && engine == mariadb {
-		p.add("extensions", "Argument without effect", "Only PostgreSQL has extensions. Remove the argument.")
+		p.Addf("extensions", "Argument without effect", "Only PostgreSQL has extensions. Remove the argument.")
 		return p
 	}
 	for i, name := range extensions {
-		if p.checkName("extensions", engine, name, 0); slices.Contains(extensions[:i], name) {
-			p.add("extensions", "Extension is listed twice", "Write %q once.", name)
+		if checkName(&p, "extensions", engine, name, 0); slices.Contains(extensions[:i], name) {
+			p.Addf("extensions", "Extension is listed twice", "Write %q once.", name)
 		}
 	}
 	return p
@@ -159,24 +153,24 @@ func checkDatabase(a scrolls.Attrs) []scrolls.Problem {
 var hostForm = pattern.Of(`^[A-Za-z0-9_.%:/-]{1,255}$`)
 
 func checkUser(a scrolls.Attrs) []scrolls.Problem {
-	var p problems
-	engine, name := p.checkServer(a), port.Str(a, "name")
-	p.checkName("name", engine, name, maxMariaDBUser)
+	var p problem.List
+	engine, name := checkServer(&p, a), port.Str(a, "name")
+	checkName(&p, "name", engine, name, maxMariaDBUser)
 	if engine == postgresql && (strings.HasPrefix(name, "pg_") || name == "public" || name == "none" || isGroup(name)) {
-		p.add("name", "Name is reserved", "%q is reserved for the roles of PostgreSQL or golem. Choose another name.", name)
+		p.Addf("name", "Name is reserved", "%q is reserved for the roles of PostgreSQL or golem. Choose another name.", name)
 	}
 	if text, ok := a["host"].(string); ok && engine == postgresql {
-		p.add("host", "Argument without effect", "Only a MariaDB user has a host. For PostgreSQL, add a line to pg_hba.conf.")
+		p.Addf("host", "Argument without effect", "Only a MariaDB user has a host. For PostgreSQL, add a line to pg_hba.conf.")
 	} else if ok && !hostForm().MatchString(text) {
-		p.add("host", "Not a host", "%q is no host name, address or pattern, like \"localhost\" or \"10.0.0.%%\".", text)
+		p.Addf("host", "Not a host", "%q is no host name, address or pattern, like \"localhost\" or \"10.0.0.%%\".", text)
 	}
 	if text, ok := a["password"].(string); ok && (text == "" || strings.ContainsRune(text, 0)) {
-		p.add("password", "Not a password", "A password is not empty, and has no NUL byte. Remove the argument for a user without one.")
+		p.Addf("password", "Not a password", "A password is not empty, and has no NUL byte. Remove the argument for a user without one.")
 	}
 	grants := grantsOf(a)
 	for _, database := range slices.Sorted(maps.Keys(grants)) {
-		if p.checkName("grants", engine, database, maxMariaDBDatabase); !slices.Contains(levels, grants[database]) {
-			p.add("grants", "Unknown grant", "%q, for the database %q, is none of \"read\", \"write\" and \"all\".", grants[database], database)
+		if checkName(&p, "grants", engine, database, maxMariaDBDatabase); !slices.Contains(levels, grants[database]) {
+			p.Addf("grants", "Unknown grant", "%q, for the database %q, is none of \"read\", \"write\" and \"all\".", grants[database], database)
 		}
 	}
 	return p

@@ -275,14 +275,10 @@ func (c *catalog) add(row mariaRow) error {
 }
 
 func (c *mariaClient) contents(ctx context.Context, database string) (*contents, error) {
-	out, err := c.query(ctx, fmt.Sprintf(`SELECT JSON_OBJECT(
-  'tables', (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s),
-  'others', (SELECT COUNT(*) FROM mysql.proc WHERE db = %[1]s) + (SELECT COUNT(*) FROM mysql.event WHERE db = %[1]s))`, quoteMariaText(database)))
-	if err != nil {
-		return nil, err
-	}
 	var read contents
-	return &read, failed(json.Unmarshal(out, &read), "read the answer of mariadb")
+	return &read, c.queryJSON(ctx, fmt.Sprintf(`SELECT JSON_OBJECT(
+  'tables', (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s),
+  'others', (SELECT COUNT(*) FROM mysql.proc WHERE db = %[1]s) + (SELECT COUNT(*) FROM mysql.event WHERE db = %[1]s))`, quoteMariaText(database)), &read)
 }
 
 func (c *mariaClient) hasCollation(ctx context.Context, encoding, collation string) (bool, error) {

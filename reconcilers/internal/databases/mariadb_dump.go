@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // mariaDumpFacts selects whether the server can dump the history of a table, and the definers of the functions that the
@@ -58,14 +59,13 @@ func (c *mariaClient) dump(ctx context.Context, db databaseEntry, to io.Writer) 
 // MariaDB creates no view that calls a function without a definer.
 func standIns(database string, definers []string) (create, drop string) {
 	for i, definer := range definers {
-		at := strings.LastIndexByte(definer, '@')
-		if at < 0 || at == len(definer)-1 {
+		name, from, _ := port.CutLast(definer, '@')
+		if from == "" {
 			continue // a role
 		}
-		user := address{Name: definer[:at], Host: definer[at+1:]}
+		user := address{Name: name, Host: from}
 		missing := fmt.Sprintf("@golem_missing_%d", i)
-		create += fmt.Sprintf("SET %s = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = %s AND Host = %s);\n%s;\n%s;\n",
-			missing, quoteMariaText(user.Name), quoteMariaText(user.Host),
+		create += fmt.Sprintf("SET %s = NOT EXISTS (SELECT 1 FROM mysql.global_priv %s);\n%s;\n%s;\n", missing, rowOf(user),
 			executeIf(missing, "CREATE USER "+accountOf(user)+" IDENTIFIED VIA unix_socket ACCOUNT LOCK"),
 			executeIf(missing, fmt.Sprintf("GRANT EXECUTE ON %s.* TO %s", quoteMariaName(patternOf(database)), accountOf(user))))
 		drop += executeIf(missing, "DROP USER "+accountOf(user)) + ";\n"

@@ -111,8 +111,7 @@ func (c *postgresClient) explain(ctx context.Context, err error) error {
 		}
 	case ran.Code == noConnection && postgresIsDown().MatchString(ran.Message):
 		return postgresDown(ctx, c.w, fmt.Sprintf("PostgreSQL on port %d does not accept connections", c.port))
-	}
-	if ran.Code == noConnection && strings.Contains(ran.Message, "is not currently accepting connections") {
+	case ran.Code == noConnection && strings.Contains(ran.Message, "is not currently accepting connections"):
 		return &serverError{denied, "it does not accept connections", "allow them with ALTER DATABASE … ALLOW_CONNECTIONS true, and run golem again"}
 	}
 	var said []string

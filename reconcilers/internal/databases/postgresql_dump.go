@@ -135,6 +135,7 @@ func (c *postgresClient) checksums(ctx context.Context, database string) (checks
 	return sums, c.explain(ctx, err)
 }
 
+// checksumsBy reads JSON pairs of an object and a text. The texts of one object are joined.
 func (c *postgresClient) checksumsBy(ctx context.Context, run runner, database string) (checksums, error) {
 	cmd := c.psql(database)
 	cmd.Stdin, cmd.Awaited = []byte(postgresChecksums), true // a recovery cannot rename the database while this is connected
@@ -142,13 +143,8 @@ func (c *postgresClient) checksumsBy(ctx context.Context, run runner, database s
 	if err != nil {
 		return nil, err
 	}
-	return readChecksums(out.Stdout)
-}
-
-// readChecksums reads JSON pairs of an object and a text. The texts of one object are joined.
-func readChecksums(pairs []byte) (checksums, error) {
 	sums := checksums{}
-	for rows := json.NewDecoder(bytes.NewReader(pairs)); rows.More(); {
+	for rows := json.NewDecoder(bytes.NewReader(out.Stdout)); rows.More(); {
 		var pair [2]string
 		if err := rows.Decode(&pair); err != nil {
 			return nil, failed(err, "read the checksums")

@@ -14,10 +14,8 @@ import (
 // postgresPrivileges has what each level adds to the one before it, of the privileges that postgresql_contents.sql reports.
 var postgresPrivileges = map[string][]string{"read": {"SELECT"}, "write": {"INSERT", "UPDATE", "DELETE"}}
 
-const (
-	// plainMember is a membership that golem can revoke and grant again: it has no options, and a superuser granted it.
-	plainMember = "member"
-)
+// plainMember is a membership that golem can revoke and grant again: it has no options, and a superuser granted it.
+const plainMember = "member"
 
 func (postgresEngine) levelOf(held []string) string {
 	held = among(levels, held)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -124,17 +125,11 @@ func goneWithServer(err error, s *state.Step) error {
 func (reconciler[S]) Stays(s *state.Step, _ bool) string { return s.Stays }
 
 // needsLiveHost refuses glyphs on a file tree.
-func needsLiveHost(w *port.World, glyphs []*scrolls.Glyph) []port.Mistake {
+func needsLiveHost(w *port.World, kind string, glyphs []*scrolls.Glyph) []port.Mistake {
 	if w.Host.Booted {
 		return nil
 	}
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-			Summary: "Needs a live host", Detail: "A " + g.Kind + " needs a running server, and this is a file tree.",
-		}})
-	}
-	return mistakes
+	return problem.OfAll(glyphs, "", "Needs a live host", "A "+kind+" needs a running server, and this is a file tree.")
 }
 
 // serverFor returns the server of a glyph and its place there. The server is nil if it does not answer; the place says why.

@@ -76,20 +76,19 @@ func databasesOf(states ...User) []string {
 // describeGrant tells how a user's level on a database changes; "" if it stays as declared.
 func describeGrant(now, to User, database string) string {
 	was, is, name := now.levelOn(database), to.levelOn(database), host.Quoted(database)
-	gains, loses := len(without(to.Grants[database], now.Grants[database])) > 0, now.loses(to, database)
+	gains := len(without(to.Grants[database], now.Grants[database])) > 0
+	isSame := !gains && !now.loses(to, database)
 	switch {
-	case !gains && !loses && slices.Contains(now.Gaps, database):
+	case isSame && slices.Contains(now.Gaps, database):
 		return fmt.Sprintf("%s does not cover all of %s", is, name)
-	case !gains && !loses && isAbove(is, to.Levels[database]):
+	case (isSame || was == is) && isAbove(is, to.Levels[database]):
 		return fmt.Sprintf("keeps %s on %s", is, name)
-	case !gains && !loses:
+	case isSame:
 		return ""
 	case is == "" && was == "":
 		return "revokes its grant on " + name
 	case is == "":
 		return fmt.Sprintf("revokes %s on %s", was, name)
-	case was == is && isAbove(is, to.Levels[database]):
-		return fmt.Sprintf("keeps %s on %s", is, name)
 	case was == is && !gains:
 		return fmt.Sprintf("leaves %s on %s", is, name)
 	case was == "" || was == is:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golem/reconcilers/port"
@@ -178,19 +179,15 @@ func (c *contents) unused(names []string) []string {
 }
 
 func (c *catalog) database(name string) *databaseEntry {
-	for _, db := range c.Databases {
-		if db.Name == name {
-			return db
-		}
+	if i := slices.IndexFunc(c.Databases, func(db *databaseEntry) bool { return db.Name == name }); i >= 0 {
+		return c.Databases[i]
 	}
 	return nil
 }
 
 func (c *catalog) user(at address) *userEntry {
-	for _, u := range c.Users {
-		if u.Name == at.Name && u.Host == at.Host {
-			return u
-		}
+	if i := slices.IndexFunc(c.Users, func(u *userEntry) bool { return u.Name == at.Name && u.Host == at.Host }); i >= 0 {
+		return c.Users[i]
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type (
 func (users) Name(g *scrolls.Glyph) string { return userAt(g.Attrs).resource() }
 
 func (users) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	return needsLiveHost(w, glyphs), nil
+	return needsLiveHost(w, userKind, glyphs), nil
 }
 
 // Look is never called. LookFor looks instead, since the glyph names the server.

@@ -2,6 +2,7 @@ package trees
 
 import (
 	"cmp"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -41,7 +42,7 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 	}
 	for _, key := range t.w.Claims(path) {
 		g := t.w.InForce(key)
-		if g == nil || !isLayer(g) {
+		if g == nil || !slices.Contains(layerKinds, g.Kind) {
 			own.add(claims{allAttrs, allAttrs}) // the file of a process, a repository or the like
 			continue
 		}
@@ -78,14 +79,8 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 	return own, below
 }
 
-// isLayer reports whether a glyph is one that package paths keeps.
-func isLayer(g *scrolls.Glyph) bool {
-	switch g.Kind {
-	case "file", "directory", "link", "line", "region", "entry", "fstab":
-		return true
-	}
-	return false
-}
+// layerKinds are the kinds that package paths keeps.
+var layerKinds = []string{"file", "directory", "link", "line", "region", "entry", "fstab"}
 
 // checkoutAt returns the claims of a checkout of another user than the directory's owner. git works only in its user's files.
 func (t *turn) checkoutAt(dir string) inherited {

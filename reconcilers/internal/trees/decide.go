@@ -3,6 +3,7 @@ package trees
 import (
 	"fmt"
 
+	"golem/reconcilers/access"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -78,11 +79,11 @@ func (t *turn) entryOf(v visit) *entry {
 
 // observe completes the look at a path: without golem's grants, and as the earlier steps of a plan leave it.
 func (t *turn) observe(v *visit, old *entry) error {
-	isGranted, err := hasGrants(t.w, v.path)
+	grants, err := access.On(t.w, v.path)
 	if err != nil {
 		return err
 	}
-	if isGranted {
+	if len(grants.Access) > 0 {
 		likely := []int{t.wanted(*v, old)[mode]}
 		if old != nil && old.attrs.has(mode) {
 			likely = append(likely, old.to[mode])

@@ -135,11 +135,6 @@ type granted struct {
 	acl, plain host.ACL // with and without the grants
 }
 
-func hasGrants(w *port.World, path string) (bool, error) {
-	on, err := access.On(w, path)
-	return len(on.Access) > 0, err
-}
-
 // readGrants returns nil if the object has none. Else it takes them out of the object's mode. If one of likely with the grants
 // gives the ACL, that is the mode.
 func (o *object) readGrants(w *port.World, likely ...int) (*granted, error) {

@@ -71,27 +71,15 @@ func (h *TempHost) ChildCommand(act string, n int) *exec.Cmd {
 	return cmd
 }
 
-// killed runs an act in a child that dies at its n-th change. It says whether it did.
-func (h *TempHost) killed(t Tester, act string, n int) bool {
-	out, err := h.ChildCommand(act, n).CombinedOutput()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return false
-	case errors.As(err, &exit):
-		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() && status.Signal() == syscall.SIGKILL {
-			return true
-		}
-	}
-	t.Fatalf("%s, to be killed at %d: %v\n%s", act, n, err, out)
-	return false
-}
-
 // MustDie applies an act in a child process, and kills that at its n-th change. The package needs Main.
 func (h *TempHost) MustDie(t *testing.T, act string, n int) {
 	t.Helper()
-	if !h.killed(t, act, n) {
+	out, err := h.ChildCommand(act, n).CombinedOutput()
+	if err == nil {
 		t.Fatalf("%s has no change %d to be killed at", act, n)
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+		t.Fatalf("%s, to be killed at %d: %v\n%s", act, n, err, out)
 	}
 	t.Logf("killed at %d", n)
 }

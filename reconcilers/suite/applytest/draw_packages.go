@@ -91,13 +91,8 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 		h.InstallBase(t)
 	}
 	run := func(argv ...string) {
-		if _, err := h.Machine.Run(argv, ""); err != nil {
-			t.Fatal(err)
-		}
-	}
-	names := map[string]bool{}
-	for _, p := range h.Machine.Archive {
-		names[p.Name] = true
+		_, err := h.Machine.Run(argv, "")
+		must(t, err)
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "there") {
 		p := rapid.SampledFrom(h.Machine.Archive).Draw(t, "installed")
@@ -120,7 +115,7 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 	for _, id := range slices.Sorted(maps.Keys(h.Machine.Packages)) {
 		// Of the way there, dpkg's own note of what an older version shipped as
 		// configuration would show: nobody but dpkg can write that again.
-		if i := h.Machine.Packages[id]; plain && i.Status == "config-files" && i.Version != h.newest(id) {
+		if i := h.Machine.Packages[id]; plain && i.Status == "config-files" && i.Version != h.Machine.Candidate(id).Version {
 			run("apt-get", "purge", id)
 		}
 	}
@@ -134,17 +129,6 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 func (h *PkgHost) InstallBase(t Tester) {
 	h.Machine.Install(fake.Base(), false)
 	must(t, h.Machine.Save())
-}
-
-// newest is the newest version of a package in the archive.
-func (h *PkgHost) newest(name string) string {
-	best := ""
-	for _, p := range h.Machine.Archive {
-		if p.Name == name && (best == "" || fake.Compare(p.Version, best) > 0) {
-			best = p.Version
-		}
-	}
-	return best
 }
 
 // DrawPackageScroll draws a scroll of one to three leaves.

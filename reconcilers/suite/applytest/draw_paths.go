@@ -227,11 +227,10 @@ func drawGlyph(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
 	case "tree":
 		at := rapid.IntRange(0, len(lawTrees)-1).Filter(mine).Draw(t, "tree")
 		return Glyph("file", scrolls.Attrs{"path": lawTrees[at], "content": rapid.SampledFrom(treeTexts(lawTrees[at])).Filter(utf8.ValidString).Draw(t, "content")})
-	}
-	edit := kind == "line" || kind == "region"
-	if kind == "absent" {
+	case "absent":
 		return drawAbsent(t, mine)
 	}
+	edit := kind == "line" || kind == "region"
 	at := rapid.IntRange(0, len(LawFiles)-1).Filter(func(i int) bool { return edit || mine(i) }).Draw(t, "path")
 	attrs := scrolls.Attrs{"path": LawFiles[at]}
 	switch kind {

@@ -18,13 +18,9 @@ func (h *TempHost) Fingerprint(t Tester, times bool) map[string]string {
 	prints, program := map[string]string{}, OwnProgram()
 	inodes := map[uint64][]string{}
 	err := filepath.WalkDir(h.RootDir, func(p string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
+		must(t, err)
 		var st unix.Stat_t
-		if err := unix.Lstat(p, &st); err != nil {
-			return err
-		}
+		must(t, unix.Lstat(p, &st))
 		name := strings.TrimPrefix(p, h.RootDir)
 		if name == program {
 			return nil // its many bytes are only read
@@ -33,9 +29,7 @@ func (h *TempHost) Fingerprint(t Tester, times bool) map[string]string {
 		switch st.Mode & unix.S_IFMT {
 		case unix.S_IFREG:
 			data, err := os.ReadFile(p)
-			if err != nil {
-				return err
-			}
+			must(t, err)
 			text += fmt.Sprintf(" bytes %d %x", len(data), sha256.Sum256(data))
 			if times {
 				text += fmt.Sprintf(" mtime %d", st.Mtim.Nano())
@@ -43,9 +37,7 @@ func (h *TempHost) Fingerprint(t Tester, times bool) map[string]string {
 			inodes[st.Ino] = append(inodes[st.Ino], name)
 		case unix.S_IFLNK:
 			target, err := os.Readlink(p)
-			if err != nil {
-				return err
-			}
+			must(t, err)
 			text += " target " + target
 		}
 		prints[name] = text + xattrText(p) + flagsText(p, st.Mode)

@@ -98,9 +98,8 @@ func (h *PkgHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (ref
 	t.Logf("%s: %s", lineage, Describe(s))
 	before := h.Print(t)
 	report, err := h.Apply(s, lineage)
-	var diags *scrolls.Diagnostics
 	switch {
-	case err != nil && errors.As(err, &diags):
+	case errors.As(err, new(*scrolls.Diagnostics)):
 		if diff := Compare(before, h.Print(t)); diff != "" {
 			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 		}
@@ -196,18 +195,12 @@ func AptHost(t *testing.T, archive []*fake.Package, there ...string) *PkgHost {
 // Pkg makes a package. Each of more is a field with its value, like "depends libc".
 func Pkg(name, version string, more ...string) *fake.Package {
 	p := &fake.Package{Name: name, Version: version, Arch: "all"}
+	fields := map[string]*string{
+		"depends": &p.Depends, "conflicts": &p.Conflicts, "provides": &p.Provides, "replaces": &p.Replaces, "recommends": &p.Recommends,
+	}
 	for _, m := range more {
-		switch field, value, _ := strings.Cut(m, " "); field {
-		case "depends":
-			p.Depends = value
-		case "conflicts":
-			p.Conflicts = value
-		case "provides":
-			p.Provides = value
-		case "replaces":
-			p.Replaces = value
-		case "recommends":
-			p.Recommends = value
+		if field, value, _ := strings.Cut(m, " "); fields[field] != nil {
+			*fields[field] = value
 		}
 	}
 	return p

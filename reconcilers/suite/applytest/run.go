@@ -84,9 +84,8 @@ func (h *TempHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (re
 	t.Logf("%s: %s", lineage, Describe(s))
 	before := h.Fingerprint(t, true)
 	report, err := h.Apply(s, lineage)
-	var diags *scrolls.Diagnostics
 	switch {
-	case errors.As(err, &diags),
+	case errors.As(err, new(*scrolls.Diagnostics)),
 		errors.As(err, new(*port.AttrError)),                      // about a glyph of another scroll
 		err != nil && strings.Contains(err.Error(), "lies aside"): // about a glyph that is in no scroll any more (ADR 0067)
 		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {

@@ -118,9 +118,8 @@ func (h *UnitHost) RunChecked(t *rapid.T, s *scrolls.Scroll, stopped map[string]
 	t.Logf("apply %s", Describe(s))
 	was := h.Print()
 	r, err := h.Apply(s, "run")
-	var wrong *scrolls.Diagnostics
 	switch {
-	case errors.As(err, &wrong):
+	case errors.As(err, new(*scrolls.Diagnostics)):
 		h.Same("refused", was)
 		return false
 	case err == nil && r.Outcome == "rolled_back":
