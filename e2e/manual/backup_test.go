@@ -100,7 +100,7 @@ func TestThePageOnBackupsBringsALostServerBackAsPasted(t *testing.T) {
 	m.Sh("ls /var/lib/mysql/blog/posts.ibd /var/lib/postgresql/17/main/base /etc/letsencrypt/live/*/privkey.pem")
 	m.Cut()
 
-	staging := rentHost(t, desk, "bookworm", "192.0.2.11", "")
+	staging := rentHost(t, desk, "trixie", "192.0.2.11", "")
 	typeIn(page.snippet("staging") + "golem --on staging status")
 	wantSite("staging")
 	staging.Is("shop-mail.service inactive", "shop-report.timer inactive", "golem-restic.timer inactive")
