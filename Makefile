@@ -120,7 +120,7 @@ fuzz: ## every fuzz target for a minute
 	  done; \
 	done
 
-bench: build ## what golem costs beside the bare system calls and other tools; BENCH=server is only the real server, BENCH=daily only that server beside golem 1.1.0 and --on beside ssh, BENCH=lists only nginx with Debian's lists, BENCH=purge only a destroy with data, BENCH=upgrade only an upgrade and its way back, BENCH=release only a release of a Django site and of an Express one, BENCH=health only the built-in checks, BENCH=growth only many leaves on one file and many hosts, BENCH=big has 100,000 files, too
+bench: build ## what golem costs beside the bare system calls and other tools; BENCH=server is only the real server, BENCH=daily only that server beside golem 1.1.0 and --on beside ssh, BENCH=lists only nginx with Debian's lists, BENCH=purge only a destroy with data, BENCH=upgrade only an upgrade and its way back, BENCH=release only a release of a Django site and of an Express one, BENCH=backup only a backup and a restore of 2 GB, BENCH=health only the built-in checks, BENCH=growth only many leaves on one file and many hosts, BENCH=big has 100,000 files, too
 	@$(GO) run ./e2e/bench bin/golem
 
 bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packages and units on a booted host, too

@@ -121,9 +121,10 @@ func report(golem string) error {
 		{"upgrade", upgradeTable},
 		{"health", healthTable},
 		{"release", releaseTable},
+		{"backup", backupTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},
 	} {
-		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "growth"}, only) && part.name != only {
+		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()
