@@ -150,7 +150,10 @@ func TestABadBackupOrRestoreGivesOneMessageAndReplacesNoData(t *testing.T) {
 
 	harness.Says(t, m.Must("golem-restic", "restore", "latest", "paths"), "/srv/wiki.before-restore-")
 	wantOutput(m, "cat /srv/wiki/page /srv/wiki.before-restore-*/page", "saved\nlive\n") // the partial snapshots are newer
+	m.Write("/etc/golem-restic.d/rows", "dump echo a row\nload echo the server refuses >&2; false\n")
 	m.Must("systemctl", "start", "golem-restic")
+	resticRefuses(m, "the server refuses", "restore", "latest", "rows")
+	wantOutput(m, "find /var/lib/golem-restic -name dump", "")
 	m.Golem(0, "status")
 	harness.Hides(t, resticPassword, m.Must("journalctl"))
 

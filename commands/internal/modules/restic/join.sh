@@ -114,7 +114,7 @@ prepare_paths() {
 		exists "$path" || awaits_mount "$path" || (umask 022 && mkdir -p "$(realpath -m "${path%/*}/")" && ln -sT -- "$target" "$path")
 	done <"$job/links"
 	while IFS=$'\t' read -r path _ owner bits _ type; do
-		[[ $type = directory && ! -e $path ]] || continue
+		[[ $type = directory && (-d $path || ! -e $path) ]] || continue
 		awaits_mount "$path" || install -d -o "${owner%:*}" -g "${owner#*:}" -m "$bits" "$(realpath -m "$path")"
 	done <"$job/paths"
 }

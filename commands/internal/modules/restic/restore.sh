@@ -62,7 +62,8 @@ drop_job() {
 
 # fill ITEM does an item's pending job. The item's module calls it before any migration or start.
 fill() {
-	local name=$1 job=$state/pending/$1 other
+	local name=$1 other
+	job=$state/pending/$1 # not local, since the exit trap needs it
 	lock
 	[ -e "$job" ] || return 0
 	[ -e "$items/$name" ] || fail "No scroll declares the data $name."
@@ -108,7 +109,7 @@ unfill() {
 # restore SNAPSHOT [ITEM...] replaces data by hand. An item is pending only while its files move, so no apply repeats a failed attempt.
 # The jobs wait in $state/manual until all are fetched, so that old rows do not end up beside new uploads.
 restore() {
-	local line name job names=("${@:2}")
+	local line name names=("${@:2}")
 	lock
 	read_snapshots
 	line=$(find_snapshot "$1")
