@@ -1,5 +1,7 @@
 package entry
 
+import "slices"
+
 // A dialect says whose text a text is, by its place in dialects. Receipts hold it: the numbers stay.
 type dialect int
 
@@ -182,13 +184,7 @@ const configparserTruths = "true false yes no on off 1 0"
 
 // Dialects are the dialects that a scroll can name, in the order in which their files are looked for.
 func Dialects() []Grammar {
-	var all []Grammar
-	for _, g := range dialects {
-		if g.Name != "" {
-			all = append(all, g)
-		}
-	}
-	return all
+	return slices.DeleteFunc(slices.Clone(dialects[:]), func(g Grammar) bool { return g.Name == "" })
 }
 
 // dialectNamed is the dialect of a name.

@@ -2,10 +2,9 @@ package entry
 
 import (
 	"bytes"
-	"regexp"
+	"cmp"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // commentAt finds the comment behind a value, or the value's end, and says whether quotes are
@@ -137,9 +136,7 @@ func squeezed(raw string) string {
 }
 
 // phpExpression matches constants and what PHP reckons of them.
-var phpExpression = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[~!( ]*([A-Z]+_[A-Z0-9_]+|[0-9]+)( *[|&^] *[~!( ]*([A-Z]+_[A-Z0-9_]+|[0-9]+)[) ]*)*$`)
-})
+var phpExpression = lazyRegexp(`^[~!( ]*([A-Z]+_[A-Z0-9_]+|[0-9]+)( *[|&^] *[~!( ]*([A-Z]+_[A-Z0-9_]+|[0-9]+)[) ]*)*$`)
 
 // phpConstant returns the value of a bare word that PHP reads as a boolean or null, and a name of its
 // own for what it reckons.
@@ -162,7 +159,7 @@ func (g *Grammar) spell(text, old string) (string, error) {
 	if _, err := onOneLine(text); err != nil && !has(g.outside.pairs+g.inside.pairs, '\n') {
 		return "", err
 	}
-	if g.asIs && len(text) > 1 && text[0] == '"' && strings.IndexByte(text[1:], '"') == len(text)-2 && g.stands(text) == nil {
+	if g.asIs && g.wrapped(text) && g.stands(text) == nil {
 		return text, nil
 	}
 	if _, is := phpConstant(text); is && g == phpINI.grammar() && !slices.Contains([]string{"none", "null"}, strings.ToLower(text)) {
@@ -187,14 +184,9 @@ func (g *Grammar) spell(text, old string) (string, error) {
 		if got, ok := g.read(raw); err == nil && ok && got == text {
 			return raw, nil
 		}
-		if why == nil {
-			why = err
-		}
+		why = cmp.Or(why, err)
 	}
-	if why == nil {
-		why = refuse("%s would read another value than this one, however it is written", g.reader())
-	}
-	return "", why
+	return "", cmp.Or(why, refuse("%s would read another value than this one, however it is written", g.reader()))
 }
 
 func (g *Grammar) reader() string {
@@ -256,9 +248,6 @@ func (g *Grammar) stands(raw string) error {
 // joinLines is a value of systemd's that goes on over several lines: each backslash and
 // line ending counts as a blank, and comments between do not count.
 func joinLines(raw string) string {
-	if !strings.Contains(raw, "\n") {
-		return raw
-	}
 	var out strings.Builder
 	for i, line := range strings.Split(raw, "\n") {
 		line = strings.TrimSuffix(line, "\r")

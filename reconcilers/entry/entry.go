@@ -43,6 +43,22 @@ type Wish struct {
 	Spot *int
 }
 
+// newValue returns the value of a key that is not there yet: a member comes in a list of its own.
+func (w Wish) newValue() any {
+	if w.Member {
+		return []any{w.Value}
+	}
+	return w.Value
+}
+
+// anchor returns the member that a new one is put beside, nil for none, and on which side.
+func (w Wish) anchor() (member any, side string) {
+	if w.Before != nil {
+		return w.Before, "before"
+	}
+	return w.After, "after"
+}
+
 // A Format knows where the values of one kind of text lie. For every text and wish that Put
 // takes, Peel of what it gives is the text again, to the byte; and Put after that gives the
 // same. Texts are never changed in place.

@@ -16,7 +16,7 @@ var env = &lineFormat{
 	spell:     spellEnv,
 	fits: func(w Wish) error {
 		d, _ := dialectNamed(w.Dialect)
-		_, err := spellEnv(&sheet{dialect: d}, w.Value, nil)
+		_, err := spellEnv(&sheet{dialect: d}, w.Value, "")
 		return err
 	},
 	reads: readsEnv,
@@ -53,7 +53,7 @@ func nameEnd(text []byte, from int) int {
 // spellEnv implements lineFormat.spell. The quotes of the value that is replaced stay, if the
 // new one can stand in them. Of the spellings that its program reads, the first counts that a shell and
 // systemd read, too.
-func spellEnv(s *sheet, value any, old *row) (string, error) {
+func spellEnv(s *sheet, value any, old string) (string, error) {
 	text, err := scalar(value, "true", "false")
 	if err != nil {
 		return "", err
@@ -67,8 +67,8 @@ func spellEnv(s *sheet, value any, old *row) (string, error) {
 		}
 	}
 	var was byte
-	if old != nil && old.valEnd > old.val {
-		was = s.text[old.val]
+	if old != "" {
+		was = old[0]
 	}
 	single := "'" + text + "'"
 	double := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`", `$`, `\$`).Replace(text) + `"`
@@ -93,13 +93,7 @@ func spellEnv(s *sheet, value any, old *row) (string, error) {
 
 // isPlain says that a text needs no quotes in any reader.
 func isPlain(text string) bool {
-	for _, c := range text {
-		letter := 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9'
-		if !letter && !strings.ContainsRune("_./:@%+,-=", c) {
-			return false
-		}
-	}
-	return true
+	return strings.Trim(text, alphanumeric+"_./:@%+,-=") == ""
 }
 
 // readsEnv implements lineFormat.reads.

@@ -16,9 +16,7 @@ func parseEnv(text []byte, t target) (*sheet, error) {
 	d := shellEnv
 	if t.dialect != nil && *t.dialect == composeEnv {
 		d = composeEnv
-	}
-	if d == composeEnv {
-		if s, err := parseAssignments(text, d, false); err == nil || !errors.Is(err, errScript) {
+		if s, err := parseAssignments(text, d, false); !errors.Is(err, errScript) {
 			return s, err
 		}
 	}

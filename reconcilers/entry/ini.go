@@ -131,11 +131,7 @@ func (s *sheet) sign(near *row, key int) string {
 // gapINI implements lineFormat.gap: as before the last section that is not the first line.
 func gapINI(s *sheet) bool {
 	for k := len(s.blocks) - 1; k > 0; k-- {
-		i := s.blocks[k].head
-		for i > 0 && s.rows[i-1].kind == commentRow {
-			i--
-		}
-		if i > 0 {
+		if i := s.skipUp(s.blocks[k].head, commentRow); i > 0 {
 			return s.rows[i-1].kind == blankRow
 		}
 	}
@@ -184,17 +180,13 @@ func (g *Grammar) plainText(value any) (string, error) {
 func (g *Grammar) truths() []string { return strings.Fields(cmp.Or(g.yes, "true false")) }
 
 // spellINI implements lineFormat.spell.
-func spellINI(s *sheet, value any, old *row) (string, error) {
+func spellINI(s *sheet, value any, old string) (string, error) {
 	g := s.dialect.grammar()
 	text, err := g.plainText(value)
 	if err != nil || s.refers(text) {
 		return text, err
 	}
-	was := ""
-	if old != nil {
-		was = s.raw(*old)
-	}
-	return g.spell(text, was)
+	return g.spell(text, old)
 }
 
 // fitsINI implements lineFormat.fits.

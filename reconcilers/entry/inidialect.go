@@ -73,10 +73,9 @@ func sniffINI(text []byte, t target) dialect {
 			continue
 		}
 		indented := i+1 < len(lines) && len(lines[i+1]) > 0 && (lines[i+1][0] == '\t' || lines[i+1][0] == ' ')
-		if d := dialectOf(string(line[1:end]), indented); d != plainINI {
-			if found == plainINI || string(line[1:end]) == t.block {
-				found = d
-			}
+		name := string(line[1:end])
+		if d := dialectOf(name, indented); d != plainINI && (found == plainINI || name == t.block) {
+			found = d
 		}
 	}
 	return found

@@ -1,15 +1,9 @@
 package entry
 
-import (
-	"regexp"
-	"strings"
-	"sync"
-)
+import "strings"
 
 // opensslVariable matches what openssl takes for a variable: $name, ${name}, $(name), and $section::name.
-var opensslVariable = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\$(?:\{([^{}]*)\}|\(([^()]*)\)|((?:[A-Za-z0-9_]+::)?[A-Za-z0-9_]+))`)
-})
+var opensslVariable = lazyRegexp(`\$(?:\{([^{}]*)\}|\(([^()]*)\)|((?:[A-Za-z0-9_]+::)?[A-Za-z0-9_]+))`)
 
 // refers says whether a text names variables of openssl's that the file defines above, like $dir/certs. With any
 // other variable openssl refuses the whole file, so that any other $ is text.

@@ -140,11 +140,7 @@ func (f jsonFormat) Put(text []byte, w Wish) ([]byte, json.RawMessage, error) {
 
 // make makes the document of a text that has none.
 func (jsonFormat) make(text []byte, w Wish) ([]byte, *jsonReceipt, error) {
-	steps, v := w.Steps, w.Value
-	if w.Member {
-		v = []any{v}
-	}
-	v, ok := nest(v, steps)
+	v, ok := nest(w.newValue(), w.Steps)
 	if !ok {
 		return nil, nil, &PlaceError{Why: "there is no document yet, and a list begins at 0"}
 	}
@@ -186,11 +182,8 @@ func (f jsonFormat) add(text []byte, w Wish, path *jsonPath) ([]byte, *jsonRecei
 		}
 		r.After = afterOf(text, level.before())
 	} else {
-		if w.Member {
-			v = []any{v}
-		}
 		var ok bool
-		if v, ok = nest(v, w.Steps[depth+1:]); !ok {
+		if v, ok = nest(w.newValue(), w.Steps[depth+1:]); !ok {
 			return nil, nil, at(text, level.open, "the key leads to a list that is not there yet, and a list begins at 0")
 		}
 		step := w.Steps[depth]
@@ -218,10 +211,7 @@ func afterOf(text []byte, before *jsonMember) string {
 
 // beside adds a member of a list before or after another.
 func (jsonFormat) beside(text []byte, w Wish, st *jsonStyle, r *jsonReceipt) ([]byte, *jsonReceipt, error) {
-	anchor, word := w.Before, "before"
-	if anchor == nil {
-		anchor, word = w.After, "after"
-	}
+	anchor, word := w.anchor()
 	path, err := scanJSON(text, w.Steps, pickEqual(anchor))
 	if err != nil {
 		return nil, nil, err
@@ -265,8 +255,7 @@ func addLast(text []byte, l *jsonLevel, st *jsonStyle, member []byte, r *jsonRec
 		if st.many {
 			r.Lead, tail = st.newline+st.indent, st.newline+st.base
 		}
-		was := string(inner)
-		r.Inner = &was
+		r.Inner = new(string(inner))
 		return []splice{{l.open + 1, l.close, []byte(r.Lead + string(member) + tail)}}
 	}
 	point := l.close - len(spaceBefore(text, l.close))

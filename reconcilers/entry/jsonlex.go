@@ -75,15 +75,9 @@ func escapeLen(text []byte) int {
 	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
 		return 2
 	case 'u':
-		if len(text) < 6 {
-			return 0
+		if len(text) >= 6 && len(bytes.Trim(text[2:6], "0123456789abcdefABCDEF")) == 0 {
+			return 6
 		}
-		for _, c := range text[2:6] {
-			if !(c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'f') {
-				return 0
-			}
-		}
-		return 6
 	}
 	return 0
 }
@@ -153,8 +147,7 @@ func (r *jsonReader) value() any {
 	case '{':
 		object := map[string]any{}
 		r.members('}', func() {
-			var m jsonMember
-			m.name = s.at
+			m := jsonMember{name: s.at}
 			_ = s.memberName(&m)
 			name, _ := unquoteJSON(s.text[m.name:m.nameEnd])
 			if _, there := object[name]; there {

@@ -251,10 +251,7 @@ func (f jsonFormat) uncut(text []byte, w Wish, r *jsonReceipt) []byte {
 // written between them: where what is before or behind it has not changed.
 func (f jsonFormat) between(text []byte, w Wish, from, to int, r *jsonReceipt) ([]byte, bool) {
 	gone := len(r.Was) - len(r.Left)
-	head := 0
-	for head < len(r.Left) && r.Was[head] == r.Left[head] {
-		head++
-	}
+	head, _ := common(r.Was, r.Left)
 	if gone <= 0 || !bytes.Equal(r.Was[head+gone:], r.Left[head:]) {
 		return nil, false
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"strconv"
+	"strings"
 )
 
 // maxDepth is how deep values may lie in each other.
@@ -65,6 +66,11 @@ type throughError struct{ *PlaceError }
 
 func (e *throughError) Is(target error) bool { return target == errThrough }
 func (e *throughError) Unwrap() error        { return e.PlaceError }
+
+// through is the error where a key leads through something that holds no members.
+func through(text []byte, offset int, why string) error {
+	return &throughError{placeOf(text, offset, why)}
+}
 
 // A jsonPick chooses among the members of a list; of several that it takes, the last counts.
 // It is told the member before, nil for the first one.
@@ -133,7 +139,7 @@ func (s *jsonScan) scan(way int) error {
 		if way == len(s.steps) {
 			why = "it is not a list, and so has no members"
 		}
-		return s.through(s.at, why)
+		return through(s.text, s.at, why)
 	case c == '"':
 		return s.str()
 	case c == '-' || c >= '0' && c <= '9':
@@ -146,10 +152,6 @@ func (s *jsonScan) scan(way int) error {
 		}
 	}
 	return at(s.text, s.at, "a value is to come here")
-}
-
-func (s *jsonScan) through(offset int, why string) error {
-	return &throughError{placeOf(s.text, offset, why)}
 }
 
 // container reads an object or a list.
@@ -201,14 +203,14 @@ func (s *jsonScan) enter(way int, list bool) (*jsonLevel, error) {
 	level := &jsonLevel{open: s.at, list: list, spot: s.spot}
 	if way == len(s.steps) {
 		if !list {
-			return nil, s.through(s.at, "it is an object, not a list, and so has no members of its own")
+			return nil, through(s.text, s.at, "it is an object, not a list, and so has no members of its own")
 		}
 	} else if step := s.steps[way]; list {
 		if _, ok := step.index(); !ok {
-			return nil, s.through(s.at, "the key leads through it by the name "+strconv.Quote(step.Name)+", but it is a list; its members have numbers, from 0")
+			return nil, through(s.text, s.at, "the key leads through it by the name "+strconv.Quote(step.Name)+", but it is a list; its members have numbers, from 0")
 		}
 	} else if step.Place {
-		return nil, s.through(s.at, "the key leads through it by a number, but it is an object; write the name in quotes")
+		return nil, through(s.text, s.at, "the key leads through it by a number, but it is an object; write the name in quotes")
 	}
 	s.path.levels = append(s.path.levels, level)
 	return level, nil
@@ -219,13 +221,10 @@ func (s Step) index() (int, bool) {
 	if s.Place {
 		return s.Index, true
 	}
-	if s.Name == "" || len(s.Name) > 9 || len(s.Name) > 1 && s.Name[0] == '0' {
+	isDigits := s.Name != "" && strings.Trim(s.Name, "0123456789") == ""
+	isPadded := len(s.Name) > 1 && s.Name[0] == '0'
+	if !isDigits || isPadded || len(s.Name) > 9 {
 		return 0, false
-	}
-	for _, c := range []byte(s.Name) {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
 	}
 	i, err := strconv.Atoi(s.Name)
 	return i, err == nil
@@ -319,27 +318,22 @@ func (l *jsonLevel) before() *jsonMember {
 	if l.count == 0 {
 		return nil
 	}
-	last := l.last
-	return &last
+	return new(l.last)
 }
 
 // add notes a member.
 func (l *jsonLevel) add(text []byte, m jsonMember, hit bool) {
 	switch {
 	case hit:
-		here := m
-		l.prev, l.hit, l.next = l.before(), &here, nil
+		l.prev, l.hit, l.next = l.before(), new(m), nil
 	case l.hit != nil && l.next == nil:
-		here := m
-		l.next = &here
+		l.next = new(m)
 	}
 	if l.spot != nil && l.onward == nil && m.name >= *l.spot {
-		here := m
-		l.upon, l.onward = l.before(), &here
+		l.upon, l.onward = l.before(), new(m)
 	}
 	if l.first == nil {
-		here := m
-		l.first = &here
+		l.first = new(m)
 	}
 	l.count++
 	l.last = m

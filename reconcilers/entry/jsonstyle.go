@@ -2,9 +2,11 @@ package entry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -34,32 +36,21 @@ func styleOf(text []byte, levels []*jsonLevel) jsonStyle {
 // enter goes one container deeper.
 func (st *jsonStyle) enter(text []byte, l *jsonLevel) {
 	st.base = lineIndent(text, l.open)
-	if l.lists != unseen {
-		st.lists = l.lists
-	}
-	if l.objects != unseen {
-		st.objects = l.objects
-	}
+	st.indent = st.base + st.unit
+	st.lists, st.objects = cmp.Or(l.lists, st.lists), cmp.Or(l.objects, st.objects)
 	if l.count == 0 {
-		st.indent = st.base + st.unit
 		return
 	}
 	lead := spaceBefore(text, l.last.name)
 	i := bytes.LastIndexByte(lead, '\n')
 	if st.many = i >= 0; st.many {
 		st.indent = string(lead[i+1:])
-		st.newline = "\n"
-		if i > 0 && lead[i-1] == '\r' {
-			st.newline = "\r\n"
-		}
+		st.newline = ending(lead, len(lead))
 		if unit, deeper := strings.CutPrefix(st.indent, st.base); deeper && unit != "" {
 			st.unit = unit
 		}
-	} else {
-		st.indent = st.base + st.unit
-		if l.count > 1 {
-			st.sep = string(lead)
-		}
+	} else if l.count > 1 {
+		st.sep = string(lead)
 	}
 	if !l.list {
 		st.colon = colonOf(text, &l.last)
@@ -91,11 +82,7 @@ func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\
 
 // spaceBefore is the run of space that ends at an offset.
 func spaceBefore(text []byte, offset int) []byte {
-	start := offset
-	for start > 0 && isSpace(text[start-1]) {
-		start--
-	}
-	return text[start:offset]
+	return text[len(bytes.TrimRight(text[:offset], " \t\n\r")):offset]
 }
 
 // lead is the space before a new member that follows another.
@@ -129,11 +116,7 @@ func (st *jsonStyle) write(b *bytes.Buffer, v any, indent string) {
 	case json.Number:
 		b.WriteString(string(v))
 	case bool:
-		if v {
-			b.WriteString("true")
-		} else {
-			b.WriteString("false")
-		}
+		b.WriteString(strconv.FormatBool(v))
 	default:
 		b.WriteString("null")
 	}

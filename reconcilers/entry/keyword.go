@@ -14,7 +14,7 @@ var keyword = &lineFormat{
 	sameBlock: func(_ *sheet, a, b string) bool { return sameMatch(a, b) },
 	sameKey:   func(_ *sheet, a, b string) bool { return strings.EqualFold(a, b) },
 	first:     true,
-	spell:     func(s *sheet, value any, _ *row) (string, error) { return spellKeyword(s.aim.key, value) },
+	spell:     func(s *sheet, value any, _ string) (string, error) { return spellKeyword(s.aim.key, value) },
 	fits:      func(w Wish) error { _, err := spellKeyword("", w.Value); return err },
 	reads:     readsKeyword,
 	pair:      pairKeyword,
@@ -89,21 +89,17 @@ func parseKeyword(text []byte, t target) (*sheet, error) {
 		from = end
 		switch {
 		case len(line) == 0:
-			s.add(r)
-			continue
 		case line[0] == '#':
 			r.kind = commentRow
-			s.add(r)
-			continue
 		case line[0] == '<':
 			return nil, at(text, r.keyStart, "a block in angle brackets is none of this format")
-		}
-		if line[len(line)-1] == '\\' {
+		case line[len(line)-1] == '\\':
 			return nil, at(text, content-1, "the line ends in a backslash and may run on into the next, which this format has not")
+		default:
+			readKeywordLine(text, &r, content)
 		}
-		readKeywordLine(text, &r, content)
-		if word := string(text[r.keyStart:r.keyEnd]); opensBlock(word) {
-			s.open(strings.Join(append([]string{word}, strings.Fields(s.raw(r))...), " "), r.start, r.end)
+		if opensBlock(r.key) {
+			s.open(strings.Join(append([]string{r.key}, strings.Fields(s.raw(r))...), " "), r.start, r.end)
 			continue
 		}
 		s.add(r)

@@ -16,17 +16,9 @@ func closingSSH(s *sheet, t target, i int, stood bool) int {
 		return -1
 	}
 	for _, b := range s.blocks[1:] {
-		if !forAll(b.name) {
-			continue
+		if forAll(b.name) {
+			return s.skipUp(s.skipUp(b.head, commentRow), blankRow)
 		}
-		i := b.head
-		for i > 0 && s.rows[i-1].kind == commentRow {
-			i--
-		}
-		for i > 0 && s.rows[i-1].kind == blankRow {
-			i--
-		}
-		return i
 	}
 	return -1
 }

@@ -2,6 +2,7 @@ package entry
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -40,7 +41,6 @@ type block struct {
 	name string
 	head int    // the row, -1 for none
 	path []part // TOML's
-	list bool   // one table of a list of them
 }
 
 // A sheet is a text read as rows.
@@ -103,8 +103,8 @@ type lineFormat struct {
 	sameBlock, sameKey func(s *sheet, a, b string) bool
 	// first says that the first of several values counts, not the last.
 	first bool
-	// spell gives a value as it stands in a text; old is the row that it replaces, or nil.
-	spell func(s *sheet, value any, old *row) (string, error)
+	// spell gives a value as it stands in a text; old is the spelling that it replaces, or "".
+	spell func(s *sheet, value any, old string) (string, error)
 	// fits refuses a wish for a value that no text of the format can hold.
 	fits func(w Wish) error
 	// reads says whether a spelling means a value.
@@ -298,7 +298,7 @@ func (d *lineFormat) setOp(s *sheet, t target, w Wish, i int) (op, error) {
 	if d.wantsBare(s, w) {
 		return op{Do: doSet, At: r.keyEnd, Row: i, Old: s.text[r.keyEnd:r.valEnd], Naked: true, Prev: s.context(i - 1), Above: s.above(i)}, nil
 	}
-	raw, err := d.spelled(s, w, &r)
+	raw, err := d.spelled(s, w, s.raw(r))
 	if err != nil {
 		return op{}, ofValue(placed(s.text, r.val, err))
 	}
@@ -363,10 +363,7 @@ func (s *sheet) near(block, i int) *row {
 			in = r
 		}
 	}
-	if in != nil {
-		return in
-	}
-	return any
+	return cmp.Or(in, any)
 }
 
 // context names a row by its text, to know its neighbours by.

@@ -8,13 +8,11 @@ import (
 
 // addOp adds a row: beside its like, at the end of its block, or in a new block.
 func (d *lineFormat) addOp(s *sheet, t target, w Wish, found []int) (op, error) {
-	if d.wantsBare(s, w) {
-		t.naked = true
-	}
+	t.naked = d.wantsBare(s, w)
 	raw := ""
+	var err error
 	if !t.naked {
-		var err error
-		if raw, err = d.spelled(s, w, nil); err != nil {
+		if raw, err = d.spelled(s, w, ""); err != nil {
 			return op{}, ofValue(err)
 		}
 	}
@@ -22,9 +20,11 @@ func (d *lineFormat) addOp(s *sheet, t target, w Wish, found []int) (op, error) 
 	if blk < 0 {
 		return d.addBlock(s, t, w, raw)
 	}
-	where, near, err := d.spot(s, blk, w, found)
-	if err != nil {
-		return op{}, err
+	where, near := d.spot(s, blk)
+	if len(found) > 0 {
+		if where, near, err = d.beside(s, w, found); err != nil {
+			return op{}, err
+		}
 	}
 	if i := d.stood(s, blk, w, found); i >= 0 {
 		where, near = s.offset(i), s.near(blk, i)
@@ -83,54 +83,40 @@ func (d *lineFormat) home(s *sheet, t target, found []int) int {
 	return home
 }
 
-// spot is where a new row of a block goes, and a row to take the style of.
-func (d *lineFormat) spot(s *sheet, blk int, w Wish, found []int) (int, *row, error) {
-	if len(found) > 0 {
-		return d.beside(s, w, found)
-	}
+// spot is where a new key of a block goes, and a row to take the style of.
+func (d *lineFormat) spot(s *sheet, blk int) (int, *row) {
 	near := s.near(blk, -1)
 	if i := d.ahead(s, blk); i >= 0 {
-		return s.rows[i].start, &s.rows[i], nil
+		return s.rows[i].start, &s.rows[i]
 	}
-	last := -1
-	for i, r := range s.rows {
+	for _, r := range slices.Backward(s.rows) {
 		if r.block == blk && (r.kind == pairRow || r.kind == otherRow || r.kind == headRow) {
-			last = i
+			return r.end, near
 		}
 	}
-	if last >= 0 {
-		return s.rows[last].end, near, nil
-	}
-	return s.topSpot(), near, nil
+	return s.topSpot(), near
 }
 
 // beside is where one more row of a key goes: beside the one that the wish names, else
 // behind the last.
 func (d *lineFormat) beside(s *sheet, w Wish, found []int) (int, *row, error) {
-	last := &s.rows[found[len(found)-1]]
-	style := func(r *row) *row {
-		if r.bare { // which has no sign to take over
-			return s.near(r.block, -1)
-		}
-		return r
-	}
-	for _, beside := range []struct {
-		value any
-		word  string
-	}{{w.Before, "before"}, {w.After, "after"}} {
-		if beside.value == nil {
-			continue
-		}
-		i := d.member(s, found, beside.value)
+	r := &s.rows[found[len(found)-1]]
+	anchor, side := w.anchor()
+	if anchor != nil {
+		i := d.member(s, found, anchor)
 		if i < 0 {
-			return 0, nil, at(s.text, last.keyStart, "there is no member to put it %s", beside.word)
+			return 0, nil, at(s.text, r.keyStart, "there is no member to put it %s", side)
 		}
-		if beside.word == "before" {
-			return s.rows[i].start, style(&s.rows[i]), nil
-		}
-		return s.rows[i].end, style(&s.rows[i]), nil
+		r = &s.rows[i]
 	}
-	return last.end, style(last), nil
+	style := r
+	if r.bare { // which has no sign to take over
+		style = s.near(r.block, -1)
+	}
+	if side == "before" {
+		return r.start, style, nil
+	}
+	return r.end, style, nil
 }
 
 // topSpot is where the first key before all blocks goes: in front of the first head and
@@ -140,14 +126,19 @@ func (s *sheet) topSpot() int {
 		return len(s.text)
 	}
 	head := s.blocks[1].head
-	i := head
-	for i > 0 && s.rows[i-1].kind == commentRow {
-		i--
-	}
+	i := s.skipUp(head, commentRow)
 	if i == 0 {
 		i = head // a comment that opens the text is about the text
 	}
 	return s.rows[i].start
+}
+
+// skipUp steps from row i over the rows of one kind right above it.
+func (s *sheet) skipUp(i int, kind rowKind) int {
+	for i > 0 && s.rows[i-1].kind == kind {
+		i--
+	}
+	return i
 }
 
 // addBlock adds a block with one row: at the end, or where it was.
@@ -237,19 +228,15 @@ func (s *sheet) runsInto(where int) int {
 
 // cutOp takes the rows i to j away. What it keeps of their neighbours is how they are when
 // it comes back: of the rows that go with it, those above are there again, those below are
-// not.
+// not. gone is sorted.
 func cutOp(s *sheet, gone []int, i, j int) op {
 	o := op{Do: doCut, At: s.rows[i].start, Row: i, Old: s.text[s.rows[i].start:s.rows[j].end]}
-	skip := map[int]bool{}
-	for _, k := range gone {
-		skip[k] = k > j
-	}
 	o.Above = s.above(i)
 	for k := range o.Above {
 		o.AboveKeys = append(o.AboveKeys, s.keyOf(i-1-k, s.rows[i].block))
 	}
 	for k := j + 1; k <= len(s.rows) && len(o.Below) < nearby; k++ {
-		if !skip[k] {
+		if _, goes := slices.BinarySearch(gone, k); !goes {
 			o.Below = append(o.Below, s.context(k))
 			o.BelowKeys = append(o.BelowKeys, s.keyOf(k, s.rows[i].block))
 		}

@@ -13,7 +13,7 @@ func (d *lineFormat) wantsBare(s *sheet, w Wish) bool {
 }
 
 // spelled spells the value of a wish, as it was spelled before if that still reads the same.
-func (d *lineFormat) spelled(s *sheet, w Wish, old *row) (string, error) {
+func (d *lineFormat) spelled(s *sheet, w Wish, old string) (string, error) {
 	if w.Spelled != "" && d.means(s, w.Spelled, w.Value) {
 		return w.Spelled, nil
 	}

@@ -184,14 +184,8 @@ func (d *lineFormat) unadd(s *sheet, t target, w Wish, o op) []byte {
 	start, last := s.rows[first].start, i == len(s.rows)-1
 	if o.Sep != "" && last && s.followsAsBefore(first, o) {
 		// The line before had no ending: it loses golem's.
-		content, end := start, start
-		if bytes.HasSuffix(s.text[:start], []byte("\n")) {
-			content--
-		}
-		if bytes.HasSuffix(s.text[:content], []byte("\r")) {
-			content--
-		}
-		splices = append([]splice{{At: content, End: end}}, splices...)
+		content := bytes.TrimSuffix(bytes.TrimSuffix(s.text[:start], []byte("\n")), []byte("\r"))
+		splices = append([]splice{{At: len(content), End: start}}, splices...)
 	}
 	return apply(s.text, splices...)
 }
@@ -261,7 +255,7 @@ func (d *lineFormat) uncut(s *sheet, t target, w Wish, o op, floor int) ([]byte,
 		if blk < 0 {
 			return s.text, floor
 		}
-		where, _, _ = d.spot(s, blk, Wish{}, nil)
+		where, _ = d.spot(s, blk)
 	}
 	eol := ending(s.text, where)
 	rows := withEnding(o.Old, s.text)

@@ -42,6 +42,8 @@ func refuse(format string, args ...any) error { return &PlaceError{Why: fmt.Spri
 
 func quote(s string) string { return strconv.Quote(s) }
 
+const alphanumeric = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
 // bom is UTF-8's byte order mark.
 const bom = "\xef\xbb\xbf"
 
@@ -55,10 +57,8 @@ func textStart(text []byte) int {
 
 // lineEnd finds the end of the line at an offset: of its content, and with its ending.
 func lineEnd(text []byte, from int) (content, end int) {
-	i := bytes.IndexByte(text[from:], '\n')
-	if i < 0 {
-		content, end = len(text), len(text)
-	} else {
+	content, end = len(text), len(text)
+	if i := bytes.IndexByte(text[from:], '\n'); i >= 0 {
 		content, end = from+i, from+i+1
 	}
 	if content > from && text[content-1] == '\r' {

@@ -2,6 +2,7 @@ package entry
 
 import (
 	"bytes"
+	"regexp"
 	"sync"
 )
 
@@ -28,9 +29,6 @@ const (
 
 // of reads a text, unless it is remembered.
 func (m *memo[T]) of(text []byte, read func([]byte) (T, error)) (T, error) {
-	if len(text) > maxMemo/2 {
-		return read(text)
-	}
 	m.mu.Lock()
 	for _, s := range m.last {
 		if bytes.Equal(s.text, text) {
@@ -61,4 +59,9 @@ func (m *memo[T]) remember(text []byte, says T) {
 		keep = append(keep, s)
 	}
 	m.last = keep
+}
+
+// lazyRegexp compiles an expression at its first use.
+func lazyRegexp(expression string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }

@@ -1,10 +1,8 @@
 package entry
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 )
 
 // The values of postgresql.conf, as the server's guc-file.l has them.
@@ -18,10 +16,6 @@ var (
 	postgresQualified = lazyRegexp(`^[A-Za-z_]\w*\.[A-Za-z_]\w*$`)
 	postgresName      = lazyRegexp(`^[A-Za-z_]\w*(\.[A-Za-z_]\w*)?$`)
 )
-
-func lazyRegexp(expression string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
-}
 
 // readPostgres implements Grammar.read for PostgreSQL.
 func readPostgres(raw string) (string, bool) {

@@ -2,10 +2,10 @@ package entry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
-	"regexp"
-	"sync"
+	"slices"
 )
 
 // tomlFormat edits TOML: tables, lists of tables, dotted keys and inline tables. A statement
@@ -18,14 +18,14 @@ var tomlLines = &lineFormat{
 	parse:     parseTOML,
 	sameBlock: func(_ *sheet, a, b string) bool { return a == b },
 	sameKey:   func(_ *sheet, a, b string) bool { return a == b },
-	spell:     spellTOML,
+	spell:     func(_ *sheet, value any, old string) (string, error) { return tomlSpell(value, old) },
 	pair:      pairTOML,
 	ahead:     func(*sheet, int) int { return -1 },
 	gap:       gapINI,
 	loose:     looseTOML,
 }
 
-var placesTOML = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`#[0-9]+`) })
+var placesTOML = lazyRegexp(`#[0-9]+`)
 
 // looseTOML implements lineFormat.loose: a table of a list is another one by number when
 // somebody puts one before it.
@@ -132,7 +132,7 @@ func auditTOML(text, out []byte, before map[string]any, w Wish, m mark) error {
 	}
 	was, _ := tomlGet(before, w.Steps)
 	now, _ := tomlGet(after, w.Steps)
-	if w.Member && !sameValue(withoutOne(now, w.Value), listOf(was)) {
+	if w.Member && !sameValue(withoutOne(now, w.Value), cmp.Or[any](was, []any{})) {
 		return at(text, where, "it cannot be edited here without changing the list's other members")
 	}
 	if !reflect.DeepEqual(tomlWithout(before, w.Steps, true), tomlWithout(after, w.Steps, !w.Absent)) {
@@ -144,26 +144,13 @@ func auditTOML(text, out []byte, before map[string]any, w Wish, m mark) error {
 	return nil
 }
 
-func listOf(v any) any {
-	if v == nil {
-		return []any{}
-	}
-	return v
-}
-
 // withoutOne is a list without the one member that equals a value.
 func withoutOne(v, value any) any {
 	list, _ := v.([]any)
-	rest := []any{}
-	gone := false
-	for _, x := range list {
-		if !gone && sameValue(x, value) {
-			gone = true
-			continue
-		}
-		rest = append(rest, x)
+	if i := slices.IndexFunc(list, func(x any) bool { return sameValue(x, value) }); i >= 0 {
+		return slices.Concat(list[:i], list[i+1:])
 	}
-	return rest
+	return list
 }
 
 // tomlWithout is what a text says without a key (if drop says so), and without the tables
@@ -186,10 +173,7 @@ func tomlWithout(v any, steps []Step, drop bool) any {
 			}
 			rest[k] = x
 		}
-		if len(rest) == 0 {
-			return nil
-		}
-		return rest
+		v = rest
 	case []any:
 		i, ok := steps[0].index()
 		if !ok || i >= len(in) || len(steps) == 1 && !drop {
@@ -199,11 +183,7 @@ func tomlWithout(v any, steps []Step, drop bool) any {
 		if x := tomlWithout(in[i], steps[1:], drop); x != nil || len(steps) > 1 && i < len(in)-1 {
 			rest = append(rest, x)
 		}
-		rest = append(rest, in[i+1:]...)
-		if len(rest) == 0 {
-			return nil
-		}
-		return rest
+		v = append(rest, in[i+1:]...)
 	}
 	if isEmpty(v) {
 		return nil

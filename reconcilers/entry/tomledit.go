@@ -148,11 +148,7 @@ func (e *tomlEdit) cutTable() (mark, error) {
 // under a new header.
 func (e *tomlEdit) addRow() (mark, error) {
 	s, steps := e.sheet, e.w.Steps
-	value := e.w.Value
-	if e.w.Member {
-		value = []any{value}
-	}
-	raw, err := tomlSpell(value, "")
+	raw, err := tomlSpell(e.w.newValue(), "")
 	if err != nil {
 		return mark{}, err
 	}
@@ -161,10 +157,7 @@ func (e *tomlEdit) addRow() (mark, error) {
 			return mark{}, at(s.text, e.firstOf(steps[:k]), "it is a list of %s; the key has to say which, by its number from 0, or %d for a new one", counted(len(list), "table"), len(list))
 		}
 		if blk := e.blockOf(steps[:k]); blk >= 0 && k == len(steps)-1 {
-			where, near, err := tomlLines.spot(s, blk, Wish{}, nil)
-			if err != nil {
-				return mark{}, err
-			}
+			where, near := tomlLines.spot(s, blk)
 			if i := tomlLines.stood(s, blk, e.w, nil); i >= 0 {
 				where, near = s.offset(i), s.near(blk, i)
 			}
@@ -223,15 +216,13 @@ func (e *tomlEdit) above(steps []Step) int {
 // names are steps as the names of a key.
 func names(steps []Step) ([]string, []part, error) {
 	var list []string
-	var path []part
 	for _, step := range steps {
 		if step.Place {
 			return nil, nil, refuse("there is no list to have a number %d; a name that is a number is written in quotes", step.Index)
 		}
 		list = append(list, step.Name)
-		path = append(path, part{name: step.Name, place: -1})
 	}
-	return list, path, nil
+	return list, partsOf(list), nil
 }
 
 // addPair adds a statement to a block.
@@ -250,7 +241,6 @@ func (e *tomlEdit) addPair(blk, where int, near *row, steps []Step, raw string) 
 // it belongs to. The first k steps of its key lead to what is there.
 func (e *tomlEdit) addHeader(k int, raw string) (mark, error) {
 	s, steps := e.sheet, e.w.Steps
-	n := len(steps) - 1
 	where := len(s.text)
 	var path []part
 	if k > 0 {
@@ -260,32 +250,26 @@ func (e *tomlEdit) addHeader(k int, raw string) (mark, error) {
 	for i, p := range path {
 		if p.place < 0 {
 			list = append(list, p.name)
-			continue
-		}
-		for _, r := range s.rows {
-			if r.block == e.above(steps[:i+1]) && (r.kind == pairRow || r.kind == headRow) {
-				where = r.end
-			}
+		} else {
+			where = s.behind(steps[:i+1])
 		}
 	}
 	if where == len(s.text) {
 		where = s.offset(s.blockSpot(e.w))
 	}
-	more, parts, err := names(steps[k:n])
+	more, parts, err := names(steps[k:])
 	if err != nil {
 		return mark{}, err
 	}
-	last, key, err := names(steps[n:])
-	if err != nil {
-		return mark{}, err
-	}
-	list, path = append(list, more...), append(path, parts...)
-	t := target{block: tomlPath(path), key: dottedTOML(last)}
-	gap := gapINI(s)
-	for _, r := range s.rows {
-		gap = gap && (r.end != where || r.kind != blankRow)
-	}
-	gap = gap && where > textStart(s.text)
-	o, err := s.insert(where, "["+dottedTOML(list)+"]", gap, pairTOML(s, s.near(-1, -1), t, raw), raw)
-	return mark{Block: t.block, Key: tomlPath(key), Ops: []op{o}}, err
+	last := len(more) - 1
+	list, path = append(list, more[:last]...), append(path, parts[:last]...)
+	t := target{block: tomlPath(path), key: dottedTOML(more[last:])}
+	o, err := s.insert(where, "["+dottedTOML(list)+"]", s.gapBefore(where), pairTOML(s, s.near(-1, -1), t, raw), raw)
+	return mark{Block: t.block, Key: tomlPath(parts[last:]), Ops: []op{o}}, err
+}
+
+// gapBefore says whether a new header at an offset gets a blank line above it.
+func (s *sheet) gapBefore(where int) bool {
+	hasOne := slices.ContainsFunc(s.rows, func(r row) bool { return r.end == where && r.kind == blankRow })
+	return gapINI(s) && where > textStart(s.text) && !hasOne
 }

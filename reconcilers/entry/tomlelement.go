@@ -30,10 +30,7 @@ func (e *tomlEdit) newElement() (m mark, ok bool, err error) {
 		case there && (!isList || n != len(list)):
 			continue
 		}
-		pairs := []tomlPair{{steps[k+1:], e.w.Value}}
-		if e.w.Member {
-			pairs[0].value = []any{e.w.Value}
-		}
+		pairs := []tomlPair{{steps[k+1:], e.w.newValue()}}
 		if k == len(steps)-1 && e.w.Member {
 			return m, true, refuse("a member of a list of tables is a table, not a list")
 		}
@@ -88,11 +85,10 @@ func (e *tomlEdit) addElement(list []Step, n int, pairs []tomlPair) (mark, error
 		path, head = append(path, part{name: step.text(), place: -1}), append(head, step.text())
 	}
 	path = append(path, part{place: n})
-	first, err := e.addTable(list, path, head, pairs[0])
+	m, err := e.addTable(list, path, head, pairs[0])
 	if err != nil {
 		return mark{}, err
 	}
-	m := first
 	text := m.forth(e.sheet.text)
 	for _, pair := range pairs[1:] {
 		s, err := tomlLines.read(text, target{})
@@ -105,10 +101,7 @@ func (e *tomlEdit) addElement(list []Step, n int, pairs []tomlPair) (mark, error
 		if err != nil {
 			return mark{}, err
 		}
-		where, near, err := tomlLines.spot(s, blk, Wish{}, nil)
-		if err != nil {
-			return mark{}, err
-		}
+		where, near := tomlLines.spot(s, blk)
 		more, err := next.addPair(blk, where, near, pair.steps, raw)
 		if err != nil {
 			return mark{}, err
@@ -138,20 +131,9 @@ func (e *tomlEdit) addTable(list []Step, path []part, head []string, pair tomlPa
 		within = within[:len(within)-1]
 	}
 	if len(within) > 0 && (len(within) == len(list) || slices.ContainsFunc(within, func(s Step) bool { return s.Place })) {
-		for _, r := range s.rows {
-			if r.block == e.above(within) && (r.kind == pairRow || r.kind == headRow) {
-				where = r.end
-			}
-		}
+		where = s.behind(within)
 	}
-	gap := gapINI(s) && where > textStart(s.text)
-	for _, r := range s.rows {
-		gap = gap && (r.end != where || r.kind != blankRow)
-	}
-	near := s.near(-1, -1)
-	if last := e.above(list); last >= 0 {
-		near = s.near(last, -1)
-	}
-	o, err := s.insert(where, "[["+dottedTOML(head)+"]]", gap, pairTOML(s, near, t, raw), raw)
+	near := s.near(e.above(list), -1)
+	o, err := s.insert(where, "[["+dottedTOML(head)+"]]", s.gapBefore(where), pairTOML(s, near, t, raw), raw)
 	return mark{Block: t.block, Key: tomlPath(key), Ops: []op{o}}, err
 }

@@ -112,11 +112,7 @@ func innerKey(text []byte, hold tval, rest []Step, w Wish, in *innerOp) (splice,
 	if err != nil {
 		return splice{}, nil, placed(text, hold.start, err)
 	}
-	value := w.Value
-	if w.Member {
-		value = []any{value}
-	}
-	raw, err := tomlSpell(value, "")
+	raw, err := tomlSpell(w.newValue(), "")
 	if err != nil {
 		return splice{}, nil, placed(text, hold.start, err)
 	}
@@ -149,25 +145,19 @@ func innerMember(text []byte, list tval, w Wish, in *innerOp) (splice, *innerOp,
 		}
 	}
 	k := len(list.kids)
-	for _, beside := range []struct {
-		value any
-		by    int
-		word  string
-	}{{w.Before, 0, "before"}, {w.After, 1, "after"}} {
-		if beside.value == nil {
-			continue
-		}
-		found := -1
+	if anchor, side := w.anchor(); anchor != nil {
+		k = -1
 		for i, kid := range list.kids {
-			if v, ok := readValue(text[kid.val.start:kid.val.end]); ok && sameValue(v, beside.value) {
-				found = i + beside.by
+			if v, ok := readValue(text[kid.val.start:kid.val.end]); ok && sameValue(v, anchor) {
+				k = i
 			}
 		}
-		if found < 0 {
-			return splice{}, nil, at(text, list.start, "there is no member to put it %s", beside.word)
+		if k < 0 {
+			return splice{}, nil, at(text, list.start, "there is no member to put it %s", side)
 		}
-		k = found
-		break
+		if side == "after" {
+			k++
+		}
 	}
 	in.Do, in.Elem = doMember, raw
 	return addKid(text, list, k, raw), in, nil

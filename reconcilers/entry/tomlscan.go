@@ -92,8 +92,7 @@ func (s *sheet) tomlHeader(r row, lists map[string]int) error {
 		}
 	}
 	s.open(tomlPath(path), r.start, r.end)
-	last := &s.blocks[len(s.blocks)-1]
-	last.path, last.list = path, list
+	s.blocks[len(s.blocks)-1].path = path
 	return nil
 }
 
@@ -104,9 +103,7 @@ func (s *sheet) tomlPair(r *row) error {
 		return err
 	}
 	r.kind, r.keyEnd = pairRow, trimBlank(s.text, r.keyStart, end)
-	for _, n := range names {
-		r.parts = append(r.parts, part{name: n, place: -1})
-	}
+	r.parts = partsOf(names)
 	r.key = tomlPath(r.parts)
 	if end >= len(s.text) || s.text[end] != '=' {
 		return at(s.text, end, "an equals sign is missing")

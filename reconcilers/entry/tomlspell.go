@@ -50,15 +50,6 @@ func plainTOML(v any) any {
 	return tomlTime(fmt.Sprint(v))
 }
 
-// spellTOML implements lineFormat.spell.
-func spellTOML(s *sheet, value any, old *row) (string, error) {
-	was := ""
-	if old != nil {
-		was = s.raw(*old)
-	}
-	return tomlSpell(value, was)
-}
-
 // tomlSpell spells a value. Of the one that it replaces it takes the quotes, and that a
 // number is a fraction.
 func tomlSpell(value any, was string) (string, error) {
@@ -166,11 +157,7 @@ func tomlTable(m map[string]any) (string, error) {
 
 // tomlBare spells a name of a key, without quotes where it can stand so.
 func tomlBare(name string) string {
-	bare := name != ""
-	for _, c := range name {
-		bare = bare && (c == '_' || c == '-' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z')
-	}
-	if bare {
+	if name != "" && strings.Trim(name, alphanumeric+"_-") == "" {
 		return name
 	}
 	return tomlQuote(name)

@@ -38,10 +38,6 @@ func sameValue(a, b any) bool {
 		b, ok := b.(map[string]any)
 		return ok && maps.EqualFunc(a, b, sameValue)
 	}
-	switch b.(type) {
-	case []any, map[string]any: // which cannot be compared
-		return false
-	}
 	return a == b
 }
 

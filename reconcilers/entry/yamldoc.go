@@ -129,11 +129,6 @@ func (d *yamlDoc) last() *yamlNode {
 	return nil
 }
 
-// through is the error where a key leads through something that holds no members.
-func (d *yamlDoc) through(offset int, why string) error {
-	return &throughError{placeOf(d.text, offset, why)}
-}
-
 // enter finds a step in a container.
 func (d *yamlDoc) enter(n *yamlNode, step Step) (yamlLevel, error) {
 	level := yamlLevel{node: n, i: -1, merge: -1}
@@ -141,18 +136,18 @@ func (d *yamlDoc) enter(n *yamlNode, step Step) (yamlLevel, error) {
 	case n.kind == yamlAlias:
 		return level, at(d.text, n.start, "the key leads through an alias; %s", d.anchorOf(n))
 	case !n.container():
-		return level, d.through(n.start, "the key leads through it, and it is neither a mapping nor a list")
+		return level, through(d.text, n.start, "the key leads through it, and it is neither a mapping nor a list")
 	case n.list(d.text):
 		place, ok := step.index()
 		if !ok {
-			return level, d.through(n.start, "the key leads through it by the name "+quote(step.Name)+", but it is a list; its members have numbers, from 0")
+			return level, through(d.text, n.start, "the key leads through it by the name "+quote(step.Name)+", but it is a list; its members have numbers, from 0")
 		}
 		if place < len(n.entries) {
 			level.hit, level.i = n.entries[place], place
 		}
 		return level, nil
 	case step.Place:
-		return level, d.through(n.start, "the key leads through it by a number, but it is a mapping; write the name in quotes")
+		return level, through(d.text, n.start, "the key leads through it by a number, but it is a mapping; write the name in quotes")
 	}
 	for i, e := range n.entries {
 		if e.named && e.name == mergeKey {

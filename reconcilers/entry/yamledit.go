@@ -36,11 +36,7 @@ func (e *yamlEdit) put() ([]byte, *yamlReceipt, error) {
 
 // wanted is the value with the containers that steps from one on need.
 func (e *yamlEdit) wanted(from int) (any, error) {
-	v := e.w.Value
-	if e.w.Member {
-		v = []any{v}
-	}
-	v, ok := nest(v, e.w.Steps[from:])
+	v, ok := nest(e.w.newValue(), e.w.Steps[from:])
 	if !ok {
 		return nil, &PlaceError{Why: "the key leads to a list that is not there yet, and a list begins at 0"}
 	}
@@ -156,16 +152,11 @@ func (e *yamlEdit) append(n *yamlNode, name *string, v any, r *yamlReceipt) ([]b
 	}
 	if i := e.stood(n); i >= 0 {
 		if i > 0 && name == nil {
-			m := n.entries[i-1].value
-			r.After = shortHash(e.text[m.start:m.end])
+			r.After = n.afterOf(e.text, i)
 		}
 		return apply(e.text, splice{*e.w.Spot, *e.w.Spot, []byte(put + e.st.newline)}), r, nil
 	}
 	if i := e.openEnd(n); i >= 0 {
-		if r.After = ""; i > 0 && name == nil {
-			m := n.entries[i-1].value
-			r.After = shortHash(e.text[m.start:m.end])
-		}
 		line := e.lineStart(n.entries[i].key)
 		return apply(e.text, splice{line, line, []byte(put + e.st.newline)}), r, nil
 	}
@@ -246,25 +237,17 @@ func (n *yamlNode) level(text []byte, hit *yamlEntry, spot *int) *jsonLevel {
 // addMember adds a member to a list that is there.
 func (e *yamlEdit) addMember(n *yamlNode) ([]byte, *yamlReceipt, error) {
 	r := &yamlReceipt{Did: "add", Depth: len(e.w.Steps)}
-	anchor, word := e.w.Before, "before"
-	if anchor == nil {
-		anchor, word = e.w.After, "after"
-	}
 	i := len(n.entries)
-	if anchor != nil {
-		at0 := slices.IndexFunc(n.entries, func(m *yamlEntry) bool { return e.equal(m, anchor) })
-		if at0 < 0 {
+	if anchor, word := e.w.anchor(); anchor != nil {
+		i = slices.IndexFunc(n.entries, func(m *yamlEntry) bool { return e.equal(m, anchor) })
+		if i < 0 {
 			return nil, nil, at(e.text, n.start, "this list has no member equal to the one that the new one is to stand %s", word)
 		}
-		if i = at0; word == "after" {
+		if word == "after" {
 			i++
 		}
 	}
-	r.After = "-"
-	if i > 0 {
-		m := n.entries[i-1].value
-		r.After = shortHash(e.text[m.start:m.end])
-	}
+	r.After = n.afterOf(e.text, i)
 	if i == len(n.entries) {
 		return e.append(n, nil, e.w.Value, r)
 	}
@@ -280,11 +263,19 @@ func (e *yamlEdit) addMember(n *yamlNode) ([]byte, *yamlReceipt, error) {
 		return apply(e.text, splice{next.key, next.key, []byte(e.st.flow(e.w.Value) + "," + r.Flow.Trail)}), r, nil
 	}
 	line := e.lineStart(next.key)
-	if len(bytes.Trim(e.text[line:next.key], " ")) > 0 {
+	if !e.beginsLine(next.key) {
 		return nil, nil, at(e.text, next.key, "this member begins in the line of another; none can be put before it")
 	}
 	put := spaces(n.col) + "-" + e.st.block(e.w.Value, n.col, true) + e.st.newline
 	return apply(e.text, splice{line, line, []byte(put)}), r, nil
+}
+
+// afterOf is a hash of the member before number i of a list, to know golem's member from an equal one.
+func (n *yamlNode) afterOf(text []byte, i int) string {
+	if i == 0 {
+		return "-"
+	}
+	return shortHash(text[n.entries[i-1].value.start:n.entries[i-1].value.end])
 }
 
 // equal says whether a member is a value.

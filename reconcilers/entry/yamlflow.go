@@ -86,26 +86,15 @@ func (y *yamlReader) flowMember(n *yamlNode, e *yamlEntry, list bool, limit int)
 
 // colonAt says whether a colon ends a name in a flow.
 func (y *yamlReader) colonAt(pos, limit int) bool {
-	if pos+1 >= limit {
-		return true
-	}
-	switch c := y.text[pos+1]; c {
-	case ',', '[', ']', '{', '}':
-		return true
-	default:
-		return isSpace(c)
-	}
+	return pos+1 >= limit || has(",[]{}", y.text[pos+1]) || isSpace(y.text[pos+1])
 }
 
 // flowNode reads a value in a flow.
 func (y *yamlReader) flowNode(pos, limit int) (n *yamlNode, err error) {
 	n = &yamlNode{start: pos, end: pos, kind: yamlScalar}
 	for pos < limit && (y.text[pos] == '&' || y.text[pos] == '!') {
-		for pos < limit && !isSpace(y.text[pos]) && bytes.IndexByte([]byte(",[]{}"), y.text[pos]) < 0 {
-			pos++
-		}
-		n.end = pos
-		pos = y.next(pos, limit)
+		n.end = nameEndYAML(y.text[:limit], pos)
+		pos = y.next(n.end, limit)
 	}
 	if pos >= limit {
 		return n, at(y.text, n.start, "the text ends in a bracket")
@@ -134,9 +123,7 @@ func (y *yamlReader) flowPlain(pos, limit int) int {
 	end := pos
 	for i := pos; i < limit; i++ {
 		switch c := y.text[i]; {
-		case c == ',' || c == '[' || c == ']' || c == '{' || c == '}':
-			return end
-		case c == ':' && y.colonAt(i, limit):
+		case has(",[]{}", c), c == ':' && y.colonAt(i, limit):
 			return end
 		case c == '#' && i > pos && isSpace(y.text[i-1]):
 			return end

@@ -2,13 +2,11 @@ package entry
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
-	"sync"
 )
 
 // keepsLines matches what begins a text in YAML that keeps the blank lines at its end.
-var keepsLines = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[|>][1-9]?\+`) })
+var keepsLines = lazyRegexp(`[|>][1-9]?\+`)
 
 // A yamlIndent is how a text was indented when golem edited it. A program may write it anew before golem's edit comes
 // off.

@@ -140,9 +140,6 @@ func (p *yamlPeel) leftover() []splice {
 	n := p.last()
 	if n == nil && d >= 0 {
 		n = p.levels[d].node
-		if len(n.entries) > 0 {
-			return nil
-		}
 		d--
 	}
 	if d < p.r.Depth || n == nil || len(n.entries) > 0 || n.kind != yamlFlow {
@@ -160,12 +157,7 @@ func (p *yamlPeel) ours(n *yamlNode) int {
 			continue
 		}
 		found = i
-		after := "-"
-		if i > 0 {
-			v := n.entries[i-1].value
-			after = shortHash(p.text[v.start:v.end])
-		}
-		if after == p.r.After {
+		if n.afterOf(p.text, i) == p.r.After {
 			return i
 		}
 	}
@@ -226,7 +218,7 @@ func (p *yamlPeel) takeOut(levels []yamlLevel, d int) []splice {
 // unmake takes the document away that was made.
 func (p *yamlPeel) unmake() []splice {
 	start := p.lineStart(p.root.start)
-	if start+len(p.r.Old) <= len(p.text) && bytes.Equal(p.text[start:start+len(p.r.Old)], p.r.Old) {
+	if bytes.HasPrefix(p.text[start:], p.r.Old) {
 		return []splice{{start, start + len(p.r.Old), nil}}
 	}
 	if i := bytes.Index(p.text[p.from:], p.r.Old); i >= 0 && isSpace(p.r.Old[0]) {

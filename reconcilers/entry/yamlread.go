@@ -1,8 +1,6 @@
 package entry
 
-import (
-	"bytes"
-)
+import "bytes"
 
 // The kinds of a yamlNode.
 const (
@@ -90,10 +88,8 @@ func (y *yamlReader) lineEnd(pos int) int {
 
 // nextLine is the beginning of the line after.
 func (y *yamlReader) nextLine(pos int) int {
-	if i := bytes.IndexByte(y.text[pos:], '\n'); i >= 0 {
-		return pos + i + 1
-	}
-	return len(y.text)
+	_, end := lineEnd(y.text, pos)
+	return end
 }
 
 // indicator says whether a sign with a space or a line's end behind it stands at pos.

@@ -3,11 +3,9 @@ package entry
 import (
 	"bytes"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 )
 
 // nameEndYAML is where the name of an anchor or an alias ends.
@@ -84,7 +82,7 @@ func othersYAML(want, got any, way []string) (ways []string) {
 }
 
 // memberOut matches a member of a block that somebody has made a comment.
-var memberOut = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^# ?(["'\w.-]+:(\s|$)|- )`) })
+var memberOut = lazyRegexp(`^# ?(["'\w.-]+:(\s|$)|- )`)
 
 // behind is the end of the line behind which a new member of a block goes: its last line, or that of the
 // members right below that are comments now, and of what was in them.

@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -40,10 +38,7 @@ func yamlStyleOf(text []byte) yamlStyle {
 		case opened && !dash && !sure && here > indent && here-indent <= 8:
 			st.unit, sure = here-indent, true
 		}
-		indent, opened = here, bytes.HasSuffix(body, []byte(":"))
-		if dash {
-			opened = false
-		}
+		indent, opened = here, !dash && bytes.HasSuffix(body, []byte(":"))
 	}
 	return st
 }
@@ -52,16 +47,17 @@ func yamlStyleOf(text []byte) yamlStyle {
 // same line with a space before it, or on lines of its own. dash says that it is behind a
 // dash.
 func (st *yamlStyle) block(v any, col int, dash bool) string {
+	inner := col + st.unit
+	if dash {
+		inner = col + 2
+	}
 	var b strings.Builder
 	switch v := v.(type) {
 	case []any:
 		if len(v) == 0 {
 			return " []"
 		}
-		inner := col + st.unit
-		if dash {
-			inner = col + 2
-		} else if st.under {
+		if st.under && !dash {
 			inner = col
 		}
 		for i, m := range v {
@@ -70,10 +66,6 @@ func (st *yamlStyle) block(v any, col int, dash bool) string {
 	case map[string]any:
 		if len(v) == 0 {
 			return " {}"
-		}
-		inner := col + st.unit
-		if dash {
-			inner = col + 2
 		}
 		for i, name := range slices.Sorted(maps.Keys(v)) {
 			b.WriteString(st.lead(inner, dash && i == 0) + st.scalar(name) + ":" + st.block(v[name], inner, false))
@@ -112,15 +104,11 @@ func (st *yamlStyle) flow(v any) string {
 }
 
 // plainSafe are strings that need no quotes anywhere, if they are not words of YAML.
-var plainSafe = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[A-Za-z_/][A-Za-z0-9_./@+-]*( [A-Za-z0-9_./@+-]+)*$`)
-})
+var plainSafe = lazyRegexp(`^[A-Za-z_/][A-Za-z0-9_./@+-]*( [A-Za-z0-9_./@+-]+)*$`)
 
 // plainInBlock are strings with a colon that need no quotes as a value of their own line;
 // between brackets some readers stumble over them.
-var plainInBlock = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[A-Za-z_/][A-Za-z0-9_./@+-]*(:[A-Za-z0-9_./@+-]+)+$`)
-})
+var plainInBlock = lazyRegexp(`^[A-Za-z_/][A-Za-z0-9_./@+-]*(:[A-Za-z0-9_./@+-]+)+$`)
 
 // inBlock spells a value that stands between no brackets.
 func (st *yamlStyle) inBlock(v any) string {

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"io"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -52,7 +50,7 @@ func fromReceipt(v any) any {
 }
 
 // yamlVersion is a directive with a version that the parser knows as 1.1 only, and reads so.
-var yamlVersion = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^(%YAML[ \t]+1\.)2\b`) })
+var yamlVersion = lazyRegexp(`(?m)^(%YAML[ \t]+1\.)2\b`)
 
 // readYAML reads the documents of a stream as plain values, by a parser that is not the
 // editor's own: what it says of a text before and after an edit must differ in the one
@@ -118,7 +116,7 @@ func safely(f func() error) (err error) {
 	return f()
 }
 
-var yamlLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^yaml: (?:line (\d+): )?`) })
+var yamlLine = lazyRegexp(`^yaml: (?:line (\d+): )?`)
 
 // yamlPlace is a parser's error with its place.
 func yamlPlace(err error) error {
