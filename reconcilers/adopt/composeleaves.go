@@ -46,32 +46,25 @@ const (
 	machineRank
 )
 
+var fixedLeaves = map[string]leaf{
+	aptLeaf:        {rank: aptRank, about: "Where packages come from."},
+	accountsLeaf:   {rank: accountsRank},
+	systemLeaf:     {rank: systemRank, about: "Settings of the base system."},
+	packagesLeaf:   {rank: packagesRank, about: "Packages without settings of their own."},
+	filesLeaf:      {rank: filesRank, about: "Files that no program names."},
+	cronLeaf:       {rank: cronRank},
+	containersLeaf: {rank: containersRank, about: "Without their environment, which may hold secrets: add env where they need it."},
+	machineLeaf:    {rank: machineRank, about: "Disks, network and name. They would break another machine, so this leaf is only for the scanned one."},
+}
+
 // leaf returns the leaf of a name, by default one for a program of packages.
 func (c *composer) leaf(name string) *leaf {
-	if c.leaves[name] != nil {
-		return c.leaves[name]
+	if c.leaves[name] == nil {
+		l := cmp.Or(fixedLeaves[name], leaf{rank: programRank})
+		l.name = name
+		c.leaves[name] = &l
 	}
-	l := &leaf{name: name, rank: programRank}
-	switch name {
-	case aptLeaf:
-		l.rank, l.about = aptRank, "Where packages come from."
-	case accountsLeaf:
-		l.rank = accountsRank
-	case systemLeaf:
-		l.rank, l.about = systemRank, "Settings of the base system."
-	case packagesLeaf:
-		l.rank, l.about = packagesRank, "Packages without settings of their own."
-	case filesLeaf:
-		l.rank, l.about = filesRank, "Files that no program names."
-	case cronLeaf:
-		l.rank = cronRank
-	case containersLeaf:
-		l.rank, l.about = containersRank, "Without their environment, which may hold secrets: add env where they need it."
-	case machineLeaf:
-		l.rank, l.about = machineRank, "Disks, network and name. They would break another machine, so this leaf is only for the scanned one."
-	}
-	c.leaves[name] = l
-	return l
+	return c.leaves[name]
 }
 
 func compareLeaves(a, b *leaf) int {

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -368,10 +369,5 @@ func (c *composer) use(it *item, value, name, about string) string {
 }
 
 func (c *composer) isVariable(name string) bool {
-	for _, v := range c.variables {
-		if v.name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.variables)), func(v *variable) bool { return v.name == name })
 }

@@ -123,8 +123,8 @@ func (l *lister) listed(dirs map[string]bool) (*List, error) {
 // read returns how many bytes of files the archive itself holds.
 func (l *lister) read() int64 {
 	seen, sum := map[int]bool{}, int64(0)
-	for _, listed := range l.raw {
-		if e := listed.entry; e.Type == host.File && !seen[e.At] {
+	for _, e := range l.raw {
+		if e.Type == host.File && !seen[e.At] {
 			seen[e.At] = true
 			sum += e.Size
 		}

@@ -51,11 +51,8 @@ func DeclaredDir(w *port.World, dir string) (host.Node, bool) {
 	if claim.by == nil {
 		return host.Node{}, false
 	}
-	n := host.Node{Type: host.Dir, Mode: claim.mode, UID: w.Host.UID, GID: groupIn(w, path.Dir(dir)), Flags: host.Any}
-	if w.Host.UID != 0 {
-		n.UID, n.GID = host.Any, host.Any
-	}
-	return n, place.SetOwner(w, &n, claim.by) == nil
+	n, err := dirNode(w, claim.by, dir, claim.mode)
+	return n, err == nil
 }
 
 // noteLinks fills PlannedLinks and dirClaims before other paths are located.

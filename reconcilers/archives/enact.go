@@ -61,17 +61,12 @@ func (t *turn) enact(ctx context.Context, w *port.World, store port.Store, step 
 // openSources connects each file to be written with its archive. The archives are read in their
 // own order.
 func (t *turn) openSources(ctx context.Context, w *port.World) ([]*source, error) {
-	byPath := map[string]*plannedPath{}
-	for _, p := range t.order {
-		if p.want != nil && p.want.Type == host.File {
-			byPath[p.abs] = p
-		}
-	}
 	feeds := map[scrolls.Key]*source{}
 	var all []*source
 	for _, s := range t.replacements {
-		p := byPath[s.Path]
-		if p == nil || s.To.Type != host.File || s.To.Size == 0 || s.From.Type == host.File && s.From.Hash == s.To.Hash {
+		p := t.paths[below(t.Resource, s.Path)]
+		wantsFile := p.want != nil && p.want.Type == host.File
+		if !wantsFile || s.To.Type != host.File || s.To.Size == 0 || s.From.Type == host.File && s.From.Hash == s.To.Hash {
 			continue
 		}
 		f := feeds[p.glyph.Key]

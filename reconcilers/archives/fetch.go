@@ -3,8 +3,6 @@ package archives
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -26,7 +24,7 @@ type cache struct {
 }
 
 func cacheOf(h *host.Host) *cache {
-	return host.Remember(&h.Cache, "archives", func() *cache { return &cache{} })
+	return host.Remember(&h.Cache, "archives", func() *cache { return &cache{lists: map[scrolls.ContentID]*List{}} })
 }
 
 // errNotDownloaded says that an archive is not here yet.
@@ -104,9 +102,6 @@ func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error
 	}
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if cache.lists == nil {
-		cache.lists = map[scrolls.ContentID]*List{}
-	}
 	cache.lists[id] = list
 	return list, nil
 }
@@ -162,12 +157,11 @@ func leaveToRun(w *port.World, t *port.Turn) error {
 
 // verify makes sure that the bytes have the checksum that is meant.
 func (p Archive) verify(ctx context.Context, sum string) error {
-	h := sha256.New()
-	all := &bounded{ctx, io.NewSectionReader(p, 0, p.Size), p.Size + 1, p.Size}
-	if _, err := io.Copy(h, all); err != nil {
+	got, _, err := hashOf(&bounded{ctx, io.NewSectionReader(p, 0, p.Size), p.Size + 1, p.Size})
+	if err != nil {
 		return fmt.Errorf("read %s: %w", p.From, err)
 	}
-	if hex.EncodeToString(h.Sum(nil)) != sum {
+	if got != sum {
 		return fmt.Errorf("read %s: its bytes changed since the scroll was read: %w", p.From, swap.ErrMoved)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -69,7 +70,7 @@ type lister struct {
 	exclude []string
 	bounds  Bounds
 	// raw are all entries by their clean names, before strip. Hard links may name them.
-	raw map[string]listedEntry
+	raw map[string]port.ArchiveEntry
 	// wanted are the entries to be unpacked; order has their names.
 	wanted   map[string]port.ArchiveEntry
 	order    []string
@@ -78,17 +79,11 @@ type lister struct {
 	more     int
 }
 
-// A listedEntry is an entry that a hard link may name, if it is a file or link.
-type listedEntry struct {
-	entry port.ArchiveEntry
-	ok    bool
-}
-
 // List reads an archive and checks every entry. It keeps only names and hashes.
 func (p Archive) List(ctx context.Context, a scrolls.Attrs, bounds Bounds) (*List, error) {
 	l := &lister{
 		from: p.From, dest: port.Str(a, "path"), strip: port.Int(a, "strip", 0), include: port.Strings(a, "include"), exclude: port.Strings(a, "exclude"),
-		bounds: bounds, raw: map[string]listedEntry{}, wanted: map[string]port.ArchiveEntry{}, dirModes: map[string]int{},
+		bounds: bounds, raw: map[string]port.ArchiveEntry{}, wanted: map[string]port.ArchiveEntry{}, dirModes: map[string]int{},
 	}
 	w, err := p.Open(ctx, bounds.most(p.Size))
 	if err != nil {
@@ -160,11 +155,11 @@ func (l *lister) take(e rawEntry, at int, content io.Reader) error {
 	case e.hard:
 		target, why := cleanEntry(e.target)
 		of, there := l.raw[target]
-		if why != "" || !there || !of.ok {
+		if why != "" || !there || (of.Type != host.File && of.Type != host.Link) {
 			l.fault(e.name, "is a hard link to %s, which is no file before it in the archive", quoted(e.target))
 			return nil
 		}
-		entry = of.entry
+		entry = of
 	case e.typ == host.File:
 		var err error
 		if entry.Hash, entry.Size, err = hashOf(content); err != nil {
@@ -176,7 +171,7 @@ func (l *lister) take(e rawEntry, at int, content io.Reader) error {
 	case e.typ == host.Link:
 		entry.Mode, entry.Size, entry.Mtime = 0, 0, 0
 	}
-	l.raw[name] = listedEntry{entry, e.typ == host.File || e.typ == host.Link}
+	l.raw[name] = entry
 	rel, ok := l.stripped(name)
 	if !ok || !l.selects(rel, e.typ) {
 		return nil
@@ -202,12 +197,7 @@ func hashOf(r io.Reader) (string, int64, error) {
 }
 
 // filePerm returns the permissions of a file. An archive may have none.
-func filePerm(mode int) int {
-	if mode &= 0o775; mode != 0 {
-		return mode
-	}
-	return host.DefaultFileMode
-}
+func filePerm(mode int) int { return cmp.Or(mode&0o775, host.DefaultFileMode) }
 
 // dirPerm returns the permissions of a directory.
 func dirPerm(mode int) int {

@@ -236,7 +236,7 @@ func (t *turn) dir(p *plannedPath) error {
 		return t.wrong(p, err)
 	}
 	ours := p.old != nil && p.old.Type != host.Dir
-	want, err := t.dirNode(p)
+	want, err := dirNode(t.w, p.glyph, p.abs, p.want.Mode)
 	if err != nil {
 		return err
 	}
@@ -289,13 +289,13 @@ func (t *turn) leavesToDirectory(p *plannedPath, attr string) bool {
 	return false
 }
 
-// dirNode returns a directory as the archive has it.
-func (t *turn) dirNode(p *plannedPath) (host.Node, error) {
-	n := host.Node{Type: host.Dir, Mode: p.want.Mode, UID: t.w.Host.UID, GID: groupIn(t.w, path.Dir(p.abs)), Flags: host.Any}
-	if t.w.Host.UID != 0 {
+// dirNode returns a directory as a glyph's archive has it.
+func dirNode(w *port.World, g *scrolls.Glyph, dir string, mode int) (host.Node, error) {
+	n := host.Node{Type: host.Dir, Mode: mode, UID: w.Host.UID, GID: groupIn(w, path.Dir(dir)), Flags: host.Any}
+	if w.Host.UID != 0 {
 		n.UID, n.GID = host.Any, host.Any // nobody but root gives files away
 	}
-	return n, place.SetOwner(t.w, &n, p.glyph)
+	return n, place.SetOwner(w, &n, g)
 }
 
 // isSecond says whether another archive sets the permissions of the same directory: the first

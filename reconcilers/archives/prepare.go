@@ -26,7 +26,9 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	}
 	k.w, k.Turn = w, t
 	if k.moved() {
-		again, err := newTurn(k.ctx, w, k.withoutForeseen(), true)
+		request := k.Request
+		request.Foreseen = nil // the world knows by now what the turn before left, and more
+		again, err := newTurn(k.ctx, w, request, true)
 		if err != nil {
 			return err
 		}
@@ -53,14 +55,6 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		return err
 	}
 	return k.complete()
-}
-
-// withoutForeseen returns the request without what the turn before left. The world knows that
-// by now, and more.
-func (t *turn) withoutForeseen() port.Request {
-	r := t.Request
-	r.Foreseen = nil
-	return r
 }
 
 // moved says whether an earlier turn changes one of the paths.

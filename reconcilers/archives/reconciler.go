@@ -151,13 +151,10 @@ func storeArchive(w *port.World, store port.Store, g *scrolls.Glyph) error {
 
 // asMistake turns an error about an archive into one that points at the glyph.
 func asMistake(g *scrolls.Glyph, err error) error {
-	var hostile *HostileError
-	var ae *port.AttrError
-	var down *fetch.DownloadError
 	switch {
-	case errors.As(err, &ae), errors.As(err, &down):
+	case errors.As(err, new(*port.AttrError)), errors.As(err, new(*fetch.DownloadError)):
 		return err
-	case errors.As(err, &hostile):
+	case errors.As(err, new(*HostileError)):
 		return &port.AttrError{Glyph: g, Attr: "source", Summary: "Archive is refused", Err: err}
 	}
 	return &port.AttrError{Glyph: g, Attr: "source", Summary: "Archive cannot be unpacked", Err: err}

@@ -9,17 +9,11 @@ import (
 // An original container that makes room for golem's keeps its restart policy, and an engine that starts would start it
 // beside the new one, on the same ports and data. So it has none while it stands aside.
 
-// startsByItself says that an engine starts the container when it starts itself. podman does that for "always" alone, until
-// it can change a policy.
-func (e engine) startsByItself(c *container, canSet bool) bool {
-	policy := c.restart()
-	return policy == "always" || canSet && policy != "no"
-}
-
-// checkAside refuses to set a container aside that would come back at the next boot.
+// checkAside refuses to set a container aside that would come back at the next boot. A podman that cannot change a policy
+// starts only containers with "always".
 func (e engine) checkAside(ctx context.Context, c *container) error {
 	canSet, err := e.setsRestart(ctx)
-	if err != nil || canSet || !e.startsByItself(c, canSet) {
+	if err != nil || canSet || c.restart() != "always" {
 		return err
 	}
 	return refuse("name", "Container would start again", "the container %s must be replaced, but podman starts it with the host (restart = always), and only podman 5.1 "+
@@ -29,7 +23,7 @@ func (e engine) checkAside(ctx context.Context, c *container) error {
 // holdBack has the engine not start a container by itself.
 func (o *operation) holdBack(ctx context.Context, c *container) error {
 	canSet, err := o.e.setsRestart(ctx)
-	if err != nil || !canSet || !o.e.startsByItself(c, canSet) {
+	if err != nil || !canSet || c.restart() == "no" {
 		return err
 	}
 	return o.setRestart(ctx, c, "no")

@@ -36,10 +36,9 @@ func parsePort(text string) (portMapping, bool) {
 	if m == nil {
 		return portMapping{}, false
 	}
-	p := portMapping{ip: strings.Trim(m[1], "[]"), via: m[4]}
+	p := portMapping{ip: strings.Trim(m[1], "[]"), via: cmp.Or(m[4], "tcp")}
 	p.host, _ = strconv.Atoi(m[2]) // digits, at most five
 	p.in, _ = strconv.Atoi(m[3])
-	p.via = cmp.Or(p.via, "tcp")
 	return p, (p.ip == "" || address(p.ip).IsValid()) && p.host > 0 && p.host < 1<<16 && p.in > 0 && p.in < 1<<16
 }
 

@@ -103,8 +103,7 @@ func (e engine) noteImage(t *port.Turn, c change) error {
 		return refuse("image", "Archive cannot be loaded", "docker here reads archives of its own form only, and %s is an OCI one. "+
 			"Save the image as docker-archive", host.Quoted(file))
 	}
-	names := len(inside.names)
-	body := imageBody{imageMarks: inside.imageMarks, Names: &names}
+	body := imageBody{imageMarks: inside.imageMarks, Names: new(len(inside.names))}
 	if body.Taken, err = e.willTake(ctx, inside.names); err != nil {
 		return err
 	}
@@ -115,8 +114,7 @@ func (e engine) noteImage(t *port.Turn, c change) error {
 		case err != nil:
 			return err
 		case entry != nil && of.ID == "": // golem pulled it, and knew it by its name
-			one := 1
-			port.SetLedgerEntry(t, e.w, imageSort, entry.Resource, &imageBody{imageMarks: imageMarks{ID: had.ID}, Names: &one})
+			port.SetLedgerEntry(t, e.w, imageSort, entry.Resource, &imageBody{imageMarks: imageMarks{ID: had.ID}, Names: new(1)})
 		case entry == nil && len(t.Changes) > 0 && !slices.Contains(c.Glyph.Secret, "image"):
 			t.Changes[0].Reason += "; the old image " + n.Name + " is kept as " + had.Aside
 		}

@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,10 +121,7 @@ func peel(ctx context.Context, w *port.World, v single.View[Checkout], id string
 		return "", err
 	}
 	commit, err := r.commit(ctx, id)
-	if commit == "" {
-		return id, err
-	}
-	return commit, err
+	return cmp.Or(commit, id), err
 }
 
 // remoteRefs returns the ids of a source's refs that match patterns, by name.

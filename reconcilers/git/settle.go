@@ -24,10 +24,8 @@ func stays(cause string) target { return target{Forget: true, Reason: "it stays,
 // glyph goes.
 func (checkouts) Settle(w *port.World, v view, t target, _ *target) (target, error) {
 	goes := len(v.Set) == 0
-	switch {
-	case t.Forget:
-		return t, nil
-	case !v.Now.observed, v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch:
+	sameHead := v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch
+	if t.Forget || !v.Now.observed || sameHead {
 		return t, nil
 	}
 	ctx := context.Background()

@@ -72,12 +72,9 @@ var EntryKind = port.Kind{
 func EntrySetting(a scrolls.Attrs) entry.Wish {
 	w := entry.Wish{
 		Before: a["before"], After: a["after"], Document: port.Int(a, "document", 0), Dialect: dialectOf(a),
-		Word: port.Str(a, "word"), Separator: port.Str(a, "separator"), Spelled: port.Str(a, spelledThen),
+		Word: port.Str(a, "word"), Separator: port.Str(a, "separator"), Spelled: port.Str(a, spelledThen), Absent: a["absent"] == true,
 	}
 	w.Steps, _ = entrySteps(a) // checked when loaded
-	if gone := port.Bool(a, "absent"); gone != nil {
-		w.Absent = *gone
-	}
 	if w.Value, w.Member = a["member"]; !w.Member {
 		w.Value = a["value"]
 	}
@@ -242,12 +239,7 @@ func betweenMembers(text []byte, at int) bool {
 func linesGone(content, out []byte) []byte {
 	head, tail := port.CommonEnds(content, out)
 	from, to := bytes.LastIndexByte(content[:head], '\n')+1, len(content)-tail
-	if i := bytes.IndexByte(content[to:], '\n'); i >= 0 {
-		to += i + 1
-	} else {
-		to = len(content)
-	}
-	return content[from:to]
+	return content[from:rowAround(content, to, to).end]
 }
 
 // summarizeEntry is Summarize for an entry.

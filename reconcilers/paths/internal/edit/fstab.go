@@ -101,10 +101,7 @@ func fstabText(a scrolls.Attrs) string {
 // FstabRow finds the line for a target in the table, or for a swap space by its source. It returns "" for none. Of several, systemd
 // takes the first.
 func FstabRow(content []byte, target string, swap bool) string {
-	if rows := fstabRows(content, target, swap); len(rows) > 0 {
-		return rows[0]
-	}
-	return ""
+	return cmp.Or(fstabRows(content, target, swap)...)
 }
 
 // RivalFstabRow returns a later line for a glyph's target that says something else; "" for none.

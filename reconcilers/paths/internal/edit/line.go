@@ -161,16 +161,13 @@ func putLine(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error)
 // peelLine is the Peel of port.Edit.
 func peelLine(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
 	inv, err := readLineInverse(inverse)
-	if err != nil {
-		return port.PeelResult{Content: content, Tail: -1}
-	}
 	switch {
+	case err != nil, len(inv.Swaps) == 0 && !inv.Added:
+		return port.PeelResult{Content: content, Tail: -1}
 	case len(inv.Swaps) > 0 && port.Absent(g.Attrs):
 		return inv.restoreRemoved(content)
 	case len(inv.Swaps) > 0:
 		return inv.restoreReplaced(content, []byte(port.Str(g.Attrs, "line")))
-	case !inv.Added:
-		return port.PeelResult{Content: content, Tail: -1}
 	}
 	text := []byte(port.Str(g.Attrs, "line"))
 	from, to := spanOf(g.Attrs, content)
@@ -261,13 +258,10 @@ func startsLine(content []byte, at int) bool {
 
 // lineBefore returns a hash of the line that ends at an offset; "-" for none.
 func lineBefore(content []byte, at int) string {
-	line := bytes.TrimSuffix(content[:at], []byte("\n"))
-	if len(line) == 0 && at == 0 {
+	if at == 0 {
 		return "-"
 	}
-	if i := bytes.LastIndexByte(line, '\n'); i >= 0 {
-		line = line[i+1:]
-	}
+	line := bytes.TrimSuffix(content[lastLine(content[:at]):at], []byte("\n"))
 	sum := sha256.Sum256(bytes.TrimSuffix(line, []byte("\r")))
 	return hex.EncodeToString(sum[:hashedLine/2])
 }

@@ -26,14 +26,13 @@ func spanOf(a scrolls.Attrs, content []byte) (from, to int) {
 	if len(first) == 0 {
 		return 0, len(content)
 	}
-	from, to = first[0].end, len(content)
+	from = first[0].end
 	for _, r := range matchingAttr(a, "before", content) {
 		if r.start >= from {
-			to = r.start
-			break
+			return from, r.start
 		}
 	}
-	return from, to
+	return from, len(content)
 }
 
 // matchingAttr returns the lines that the regular expression in an attribute matches.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 )
 
 // matching returns the lines that a regular expression matches. It looks at each line by itself, without the
@@ -29,13 +30,8 @@ func matching(content []byte, re *regexp.Regexp) []numberedRow {
 
 // equalRows returns the lines that equal a text, which is not empty.
 func equalRows(content, text []byte) []numberedRow {
-	var all []numberedRow
-	for r := range numberedWith(content, text) {
-		if bytes.Equal(content[r.start:r.stop], text) {
-			all = append(all, r)
-		}
-	}
-	return all
+	differs := func(r numberedRow) bool { return !bytes.Equal(content[r.start:r.stop], text) }
+	return slices.DeleteFunc(slices.Collect(numberedWith(content, text)), differs)
 }
 
 // numberedWith returns the lines that hold a word, with their numbers.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -98,12 +99,8 @@ func findTargets(g *scrolls.Glyph, content []byte) (targets []numberedRow, there
 	default:
 		return nil, there, rowError("match", "Several lines match", all[1].n, "it matches %q, and so does line %d; write on_many to say which is meant", match, all[0].n+1)
 	}
-	for _, r := range all {
-		if !bytes.Equal(content[r.start:r.stop], text) {
-			targets = append(targets, r)
-		}
-	}
-	return targets, there, nil
+	isRight := func(r numberedRow) bool { return bytes.Equal(content[r.start:r.stop], text) }
+	return slices.DeleteFunc(all, isRight), there, nil
 }
 
 // replaceRows replaces lines by a text. Their endings stay.
@@ -190,9 +187,7 @@ func (inv lineInverse) findSwaps(content []byte, equal []numberedRow) []int {
 	if whole {
 		return places
 	}
-	for i := range places {
-		places[i] = -1
-	}
+	places = slices.Repeat([]int{-1}, len(places))
 	if len(equal)*len(inv.Swaps) > maxAlign {
 		for i := range min(len(equal), len(places)) {
 			places[i] = equal[i].start

@@ -250,8 +250,7 @@ func (inv lineInverse) cut(content []byte, start, end int) []byte {
 	if end == len(content) {
 		return slices.Clip(before)
 	}
-	out := make([]byte, 0, len(before)+len(content)-end)
-	return append(append(out, before...), content[end:]...)
+	return slices.Concat(before, content[end:])
 }
 
 // lastLine returns where the last line of a text begins.
@@ -293,16 +292,6 @@ func checkRegexps(a scrolls.Attrs, attrs ...string) []scrolls.Problem {
 		}
 	}
 	return problems
-}
-
-// checkPlace checks the arguments that say where new lines go.
-func checkPlace(a scrolls.Attrs) []scrolls.Problem {
-	if _, before := a["before"]; before {
-		if _, after := a["after"]; after {
-			return []scrolls.Problem{{Attr: "before", Summary: "Place given twice", Detail: "Both before and after say where it goes. Keep one."}}
-		}
-	}
-	return nil
 }
 
 var (

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,7 +55,10 @@ func canonicalRegion(a scrolls.Attrs) scrolls.Attrs {
 
 func checkRegion(a scrolls.Attrs) []scrolls.Problem {
 	problems := problem.List(append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "before", "after")...))
-	problems = append(append(problems, checkPlace(a)...), CheckValidate(a)...)
+	if isBetween(a) {
+		problems.Add("before", "Place given twice", "Both before and after say where it goes. Keep one.")
+	}
+	problems = append(problems, CheckValidate(a)...)
 	problems = append(problems, checkMarkers(a)...)
 	if len(problems) > 0 {
 		return problems
@@ -251,8 +255,7 @@ func putRegion(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, erro
 
 // splice replaces the bytes between two offsets.
 func splice(content []byte, from, to int, with []byte) []byte {
-	out := make([]byte, 0, len(content)-(to-from)+len(with))
-	return append(append(append(out, content[:from]...), with...), content[to:]...)
+	return slices.Concat(content[:from], with, content[to:])
 }
 
 // peelRegion is the Peel of port.Edit. What somebody else changed within the block is lost to the text.
