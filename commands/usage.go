@@ -92,10 +92,8 @@ func unknownCommandError(c *cli.Command, name string) error {
 		return port.WithHint(err.Message, hint)
 	}
 	var known []string
-	for _, sub := range c.Commands {
-		if !sub.Hidden {
-			known = append(known, sub.Name)
-		}
+	for _, sub := range c.VisibleCommands() {
+		known = append(known, sub.Name)
 	}
 	if like := scrolls.Likeliest(name, known); like != "" {
 		err.Message += fmt.Sprintf("; did you mean %q?", like)

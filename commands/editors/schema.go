@@ -26,9 +26,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner := p.policySchema()
 	for _, kind := range reconcilers.All {
 		body := kindBodySchema(kind.Attrs, kind.LabelAttr)
-		for _, name := range []string{"for_each", "when", "protect", "on_undeclare", "moved_from"} {
-			body.Attributes[name] = attributeSchema(cty.DynamicPseudoType, p.keywordDoc(name))
-		}
+		maps.Copy(body.Attributes, p.keywordBodySchema("for_each", "when", "protect", "on_undeclare", "moved_from").Attributes)
 		inner[kind.Name] = blockSchema(cmp.Or(kind.LabelAttr, "label"), body, kind.Doc)
 	}
 	inner["check"] = p.dependentBlockSchema("check", checks.Kinds)

@@ -208,9 +208,7 @@ func findScrollOf(path string) string {
 }
 
 func publishDiagnostics(ctx context.Context, uri string, problems []object) error {
-	if problems == nil {
-		problems = []object{}
-	}
+	problems = append([]object{}, problems...) // never null
 	return jrpc2.ServerFromContext(ctx).Notify(ctx, "textDocument/publishDiagnostics", object{"uri": uri, "diagnostics": problems})
 }
 

@@ -197,7 +197,8 @@ func (env *Env) WithReader(do func(*state.Reader) error) error {
 	return errors.Join(do(r), r.Close())
 }
 
-func readJournal[T any](env *Env, read func(*state.Reader) (T, error)) (value T, err error) {
+// QueryJournal opens the journal for reading, and returns the result of read.
+func QueryJournal[T any](env *Env, read func(*state.Reader) (T, error)) (value T, err error) {
 	err = env.WithReader(func(r *state.Reader) error {
 		value, err = read(r)
 		return err
@@ -207,17 +208,17 @@ func readJournal[T any](env *Env, read func(*state.Reader) (T, error)) (value T,
 
 // Snapshot returns the journal's current state, which is empty if there is no journal.
 func (env *Env) Snapshot() (*state.Snapshot, error) {
-	return readJournal(env, (*state.Reader).Snapshot)
+	return QueryJournal(env, (*state.Reader).Snapshot)
 }
 
 // SnapshotWithoutGlyphs is a cheaper Snapshot. It omits the fields whose size grows with the scroll (Reader.Outline).
 func (env *Env) SnapshotWithoutGlyphs() (*state.Snapshot, error) {
-	return readJournal(env, (*state.Reader).Outline)
+	return QueryJournal(env, (*state.Reader).Outline)
 }
 
 // ReadRow returns one value of the journal's meta table, or "" if it is not set.
 func (env *Env) ReadRow(row state.Row) (string, error) {
-	return readJournal(env, func(r *state.Reader) (string, error) { return row.Text(r) })
+	return QueryJournal(env, func(r *state.Reader) (string, error) { return row.Text(r) })
 }
 
 // OpenJournal locks the journal and opens it for writing, creating it if needed. It waits up to --lock-timeout.

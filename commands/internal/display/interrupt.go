@@ -12,10 +12,15 @@ import (
 // WatchInterrupt prints a notice when ctx is cancelled, naming the step that golem is still finishing. Call the
 // returned function before printing the report.
 func (w *Run) WatchInterrupt(ctx context.Context) (end func()) {
+	return OnInterrupt(ctx, w.printInterruptNotice)
+}
+
+// OnInterrupt calls printNotice when ctx is cancelled. end stops watching, and waits for a notice that has begun.
+func OnInterrupt(ctx context.Context, printNotice func()) (end func()) {
 	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(printed)
-		w.printInterruptNotice()
+		printNotice()
 	})
 	return sync.OnceFunc(func() {
 		if !stop() {

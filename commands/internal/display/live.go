@@ -107,18 +107,7 @@ func (v *liveView) startRedrawing() {
 	}
 	stop := make(chan struct{})
 	v.stop = stop
-	go func() {
-		ticker := time.NewTicker(redrawInterval)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-stop:
-				return
-			case <-ticker.C:
-				v.draw(stop)
-			}
-		}
-	}()
+	go Repeat(redrawInterval, stop, func() { v.draw(stop) })
 }
 
 // clear stops redrawing and erases the view. The next event or activity restarts it.

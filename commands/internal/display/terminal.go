@@ -3,6 +3,7 @@ package display
 import (
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -22,5 +23,19 @@ func TerminalSize(f *os.File) (columns, rows int) {
 func SentencePrinter(text string) func(*plan.Printer) error {
 	return func(out *plan.Printer) error {
 		return out.Printf("%s\n", strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n"))
+	}
+}
+
+// Repeat calls do after each interval, until stop is closed.
+func Repeat(interval time.Duration, stop <-chan struct{}, do func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case <-ticker.C:
+			do()
+		}
 	}
 }

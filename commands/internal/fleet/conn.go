@@ -3,6 +3,7 @@ package fleet
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"golem/commands/internal/display"
 )
 
 // A conn is a connection to a remote golem through one ssh process.
@@ -125,18 +128,9 @@ func (c *conn) listen() {
 			}
 		}
 	}()
-	go func() {
-		ticker := time.NewTicker(pingInterval)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-c.exited:
-				return
-			case <-ticker.C:
-				_ = c.send(framePing, nil) // the reading goroutine detects a lost connection
-			}
-		}
-	}()
+	go display.Repeat(pingInterval, c.exited, func() {
+		_ = c.send(framePing, nil) // the reading goroutine detects a lost connection
+	})
 }
 
 func (c *conn) isAlive() bool {
@@ -151,9 +145,7 @@ func (c *conn) isAlive() bool {
 // abort kills the connection. If it is called several times, the first cause is kept.
 func (c *conn) abort(cause error) {
 	c.mu.Lock()
-	if c.abortErr == nil {
-		c.abortErr = cause
-	}
+	c.abortErr = cmp.Or(c.abortErr, cause)
 	c.mu.Unlock()
 	c.kill()
 }

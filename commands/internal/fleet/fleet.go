@@ -50,11 +50,11 @@ type Fleet struct {
 	sudoTrial sudoTrial
 	isHalted  atomic.Bool // an "after" hook failed, so no further host is started
 
-	mu         sync.Mutex
-	sources    scrolls.Scroll           // holds only the Files of all hosts' scrolls, for source snippets in errors
-	clones     map[string]func() Clone  // cached git results, by directory or by directory and applied commit
-	ancestry   map[string]func() bool   // cached results of isAncestor
-	fileHashes map[string]func() string // cached hashes of the source files of saved plans, by path
+	mu         sync.Mutex     // guards sources
+	sources    scrolls.Scroll // holds only the Files of all hosts' scrolls, for source snippets in errors
+	clones     sync.Map       // cached git results, by directory or by directory and applied commit
+	ancestry   sync.Map       // cached results of isAncestor
+	fileHashes sync.Map       // cached hashes of the source files of saved plans, by path
 }
 
 // A Command is a command line for the remote golem.
@@ -202,12 +202,12 @@ func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
 	return slices.DeleteFunc(slices.Clone(f.targets), func(t *target) bool { return !keep(t) })
 }
 
-func (f *Fleet) connect(ctx context.Context, t *target) (err error) {
+func (f *Fleet) connect(ctx context.Context, t *target, fresh bool) (err error) {
 	if t.conn != nil && t.conn.isAlive() {
 		return nil
 	}
 	t.disconnect()
-	t.conn, err = f.login(ctx, t.Host, false)
+	t.conn, err = f.login(ctx, t.Host, fresh)
 	return err
 }
 
@@ -246,7 +246,7 @@ func (t *target) disconnect() {
 
 // query sends a request that reads information instead of running a command.
 func (f *Fleet) query(ctx context.Context, t *target, r request) (*response, error) {
-	if err := f.connect(ctx, t); err != nil {
+	if err := f.connect(ctx, t, false); err != nil {
 		return nil, err
 	}
 	r.Args = t.command.argv()
@@ -261,17 +261,14 @@ func (f *Fleet) query(ctx context.Context, t *target, r request) (*response, err
 type remoteError struct{ *Outcome }
 
 func (e *remoteError) Error() string {
-	texts := make([]string, len(e.Faults))
-	for i, fault := range e.Faults {
-		texts[i] = fault.Text
-	}
+	texts := convertEach(e.Faults, func(fault RemoteError) string { return fault.Text })
 	return strings.Join(texts, "; ")
 }
 
 // runRemote runs a command on a host. If o.OutcomeID is set and the connection is lost, it reconnects and fetches the
 // outcome.
 func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOptions, activity string) (*Outcome, error) {
-	if err := f.connect(ctx, t); err != nil {
+	if err := f.connect(ctx, t, false); err != nil {
 		return nil, err
 	}
 	o.Origin, o.SendProgress = t.origin, f.progress.isDrawing()

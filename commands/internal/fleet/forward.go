@@ -40,7 +40,7 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 func (f *Fleet) Try(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
-	if t.err = f.connect(ctx, t); t.err == nil {
+	if t.err = f.connect(ctx, t, false); t.err == nil {
 		f.progress.stop()
 		o := JobOptions{OutcomeID: newTicket(), StreamStdout: f.Command.Format != JSON, ForwardStdin: !isTerminal(f.Screen.Stdin)}
 		keyboard, release := f.Screen.openTTY()
@@ -142,10 +142,9 @@ func (f *Fleet) printHostResults(ctx context.Context) (int, error) {
 	var err error
 	switch out := f.Screen.Printer(); {
 	case f.Command.Format == JSON:
-		hosts := make([]forwardedResultJSON, len(f.targets))
-		for i, t := range f.targets {
-			hosts[i] = forwardedResultJSON{Host: t.Name, ExitCode: t.exitCode(), Failures: f.failures(t, true), Result: t.firstOutcome.jsonOutput()}
-		}
+		hosts := convertEach(f.targets, func(t *target) forwardedResultJSON {
+			return forwardedResultJSON{Host: t.Name, ExitCode: t.exitCode(), Failures: f.failures(t, true), Result: t.firstOutcome.jsonOutput()}
+		})
 		err = plan.WriteJSON(f.Screen.Out, map[string]any{"format_version": plan.FormatVersion, "hosts": hosts})
 	case len(f.targets) == 1 && !isTerminal(f.Screen.Out):
 		_, err = f.Screen.Out.Write(f.targets[0].firstOutcome.output())
@@ -156,7 +155,7 @@ func (f *Fleet) printHostResults(ctx context.Context) (int, error) {
 			err = errors.Join(err, showBlock(out, g.targets, sanitizeOutput([]byte(g.key))))
 		}
 	}
-	f.showErrors(f.targets, func(targets []*target) string { return joinNames(targets) })
+	f.showErrors(f.targets, joinNames)
 	if err != nil && f.Command.ReadOnly {
 		return 0, err
 	}

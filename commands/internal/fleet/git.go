@@ -230,7 +230,7 @@ func (c Clone) IsSameScroll(applied state.Checkout) bool {
 // cloneFor reads the scroll's clone, and compares it with the commit that the host last applied. Results are cached
 // across hosts.
 func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clone, error) {
-	c := memoize(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) })
+	c := memoize(&f.clones, dir, func() Clone { return ReadClone(ctx, dir) })
 	if c.Commit == "" {
 		return c, nil
 	}
@@ -238,12 +238,12 @@ func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clon
 	if err != nil {
 		return c, err
 	}
-	return memoize(f, &f.clones, dir+"\x00"+a.Commit+" "+a.Matched, func() Clone { return c.CompareWithHost(ctx, dir, a.Commit, a.Matched) }), nil
+	return memoize(&f.clones, dir+"\x00"+a.Commit+" "+a.Matched, func() Clone { return c.CompareWithHost(ctx, dir, a.Commit, a.Matched) }), nil
 }
 
 // isAncestor is IsAncestor for f.Dir, with cached results.
 func (f *Fleet) isAncestor(ctx context.Context, older, newer string) bool {
-	return memoize(f, &f.ancestry, older+" "+newer, func() bool { return IsAncestor(ctx, f.Dir, older, newer) })
+	return memoize(&f.ancestry, older+" "+newer, func() bool { return IsAncestor(ctx, f.Dir, older, newer) })
 }
 
 // IsAncestor reports whether older is a proper ancestor of newer in the clone at dir. It returns false if git fails.

@@ -231,10 +231,7 @@ func suggestMember(word string, inventory *scrolls.Inventory) string {
 	if word == "all" || slices.Contains(inventory.Groups, word) {
 		return "@" + word
 	}
-	names := make([]string, len(inventory.Hosts))
-	for i, m := range inventory.Hosts {
-		names[i] = m.Name
-	}
+	names := convertEach(inventory.Hosts, func(m *scrolls.Member) string { return m.Name })
 	return scrolls.Likeliest(word, names)
 }
 

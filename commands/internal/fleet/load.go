@@ -198,10 +198,7 @@ func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFil
 	if len(files) == 0 || t.planDownload != nil {
 		return files, nil
 	}
-	hashes := make([]string, len(files))
-	for i, file := range files {
-		hashes[i] = file.SHA256
-	}
+	hashes := convertEach(files, func(file scrolls.PackedFile) string { return file.SHA256 })
 	a, err := f.query(ctx, t, request{QueryMissingFiles: hashes})
 	if err != nil {
 		return nil, err

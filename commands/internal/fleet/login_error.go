@@ -86,8 +86,6 @@ func lastLines(text string) string {
 	const most = 3
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
 	lines = lines[max(len(lines)-most, 0):]
-	for i := range lines {
-		lines[i] = strings.TrimSuffix(strings.TrimSpace(lines[i]), ".")
-	}
+	lines = convertEach(lines, func(line string) string { return strings.TrimSuffix(strings.TrimSpace(line), ".") })
 	return strings.Join(lines, "; ")
 }

@@ -41,15 +41,7 @@ func RunStartTime(id string) (time.Time, bool) {
 }
 
 // memoize returns the value cached in table under key, calling read() on first use. It is safe for concurrent use.
-func memoize[T any](f *Fleet, table *map[string]func() T, key string, read func() T) T {
-	f.mu.Lock()
-	if *table == nil {
-		*table = map[string]func() T{}
-	}
-	if (*table)[key] == nil {
-		(*table)[key] = sync.OnceValue(read)
-	}
-	value := (*table)[key]
-	f.mu.Unlock()
-	return value()
+func memoize[T any](table *sync.Map, key string, read func() T) T {
+	value, _ := table.LoadOrStore(key, sync.OnceValue(read))
+	return value.(func() T)()
 }

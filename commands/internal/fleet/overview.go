@@ -120,10 +120,7 @@ func (f *Fleet) showOrder() error {
 	out := f.Screen.Printer()
 	var err error
 	if stages := f.stages(); len(stages) > 1 {
-		order := make([]string, len(stages))
-		for i, stage := range stages {
-			order[i] = abbreviateNames(stage)
-		}
+		order := convertEach(stages, abbreviateNames)
 		err = errors.Join(out.Say("Order: %s.", strings.Join(order, "; then ")), out.Printf("\n"))
 	}
 	return errors.Join(err, showHooks(out, f.filterTargets(func(t *target) bool { return !t.hasFailed() })))

@@ -99,10 +99,7 @@ func (f *PlanFile) Close() { f.file.Close() }
 
 // Hosts returns the file's host names as a value for --on, or "" for a single-host plan file, which lists none.
 func (f *PlanFile) Hosts() string {
-	names := make([]string, len(f.hosts))
-	for i, h := range f.hosts {
-		names[i] = plan.Printable(h.Name)
-	}
+	names := convertEach(f.hosts, func(h savedHost) string { return plan.Printable(h.Name) })
 	return strings.Join(names, ",")
 }
 

@@ -39,32 +39,22 @@ type binaryCache struct {
 	byPath  sync.Map
 }
 
-// goArch converts the output of uname -m to a GOARCH. It returns "" for an unsupported architecture.
-func goArch(machine string) string {
-	switch machine {
-	case "x86_64", "amd64":
-		return "amd64"
-	case "aarch64", "arm64":
-		return "arm64"
-	case "i386", "i586", "i686":
-		return "386"
-	case "armv6l", "armv7l", "armv8l":
-		return "arm"
-	case "loongarch64":
-		return "loong64"
-	case "riscv64", "ppc64le", "s390x":
-		return machine
-	}
-	return ""
+// goArch maps the output of uname -m to a GOARCH, for the supported architectures.
+var goArch = map[string]string{
+	"x86_64": "amd64", "amd64": "amd64",
+	"aarch64": "arm64", "arm64": "arm64",
+	"i386": "386", "i586": "386", "i686": "386",
+	"armv6l": "arm", "armv7l": "arm", "armv8l": "arm",
+	"loongarch64": "loong64", "riscv64": "riscv64", "ppc64le": "ppc64le", "s390x": "s390x",
 }
 
 // forSystem returns the binary for a host, given its output of uname -s -m.
 func (p *binaryCache) forSystem(system string) (*golemBinary, error) {
 	kernel, machine, _ := strings.Cut(system, " ")
-	if kernel != "Linux" || goArch(machine) == "" {
+	if kernel != "Linux" || goArch[machine] == "" {
 		return nil, fmt.Errorf("it is %.60s, and golem has no build for that", system)
 	}
-	path, err := p.find(goArch(machine))
+	path, err := p.find(goArch[machine])
 	if err != nil {
 		return nil, err
 	}

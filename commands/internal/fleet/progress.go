@@ -74,18 +74,7 @@ func (b *progressView) start(targets []*target) {
 		b.byHost[t.Host] = &progressLine{name: plan.Printable(t.Name), text: "waiting"}
 		b.lines = append(b.lines, b.byHost[t.Host])
 	}
-	go func(done chan struct{}) {
-		ticker := time.NewTicker(activityInterval)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-ticker.C:
-				b.draw()
-			}
-		}
-	}(b.done)
+	go display.Repeat(activityInterval, b.done, b.draw)
 }
 
 // stop ends the redrawing, and erases the status lines.

@@ -129,13 +129,8 @@ func rebootActivity(progress *apply.RebootProgress) string {
 func (f *Fleet) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if t.conn == nil || !t.conn.isAlive() {
-		t.disconnect()
-		c, err := f.login(ctx, t.Host, true)
-		if err != nil {
-			return nil, cmp.Or(ctx.Err(), err)
-		}
-		t.conn = c
+	if err := f.connect(ctx, t, true); err != nil {
+		return nil, cmp.Or(ctx.Err(), err)
 	}
 	c := t.conn
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()

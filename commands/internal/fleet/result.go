@@ -214,16 +214,13 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	if !ran && f.Command.Words[0] != "plan" {
 		run.Changes, run.Elapsed, run.Failures = 0, 0, nil
 	}
-	run.File, run.Host, run.Failures = t.Name, t.Name, slices.Clone(run.Failures)
+	run.File, run.Host, run.Failures = t.Name, t.Name, append([]apply.HostFailure{}, run.Failures...)
 	for i, failure := range run.Failures {
 		if o.IsUnprivileged && needsRoot(failure.Cause+failure.Hint) {
 			run.Failures[i].Hint = sudoHint
 		}
 	}
-	run.Failures = slices.Concat([]apply.HostFailure{}, run.Failures, f.failures(t, withDiagnostics))
-	if run.Failures == nil {
-		run.Failures = []apply.HostFailure{}
-	}
+	run.Failures = append(run.Failures, f.failures(t, withDiagnostics)...)
 	run.Outcome, run.Unchanged = t.classifyOutcome(run.Outcome, ran), !ran && f.Command.Words[0] != "plan"
 	if u := t.rollbackOutcome; u != nil && u.Run != nil {
 		run.Revision, run.Failures = u.Run.Revision, append(run.Failures, u.Run.Failures...)

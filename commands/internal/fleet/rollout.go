@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
 )
@@ -267,9 +268,7 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 // watchInterrupt prints the hosts that are still applying when ctx is cancelled. Call the returned function before
 // printing the results.
 func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end func()) {
-	printed := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
-		defer close(printed)
+	return display.OnInterrupt(ctx, func() {
 		text := "interrupted; no other host is begun."
 		if busy := f.filterTargets(func(t *target) bool { _, is := applying.Load(t); return is }); len(busy) > 0 {
 			text += " Waiting for " + joinNames(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
@@ -279,9 +278,4 @@ func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end fun
 		}
 		f.progress.pause(func() { f.Screen.PrintMessage(text) })
 	})
-	return func() {
-		if !stop() {
-			<-printed
-		}
-	}
 }

@@ -87,11 +87,8 @@ func (f *Fleet) savePlans() error {
 		f.Screen.PrintMessage("nothing was saved, because not every host has a plan")
 		return nil
 	}
-	var hosts []savedHost
-	var plans []string
-	for _, t := range f.targets {
-		hosts, plans = append(hosts, t.planDownload.savedHost), append(plans, t.planDownload.path)
-	}
+	hosts := convertEach(f.targets, func(t *target) savedHost { return t.planDownload.savedHost })
+	plans := convertEach(f.targets, func(t *target) string { return t.planDownload.path })
 	if err := writePlanFile(f.SaveTo, hosts, plans); err != nil {
 		return fmt.Errorf("save the plan to %s: %w", f.SaveTo, err)
 	}
@@ -117,7 +114,7 @@ func (f *Fleet) digestOf(paths []scrolls.ExactText) string {
 	}
 	digest := sha256.New()
 	for _, path := range paths {
-		hash := memoize(f, &f.fileHashes, string(path), func() string { return hashFile(string(path)) })
+		hash := memoize(&f.fileHashes, string(path), func() string { return hashFile(string(path)) })
 		if hash == "" {
 			return ""
 		}

@@ -134,10 +134,7 @@ func (s *server) handleFrame(ctx context.Context, f frame) error {
 }
 
 func (s *server) handleRequest(ctx context.Context, r request) (a response) {
-	args := make([]string, len(r.Args))
-	for i, arg := range r.Args {
-		args[i] = string(arg)
-	}
+	args := convertEach(r.Args, func(arg scrolls.ExactText) string { return string(arg) })
 	var err error
 	switch {
 	case r.Order != nil:

@@ -30,10 +30,7 @@ func (f *Fleet) Status(ctx context.Context, expected string, load OfflineLoader)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
-	hosts := make([]*status.Host, len(f.targets))
-	for i, t := range f.targets {
-		hosts[i] = f.statusOf(t)
-	}
+	hosts := convertEach(f.targets, f.statusOf)
 	if err := f.compareCommits(ctx, hosts, expected, load); err != nil {
 		return 0, err
 	}
@@ -140,7 +137,7 @@ func (f *Fleet) isAppliedFrom(ctx context.Context, applied status.Origin, path s
 		return false
 	}
 	dir := ScrollDir(path)
-	return memoize(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) }).IsSameScroll(applied.Checkout)
+	return memoize(&f.clones, dir, func() Clone { return ReadClone(ctx, dir) }).IsSameScroll(applied.Checkout)
 }
 
 // adaptNextStep rewrites a problem's suggested command so that it works from the local machine. If the problem affects
@@ -149,10 +146,7 @@ func (f *Fleet) adaptNextStep(next string, hosts []int) string {
 	if rest, isGolem := strings.CutPrefix(next, "golem "); isGolem && len(hosts) == len(f.targets) {
 		return "golem " + f.HostFlags + " " + rest
 	}
-	var targets []*target
-	for _, i := range hosts[:min(len(hosts), status.MaxHostNames)] {
-		targets = append(targets, f.targets[i])
-	}
+	targets := convertEach(hosts[:min(len(hosts), status.MaxHostNames)], func(i int) *target { return f.targets[i] })
 	switch program, rest, _ := strings.Cut(next, " "); program {
 	case "golem":
 		return "golem " + f.hostFlagsFor(targets) + " " + rest

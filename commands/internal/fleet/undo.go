@@ -116,8 +116,7 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 // undoCommands returns a shell line that undoes a release. Revision numbers vary by host, so the line has one golem
 // command for each revision to roll back to.
 func (f *Fleet) undoCommands(release []*apply.PastRun) string {
-	var commands []string
-	for _, g := range groupBy(f.targets, func(t *target) string {
+	groups := groupBy(f.targets, func(t *target) string {
 		switch r := release[slices.Index(f.targets, t)]; {
 		case r == nil:
 			return ""
@@ -126,9 +125,8 @@ func (f *Fleet) undoCommands(release []*apply.PastRun) string {
 		default:
 			return host.CommandText([]string{"rollback", "--name", r.Lineage, "--to", fmt.Sprint(r.Before)})
 		}
-	}) {
-		commands = append(commands, "golem "+f.hostFlagsFor(g.targets)+" "+g.key)
-	}
+	})
+	commands := convertEach(groups, func(g *targetGroup) string { return "golem " + f.hostFlagsFor(g.targets) + " " + g.key })
 	return strings.Join(commands, "; ")
 }
 
@@ -154,15 +152,11 @@ func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
 			runs[slices.Index(f.targets, t)] = &past.Undoable[0]
 		}
 	})
-	var newest *apply.PastRun
-	for _, r := range runs {
-		if r != nil && (newest == nil || r.Started.After(newest.Started)) {
-			newest = r
-		}
-	}
-	if newest == nil {
+	upgrades := slices.DeleteFunc(slices.Clone(runs), func(r *apply.PastRun) bool { return r == nil })
+	if len(upgrades) == 0 {
 		return // each host reports why there is nothing to roll back
 	}
+	newest := slices.MaxFunc(upgrades, func(a, b *apply.PastRun) int { return a.Started.Compare(b.Started) })
 	for i, t := range f.targets {
 		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
 		t.isUnaffected, t.origin.Undoes = t.err == nil && !isChanged, newest.Origin.Run

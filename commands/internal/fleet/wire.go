@@ -226,9 +226,14 @@ const (
 )
 
 func toExactTexts(texts []string) []scrolls.ExactText {
-	all := make([]scrolls.ExactText, len(texts))
-	for i, text := range texts {
-		all[i] = scrolls.ExactText(text)
+	return convertEach(texts, func(text string) scrolls.ExactText { return scrolls.ExactText(text) })
+}
+
+// convertEach returns the result of convert for each element, in order. The result is never nil.
+func convertEach[From, To any](all []From, convert func(From) To) []To {
+	converted := make([]To, len(all))
+	for i, one := range all {
+		converted[i] = convert(one)
 	}
-	return all
+	return converted
 }

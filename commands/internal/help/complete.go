@@ -119,10 +119,8 @@ func (t *commandLine) candidates(last string) []Completion {
 	case len(t.args) > 0 || len(t.command.Commands) == 0:
 		return t.completeArgument()
 	}
-	for _, c := range t.command.Commands {
-		if !c.Hidden {
-			all = append(all, Completion{c.Name, c.Usage})
-		}
+	for _, c := range t.command.VisibleCommands() {
+		all = append(all, Completion{c.Name, c.Usage})
 	}
 	return all
 }

@@ -265,19 +265,11 @@ func checkAndOpenJournal(ctx context.Context, env *command.Env, check func(*stat
 // resolveKey returns the managed key that the user typed, with or without escapes. If there is no unique match, it
 // returns text unchanged.
 func resolveKey(text string, snap *state.Snapshot) scrolls.Key {
-	if _, ok := snap.InForce(scrolls.Key(text)); ok {
+	matches := slices.DeleteFunc(slices.Clone(snap.Applied), func(a state.Applied) bool { return a.Key.Typed() != text })
+	if _, isExact := snap.InForce(scrolls.Key(text)); isExact || len(matches) != 1 {
 		return scrolls.Key(text)
 	}
-	var matches []scrolls.Key
-	for _, a := range snap.Applied {
-		if a.Key.Typed() == text {
-			matches = append(matches, a.Key)
-		}
-	}
-	if len(matches) != 1 {
-		return scrolls.Key(text)
-	}
-	return matches[0]
+	return matches[0].Key
 }
 
 func unknownKeyError(verb string, key scrolls.Key, snap *state.Snapshot) error {

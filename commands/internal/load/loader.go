@@ -22,7 +22,6 @@ import (
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
 
 // A Loader loads scrolls for one CLI command. It reads the inventory and each piped --var-file only once.
@@ -134,11 +133,8 @@ func (l *Loader) LocalOptions(ctx context.Context) scrolls.Options {
 
 // appliedClones returns the git clones that this host's scrolls were applied from. It ignores an unreadable journal,
 // which any command that needs the journal reports later.
-func (l *Loader) appliedClones() (all fleet.AppliedClones) {
-	_ = l.env.WithReader(func(r *state.Reader) (err error) {
-		all, err = fleet.ReadAppliedClones(r)
-		return err
-	})
+func (l *Loader) appliedClones() fleet.AppliedClones {
+	all, _ := command.QueryJournal(l.env, fleet.ReadAppliedClones)
 	return all
 }
 

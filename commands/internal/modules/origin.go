@@ -9,9 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golem/reconcilers/port"
@@ -41,7 +39,7 @@ type origin struct {
 func (m Module) Origin(version string) (File, error) {
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	for _, name := range slices.Sorted(maps.Keys(m.files)) {
+	for _, name := range fileNames(m.files) {
 		w, err := archive.Create(name)
 		if err == nil {
 			_, err = io.WriteString(w, m.files[name])

@@ -75,9 +75,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 		return f, nil
 	}
 	source := scrollSource{loader: loader, need: need, commandName: env.Spec.Name}
-	f.LoadScroll = func(_ context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
-		return source.load(ctx, h, r)
-	}
+	f.LoadScroll = source.load
 	return f, source.check(ctx, hosts)
 }
 

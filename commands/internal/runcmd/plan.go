@@ -89,9 +89,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err == nil && !p.Empty() {
 		err = env.WithReader(func(r *state.Reader) error { return pl.annotate(ctx, r, g, p) })
 	}
-	if err == nil {
-		err = ctx.Err()
-	}
+	err = cmp.Or(err, ctx.Err())
 	if g.destroy && g.scroll != nil { // free the glyphs: a destroy needed them only to read the journal faster
 		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
@@ -165,11 +163,8 @@ func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error 
 		return err
 	}
 	d, err := opts.findDrift(ctx, env)
-	if err != nil {
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return err
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
 	}
 	if env.UI.JSON {
 		err = d.JSON(env.UI.Stdout)
@@ -199,15 +194,11 @@ func (opts *planOptions) findDrift(ctx context.Context, env *command.Env) (*plan
 
 // computeDrift compares two plans: one towards the current revision, and one towards the scroll.
 func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error) {
-	journal, err := pl.env.OpenReader()
+	journal, snap, err := pl.openSnapshot(ctx, g)
 	if err != nil {
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := pl.snapshotFor(ctx, g, journal)
-	if err != nil {
-		return nil, err
-	}
 	hostPlan, err := pl.planCurrentRevision(ctx, g, journal, snap)
 	if err != nil {
 		return nil, err
@@ -217,8 +208,6 @@ func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error
 		if scrollPlan, err = pl.planFromSnapshot(ctx, g, journal, snap); err != nil {
 			return nil, err
 		}
-	}
-	if scrollPlan != nil {
 		err = scrollPlan.Lacks()
 	}
 	return plan.CompareDrift(hostPlan, scrollPlan), cmp.Or(hostPlan.Lacks(), err)

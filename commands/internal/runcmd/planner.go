@@ -153,29 +153,34 @@ func (pl *planner) checkLineage(ctx context.Context, g goal) error {
 	return nil
 }
 
-// snapshotFor reads the journal's state for planning g, and checks the scroll's name against it.
-func (pl *planner) snapshotFor(ctx context.Context, g goal, journal *state.Reader) (*state.Snapshot, error) {
+// openSnapshot reads the journal's state for planning g, and checks the scroll's name against it.
+// The caller closes the journal.
+func (pl *planner) openSnapshot(ctx context.Context, g goal) (*state.Reader, *state.Snapshot, error) {
+	journal, err := pl.env.OpenReader()
+	if err != nil {
+		return nil, nil, err
+	}
 	if g.scroll != nil {
 		journal.Expect(g.scroll.Glyphs())
 	}
 	snap, err := journal.Snapshot()
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = pl.checkScrollName(ctx, journal, g, snap)
 	}
-	return snap, pl.checkScrollName(ctx, journal, g, snap)
+	if err != nil {
+		journal.Close()
+		return nil, nil, err
+	}
+	return journal, snap, nil
 }
 
 // plan computes the changes that a run would make. It takes no lock and writes nothing.
 func (pl *planner) plan(ctx context.Context, g goal) (*plan.Plan, error) {
-	journal, err := pl.env.OpenReader()
+	journal, snap, err := pl.openSnapshot(ctx, g)
 	if err != nil {
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := pl.snapshotFor(ctx, g, journal)
-	if err != nil {
-		return nil, err
-	}
 	return pl.planFromSnapshot(ctx, g, journal, snap)
 }
 
@@ -229,15 +234,11 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 // planWithTrials implements plan --try. It runs p's captured command glyphs on a copy of the host, and plans again with
 // their changes. A glyph's failure is printed but not fatal: the glyph may depend on changes not yet applied.
 func (pl *planner) planWithTrials(ctx context.Context, g goal, p *plan.Plan) (*plan.Plan, error) {
-	journal, err := pl.env.OpenReader()
+	journal, snap, err := pl.openSnapshot(ctx, g)
 	if err != nil {
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := pl.snapshotFor(ctx, g, journal)
-	if err != nil {
-		return nil, err
-	}
 	w := port.NewWorld(pl.env.Host, journal)
 	defer w.Close()
 	w.SetRecords(snap.Records) // so that reconcilers.Try knows which files are managed, and which hold secrets

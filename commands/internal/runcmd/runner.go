@@ -182,9 +182,7 @@ func (r *runner) printReport(events *display.Run, err error) error {
 	if r.report.Ran() || r.report.Recovered != nil {
 		printErr = r.env.UI.WarnIfPrintFailed(printErr)
 	}
-	if err == nil {
-		err = printErr
-	}
+	err = cmp.Or(err, printErr)
 	if err == nil && r.report.Partial() {
 		return command.ExitPartial
 	}

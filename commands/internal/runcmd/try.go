@@ -13,6 +13,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
 	"golem/commands/internal/remote"
 	"golem/commands/internal/scrollcmd"
 	"golem/commands/internal/ui"
@@ -113,7 +114,7 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 	if !opts.autoApprove && !isatty.IsTerminal(env.UI.Stdout.Fd()) {
 		return port.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
-			"put the whole line inside: golem try -- sh -c "+quotePipeline(argv)+"; or add --auto-approve",
+			"put the whole line inside: golem try -- sh -c "+fleet.ShellQuote(host.CommandText(argv)+" | …")+"; or add --auto-approve",
 		)
 	}
 	if !env.Host.Booted {
@@ -134,11 +135,6 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 		return port.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), "without --live, it runs on a copy of this host")
 	}
 	return nil
-}
-
-// quotePipeline quotes argv for sh -c, as the start of a pipeline that the user has to complete.
-func quotePipeline(argv []string) string {
-	return "'" + strings.ReplaceAll(host.CommandText(argv), "'", `'\''`) + " | …'"
 }
 
 // attachTerminal connects the user's command to golem's terminal and streams. The returned function closes /dev/tty.

@@ -92,12 +92,11 @@ func evalLoop(ctx context.Context, env *command.Env, console *scrolls.Console) e
 			}
 		}
 		text = ""
-		if !ended {
-			continue
-		}
-		if !interactive && failed {
+		if ended && !interactive && failed {
 			return command.ExitFailure
 		}
-		return nil
+		if ended {
+			return nil
+		}
 	}
 }

@@ -44,10 +44,7 @@ func readOrCreateKey(ctx context.Context, env *command.Env) (key state.SecretKey
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
 			"apply the part with the secret on the running host, or pass the value as a sensitive variable")
 	}
-	err = env.WithReader(func(r *state.Reader) error {
-		key, err = r.SecretKey()
-		return err
-	})
+	key, err = command.QueryJournal(env, (*state.Reader).SecretKey)
 	if err != nil || key != nil {
 		return key, false, err
 	}

@@ -124,14 +124,12 @@ const maxProblemsPerKind = 5
 // showProblems prints a sorted list of problems, each with its next step.
 func showProblems(out *plan.Printer, problems []Problem) error {
 	width := len(NoAnswer) + 2
-	for _, p := range problems {
-		width = max(width, len(p.Kind)+2)
-	}
-	indent := strings.Repeat(" ", width)
 	total, shown := map[ProblemKind]int{}, map[ProblemKind]int{}
 	for _, p := range problems {
+		width = max(width, len(p.Kind)+2)
 		total[p.Kind]++
 	}
+	indent := strings.Repeat(" ", width)
 	var b strings.Builder
 	for _, p := range problems {
 		shown[p.Kind]++
