@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -29,7 +30,7 @@ type order struct {
 	Argv    []string
 	Env     []string
 	Dir     string
-	As      *host.Credentials
+	As      *syscall.Credential
 	// Terminal says that the command's streams are a terminal of its own.
 	Terminal bool
 	// Piped says that the command keeps its standard input beside that terminal.
@@ -91,12 +92,7 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 	o := order{Root: c.h.Root, Scratch: c.scratch, Hidden: cmp.Or(c.h.Scratch, c.scratch), Reach: c.reach, Argv: cmd.Args, Env: cmd.Env, Dir: cmd.Dir, Terminal: c.h.Terminal != nil}
 	o.Argv[0], o.Piped, o.Systemd = cmd.Path, SessionOf(c.h).Input != nil, c.systemd
 	SessionOf(c.h).connect(cmd, &c.said)
-	if as := cmd.SysProcAttr.Credential; as != nil {
-		o.As = &host.Credentials{UID: int(as.Uid), GID: int(as.Gid)}
-		for _, group := range as.Groups {
-			o.As.Groups = append(o.As.Groups, int(group))
-		}
-	}
+	o.As = cmd.SysProcAttr.Credential
 	told, err := linux.MemoryFile("order", host.Encode(o)) // a socket's messages are shorter than an environment may be
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(pair[0]), unix.Close(pair[1]))
@@ -125,11 +121,7 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 // listen speaks with the process inside until it has ended.
 func (c *cage) listen() error {
 	r, fds, err := receive(c.ours)
-	defer func() {
-		for _, fd := range fds {
-			unix.Close(fd)
-		}
-	}()
+	defer func() { closeAll(fds) }()
 	if err != nil || r.Err != "" {
 		c.last = r
 		return err

@@ -61,10 +61,8 @@ func (c *comparison) counts(i int, rel, at string, before, after host.Node) (boo
 	case before.Mount:
 		return false, &RefusedError{fmt.Sprintf("it changes %s, on which something is mounted", host.Quoted(at))}
 	}
-	if err := host.CheckFlags(at, before); err != nil {
-		return false, err
-	}
-	return true, nil
+	err := host.CheckFlags(at, before)
+	return err == nil, err
 }
 
 // A RefusedError says that golem does not put in place what a command did.

@@ -70,7 +70,7 @@ func runInside() int {
 	if err := send(socketFd, m.report, m.fds...); err != nil {
 		return 1
 	}
-	m.closeAll()
+	closeAll(m.fds)
 	var word [2]byte
 	if n, err := unix.Read(socketFd, word[:]); err != nil || n == 0 {
 		return 1
@@ -112,16 +112,10 @@ func obey(o order, tty *os.File) (report, int) {
 	if _, err := os.Lstat(standIn); err == nil && filepath.Base(cmd.Path) == "systemctl" {
 		cmd.Path = standIn
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: tty != nil, Ctty: 1}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: tty != nil, Ctty: 1, Credential: o.As}
 	if tty != nil {
 		if cmd.Stdout, cmd.Stderr = tty, tty; !o.Piped {
 			cmd.Stdin = tty
-		}
-	}
-	if o.As != nil {
-		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(o.As.UID), Gid: uint32(o.As.GID)}
-		for _, group := range o.As.Groups {
-			cmd.SysProcAttr.Credential.Groups = append(cmd.SysProcAttr.Credential.Groups, uint32(group))
 		}
 	}
 	code := await(cmd)

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -140,10 +141,7 @@ func (l *liveStreams) Enter(cmd *exec.Cmd) (leave func(), err error) {
 		s.connect(cmd, &l.said)
 		return func() {}, nil
 	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	if s.Input != nil {
-		cmd.Stdin = s.Input
-	}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(s.Input, tty), tty, tty
 	cmd.SysProcAttr.Foreground, cmd.SysProcAttr.Ctty = true, int(tty.Fd())
 	return func() {
 		signal.Ignore(syscall.SIGTTOU) // golem is in the background until this is done

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/internal/mountinfo"
 )
@@ -45,8 +46,8 @@ type mounter struct {
 	fds    []int // the mount namespace; then for each layer its merged view and its upper directory
 }
 
-func (m *mounter) closeAll() {
-	for _, fd := range m.fds {
+func closeAll(fds []int) {
+	for _, fd := range fds {
 		unix.Close(fd)
 	}
 }
@@ -68,11 +69,11 @@ func (m *mounter) layAll() error {
 	}
 	for _, one := range sourcesFirst(mounts) {
 		switch {
-		case one.at == "/" || one.kind == "autofs" || within(one.at, "/proc") || within(one.at, "/dev") || within(filepath.Join(m.Root, one.at), m.Hidden):
+		case one.at == "/" || one.kind == "autofs" || changeset.Within(one.at, "/proc", "/dev") || changeset.Within(filepath.Join(m.Root, one.at), m.Hidden):
 			continue
 		case one.writable && m.bindLayer(one, mounts):
 			continue
-		case one.writable && slices.Contains(layered, one.kind) && !within(one.at, "/sys") && len(m.report.Layers) < maxLayers && isDir(m.Root+one.at):
+		case one.writable && slices.Contains(layered, one.kind) && !changeset.Within(one.at, "/sys") && len(m.report.Layers) < maxLayers && isDir(m.Root+one.at):
 			if err := m.lay(one); err == nil {
 				continue
 			}
@@ -80,7 +81,7 @@ func (m *mounter) layAll() error {
 		if err := m.bindClosed(one); err != nil {
 			return err
 		}
-		if one.writable && !slices.Contains(kernels, one.kind) && !within(one.at, "/sys") && !within(one.at, "/run") {
+		if one.writable && !slices.Contains(kernels, one.kind) && !changeset.Within(one.at, "/sys", "/run") {
 			m.report.Closed = append(m.report.Closed, one.at)
 		}
 	}
@@ -98,9 +99,9 @@ func sourcesFirst(mounts []mounted) []mounted {
 	var first, last []mounted
 	for i, one := range mounts {
 		isSource := func(other mounted) bool {
-			return other.device == one.device && other.root != one.root && within(one.root, other.root)
+			return other.device == one.device && other.root != one.root && changeset.Within(one.root, other.root)
 		}
-		isAbove := func(other mounted) bool { return within(one.at, other.at) }
+		isAbove := func(other mounted) bool { return changeset.Within(one.at, other.at) }
 		// Changes in /var or in a subvolume are known by these paths, and not by those in a mount of the whole disk.
 		keepsItsPaths := host.Protected[one.at] || one.kind == "btrfs"
 		if (!keepsItsPaths && slices.ContainsFunc(mounts[i+1:], isSource)) || slices.ContainsFunc(last, isAbove) {
@@ -116,7 +117,7 @@ func sourcesFirst(mounts []mounted) []mounted {
 // false if the source has no layer.
 func (m *mounter) bindLayer(one mounted, all []mounted) bool {
 	for _, source := range all {
-		if source.device != one.device || !within(one.root, source.root) || !slices.Contains(m.report.Layers, source.at) {
+		if source.device != one.device || !changeset.Within(one.root, source.root) || !slices.Contains(m.report.Layers, source.at) {
 			continue
 		}
 		from := filepath.Join(source.at, strings.TrimPrefix(one.root, source.root))
@@ -129,9 +130,6 @@ func (m *mounter) bindLayer(one mounted, all []mounted) bool {
 	}
 	return false
 }
-
-// within says whether a path is a directory, or lies in it.
-func within(p, dir string) bool { return p == dir || host.Beneath(p, dir) }
 
 func isDir(p string) bool {
 	var st unix.Stat_t
@@ -318,7 +316,7 @@ func readMounts(root string) ([]mounted, error) {
 			continue
 		}
 		// What was mounted before at the place, or beneath it, cannot be seen any more.
-		all = slices.DeleteFunc(all, func(was mounted) bool { return within(was.at, one.at) })
+		all = slices.DeleteFunc(all, func(was mounted) bool { return changeset.Within(was.at, one.at) })
 		all = append(all, one)
 	}
 	return all, nil

@@ -21,8 +21,7 @@ func (c *comparison) names() error {
 		return err
 	}
 	slices.SortFunc(c.order, changeset.Compare)
-	after, before := map[inode]string{}, map[inode]string{}
-	maps.Copy(after, c.kept)
+	after, before := maps.Clone(c.kept), map[inode]string{}
 	for _, at := range c.order {
 		p := c.found[at]
 		if isNamed(p.After) {

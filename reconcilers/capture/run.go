@@ -142,9 +142,7 @@ func (c *cage) explain(err error) error {
 		return err
 	case c.last.Err != "":
 		return &UnavailableError{c.last.Err}
-	case c.err != nil && !errors.Is(c.err, errEnded):
-		return c.err
-	case err == nil && c.err != nil:
+	case c.err != nil && (err == nil || !errors.Is(c.err, errEnded)):
 		return c.err
 	}
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && errors.Is(failed.Err, unix.EPERM) && failed.Code < 0 {

@@ -52,12 +52,8 @@ func (m *mounter) placeStandIn() error {
 		os.MkdirAll(m.all+standInBin, 0o755), os.WriteFile(m.all+standIn, nil, 0o755), os.WriteFile(m.all+unitNotes, nil, 0o644),
 		os.WriteFile(m.all+unitState, host.Encode(m.Systemd), 0o644),
 		linux.Mount(self, m.all+standIn, "", linux.MS_BIND, ""), closeMount(m.all+standIn, linux.MS_NOSUID),
-	}
-	for _, at := range []string{standInDir, standInBin} { // whatever golem's umask
-		errs = append(errs, os.Chmod(m.all+at, 0o755))
-	}
-	for _, at := range []string{unitNotes, unitState} {
-		errs = append(errs, os.Chmod(m.all+at, 0o644))
+		os.Chmod(m.all+standInDir, 0o755), os.Chmod(m.all+standInBin, 0o755), // whatever golem's umask
+		os.Chmod(m.all+unitNotes, 0o644), os.Chmod(m.all+unitState, 0o644),
 	}
 	for _, name := range shutdownNames {
 		errs = append(errs, os.Symlink("systemctl", filepath.Join(m.all+standInBin, name)))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -44,13 +45,8 @@ func notesOn(file string) ([]string, error) {
 	if err != nil && !errors.Is(err, unix.ENOTSUP) {
 		return nil, fmt.Errorf("list extended attributes: %w", err)
 	}
-	var notes []string
-	for name := range strings.SplitSeq(string(buf[:max(n, 0)]), "\x00") {
-		if strings.HasPrefix(name, layerNotes) {
-			notes = append(notes, name)
-		}
-	}
-	return notes, nil
+	names := strings.Split(string(buf[:max(n, 0)]), "\x00")
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, layerNotes) }), nil
 }
 
 // inTree looks at something in a new directory. The upper layer alone has it, which is half the work of the merged

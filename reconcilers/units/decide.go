@@ -118,10 +118,8 @@ func (t *turn) decideEnabled() {
 		}
 		return
 	}
-	whole := true // all links that golem made are still there
-	for _, l := range t.did.Made {
-		whole = whole && (l.IsMask() || has(t.now.Links, l))
-	}
+	isGone := func(l systemd.Link) bool { return !l.IsMask() && !has(t.now.Links, l) }
+	whole := !slices.ContainsFunc(t.did.Made, isGone) // all links that golem made are still there
 	back := t.found != nil && t.found.File == "enabled" && len(t.puts()) > 0
 	isEnabled := file == "enabled" || (masked && t.wanted(false))
 	if back || (isEnabled && whole) {
@@ -146,11 +144,7 @@ func (t *turn) wanted(runtime bool) bool {
 func (t *turn) decideState() error {
 	switch t.want.state {
 	case "running":
-		for _, id := range t.did.With {
-			if t.stillStopped(id) {
-				t.restarts = append(t.restarts, id)
-			}
-		}
+		t.restarts = slices.DeleteFunc(slices.Clone(t.did.With), func(id string) bool { return !t.stillStopped(id) })
 		if !t.unit.Running() || len(t.restarts)+len(t.down) > 0 {
 			t.add("start")
 		}
@@ -173,13 +167,14 @@ func (t *turn) up() bool { return t.unit.Running() || t.unit.Active == "activati
 
 // triggers lists the sockets, timers and paths that are up and would start the unit again.
 func (t *turn) triggers() []string {
+	if t.want.state != "stopped" {
+		return nil // only a declared stop includes them
+	}
 	return slices.DeleteFunc(t.now.up(), func(id string) bool { return !slices.Contains(t.unit.TriggeredBy, id) })
 }
 
 // dependents lists the running units that need this one. They stop when it stops.
-func (t *turn) dependents() []string {
-	return slices.DeleteFunc(t.now.up(), func(id string) bool { return slices.Contains(t.unit.TriggeredBy, id) })
-}
+func (t *turn) dependents() []string { return except(t.now.up(), t.unit.TriggeredBy) }
 
 // runsByGolem says whether the unit runs because golem started it.
 func (t *turn) runsByGolem() bool {

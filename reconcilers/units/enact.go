@@ -211,18 +211,13 @@ func (t *turn) confirm(ctx context.Context, do string) error {
 		return err
 	}
 	masked := strings.HasPrefix(u.File, "masked")
-	holds := true
-	switch do {
-	case "enable":
-		holds = u.File == "enabled" || masked
-	case "disable":
-		holds = u.File != "enabled" && u.File != "enabled-runtime"
-	case "mask":
-		holds = u.File == "masked"
-	case "unmask":
-		holds = !masked
+	failed := map[string]bool{
+		"enable":  u.File != "enabled" && !masked,
+		"disable": u.File == "enabled" || u.File == "enabled-runtime",
+		"mask":    u.File != "masked",
+		"unmask":  masked,
 	}
-	if holds {
+	if !failed[do] {
 		return nil
 	}
 	if err := t.refuseEnabling(u.File); do == "enable" && err != nil {
@@ -233,10 +228,7 @@ func (t *turn) confirm(ctx context.Context, do string) error {
 
 // stop stops the unit, and first what would start it again.
 func (t *turn) stop(ctx context.Context) error {
-	var ids []string
-	if t.want.state == "stopped" {
-		ids = t.triggers()
-	}
+	ids := t.triggers()
 	if t.up() {
 		ids = append(ids, t.unit.ID)
 	}

@@ -61,13 +61,10 @@ func notIn(links, other []systemd.Link) []systemd.Link {
 	for _, l := range other {
 		others[l.Path] = l.Node
 	}
-	var more []systemd.Link
-	for _, l := range links {
-		if n, ok := others[l.Path]; !ok || host.Differs(n, l.Node) != "" {
-			more = append(more, l)
-		}
-	}
-	return more
+	return slices.DeleteFunc(slices.Clone(links), func(l systemd.Link) bool {
+		n, ok := others[l.Path]
+		return ok && host.Differs(n, l.Node) == ""
+	})
 }
 
 // has reports whether a list holds exactly this link.

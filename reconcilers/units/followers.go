@@ -221,15 +221,13 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 	var watch []port.StartedUnit
 	for _, f := range followers {
 		switch {
-		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)):
+		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)), f.Running() && slices.Contains(reloaded, f.ID):
 			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		case !f.Running():
 			// Start resets the failure first. After a kill at that moment, a recovery would take the unit for stopped on purpose.
 			if f.Loops() || systemd.Change(ctx, w, "start", "--", f.ID) != nil {
 				err = systemd.Start(ctx, w, f.ID)
 			}
-		case slices.Contains(reloaded, f.ID):
-			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		default:
 			continue
 		}

@@ -1,6 +1,8 @@
 package units
 
 import (
+	"maps"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/internal/problem"
@@ -52,12 +54,9 @@ var words = scrolls.Kind{
 	Identity: identity,
 	Check:    check,
 	Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-		c := scrolls.Attrs{}
-		for name, value := range port.WithoutPresent(a) {
-			if name != "reload_on" && name != "restart_on" { // when to act is not part of the state
-				c[name] = value
-			}
-		}
+		c := maps.Collect(maps.All(port.WithoutPresent(a)))
+		delete(c, "reload_on") // when to act is not part of the state
+		delete(c, "restart_on")
 		c["unit"] = systemd.FullName(port.Str(a, "unit"))
 		return c
 	},

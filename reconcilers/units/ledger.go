@@ -159,12 +159,7 @@ func recordExplains(w *port.World, id string, running bool) (bool, error) {
 
 // declaredState is the state that the scrolls in force after the run declare of a unit:
 // "running", "stopped", or "" for none.
-func declaredState(w *port.World, id string) string {
-	if g := w.Declares(Sort, id); g != nil {
-		return wishOf(g).state
-	}
-	return ""
-}
+func declaredState(w *port.World, id string) string { return wishOf(w.Declares(Sort, id)).state }
 
 // notePulled notes in the ledger which units systemd started together with this one. A unit that
 // another of the turns starts is noted by that turn.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sort"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/problem"
@@ -131,9 +130,7 @@ func contradictions(glyphs []*scrolls.Glyph, units map[*scrolls.Glyph]*systemd.U
 			continue
 		}
 		u := units[g]
-		by := slices.Concat(u.TriggeredBy, startedBy[u.ID])
-		sort.Strings(by)
-		for _, id := range slices.Compact(by) {
+		for _, id := range allOf(u.TriggeredBy, startedBy[u.ID]) {
 			if other := running[id]; other != nil {
 				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
 					Attr: "state", Summary: "Stopped, and started by another",

@@ -18,13 +18,10 @@ func refusal(attr, summary, format string, args ...any) error {
 // refuseFile says what is declared but cannot be done with the unit as its file is.
 func (t *turn) refuseFile() error {
 	u := t.unit
-	switch {
-	case u.Broken():
+	if u.Broken() {
 		return refusal("unit", "Unit cannot be loaded", "systemd cannot load %s (%s); systemctl status %s says why", u.ID, u.Load, u.ID)
-	case t.cannotEnable != nil:
-		return t.cannotEnable
 	}
-	return refuseState(u, t.want.state)
+	return cmp.Or(t.cannotEnable, refuseState(u, t.want.state))
 }
 
 // refuseState says why a unit's file does not allow a declared state.
@@ -44,20 +41,15 @@ func refuseState(u *systemd.Unit, state string) error {
 // refuseEnabling says why a unit with such a file cannot be enabled.
 func (t *turn) refuseEnabling(file string) error {
 	u := t.unit
-	why := ""
-	switch file {
-	case "static":
-		why = "static: nothing to enable; start it, or let another unit depend on it"
-	case "indirect":
-		why = "indirect: it is not enabled itself; enable the unit that its file names with Also=, or an instance of it"
-	case "generated":
-		source := cmp.Or(u.Source, u.Fragment)
-		why = "made by a generator at every boot: it cannot be enabled here, only where it is made from (" + host.Quoted(source) + ")"
-	case "transient":
-		why = "transient: it has no file, and is gone after the next boot"
-	case "alias":
-		why = "another unit's name: enable that unit"
-	default:
+	source := host.Quoted(cmp.Or(u.Source, u.Fragment))
+	why := map[string]string{
+		"static":    "static: nothing to enable; start it, or let another unit depend on it",
+		"indirect":  "indirect: it is not enabled itself; enable the unit that its file names with Also=, or an instance of it",
+		"generated": "made by a generator at every boot: it cannot be enabled here, only where it is made from (" + source + ")",
+		"transient": "transient: it has no file, and is gone after the next boot",
+		"alias":     "another unit's name: enable that unit",
+	}[file]
+	if why == "" {
 		return nil
 	}
 	return refusal("enabled", "Unit cannot be enabled", "%s is %s", u.ID, why)
@@ -110,13 +102,10 @@ func (t *turn) awaitsPackage() bool {
 
 // refuseHere says what the run does before this turn that prevents it.
 func (t *turn) refuseHere() error {
-	if t.glyph == nil {
+	if t.glyph == nil || t.awaitsPackage() {
 		return nil
 	}
 	w, id := t.w, t.unit.ID
-	if t.awaitsPackage() {
-		return nil
-	}
 	if err := t.refuseMasked(); err != nil {
 		return err
 	}

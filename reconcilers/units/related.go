@@ -83,11 +83,7 @@ func pulledInVain(find lookup, pulls []string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		needed := false
-		for other := range needs {
-			needed = needed || !slices.Contains(pulls, other)
-		}
-		if !needed {
+		if outside := except(slices.Collect(maps.Keys(needs)), pulls); len(outside) == 0 {
 			up = append(up, id)
 		}
 	}

@@ -2,6 +2,7 @@ package units
 
 import (
 	"context"
+	"slices"
 
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
@@ -10,12 +11,6 @@ import (
 
 // golemStopped is why a rollback starts a unit.
 const golemStopped = "it was running in the revision that this rolls back to"
-
-// ranBefore says whether a unit ran before the steps that this rollback undoes.
-func ranBefore(w *port.World, id string) (bool, error) {
-	seen := historyOf(w)
-	return seen.ran[id], seen.err
-}
 
 // loopedBefore says whether a unit ended again and again before the steps that this rollback undoes. It will do so again,
 // and nobody waits for it to stay up.
@@ -75,19 +70,12 @@ func readHistory(steps []*state.Step) *history {
 // decideRollback starts the unit, and the units that stopped with it, if this run is a
 // rollback and golem stopped them. A glyph that leaves the scroll starts nothing.
 func (t *turn) decideRollback() error {
-	ran, err := ranBefore(t.w, t.unit.ID)
-	if err != nil || !ran && !t.up() { // the last wave starts the socket of an idle service
-		return err
+	past := historyOf(t.w)
+	ran := past.ran[t.unit.ID]
+	if past.err != nil || !ran && !t.up() { // the last wave starts the socket of an idle service
+		return past.err
 	}
-	for _, id := range t.did.With {
-		ranToo, err := ranBefore(t.w, id)
-		if err != nil {
-			return err
-		}
-		if ranToo && t.stillStopped(id) {
-			t.restarts = append(t.restarts, id)
-		}
-	}
+	t.restarts = slices.DeleteFunc(slices.Clone(t.did.With), func(id string) bool { return !past.ran[id] || !t.stillStopped(id) })
 	if ran && t.did.Stopped && (!t.up() || t.plannedStart()) || len(t.restarts) > 0 {
 		t.add("start")
 	}
@@ -106,8 +94,8 @@ func (t *turn) plannedStart() bool {
 // startAgain is the turn that starts a unit which the ledger has as stopped by golem; nil if
 // this run is no rollback to a time when the unit ran.
 func startAgain(ctx context.Context, w *port.World, u *systemd.Unit, entry *ledgerEntry) (*port.Turn, error) {
-	if ran, err := ranBefore(w, u.ID); err != nil || !ran {
-		return nil, err
+	if past := historyOf(w); past.err != nil || !past.ran[u.ID] {
+		return nil, past.err
 	}
 	return ledgerTurn(ctx, w, u, entry, "start", golemStopped)
 }

@@ -133,9 +133,7 @@ func (t *turn) effectsAfter() effects {
 			did.stop(t.want.state == "stopped")
 		}
 		if t.want.state == "stopped" {
-			did.With = slices.Concat(did.With, t.stopsWith())
-			slices.Sort(did.With)
-			did.With = slices.Compact(did.With)
+			did.With = allOf(did.With, t.stopsWith())
 		}
 	}
 	if t.neededBy() != "" {
@@ -169,10 +167,7 @@ func (t *turn) rivals() []string {
 
 // stopsWith lists the units that stop because the turn stops this one.
 func (t *turn) stopsWith() []string {
-	var ids []string
-	if t.want.state == "stopped" {
-		ids = t.triggers()
-	}
+	ids := t.triggers()
 	if t.up() {
 		ids = append(ids, t.dependents()...)
 	}

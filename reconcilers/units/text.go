@@ -55,12 +55,10 @@ func (t *turn) actionsText() string {
 		switch a.do {
 		case "take", "put":
 			parts = append(parts, linksText(a)...)
-		case "unmask":
-			parts = append(parts, "unmasked")
+		case "mask", "unmask":
+			parts = append(parts, a.do+"ed")
 		case "disable", "enable":
 			parts = append(parts, a.do+"d")
-		case "mask":
-			parts = append(parts, "masked")
 		case "start":
 			if !t.unit.Running() {
 				parts = append(parts, cmp.Or(t.now.Active, "inactive")+" → running")
@@ -85,17 +83,14 @@ func (t *turn) stopText() string {
 	if t.want.state != "stopped" {
 		return stoppedAgain
 	}
-	text := ""
+	var parts []string
 	if t.up() {
-		text = "running → stopped"
+		parts = append(parts, "running → stopped")
 	}
 	if up := t.triggers(); len(up) > 0 {
-		if text == "" {
-			return "stops " + strings.Join(up, ", ") + ", which would start it again"
-		}
-		text += "; also stops " + strings.Join(up, ", ") + ", which would start it again"
+		parts = append(parts, "stops "+strings.Join(up, ", ")+", which would start it again")
 	}
-	return text
+	return strings.Join(parts, "; also ")
 }
 
 // linksText tells what taking or putting links means for the unit. The stop link of an init script enables nothing.
@@ -268,10 +263,8 @@ func (t *turn) tellStarts() {
 }
 
 func (t *turn) tellStops() {
-	if t.want.state == "stopped" {
-		for _, id := range t.triggers() {
-			t.tell("stop", id, fmt.Sprintf("it would start %s again", t.unit.ID))
-		}
+	for _, id := range t.triggers() {
+		t.tell("stop", id, fmt.Sprintf("it would start %s again", t.unit.ID))
 	}
 	if !t.up() {
 		return

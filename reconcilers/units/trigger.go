@@ -93,10 +93,12 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err != nil {
 		return false, err
 	}
-	if !u.Running() && !startsAnew(w, g, u) {
-		return false, nil
+	if !u.Running() {
+		if !startsAnew(w, g, u) {
+			return false, nil
+		}
+		action = "restart"
 	}
-	broken := !u.Running()
 	toldUnits(w.Host).LoadOrStore(u.ID, "")
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
@@ -105,9 +107,6 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 		if err := systemd.System.ResetFailed(ctx, w, u.ID); err != nil {
 			return false, err
 		}
-	}
-	if broken {
-		action = "restart"
 	}
 	watch, err := actWithFollowers(ctx, w, g.Key, action, u)
 	if err != nil {

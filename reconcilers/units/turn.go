@@ -37,8 +37,7 @@ func wishOf(g *scrolls.Glyph) wish {
 		return wish{}
 	}
 	if port.Absent(g.Attrs) {
-		no := false
-		return wish{"stopped", &no, nil}
+		return wish{"stopped", new(false), nil}
 	}
 	return wish{port.Str(g.Attrs, "state"), port.Bool(g.Attrs, "enabled"), port.Bool(g.Attrs, "masked")}
 }

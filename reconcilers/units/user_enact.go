@@ -153,7 +153,7 @@ func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.Manager, no
 	}
 	slices.SortFunc(now.Dirs, func(a, b systemd.Link) int { return cmp.Compare(b.Path, a.Path) }) // deepest first
 	for _, dir := range now.Dirs {
-		if !slices.ContainsFunc(c.To.Dirs, func(was systemd.Link) bool { return was.Path == dir.Path }) && !w.Needed(dir.Path) {
+		if !hasPath(c.To.Dirs, dir) && !w.Needed(dir.Path) {
 			if err := systemd.RemoveEmptyDir(w.Host, dir.Path); err != nil {
 				return err
 			}

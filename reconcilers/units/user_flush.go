@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
@@ -40,7 +41,7 @@ func flushUser(ctx context.Context, w *port.World, uid int) error {
 	if u, err := systemd.Find(ctx, w, systemd.UserUnitOf(uid)); err != nil || !u.Running() {
 		return err
 	}
-	m, _, err := managerOf(ctx, w, strconv.Itoa(uid))
+	m, err := passwd.ManagerOf(ctx, w, strconv.Itoa(uid))
 	if errors.As(err, new(*port.AttrError)) { // its account is gone
 		return nil
 	}

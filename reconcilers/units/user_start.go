@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -56,10 +57,7 @@ func startUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, c si
 	if err != nil && !port.IsGone(err) {
 		return err
 	}
-	if maskErr := changeLinks(ctx, w, m, nil, masks, c.To.Dirs); maskErr != nil {
-		return maskErr
-	}
-	return err
+	return cmp.Or(changeLinks(ctx, w, m, nil, masks, c.To.Dirs), err)
 }
 
 // startInOrderFor is startInOrder for a user's units. With reverse, a unit that is gone does not keep the others from starting.

@@ -110,16 +110,10 @@ func (userUnits) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 	return mistakes, err
 }
 
-// managerOf returns the systemd of a resource's user, and the unit's name. It is nil if there is no such user.
-func managerOf(ctx context.Context, w *port.World, resource string) (m *systemd.Manager, unit string, err error) {
-	name, unit := splitResource(resource)
-	m, err = passwd.ManagerOf(ctx, w, name)
-	return m, unit, err
-}
-
 func (userUnits) Look(ctx context.Context, w *port.World, resource string) (userUnit, error) {
 	now := userUnit{Unknown: true}
-	m, name, err := managerOf(ctx, w, resource)
+	user, name := splitResource(resource)
+	m, err := passwd.ManagerOf(ctx, w, user)
 	if m == nil || err != nil {
 		return now, err
 	}

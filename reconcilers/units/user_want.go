@@ -169,8 +169,7 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 			facts, effect = append(facts, fact.text), port.Effect(fact.effect)
 		}
 	}
-	effect = cmp.Or(effect, port.EffectWrite)
-	return effect, strings.Join(facts, "; ")
+	return cmp.Or(effect, port.EffectWrite), strings.Join(facts, "; ")
 }
 
 // Prepare names the units that the change starts and stops.
@@ -207,20 +206,14 @@ func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit])
 
 // planLinkRemoval notes the links that a removal takes away, and the directories of wants that this empties.
 func planLinkRemoval(w *port.World, c single.Change[userUnit]) error {
-	kept := func(all []systemd.Link, at string) bool {
-		return slices.ContainsFunc(all, func(l systemd.Link) bool { return l.Path == at })
-	}
-	for _, l := range familyLinks(c.From.Links, c.From.Family) {
-		if kept(c.To.Links, l.Path) {
-			continue
-		}
+	for _, l := range without(familyLinks(c.From.Links, c.From.Family), c.To.Links...) {
 		w.SetPlanned(l.Path, host.Nothing())
 		dir := path.Dir(l.Path)
 		left, err := w.Names(dir)
 		if err != nil {
 			return err
 		}
-		if len(left) == 0 && !kept(c.To.Dirs, dir) {
+		if len(left) == 0 && !hasPath(c.To.Dirs, systemd.Link{Path: dir}) {
 			w.SetPlanned(dir, host.Nothing())
 		}
 	}

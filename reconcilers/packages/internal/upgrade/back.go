@@ -105,7 +105,7 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 		k.tellBack(r, p)
 	}
 	k.tellGRUB(r)
-	if name := r.runningKernelPackage(); name != "" && !slices.Contains(k.turn.Upgrade.RebootFor, name) {
+	if name := r.runningKernelPackage(); name != "" {
 		k.expectReboot(name)
 	}
 	if !k.turn.Upgrade.RebootLikely && r.rebootedFor() {

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -89,10 +90,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scr
 	}
 	client, left := plainApt(ctx, w), w.Timeout
 	if locked := apt.Locked(w.Host); locked != nil && !client.AwaitRelease(locked, &left) {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		return fmt.Errorf("%s: %w", wish.verb(), locked)
+		return cmp.Or(ctx.Err(), fmt.Errorf("%s: %w", wish.verb(), locked))
 	}
 	if wish.Back {
 		return nil

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -251,12 +252,9 @@ func askForReboot(h *host.Host, packages []string) error {
 	}
 	for file, text := range map[string]string{rebootFlag: "", rebootFlag + ".pkgs": strings.Join(packages, "\n") + "\n"} {
 		f, err := os.OpenFile(path.Join(h.Root, file), os.O_WRONLY|os.O_APPEND|os.O_CREATE, host.DefaultFileMode)
-		if err != nil {
-			return host.Wrap(err, "write", file)
-		}
-		_, err = f.WriteString(text)
-		if closed := f.Close(); err == nil {
-			err = closed
+		if err == nil {
+			_, err = f.WriteString(text)
+			err = cmp.Or(err, f.Close())
 		}
 		if err != nil {
 			return host.Wrap(err, "write", file)

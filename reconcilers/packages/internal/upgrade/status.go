@@ -25,8 +25,7 @@ type status struct {
 
 // readStatus reads the entries of a log and of the host. It returns nil if the step had not come to record them.
 func readStatus(h *host.Host, native string, log *watch.Log) (*status, error) {
-	isStatus := func(c watch.Change) bool { return c.Path == dpkg.StatusFile }
-	all := slices.DeleteFunc(slices.Concat(log.Changes, log.Others), func(c watch.Change) bool { return !isStatus(c) })
+	all := slices.DeleteFunc(slices.Concat(log.Changes, log.Others), func(c watch.Change) bool { return c.Path != dpkg.StatusFile })
 	if len(all) == 0 {
 		return nil, nil
 	}

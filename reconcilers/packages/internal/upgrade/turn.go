@@ -230,14 +230,7 @@ func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
 		return nil, err
 	}
 	k.shippers = shipment.Shippers
-	var files []string
-	for at := range shipment.Shippers {
-		if isFile(h, at) {
-			files = append(files, at)
-		}
-	}
-	slices.Sort(files)
-	return files, nil
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(k.shippers)), func(at string) bool { return !isFile(h, at) }), nil
 }
 
 // isFile reports whether a listed path is there, and is no directory. dpkg takes a link to one for the directory, as with /lib.
