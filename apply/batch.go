@@ -150,7 +150,9 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
 			left.Name, left.Reason = x.world.Host.Secrets.Redact(left.Name), x.world.Host.Secrets.Redact(left.Reason)
-			x.report.obstacles[*left] = x.world.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
+			byProduct := *reconcilers.TellByProduct(t)
+			byProduct.Obstacle = x.world.Host.Secrets.Redact(byProduct.Obstacle)
+			x.report.byProducts[*left] = byProduct
 			x.report.Remains = append(x.report.Remains, *left)
 		}
 		for _, c := range t.Changes { // the plan may not have known a removal's final verb
@@ -164,10 +166,11 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 		if t.Reboot != "" {
 			x.report.rebootReasons = append(x.report.rebootReasons, x.world.Host.Secrets.Redact(t.Reboot))
 		}
-		for _, left := range t.Remains {
+		for _, left := range slices.Concat(t.KeptData, t.Remains) {
 			name, why := x.world.Host.Secrets.Redact(host.Quoted(left.Name)), x.world.Host.Secrets.Redact(left.Why)
 			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(x.report.Remains, remains) {
 				x.report.Remains = append(x.report.Remains, remains) // a package and its dependency may report the same path
+				x.report.isData[remains] = slices.Contains(t.KeptData, left)
 			}
 		}
 		for _, part := range reconcilers.PartsOf(t.Step) {

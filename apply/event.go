@@ -36,6 +36,8 @@ type Event struct {
 	Why string    `json:"-"`
 	// Early is true for "retrying" if a check merely ran before its service was ready.
 	Early bool `json:"-"`
+	// Repeats is true for "retrying" if the attempt failed with the error of the first one.
+	Repeats bool `json:"-"`
 	// More is true if another event follows immediately, so that both can be written together.
 	More bool `json:"-"`
 }

@@ -44,7 +44,7 @@ func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "/etc/app/app.conf (mode 0644), unless apt:app brings that file with a stricter mode.",
+	applytest.Says(t, applytest.PlanText(t, p), "the mode of /etc/app/app.conf is known only once apt:app is installed.",
 		"/etc/app/open (mode 0644). Give", "/etc/other (mode 0644). Give")
 }
 
@@ -59,7 +59,7 @@ func TestThePlanPromisesNoChangeOfModeToAnEditedFileThatAPackageMayBring(t *test
 	applytest.Says(t, applytest.PlanText(t, p), "mode 0640; original known during the run, if apt:app brings the file")
 }
 
-// apt installs neighbouring packages together, and the plan lists the dependencies of all under the first.
+// apt installs neighbouring packages together, and the plan lists the dependencies of all in one section.
 func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
 	h := applytest.AptHost(t, []*fake.Package{applytest.Pkg("git", "1.0"), applytest.Pkg("app", "1.0", "depends app-common"), applytest.Pkg("app-common", "1.0")})
 	git, app := applytest.Glyph("apt", scrolls.Attrs{"name": "git"}), applytest.Glyph("apt", scrolls.Attrs{"name": "app"})
@@ -67,5 +67,6 @@ func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "version 1.0; together with app, also installs app-common 1.0", "mode 0644, or as apt:app brings it\n")
+	applytest.Says(t, applytest.PlanText(t, p), "apt:git                 install  version 1.0\n", "removed\n  + 1 to install: app-common\n",
+		"mode 0644, or as apt:app brings it\n")
 }

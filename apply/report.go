@@ -74,8 +74,9 @@ type Report struct {
 	lacksOnlySources bool
 	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
 	substitutes map[*port.Turn]*port.Turn
-	// obstacles maps each entry of Remains to a short reason why it could not be removed.
-	obstacles map[plan.Remaining]string
+	// byProducts describes the entries of Remains that are by-products, and isData marks those that are data.
+	byProducts map[plan.Remaining]port.ByProduct
+	isData     map[plan.Remaining]bool
 }
 
 // A LeafReport describes the outcome of one leaf.
@@ -135,8 +136,8 @@ type Failure struct {
 // setPlan resets the report to a plan, with every glyph marked as not reached.
 func (r *Report) setPlan(p *plan.Plan) {
 	r.Type, r.Plan, r.Document, r.UndoComplete = "report", p, p.Outline(), true
-	r.Outcome = outcomePartial                                               // until the revision is committed
-	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // filled in during the run
+	r.Outcome = outcomePartial // until the revision is committed
+	r.Remains, r.byProducts, r.isData = []plan.Remaining{}, map[plan.Remaining]port.ByProduct{}, map[plan.Remaining]bool{}
 	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
 	r.leafByPath, r.removalByKey = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
 	for _, leaf := range p.Leaves {

@@ -45,12 +45,14 @@ func (r *Report) Text(out *plan.Printer) error {
 	for _, sentence := range r.LeftOut.Sentences() {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(plan.Printable(sentence), out.Columns(0)), "\n"))
 	}
-	for _, left := range r.Remains {
-		line := fmt.Sprintf("%s: %s", plan.Printable(left.Name), plan.Printable(cmp.Or(r.obstacles[left], left.Reason)))
-		fmt.Fprintf(b, "%s %s\n", out.Warn("left"), strings.Join(plan.Wrap(line, out.Columns(5)), "\n     "))
-	}
+	r.writeRemains(out, b)
 	for _, k := range r.Kept {
-		fmt.Fprintf(b, "%s %s: golem backups show %d\n", out.Warn("backup"), plan.Printable(k.Path), k.ID)
+		path, command := plan.Printable(k.Path), fmt.Sprintf("golem backups show %d", k.ID)
+		lines := plan.Wrap(path+": "+command, out.Columns(7))
+		if len(lines) > 1 { // the command stays on one line
+			lines = append(plan.Wrap(path+":", out.Columns(7)), command)
+		}
+		fmt.Fprintf(b, "%s %s\n", out.Warn("backup"), strings.Join(lines, "\n"+indent(7)))
 	}
 	b.WriteString(r.summary(out) + "\n")
 	for _, note := range r.Notes {
@@ -70,6 +72,30 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
 	}
 	return out.Printf("%s", b.String())
+}
+
+// writeRemains writes the data that removals left on the host, and then the other things that stay.
+func (r *Report) writeRemains(out *plan.Printer, b *strings.Builder) {
+	var data []port.Remain
+	for c := range r.Plan.EachChange {
+		for _, kept := range c.KeptData {
+			if g := r.glyph(c.Leaf, c.Key); g != nil && g.Outcome == Applied {
+				data = append(data, port.Remain{Name: kept.Name})
+			}
+		}
+	}
+	for _, left := range r.Remains {
+		if r.isData[left] {
+			data = append(data, port.Remain{Name: left.Name, Why: left.Reason})
+		}
+	}
+	b.WriteString(strings.TrimPrefix(out.KeptData(data), "\n"))
+	for _, left := range r.Remains {
+		if staysWithData := r.byProducts[left].IsMinor && len(data) > 0; !staysWithData && !r.isData[left] {
+			line := plan.Printable(left.Name + ": " + cmp.Or(r.byProducts[left].Obstacle, left.Reason))
+			fmt.Fprintf(b, "%s %s\n", out.Warn("left"), strings.Join(plan.Wrap(line, out.Columns(5)), "\n     "))
+		}
+	}
 }
 
 // hasActivity reports whether the leaf has any changes, failures, triggers or checks to report.

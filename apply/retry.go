@@ -89,6 +89,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		if tries[key]+1 >= policy.MaxAttempts || now.Add(delay).Sub(r.firstFailure) > policy.MaxElapsed {
 			return tries, err
 		}
+		repeats := firstErrors[key] != nil && (&retriesError{firstErrors[key], last}).lastIfDifferent() == ""
 		if firstErrors[key] == nil {
 			firstErrors[key] = last
 		}
@@ -96,6 +97,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		r.events.emit(Event{
 			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logCause(last),
 			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*notReadyError)),
+			Repeats: repeats && !errors.As(firstErrors[key], new(*notReadyError)), // an early error is not printed
 		})
 		if cleanUpErr := cleanUp(err); cleanUpErr != nil {
 			return tries, errors.Join(err, cleanUpErr)

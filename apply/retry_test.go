@@ -80,6 +80,9 @@ func TestAGlyphThatFailsTwiceIsRetriedInPlace(t *testing.T) {
 	for _, ev := range p.events {
 		if ev.Type == "retrying" {
 			retries++
+			if ev.Repeats != (retries > 1) {
+				t.Errorf("attempt %d repeats the first error: %t", retries, ev.Repeats)
+			}
 			if ev.Attempt != retries || ev.Key != "file:/etc/b" || !strings.Contains(ev.Message, "trying again in") {
 				t.Errorf("event %+v", ev)
 			}

@@ -47,7 +47,7 @@ func (out *Printer) writeBackups(b *strings.Builder, all []Backup) {
 			lines = append(lines, fmt.Sprintf("  and %d more; --verbose lists all", len(all)-i))
 			break
 		}
-		lines = append(lines, "  "+out.width.LabeledText(Printable(k.Path), Printable(k.Reason), 2))
+		lines = append(lines, out.row(k.Path, k.Reason))
 	}
 	layout.Section(b, out.Bold("Saved to golem backups first"), lines)
 }

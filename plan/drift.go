@@ -96,8 +96,7 @@ func (d *Drift) Text(out *Printer) error {
 		since = fmt.Sprintf("since revision %d", d.Revision)
 	}
 	fmt.Fprintf(b, "%s · %s on %s · %s\n", out.Bold("golem plan --drift"), Printable(d.Name), Printable(d.Host), since)
-	out.writeBusyWarning(b, d.Busy)
-	out.writeLostRunsWarning(b, d.Lost)
+	out.writeJournalAlerts(b, &d.Head)
 	if d.Recovers != nil {
 		fmt.Fprintf(b, "\n%s\n", d.Recovers.describe())
 	}

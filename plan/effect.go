@@ -50,7 +50,7 @@ func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
 	lines := []string{out.Warn("Not in effect")}
 	for _, f := range all {
 		reason := strings.TrimSuffix(f.Reason, " "+f.Fix)
-		lines = append(lines, "  "+out.width.LabeledText(Printable(f.Key), Printable(reason), 2))
+		lines = append(lines, out.row(f.Key, reason))
 		fix := Printable(f.Fix)
 		if !out.width.Fits(6, fix) {
 			fix = strings.NewReplacer(`["`, "[\n        \"", `", "`, "\",\n        \"", `"]`, "\",\n      ]").Replace(fix)

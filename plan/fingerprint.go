@@ -83,7 +83,10 @@ func withoutSizes(changes []port.Change) []port.Change {
 	all := slices.Clone(changes)
 	for i := range all {
 		c := &all[i]
-		c.Reason, c.Irreversible = strip(c.Reason), slices.Clone(c.Irreversible)
+		c.Reason, c.Irreversible, c.KeptData = strip(c.Reason), slices.Clone(c.Irreversible), slices.Clone(c.KeptData)
+		for j, data := range c.KeptData {
+			c.KeptData[j].Name = dataSizePattern().ReplaceAllLiteralString(data.Name, "")
+		}
 		for j, text := range c.Irreversible {
 			c.Irreversible[j] = strip(text)
 		}

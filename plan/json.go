@@ -109,10 +109,15 @@ func (p *Plan) Document() Document {
 func (p *Plan) ChangesJSON() []ChangeJSON {
 	all := make([]ChangeJSON, 0, p.countChanges())
 	for c := range p.EachChange {
+		c.Reason = port.JoinReasons(c.Reason, c.VerboseReason)
+		irreversible := []string{}
+		for _, data := range c.KeptData {
+			irreversible = append(irreversible, port.JoinReasons("its data stays: "+data.Name, data.Why))
+		}
 		all = append(all, ChangeJSON{
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: validUTF8(reasonInJSON(c)), Detail: validUTF8(c.Detail),
 			Before: c.Before, After: c.After, Diff: validUTF8(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
-			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesSharing(c.Key),
+			Irreversible: append(irreversible, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesSharing(c.Key),
 		})
 	}
 	return all

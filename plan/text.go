@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,18 +39,37 @@ func (out *Printer) colorize(mark, text string) string {
 	return out.Faint(text)
 }
 
-func (out *Printer) writeBusyWarning(b *strings.Builder, h *state.Holder) {
-	if h != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(fmt.Sprintf(
-			"Another golem is running (process %d, since %s), so this plan may be out of date. Plan again when it has ended.", h.PID, formatLocalTime(h.Since)))))
+// writeNote writes an escaped and wrapped paragraph after a blank line.
+func (out *Printer) writeNote(b *strings.Builder, text string) {
+	fmt.Fprintf(b, "\n%s\n", out.width.WrapParagraph(Printable(text)))
+}
+
+// writeAlert is writeNote in the colour of a warning. It writes nothing for "".
+func (out *Printer) writeAlert(b *strings.Builder, text string) {
+	if text != "" {
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(text))))
 	}
 }
 
-// writeLostRunsWarning warns of a journal that was restored from a backup.
-func (out *Printer) writeLostRunsWarning(b *strings.Builder, runs int) {
-	if runs > 0 {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
-			"golem does not know what was changed then, and cannot undo it.", Count(runs, "run", "runs")))))
+// wrapHeading wraps a heading, and makes its first words bold if they stay on one line.
+func (out *Printer) wrapHeading(heading, bold string) string {
+	return strings.Replace(out.width.WrapParagraph(heading), bold, out.Bold(bold), 1)
+}
+
+// row returns an item of a section: an escaped name with its text.
+func (out *Printer) row(name, text string) string {
+	return strings.TrimRight("  "+out.width.LabeledText(Printable(name), Printable(text), 2), " \n")
+}
+
+// writeJournalAlerts warns of another running golem, and of a journal that was restored from a backup.
+func (out *Printer) writeJournalAlerts(b *strings.Builder, h *Head) {
+	if h.Busy != nil {
+		out.writeAlert(b, fmt.Sprintf("Another golem is running (process %d, since %s), so this plan may be out of date. "+
+			"Plan again when it has ended.", h.Busy.PID, formatLocalTime(h.Busy.Since)))
+	}
+	if h.Lost > 0 {
+		out.writeAlert(b, fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
+			"golem does not know what was changed then, and cannot undo it.", Count(h.Lost, "run", "runs")))
 	}
 }
 
@@ -67,14 +87,14 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
-	title := out.Bold(Printable(leaf.Path))
+	title := Printable(leaf.Path)
 	if leaf.Gone {
 		title += " (no longer in the scroll)"
 	}
 	if len(leaf.Needs) > 0 {
 		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(truncateList(leaf.Needs), ", ")))
 	}
-	fmt.Fprintf(b, "\n%s\n", title)
+	fmt.Fprintf(b, "\n%s\n", out.wrapHeading(title, Printable(leaf.Path)))
 	width := layout.ColumnWidth(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
 	for _, c := range leaf.Changes {
 		out.writeChange(&b.Builder, c, width)
@@ -86,14 +106,17 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 // the key moves to the next line.
 func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	verb := VerbOf(c)
-	key, reason := Printable(string(c.Key)), Printable(port.JoinReasons(c.Reason, out.verboseDetail(c)))
+	if out.style.Verbose {
+		c.Reason = port.JoinReasons(c.Reason, c.VerboseReason, c.Detail)
+	}
+	key, reason := Printable(string(c.Key)), Printable(c.Reason)
 	const verbColumn, indent = 9, 6
 	colorize := func(text string) string { return out.colorize(verb.symbol(), text) }
 	head := "  " + colorize(verb.symbol()) + " "
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
 	verbText := layout.Pad(string(verb), verbColumn-1) + " "
-	wantsOneLine := c.Brief && (verb == "create" || c.Effect == port.EffectDelete)
-	if out.style.Brief || (wantsOneLine && !out.style.Verbose) {
+	omitsDiff := c.Brief && !out.style.Verbose && (verb == "create" || c.Effect == port.EffectDelete)
+	if out.style.Brief {
 		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
 			key = runewidth.Truncate(key, room, "…")
 		}
@@ -109,17 +132,9 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	default:
 		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.width.HangingIndent(key, 4, indent), indent, "", colorize(string(verb)), out.width.IndentBlock(reason, indent))
 	}
-	for _, effect := range c.Irreversible {
-		b.WriteString(out.Warn(out.width.IndentBlock("cannot be undone: "+Printable(effect), indent)))
+	if !omitsDiff {
+		out.writeDiff(b, c)
 	}
-	out.writeDiff(b, c)
-}
-
-func (out *Printer) verboseDetail(c port.Change) string {
-	if !out.style.Verbose {
-		return ""
-	}
-	return c.Detail
 }
 
 // writeDiff writes a unified diff, cut to the terminal's width.
@@ -153,7 +168,11 @@ func (out *Printer) writeDiff(b *strings.Builder, c port.Change) {
 		if strings.HasPrefix(line, "@@ ") && hunks == 1 {
 			continue
 		}
-		line = out.width.Clip(strings.ReplaceAll(line, "\t", "    "), 6)
+		if c.IsListing && !isBeneath(line) { // a path is never cut
+			line = out.width.HangingIndent(line, 6, 8)
+		} else {
+			line = out.width.Clip(strings.ReplaceAll(line, "\t", "    "), 6)
+		}
 		switch {
 		case strings.HasPrefix(line, "+"):
 			line = out.Good(line)
@@ -174,10 +193,14 @@ func omittedLinesText(n int) string {
 	return "… " + Count(n, "more line; --verbose shows it", "more lines; --verbose shows them all")
 }
 
+// isBeneath reports whether a line of a listing belongs to the diff below a path.
+func isBeneath(line string) bool {
+	return line != "" && strings.HasPrefix(line[1:], port.ListingIndent)
+}
+
 // truncateListing shortens each path's diff separately, so that a long diff does not hide the paths after it. It
 // returns the shortened lines, and how many of them belong to the first maxPaths paths.
 func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
-	isBeneath := func(line string) bool { return line != "" && strings.HasPrefix(line[1:], port.ListingIndent) }
 	for paths := 0; len(lines) > 0; paths++ {
 		end := 1
 		for end < len(lines) && isBeneath(lines[end]) {
@@ -197,28 +220,69 @@ func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
 // Listing writes an introductory sentence, and then a listing of changed paths with their diffs.
 func (out *Printer) Listing(sentence, listing string) error {
 	var b strings.Builder
-	b.WriteString("\n" + out.width.WrapParagraph(Printable(sentence)) + "\n")
+	out.writeNote(&b, sentence)
 	out.writeDiff(&b, port.Change{Diff: listing, IsListing: true})
 	return out.Printf("%s", b.String())
 }
 
-// writeByProducts lists the planned changes to by-products, like package dependencies and parent directories.
+// writeByProducts lists the planned changes to by-products, like package dependencies and parent directories. Those with
+// the same operation and reason share one list.
 func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 	var titles []string
-	lines := map[string][]string{}
+	groups, names := map[string][]port.ByProduct{}, map[port.ByProduct][]string{}
 	for _, p := range all {
-		if lines[p.Title] == nil {
+		if p.IsMinor && !out.style.Verbose {
+			continue
+		}
+		if groups[p.Title] == nil {
 			titles = append(titles, p.Title)
 		}
-		mark := out.coloredSymbol(p.Op)
-		if p.Op == state.Noop {
-			mark = out.Faint(verbRecord.symbol())
+		group := port.ByProduct{Title: p.Title, Op: p.Op, Why: p.Why}
+		if names[group] == nil {
+			groups[p.Title] = append(groups[p.Title], group)
 		}
-		lines[p.Title] = append(lines[p.Title], fmt.Sprintf("  %s %s", mark, out.width.LabeledText(Printable(p.Resource), p.Why, 4)))
+		names[group] = append(names[group], p.Resource)
 	}
 	for _, title := range titles {
-		layout.Section(b, title, lines[title])
+		var lines []string
+		for _, group := range groups[title] {
+			lines = append(lines, out.byProductList(group, names[group]))
+		}
+		layout.Section(b, title, lines)
 	}
+}
+
+// byProductList returns a list like "- 2 to remove: a, b", and its reason. The names wrap in a pipe, too.
+func (out *Printer) byProductList(group port.ByProduct, names []string) string {
+	const pipeWidth, indent = 80, 6
+	mark, list := out.coloredSymbol(group.Op), Printable(strings.Join(slices.Sorted(slices.Values(names)), ", "))
+	switch group.Op {
+	case state.Install, state.Remove:
+		list = fmt.Sprintf("%d to %s: %s", len(names), group.Op, list)
+	case state.Noop:
+		mark = out.Faint(verbRecord.symbol())
+	}
+	width := out.width
+	if len(names) > 1 {
+		width = cmp.Or(width, pipeWidth)
+	}
+	why := Printable(group.Why)
+	text := list + "  " + why
+	if !width.Fits(4, text) {
+		text = width.IndentBlock(list, indent) + out.width.IndentBlock(why, indent)
+	}
+	return "  " + mark + " " + strings.TrimSpace(text)
+}
+
+// KeptData formats the section "Data that stays" of a plan or report after a blank line, or returns "" if no data stays.
+func (out *Printer) KeptData(all []port.Remain) string {
+	var b strings.Builder
+	var lines []string
+	for _, data := range all {
+		lines = append(lines, out.row(data.Name, data.Why))
+	}
+	layout.Section(&b, out.Bold("Data that stays"), lines)
+	return b.String()
 }
 
 func (out *Printer) writeUnits(b *strings.Builder, effects []port.UnitEffect) {
@@ -239,7 +303,7 @@ func (out *Printer) writeUnits(b *strings.Builder, effects []port.UnitEffect) {
 		if out.width.Fits(indent+max(width, runewidth.StringWidth(unit))+2, reason) {
 			line = strings.TrimRight(line+"  "+reason, " ")
 		} else {
-			line = strings.TrimRight(line, " ") + "\n" + strings.TrimSuffix(out.width.IndentBlock(reason, indent), "\n")
+			line = "  " + verb + out.width.HangingIndent(unit, indent, indent) + "\n" + strings.TrimSuffix(out.width.IndentBlock(reason, indent), "\n")
 		}
 		lines = append(lines, line)
 	}
@@ -254,7 +318,7 @@ func (out *Printer) writeLeafTotals(b *strings.Builder, leaves []LeafView) {
 	for _, leaf := range leaves {
 		t := countByVerb(leaf.Changes)
 		text := port.JoinReasons(t.Todo(), t.Rest())
-		lines = append(lines, "  "+out.width.LabeledText(layout.Pad(Printable(leaf.Path), width), text, 2))
+		lines = append(lines, out.row(layout.Pad(leaf.Path, width), text))
 	}
 	layout.Section(b, out.Bold("Leaves"), lines)
 }

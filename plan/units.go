@@ -148,7 +148,7 @@ func (pl *planner) correctStopReasons() {
 				}
 				for i := range t.Changes {
 					if c := &t.Changes[i]; c.Key == u.Key && c.Effect == port.EffectForget {
-						c.Reason = "golem no longer manages it; " + stop.Reason
+						c.Reason, c.VerboseReason = "it stops in this run", "golem no longer manages it; "+stop.Reason
 					}
 				}
 			}

@@ -47,10 +47,10 @@ func (out *Printer) writeUpgradeNotices(b *strings.Builder, u *port.Upgrade, isR
 	}
 	layout.Section(b, out.Bold("Not restarted"), lines)
 	for _, note := range u.Notes {
-		fmt.Fprintf(b, "\n%s\n", out.width.WrapParagraph(Printable(note)))
+		out.writeNote(b, note)
 	}
 	if u.RebootLikely && !isRebootAnnounced {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable("A reboot is likely, for "+port.SomeNames(slices.Clone(u.RebootFor))+"."))))
+		out.writeAlert(b, "A reboot is likely, for "+port.SomeNames(slices.Clone(u.RebootFor))+".")
 	}
 }
 

@@ -22,6 +22,7 @@ type View struct {
 	Runs       []RunView         `json:"Runs"`
 	Checks     []CheckView       `json:"Checks"`
 	Backups    []Backup          `json:"Backups,omitempty"`
+	KeptData   []port.Remain     `json:"KeptData,omitempty"`
 	Updates    int               `json:"Updates"`
 	Summary    Summary           `json:"Summary"`
 }
@@ -58,6 +59,13 @@ func (p *Plan) View() *View {
 	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
 		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs})
+	}
+	for c := range p.EachChange {
+		v.KeptData = append(v.KeptData, c.KeptData...)
+		for _, brought := range c.Brings {
+			brought.Name = p.redactor().Redact(brought.Name)
+			v.ByProducts = append(v.ByProducts, ByProductView{brought.Name, brought})
+		}
 	}
 	for _, t := range p.Wave {
 		if byProduct := p.describeByProduct(t); byProduct != nil {
@@ -102,28 +110,26 @@ func (v *View) bodyText(out *Printer) string {
 func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	b := &p.Builder
 	if v.LastSource != "" && !v.Empty {
-		text := fmt.Sprintf("%q was last applied from %s, but this is %s. If they are two scrolls, give this one another name.",
-			v.Name, Printable(v.LastSource), Printable(v.Source))
-		fmt.Fprintf(b, "\n%s\n", out.Warn(strings.Join(Wrap(text, out.Columns(0)), "\n")))
+		out.writeAlert(b, fmt.Sprintf("%q was last applied from %s, but this is %s. If they are two scrolls, give this one another name.",
+			v.Name, v.LastSource, v.Source))
 	}
-	out.writeBusyWarning(b, v.Busy)
-	out.writeLostRunsWarning(b, v.Lost)
+	out.writeJournalAlerts(b, &v.Head)
 	if v.Recovers != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(v.Recovers.describe()))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(strings.Join(Lines(v.Recovers.describe(), out.Columns(0)), "\n")))
 	}
 	if v.Pending != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(fmt.Sprintf("Not now: %s. Until then golem changes nothing else.", v.Pending.Sentence())))
+		out.writeAlert(b, fmt.Sprintf("Not now: %s. Until then golem changes nothing else.", v.Pending.Sentence()))
 	}
 	if !v.Empty {
 		out.writeData(b, v.Data)
 	}
-	var runs, checks, warnings []string
+	var runs, checks, warnings, irreversible []string
 	adopted, changed := 0, 0
 	for _, leaf := range v.Leaves {
 		out.writeLeaf(p, leaf)
 		for _, c := range leaf.Changes {
-			for _, effect := range c.Irreversible { // repeat these under "Cannot be undone", so that they are not overlooked
-				warnings = append(warnings, "  "+out.width.LabeledText(Printable(string(c.Key)), Printable(effect), 2))
+			for _, effect := range c.Irreversible {
+				irreversible = append(irreversible, out.row(string(c.Key), effect))
 			}
 			if c.Adopts {
 				adopted++
@@ -139,38 +145,42 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.LabeledText(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
 	}
 	for _, c := range v.Checks {
-		checks = append(checks, "  "+out.width.LabeledText(Printable(c.Leaf), Printable(c.Text), 2))
+		checks = append(checks, out.row(c.Leaf, c.Text))
 	}
 	layout.Section(b, out.Bold("Triggered"), runs)
 	layout.Section(b, out.Bold("Checks"), checks)
-	out.writeWarnings(b, v.Warnings)
+	for _, w := range v.Warnings {
+		warnings = append(warnings, out.row(w.Key, w.Message))
+	}
+	layout.Section(b, out.Warn("Warnings"), warnings)
 	if len(v.NotInEffect) > 0 {
 		b.WriteString("\n" + out.NotInEffect(v.NotInEffect))
 	}
 	out.writeBackups(b, v.Backups)
-	layout.Section(b, out.Warn("Cannot be undone"), warnings)
+	b.WriteString(out.KeptData(v.KeptData))
+	layout.Section(b, out.Warn("Cannot be undone"), irreversible)
 	out.writeUnits(b, v.Effects)
 	if v.isLong() {
 		out.writeLeafTotals(b, v.Leaves)
 	}
 	for _, key := range v.Unknown {
-		fmt.Fprintf(b, "\n%s: golem does not know this kind; left as it is\n", Printable(string(key)))
+		out.writeNote(b, string(key)+": golem does not know this kind; left as it is")
 	}
 	if v.Updates > 0 && !v.Empty {
 		fmt.Fprintf(b, "\nThe journal also updates %s.\n", Count(v.Updates, "record", "records"))
 	} else if v.Updates > 0 {
-		fmt.Fprintf(b, "\nThe journal updates %s; the host does not change.\n", Count(v.Updates, "record", "records"))
+		out.writeNote(b, "The journal updates "+Count(v.Updates, "record", "records")+"; the host does not change.")
 	}
 	out.writeExcluded(b, v.LeftOut)
 	out.writeUnplanned(b, v.Unplanned)
 	out.writeUpgradeNotices(b, v.Upgrade, v.Reboots != nil && v.Reboots.Certain)
 	for _, note := range v.Notes {
-		fmt.Fprintf(b, "\n%s\n", out.width.WrapParagraph(Printable(note)))
+		out.writeNote(b, note)
 	}
 	if v.Reboots != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(v.Reboots.Sentence()))))
-	} else if text := v.Reboot.Sentence(); text != "" {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(text))))
+		out.writeAlert(b, v.Reboots.Sentence())
+	} else {
+		out.writeAlert(b, v.Reboot.Sentence())
 	}
 	if adopted > 0 {
 		fmt.Fprintf(b, "\nAdopted: %s", Count(adopted, "existing glyph", "existing glyphs"))
@@ -180,7 +190,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 		b.WriteString(".\n")
 	}
 	if v.Paused != nil { // last, so that it appears next to the approval prompt
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(v.Paused.Sentence()))))
+		out.writeAlert(b, v.Paused.Sentence())
 	}
 }
 
@@ -197,7 +207,7 @@ func (v *View) heading(out *Printer) string {
 	if v.Back != 0 {
 		next += fmt.Sprintf(" · rolls back to revision %d", v.Back)
 	}
-	return fmt.Sprintf("%s · %s on %s · %s", out.Bold("golem plan"), Printable(v.title()), Printable(v.Host), next)
+	return out.wrapHeading(Printable(fmt.Sprintf("golem plan · %s on %s · %s", v.title(), v.Host, next)), "golem plan")
 }
 
 func (v *View) summaryLine(out *Printer) string {

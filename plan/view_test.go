@@ -95,23 +95,25 @@ func TestAPlanSaysHowFarItCanBeTrusted(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeUndoneIsSaidAtItsGlyphAndAtTheEnd(t *testing.T) {
+func TestWhatCannotBeUndoneIsSaidOnceAtTheEnd(t *testing.T) {
 	c := creates
 	c.Irreversible = []string{"it has no undo"}
 	says(t, printed(t, plan.Style{}, viewOf(c, creates).Text),
-		"cannot be undone: it has no undo + file:/x", "Cannot be undone file:/x it has no undo")
+		"create + file:/x create Cannot be undone file:/x it has no undo")
 }
 
 func TestLongListsAreCutUnlessThePlanIsVerbose(t *testing.T) {
 	c := creates
 	c.Diff, c.Detail = "@@ -0,0 +1,2000 @@\n"+strings.Repeat("+more\n", 1999)+"+last\n", "12 kB"
+	c.VerboseReason = "it might"
 	v := viewOf(c)
+	v.ByProducts = []plan.ByProductView{{Resource: "/minor", ByProduct: port.ByProduct{IsMinor: true}}}
 	for i := range 45 {
 		v.Backups = append(v.Backups, plan.Backup{Path: fmt.Sprint("/backup", i)})
 	}
 	short, verbose := printed(t, plan.Style{}, v.Text), printed(t, plan.Style{Verbose: true}, v.Text)
 	says(t, short, fmt.Sprintf("… %d more lines; --verbose shows them all", 2000-strings.Count(short, "+more")), "/backup39 and 5 more")
-	for _, text := range []string{"+last", "/backup44", "12 kB"} {
+	for _, text := range []string{"+last", "/backup44", "12 kB", "it might", "/minor"} {
 		if strings.Contains(short, text) || !strings.Contains(verbose, text) {
 			t.Errorf("%q is not for --verbose alone", text)
 		}
@@ -142,7 +144,7 @@ func TestANarrowPlanKeepsEveryWordOfItsReasons(t *testing.T) {
 		v.Effects = []port.UnitEffect{{Do: "restart", Unit: "nginx.service", Reason: reason}}
 		text := printed(t, plan.Style{Width: width}, v.Text)
 		says(t, text, "repair "+reason, "restart nginx.service "+reason)
-		for _, line := range strings.Split(text, "\n")[1:] { // the heading is never wrapped
+		for _, line := range strings.Split(text, "\n") {
 			if runewidth.StringWidth(line) > width {
 				t.Errorf("a line is wider than %d: %q", width, line)
 			}
@@ -153,6 +155,8 @@ func TestANarrowPlanKeepsEveryWordOfItsReasons(t *testing.T) {
 func TestNamesFromTheHostCannotForgeALine(t *testing.T) {
 	const forged = "x\x1b[2K\nPlan: forged"
 	v := viewOf(port.Change{Key: forged, Op: state.Install, Effect: port.EffectWrite, Reason: forged, Irreversible: []string{forged}})
+	v.KeptData = []port.Remain{{Name: forged, Why: forged}}
+	v.ByProducts = []plan.ByProductView{{Resource: forged, ByProduct: port.ByProduct{Why: forged}}}
 	v.Host, v.Notes, v.Leaves[0].Path = forged, []string{forged}, forged
 	v.Backups, v.Warnings = []plan.Backup{{Path: forged, Reason: forged}}, []plan.Warning{{Key: forged, Message: forged}}
 	v.Effects, v.Checks = []port.UnitEffect{{Do: "stop", Unit: forged, Reason: forged}}, []plan.CheckView{{Leaf: forged, Text: forged}}
@@ -169,7 +173,7 @@ func TestTextAndJSONNameBackupsAndParents(t *testing.T) {
 	p := h.plan(leaf("b", "/n") + in("c", "needs = [\"b\"]\n", file("/edited", "2")))
 	says(t, printed(t, plan.Style{}, p.Text),
 		"a (no longer in the scroll)", "c (needs b)", "Saved to golem backups first /edited",
-		"Parent directories golem created", "- /empty", "· /used")
+		"Parent directories golem created", "- 1 to remove: /empty", "· /used")
 	doc := p.Document()
 	equal(t, "by-products", doc.ByProducts, "[/empty]")
 	equal(t, "needs", doc.Needs, "[{c [b]}]")
@@ -225,4 +229,60 @@ func TestASumKeepsEachNumberWithItsWords(t *testing.T) {
 			}
 		}
 	}
+}
+
+func wantWidth(t *testing.T, text string, width int) {
+	t.Helper()
+	for line := range strings.SplitSeq(text, "\n") {
+		if runewidth.StringWidth(line) > width {
+			t.Errorf("a line is wider than %d: %q", width, line)
+		}
+	}
+}
+
+func TestFiveHundredDependenciesAreOneWrappedList(t *testing.T) {
+	v := viewOf(creates)
+	var names []string
+	for i := range 500 {
+		names = append(names, fmt.Sprintf("lib-%03d-perl", i))
+		v.ByProducts = append(v.ByProducts, plan.ByProductView{Resource: names[i], ByProduct: port.ByProduct{Title: "Dependencies", Op: state.Remove}})
+	}
+	for terminal, width := range map[int]int{40: 40, 80: 80, 0: 80} {
+		text := printed(t, plan.Style{Width: terminal}, v.Text)
+		says(t, text, "Dependencies - 500 to remove: "+strings.Join(names, ", ")+" Plan:")
+		wantWidth(t, text, width)
+	}
+}
+
+func TestNoSectionCutsALongNameOrOverflowsTheTerminal(t *testing.T) {
+	long := strings.Repeat("/directory", 20) + "/" + strings.Repeat("n", 99)
+	key := scrolls.Key("file:" + long)
+	brief := creates
+	brief.Key, brief.Brief = key, true
+	for section, v := range map[string]*plan.View{
+		"heading":    {Head: plan.Head{Name: long}},
+		"leaf":       {Leaves: []plan.LeafView{{Path: long, Gone: true, Changes: []port.Change{creates}}}},
+		"glyph":      viewOf(port.Change{Key: key, Op: state.Repair, Irreversible: []string{"it is lost"}}),
+		"brief file": viewOf(brief),
+		"listing":    viewOf(port.Change{Op: state.Repair, IsListing: true, Diff: "- " + long + "\n"}),
+		"by-product": {ByProducts: []plan.ByProductView{{Resource: long, ByProduct: port.ByProduct{Op: state.Remove}}}},
+		"data":       {KeptData: []port.Remain{{Name: long}}},
+		"backup":     {Backups: []plan.Backup{{Path: long, Reason: "edited"}}},
+		"unit":       {Effects: []port.UnitEffect{{Do: "stop", Unit: long, Reason: "it goes"}}},
+	} {
+		for _, width := range []int{40, 80} {
+			text := printed(t, plan.Style{Width: width}, v.Text)
+			wantWidth(t, text, width)
+			if !strings.Contains(strings.Join(strings.Fields(text), ""), long) {
+				t.Errorf("the %s is cut at %d columns:\n%s", section, width, text)
+			}
+		}
+	}
+}
+
+func TestAHandlerIsNotCalledIrreversible(t *testing.T) {
+	h := newBootedTree(t)
+	handler := block("command", "update", `run = ["put", "/updated", "1"]`, `triggered_by = ["file:/x"]`)
+	h.apply(file("/x", "1") + handler)
+	says(t, printed(t, plan.Style{}, h.plan(file("/x", "2")+handler).Text), "it has no undo: a rollback can only run it again")
 }

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
-	"golem/plan/internal/layout"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -182,6 +180,10 @@ func (pl *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []
 		}
 		w.Argument = attr.Name
 		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
+		if attr.Exposed == scrolls.InContent && t.ModeFrom != "" {
+			w.Message = validUTF8(fmt.Sprintf("%q is sensitive, and the mode of %s is known only once %s is installed. "+
+				"Declare the file's mode to be sure that not every user can read it.", attr.Name, where, t.ModeFrom))
+		}
 		pl.warnedAttrs[id] = true
 		pl.plan.Warnings = append(pl.plan.Warnings, w)
 	}
@@ -197,19 +199,8 @@ func (pl *planner) describeWorldReadableFile(t *port.Turn) string {
 		return ""
 	}
 	text := host.Quoted(t.Resource)
-	if file.Mode != host.Any {
+	if file.Mode != host.Any && t.ModeFrom == "" {
 		text += " (mode " + host.ModeText(file.Mode) + ")"
 	}
-	if t.ModeFrom != "" {
-		text += ", unless " + t.ModeFrom + " brings that file with a stricter mode"
-	}
 	return pl.plan.secrets.Redact(text)
-}
-
-func (out *Printer) writeWarnings(b *strings.Builder, all []Warning) {
-	var lines []string
-	for _, w := range all {
-		lines = append(lines, "  "+out.width.LabeledText(Printable(w.Key), Printable(w.Message), 2))
-	}
-	layout.Section(b, out.Warn("Warnings"), lines)
 }

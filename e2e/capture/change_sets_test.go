@@ -58,7 +58,9 @@ printf '[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c "echo flus
 func testAServiceStopsBeforeItsFilesAreLookedAt(t *testing.T, m *machine.Machine) {
 	m.Try("db", flusher)
 	m.Sh("systemctl start db")
-	harness.Says(t, m.Untry("db"), "if a service writes data into /var/lib/db as it stops, that directory stays")
+	harness.Says(t, m.Golem(0, "plan", "--destroy", "--verbose", "--name", "db").Stdout,
+		"if a service writes data into /var/lib/db as it stops, that directory stays")
+	harness.Says(t, m.Untry("db"), "its data stays: /var/lib/db")
 	m.Holds("/var/lib/db/data", "schema\nflushed\n")
 	m.Is("db inactive")
 
@@ -78,7 +80,7 @@ func testDataStaysWholeWithItsOwner(t *testing.T, m *machine.Machine) {
 echo KEY >/etc/app.key; install -m4755 /bin/true /var/lib/app/helper; mkdir -p /etc/cron.d; echo '* * * * * root true' >/etc/cron.d/app`)
 	m.Sh("echo rows >>/var/lib/app/db; setpriv --reuid=app sh -c 'echo secret >/var/lib/app/upload'")
 	plan := m.Golem(0, "plan", "--destroy", "--name", "a").Stdout
-	harness.Says(t, plan, "its data stays: /var/lib/app (")
+	harness.Says(t, machine.KeptData(plan), "/var/lib/app (")
 	harness.Says(t, plan, "user app stays, because it owns /var/lib/app")
 	harness.Says(t, plan, "Saved to golem backups first /etc/app.key")
 	m.Untry("a")
@@ -100,7 +102,7 @@ func testAPlanPromisesNoDataThatAnUndoMayDelete(t *testing.T, m *machine.Machine
 	m.Sh("echo rows | tee /opt/kit/goes /opt/kit/stays")
 	said := m.Destroy().Stdout
 	harness.Says(t, said, "its undo may delete data in /opt/kit (")
-	if strings.Contains(said, "data stays") {
+	if strings.Contains(said, "data stays") || strings.Contains(said, "Data that stays") {
 		t.Errorf("the plan promises the data:\n%s", said)
 	}
 	harness.Says(t, m.Sh("cd /opt/kit; echo has *; rm -r /opt/kit"), "has stays version")

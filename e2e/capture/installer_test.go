@@ -98,7 +98,7 @@ command "acme" {
 	// What could change more than files is not tried.
 	m.Declare("command \"db\" {\n  run = [\"touch\", \"/etc/reached\"]\n  capture = true\n  reach = [\"/run\"]\n}\n")
 	shown = m.Plan("--try")
-	harness.Says(t, shown, "cannot be undone: what it does through /run, which it reaches")
+	harness.Says(t, machine.PlanSection(strings.ReplaceAll(shown, "\r", ""), "Cannot be undone"), "what it does through /run, which it reaches")
 	if strings.Contains(shown, "creates 1 path") {
 		t.Error("a command that reaches out of its layers was tried")
 	}

@@ -39,7 +39,7 @@ func testALiveCommandIsShownAfterwardsAndNoUndoesIt(t *testing.T, m *machine.Mac
 	cmd, term = atTerminal(m, t, "golem try --live --name shop -- sh -e /root/install.sh")
 	answerAt(t, cmd, term, "yes", 0)
 	m.Is("shop active")
-	harness.SaysAll(t, m.Untry("shop"), "stop shop.service", "its data stays: /var/lib/shop", "user shop stays")
+	harness.SaysAll(t, m.Untry("shop"), "stop shop.service", "Data that stays /var/lib/shop", "user shop stays")
 	m.Sh("userdel shop; rm -r /var/lib/shop")
 	m.Same("after destroy", found)
 }

@@ -87,7 +87,7 @@ func testAfterDpkgHasWorkedOnlyUnneededPackagesGo(t *testing.T, m *machine.Machi
 	m.Sh("apt-get install -y -qq user app; echo rows >/var/lib/db/rows")
 
 	said := m.Untry("t")
-	harness.SaysAll(t, said, "removes 2 packages (app, db)", "the package lib stays with its files and accounts, because user needs it", "its data stays: /var/lib/db")
+	harness.SaysAll(t, said, "removes 2 packages (app, db)", "the package lib stays with its files and accounts, because user needs it", "Data that stays /var/lib/db")
 	dpkgIsClean(m)
 	m.Holds("/usr/share/lib/made", "made\n")
 	m.Holds("/var/lib/db/rows", "rows\n")

@@ -243,7 +243,7 @@ command "map" {
 	scroll("one", "")
 	m.Apply()
 	scroll("two", "")
-	if plan := m.Apply().Stdout; strings.Contains(plan, "cannot be undone") {
+	if plan := m.Apply().Stdout; strings.Contains(plan, "annot be undone") || strings.Contains(plan, "no undo") {
 		t.Errorf("the plan doubts the undo:\n%s", plan)
 	}
 	m.Holds("/etc/map.db", "TWO")

@@ -57,7 +57,7 @@ func testTheFewFilesThatMakeAProgramDataAreNamed(t *testing.T, m *machine.Machin
 	m.Try("z", "mkdir -p /opt/kit/cache /var/lib/mail; for i in $(seq 20); do echo x >/opt/kit/$i; done")
 	m.Sh(`echo 1 >/opt/kit/cache/stamp; printf '%32d\n' 77 >/var/lib/mail/master.lock`)
 	said := m.Untry("z")
-	harness.Says(t, said, "its data stays: /opt/kit (42 bytes) because of /opt/kit/cache/stamp")
+	harness.Says(t, said, "Data that stays /opt/kit (42 bytes) because of /opt/kit/cache/stamp")
 	saysNone(t, said, "/var/lib/mail")
 	m.Sh("rm -r /opt/kit; test ! -e /var/lib/mail")
 }

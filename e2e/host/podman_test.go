@@ -133,7 +133,7 @@ podman rmi localhost/pulled:1`)
 	if diff := harness.Difference(was, m.Pods()); struck == "" || diff != "" {
 		t.Errorf("after a kill at %q, podman has not what it had:\n%s", struck, diff)
 	}
-	harness.SaysAll(t, m.Apply().Stdout, "~ container:web change a new container replaces the old one (command", "cannot be undone: its writable layer is lost")
+	harness.SaysAll(t, m.Apply().Stdout, "~ container:web change a new container replaces the old one (command", "Cannot be undone container:web its writable layer is lost")
 
 	// It comes up again with the host.
 	m.Reboot()
@@ -147,7 +147,7 @@ podman rmi localhost/pulled:1`)
 	m.Settled()
 
 	m.Must("podman", "start", "hand") // which nobody asked to come up again
-	harness.SaysAll(t, m.Plan("--destroy"), "- container:web remove golem created it; it is stopped first; what is in /srv/conf and the volume hand stays", "cannot be undone: its writable layer is lost")
+	harness.SaysAll(t, m.Plan("--destroy"), "- container:web remove golem created it; it is stopped first; what is in /srv/conf and the volume hand stays", "Cannot be undone container:web its writable layer is lost")
 	s.At(1, machine.KilledMidway, func() { m.Run("golem", "destroy", "--auto-approve", "--name", "web") })
 	m.Golem(0, "recover")
 	m.Destroyed()
@@ -258,7 +258,7 @@ func containerExampleComesBack(m *machine.Machine) {
 	m.Must("podman", "tag", id, "localhost/mine:1")
 	harness.Says(t, m.Golem(0, append([]string{"plan", "--destroy"}, args...)...).Stdout, "podman:"+archive+" left as it is: somebody gave it another name: it is called localhost/mine:1 and localhost/pulled:1")
 	m.Must("podman", "rmi", "localhost/mine:1")
-	harness.Says(t, m.Golem(0, "destroy", "--auto-approve", "--name", "container").Stdout, "Images golem pulled - podman:"+archive+" removed: nothing needs it any more; localhost/pulled:1.found gets its name back")
+	harness.Says(t, m.Golem(0, "destroy", "--auto-approve", "--name", "container").Stdout, "Images golem pulled - 1 to remove: podman:"+archive+" localhost/pulled:1.found gets its name back")
 	m.SamePods("after destroy", found)
 	m.Must("podman", "rmi", "localhost/pulled:1")
 	m.Must("rm", "-r", args[0])

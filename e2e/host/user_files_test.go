@@ -21,6 +21,7 @@ git config --system safe.directory '*'`)
 		machine.Rule{Name: "LogsCachesAndACrontabKeepNoUser", Test: testLogsCachesAndACrontabKeepNoUser},
 		machine.Rule{Name: "ReplacedKeysKeepNoHome", Test: testReplacedKeysKeepNoHome},
 		machine.Rule{Name: "AHomeThatTheSameRunEmptiesGoes", Test: testAHomeThatTheSameRunEmptiesGoes},
+		machine.Rule{Name: "APackageThatGoesFreesNoMailbox", Test: testAPackageThatGoesFreesNoMailbox},
 		machine.Rule{Name: "AUserIsClosedIfAnUndoLeavesItsFiles", Test: testAUserIsClosedIfAnUndoLeavesItsFiles},
 	)
 }
@@ -157,4 +158,14 @@ command "leaves" {
 	harness.SaysAll(t, m.Destroy().Stdout, "it stays if it is still in use then: /home/fay/left; in that case golem closes it", "closed user:fay", "forgotten group:crew")
 	isClosed(m, "fay")
 	harness.Says(t, m.Must("stat", "-c", "%U:%G", "/home/fay/left"), "fay:crew")
+}
+
+func testAPackageThatGoesFreesNoMailbox(t *testing.T, m *machine.Machine) {
+	m.Repo(machine.Package{Name: "imapd"})
+	m.Declare("apt \"imapd\" {}\nuser \"inbox\" {}\n")
+	m.Apply()
+	m.Sh("runuser -u inbox -- sh -c 'echo hello >/home/inbox/mbox'")
+	harness.Says(t, m.Destroy().Stdout, "user:inbox close golem created it, but it is in use and stays, with its home /home/inbox")
+	isClosed(m, "inbox")
+	m.Holds("/home/inbox/mbox", "hello\n")
 }

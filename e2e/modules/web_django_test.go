@@ -259,7 +259,7 @@ func TestADjangoSiteHasWhatItNeedsEachWeek(t *testing.T) {
 		harness.Says(t, s.ApplyFails(1), "tcp:8000")
 	})
 	s.rule("destroy leaves the uploads and no release", func(t *testing.T) {
-		harness.Says(t, machine.PlanSection(s.Destroy().Stdout, "Parent directories golem created"), "it goes if a program of this run empties it")
+		harness.Says(t, machine.PlanSection(s.Destroy().Stdout, "Parent directories golem created"), "it stays as long as it holds")
 		s.Holds("/var/lib/shop-uploads/a.txt", "photo\n")
 		s.Is("shop-8000.socket inactive")
 		if s.Exists("/opt/python-app") {

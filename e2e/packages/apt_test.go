@@ -42,7 +42,7 @@ func TestAptInstallsAndTakesBack(t *testing.T) {
 	found := m.Print()
 	m.Declare(`apt "app" {}`)
 	text := m.Plan()
-	harness.Says(t, text, "+ apt:app install version 1.0; also installs app-doc 1.0, app-lib 1.0")
+	harness.SaysAll(t, text, "+ apt:app install version 1.0", "+ 2 to install: app-doc, app-lib")
 	m.Same("after a plan", found)
 	m.Apply()
 	m.Has("app=1.0", "app-lib=1.0", "app-doc=1.0")
@@ -97,7 +97,7 @@ func testVirtualPackage(t *testing.T, m *machine.Machine) {
 	found := m.Print()
 	m.Declare(`apt "libfoo-dev" {}
 apt "mta" {}`)
-	harness.SaysAll(t, m.Plan(), "+ apt:libfoo-dev install libfoo2-dev provides it: version 1.0; also installs libfoo2 1.0", "mta-two provides it: already installed (version 1.0)")
+	harness.SaysAll(t, m.Plan("--verbose"), "+ apt:libfoo-dev install libfoo2-dev provides it: version 1.0; also installs libfoo2 1.0", "mta-two provides it: already installed (version 1.0)")
 	m.Apply()
 	m.Settled()
 	m.Has("libfoo2-dev=1.0")
@@ -259,7 +259,7 @@ apt "foo:amd64" {}`, "Two glyphs for one package", "main.hcl:2", "main.hcl:3")
 	m.Declare(`apt "foo" {
   version = "1.3-1"
 }`)
-	harness.Says(t, m.Plan(), "cannot be undone: foo 1.2-1 could not be brought back: no archive on this host has it")
+	harness.Says(t, m.Plan(), "Cannot be undone apt:foo foo 1.2-1 could not be brought back: no archive on this host has it")
 }
 
 func testLockHeld(t *testing.T, m *machine.Machine) {
@@ -446,7 +446,7 @@ apt "left" {
 }`)
 	m.Apply()
 	m.Sh("echo row >>/var/lib/db/data; echo row >>/var/lib/purged/data")
-	harness.SaysAll(t, m.Plan("--destroy"), "Cannot be undone apt:db its data stays: /var/lib/db (9 bytes); purge = true moves it to the backups",
+	harness.SaysAll(t, m.Plan("--destroy"), "Data that stays /var/lib/db (9 bytes) purge = true moves it to the backups",
 		"its data goes to the backups: /var/lib/purged (9 bytes)")
 	m.Destroy()
 	if got := m.Installed("db"); got != "deinstall ok config-files 1.0" || !m.Exists("/var/lib/db/data") {

@@ -60,14 +60,14 @@ func applyDropper(m *machine.Machine, name string, purge bool) {
 func testALinkToMovedDataStaysAndComesBackFirst(t *testing.T, m *machine.Machine) {
 	applyDropper(m, "linkd", true)
 	m.Sh("echo row >/var/lib/linkd/rows; mv /var/lib/linkd /data; ln -s /data/linkd /var/lib/linkd")
-	harness.SaysAll(t, planOf(m.Destroy().Stdout), "the link /var/lib/linkd goes to the backups", "its data stays: /data/linkd (")
+	harness.SaysAll(t, planOf(m.Destroy().Stdout), "the link /var/lib/linkd goes to the backups", "Data that stays: /data/linkd (")
 	m.Sh("! test -L /var/lib/linkd && ! test -e /etc/linkd")
 	rollBackWeb(m)
 	m.Holds("/dev/shm/linkd.saw", "row\n")
 
 	m.Declare(aptBlock("linkd", false))
 	m.Apply()
-	harness.Says(t, planOf(m.Destroy().Stdout), "its data stays: /var/lib/linkd (a link to /data/linkd)")
+	harness.Says(t, planOf(m.Destroy().Stdout), "Data that stays: /var/lib/linkd (a link to /data/linkd)")
 	m.Sh("grep row /var/lib/linkd/rows; test -e /etc/linkd/linkd.conf")
 }
 
@@ -75,7 +75,7 @@ func testWhatAnAccountOwnsIsData(t *testing.T, m *machine.Machine) {
 	applyDropper(m, "ownd", true)
 	m.Sh("mkdir /data/ownd /data/ownd/empty; echo row >/data/ownd/rows; chown -R ownd: /data/ownd; echo /data/ownd >/etc/ownd/dir")
 	said := m.Destroy().Stdout
-	harness.Says(t, planOf(said), "its data stays: /data/ownd (4 bytes)")
+	harness.Says(t, planOf(said), "Data that stays: /data/ownd (4 bytes)")
 	harness.Says(t, said, "/data/ownd: the removal script of ownd deleted data there, and golem restored it")
 	m.Sh("test $(stat -c %U /data/ownd/empty) = ownd")
 	rollBackWeb(m)
@@ -83,7 +83,7 @@ func testWhatAnAccountOwnsIsData(t *testing.T, m *machine.Machine) {
 
 	m.Declare(aptBlock("ownd", false))
 	m.Apply()
-	harness.Says(t, planOf(m.Destroy().Stdout), "its data stays: /data/ownd (4 bytes)")
+	harness.Says(t, planOf(m.Destroy().Stdout), "Data that stays: /data/ownd (4 bytes)")
 	m.Holds("/etc/ownd/dir", "/data/ownd\n")
 }
 
@@ -166,7 +166,7 @@ func testWhatAGlyphLeavesIsData(t *testing.T, m *machine.Machine) {
 	m.Write("/var/lib/moded/rows", "row\n")
 	m.Declare(scroll + `file "/var/lib/moded/rows" { mode = "0600" }`)
 	m.Apply()
-	harness.SaysAll(t, planOf(m.Destroy().Stdout), "its data stays: /etc/leftd (", "its data stays: /etc/pulledd (", "its data stays: /var/lib/moded (")
+	harness.SaysAll(t, planOf(m.Destroy().Stdout), "Data that stays: /etc/leftd (", "Data that stays: /etc/pulledd (", "Data that stays: /var/lib/moded (")
 	m.Sh("grep mine /etc/leftd/site; grep mine /etc/pulledd/site; grep row /var/lib/moded/rows")
 }
 
@@ -248,7 +248,7 @@ func (db move) test(t *testing.T) {
 		said := m.Destroy().Stdout
 		t.Log(said)
 		if db.point != "" {
-			harness.Says(t, planOf(said), "its data stays: /data/moved")
+			harness.Says(t, planOf(said), "Data that stays: /data/moved")
 			m.Sh("grep -rq kept /data/moved")
 		}
 		t.Log(rollBackWeb(m))

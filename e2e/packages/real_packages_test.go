@@ -127,16 +127,16 @@ func TestCommonPackagesComeBackExactly(t *testing.T) {
 			found := m.Print()
 			m.Declare(aptBlock(name, false))
 			m.Apply()
-			plan := m.Plan("--destroy")
+			plan := m.Plan("--destroy", "--verbose")
 			report := m.Destroy().Stdout
 			diff := harness.Difference(found, m.Print())
-			if diff == "" && (strings.Contains(plan, "stays, because") || strings.Contains(report, "\nleft ")) {
+			if diff == "" && (strings.Contains(plan, "stays, because") || strings.Contains(report, "\nleft ") || strings.Contains(report, "Data that stays")) {
 				t.Errorf("nothing stays, and golem says that something does:\n%s", report)
 			}
-			hasData := diff != "" && (strings.Contains(plan, "its data stays") || strings.Contains(report, "it holds data"))
+			hasData := diff != "" && strings.Contains(report, "Data that stays")
 			if hasData {
-				t.Logf("data stayed: %q", regexp.MustCompile(`its data stays: \S+|left \S+ it holds data`).FindAllString(strings.Join(strings.Fields(report), " "), -1))
-				if !strings.Contains(plan, "its data stays") {
+				t.Logf("data stayed: %q", regexp.MustCompile(`Data that stays \S+`).FindAllString(strings.Join(strings.Fields(report), " "), -1))
+				if !strings.Contains(plan, "Data that stays") {
 					harness.Says(t, plan, "as it stops, that directory stays")
 				}
 				m.Declare(aptBlock(name, true))

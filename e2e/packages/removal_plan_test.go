@@ -17,6 +17,7 @@ func TestThePlanOfARemovalIsTrue(t *testing.T) {
 		machine.Rule{Name: "ADirectoryThatAScriptEmptiesIsNotSaidToStay", Test: testADirectoryThatAScriptEmptiesIsNotSaidToStay},
 		machine.Rule{Name: "ADirectoryWithAManagedConffileIsNotSaidToStay", Test: testADirectoryWithAManagedConffileIsNotSaidToStay},
 		machine.Rule{Name: "EachNoteStandsAtItsPackage", Test: testEachNoteStandsAtItsPackage},
+		machine.Rule{Name: "NoBackupIsPromisedOfARestoredTemplate", Test: testNoBackupIsPromisedOfARestoredTemplate},
 		machine.Rule{Name: "CannotBeUndoneHasOnlyWhatWillStay", Test: testCannotBeUndoneHasOnlyWhatWillStay},
 		machine.Rule{Name: "AnEditedFileThatAScriptDeletesIsNotSaidToStay", Test: testAnEditedFileThatAScriptDeletes},
 		machine.Rule{Name: "APackageThatLosesItsArchiveIsNamed", Test: testAPackageThatLosesItsArchive},
@@ -122,6 +123,7 @@ func testCannotBeUndoneHasOnlyWhatWillStay(t *testing.T, m *machine.Machine) {
 	plan := strings.Join(planEntries(m.Destroy().Stdout), "\n")
 	m.Same("after destroy", found)
 	saysNot(t, strings.ToLower(plan), "cannot be undone")
+	saysNot(t, plan, "Data that stays")
 	if n := strings.Count(plan, "/var/lib/nginx"); n > 1 {
 		t.Errorf("the plan speaks of /var/lib/nginx %d times:\n%s", n, plan)
 	}
@@ -157,4 +159,17 @@ apt "far" {}`)
 	byHand(m, "install extra common")
 	a := m.Destroy()
 	harness.Says(t, a.Stdout+a.Stderr, "get no more updates: extra.")
+}
+
+func testNoBackupIsPromisedOfARestoredTemplate(t *testing.T, m *machine.Machine) {
+	m.Repo(machine.Package{
+		Name: "copier", Files: map[string]string{"/usr/share/copier/template": "level=low\n"},
+		Postinst: "cp /usr/share/copier/template /etc/copier.conf; echo key >/etc/copier.key\n",
+	})
+	m.Declare(aptBlock("copier", false) + "line \"more\" {\n path = \"/etc/copier.conf\"\n line = \"more=1\"\n}\n")
+	m.Apply()
+	promised := machine.PlanSection(m.Destroy().Stdout, "Saved to golem backups first")
+	saysNot(t, promised, "/etc/copier.conf")
+	harness.Says(t, promised, "/etc/copier.key")
+	m.BackedUp("/etc/copier.key", "key\n")
 }

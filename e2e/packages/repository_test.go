@@ -94,7 +94,7 @@ func tryPackageFile(t *testing.T, m *machine.Machine) {
 	}
 	m.Write(machine.Site+"/text.deb", "no package")
 	m.Declare("apt \"own\" { source = \"own_1.0_all.deb\" }\n")
-	harness.Says(t, m.Plan(), "+ apt:own install version 1.0, from own_1.0_all.deb; also installs leaned-on 1.0")
+	harness.Says(t, m.Plan("--verbose"), "+ apt:own install version 1.0, from own_1.0_all.deb; also installs leaned-on 1.0")
 	m.Apply()
 	m.Settled()
 	m.Declare("apt \"own\" { source = \"own_2.0_all.deb\" }\n")

@@ -95,7 +95,7 @@ func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine.Machi
 	m.Declare(aptBlock("app", false))
 	m.Apply()
 	m.Sh("echo row >/var/lib/app/rows; apt-get purge -qy app")
-	harness.Says(t, m.Destroy().Stdout, "its data stays: /var/lib/app")
+	harness.Says(t, m.Destroy().Stdout, "Data that stays /var/lib/app")
 	m.Holds("/var/lib/app/rows", "row\n")
 	m.Declare(aptBlock("app", true))
 	m.Apply()
@@ -178,7 +178,7 @@ func testDataThatStaysIsReportedOnce(t *testing.T, m *machine.Machine) {
 	m.Declare(aptBlock("store-server", false))
 	m.Apply()
 	m.Must("systemctl", "start", "store@main")
-	if said := m.Destroy().Stdout; strings.Count(said, "left /var/lib/store: it holds data") != 1 {
+	if said := m.Destroy().Stdout; strings.Count(said, "/var/lib/store  it holds data") != 1 {
 		t.Errorf("the report does not name the data exactly once:\n%s", said)
 	}
 	m.Sh("rm -r /var/lib/store /var/log/store /etc/store/key; dpkg --purge store-server store; dpkg-statoverride --remove /var/log/store; userdel store")

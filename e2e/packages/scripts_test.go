@@ -198,8 +198,9 @@ func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine.Machine) {
 	m.Declare(aptBlock("app", false))
 	m.Apply()
 	m.Must("systemctl", "start", "app@main")
-	said := m.Destroy().Stdout
-	harness.SaysAll(t, said, "stop app@main.service", "if a service writes data into /var/lib/app as it stops", "left /var/lib/app: it holds data (6 bytes)")
+	saysNot(t, m.Plan("--destroy"), "if a service writes")
+	said := m.Destroy("--verbose").Stdout
+	harness.SaysAll(t, said, "stop app@main.service", "if a service writes data into /var/lib/app as it stops", "Data that stays /var/lib/app it holds data (6 bytes)")
 	m.Holds("/var/lib/app/dump", "saved\n")
 	if units := m.Must("systemctl", "list-units", "--all", "--no-legend", "app@*"); units != "" {
 		t.Errorf("systemd still has %s", units)

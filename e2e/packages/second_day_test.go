@@ -57,7 +57,7 @@ func testAPurgeLeavesAnOlderVolumeInItsData(t *testing.T, m *machine.Machine) {
 	said := m.Destroy().Stdout
 	m.Must("umount", "/var/lib/cloud/store")
 	m.Holds("/srv/volume/disk", "older\n")
-	harness.Says(t, said, "its data stays: /var/lib/cloud")
+	harness.Says(t, said, "Data that stays /var/lib/cloud")
 }
 
 func testAFoundDirectoryOutlivesASuccessor(_ *testing.T, m *machine.Machine) {

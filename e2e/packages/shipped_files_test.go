@@ -43,7 +43,7 @@ func testAnUpgradeWhoseOldVersionIsNowhereHoldsNothingUp(t *testing.T, m *machin
 	m.RepoDrop("vv", "1.0")
 	m.Repo(machine.Package{Name: "vv", Version: "2.0"})
 	m.Declare("apt \"vv\" {\n  version = \"2.0\"\n}\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
-	harness.Says(t, m.Plan(), "cannot be undone")
+	harness.Says(t, m.Plan(), "Cannot be undone apt:vv")
 	m.Apply()
 	plan := m.Plan("--destroy")
 	harness.Says(t, plan, "it stays at 2.0")

@@ -256,11 +256,18 @@ func works(m *machine.Machine, when string) {
 }
 
 // planEntries returns the entries of the plan in golem's output: each glyph, dependency or warning with all its notes, as one line.
+// An entry of the section "Data that stays" begins with that heading.
 func planEntries(output string) []string {
 	plan, _, _ := strings.Cut(output, "\nPlan: ")
 	var entries []string
+	heading := ""
 	for line := range strings.Lines(plan) {
 		words := strings.Join(strings.Fields(line), " ")
+		if line[0] != ' ' {
+			heading = words
+		} else if heading == "Data that stays" {
+			words = heading + ": " + words
+		}
 		if strings.HasPrefix(line, "   ") && len(entries) > 0 {
 			entries[len(entries)-1] += " " + words
 		} else if words != "" {

@@ -110,7 +110,7 @@ scroll "captured" {
 	m.Apply()
 	const grow = "seq 2000 | tee -a /var/lib/sample/state >>/var/lib/store/rows"
 	m.Sh(grow)
-	harness.SaysAll(t, m.Plan("--destroy", "--out", "/dev/shm/plan"), "its data stays: /var/lib/sample (", "its data stays: /var/lib/store (")
+	harness.SaysAll(t, machine.KeptData(m.Plan("--destroy", "--out", "/dev/shm/plan")), "/var/lib/sample (", "/var/lib/store (")
 	m.Sh(grow)
 	m.Golem(0, "apply", "/dev/shm/plan")
 }

@@ -73,10 +73,12 @@ func (h serverHost) mustServe(when string) {
 }
 
 // declare writes a scroll with the server's file and its service.
-func (h serverHost) declare(text string, hasTrigger bool) {
+func (h serverHost) declare(text string, hasTrigger bool) { h.Declare(h.glyphs(text, hasTrigger)) }
+
+func (s server) glyphs(text string, hasTrigger bool) string {
 	trigger := ""
 	if hasTrigger {
-		trigger = fmt.Sprintf("  %s_on = [\"file:%s\"]\n", h.trigger, h.file)
+		trigger = fmt.Sprintf("  %s_on = [\"file:%s\"]\n", s.trigger, s.file)
 	}
-	h.Declare(fmt.Sprintf("file %q { content = %q }\nservice %q {\n  state = \"running\"\n%s}\n", h.file, text, h.unit, trigger))
+	return fmt.Sprintf("file %q { content = %q }\nservice %q {\n  state = \"running\"\n%s}\n", s.file, text, s.unit, trigger)
 }

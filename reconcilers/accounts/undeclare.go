@@ -143,7 +143,7 @@ func settleRemoval(w *port.World, v userView, g userTarget, planned *userTarget)
 		return g, err
 	case len(use) > 0 && planned != nil && !planned.Unsure:
 		return g, &InUseError{"user " + v.Resource, use}
-	case len(use) > 0 && !mayBeFreed(w, v.LastWave):
+	case len(use) > 0 && (!mayBeFreed(w, v.LastWave) || keepsFiles(w, home)):
 		closed.Reason = fmt.Sprintf("golem created it, but it is in use and stays%s: %s; %s", withHomeText(home), firstFew(use), closed.Reason)
 		closed.Postpone = !v.LastWave && !w.Applying
 		return closed, nil
@@ -152,9 +152,19 @@ func settleRemoval(w *port.World, v userView, g userTarget, planned *userTarget)
 	g, err = planHomeRemoval(w, g, home)
 	if g.Reason += ownGroupText(w, v, g.To) + revokedText(jobs); len(use) > 0 {
 		g.Unsure, g.To.mayStay = true, true
-		g.Reason += fmt.Sprintf("; it stays if it is still in use then: %s; in that case golem closes it: %s", firstFew(use), closed.Reason)
+		g.Reason += fmt.Sprintf("; it stays if it is still in use then: %s; in that case golem closes it, and leaves its home: %s", firstFew(use), closed.Reason)
 	}
 	return g, err
+}
+
+// keepsFiles reports whether a home will still hold others' files after the run's programs. The undo of a command may delete
+// them, but a package's script takes no files of a person.
+func keepsFiles(w *port.World, home homeContents) bool {
+	isPersonal := host.Beneath(home.dir.Path, "/home") || host.Beneath(home.dir.Path, "/srv")
+	mayDelete := func(t *port.Turn) bool {
+		return t.RunsPrograms && !slices.Contains([]string{port.PackageSort, port.UnitSort, port.UserSort, port.GroupSort}, t.Sort)
+	}
+	return len(home.foreign) > 0 && isPersonal && !slices.ContainsFunc(w.Earlier, mayDelete)
 }
 
 // usesOf lists the uses of a user and of its own group, and sorts the contents of its home. gone is the state without

@@ -98,11 +98,11 @@ func TestWhatHasNoUndoIsSaidBeforeAndAfter(t *testing.T) {
 	h := applytest.NewProgramHost(t)
 	x := func(text string) *scrolls.Glyph { return applytest.Command("x", "run", "put /x "+text) }
 	r := h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", x("one"))))
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "cannot be undone: it has no undo, so what it does stays", "Cannot be undone\n  command:x  it has no undo")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "Cannot be undone\n  command:x  it has no undo, so what it does stays")
 	r = h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", x("two"))))
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "cannot be undone: the version that ran has no undo: what it did stays")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "Cannot be undone\n  command:x  the version that ran has no undo: what it did stays")
 	r = h.MustApply(t, nil)
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "· command:x  forget", "cannot be undone: it has no undo, so what it did stays")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "· command:x  forget", "Cannot be undone\n  command:x  it has no undo, so what it did stays")
 	h.Did(t, "in all", "put /x one", "put /x two")
 
 	// A leaf that fails says what of it could not be taken back.

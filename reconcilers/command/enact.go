@@ -129,7 +129,11 @@ func unplannedRemains(planned, done *changeset.Return) string {
 		return ""
 	}
 	told := planned.Remains()
-	return port.JoinReasons(slices.DeleteFunc(done.Remains(), func(text string) bool { return slices.Contains(told, text) })...)
+	left := slices.DeleteFunc(done.Remains(), func(text string) bool { return slices.Contains(told, text) })
+	for _, data := range done.KeptData() {
+		left = slices.Insert(left, 0, "its data stays: "+data.Name)
+	}
+	return port.JoinReasons(left...)
 }
 
 // undoStep undoes the changes of a step to files and units, however far it came. If the step ran a command, data that was

@@ -74,7 +74,7 @@ func TestWhatWasThereBeforeAnEarlierRunIsNotKnown(t *testing.T) {
 	h.WriteFile(t, "/name", "old")
 	h.MustApply(t, applytest.Once(applytest.Command("x", "run", "put /name one", "undo", "put /name %s")))
 	r := h.MustApply(t, named("one"))
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "its found changes; it is not run again", "cannot be undone: the original is not known, since the command ran before it had a `found`")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "its found changes; it is not run again", "Cannot be undone\n  command:x  the original is not known, since the command ran before it had a `found`")
 	r = h.MustApply(t, nil)
 	applytest.Says(t, applytest.PlanText(t, r.Plan), "forget", "the original is not known")
 	h.Did(t, "in all", "put /name one")

@@ -89,6 +89,8 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 	remains := s.back.Remains()
 	if runsOwnUndo(v) && s.back.DataText() != "" {
 		does, remains = besideOwnUndo(held, s)
+	} else {
+		to.KeptData = s.back.KeptData()
 	}
 	switch {
 	case len(v.Set) > 0:
@@ -99,7 +101,7 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 		to.Reason += "; then " + does
 	}
 	if len(s.allStops()) > 0 {
-		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
+		to.VerboseReason = s.back.MayRemain()
 	}
 	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
 	inKernel, err := staysInKernel(context.Background(), w.Host, held.Kernel)
@@ -131,7 +133,7 @@ func besideOwnUndo(held *Held, s *State) (does string, remains []string) {
 		files = port.JoinReasons(filesText(back, held), files)
 	}
 	remains = []string{"its undo may delete data in " + back.DataText() + "; golem keeps no backup of that"}
-	for _, stays := range back.Remains()[1:] { // the first sentence is the promise
+	for _, stays := range back.Remains() {
 		remains = append(remains, "unless its undo changes that, "+stays)
 	}
 	return port.JoinReasons(packagesText(held, s.packages), files), remains
@@ -216,10 +218,10 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
 	err = s.planUnits(w, reverseActions(since))
 	if len(s.allStops()) > 0 {
-		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
+		to.VerboseReason = s.back.MayRemain()
 	}
 	inKernel, kernelErr := staysInKernel(context.Background(), w.Host, originals)
-	to.Irreversible = slices.Concat(s.back.Remains(), inKernel)
+	to.KeptData, to.Irreversible = s.back.KeptData(), slices.Concat(s.back.Remains(), inKernel)
 	return to, cmp.Or(err, kernelErr)
 }
 

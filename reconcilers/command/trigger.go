@@ -22,7 +22,7 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 		more = append(more, "if its `onlyif` succeeds then")
 	}
 	if !hasUndo(g) && !captures(g) {
-		more = append(more, "cannot be undone")
+		more = append(more, "it has no undo: a rollback can only run it again")
 		if len(w.TakenBack) > 0 {
 			more = append(more, "what it did before this rollback stays")
 		}

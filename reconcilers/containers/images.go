@@ -324,7 +324,7 @@ func (r imageReconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn
 					return nil, err
 				}
 				if had.ID != "" {
-					to, why = imageState{}, why+"; "+had.Aside+" gets its name back"
+					to, why = imageState{}, port.JoinReasons(why, had.Aside+" gets its name back")
 				}
 			}
 		}
@@ -336,13 +336,11 @@ func (r imageReconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn
 
 // TellByProduct implements port.ByProductTeller.
 func (imageReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
-	told := &port.ByProduct{
-		Title: "Images golem pulled", Name: host.RecordKey(imageSort, t.Resource), Op: state.Remove, Why: "removed: nothing needs it any more",
-	}
+	told := &port.ByProduct{Title: "Images golem pulled", Name: host.RecordKey(imageSort, t.Resource), Op: state.Remove}
 	why := t.Work.(*single.Work[imageState]).Target.Reason
 	switch {
 	case t.Acts:
-		told.Why += why
+		told.Why = why
 	case why == "":
 		return nil
 	default:

@@ -39,7 +39,7 @@ func TestAPackageFileIsInstalledKeptAndUndone(t *testing.T) {
 	scroll := applytest.ScrollOf(applytest.LeafOf("a", declared))
 
 	report := h.MustApply(t, scroll)
-	if c := report.Plan.Changes()[0]; !strings.Contains(c.Reason, "version 1.0 → 2.0, from ") || !strings.Contains(c.Reason, "also installs lib 1.0") {
+	if c := report.Plan.Changes()[0]; !strings.Contains(c.Reason, "version 1.0 → 2.0, from ") || !strings.Contains(c.VerboseReason, "also installs lib 1.0") {
 		t.Errorf("the plan says %q", c.Reason)
 	}
 	server.Close()

@@ -178,7 +178,7 @@ func (b *batch) forecast() error {
 	b.stale = f.Stale
 	for _, t := range b.turns {
 		if n := f.Notes[t.Resource]; n != nil {
-			t.reason += n.Reason
+			t.reason, t.verboseReason, t.keptData = t.reason+n.Reason, n.VerboseReason, n.KeptData
 			t.irreversible, t.backsUp = append(t.irreversible, n.Irreversible...), append(t.backsUp, n.BacksUp...)
 		}
 		if spared, ok := f.Spared[t.Resource]; ok {
@@ -201,8 +201,8 @@ func (t *turn) spare(s scripts.Spared) {
 		return
 	}
 	t.want, t.effect, t.reason = s.To, "remove", "golem installed it; "+staysWithData
-	if s.Data != "" {
-		t.why = "it belongs to the data in " + s.Data
+	if s.ForData {
+		t.why = "it belongs to the data"
 	}
 	if !t.acts() {
 		t.effect, t.reason = port.EffectForget, "already gone; "+staysWithData

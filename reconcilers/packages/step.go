@@ -94,13 +94,20 @@ func (t *turn) build(out *port.Turn) {
 	t.encode(out)
 }
 
+func (t *turn) change() port.Change {
+	return port.Change{
+		Effect: t.effect, Reason: t.reason, VerboseReason: t.verboseReason, KeptData: t.keptData, Irreversible: t.irreversible,
+		Before: stateView(t.Resource, t.now),
+	}
+}
+
 // addDropped adds the part of a glyph that is undeclared.
 func (t *turn) addDropped(out *port.Turn, key scrolls.Key) {
 	if len(t.Set) > 0 {
 		out.Supersede(&Kind, key, t.Drop[key], "another glyph replaces it")
 		return
 	}
-	c := port.Change{Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible, Before: stateView(t.Resource, t.now)}
+	c := t.change()
 	if t.acts() {
 		c.After = stateView(t.Resource, t.want)
 	}
@@ -110,10 +117,8 @@ func (t *turn) addDropped(out *port.Turn, key scrolls.Key) {
 
 // addDeclared adds the part of a declared glyph.
 func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
-	c := port.Change{
-		Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible,
-		Before: stateView(t.Resource, t.now), After: stateView(t.Resource, t.want), There: t.now.Installed(),
-	}
+	c := t.change()
+	c.After, c.There = stateView(t.Resource, t.want), t.now.Installed()
 	t.addSnap(&c)
 	old := t.replaced(g)
 	if !out.Judge(&Kind, old, g, t.acts(), &c, t.drift()+"; "+t.reason) {
@@ -169,25 +174,6 @@ func (t *turn) drift() string {
 	return "its hold was changed"
 }
 
-// company names the other declared packages that the transaction installs, because the new dependencies may be theirs.
-// It returns "" if there are none, and for other side effects than "installs".
-func (t *turn) company(sideEffect string) string {
-	const most = 3
-	var others []string
-	for _, e := range t.tx.Effects {
-		if e.Own && e.Resource != t.Resource && e.To.Installed() && e.To.Version != e.From.Version {
-			others = append(others, e.Resource)
-		}
-	}
-	switch {
-	case sideEffect != "installs" || len(others) == 0:
-		return ""
-	case len(others) > most:
-		return fmt.Sprintf("together with %d other packages, ", len(others))
-	}
-	return "together with " + port.AndList(others) + ", "
-}
-
 // addSideEffects tells, with the first glyph, what the transaction does to other packages. A successor is told with the package
 // that it follows.
 func (t *turn) addSideEffects(out *port.Turn) {
@@ -212,6 +198,7 @@ func (t *turn) addSideEffects(out *port.Turn) {
 			add("restores", e.Resource+" "+e.To.Version)
 		case !e.From.Installed():
 			add("installs", e.Resource+" "+e.To.Version)
+			c.Brings = append(c.Brings, port.ByProduct{Title: byProductsTitle, Name: e.Resource, Op: state.Install})
 		default:
 			what := e.Resource + " " + e.From.Version + " → " + e.To.Version
 			add("upgrades", what)
@@ -220,7 +207,11 @@ func (t *turn) addSideEffects(out *port.Turn) {
 	}
 	for _, what := range []string{"installs", "upgrades", "removes", "restores"} {
 		if len(names[what]) > 0 {
-			c.Reason += "; " + t.company(what) + "also " + what + " " + strings.Join(names[what], ", ")
+			if text := "also " + what + " " + strings.Join(names[what], ", "); what == "installs" {
+				c.VerboseReason = port.JoinReasons(c.VerboseReason, text)
+			} else {
+				c.Reason += "; " + text
+			}
 			if port.Fields(c.After) == nil {
 				c.After = map[string]any{}
 			}

@@ -366,9 +366,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	} else if t.leftovers {
 		b.Op, b.Why = state.Remove, t.reason
 	} else if t.removes() {
-		b.Op, b.Why = state.Remove, "removed: nothing needs it any more"
+		b.Op, b.Why = state.Remove, ""
 		if t.want.Status == dpkg.ConfigFiles && t.record.found.Status == dpkg.NotInstalled {
-			b.Why += "; its configuration stays: " + cmp.Or(t.why, "its removal script might delete data")
+			b.Why = "the configuration stays: " + cmp.Or(t.why, "its removal script might delete data")
 		}
 	}
 	return b

@@ -44,6 +44,9 @@ type turn struct {
 	effect       port.Effect
 	reason       string
 	irreversible []string
+	// verboseReason and keptData become the fields of port.Change.
+	verboseReason string
+	keptData      []port.Remain
 	// becomes is the entry that the ledger gets about the package in place of its record: from now
 	// on it is only there, or only in this version, for another's sake.
 	becomes *byProduct

@@ -22,11 +22,13 @@ func (Reconciler) Rank(t *port.Turn, wave []*port.Turn) int {
 	return port.RankPath
 }
 
+const packageDirsTitle = "Directories that packages created"
+
 // titleOf returns the title above a directory in a plan.
 func titleOf(t *port.Turn) string {
 	for i := 0; t.Step != nil && i < len(t.Step.Ledger); i++ {
 		if body, ok := port.ReadLedger(t.Step.Ledger[i].Before); ok && t.Step.Ledger[i].Resource == t.Resource && !body.Made && body.BroughtBy != "" {
-			return "Directories that packages created"
+			return packageDirsTitle
 		}
 	}
 	return "Parent directories golem created"
@@ -36,14 +38,15 @@ func titleOf(t *port.Turn) string {
 // golem made on the way.
 func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	if left, ok := t.Work.(stays); ok {
-		return &port.ByProduct{Title: titleOf(t), Name: t.Resource, Op: state.Noop, Why: left.why, Obstacle: left.obstacle}
+		isMinor := titleOf(t) == packageDirsTitle && left.obstacle != ""
+		return &port.ByProduct{Title: titleOf(t), Name: t.Resource, Op: state.Noop, Why: left.why, Obstacle: left.obstacle, IsMinor: isMinor}
 	}
 	if !t.Acts {
 		return nil
 	}
 	told := &port.ByProduct{Title: titleOf(t), Name: t.Resource, Op: state.Replace, Why: "gets the owner of the directory above it"}
 	if t.Replacement != nil && t.Replacement.To.Type == host.Absent {
-		told.Op, told.Why = state.Remove, "removed: nothing needs it any more"
+		told.Op, told.Why = state.Remove, ""
 	}
 	return told
 }

@@ -289,6 +289,9 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		t.diffEdit(&c, kind, g)
 	}
 	c.HasOldText = c.Secret && old != nil && t.hasTextOf(old.Glyph)
+	if acts && t.hidesHostValues(g) {
+		c.Diff = t.declaredDiff(old, g)
+	}
 	if note := t.reach(g); note != "" {
 		c.AddNote(note)
 	}
@@ -332,7 +335,7 @@ func (t *turn) wasAt(g *scrolls.Glyph) int {
 // diffEdit makes the diff of an edit that is there in an older form. It compares the file with the
 // same file in which the edit was taken off and put on anew.
 func (t *turn) diffEdit(c *port.Change, kind *port.Kind, g *scrolls.Glyph) {
-	if c.Diff == "" || c.Secret || t.now.Type != host.File || t.now.Data == nil {
+	if t.NoDiff || c.Secret || t.now.Type != host.File || t.now.Data == nil {
 		return
 	}
 	at := t.wasAt(g)

@@ -34,6 +34,9 @@ func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
 		}
 	}
 	t.hide(&c, layer.Glyph)
+	if acts && c.Effect != port.EffectForget && t.hidesHostValues(layer.Glyph) {
+		c.Diff = t.declaredDiff(&layer, nil)
+	}
 	t.Undeclare(kind, layer.Key, layer.Glyph, c, acts)
 }
 
@@ -95,6 +98,8 @@ func (t *turn) removeEdit(layer state.Layer, back string) (effect port.Effect, r
 		return port.EffectDelete, "removes the whole file, which golem created"
 	case off.Why != "":
 		return port.EffectForget, "left as it is: " + off.Why
+	case off.Tail < 0 && layer.Glyph.Kind == EntryKind.Name && t.shows(&EntryKind, layer.Glyph):
+		return port.EffectForget, "it is the original already"
 	case off.Tail < 0 || t.now.Type != host.File:
 		return port.EffectForget, "already gone"
 	}

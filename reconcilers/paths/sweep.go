@@ -174,7 +174,7 @@ func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 	why := "left as it is: " + holds
 	mayGo := w.AfterPrograms && link == ""
 	if mayGo {
-		why += "; it goes if a program of this run empties it"
+		why = "it stays as long as " + holds
 	}
 	if t.ByProduct() {
 		t.Work = stays{why: why, obstacle: holds}

@@ -49,6 +49,42 @@ func (t *turn) hasTextOf(old *scrolls.Glyph) bool {
 	return t.bare.Hash == host.FileNode([]byte(port.Str(old.Attrs, "content"))).Hash
 }
 
+// hidesHostValues reports whether g is an entry in clear text whose file is protected or has a secret.
+func (t *turn) hidesHostValues(g *scrolls.Glyph) bool {
+	isClearEntry := g.Kind == EntryKind.Name && !port.Secret(g)
+	return isClearEntry && !t.NoDiff && (t.secretNear(g) || t.diffContext() == 0)
+}
+
+// declaredDiff returns the diff of an entry from its old and its next declaration; one of them may be nil. It quotes no
+// byte of the file, where a secret may share the entry's line.
+func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
+	if old != nil && port.Secret(old.Glyph) { // the next value may be the old secret
+		return ""
+	}
+	var from, to []byte
+	switch {
+	case old != nil && t.hasTextOf(old.Glyph):
+		from = spelledAlone(old.Glyph)
+	case next == nil || !t.summary(next).Adds || len(t.peelOf(next.Key).Lost) > 0:
+		from = []byte("(the value on the host is hidden)\n")
+	}
+	if next != nil {
+		to = spelledAlone(next)
+	} else if !edit.Summarize(old.Glyph, old.Inverse).Adds {
+		to = []byte("(the original value is hidden)\n")
+	}
+	return port.UnifiedWith(0, from, to)
+}
+
+// spelledAlone returns a file that has only the given entry, or the bare value if the entry needs more, like a YAML document.
+func spelledAlone(g *scrolls.Glyph) []byte {
+	put, err := EntryKind.Edit.Put(g, []byte{}, -1)
+	if err != nil {
+		return append(host.Encode(edit.EntrySetting(g.Attrs).Value), '\n')
+	}
+	return put.Content
+}
+
 // secretNear says whether the glyph or anything else in the same file is secret, before or after the
 // turn. A diff also shows the lines around a change.
 func (t *turn) secretNear(g *scrolls.Glyph) bool {

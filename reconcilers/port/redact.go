@@ -93,7 +93,10 @@ func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 		} else {
 			c.Cause = own(c.Cause)
 		}
-		c.Reason, c.Detail, c.Diff = reason, own(c.Detail), own(c.Diff)
+		c.Reason, c.VerboseReason, c.Detail, c.Diff = reason, own(c.VerboseReason), own(c.Detail), own(c.Diff)
+		for i, data := range c.KeptData {
+			c.KeptData[i].Name = own(data.Name)
+		}
 		for i, text := range c.Notes {
 			c.Notes[i] = own(text)
 		}

@@ -96,6 +96,8 @@ type Turn struct {
 	BacksUp []state.Kept
 	// Remains lists what Enact found that it has to leave. The report names it.
 	Remains []Remain
+	// KeptData lists the data that Enact leaves although the plan did not name it, like a file that a stopping service wrote.
+	KeptData []Remain
 	// Reboot says why the host needs a reboot after the turn, as a clause; "" if it needs none. --reboot heeds it.
 	Reboot string
 
@@ -203,6 +205,13 @@ type Change struct {
 	Notes []string `json:"-"`
 	// Detail has sizes, modes and hashes, for who wants to know more than the reason.
 	Detail string `json:"Detail"`
+	// VerboseReason continues Reason in JSON and with --verbose. It has harmless possibilities, and facts that a section
+	// of the plan repeats.
+	VerboseReason string `json:"VerboseReason,omitempty"`
+	// KeptData lists the data that a removal leaves on the host. Each name has paths with their sizes.
+	KeptData []Remain `json:"KeptData,omitempty"`
+	// Brings lists the by-products that come with the change, like a package's dependencies.
+	Brings []ByProduct `json:"-"`
 	// Verb is what a person is told that happens; "" where the effect says it.
 	Verb string `json:"Verb"`
 	// Before and After are the object for JSON, or null. Each is a map of its fields (see Fields). Only paths have a struct

@@ -120,8 +120,8 @@ func (r Reconciler[S]) judgeRetired(t *port.Turn, target Target[S]) {
 func (r Reconciler[S]) tell(v View[S], target Target[S]) port.Change {
 	c := port.Change{
 		Effect: target.Effect, Verb: target.Verb, Reason: target.Reason, Diff: target.Diff, Irreversible: target.Irreversible, Destroys: target.Destroys,
-		IsListing: target.IsListing,
-		Cause:     target.Cause, SaysAdopted: target.SaysAdopted, Before: r.own.Show(v.Now), After: r.own.Show(target.To),
+		IsListing: target.IsListing, VerboseReason: target.VerboseReason, KeptData: target.KeptData,
+		Cause: target.Cause, SaysAdopted: target.SaysAdopted, Before: r.own.Show(v.Now), After: r.own.Show(target.To),
 	}
 	c.There = port.Fields(c.Before) != nil
 	if own, ok := r.own.(PresenceReporter[S]); ok {

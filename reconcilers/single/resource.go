@@ -96,6 +96,9 @@ type Target[S any] struct {
 	FollowsSource bool
 	// Irreversible lists the parts of the change that cannot be taken back.
 	Irreversible []string
+	// VerboseReason and KeptData become the fields of port.Change.
+	VerboseReason string
+	KeptData      []port.Remain
 	// Warnings are shown in the plan.
 	Warnings []port.Warning
 	// Marked reports that the thing has a mark of golem's on the host; see port.Turn.

@@ -31,6 +31,8 @@ func eventText(ev apply.Event) string {
 		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), failureReason(ev))
 		if ev.Early {
 			text = "checking again, now that the units have started"
+		} else if ev.Repeats {
+			text = fmt.Sprintf("attempt %d failed like the first, trying again in %s", ev.Attempt, plan.Seconds(ev.Delay))
 		}
 	case "alive":
 		text = apply.About(ev.Key, ev.Message)

@@ -18,6 +18,7 @@ func TestEventsAsALogHasThem(t *testing.T) {
 		"web: reloaded service:nginx.service": {Type: "triggered", Leaf: "web", Key: "service:nginx.service", Message: "reload"},
 		"web: run command:x":                  {Type: "triggered", Leaf: "web", Key: "command:x", Message: "run"},
 		"web: checking that 127.0.0.1:22 accepts connections":          {Type: "checking", Leaf: "web", Message: "127.0.0.1:22 accepts connections"},
+		"web: attempt 3 failed like the first, trying again in 1s":     {Type: "retrying", Leaf: "web", Attempt: 3, Delay: 1, Cause: "no", Repeats: true},
 		"web: attempt 2 failed, trying again in 1.3s: apt:nginx: no":   {Type: "retrying", Leaf: "web", Key: "apt:nginx", Attempt: 2, Delay: 1.26, Cause: "no", Message: "no; trying again in 1.26s"},
 		"web: still running after 1m10s: apt-get install nginx":        {Type: "alive", Leaf: "web", Key: "apt:nginx", Elapsed: 70, Message: "apt-get install nginx"},
 		"web: still running after 10s: file:/big":                      {Type: "alive", Leaf: "web", Key: "file:/big", Elapsed: 10},

@@ -83,7 +83,8 @@ func showBlock(out *plan.Printer, targets []*target, text string) error {
 // there is no such heading, the body is the whole text.
 func (o *Outcome) splitHeading() (first, rest string) {
 	text := string(o.output())
-	first, rest, _ = strings.Cut(text, "\n")
+	first, rest, _ = strings.Cut(text, "\n\n")
+	first, rest = strings.ReplaceAll(first, "\n", " "), "\n"+rest // a narrow terminal wraps the heading
 	if on := " on " + plan.Printable(o.Hostname) + " · "; strings.Contains(first, on) {
 		return strings.Replace(first, on, " · ", 1), rest
 	}

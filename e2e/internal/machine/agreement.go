@@ -22,7 +22,7 @@ var (
 	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
 	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
 	// openResult matches the words with which a plan leaves a result to the run.
-	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
+	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|it stays as long as|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
 )
 
 // Disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output

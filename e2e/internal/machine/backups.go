@@ -28,6 +28,12 @@ func PlanSection(plan, heading string) string {
 	return " " + strings.Join(strings.Fields(lines), " ") + " "
 }
 
+// KeptData returns the section "Data that stays" of the plan in golem's output.
+func KeptData(output string) string {
+	plan, _, _ := strings.Cut(output, "\nPlan: ")
+	return PlanSection(plan, "Data that stays")
+}
+
 // A BackupText is a backup with its content.
 type BackupText struct {
 	ID   int

@@ -139,7 +139,11 @@ func (tr *tree) undo(name string, mode Mode) string {
 	}
 	tr.must(Undo(context.Background(), tr.w, keep, tr.sets[name], rules))
 	delete(tr.sets, name)
-	return strings.Join(r.Remains(), "\n")
+	var lines []string
+	for _, data := range r.KeptData() {
+		lines = append(lines, "its data stays: "+data.Name)
+	}
+	return strings.Join(append(lines, r.Remains()...), "\n")
 }
 
 // has fails unless the tree is the found one with some more files.

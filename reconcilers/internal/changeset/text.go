@@ -79,12 +79,17 @@ func (d Data) Detail() string {
 // maxStays is how many things that stay a plan names one by one.
 const maxStays = 10
 
-// Remains says what stays after the undo, one sentence each.
+// KeptData names the data that stays after the undo.
+func (r *Return) KeptData() []port.Remain {
+	if len(r.Data)+len(r.Elsewhere) == 0 || r.rules.Mode == Evict {
+		return nil
+	}
+	return []port.Remain{{Name: r.DataText()}}
+}
+
+// Remains names the other things that stay after the undo, one sentence each.
 func (r *Return) Remains() []string {
 	var all []string
-	if len(r.Data)+len(r.Elsewhere) > 0 && r.rules.Mode != Evict {
-		all = append(all, "its data stays: "+r.DataText())
-	}
 	for i, s := range r.Stays {
 		if i == maxStays {
 			all = append(all, fmt.Sprintf("%d more things stay that others use", len(r.Stays)-i))

@@ -74,7 +74,7 @@ func (r watched) Forecast(b Batch) (*Forecast, error) {
 			continue
 		}
 		wasPurge := e.Spare()
-		f.Spared[resource] = Spared{WasPurge: wasPurge, To: e.To, Data: dataText(f.verdict.held[resource]...)}
+		f.Spared[resource] = Spared{WasPurge: wasPurge, To: e.To, ForData: len(f.verdict.held[resource]) > 0}
 	}
 	b.Tx.DropIdle()
 	f.Stale = promiseOf(r.w.Host).stale[b.Leader]
@@ -124,7 +124,7 @@ func (f *forecaster) teller(owners []string) string {
 func (f *forecaster) tellData() {
 	elsewhere := map[string][]changeset.Data{}
 	for _, d := range f.verdict.stays {
-		resource, advice := f.teller(f.verdict.owners[d.Path]), "; purge = true moves it to the backups and removes the rest"
+		resource, advice := f.teller(f.verdict.owners[d.Path]), "purge = true moves it to the backups and removes the rest"
 		switch {
 		case d.IsElsewhere():
 			elsewhere[resource] = append(elsewhere[resource], d)
@@ -132,14 +132,14 @@ func (f *forecaster) tellData() {
 		case d.Unseen != "", d.LeadsTo != "":
 			advice = ""
 		case f.going[resource].TakesData():
-			advice = "; another package uses the directory, or it holds files from before golem"
+			advice = "another package uses the directory, or it holds files from before golem"
 		}
 		n := f.noteOf(resource)
-		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(d)+advice)
+		n.KeptData = append(n.KeptData, port.Remain{Name: dataText(d), Why: advice})
 	}
 	for resource, data := range elsewhere {
 		n := f.noteOf(resource)
-		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(data...)+"; no purge takes data outside the package's directories")
+		n.KeptData = append(n.KeptData, port.Remain{Name: dataText(data...), Why: "no purge takes data outside the package's directories"})
 	}
 	room := backupRoom(f.w.Host)
 	for _, d := range f.verdict.evicts {

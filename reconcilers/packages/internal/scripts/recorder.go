@@ -62,16 +62,18 @@ type Spared struct {
 	// WasPurge reports that the transaction would have purged it, and To is its state now.
 	WasPurge bool
 	To       dpkg.State
-	// Data names the data that it stays for; "" if there is none, and in an apply.
-	Data string
+	// ForData reports that its configuration stays because of data. It is false in an apply.
+	ForData bool
 }
 
 // A Note is the part of a forecast that belongs to one turn.
 type Note struct {
 	// Reason continues the turn's reason.
-	Reason       string
-	Irreversible []string
-	BacksUp      []state.Kept
+	Reason        string
+	VerboseReason string
+	KeptData      []port.Remain
+	Irreversible  []string
+	BacksUp       []state.Kept
 }
 
 func newForecast() *Forecast {

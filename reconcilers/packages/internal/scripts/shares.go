@@ -164,6 +164,9 @@ func (s *sharer) shareGenerated(r *changeset.Return) error {
 			if changeset.IsGenerated(&p) && goes && edited[at] == nil {
 				n := changes[at].Before
 				n.Src = func() (io.ReadCloser, error) { return s.w.Host.OpenAt(at) }
+				if restored, _ := s.w.Planned(at); restored.Data != nil || restored.Blob != "" { // the run first undoes golem's edits of the file
+					n.Src = func() (io.ReadCloser, error) { return swap.Open(restored, s.w.Blobs) }
+				}
 				files = append(files, swap.PathNode{Path: at, Node: n})
 				delete(changes, at)
 			}
@@ -199,10 +202,10 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 		n.Reason += "; the users " + port.AndList(slices.Sorted(slices.Values(s.users))) + " go"
 	}
 	if len(s.generated) > 0 {
-		n.Reason += "; generated files go to the backups: " + quotedList(s.generated)
+		n.VerboseReason = "generated files go to the backups: " + quotedList(s.generated)
 	}
 	if s.unlisted > 0 {
-		n.Reason += "; the journal keeps " + port.Counted(s.unlisted, "more generated file") + " for a rollback"
+		n.VerboseReason = port.JoinReasons(n.VerboseReason, "the journal keeps "+port.Counted(s.unlisted, "more generated file")+" for a rollback")
 	}
 	if len(s.deleted) > 0 {
 		n.Reason += "; edited files that its removal script deletes go to the backups: " + quotedList(s.deleted)
@@ -211,12 +214,16 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 		n.Reason += "; may stay as a removal script leaves it: " + quotedList(s.undecided)
 	}
 	n.Irreversible, n.BacksUp = append(n.Irreversible, s.undo.Remains()...), append(n.BacksUp, s.backsUp...)
+	n.KeptData = append(n.KeptData, s.undo.KeptData()...)
 	if s.undo.MayRemain() == "" || f.going[resource].TakesData() { // then what services write goes to the backups
 		return nil
 	}
 	stops, err := changeset.RunningUnits(f.ctx, f.w, f.shipped.stopPatterns(s.packages))
 	if len(stops) > 0 {
-		n.Reason += "; " + s.undo.MayRemain()
+		n.VerboseReason = port.JoinReasons(n.VerboseReason, s.undo.MayRemain())
+		for i := range n.BacksUp { // new data keeps the package's files in place
+			n.BacksUp[i].Reason += ", if it goes"
+		}
 	}
 	return err
 }

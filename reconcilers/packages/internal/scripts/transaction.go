@@ -130,7 +130,7 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 			if !d.IsElsewhere() {
 				why += "; purge = true moves it to the backups"
 			}
-			t.remains(d.Path, why)
+			t.out.KeptData = append(t.out.KeptData, port.Remain{Name: d.Path, Why: why})
 		}
 	}
 	return nil
