@@ -89,7 +89,7 @@ func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine.Machi
 	m.Declare(aptBlock("meta", false))
 	m.Apply()
 	m.Must("apt-get", "purge", "-qy", "meta", "app")
-	harness.Says(t, m.Destroy().Stdout, "- app already gone; undoes what its scripts left")
+	harness.Says(t, m.Destroy().Stdout, "- 1 to remove: app already gone; undoes what its scripts left")
 	m.Same("after the destroy of a dependency", found)
 
 	m.Declare(aptBlock("app", false))
