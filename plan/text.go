@@ -116,7 +116,7 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
 	verbText := layout.Pad(string(verb), verbColumn-1) + " "
 	omitsDiff := c.Brief && !out.style.Verbose && (verb == "create" || c.Effect == port.EffectDelete)
-	if out.style.Brief {
+	if out.style.Brief || (omitsDiff && out.width.Fits(verbAt, verbText)) {
 		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
 			key = runewidth.Truncate(key, room, "…")
 		}
