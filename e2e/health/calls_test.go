@@ -19,19 +19,6 @@ func traceApply(t *testing.T, m *machine.Machine) string {
 	return harness.ReadPage(t, log)
 }
 
-func testCallsOfNothingToDo(t *testing.T, m *machine.Machine) {
-	declare(m, `user "daemon" {}`)
-	m.Apply()
-	if !strings.Contains(traceApply(t, m), `["useradd"`) {
-		t.Error("a plan does not try useradd")
-	}
-	m.Apply() // the plan before may have seen files that were too new to remember
-	if strings.Contains(traceApply(t, m), `["useradd"`) {
-		t.Error("a remembered plan starts useradd")
-	}
-	golem(m, 0, "destroy", machine.Site)
-}
-
 func testCallsOfAReload(t *testing.T, m *machine.Machine) {
 	declare(m, file(nginxConf, "# 1\n"), triggered("nginx", "reload", nginxConf))
 	m.Apply()

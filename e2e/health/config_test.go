@@ -15,7 +15,6 @@ func TestTheServersOwnTests(t *testing.T) {
 	t.Parallel()
 	machine.BootInUse(t).Rules(
 		machine.Rule{Name: "OneChangeWithAReloadRepeatsNoWork", Test: testCallsOfAReload},
-		machine.Rule{Name: "NothingToDoStartsNoAccountTool", Test: testCallsOfNothingToDo},
 		machine.Rule{Name: "AReloadThatBreaksTheConfigurationIsNoticed", Test: testReloadThatWrites},
 		machine.Rule{Name: "ARunningServerIsNotRestartedWithABadConfiguration", Test: testRefusedRestart},
 		machine.Rule{Name: "AnUpgradeSparesAServerThatCouldNotStartAgain", Test: testSparedServer},

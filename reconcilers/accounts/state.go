@@ -11,7 +11,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/problem"
-	"golem/reconcilers/internal/rootfs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -182,11 +181,7 @@ func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, too
 	if !w.Host.Booted {
 		return problem.OfAll(glyphs, "", "Needs a live host", what+" is made by the host's own tools, and this is a file tree, not a running host."), nil
 	}
-	help, root := host.Command{Argv: []string{tool, "--help"}, Timeout: host.QueryTimeout}, rootfs.Root(w.Host.Root)
-	if file := root.Program(tool); file != "" {
-		help.ToldBy = []string{root.Real(file)}
-	}
-	if _, err := w.Host.Do(ctx, help); err != nil {
+	if _, err := w.Host.Run(ctx, host.QueryTimeout, tool, "--help"); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
