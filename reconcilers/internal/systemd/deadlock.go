@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -13,7 +14,8 @@ import (
 // checkDeadlock refuses to start a unit that systemd would start only after golem's end. That can be
 // so where golem runs in a service that counts as started when golem ends, as at boot.
 func checkDeadlock(ctx context.Context, w *port.World, id string) error {
-	own := host.Remember(&w.Host.Cache, "the service that golem runs in, while it starts", func() string {
+	// Find uses the host's cache, too, so it must not run while Remember holds that cache's lock.
+	find := sync.OnceValue(func() string {
 		name := host.ServiceOf(filepath.Join(w.Host.Root, "proc/self/cgroup"))
 		if name == "" {
 			return ""
@@ -23,6 +25,7 @@ func checkDeadlock(ctx context.Context, w *port.World, id string) error {
 		}
 		return name
 	})
+	own := host.Remember(&w.Host.Cache, "the service that golem runs in, while it starts", func() func() string { return find })()
 	if own == "" || own == id {
 		return nil
 	}
