@@ -6,29 +6,47 @@ import "sync"
 // for use.
 type Cache struct {
 	mu    sync.Mutex
-	known map[string]any
+	known map[string]*cacheEntry
 }
 
-// Remember returns what a cache has by a name, and works it out with first if there is nothing yet.
-// If several callers use the value beside each other, it has to do its own locking.
+// A cacheEntry has a lock of its own, which is held while its value is worked out.
+type cacheEntry struct {
+	mu    sync.Mutex
+	value any
+}
+
+// Remember returns the value of a name, and calls first for it if there is none yet. first may ask the cache for other names.
+// A value that several goroutines use has to do its own locking.
 func Remember[T any](c *Cache, name string, first func() T) T {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if known, ok := c.known[name]; ok {
-		return known.(T)
+	e := c.entry(name)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.value == nil {
+		value := first()
+		e.value = value
+		return value
 	}
-	if c.known == nil {
-		c.known = map[string]any{}
-	}
-	value := first()
-	c.known[name] = value
-	return value
+	return e.value.(T)
 }
 
 // Recall returns what the cache has by a name; nil for nothing.
 func (c *Cache) Recall(name string) any {
+	e := c.entry(name)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.value
+}
+
+// entry returns the entry of a name, and adds an empty one if there is none.
+func (c *Cache) entry(name string) *cacheEntry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.known == nil {
+		c.known = map[string]*cacheEntry{}
+	}
+	if c.known[name] == nil {
+		c.known[name] = &cacheEntry{}
+	}
 	return c.known[name]
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -14,8 +13,7 @@ import (
 // checkDeadlock refuses to start a unit that systemd would start only after golem's end. That can be
 // so where golem runs in a service that counts as started when golem ends, as at boot.
 func checkDeadlock(ctx context.Context, w *port.World, id string) error {
-	// Find uses the host's cache, too, so it must not run while Remember holds that cache's lock.
-	find := sync.OnceValue(func() string {
+	own := host.Remember(&w.Host.Cache, "the service that golem runs in, while it starts", func() string {
 		name := host.ServiceOf(filepath.Join(w.Host.Root, "proc/self/cgroup"))
 		if name == "" {
 			return ""
@@ -25,7 +23,6 @@ func checkDeadlock(ctx context.Context, w *port.World, id string) error {
 		}
 		return name
 	})
-	own := host.Remember(&w.Host.Cache, "the service that golem runs in, while it starts", func() func() string { return find })()
 	if own == "" || own == id {
 		return nil
 	}
