@@ -300,7 +300,7 @@ file "/mnt/data/www/deep/i" { content = "x" }
 	m.Declare(scroll)
 	harness.Says(t, m.Plan(), "No changes.")
 	out := m.Destroy().Stdout
-	harness.SaysAll(t, out, "directory:/mnt/data/www remove", "mount:/mnt/data remove unmounted", "/mnt/data removed")
+	harness.SaysAll(t, out, "directory:/mnt/data/www remove", "mount:/mnt/data remove unmounted", "1 to remove: /mnt/data")
 	if left := m.Sh("cd /mnt; find . | sort"); left != ".\n./disk\n./disk/found\n" || strings.Contains(out, "forgotten") || strings.Contains(out, "left as it is") {
 		t.Errorf("after\n%s\nthere is\n%s", out, left)
 	}

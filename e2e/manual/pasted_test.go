@@ -119,9 +119,12 @@ func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Must("apt-get", "install", "-y", "nginx-light", "sudo")
+	for _, name := range []string{"apache modules", "password file", "ufw"} {
+		p.snippet(name) // TestTheRecipesForApacheAndUfwWorkAsPasted has a host with these programs
+	}
 	var scroll strings.Builder
 	for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
-		if found[1] == "hcl" {
+		if found[1] == "hcl" && !p.taken[found[2]] {
 			scroll.WriteString(found[2])
 			p.taken[found[2]] = true
 		}

@@ -4,7 +4,7 @@
 # shows: + package filter-meta 1.0
 # shows: + start filter.service
 # works: systemctl is-active filter; grep 127.0.0.53 /etc/filter/filter.db
-# stays: its data stays: /etc/filter
+# stays: Data that stays /etc/filter
 # stays: user filter stays
 # tidy: grep 127.0.0.53 /etc/filter/filter.db; userdel filter; rm -r /etc/filter
 set -e

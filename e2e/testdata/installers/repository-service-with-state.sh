@@ -2,7 +2,7 @@
 # shows: + package mesh 1.0
 # shows: + start mesh.service
 # works: systemctl is-active mesh; until test -s /var/lib/mesh/state; do sleep .1; done
-# stays: its data stays: /var/lib/mesh
+# stays: Data that stays /var/lib/mesh
 # tidy: grep ready /var/lib/mesh/state; rm -r /var/lib/mesh
 set -eu
 . /etc/os-release

@@ -21,7 +21,7 @@ for live in '' --live; do
 	grep edited /etc/shop/conf
 
 	g destroy --name shop
-	says 'its data stays: /var/lib/shop'
+	says 'Data that stays /var/lib/shop'
 	is "$(xargs </var/lib/shop/db)" 'rows more'
 	rm -rf /var/lib/shop /run/shop.runs /etc/shop
 done

@@ -10,7 +10,7 @@ g rollback --name kit
 is "$(cat ~ann/.kit/bin/kit)" 1.5
 installer 3 | g try --user ann --name kit -- sh
 g destroy --name kit
-says 'its data stays: /home/ann/.kit'
+says 'Data that stays /home/ann/.kit'
 is "$(cat ~ann/.kit/plugins/p; diff /dev/shm/bashrc ~ann/.bashrc | tail -n +2)" $'mine\n> alias l=ls'
 rm -r ~ann/.kit
 cp -p /dev/shm/bashrc ~ann/.bashrc
