@@ -68,9 +68,10 @@ func followJournal(t *testing.T, m *machine.Machine, p *manualPage) {
 	harness.Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
 	paste(m, p.snippet("prune"))
 
-	m.Sh("age-keygen -y /etc/golem/key.txt >/root/recipients.txt")
+	key := strings.Repeat("5a", 32)
+	m.Sh("echo " + key + " | golem state key import -; age-keygen -y /etc/golem/key.txt >/root/recipients.txt")
 	paste(m, p.snippet("key"))
-	harness.Says(t, m.Sh("age -d -i /etc/golem/key.txt /root/web1.key.age"), m.Golem(0, "state", "key", "export").Stdout)
+	harness.Says(t, m.Sh("age -d -i /etc/golem/key.txt /root/web1.key.age"), key)
 }
 
 // followTry tries the three commands of the page.
