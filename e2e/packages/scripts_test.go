@@ -191,7 +191,7 @@ func testDataOutlivesARemovalAndGoesWithALaterPurge(t *testing.T, m *machine.Mac
 }
 
 func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine.Machine) {
-	m.Repo(machine.Package{Name: "app", Postinst: "mkdir -p /var/lib/app\n", Postrm: "systemctl daemon-reload\n", Files: map[string]string{
+	m.Repo(machine.Package{Name: "app", Postinst: "mkdir -p /var/lib/app; echo key >/etc/app.key\n", Postrm: "systemctl daemon-reload\n", Files: map[string]string{
 		"/usr/bin/app-saves":               "#!/bin/sh\necho saved >/var/lib/app/dump\n",
 		"/lib/systemd/system/app@.service": "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/usr/bin/app-saves\n",
 	}})
@@ -202,10 +202,14 @@ func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine.Machine) {
 	said := m.Destroy("--verbose").Stdout
 	harness.SaysAll(t, said, "stop app@main.service", "if a service writes data into /var/lib/app as it stops", "Data that stays /var/lib/app it holds data (6 bytes)")
 	m.Holds("/var/lib/app/dump", "saved\n")
+	// The key stays with the data, and has the backup that the plan named.
+	m.Holds("/etc/app.key", "key\n")
+	harness.Says(t, machine.PlanSection(said, "Saved to golem backups first"), "/etc/app.key")
+	harness.Says(t, m.Golem(0, "backups", "show", m.BackupOf("/etc/app.key")).Stdout, "key")
 	if units := m.Must("systemctl", "list-units", "--all", "--no-legend", "app@*"); units != "" {
 		t.Errorf("systemd still has %s", units)
 	}
-	m.Sh("rm -r /var/lib/app")
+	m.Sh("rm -r /var/lib/app /etc/app.key")
 }
 
 func testAPackageOfAnotherArchitectureGoesWhole(t *testing.T, m *machine.Machine) {

@@ -93,7 +93,7 @@ func TestTheDestroyOfTenServersHasAShortAndTruePlan(t *testing.T) {
 // promises are the parts of a plan's JSON that its text and its run are compared with.
 type promises struct {
 	Units   map[string][]struct{ Unit string }
-	Backups []struct{ Path, Reason string }
+	Backups []struct{ Path string }
 }
 
 // planAt80Columns returns the lines of a plan on a terminal, without its diffs. It fails if one is too wide.
@@ -152,10 +152,7 @@ func (j job) applyAndDestroy(m *machine.Machine) int {
 		}
 	}
 	for _, b := range p.Backups {
-		// If a server writes its first data as it stops, its files stay in place.
-		if stayed := strings.HasSuffix(b.Reason, ", if it goes") && m.Exists(b.Path); !stayed {
-			m.BackupOf(b.Path)
-		}
+		m.BackupOf(b.Path)
 	}
 	for _, data := range regexp.MustCompile(`(/\S+) \(`).FindAllStringSubmatch(machine.KeptData(plan), -1) {
 		if !m.Exists(data[1]) || !strings.Contains(report, data[0]) {

@@ -23,11 +23,13 @@ type promise struct {
 	unsaved map[string]bool
 	// stale has Forecast.Stale, by the leader of the batch.
 	stale map[string][]string
+	// backups has the reason for each backup that the undo after a purge makes, by path.
+	backups map[string]string
 }
 
 func promiseOf(h *host.Host) *promise {
 	return host.Remember(&h.Cache, "data of packages", func() *promise {
-		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}}
+		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}, map[string]string{}}
 	})
 }
 

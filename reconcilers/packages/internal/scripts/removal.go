@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -244,6 +245,24 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 	}
 	changeset.Sort(deleted)
 	return deleted, nil
+}
+
+// backUpAsPlanned makes the planned backups of files that stay after all, because their service wrote data as it stopped.
+func (t *transaction) backUpAsPlanned(paths []string) error {
+	for _, at := range paths {
+		reason, isPlanned := promiseOf(t.w.Host).backups[at]
+		if !isPlanned || t.backedUp[at] {
+			continue
+		}
+		n, err := t.w.Host.Observe(t.w.Dirs, at, 0)
+		if err == nil && n.Type == host.File {
+			err = t.keeper()(at, n, reason, func() (*os.File, error) { return t.w.Host.OpenAt(at) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removalsOf returns the first removal of each package among the steps that a rollback undoes. If the same installation came

@@ -215,15 +215,15 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 	}
 	n.Irreversible, n.BacksUp = append(n.Irreversible, s.undo.Remains()...), append(n.BacksUp, s.backsUp...)
 	n.KeptData = append(n.KeptData, s.undo.KeptData()...)
+	for _, k := range s.backsUp {
+		promiseOf(f.w.Host).backups[k.Path] = k.Reason
+	}
 	if s.undo.MayRemain() == "" || f.going[resource].TakesData() { // then what services write goes to the backups
 		return nil
 	}
 	stops, err := changeset.RunningUnits(f.ctx, f.w, f.shipped.stopPatterns(s.packages))
 	if len(stops) > 0 {
 		n.VerboseReason = port.JoinReasons(n.VerboseReason, s.undo.MayRemain())
-		for i := range n.BacksUp { // new data keeps the package's files in place
-			n.BacksUp[i].Reason += ", if it goes"
-		}
 	}
 	return err
 }
