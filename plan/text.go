@@ -115,16 +115,15 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	head := "  " + colorize(verb.symbol()) + " "
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
 	verbText := layout.Pad(string(verb), verbColumn-1) + " "
-	omitsDiff := c.Brief && !out.style.Verbose && (verb == "create" || c.Effect == port.EffectDelete)
-	if out.style.Brief || (omitsDiff && out.width.Fits(verbAt, verbText)) {
-		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
-			key = runewidth.Truncate(key, room, "…")
-		}
+	comesOrGoes := verb == "create" || c.Effect == port.EffectDelete
+	isBriefFile := c.Brief && comesOrGoes && !out.style.Verbose
+	isBrief := out.style.Brief || isBriefFile
+	switch {
+	case isBrief && out.width.Fits(verbAt, verbText):
 		line := layout.Pad(key, width) + "  " + verbText
 		b.WriteString(strings.TrimRight(head+strings.Replace(out.width.Clip(line+reason, 4), verbText, colorize(verbText), 1), " ") + "\n")
-		return
-	}
-	switch {
+	case out.style.Brief: // a name is never cut
+		fmt.Fprintf(b, "%s%s\n%*s%s\n", head, out.width.HangingIndent(key, 4, indent), indent, "", colorize(string(verb)))
 	case out.width.Fits(verbAt+runewidth.StringWidth(verbText), reason):
 		b.WriteString(strings.TrimRight(head+layout.Pad(key, width)+"  "+colorize(verbText)+reason, " ") + "\n")
 	case out.width.Fits(verbAt, string(verb)):
@@ -132,7 +131,7 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	default:
 		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.width.HangingIndent(key, 4, indent), indent, "", colorize(string(verb)), out.width.IndentBlock(reason, indent))
 	}
-	if !omitsDiff {
+	if !isBrief {
 		out.writeDiff(b, c)
 	}
 }

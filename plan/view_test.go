@@ -270,11 +270,11 @@ func TestNoSectionCutsALongNameOrOverflowsTheTerminal(t *testing.T) {
 		"backup":     {Backups: []plan.Backup{{Path: long, Reason: "edited"}}},
 		"unit":       {Effects: []port.UnitEffect{{Do: "stop", Unit: long, Reason: "it goes"}}},
 	} {
-		for _, width := range []int{40, 80} {
-			text := printed(t, plan.Style{Width: width}, v.Text)
-			wantWidth(t, text, width)
+		for _, style := range []plan.Style{{Width: 40}, {Width: 80}, {Width: 80, Brief: section != "listing"}} {
+			text := printed(t, style, v.Text)
+			wantWidth(t, text, style.Width)
 			if !strings.Contains(strings.Join(strings.Fields(text), ""), long) {
-				t.Errorf("the %s is cut at %d columns:\n%s", section, width, text)
+				t.Errorf("the %s is cut with %+v:\n%s", section, style, text)
 			}
 		}
 	}
