@@ -20,7 +20,7 @@ var (
 		`(apt|pam\.d|sudoers\.d|security|logrotate\.d|profile\.d|init\.d|dbus-1|polkit-1|udev)/.*)$`)
 	// notServerSettings matches the files beside a server's settings that belong to clients, are data, or are backups.
 	notServerSettings = pattern.Of(`(?i)(passwd|htdigest|htaccess|readme|banner)[^/]*$|` +
-		`(~|\.(html?|md|bak|old|orig|disabled|example|sample|dpkg-\w+|sh))$|` +
+		`(~|\.(html?|md|bak|old|orig|disabled|example|sample|dpkg-\w+|sh))$|^/etc/[^/]+\.txt$|` +
 		`^/etc/(ssl|letsencrypt|network|ufw/applications\.d|docker/certs\.d|apparmor\.d|vsftpd[^/]*)/|` +
 		`^/etc/(ldap/ldap\.conf|snmp/snmp\.conf|mysql/.*(debian|client|dump)[^/]*|dovecot/users|redis/sentinel\.conf|` +
 		`prometheus/.*(targets|file_sd).*)$`)

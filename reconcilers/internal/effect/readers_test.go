@@ -47,7 +47,7 @@ func TestAFilesReadersFollowFromUnitsNamesAndPackages(t *testing.T) {
 		"reload postgresql@15-main": "postgresql/15/main/pg_hba.conf",
 		"restart systemd-journald":  "systemd/journald.conf.d/a.conf",
 		"restart shop":              "store.ini",
-		"": "ssh/ssh_config.d/a.conf ssh/keys/ann cron.d/a crontab hosts pam.d/sshd logrotate.d/nginx nginx/.htpasswd job.conf " +
+		"": "ssh/ssh_config.d/a.conf ssh/keys/ann cron.d/a crontab hosts pam.d/sshd logrotate.d/nginx nginx/.htpasswd job.conf shop.txt " +
 			"nginx/sites-available/unused php/8.2/cli/php.ini ppp/options insserv.conf.d/a systemd/system/other.service other.conf",
 	} {
 		for file := range strings.FieldsSeq(files) {
