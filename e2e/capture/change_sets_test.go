@@ -303,3 +303,20 @@ command "database" {
 	}
 	m.Sh("test ! -e /srv/shop; test -d /srv/app/db")
 }
+
+func TestARollbackRestoresAFileThatTwoCommandsWrite(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	apply := func(first, second string) {
+		const block = "command %q {\nrun = [\"sh\", \"-c\", \"echo %s /etc/staff\"]\ncapture = true\n}\n"
+		m.Declare(fmt.Sprintf(block, "first", first+" >") + fmt.Sprintf(block, "second", second+" >>"))
+		m.Apply()
+	}
+	apply("anna:1", "bob:1")
+	for _, next := range [][2]string{{"anna:2", "bob:1"}, {"anna:1", "bob:2"}, {"anna:2", "bob:2"}} {
+		apply(next[0], next[1])
+		harness.Says(t, m.Golem(0, "backups", "list").Stdout, "/etc/staff") // the first round overwrites bob's line
+		m.Golem(0, "rollback", "--auto-approve")
+		m.Holds("/etc/staff", "anna:1\nbob:1\n")
+	}
+}

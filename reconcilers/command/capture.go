@@ -254,8 +254,10 @@ func overwritten(w *port.World, changes []changeset.Path, was *Held, found *chan
 	var all []backup
 	for i := range changes {
 		p, at := &changes[i], string(changes[i].Path)
-		reason, ours := reasons[at], slices.Contains(found.Edited, at) || own[at] == nil && changeset.Within(at, data...) && !pathclass.IsCache(at)
-		if reason == "" && ours && changeset.Overwrites(w, own[at], p) {
+		isNewData := own[at] == nil && changeset.Within(at, data...) && !pathclass.IsCache(at)
+		isOwnSettings := own[at] != nil && changeset.IsConfiguration(own[at]) // Edited leaves out the changes of other commands
+		reason, mayBeOthers := reasons[at], slices.Contains(found.Edited, at) || isNewData || isOwnSettings
+		if reason == "" && mayBeOthers && changeset.Overwrites(w, own[at], p) {
 			reason = "changed since the command ran, and overwritten by its new version"
 		}
 		if reason != "" && p.Before.Type != host.Absent && !p.Before.SameContent(p.After) {

@@ -91,6 +91,13 @@ func (pl *planner) newer(p *Path) []holder {
 	return slices.DeleteFunc(slices.Clone(pl.shared[string(p.Path)]), func(h holder) bool { return !h.newer && compareAge(h.path, p) <= 0 })
 }
 
+// undoesLastWrite reports whether a downgrade finds a path as the program's later version left it, and as no newer set did.
+// That version ran after those sets, so its original has their changes.
+func (pl *planner) undoesLastWrite(p *Path, now host.Node) bool {
+	wroteTheSame := slices.ContainsFunc(pl.newer(p), func(h holder) bool { return now.SameContent(h.path.After) })
+	return pl.rules.Mode == Downgrade && now.SameContent(p.After) && !wroteTheSame
+}
+
 // beneath takes the program's change off a version of a path that a newer set still needs. A file that the program
 // created stays whole, unless it is a shared text and the newer sets only added to it.
 func (pl *planner) beneath(p *Path, n host.Node) host.Node {

@@ -198,7 +198,7 @@ func (pl *planner) undoFiles() error {
 			pl.Stale = append(pl.Stale, swap.PathNode{Path: at, Node: now})
 		case pl.staysAsData(p):
 			pl.change(at, withoutPrivileges(p, now))
-		case len(pl.newer(p)) > 0:
+		case len(pl.newer(p)) > 0 && !pl.undoesLastWrite(p, now):
 			pl.change(at, pl.beneath(p, now))
 		case pl.passLink(p):
 		default:
