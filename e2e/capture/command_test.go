@@ -133,7 +133,7 @@ command "half" {
 	m.Declare("command \"s\" {\n  run = [\"sh\", \"-c\", \"echo the pass''word >&2; exit 4\"]\n  sensitive = true\n}\n")
 	a = m.Golem(3, "apply", "--auto-approve", "/root/site")
 	harness.Says(t, a.Stdout, "it is not known whether it took effect")
-	if said := a.Stdout + a.Stderr; strings.Contains(said, "the password") || !strings.Contains(said, "exit status 4") {
+	if said := a.Stdout + a.Stderr; strings.Contains(said, "the password") || !strings.Contains(said, "exit status 4; its output is hidden") {
 		t.Errorf("it says\n%s", said)
 	}
 	if n := m.Sh("cat /var/lib/golem/planroom.db* | grep -ac 'the password' || true"); strings.TrimSpace(n) != "0" {

@@ -33,7 +33,7 @@ func TestACommandReadsItsStdin(t *testing.T) {
 		}
 	}
 	declare(`"one\n"`)
-	m.Apply()
+	harness.Says(t, m.Apply().Stdout, "+stdin: one")
 	allHold("one\n")
 	harness.Says(t, m.Plan(), "No changes.")
 	declare(`"two\n"`)

@@ -189,6 +189,9 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		return to, nil
 	}
 	tellVersion(v, old, &to)
+	if v.Old == nil && !port.Secret(g) && !v.NoDiff {
+		to.Diff = port.Unified(nil, []byte(spelledStdin(g)))
+	}
 	needs := map[string]string{"dir": port.Str(g.Attrs, "dir"), "run": port.Strings(g.Attrs, "run")[0]}
 	if now.Unsure != "" {
 		needs[now.Unsure] = port.Strings(g.Attrs, now.Unsure)[0]

@@ -210,7 +210,9 @@ func redacted(g *scrolls.Glyph, err error) error {
 		return err
 	}
 	told := *failed
-	told.Message = ""
+	if told.Message != "" {
+		told.Message = told.Err.Error() + "; its output is hidden, since the command has a secret"
+	}
 	return &told
 }
 

@@ -67,14 +67,21 @@ func spelled(g *scrolls.Glyph) string {
 			fmt.Fprintf(&b, "%s: %s\n", attr, host.Quoted(text))
 		}
 	}
-	for line := range strings.Lines(port.Str(g.Attrs, "stdin")) {
-		fmt.Fprintf(&b, "stdin: %s\n", strings.TrimSuffix(line, "\n"))
-	}
+	b.WriteString(spelledStdin(g))
 	env := port.Object(g.Attrs, "env")
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if name != "GOLEM_TRY_REVISION" { // golem try sets it, and no person
 			fmt.Fprintf(&b, "env: %s=%s\n", name, host.Quoted(port.Str(env, name)))
 		}
+	}
+	return b.String()
+}
+
+// spelledStdin lists the lines of a command's standard input, for a diff.
+func spelledStdin(g *scrolls.Glyph) string {
+	var b strings.Builder
+	for line := range strings.Lines(port.Str(g.Attrs, "stdin")) {
+		fmt.Fprintf(&b, "stdin: %s\n", strings.TrimSuffix(line, "\n"))
 	}
 	return b.String()
 }
