@@ -30,6 +30,27 @@ func TestAnEntryShowsItsChangeBesideASecret(t *testing.T) {
 	says(t, h.planText(secret), "-policy lru +(the original value is hidden)", "only this entry -port 1")
 }
 
+func TestAWordInAProtectedFileShowsAlone(t *testing.T) {
+	h := newTree(t)
+	h.write("/conf", "AllowUsers root anna\n")
+	h.must(os.Chmod(h.root+"/conf", 0o600))
+	const key = "path = \"/conf\"\nformat = \"keyword\"\nkey = \"AllowUsers\""
+	words := block("entry", "a", key, `word = "bob"`) + block("entry", "b", key, `word = "anna"`, "absent = true")
+	says(t, h.planText(words), "adds the word +bob", "removes the word -anna")
+	h.apply(words)
+	says(t, h.planText(""), "removes only this word -bob", "comes back +anna")
+}
+
+func TestAClosedDirectoryProtectsItsFiles(t *testing.T) {
+	h := newTree(t)
+	h.must(os.Mkdir(h.root+"/closed", 0o700))
+	h.write("/closed/a.env", "A=1\nPW=hunter2\n")
+	text := h.planText(block("entry", "a", `path = "/closed/a.env"`, `key = "A"`, "value = 2"))
+	if !strings.Contains(text, "+A=2") || strings.Contains(text, "hunter2") {
+		t.Errorf("the plan is\n%s", text)
+	}
+}
+
 func TestAnEntryThatReturnsToItsOriginalValueHasADiff(t *testing.T) {
 	h := newTree(t)
 	h.write("/conf", "POLICY=\"DROP\"\n")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 
 	"golem/reconcilers/entry"
@@ -61,6 +62,9 @@ func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
 	if old != nil && port.Secret(old.Glyph) { // the next value may be the old secret
 		return ""
 	}
+	if diff, isPart := partDiff(old, next); isPart {
+		return diff
+	}
 	var from, to []byte
 	switch {
 	case old != nil && t.hasTextOf(old.Glyph):
@@ -70,10 +74,27 @@ func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
 	}
 	if next != nil {
 		to = spelledAlone(next)
-	} else if !edit.Summarize(old.Glyph, old.Inverse).Adds {
+	} else if t.want.Type != host.Absent && !edit.Summarize(old.Glyph, old.Inverse).Adds {
 		to = []byte("(the original value is hidden)\n")
 	}
 	return port.UnifiedWith(0, from, to)
+}
+
+// partDiff is declaredDiff for a word or a member. The diff has only that part, since the rest of the value stays.
+func partDiff(old *state.Layer, next *scrolls.Glyph) (diff string, isPart bool) {
+	g := next
+	if g == nil {
+		g = old.Glyph
+	}
+	wish := edit.EntrySetting(g.Attrs)
+	part := wish.Word
+	if wish.Member {
+		part = string(host.Encode(wish.Value))
+	}
+	if isUndo := next == nil; wish.Absent != isUndo {
+		return port.UnifiedWith(0, []byte(part+"\n"), nil), part != ""
+	}
+	return port.UnifiedWith(0, nil, []byte(part+"\n")), part != ""
 }
 
 // spelledAlone returns a file that has only the given entry, or the bare value if the entry needs more, like a YAML document.
@@ -134,8 +155,8 @@ func (t *turn) editDiff(old, next []byte) string { return port.UnifiedWith(t.dif
 // diffContext is how many lines stand around an edit's change. None do if the file is not readable for everybody and no
 // glyph declares the whole of it: more people read a plan than such a file.
 func (t *turn) diffContext() int {
-	isProtected := t.now.Type == host.File && !t.now.WorldReadable()
-	if t.base == nil && isProtected && !t.w.Host.Shows.Protected {
+	mayHide := t.base == nil && t.now.Type == host.File && !t.w.Host.Shows.Protected
+	if mayHide && (!t.now.WorldReadable() || !t.w.OpenToAll(path.Dir(t.Resource))) {
 		return 0
 	}
 	return port.DiffContext

@@ -246,7 +246,11 @@ func linesGone(content, out []byte) []byte {
 func summarizeEntry(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	var receipt struct{ Did string }
 	_ = json.Unmarshal(inverse, &receipt) // without it, the words below are general
-	switch {
+	switch isWord := port.Str(g.Attrs, "word") != ""; {
+	case isWord && g.Attrs["absent"] == true:
+		return Summary{Did: "removes the word", Back: "the word that golem removed comes back"}
+	case isWord && receipt.Did == "set":
+		return Summary{Did: "adds the word", Back: "removes only this word"}
 	case g.Attrs["absent"] == true:
 		return Summary{Did: "removes the key", Back: "the key that golem removed comes back"}
 	case receipt.Did == "set":
