@@ -215,6 +215,9 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 	}
 	n.Irreversible, n.BacksUp = append(n.Irreversible, s.undo.Remains()...), append(n.BacksUp, s.backsUp...)
 	n.KeptData = append(n.KeptData, s.undo.KeptData()...)
+	for _, at := range s.deleted {
+		promiseOf(f.w.Host).backups[at] = "edited, and named by its package's removal script"
+	}
 	for _, k := range s.backsUp {
 		promiseOf(f.w.Host).backups[k.Path] = k.Reason
 	}
