@@ -85,7 +85,8 @@ func (r *Report) writeRemains(out *plan.Printer, b *strings.Builder) {
 		}
 	}
 	for _, left := range r.Remains {
-		if r.isData[left] {
+		isPlanned := slices.ContainsFunc(data, func(kept port.Remain) bool { return strings.HasPrefix(kept.Name, left.Name+" (") })
+		if r.isData[left] && !isPlanned {
 			data = append(data, port.Remain{Name: left.Name, Why: left.Reason})
 		}
 	}
