@@ -111,7 +111,7 @@ func TestWhatACommandSaysIsItsEndAndNothingOfASecretOne(t *testing.T) {
 		t.Errorf("it does not say its last lines: %s", text)
 	}
 	fails.Attrs["sensitive"] = true
-	if err := run(context.Background(), w, fails, "run"); err == nil || err.Error() != "run sh: exit status 7" {
+	if err := run(context.Background(), w, fails, "run"); err == nil || err.Error() != "run sh: exit status 7; its output is hidden, since the command has a secret" {
 		t.Errorf("a sensitive one says %v", err)
 	}
 	fails.Attrs["sensitive"], fails.Secret = false, []string{"run"}

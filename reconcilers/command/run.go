@@ -211,7 +211,7 @@ func redacted(g *scrolls.Glyph, err error) error {
 	}
 	told := *failed
 	if told.Message != "" {
-		told.Message = told.Err.Error() + "; its output is hidden, since the command has a secret"
+		told.Message, told.Err = "", fmt.Errorf("%w; its output is hidden, since the command has a secret", told.Err)
 	}
 	return &told
 }
