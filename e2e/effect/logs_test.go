@@ -89,11 +89,14 @@ func testTwoTries(t *testing.T, m *machine.Machine) {
 }
 
 func testCause(t *testing.T, m *machine.Machine) {
-	conf := toy(m, "crash")
+	conf := toy(m, "crash", "ExecStop=-/bin/sh /root/stop")
 	m.Write(conf, "echo Server ready")
 	m.Must("systemctl", "reload", "crash")
+	const signalJournald = "kill -%s $(systemctl show --value -p MainPID systemd-journald)"
 	for _, frames := range []int{1, 300} {
-		m.Write("/root/crash", fmt.Sprintf(`echo Error: bad; seq -f '	at frame %%g' %d; echo Node.js v18; exit 1`, frames))
+		// journald falls behind, as on a busy host. It then reads the first line before systemd's messages.
+		m.Write("/root/stop", ": >/root/stop; "+fmt.Sprintf(signalJournald, "STOP"))
+		m.Write("/root/crash", fmt.Sprintf("echo Error: bad; "+signalJournald+"; sleep .2; seq -f '\tat frame %%g' %d; echo Node.js v18; exit 1", "CONT", frames))
 		declare(m, fullWatch+"retry { max_attempts = 1 }", file(conf, ". /root/crash"), triggered("crash", "restart", conf))
 		_, report, _ := strings.Cut(m.ApplyFails(3), "\nPlan: ")
 		harness.SaysAll(t, report, "crash.service: Error: bad", "at frame 1")

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -273,6 +274,14 @@ func (m *memory) journal(args []string) Answer {
 		}
 	}
 	lines := m.Logs[name]
-	lines = lines[max(0, len(lines)-most):]
+	lines = slices.Clone(lines[max(0, len(lines)-most):])
+	if slices.Contains(args, "--reverse") {
+		slices.Reverse(lines)
+	}
+	if slices.Contains(args, "--output=json") {
+		for i, line := range lines {
+			lines[i] = fmt.Sprintf(`{"MESSAGE":%q}`, line)
+		}
+	}
 	return Answer{Out: joinLines(lines)}
 }

@@ -51,7 +51,7 @@ type Command struct {
 	// output are kept. Its standard error is clipped in any case.
 	ClipOutput bool
 	// MaxOutput, where set, is the most bytes that it may print on each of its outputs. Both are then kept whole. A command that
-	// prints more is killed, and fails with ErrTooMuchOutput.
+	// prints more is killed, and Do returns the beginning with ErrTooMuchOutput.
 	MaxOutput int `json:",omitempty"`
 	// OwnLocale says that it runs in the locale that golem was started in. Any other command speaks English, so that golem
 	// can read what it prints.
@@ -161,7 +161,7 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	err = run()
 	done := Output{out.Bytes(), errs.Bytes()}
 	if errors.Is(context.Cause(ctx), ErrTooMuchOutput) {
-		return Output{}, &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Err: ErrTooMuchOutput}
+		return done, &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Err: ErrTooMuchOutput}
 	}
 	if errors.Is(err, exec.ErrWaitDelay) && c.Sink == nil {
 		err = nil // it ended well; a daemon that it started still holds its output

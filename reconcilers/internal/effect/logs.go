@@ -1,16 +1,12 @@
 package effect
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"io"
 	"maps"
 	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -23,11 +19,10 @@ import (
 
 // These limits bound each read of a log, however much a server writes.
 const (
-	journalTimeout  = 2 * time.Second
-	maxJournalBytes = 2 << 20
-	maxFileBytes    = 256 << 10
-	maxLogFiles     = 8
-	maxLineBytes    = 4096 // journalctl has the same limit
+	journalTimeout = 2 * time.Second
+	maxFileBytes   = 256 << 10
+	maxLogFiles    = 8
+	maxLineBytes   = 4096 // journalctl has the same limit
 )
 
 // A logLine is one line of a journal or log file.
@@ -37,44 +32,13 @@ type logLine struct {
 	at       time.Duration // by the monotonic clock; 0 in a file
 }
 
-// A limitedBuffer keeps the first maxJournalBytes. Its error closes the pipe, which ends journalctl.
-type limitedBuffer []byte
-
-// Write implements io.Writer.
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if len(*b) > maxJournalBytes {
-		return 0, host.ErrTooMuchOutput
-	}
-	*b = append(*b, p...)
-	return len(p), nil
-}
-
 // readJournal returns the lines that journalctl selects. isComplete is false if journalctl failed or hit a limit.
 func readJournal(ctx context.Context, h *host.Host, selection ...string) (lines []logLine, isComplete bool) {
-	argv := append([]string{"journalctl", "--no-pager", "--quiet", "--output=json", "--output-fields=MESSAGE,PRIORITY"}, selection...)
-	var records limitedBuffer
-	out, err := h.Do(ctx, host.Command{Argv: argv, Timeout: journalTimeout, Sink: &records})
-	for record := range bytes.Lines(records) {
-		var entry struct {
-			Message  json.RawMessage `json:"MESSAGE"`
-			Priority string          `json:"PRIORITY"`
-			Time     int64           `json:"__MONOTONIC_TIMESTAMP,string"`
-		}
-		if json.Unmarshal(record, &entry) != nil {
-			continue
-		}
-		var text string
-		var binary []byte // journalctl prints a message with control characters as an array of numbers
-		if json.Unmarshal(entry.Message, &text) != nil && json.Unmarshal(entry.Message, &binary) == nil {
-			text = string(binary)
-		}
-		priority, err := strconv.Atoi(entry.Priority)
-		text = strings.ReplaceAll(systemd.PlainText(text), "\n", " ")
-		lines = append(lines, logLine{text, err == nil && priority <= 3, time.Duration(entry.Time) * time.Microsecond})
+	entries, err := systemd.ReadJournal(ctx, h, journalTimeout, selection...)
+	for _, entry := range entries {
+		lines = append(lines, logLine{strings.ReplaceAll(entry.Text, "\n", " "), entry.IsUrgent, entry.At})
 	}
-	failed, hasRun := errors.AsType[*host.CommandError](err)
-	foundNothing := hasRun && failed.Code == 1 && len(out.Stderr)+len(records) == 0 // as with --grep
-	return lines, err == nil || foundNothing
+	return lines, err == nil
 }
 
 var (

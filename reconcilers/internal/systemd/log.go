@@ -21,7 +21,7 @@ const logLines = 10
 var golemStarted = time.Now()
 
 // maxStartLines limits how much of one start's log is searched for the cause of a failure.
-const maxStartLines = 20000
+const maxStartLines = 10000
 
 // lastLog returns the lines of a unit's log that explain why an action failed. After a start, restart or reload they
 // are from that attempt alone. A line in parentheses says why there are none.
@@ -32,18 +32,26 @@ func (m *Manager) lastLog(ctx context.Context, w *port.World, verb, id string) [
 	}
 	process := processOf(w, id)
 	sensitive := m == System && process != nil && port.Secret(process)
+	isAttempt := verb == "start" || verb == "restart" || verb == "reload"
 	selection := []string{fmt.Sprintf("--lines=%d", logLines)}
-	if verb == "start" || verb == "restart" || verb == "reload" {
+	if isAttempt {
 		selection = []string{fmt.Sprintf("--lines=%d", maxStartLines), Since(m.lastAction(w.Host, id))}
 	} else if sensitive { // older lines may have secrets that golem no longer knows
 		selection = append(selection, Since(golemStarted))
 	}
-	argv := slices.Concat([]string{"journalctl"}, m.logMatches(id), selection, []string{"--no-pager", "--output=cat", "--quiet"})
-	out, err := w.Host.Do(ctx, host.Command{Argv: argv, Timeout: host.QueryTimeout, ClipOutput: true})
-	if err != nil {
+	entries, err := ReadJournal(ctx, w.Host, host.QueryTimeout, slices.Concat(m.logMatches(id), selection, []string{"--reverse", "--all"})...)
+	if err != nil && len(entries) == 0 {
 		return []string{"(its log cannot be read: " + err.Error() + ")"}
 	}
-	text := PlainText(string(out.Stdout))
+	slices.Reverse(entries)
+	if isAttempt {
+		entries = startsFirst(entries)
+	}
+	var texts []string
+	for _, entry := range entries {
+		texts = append(texts, entry.Text)
+	}
+	text := strings.Join(texts, "\n")
 	if sensitive {
 		text = w.Host.Secrets.RedactMessage(text, process.Key)
 	}
@@ -52,6 +60,26 @@ func (m *Manager) lastLog(ctx context.Context, w *port.World, verb, id string) [
 		return withheld
 	}
 	return host.LastLines(strings.Join(lines, "\n"))
+}
+
+// startsFirst moves a run's early output behind systemd's line that starts the run. journald reads the two from different
+// sockets, so on a busy host a program's first lines can precede "Started", and even the "Stopped" of the run before.
+func startsFirst(entries []LogEntry) (ordered []LogEntry) {
+	firstStart := map[string]int{} // by invocation; output without one belongs to the first start of all
+	for i, entry := range slices.Backward(entries) {
+		if entry.bySystemd && isStart(entry.Text) {
+			firstStart[entry.invocation], firstStart[""] = i, i
+		}
+	}
+	early := map[int][]LogEntry{}
+	for i, entry := range entries {
+		if start := firstStart[entry.invocation]; i < start {
+			early[start] = append(early[start], entry)
+		} else {
+			ordered = append(append(ordered, entry), early[i]...)
+		}
+	}
+	return ordered
 }
 
 var (
@@ -93,9 +121,6 @@ func PlainText(log string) string {
 		return r
 	}, colourCode().ReplaceAllString(log, ""))
 }
-
-// Since returns the option with which journalctl selects the lines from a time on.
-func Since(t time.Time) string { return fmt.Sprintf("--since=@%d.%06d", t.Unix(), t.Nanosecond()/1000) }
 
 // HidesLog reports whether a unit runs a process glyph with secrets that golem could not mask in the unit's log.
 func HidesLog(w *port.World, id string) bool {

@@ -40,7 +40,7 @@ func TestAFailureHasTheLogOfItsOwnScope(t *testing.T) {
 		w, _ := answers(t, func(argv []string) (string, error) {
 			switch {
 			case argv[0] == "journalctl":
-				return argv[1], nil
+				return `{"MESSAGE":"` + argv[5] + `"}`, nil
 			case slices.Contains(argv, "start"):
 				return "", &host.CommandError{Code: 1, Message: "Job for web.service failed."}
 			}

@@ -1,0 +1,73 @@
+package systemd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"golem/reconcilers/host"
+)
+
+// maxJournalBytes bounds each read of the journal, however much a server writes.
+const maxJournalBytes = 4 << 20
+
+// A LogEntry is one message in systemd's journal.
+type LogEntry struct {
+	Text     string
+	IsUrgent bool          // the priority is err or higher
+	At       time.Duration // by the monotonic clock
+
+	invocation string // systemd's ID for one run of a unit; empty if the process was gone when journald read its output
+	bySystemd  bool
+}
+
+// ReadJournal returns the entries that journalctl selects. With an error, they are the ones read until then.
+func ReadJournal(ctx context.Context, h *host.Host, timeout time.Duration, selection ...string) ([]LogEntry, error) {
+	argv := append([]string{
+		"journalctl", "--no-pager", "--quiet", "--output=json",
+		"--output-fields=MESSAGE,PRIORITY,INVOCATION_ID,USER_INVOCATION_ID,_SYSTEMD_INVOCATION_ID",
+	}, selection...)
+	out, err := h.Do(ctx, host.Command{Argv: argv, Timeout: timeout, MaxOutput: maxJournalBytes})
+	failed, hasRun := errors.AsType[*host.CommandError](err)
+	if hasRun && failed.Code == 1 && len(out.Stderr)+len(out.Stdout) == 0 {
+		return nil, nil // journalctl found nothing, as with --grep
+	}
+	return parseJournal(out.Stdout), err
+}
+
+// parseJournal decodes journalctl's JSON. It skips a record that a limit has cut.
+func parseJournal(records []byte) (entries []LogEntry) {
+	for line := range bytes.Lines(records) {
+		var record struct {
+			Message     json.RawMessage `json:"MESSAGE"`
+			Priority    string          `json:"PRIORITY"`
+			Time        int64           `json:"__MONOTONIC_TIMESTAMP,string"`
+			AboutSystem string          `json:"INVOCATION_ID"`
+			AboutUser   string          `json:"USER_INVOCATION_ID"`
+			Sender      string          `json:"_SYSTEMD_INVOCATION_ID"`
+		}
+		if json.Unmarshal(line, &record) != nil {
+			continue
+		}
+		var text string
+		var binary []byte // journalctl prints a message with control characters as an array of numbers
+		if json.Unmarshal(record.Message, &text) != nil && json.Unmarshal(record.Message, &binary) == nil {
+			text = string(binary)
+		}
+		priority, err := strconv.Atoi(record.Priority)
+		about := cmp.Or(record.AboutSystem, record.AboutUser)
+		entries = append(entries, LogEntry{
+			Text: PlainText(text), IsUrgent: err == nil && priority <= 3, At: time.Duration(record.Time) * time.Microsecond,
+			invocation: cmp.Or(about, record.Sender), bySystemd: about != "",
+		})
+	}
+	return entries
+}
+
+// Since returns the option with which journalctl selects the lines from a time on.
+func Since(t time.Time) string { return fmt.Sprintf("--since=@%d.%06d", t.Unix(), t.Nanosecond()/1000) }
