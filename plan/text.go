@@ -254,7 +254,11 @@ func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 // byProductList returns a list like "- 2 to remove: a, b", and its reason. The names wrap in a pipe, too.
 func (out *Printer) byProductList(group port.ByProduct, names []string) string {
 	const pipeWidth, indent = 80, 6
-	mark, list := out.coloredSymbol(group.Op), Printable(strings.Join(slices.Sorted(slices.Values(names)), ", "))
+	shown := slices.Sorted(slices.Values(names))
+	if !out.style.Verbose {
+		shown = layout.ElideInnerPaths(shown)
+	}
+	mark, list := out.coloredSymbol(group.Op), Printable(strings.Join(shown, ", "))
 	switch group.Op {
 	case state.Install, state.Remove:
 		list = fmt.Sprintf("%d to %s: %s", len(names), group.Op, list)

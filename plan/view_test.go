@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -252,6 +253,16 @@ func TestFiveHundredDependenciesAreOneWrappedList(t *testing.T) {
 		says(t, text, "Dependencies - 500 to remove: "+strings.Join(names, ", ")+" Plan:")
 		wantWidth(t, text, width)
 	}
+}
+
+func TestTheParentsOfADeepPathShowOnlyTheirEnds(t *testing.T) {
+	v := viewOf(creates)
+	deepest := "/srv" + strings.Repeat("/deep", 12)
+	for dir := deepest; dir != "/"; dir = path.Dir(dir) {
+		v.ByProducts = append(v.ByProducts, plan.ByProductView{Resource: dir, ByProduct: port.ByProduct{Op: state.Remove}})
+	}
+	says(t, printed(t, plan.Style{}, v.Text), "13 to remove: /srv, …, "+deepest+" Plan:")
+	says(t, printed(t, plan.Style{Verbose: true}, v.Text), "13 to remove: /srv, /srv/deep, /srv/deep/deep, ")
 }
 
 func TestNoSectionCutsALongNameOrOverflowsTheTerminal(t *testing.T) {
