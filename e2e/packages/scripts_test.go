@@ -191,7 +191,7 @@ func testDataOutlivesARemovalAndGoesWithALaterPurge(t *testing.T, m *machine.Mac
 }
 
 func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine.Machine) {
-	const postinst = "mkdir -p /var/lib/app; echo key >/etc/app.key; echo default >/etc/user.ini\n"
+	const postinst = "mkdir -p /var/lib/app /var/log/app; echo key >/etc/app.key; echo default >/etc/user.ini\n"
 	const postrm = "systemctl daemon-reload\nif [ $1 = purge ]; then\n  rm -f /etc/user.ini\nfi\n"
 	m.Repo(machine.Package{Name: "app", Postinst: postinst, Postrm: postrm, Files: map[string]string{
 		"/usr/bin/app-saves":               "#!/bin/sh\necho saved >/var/lib/app/dump\n",
@@ -201,20 +201,22 @@ func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine.Machine) {
 	m.Apply()
 	m.Must("systemctl", "start", "app@main")
 	saysNot(t, m.Plan("--destroy"), "if a service writes")
-	m.Sh("echo mine >>/etc/user.ini")
+	m.Sh("echo mine >>/etc/user.ini; echo logged >/var/log/app/app.log")
 	said := m.Destroy("--verbose").Stdout
 	harness.Says(t, said, "deletes go to the backups: /etc/user.ini")
 	harness.Says(t, m.Golem(0, "backups", "show", m.BackupOf("/etc/user.ini")).Stdout, "mine")
 	harness.SaysAll(t, said, "stop app@main.service", "if a service writes data into /var/lib/app as it stops", "Data that stays /var/lib/app it holds data (6 bytes)")
 	m.Holds("/var/lib/app/dump", "saved\n")
-	// The key stays with the data, and has the backup that the plan named.
-	m.Holds("/etc/app.key", "key\n")
-	harness.Says(t, machine.PlanSection(said, "Saved to golem backups first"), "/etc/app.key")
-	harness.Says(t, m.Golem(0, "backups", "show", m.BackupOf("/etc/app.key")).Stdout, "key")
+	// The key and the log stay with the data, and have the backups that the plan named.
+	for file, text := range map[string]string{"/etc/app.key": "key", "/var/log/app/app.log": "logged"} {
+		m.Holds(file, text+"\n")
+		harness.Says(t, machine.PlanSection(said, "Saved to golem backups first"), file)
+		harness.Says(t, m.Golem(0, "backups", "show", m.BackupOf(file)).Stdout, text)
+	}
 	if units := m.Must("systemctl", "list-units", "--all", "--no-legend", "app@*"); units != "" {
 		t.Errorf("systemd still has %s", units)
 	}
-	m.Sh("rm -r /var/lib/app /etc/app.key /etc/user.ini")
+	m.Sh("rm -r /var/lib/app /var/log/app /etc/app.key /etc/user.ini")
 }
 
 func testAPackageOfAnotherArchitectureGoesWhole(t *testing.T, m *machine.Machine) {

@@ -23,13 +23,16 @@ type promise struct {
 	unsaved map[string]bool
 	// stale has Forecast.Stale, by the leader of the batch.
 	stale map[string][]string
-	// backups has the reason for each backup that the undo after a purge makes, by path.
-	backups map[string]string
+	// backups has each backup that the undo after a purge makes, by path.
+	backups map[string]plannedBackup
 }
+
+// A plannedBackup is the reason for a file's backup, and the package whose purge takes the file.
+type plannedBackup struct{ reason, resource string }
 
 func promiseOf(h *host.Host) *promise {
 	return host.Remember(&h.Cache, "data of packages", func() *promise {
-		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}, map[string]string{}}
+		return &promise{map[string]bool{}, map[string]bool{}, map[string][]string{}, map[string]plannedBackup{}}
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -247,16 +248,18 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 	return deleted, nil
 }
 
-// backUpAsPlanned makes the planned backups of files that stay after all, because their service wrote data as it stopped.
-func (t *transaction) backUpAsPlanned(paths []string) error {
-	for _, at := range paths {
-		reason, isPlanned := promiseOf(t.w.Host).backups[at]
-		if !isPlanned || t.backedUp[at] {
+// backUpAsPlanned makes the planned backups of a package whose files stay after all, because its service wrote data as it
+// stopped. changed has the paths of the package's change set, which lacks the files that came later, like logs.
+func (t *transaction) backUpAsPlanned(resource string, changed []string) error {
+	promised := promiseOf(t.w.Host).backups
+	for _, at := range slices.Sorted(maps.Keys(promised)) {
+		isOwn := promised[at].resource == resource || slices.Contains(changed, at)
+		if !isOwn || t.backedUp[at] {
 			continue
 		}
 		n, err := t.w.Host.Observe(t.w.Dirs, at, 0)
 		if err == nil && n.Type == host.File {
-			err = t.keeper()(at, n, reason, func() (*os.File, error) { return t.w.Host.OpenAt(at) })
+			err = t.keeper()(at, n, promised[at].reason, func() (*os.File, error) { return t.w.Host.OpenAt(at) })
 		}
 		if err != nil {
 			return err

@@ -113,7 +113,21 @@ func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[stri
 		own := s.of(s.changerOf(k.Path))
 		own.backsUp = append(own.backsUp, k)
 	}
+	s.promiseBackups()
 	return s.shares, nil
+}
+
+// promiseBackups records the backups that the plan names, so that the run makes them even if it spares their package.
+func (s *sharer) promiseBackups() {
+	promised := promiseOf(s.w.Host).backups
+	for _, own := range s.shares {
+		for _, at := range own.deleted {
+			promised[at] = plannedBackup{"edited, and named by its package's removal script", s.changerOf(at)}
+		}
+		for _, k := range own.backsUp {
+			promised[k.Path] = plannedBackup{k.Reason, s.changerOf(k.Path)}
+		}
+	}
 }
 
 // shareUndecided gives a path to the package whose removal script decides whether it stays.
@@ -215,12 +229,6 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 	}
 	n.Irreversible, n.BacksUp = append(n.Irreversible, s.undo.Remains()...), append(n.BacksUp, s.backsUp...)
 	n.KeptData = append(n.KeptData, s.undo.KeptData()...)
-	for _, at := range s.deleted {
-		promiseOf(f.w.Host).backups[at] = "edited, and named by its package's removal script"
-	}
-	for _, k := range s.backsUp {
-		promiseOf(f.w.Host).backups[k.Path] = k.Reason
-	}
 	if s.undo.MayRemain() == "" || f.going[resource].TakesData() { // then what services write goes to the backups
 		return nil
 	}

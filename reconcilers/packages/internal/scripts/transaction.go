@@ -121,7 +121,7 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 	for i := range t.tx.Effects {
 		if e := &t.tx.Effects[i]; len(t.verdict.held[e.Resource]) > 0 && e.Spare() {
 			late = append(late, t.verdict.held[e.Resource]...)
-			if err := t.backUpAsPlanned(changeset.Names(s.sets[e.Resource])); err != nil {
+			if err := t.backUpAsPlanned(e.Resource, changeset.Names(s.sets[e.Resource])); err != nil {
 				return err
 			}
 		}
