@@ -53,8 +53,7 @@ func WrapLines(text string, width int) []string {
 	return lines
 }
 
-// hardWrap cuts text into lines of at most width columns without dropping any character. It prefers to cut after a
-// space or slash in the second half of a line. A width of 0 means no limit.
+// hardWrap cuts text into lines of at most width columns without dropping any character. A width of 0 means no limit.
 func hardWrap(text string, width int) []string {
 	var lines []string
 	for width > 0 && runewidth.StringWidth(text) > width {
@@ -62,13 +61,24 @@ func hardWrap(text string, width int) []string {
 		if head == "" {
 			break // a single character is wider than the line
 		}
-		if at := strings.LastIndexAny(head, " /") + 1; at > len(head)/2 {
-			head = head[:at]
-		}
-		lines = append(lines, head)
-		text = text[len(head):]
+		at := breakPoint(text, head, width)
+		lines, text = append(lines, text[:at]), text[at:]
 	}
 	return append(lines, text)
+}
+
+// breakPoint returns where the first line of text ends, if only head fits. A space or slash in the second half of the line
+// is best. A name is split only if it is too long for the next line, too.
+func breakPoint(text, head string, width int) int {
+	if at := strings.LastIndexAny(head, " /") + 1; at > len(head)/2 {
+		return at
+	}
+	at := strings.LastIndexAny(head, " /:") + 1
+	name := text[at : at+strings.IndexAny(text[at:]+" ", " /:")]
+	if strings.TrimSpace(head[:at]) != "" && runewidth.StringWidth(name) <= width {
+		return at
+	}
+	return len(head)
 }
 
 // WrapParagraph wraps text to the full width.

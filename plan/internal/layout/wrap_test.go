@@ -19,3 +19,15 @@ func TestALongPathBreaksBehindASlash(t *testing.T) {
 		}
 	}
 }
+
+func TestANameThatFitsOnALineIsNotSplit(t *testing.T) {
+	for text, want := range map[string][]string{
+		"service:my-backup.timer":   {"service:", "my-backup.timer"},
+		"file:/a/dovecot-sql.conf":  {"file:/a/", "dovecot-sql.conf"},
+		"apt:libapache2-mod-php8.2": {"apt:libapache2-m", "od-php8.2"},
+	} {
+		if got := hardWrap(text, 16); !slices.Equal(got, want) {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
