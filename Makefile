@@ -28,12 +28,8 @@ build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of an
 	  GOOS=linux GOARCH=$${arch#*/} $(GO) build -ldflags "$(LDFLAGS)" -o bin/golem_linux_$${arch#*/} . || exit 1; \
 	done
 
-# Nobody runs these binaries, and the compiler takes half the time without optimizing.
-UNOPTIMIZED := -gcflags="all=-N -l -dwarf=false" -ldflags="-s -w"
-
-cross: ## compile for macOS and for arm64, where no test runs
-	GOOS=darwin GOARCH=arm64 $(GO) build $(UNOPTIMIZED) -o /dev/null .
-	GOOS=linux GOARCH=arm64 $(GO) build $(UNOPTIMIZED) -o /dev/null .
+cross: ## check golem's types for macOS and for arm64, where no test runs
+	GOLEM_HOSTS=1 $(GO) test -count=1 $(QUICK) ./e2e/source -run OnOtherSystems
 
 install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions, examples, and the timer, disabled
 	@.ci/package/install bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
