@@ -67,16 +67,15 @@ func hardWrap(text string, width int) []string {
 	return append(lines, text)
 }
 
-// breakPoint returns where the first line of text ends, if only head fits. A space or slash in the second half of the line
-// is best. A name is split only if it is too long for the next line, too.
+// breakPoint returns where the first line of text ends, if only head fits. It splits only a word that is too long for the
+// next line, too, and then prefers a slash to a colon.
 func breakPoint(text, head string, width int) int {
-	if at := strings.LastIndexAny(head, " /") + 1; at > len(head)/2 {
-		return at
-	}
-	at := strings.LastIndexAny(head, " /:") + 1
-	name := text[at : at+strings.IndexAny(text[at:]+" ", " /:")]
-	if strings.TrimSpace(head[:at]) != "" && runewidth.StringWidth(name) <= width {
-		return at
+	for _, separators := range []string{" ", " /", " /:"} {
+		at := strings.LastIndexAny(head, separators) + 1
+		next := text[at : at+strings.IndexAny(text[at:]+" ", separators)]
+		if strings.Trim(head[:at], separators) != "" && runewidth.StringWidth(next) <= width {
+			return at
+		}
 	}
 	return len(head)
 }

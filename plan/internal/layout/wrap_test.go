@@ -24,6 +24,7 @@ func TestANameThatFitsOnALineIsNotSplit(t *testing.T) {
 	for text, want := range map[string][]string{
 		"service:my-backup.timer":   {"service:", "my-backup.timer"},
 		"file:/a/dovecot-sql.conf":  {"file:/a/", "dovecot-sql.conf"},
+		"because of /etc/hosts":     {"because of ", "/etc/hosts"},
 		"apt:libapache2-mod-php8.2": {"apt:libapache2-m", "od-php8.2"},
 	} {
 		if got := hardWrap(text, 16); !slices.Equal(got, want) {
