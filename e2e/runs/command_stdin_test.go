@@ -38,9 +38,12 @@ func TestACommandReadsItsStdin(t *testing.T) {
 	harness.Says(t, m.Plan(), "No changes.")
 	declare(`"two\n"`)
 	harness.SaysAll(t, m.Plan(), "-stdin: one", "+stdin: two")
+	declare(`"one"`)
+	harness.Says(t, m.Plan(), "its stdin changes")
 
 	const secret = "zq-hidden-input"
 	declare(`sensitive("` + secret + `")`)
+	harness.Says(t, m.Plan(), "its stdin changes")
 	said := m.Plan("--try", "--verbose", "--out", "/dev/shm/plan") + m.Golem(0, "apply", "--verbose", "/dev/shm/plan").Stdout
 	allHold(secret)
 	said += m.Golem(0, "rollback", "--auto-approve", "--verbose", "--name", "web").Stdout

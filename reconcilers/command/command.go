@@ -182,13 +182,18 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		to.To, to.Effect, to.Reason = now, port.EffectRecord, "not run: "+now.Rest
 		return to, nil
 	case now.Ran == id && now.Asks == "" && now.Unsure == "":
-		to.To, to.Reason = now, port.AndList(changedAttrs(v.Old, g))+"; it is not run again"
+		changed := changedAttrs(v.Old, g, "undo", "found", "creates", "unless", "onlyif", "capture", "reach", "units")
+		to.To, to.Reason = now, changed+"; it is not run again"
 		if v.Renamed() {
 			to.Reason = "was " + string(v.Record.Layers[0].Key) + "; it is not run again"
 		}
 		return to, nil
 	}
 	tellVersion(v, old, &to)
+	lacksDiff := !v.NoDiff && (to.Diff == "" || port.Secret(g) || (v.Old != nil && port.Secret(v.Old)))
+	if changed := changedAttrs(v.Old, g, "run", "stdin", "env", "user", "dir"); lacksDiff && changed != "" {
+		to.AddNote(changed)
+	}
 	if v.Old == nil && !port.Secret(g) && !v.NoDiff {
 		to.Diff = port.Unified(nil, []byte(spelledStdin(g)))
 	}

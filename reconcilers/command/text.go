@@ -38,10 +38,10 @@ func shownArgv(g *scrolls.Glyph, attr string) string {
 	return host.CommandText(port.Strings(g.Attrs, attr))
 }
 
-// changedAttrs says what differs between two versions that run the same.
-func changedAttrs(old, g *scrolls.Glyph) []string {
+// changedAttrs says which of some attributes differ between two versions.
+func changedAttrs(old, g *scrolls.Glyph, attrs ...string) string {
 	var all []string
-	for _, attr := range []string{"undo", "found", "creates", "unless", "onlyif", "capture", "reach", "units"} {
+	for _, attr := range attrs {
 		if old != nil && string(host.Encode(old.Attrs[attr])) != string(host.Encode(g.Attrs[attr])) {
 			all = append(all, "its "+attr)
 		}
@@ -51,7 +51,7 @@ func changedAttrs(old, g *scrolls.Glyph) []string {
 	} else if len(all) > 1 {
 		all[len(all)-1] += " change"
 	}
-	return all
+	return port.AndList(all)
 }
 
 // spelled lists the attributes that make up a command's version, for a diff.
