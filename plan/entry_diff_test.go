@@ -51,6 +51,18 @@ func TestAClosedDirectoryProtectsItsFiles(t *testing.T) {
 	}
 }
 
+func TestAValueThatWasTypedIntoADeclaredProtectedFileStaysHidden(t *testing.T) {
+	h := newTree(t)
+	scroll := block("file", "/conf", `content = "A=1\nB=1\n"`, `mode = "0600"`) + entry("env", "B", "2")
+	h.apply(scroll)
+	says(t, h.planText(strings.Replace(scroll, "value = 2", "value = 3", 1)), "A=1 -B=2 +B=3")
+	h.write("/conf", "A=1\nB=hunter2\n")
+	h.must(os.Chmod(h.root+"/conf", 0o600))
+	if text := h.planText(scroll); !strings.Contains(text, "+B=2") || strings.Contains(text, "hunter2") {
+		t.Errorf("the plan is\n%s", text)
+	}
+}
+
 func TestAnEntryThatReturnsToItsOriginalValueHasADiff(t *testing.T) {
 	h := newTree(t)
 	h.write("/conf", "POLICY=\"DROP\"\n")
