@@ -32,9 +32,10 @@ func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
 			c.Before = t.pathView()
 			c.Diff = t.peelDiff(layer, kind)
 		}
+		acts = acts && c.Effect != port.EffectForget // the turn may act only for another edit
 	}
 	t.hide(&c, layer.Glyph)
-	if acts && c.Effect != port.EffectForget && t.hidesHostValues(layer.Glyph) {
+	if acts && t.hidesHostValues(layer.Glyph) {
 		c.Diff = t.declaredDiff(&layer, nil)
 	}
 	t.Undeclare(kind, layer.Key, layer.Glyph, c, acts)
