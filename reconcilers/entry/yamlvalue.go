@@ -121,6 +121,9 @@ var yamlLine = lazyRegexp(`^yaml: (?:line (\d+): )?`)
 // yamlPlace is a parser's error with its place.
 func yamlPlace(err error) error {
 	text := err.Error()
+	if strings.Contains(text, "unknown anchor") { // the parser quotes the name, which may be a password without quotes
+		return &PlaceError{Why: "it cannot be read: a value begins with *, and no anchor has that name"}
+	}
 	m := yamlLine().FindStringSubmatch(text)
 	if m == nil {
 		return &PlaceError{Why: "it cannot be read: " + text}
