@@ -320,3 +320,15 @@ func TestARollbackRestoresAFileThatTwoCommandsWrite(t *testing.T) {
 		m.Holds("/etc/staff", "anna:1\nbob:1\n")
 	}
 }
+
+func TestANewVersionBacksUpTheLinesOfAnotherCommandInAnyFile(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	const block = "command %q {\nrun = [\"sh\", \"-c\", %q]\ncapture = true\n}\n"
+	for _, mode := range []string{"644", "664"} {
+		create := fmt.Sprintf(block, "create", "install -m "+mode+" /dev/null /etc/staff; echo guest >/opt/staff")
+		m.Declare(create + fmt.Sprintf(block, "add", "echo anna | tee -a /etc/staff /opt/staff"))
+		m.Apply()
+	}
+	harness.SaysAll(t, m.Golem(0, "backups", "list").Stdout, "/etc/staff", "/opt/staff")
+}
