@@ -43,6 +43,16 @@ func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
 	m.Apply()
 	m.Sh("golem secret anna | htpasswd -iv " + file + " anna && ! grep bob: " + file)
 
+	others = strings.NewReplacer("chmod 640", "chmod 440", `"443/tcp"`, `"WWW Secure"`).Replace(others)
+	m.Declare(others)
+	m.Apply()
+	harness.Says(t, m.Sh(look), "ufw allow 'WWW Secure'")
+	for _, mishap := range []string{"true", "htpasswd -D " + file + " anna", "rm " + file} {
+		m.Sh(mishap)
+		m.Apply()
+		m.Sh("golem secret anna | htpasswd -iv " + file + " anna && test $(stat -c %a " + file + ") = 440")
+	}
+
 	if m.Destroy(); m.Sh(look) != before {
 		t.Errorf("after the destroy, the host has\n%s\nand it had\n%s", m.Sh(look), before)
 	}
