@@ -6,9 +6,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 func TestTheWebAppComesUpInOneRunAndKeepsItsRows(t *testing.T) {
+	steady.Repeats(t, "TestPostgreSQL")
 	t.Parallel()
 	m := machine.BootServers(t)
 	dir := m.Example("web-app")

@@ -24,11 +24,14 @@ func sampleTree(t *testing.T) string {
 }
 
 // TestACutAfterSuccessChangesNothing runs each kind alone, so that one kind's sync cannot cover for another.
+// Outside the soak it takes eight samples.
 func TestACutAfterSuccessChangesNothing(t *testing.T) {
 	t.Parallel()
 	m := bootOnDisks(t, sampleTree(t))
 	m.subtest("control", testACutLosesAnUnsyncedFile)
-	for _, s := range samples.All(t) {
+	all := samples.All(t)
+	for _, i := range steady.Outer(t, len(all), 8) {
+		s := all[i]
 		m.subtest(s.Name, func(_ *testing.T, m diskMachine) {
 			if samples.StartFor(m.Machine, s); s.Server != "" {
 				defer m.Must("systemctl", "stop", machine.ServerUnit(s.Server))

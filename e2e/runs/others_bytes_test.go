@@ -31,14 +31,14 @@ type othersRun struct {
 }
 
 // TestOthersBytesSurvive writes marks before a change, a repair, a rollback and a destroy. After each run, a mark is in place,
-// or in a backup that the plan named, or the plan said that it cannot be undone. Outside the soak it takes ten samples:
+// or in a backup that the plan named, or the plan said that it cannot be undone. Outside the soak it takes four samples:
 // reconcilers/suite checks the same of each kind without a booted host.
 func TestOthersBytesSurvive(t *testing.T) {
 	t.Parallel()
 	m := machine.BootPodman(t)
 	all := samples.All(t)
 	samples.SetUp(m, all...)
-	for _, i := range steady.Outer(t, len(all), 10) {
+	for _, i := range steady.Outer(t, len(all), 4) {
 		s := all[i]
 		t.Run(s.Name, func(t *testing.T) {
 			own := *m
