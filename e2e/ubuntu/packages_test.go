@@ -34,15 +34,17 @@ func daemon(m *machine.Machine, version string) machine.Package {
 
 func TestNeedrestartRestartsNothingThatThePlanDoesNotName(t *testing.T) {
 	m := boot(t)
-	m.Repo(daemon(m, "1.0"), daemon(m, "2.0"), daemon(m, "3.0"))
+	m.Repo(daemon(m, "1.0"), daemon(m, "2.0"), daemon(m, "3.0"), machine.Package{Name: "tool"})
 	m.Write("/etc/needrestart/conf.d/zz-restart.conf", "$nrconf{restart} = 'a';\n") // 22.04 would ask
 	m.Unit("daemon.service", "[Service]\nExecStartPre=/bin/sh -c 'echo started >>/run/daemon.starts'\nExecStart=/usr/bin/daemon -c 'sleep infinity; true'\n")
 	m.Sh("apt-get install -y daemon=1.0; systemctl start daemon")
 	first := m.PID("daemon.service")
+	m.Golem(0, "try", "--auto-approve", "--name", "tool", "--", "apt-get", "install", "-y", "tool")
 
 	m.Declare(`apt "daemon" { version = "2.0" }`)
 	m.Apply()
-	m.Has("daemon=2.0")
+	m.Golem(0, "destroy", "--auto-approve", "--name", "tool") // by apt, because dpkg has worked since the try
+	m.Has("daemon=2.0", "tool-")
 	if now := m.PID("daemon.service"); now != first {
 		t.Errorf("the service was restarted: %s, then %s", first, now)
 	}

@@ -174,7 +174,7 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World, run func(host.C
 		}
 	}
 	c := host.Command{
-		Argv: slices.Concat(argv, []string{"--"}, u.going), Env: []string{"DEBIAN_FRONTEND=noninteractive"}, Changes: true, ClipOutput: true, Timeout: w.Timeout,
+		Argv: slices.Concat(argv, []string{"--"}, u.going), Env: dpkg.Unattended, Changes: true, ClipOutput: true, Timeout: w.Timeout,
 	}
 	if err := run(c); err != nil {
 		return fmt.Errorf("remove its packages: %w", err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
 
@@ -39,13 +40,6 @@ var withoutCaches = []string{"-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::s
 
 const queryTimeout = time.Minute
 
-// quiet keeps packages from asking questions, and from restarting services on their own.
-var quiet = []string{
-	"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical", "DEBCONF_NONINTERACTIVE_SEEN=true",
-	"NEEDRESTART_MODE=l", "NEEDRESTART_SUSPEND=1", "APT_LISTCHANGES_FRONTEND=none",
-	"UCF_FORCE_CONFFOLD=", // with a value, ucf keeps even a file that nobody has edited
-}
-
 // A Client runs apt on the host of a World. It has no state of its own: the Host keeps the answers.
 type Client struct {
 	ctx context.Context
@@ -65,7 +59,7 @@ func getCommand(args ...string) []string {
 
 // Change runs a program that changes the host's packages.
 func (c Client) Change(argv ...string) (host.Output, error) {
-	return c.patiently(host.Command{Argv: argv, Env: quiet, Changes: true, Timeout: c.w.Timeout})
+	return c.patiently(host.Command{Argv: argv, Env: dpkg.Unattended, Changes: true, Timeout: c.w.Timeout})
 }
 
 // Get runs a transaction of apt-get. Configuration files that somebody changed stay as they are.
@@ -74,7 +68,7 @@ func (c Client) Get(args ...string) error { return c.whyFailed(c.patiently(c.tra
 func (c Client) transaction(args []string) host.Command {
 	argv := getCommand("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold",
 		"-o", "DPkg::Lock::Timeout=0")
-	return host.Command{Argv: c.pastStaleCache(append(argv, args...)), Env: quiet, Changes: true, Timeout: c.w.Timeout}
+	return host.Command{Argv: c.pastStaleCache(append(argv, args...)), Env: dpkg.Unattended, Changes: true, Timeout: c.w.Timeout}
 }
 
 // Mark runs apt-mark.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // A run may bring an archive, and packages from it. Its plan has to know those packages before the archive is on the host.
@@ -48,7 +49,7 @@ func (c Client) Preview(sources []NewSource) error {
 	update := append(updateOf(added), "-o", "Dir::State::lists="+lists, "-o", "Dir::Cache::pkgcache=",
 		"-o", "Dir::Cache::srcpkgcache=", "-o", "APT::Sandbox::User=root", "update")
 	for _, command := range []host.Command{
-		{Argv: update, Env: quiet, Timeout: c.w.Timeout},
+		{Argv: update, Env: dpkg.Unattended, Timeout: c.w.Timeout},
 		{Argv: []string{"apt-get", "indextargets"}, Env: []string{"APT_CONFIG=" + config}, Timeout: queryTimeout},
 	} {
 		if err := refusal(h.Do(c.ctx, command)); err != nil {

@@ -81,7 +81,7 @@ func (c Client) SimulateUpgrade(db *dpkg.Database, u Upgrade) ([]Action, error) 
 func (c Client) FetchUpgrade(u Upgrade) error {
 	return c.withUpgrade(u, func(args []string) error {
 		argv := append(getCommand("--download-only"), args...)
-		return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: c.w.Timeout}))
+		return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: dpkg.Unattended, Awaited: true, Timeout: c.w.Timeout}))
 	})
 }
 
