@@ -15,6 +15,9 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	p := openPage(t, "../../docs/tutorial.md")
 	m.Write("/etc/motd", "the original\n")
 	m.Write("/root/web.hcl", p.snippet("first scroll"))
+	if machine.HasUbuntusWays { // apt's hook adds questions to debconf at its first run in a terminal, and no undo takes a hook's files
+		paste(m, "needrestart -r l")
+	}
 	found := m.Print()
 	harness.SaysAll(t, paste(m, p.snippet("first apply")), "file:/etc/motd", "Applied as revision 1", "No changes.")
 	harness.SaysAll(t, paste(m, p.snippet("drift")), "repair", "changed by hand", "golem manages host1\nmy note")
