@@ -16,7 +16,12 @@ func TestExpressIsReleasedWithoutALostRequest(t *testing.T) {
 	h := bootExpress(t)
 	h.declare(expressInputs, withSpare)
 	h.release()
-	h.rule("the download cache lies outside the release", func(*testing.T) { h.Must("test", "-d", "/var/lib/shop/.npm/_cacache") })
+	h.rule("the download cache lies outside the release", func(t *testing.T) {
+		harness.Says(t, h.Must("shop-run", "npm", "config", "get", "cache"), "/var/lib/shop/.npm")
+		if machine.Suite != "bullseye" { // npm 7 caches nothing of a local archive
+			h.Must("test", "-d", "/var/lib/shop/.npm/_cacache")
+		}
+	})
 	h.rule("the site serves files and WebSockets, and no code", func(t *testing.T) {
 		harness.Says(t, h.get("/release"), "release 1")
 		harness.Says(t, h.get("/server.js"), "Cannot GET")

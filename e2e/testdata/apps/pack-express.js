@@ -1,7 +1,7 @@
 // Copies Debian's Express to ./package, with the modules that it loads as bundled dependencies.
 const fs = require('fs'), { execFileSync } = require('child_process')
 require('express')
-const names = new Set(Object.keys(require.cache).map(file => file.match(/^\/usr\/share\/nodejs\/(?:express\/node_modules\/)?([^/]+)\//)?.[1]))
+const names = new Set(Object.keys(require.cache).map(file => (file.match(/^\/usr\/share\/nodejs\/(?:express\/node_modules\/)?([^/]+)\//) || [])[1]))
 const bundled = [...names].filter(name => name && name != 'express')
 function copy(name, to, more) {
   fs.mkdirSync(to, { recursive: true })
