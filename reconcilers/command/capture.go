@@ -256,7 +256,8 @@ func overwritten(w *port.World, changes []changeset.Path, was *Held, found *chan
 		p, at := &changes[i], string(changes[i].Path)
 		isNewData := own[at] == nil && changeset.Within(at, data...) && !pathclass.IsCache(at)
 		isOfTools := changeset.IsTable(at) || pathclass.IsPassing(at) || (pathclass.ToolWritten | pathclass.ToolOwned).Has(at)
-		isOwnFile := own[at] != nil && own[at].Package == "" && !isOfTools // Edited leaves out the changes of other commands
+		isOwn := own[at] != nil && own[at].Package == ""
+		isOwnFile := isOwn && (!isOfTools || changeset.IsConfiguration(own[at])) // Edited leaves out the changes of other commands
 		reason, mayBeOthers := reasons[at], slices.Contains(found.Edited, at) || isNewData || isOwnFile
 		if reason == "" && mayBeOthers && changeset.Overwrites(w, own[at], p) {
 			reason = "changed since the command ran, and overwritten by its new version"
