@@ -190,7 +190,8 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		return to, nil
 	}
 	tellVersion(v, old, &to)
-	lacksDiff := !v.NoDiff && (to.Diff == "" || port.Secret(g) || (v.Old != nil && port.Secret(v.Old)))
+	hasSecret := port.Secret(g) || (v.Old != nil && port.Secret(v.Old))
+	lacksDiff := !v.NoDiff && (to.Diff == "" || hasSecret)
 	if changed := changedAttrs(v.Old, g, "run", "stdin", "env", "user", "dir"); lacksDiff && changed != "" {
 		to.AddNote(changed)
 	}

@@ -38,7 +38,7 @@ func shownArgv(g *scrolls.Glyph, attr string) string {
 	return host.CommandText(port.Strings(g.Attrs, attr))
 }
 
-// changedAttrs says which of some attributes differ between two versions.
+// changedAttrs names the attrs that differ between old and g, as in "its run and its env change"; "" if none does.
 func changedAttrs(old, g *scrolls.Glyph, attrs ...string) string {
 	var all []string
 	for _, attr := range attrs {

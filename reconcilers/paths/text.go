@@ -152,8 +152,8 @@ func (t *turn) atHand(n host.Node) host.Node {
 // editDiff returns the diff that an edit makes.
 func (t *turn) editDiff(old, next []byte) string { return port.UnifiedWith(t.diffContext(), old, next) }
 
-// diffContext is how many lines stand around an edit's change. None do if the file is not readable for everybody and may
-// have text that golem did not write: more people read a plan than such a file.
+// diffContext returns the number of context lines in an edit's diff. The number is 0 for a protected file that may have text
+// which golem did not write: more people read a plan than such a file.
 func (t *turn) diffContext() int {
 	isDeclaredWhole := t.base != nil && t.now.SameContent(t.left())
 	mayHide := !isDeclaredWhole && t.now.Type == host.File && !t.w.Host.Shows.Protected

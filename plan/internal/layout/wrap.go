@@ -67,8 +67,8 @@ func hardWrap(text string, width int) []string {
 	return append(lines, text)
 }
 
-// breakPoint returns where the first line of text ends, if only head fits. It splits only a word that is too long for the
-// next line, too, and then prefers a slash to a colon.
+// breakPoint returns the offset at which to break text. head is the prefix that fits in width. The break follows a space;
+// inside a word that is wider than a whole line, it follows a slash, or else a colon.
 func breakPoint(text, head string, width int) int {
 	for _, separators := range []string{" ", " /", " /:"} {
 		at := strings.LastIndexAny(head, separators) + 1
