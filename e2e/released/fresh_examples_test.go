@@ -18,6 +18,9 @@ func freshNeeds(name string) []exampleNeeds {
 	if all == nil {
 		return []exampleNeeds{{}}
 	}
+	if db := slices.IndexFunc(all, func(n exampleNeeds) bool { return n.below == "db" }); db >= 0 {
+		all[db].prepare += "; ip address add 10.0.0.21/32 dev lo" // PostgreSQL listens on db1's address in the inventory
+	}
 	needs := &all[0]
 	if needs.boot == nil {
 		return all
