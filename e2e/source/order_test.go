@@ -35,6 +35,7 @@ var order = []string{
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
+	"golem/reconcilers/internal/backup/pending",
 	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/sockets",
 	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/verify/faults",
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",

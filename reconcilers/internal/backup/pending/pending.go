@@ -1,0 +1,132 @@
+// Package pending lets the kinds with data see and run the restores that wait on a rebuilt host.
+//
+// An item is a named piece of data, like "postgresql-shop". The program golem-restic (package backup) queues a job for each
+// item of the chosen snapshot. The step of a dataset, a database or a compose project then runs its own item's job.
+package pending
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// Released copies of the modules use these paths, too.
+const (
+	Program   = "/usr/local/sbin/golem-restic"
+	ItemsDir  = "/etc/golem-restic.d"
+	StateDir  = "/var/lib/golem-restic"
+	Dir       = StateDir + "/pending" // has a directory for each job
+	FilledDir = StateDir + "/filled"  // has the finished jobs, until the next backup
+)
+
+// Undeclared is the name for all items that have no step of their own, like a database that was created by hand.
+// Their jobs have a file of this name.
+const Undeclared = "undeclared"
+
+const timeout = 7 * 24 * time.Hour
+
+// Look reports whether an item waits for its restore, and describes that restore for the plan.
+func Look(w *port.World, item string) (text string, ok bool) {
+	if !w.Host.Booted || !exists(w, Dir) || !exists(w, Program) {
+		return "", false
+	}
+	if item != Undeclared {
+		if !exists(w, Dir+"/"+item) {
+			return "", false
+		}
+		return "restores " + describe(w.Host, item), true
+	}
+	var texts []string
+	for _, name := range Names(w.Host) {
+		if exists(w, Dir+"/"+name+"/"+Undeclared) {
+			texts = append(texts, "restores "+name+": "+describe(w.Host, name))
+		}
+	}
+	return strings.Join(texts, "; "), len(texts) > 0
+}
+
+// exists reports whether a path exists. Only root can look into StateDir, and only root restores.
+func exists(w *port.World, path string) bool {
+	at, err := w.Resolve(path, true)
+	if err != nil {
+		return false
+	}
+	n, err := w.Look(at.Real)
+	return err == nil && n.Type != host.Absent
+}
+
+// Names lists the items that wait for their restore.
+func Names(h *host.Host) []string {
+	names, _ := h.ReadDir(Dir) // as in exists
+	return names
+}
+
+// Snapshot describes the snapshot from which a pending item is restored, with its age.
+func Snapshot(h *host.Host, item string) string { return jobFile(h, item, "description") }
+
+func describe(h *host.Host, item string) string {
+	text := Snapshot(h, item)
+	if size := jobFile(h, item, "size"); size != "" {
+		text = size + " from " + text
+	}
+	return port.JoinReasons(text, jobFile(h, item, "notice"))
+}
+
+func jobFile(h *host.Host, item, name string) string {
+	return strings.TrimSpace(port.ReadSmall(h, Dir+"/"+item+"/"+name))
+}
+
+// HasOwnStep reports whether a dataset, or a command of a released module, restores the item. Both declare its file.
+func HasOwnStep(w *port.World, item string) bool {
+	return w.InForce(scrolls.MakeKey("file", ItemsDir+"/"+item)) != nil
+}
+
+// Fill restores an item, and shows the progress.
+func Fill(ctx context.Context, w *port.World, item string) error {
+	lines, sink := io.Pipe()
+	shown := make(chan struct{})
+	go func() {
+		defer close(shown)
+		showProgress(w.Host, item, lines)
+	}()
+	_, err := w.Host.Do(ctx, host.Command{Argv: []string{Program, "fill", item}, Sink: sink, Changes: true, Timeout: timeout})
+	err = errors.Join(err, sink.Close())
+	<-shown
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Message != "" {
+		return fmt.Errorf("restore %s: %s", item, strings.TrimSpace(failed.Message)) // not wrapped: a retry would fetch all again
+	}
+	return host.Wrap(err, "restore", item)
+}
+
+func showProgress(h *host.Host, item string, output io.Reader) {
+	end := func() {}
+	for lines := bufio.NewReader(output); ; {
+		line, err := lines.ReadString('\n')
+		end()
+		if err != nil {
+			return
+		}
+		end = h.Waiting("for the restore of " + item + ": " + strings.TrimSpace(line))
+	}
+}
+
+// Unfill makes a restored item pending again, because the undo of its leaf may remove a new database. It deletes no data,
+// and does nothing once the host has made a backup.
+func Unfill(ctx context.Context, w *port.World, item string) error {
+	if !w.Host.Booted || !exists(w, Program) || !exists(w, Dir) {
+		return nil
+	}
+	_, err := w.Host.Change(ctx, timeout, Program, "unfill", item)
+	return host.Wrap(err, "queue the restore of", item)
+}
+
+// IsFilled reports whether an item was restored, and the host has made no backup since.
+func IsFilled(w *port.World, item string) bool { return w.Host.Booted && exists(w, FilledDir+"/"+item) }
