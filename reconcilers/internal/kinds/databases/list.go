@@ -34,9 +34,9 @@ func List(ctx context.Context, w *port.World, engine string) ([]Listed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the databases of %s: %w", engineNames[engine], err)
 	}
-	builtIn := []string{"postgres", "template0", "template1"}
+	builtIn := builtInDatabases[engine]
 	if engine == mariadb {
-		builtIn = []string{"mysql", "sys", "information_schema", "performance_schema", "root", "mariadb.sys", "debian-sys-maint", "PUBLIC", ""}
+		builtIn = append([]string{"root", "mariadb.sys", "debian-sys-maint", "PUBLIC", ""}, builtIn...)
 	}
 	listed := func(kind, name, host string) Listed {
 		return Listed{Kind: kind, Name: name, Key: scrolls.MakeKey(kind, address{Engine: engine, Name: name, Host: host}.identity()...)}

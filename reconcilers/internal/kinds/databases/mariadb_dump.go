@@ -81,22 +81,27 @@ func (c *mariaClient) loader(source io.Reader) host.Command {
 	return cmd
 }
 
-// restore loads a dump. It raises max_allowed_packet for a larger dump, because a row can be twice as long in SQL.
-// A session copies that limit when it connects, so the load's first statement can already reset the global value.
 func (c *mariaClient) restore(ctx context.Context, from io.Reader, size int64) error {
+	return c.runLoader(ctx, c.loader(from), size)
+}
+
+// runLoader loads a dump. It raises max_allowed_packet for a larger dump, because a row can be twice as long in SQL.
+// A session copies that limit when it connects, so the load's first statement can already reset the global value.
+func (c *mariaClient) runLoader(ctx context.Context, cmd host.Command, size int64) error {
 	var limit int64
 	if err := c.queryJSON(ctx, "SELECT @@GLOBAL.max_allowed_packet", &limit); err != nil {
 		return err
 	}
 	if size < limit {
-		_, err := c.w.Host.Do(ctx, c.loader(from))
+		_, err := c.w.Host.Do(ctx, cmd)
 		return explainMaria(err)
 	}
 	if err := c.change(ctx, "SET GLOBAL max_allowed_packet = 1024 * 1024 * 1024"); err != nil {
 		return err
 	}
 	lower := fmt.Sprintf("SET GLOBAL max_allowed_packet = %d", limit)
-	if _, err := c.w.Host.Do(ctx, c.loader(io.MultiReader(strings.NewReader(lower+";\n"), from))); err != nil {
+	cmd.Source = io.MultiReader(strings.NewReader(lower+";\n"), cmd.Source)
+	if _, err := c.w.Host.Do(ctx, cmd); err != nil {
 		if lowerErr := c.change(ctx, lower); troubleOf(lowerErr) == nil { // a server that is down resets the limit when it starts
 			return errors.Join(explainMaria(err), lowerErr)
 		}

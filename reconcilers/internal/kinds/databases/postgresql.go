@@ -34,6 +34,7 @@ type postgresClient struct {
 	as   *host.Credentials
 	// adminDatabase is where golem connects for statements about the whole server.
 	adminDatabase string
+	bin           string // the directory of the server's programs, once runProgram has asked for it
 }
 
 func (postgresEngine) sameSetting(declared, is string) bool {

@@ -70,7 +70,11 @@ func (c *postgresClient) limitConnections(ctx context.Context, database string, 
 }
 
 func (c *postgresClient) rename(ctx context.Context, from, to string) error {
-	return c.change(ctx, c.adminDatabase, fmt.Sprintf("ALTER DATABASE %s RENAME TO %s", quoteName(from), quoteName(to)))
+	return c.change(ctx, c.adminDatabase, renameStatement(from, to))
+}
+
+func renameStatement(from, to string) string {
+	return fmt.Sprintf("ALTER DATABASE %s RENAME TO %s", quoteName(from), quoteName(to))
 }
 
 // dropDatabase drops a database. It needs no checksums: a database with data was renamed first, so its clients can no

@@ -155,7 +155,7 @@ func loadPurged(ctx context.Context, w *port.World, s *server, to Database) erro
 	return nil
 }
 
-// restoreTimeout limits `golem backups restore`, which has no scroll to set a timeout.
+// restoreTimeout limits the dumps and loads of `golem backups restore` and `golem restic`, which have no scroll to set a timeout.
 const restoreTimeout = 24 * time.Hour
 
 // Restore loads a backup into its server if it is the dump of a purged database, and returns the database's name; "" for
