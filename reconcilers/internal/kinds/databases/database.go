@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -35,6 +36,8 @@ type Database struct {
 	DropsLast bool `json:"drops_last,omitempty"`
 	// Backup, in a target state, is the hash of the dump that the step loads.
 	Backup string `json:"backup,omitempty"`
+	// Pending, in an observed state, is the item of a snapshot that waits to be restored into the database.
+	Pending string `json:"pending,omitempty"`
 	databaseBookkeeping
 
 	marked bool // the database's comment is createdMark
@@ -70,6 +73,9 @@ func (databases) LookFor(ctx context.Context, w *port.World, v databaseView) (Da
 	lookAfresh(w, v.Request)
 	s, p, err := serverFor(ctx, w, databaseAt(v.Glyph.Attrs), v.Left.place)
 	now := Database{place: p}
+	if len(v.Set) > 0 {
+		now.Pending = pendingItem(ctx, w, p.At)
+	}
 	if s == nil {
 		return now, err
 	}
@@ -100,7 +106,11 @@ func (databases) Carry(now, left Database) Database {
 
 // Compared returns the fields that are compared to detect a change, such as the owner and the extensions.
 func (databases) Compared(db Database) any {
-	return []any{db.Unknown, db.Exists, db.Owner, union(db.Extensions)}
+	compared := []any{db.Unknown, db.Exists, db.Owner, union(db.Extensions)}
+	if db.Pending != "" {
+		return append(compared, db.Pending)
+	}
+	return compared
 }
 
 func (databases) Show(db Database) map[string]any {
@@ -118,6 +128,12 @@ func (databases) Show(db Database) map[string]any {
 	}
 	return shown
 }
+
+// The plan's reasons for a database without data.
+const (
+	createdEmpty   = "empty"
+	recreatedEmpty = "it is gone; golem creates an empty one"
+)
 
 // Want plans the state of a declared database.
 func (databases) Want(ctx context.Context, w *port.World, v databaseView) (databaseTarget, error) {
@@ -140,8 +156,9 @@ func (databases) Want(ctx context.Context, w *port.World, v databaseView) (datab
 		t.Found, t.Marked = &Database{place: t.To.place}, true
 	}
 	if !v.Now.Exists && s != nil && DatabaseKind.Same(v.OnlyLayer(), v.Glyph) {
-		t.Reason = "it is gone; golem creates an empty one"
+		t.Reason = recreatedEmpty
 	}
+	planFill(w, v.Now, &t)
 	if err == nil {
 		err = bringBack(w, v, &t)
 	}
@@ -174,7 +191,7 @@ func newDatabase(s *server, a scrolls.Attrs) (Database, string) {
 		}
 		db.Owner = cmp.Or(db.Owner, s.Admin)
 	}
-	return db, cmp.Or(strings.Join(facts, ", "), "empty")
+	return db, cmp.Or(strings.Join(facts, ", "), createdEmpty)
 }
 
 // changedDatabase returns the planned state of an existing database, and describes the changes.
@@ -252,6 +269,9 @@ func (databases) Enact(ctx context.Context, w *port.World, store port.Store, c s
 	if c.Undo && c.To.Exists && !c.From.Exists {
 		return undrop(ctx, w, store, c)
 	}
+	if err := unfill(ctx, w, c); err != nil {
+		return err
+	}
 	s, err := reconnect(ctx, w, c.To.At)
 	if err != nil {
 		return err
@@ -280,6 +300,11 @@ func (databases) Enact(ctx context.Context, w *port.World, store port.Store, c s
 	}
 	if err := putExtensions(ctx, s, c); err != nil {
 		return err
+	}
+	if c.From.Pending != "" {
+		if err := pending.Fill(ctx, w, c.From.Pending); err != nil {
+			return err
+		}
 	}
 	return failed(s.cover(ctx, name), "apply the grants on %s", name)
 }

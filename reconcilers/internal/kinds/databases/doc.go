@@ -5,7 +5,7 @@
 //   - purge.go verifies ("proves") a dump in a temporary server (sandbox.go). aside.go drops the renamed database at the
 //     end of the run.
 //   - undrop.go undoes a drop in a failed leaf; restore.go loads the dump in a rollback.
-//   - backup.go and load.go dump and restore databases for `golem restic`.
+//   - backup.go and load.go dump and restore databases for `golem restic`. fill.go runs a pending restore in a step.
 //   - locate.go recognizes a server whose port has changed.
 //   - refuse.go detects, while planning, the changes that a server would reject.
 //   - server.go has the interface to a server, and reads its catalog once for all glyphs.
