@@ -176,6 +176,7 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 		for _, part := range reconcilers.PartsOf(t.Step) {
 			x.report.setGlyphOutcome(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
+			ev.Description = reconcilers.Description(part.New)
 			if g := x.report.glyph(leaf, part.Key); g != nil {
 				left, isPath := host.NodeIn(t.Leaves)
 				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
@@ -227,6 +228,9 @@ func (x *executor) prepareBatch(ctx context.Context, b *batch) error {
 	ev := Event{Type: "enacting", Leaf: b.leaf, Glyphs: countGlyphs(turns)}
 	if i := slices.IndexFunc(steps, func(s *state.Step) bool { return len(s.Glyphs) > 0 }); i >= 0 {
 		ev.Key, ev.Op = string(steps[i].Glyphs[0].Key), string(steps[i].Glyphs[0].Op)
+		if turns[i].Acts {
+			ev.Description = reconcilers.Description(steps[i].Glyphs[0].New)
+		}
 	}
 	x.events.emit(ev)
 	return nil

@@ -65,9 +65,9 @@ func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) erro
 			return err
 		}
 	}
-	text := checks.Text(c.Glyph)
-	x.events.emit(Event{Type: "checking", Leaf: leaf, Message: text})
-	defer x.events.beginActivity(Activity{Leaf: leaf, What: "check " + text})()
+	text, description := checks.Text(c.Glyph), checks.Description(c.Glyph)
+	x.events.emit(Event{Type: "checking", Leaf: leaf, Message: text, Description: description})
+	defer x.events.beginActivity(Activity{Leaf: leaf, What: "check " + cmp.Or(description, text)})()
 	var unitErr error
 	err := x.retry(ctx, leaf, "", func() error {
 		err := checks.Run(ctx, x.world, c.Glyph)

@@ -29,6 +29,8 @@ type Event struct {
 	Elapsed   float64       `json:"elapsed,omitempty"`   // for "alive": seconds since the activity began
 	Message   string        `json:"message,omitempty"`
 	Cause     string        `json:"cause,omitempty"` // for "retrying" and "failed": the error in brief
+	// Description is the scroll's own text for the event's command or check.
+	Description string `json:"description,omitempty"`
 	// UndoComplete is false in a "leaf_ended" event if the leaf's undo is incomplete.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Did is the verb to show for "enacted". Why is the log line that explains "retrying" or "failed".
@@ -73,7 +75,10 @@ func (e *emitter) emit(ev Event) {
 func (e *emitter) leafFailed(r *Report, leaf string, err error) {
 	r.addFailure(leaf, err)
 	cause, _ := splitDiagnostics(err)
-	e.emit(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: errorMessage(err), Cause: cause, Why: logCause(err)})
+	e.emit(Event{
+		Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: errorMessage(err), Cause: cause, Why: logCause(err),
+		Description: r.description(failedKey(err)),
+	})
 }
 
 // leafEnded marks a leaf as ended, and emits its outcome. Call it only after the outcome is journaled.
@@ -89,6 +94,13 @@ type Activity struct {
 	What    string
 	Command string // the external command that runs; "" for none
 	Since   time.Time
+	// Description is the scroll's own text for Command, or "".
+	Description string
+}
+
+// Text describes the activity in one line, without its leaf.
+func (d Activity) Text() string {
+	return cmp.Or(d.Description, About(string(d.Key), cmp.Or(d.Command, d.What)))
 }
 
 // A long step sends its first heartbeat after firstHeartbeatDelay. The delay then doubles, up to maxHeartbeatDelay.
@@ -197,11 +209,13 @@ func (e *emitter) listen(watch func(Activity)) (end func()) {
 	}
 	e.onHeartbeat = func(d Activity) {
 		e.emit(Event{
-			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),
+			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What), Description: d.Description,
 			Elapsed: time.Since(d.Since).Round(time.Second).Seconds(),
 		})
 	}
-	e.host.Watch = func(c host.Command) func() { return e.beginActivity(Activity{Command: c.Brief()}) }
+	e.host.Watch = func(c host.Command) func() {
+		return e.beginActivity(Activity{Command: c.Brief(), Description: c.Description})
+	}
 	e.host.Waits = func(what string) func() {
 		end := e.beginActivity(Activity{Command: what})
 		now := e.currentActivity()
@@ -224,6 +238,7 @@ type Doing = Activity
 // These functions hide secrets. Every message passes through one of them before it reaches a listener or the history.
 
 func (ev *Event) redact(s *scrolls.Secrets) {
+	ev.Description = s.Redact(ev.Description)
 	for _, text := range []*string{&ev.Message, &ev.Cause, &ev.Why} {
 		*text = s.RedactMessage(*text, scrolls.Key(ev.Key))
 	}
@@ -231,13 +246,14 @@ func (ev *Event) redact(s *scrolls.Secrets) {
 
 func (d Activity) redacted(s *scrolls.Secrets) Activity {
 	d.What, d.Command = s.RedactMessage(d.What, d.Key), s.RedactMessage(d.Command, d.Key)
+	d.Description = s.Redact(d.Description)
 	return d
 }
 
 func (f *Failure) redact(s *scrolls.Secrets) {
 	key := scrolls.Key(f.Key)
 	f.Message, f.Cause, f.Hint = s.RedactMessage(f.Message, key), s.RedactMessage(f.Cause, key), s.RedactMessage(f.Hint, key)
-	f.attemptCause = s.RedactMessage(f.attemptCause, key)
+	f.attemptCause, f.Description = s.RedactMessage(f.attemptCause, key), s.Redact(f.Description)
 	if f.undoErr != nil && s.RedactMessage(f.undoErr.prefix(), key) != f.undoErr.prefix() {
 		f.undoErr = nil
 	}

@@ -69,7 +69,8 @@ func (c appliedCheck) name() string {
 
 // equals reports whether g declares the same check. The key is not enough, because it omits the expected result.
 func (c appliedCheck) equals(g *scrolls.Glyph) bool {
-	return c.Glyph.Key == g.Key && bytes.Equal(host.Encode(c.Glyph.Attrs), host.Encode(g.Attrs))
+	content := func(a scrolls.Attrs) []byte { return host.Encode(port.Without(a, "description")) }
+	return c.Glyph.Key == g.Key && bytes.Equal(content(c.Glyph.Attrs), content(g.Attrs))
 }
 
 // listChecks returns the checks of the applied scrolls. A non-empty except argument names a scroll to omit.
@@ -138,7 +139,11 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 			err = c.runOnce(ctx, before.Checks[i])
 		}
 		if failed, ok := errors.AsType[*checks.Error](err); ok {
-			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(failed.Err.Error())})
+			cause := failed.Err.Error()
+			if failed.Description != "" {
+				cause = fmt.Sprintf(`"%s" does not hold: %s`, failed.Description, cause)
+			}
+			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(cause)})
 		}
 	}
 	return worse, notes

@@ -125,6 +125,8 @@ type Failure struct {
 	Cause       string            `json:"cause"`
 	Diagnostics []host.Diagnostic `json:"diagnostics"`
 	Hint        string            `json:"hint,omitempty"` // advice for the user
+	// Description is the scroll's own text for the command that failed.
+	Description string `json:"description,omitempty"`
 
 	err error
 	// undoErr is the undoError that err wraps, if any. It is cleared if the step's name contains a secret.
@@ -233,9 +235,17 @@ func (r *Report) leaf(path string) *LeafReport {
 	return l
 }
 
+// description returns the scroll's own text for a declared key, or "".
+func (r *Report) description(key scrolls.Key) string {
+	if r.Plan == nil {
+		return ""
+	}
+	return reconcilers.Description(r.Plan.InForce(key))
+}
+
 // addFailure adds an error to a leaf's report, redacted and with a hint.
 func (r *Report) addFailure(leaf string, err error) {
-	f := Failure{Key: string(failedKey(err)), Message: errorMessage(err), err: err}
+	f := Failure{Key: string(failedKey(err)), Message: errorMessage(err), Description: r.description(failedKey(err)), err: err}
 	f.Cause, f.Diagnostics = splitDiagnostics(err)
 	f.undoErr, _ = errors.AsType[*undoError](err)
 	if attempt, ok := errors.AsType[*attemptUndoError](err); ok {

@@ -288,6 +288,9 @@ func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 	write := func(column int, text string) {
 		fmt.Fprintf(b, "%s%s\n", indent(column), strings.Join(plan.Lines(text, out.Columns(column)), "\n"+indent(column)))
 	}
+	if f.Description != "" {
+		write(textIndent, f.Description)
+	}
 	log, why := findLogCause(f.Diagnostics)
 	if why != "" {
 		write(textIndent, f.Diagnostics[log].Of+": "+why)

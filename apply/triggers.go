@@ -103,7 +103,7 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 	if ran {
 		x.monitor.AddTrigger(t.Trigger, t.Glyph, t.Resource)
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
-		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
+		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action, Description: reconcilers.Description(t.Glyph)})
 	}
 	if ran && !x.isRefiring { // firing again after an undo must not set off chained triggers
 		x.triggers.queueFollowers(t)

@@ -65,7 +65,7 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 			continue
 		}
 		m := entry(c)
-		m.Found = cmp.Or(c.Cause, c.Reason) // prefer Cause: Reason also describes the repair
+		m.Found = port.JoinReasons(c.Description, cmp.Or(c.Cause, c.Reason)) // prefer Cause: Reason also describes the repair
 		m.By, m.Diff = ByHost, c.Diff
 	}
 	if wanted == nil {

@@ -18,6 +18,7 @@ func (p *Plan) HTML(w io.Writer) error {
 		shown := markup.Leaf{Path: leaf.Path, IsRemoved: leaf.Gone, Totals: port.JoinReasons(tally.Todo(), tally.Rest())}
 		for i, c := range leaf.Changes {
 			verb := VerbOf(c)
+			leaf.Changes[i].Reason = shownReason(c)
 			shown.Changes = append(shown.Changes, markup.Change{Change: &leaf.Changes[i], Verb: string(verb), Symbol: verb.symbol()})
 		}
 		page.Leaves = append(page.Leaves, shown)

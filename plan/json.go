@@ -24,6 +24,8 @@ type Document struct {
 	Changes       []ChangeJSON  `json:"changes"`
 	Updates       int           `json:"updates"`
 	Due           []string      `json:"due"`
+	Triggered     []runJSON     `json:"triggered,omitempty"`
+	Checks        []checkJSON   `json:"checks,omitempty"`
 	Recovers      *Recovery     `json:"recovers"`
 	Busy          *state.Holder `json:"busy"`        // null unless another golem is running
 	RollbackTo    *int          `json:"rollback_to"` // null unless the run is a rollback
@@ -70,6 +72,7 @@ type ChangeJSON struct {
 	Op           state.Op    `json:"op"`
 	Effect       port.Effect `json:"effect"`
 	Reason       string      `json:"reason"`
+	Description  string      `json:"description,omitempty"`
 	Detail       string      `json:"detail"`
 	Before       any         `json:"before"`
 	After        any         `json:"after"`
@@ -120,7 +123,7 @@ func (p *Plan) ChangesJSON() []ChangeJSON {
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: validUTF8(reasonInJSON(c)), Detail: validUTF8(c.Detail),
 			Before: c.Before, After: c.After, Diff: validUTF8(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
 			Irreversible: append(irreversible, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesSharing(c.Key),
-			Services: c.Services,
+			Services: c.Services, Description: validUTF8(c.Description),
 		})
 	}
 	return all
@@ -135,6 +138,7 @@ func (p *Plan) Outline() Document {
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
 		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...),
 	}
+	d.Triggered, d.Checks = p.dueJSON()
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back
 	}

@@ -173,6 +173,8 @@ type RevisionChange struct {
 	Changed bool         `json:"changed"`
 	Reason  string       `json:"reason"`
 	Status  state.Status `json:"status"`
+
+	Description string `json:"description,omitempty"`
 }
 
 // A DeclaredLeaf lists the keys that a leaf declares in a revision.
@@ -195,6 +197,7 @@ func ShowRevision(r *state.Revision, steps []*state.Step, previous *state.Revisi
 			}
 			doc.Changes = append(doc.Changes, RevisionChange{
 				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: validUTF8(secrets.Redact(part.Reason)), Status: s.Status,
+				Description: secrets.Redact(reconcilers.Description(cmp.Or(part.New, part.Old))),
 			})
 		}
 	}
@@ -231,7 +234,7 @@ func (d *RevisionDoc) Text(out *Printer) error {
 	}
 	var changes []string
 	for _, c := range d.Changes {
-		became := Printable(c.Reason)
+		became := Printable(port.JoinReasons(c.Description, c.Reason))
 		switch c.Status {
 		case state.Done:
 		case state.Reversed:

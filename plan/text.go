@@ -102,6 +102,9 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 	}
 }
 
+// shownReason returns the text after a change's verb.
+func shownReason(c port.Change) string { return port.JoinReasons(c.Description, c.Reason) }
+
 // writeChange writes the symbol, key, verb and reason of a change, followed by its diff. Text that does not fit beside
 // the key moves to the next line.
 func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
@@ -109,7 +112,7 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	if out.style.Verbose {
 		c.Reason = port.JoinReasons(c.Reason, c.VerboseReason, c.Detail)
 	}
-	key, reason := Printable(string(c.Key)), Printable(c.Reason)
+	key, reason := Printable(string(c.Key)), Printable(shownReason(c))
 	const verbColumn, indent = 9, 6
 	colorize := func(text string) string { return out.colorize(verb.symbol(), text) }
 	head := "  " + colorize(verb.symbol()) + " "

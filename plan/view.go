@@ -6,9 +6,7 @@ import (
 	"strings"
 
 	"golem/plan/internal/layout"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 	"golem/state"
 )
 
@@ -41,19 +39,6 @@ type ByProductView struct {
 	port.ByProduct
 }
 
-// A RunView is a triggered action on something other than a systemd unit, like rerunning a command glyph.
-type RunView struct {
-	Action string      `json:"Action"`
-	Key    scrolls.Key `json:"Key"`
-	Reason string      `json:"Reason"`
-}
-
-// A CheckView describes a check that a leaf must pass.
-type CheckView struct {
-	Leaf string `json:"Leaf"`
-	Text string `json:"Text"`
-}
-
 // View returns the printable content of the plan.
 func (p *Plan) View() *View {
 	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
@@ -72,18 +57,7 @@ func (p *Plan) View() *View {
 			v.ByProducts = append(v.ByProducts, ByProductView{p.redactor().Redact(t.Resource), *byProduct})
 		}
 	}
-	for _, d := range p.Due {
-		if d.Effect != nil && d.Effect.Unit == "" {
-			v.Runs = append(v.Runs, RunView{d.Action, d.Glyph.Key, d.Effect.Reason})
-		}
-	}
-	for _, c := range p.Checks {
-		text := p.redactor().Redact(checks.Text(c.Glyph))
-		if c.Skipped {
-			text += " (skipped: this is a file tree, not a running host)"
-		}
-		v.Checks = append(v.Checks, CheckView{c.Leaf, text})
-	}
+	v.Runs, v.Checks = p.runViews(), p.checkViews()
 	return v
 }
 
@@ -123,13 +97,13 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	if !v.Empty {
 		out.writeData(b, v.Data)
 	}
-	var runs, checks, warnings, irreversible []string
+	var warnings, irreversible []string
 	adopted, changed := 0, 0
 	for _, leaf := range v.Leaves {
 		out.writeLeaf(p, leaf)
 		for _, c := range leaf.Changes {
 			for _, effect := range c.Irreversible {
-				irreversible = append(irreversible, out.row(string(c.Key), effect))
+				irreversible = append(irreversible, out.row(string(c.Key), port.JoinReasons(c.Description, effect)))
 			}
 			if c.Adopts {
 				adopted++
@@ -141,14 +115,8 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	}
 	out.writeByProducts(b, v.ByProducts)
 	out.writeKeptBack(b, v.Upgrade)
-	for _, r := range v.Runs {
-		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.LabeledText(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
-	}
-	for _, c := range v.Checks {
-		checks = append(checks, out.row(c.Leaf, c.Text))
-	}
-	layout.Section(b, out.Bold("Triggered"), runs)
-	layout.Section(b, out.Bold("Checks"), checks)
+	out.writeRuns(b, v.Runs)
+	out.writeChecks(b, v.Checks)
 	for _, w := range v.Warnings {
 		warnings = append(warnings, out.row(w.Key, w.Message))
 	}

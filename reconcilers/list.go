@@ -355,3 +355,11 @@ func FreesPorts(t *port.Turn) bool {
 	_, tracksPorts := Reconcilers[t.Sort].(port.PortTeller)
 	return t.Acts && t.RunsPrograms && !tracksPorts
 }
+
+// Description returns the scroll's own text for g, or "". g may be nil.
+func Description(g *scrolls.Glyph) string {
+	if g == nil || KindOf(g.Kind) == nil {
+		return ""
+	}
+	return KindOf(g.Kind).Description(g)
+}

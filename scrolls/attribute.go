@@ -52,6 +52,10 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 			describeType(spec.Type), why, withLeadingSpace(spec.Hint)), attr.Expr.Range())
 		return
 	}
+	if secret && spec.DisplayOnly {
+		g.Attrs[attr.Name] = l.publicText(attr.Expr, ctx)
+		return
+	}
 	if secret {
 		g.Secret = append(g.Secret, attr.Name)
 		g.recordGeneratedSecrets(marks)

@@ -1,6 +1,10 @@
 package scrolls
 
-import "github.com/zclconf/go-cty/cty"
+import (
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+)
 
 // A Kind is the schema of a kind of glyph, like file or service. It consists of data and pure functions, and never
 // accesses a host.
@@ -53,6 +57,17 @@ func (k *Kind) KeyOf(a Attrs) Key {
 	return MakeKey(k.Name, k.Identity(a)...)
 }
 
+// Description returns g's DisplayOnly argument as one line, or "" if g has none.
+func (k *Kind) Description(g *Glyph) string {
+	for i := range k.Attrs {
+		if k.Attrs[i].DisplayOnly {
+			text, _ := g.Attrs[k.Attrs[i].Name].(string)
+			return strings.Join(strings.Fields(text), " ")
+		}
+	}
+	return ""
+}
+
 // A Brought is a glyph that another glyph implies (see Kind.Brings).
 type Brought struct {
 	Kind  string
@@ -91,6 +106,9 @@ type Attr struct {
 	Null bool
 	// Secret makes the value always sensitive.
 	Secret bool
+	// DisplayOnly marks a string that only describes the glyph to people. The loader replaces its sensitive parts, so
+	// the string never makes the glyph sensitive.
+	DisplayOnly bool
 	// Exposed names the place where every user of the host can read the value: InArguments, InContent, or a file like
 	// "/etc/passwd". The plan warns if the value is sensitive. Empty: there is no such place.
 	Exposed string

@@ -46,6 +46,15 @@ func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.Eval
 	g.Masked[attr.Name] = value.AsString()
 }
 
+// publicText evaluates a sensitive string with Hidden in place of each sensitive part.
+func (l *loader) publicText(expr hclsyntax.Expression, ctx *hcl.EvalContext) string {
+	value, ok := masker{l: l, ctx: ctx}.mask(expr)
+	if !ok || value.Type() != cty.String {
+		return Hidden
+	}
+	return mask.ReplaceTokens(value.AsString(), Hidden)
+}
+
 // mask evaluates expr with tokens for its sensitive parts. It fails on a sensitive condition or loop collection.
 func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
 	actual, diags := expr.Value(m.ctx)

@@ -33,6 +33,16 @@ var monitorAttr = scrolls.Attr{
 	Doc: "With `true`, the check fails a run only if it passed before that run. `golem check` always makes it.",
 }
 
+var descriptionAttr = scrolls.Attr{
+	Name: "description", Type: cty.String, DisplayOnly: true,
+	Doc: "What holds if the check passes, like `\"the shop answers\"`. golem shows this in place of the other arguments.",
+}
+
+func withoutDescription(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, descriptionAttr.Name) }
+
+// Description returns the scroll's own text for a check of any kind, or "".
+func Description(g *scrolls.Glyph) string { return commandKind.Description(g) }
+
 // IsMonitor reports whether a check has monitor = true. Such a check fails an apply only if it passed before the apply.
 func IsMonitor(g *scrolls.Glyph) bool { return argumentsOf(g.Attrs).monitor }
 
@@ -77,7 +87,9 @@ var httpKind = scrolls.Kind{
 		{Name: "headers", Type: cty.Map(cty.String), Doc: "Headers to send, like `Host` or `Authorization`. They do not follow a redirect to another host."},
 		timeoutAttr,
 		monitorAttr,
+		descriptionAttr,
 	},
+	Canonical: withoutDescription,
 	Identity: func(a scrolls.Attrs) []string {
 		args := argumentsOf(a)
 		if args.resolve != "" {
@@ -116,8 +128,10 @@ var tcpKind = scrolls.Kind{
 		{Name: "address", Type: cty.String, Required: true, Doc: "The host and port, like `127.0.0.1:22`."},
 		timeoutAttr,
 		monitorAttr,
+		descriptionAttr,
 	},
-	Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).address} },
+	Canonical: withoutDescription,
+	Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).address} },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
 		problems := port.CheckDuration(a, "timeout")
 		address := argumentsOf(a).address
@@ -143,8 +157,10 @@ var commandKind = scrolls.Kind{
 		},
 		timeoutAttr,
 		monitorAttr,
+		descriptionAttr,
 	},
-	Identity: func(a scrolls.Attrs) []string { return argumentsOf(a).run },
+	Canonical: withoutDescription,
+	Identity:  func(a scrolls.Attrs) []string { return argumentsOf(a).run },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
 		problems := port.CheckDuration(a, "timeout")
 		if run := argumentsOf(a).run; len(run) == 0 || run[0] == "" {
@@ -160,8 +176,10 @@ var unitKind = scrolls.Kind{
 		{Name: "unit", Type: cty.String, Required: true, Doc: "The unit's name. Without a suffix it means a service."},
 		{Name: "for", Type: cty.String, Default: "`5s`", Doc: "How long it must keep running."},
 		monitorAttr,
+		descriptionAttr,
 	},
-	Identity: func(a scrolls.Attrs) []string { return []string{systemd.FullName(argumentsOf(a).unit)} },
+	Canonical: withoutDescription,
+	Identity:  func(a scrolls.Attrs) []string { return []string{systemd.FullName(argumentsOf(a).unit)} },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
 		return append(port.CheckDuration(a, "for"), systemd.CheckName("unit", argumentsOf(a).unit)...)
 	},
@@ -227,6 +245,9 @@ func Text(g *scrolls.Glyph) string {
 	case "command":
 		return host.CommandText(args.run) + " succeeds"
 	}
+	if stayTime(g.Attrs) <= time.Millisecond {
+		return systemd.FullName(args.unit) + " is running"
+	}
 	return fmt.Sprintf("%s stays up for %s", systemd.FullName(args.unit), stayTime(g.Attrs))
 }
 
@@ -246,16 +267,22 @@ func Run(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 	if len(g.Secret) > 0 {
 		err = errors.New("it does not hold (why is secret)")
 	}
-	return &Error{g.Kind, err}
+	return &Error{g.Kind, err, Description(g)}
 }
 
 // An Error is the failure of a check, as Run returns it.
 type Error struct {
-	Kind string
-	Err  error
+	Kind        string
+	Err         error
+	Description string
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("check %s: %s", e.Kind, e.Err) }
+func (e *Error) Error() string {
+	if e.Description != "" {
+		return fmt.Sprintf(`"%s" does not hold: check %s: %s`, e.Description, e.Kind, e.Err)
+	}
+	return fmt.Sprintf("check %s: %s", e.Kind, e.Err)
+}
 
 func (e *Error) Unwrap() error { return e.Err }
 
@@ -280,7 +307,9 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 		}
 		return conn.Close()
 	case "command":
-		_, err := w.Host.Do(ctx, host.Command{Argv: args.run, ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout})
+		_, err := w.Host.Do(ctx, host.Command{
+			Argv: args.run, ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout, Description: Description(g),
+		})
 		return err
 	}
 	return tryUnit(ctx, w, systemd.FullName(args.unit), stayTime(g.Attrs))

@@ -127,9 +127,9 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 	case said.unsure != "":
 		now.Unsure = said.unsure
 	case said.runs:
-		now.Asks = said.why
+		now.Asks = said.planText(v.Glyph)
 	case now.Ran == "":
-		now.Rest = said.why
+		now.Rest = said.planText(v.Glyph)
 	}
 	return now, nil
 }
@@ -180,7 +180,8 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		to.Irreversible = append(to.Irreversible, unknownOriginal)
 	}
 	if v.Old != nil && Kind.CID(v.Old) != Kind.CID(g) && !v.NoDiff {
-		to.Diff = port.Unified([]byte(argumentsText(v.Old)), []byte(argumentsText(g)))
+		withGuards := !isDescribed(g)
+		to.Diff = port.Unified([]byte(argumentsText(v.Old, withGuards)), []byte(argumentsText(g, withGuards)))
 	}
 	switch {
 	case to.To.way == restoring:
@@ -225,7 +226,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		}
 	}
 	if now.Unsure != "" {
-		to.AddNote("apply decides whether it is needed, by running `" + now.Unsure + "`")
+		to.AddNote(unsureText(g, now.Unsure))
 		to.Missing = missing(ctx, w, g, now.Unsure)
 	}
 	if captures(g) {

@@ -33,6 +33,11 @@ var Kind = port.Kind{
 				Doc: "In a module: whether `name` alone is the key, without the module's path. The module's block can then be renamed freely. " +
 					"Let `name` say what on the host the command is about.",
 			},
+			{
+				Name: "description", Type: cty.String, DisplayOnly: true,
+				Doc: "What the command does, like `\"migrate the database\"`. golem shows this in place of the command line and the guards, " +
+					"but still shows a new or changed `run`. Changing it runs nothing.",
+			},
 			argvAttr("run", "The program and its arguments, each taken literally. The program is an absolute path, or a name that golem "+
 				"looks up in root's usual directories.", true),
 			argvAttr("undo", "The command that undoes it, written like `run`. Without `capture`, golem keeps no backup of what it deletes.", false),
@@ -95,7 +100,7 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "global", "timeout", "retry", "triggered_by", "sensitive", "on_change")
+			return port.Without(a, "name", "global", "description", "timeout", "retry", "triggered_by", "sensitive", "on_change")
 		},
 	},
 	UndoWords: func(g *scrolls.Glyph) []string { return argumentsOf(g.Attrs).undo },

@@ -35,6 +35,17 @@ type answer struct {
 	unsure string
 }
 
+// planText explains the answer of g's guards in a plan.
+func (a answer) planText(g *scrolls.Glyph) string {
+	switch {
+	case !isDescribed(g):
+		return a.why
+	case a.runs:
+		return "it is needed"
+	}
+	return "it is not needed"
+}
+
 // hasGuards reports whether a glyph has `creates`, `unless` or `onlyif`.
 func hasGuards(g *scrolls.Glyph) bool {
 	args := argumentsOf(g.Attrs)
@@ -248,6 +259,10 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 	c := host.Command{
 		Argv: args.argv(attr), Dir: "/", ClipOutput: true, Timeout: timeout,
 		Secret: slices.Contains(g.Secret, attr), Changes: attr == "run" || attr == "undo", OwnLocale: true,
+		Description: Kind.Description(g),
+	}
+	if attr == "undo" && c.Description != "" {
+		c.Description = "undo: " + c.Description
 	}
 	if args.hasStdin && attr == "run" {
 		c.Stdin, c.StdinIsFile = []byte(args.stdin), true

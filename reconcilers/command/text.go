@@ -39,14 +39,35 @@ func shownArgv(g *scrolls.Glyph, attr string) string {
 	return host.CommandText(argumentsOf(g.Attrs).argv(attr))
 }
 
+// isDescribed reports whether g has a `description`, which the plan shows in place of the guards.
+func isDescribed(g *scrolls.Glyph) bool { return Kind.Description(g) != "" }
+
+// shownAttr returns the plan's name for one of g's attributes.
+func shownAttr(g *scrolls.Glyph, attr string) string {
+	if isDescribed(g) && (attr == "unless" || attr == "onlyif") {
+		return "condition"
+	}
+	return attr
+}
+
+// unsureText says that only the apply can run the guard in attr.
+func unsureText(g *scrolls.Glyph, attr string) string {
+	const text = "apply decides whether it is needed"
+	if isDescribed(g) {
+		return text
+	}
+	return text + ", by running `" + attr + "`"
+}
+
 // changedAttrs names the attrs that differ between old and g, as in "its run and its env change"; "" if none does.
 func changedAttrs(old, g *scrolls.Glyph, attrs ...string) string {
 	var all []string
 	for _, attr := range attrs {
 		if old != nil && string(host.Encode(old.Attrs[attr])) != string(host.Encode(g.Attrs[attr])) {
-			all = append(all, "its "+attr)
+			all = append(all, "its "+shownAttr(g, attr))
 		}
 	}
+	all = slices.Compact(all)
 	if len(all) == 1 {
 		all[0] += " changes"
 	} else if len(all) > 1 {
@@ -56,10 +77,14 @@ func changedAttrs(old, g *scrolls.Glyph, attrs ...string) string {
 }
 
 // argumentsText formats a command's arguments, one per line, as input for a diff.
-func argumentsText(g *scrolls.Glyph) string {
+func argumentsText(g *scrolls.Glyph, withGuards bool) string {
 	args := argumentsOf(g.Attrs)
 	var b strings.Builder
-	for _, attr := range []string{"run", "undo", "found", "unless", "onlyif"} {
+	attrs := []string{"run", "undo", "found"}
+	if withGuards {
+		attrs = append(attrs, "unless", "onlyif")
+	}
+	for _, attr := range attrs {
 		if argv := args.argv(attr); len(argv) > 0 {
 			fmt.Fprintf(&b, "%s: %s\n", attr, host.CommandText(argv))
 		}

@@ -17,6 +17,9 @@ import (
 
 // Foretell returns the plan's entry for running a command because a glyph in its `triggered_by` changes.
 func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
+	if isDescribed(g) {
+		return &port.UnitEffect{Do: "run", Reason: "runs " + phrase(g), Caveat: caveatOf(w, g)}, nil
+	}
 	var more []string
 	if len(argumentsOf(g.Attrs).onlyIf) > 0 {
 		more = append(more, "if its `onlyif` succeeds then")
@@ -28,6 +31,20 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 		}
 	}
 	return &port.UnitEffect{Do: "run", Reason: strings.Join(more, "; ")}, nil
+}
+
+// caveatOf returns the remark that follows the description of a triggered command, or "".
+func caveatOf(w *port.World, g *scrolls.Glyph) string {
+	isRollback := len(w.TakenBack) > 0
+	switch {
+	case hasUndo(g) || captures(g):
+		return ""
+	case !isRollback:
+		return "cannot be undone"
+	case len(argumentsOf(g.Attrs).onlyIf) > 0:
+		return "only if needed; what it did before this rollback stays"
+	}
+	return "what it did before this rollback stays"
 }
 
 // triggered returns the version of a command to run when a glyph in its `triggered_by` changes. That is the version in

@@ -83,6 +83,10 @@ func describeVersionChange(v view, old *scrolls.Glyph, to *target) {
 	case v.Now.Asks != "" && runsOnCopy(v.Glyph) && to.To.way == repairing:
 		to.Reason = v.Now.Asks
 		to.AddNote(does + ", and puts in place only what is missing")
+	case isDescribed(v.Glyph) && v.Old != nil && runID(v.Old) == runID(v.Glyph):
+		to.Reason, to.VerboseReason = v.Now.Asks, does
+	case isDescribed(v.Glyph):
+		to.Reason = does
 	case v.Now.Asks != "" && v.Old != nil:
 		to.Reason = v.Now.Asks
 		to.AddNote(does)

@@ -58,6 +58,8 @@ type Command struct {
 	// ToldBy lists the files, with symlinks resolved, that fully determine the command's output. To find out if the output
 	// has changed, a later run checks these files instead of running the command again; see Trace.
 	ToldBy []string `json:",omitempty"`
+	// Description, if set, replaces the command line in the progress display.
+	Description string `json:"-"`
 	// Secret hides the arguments in all messages.
 	Secret  bool
 	Timeout time.Duration

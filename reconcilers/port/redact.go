@@ -94,6 +94,7 @@ func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 		if c.Services != nil { // compose: the remaining texts quote no env value, and redacting a value like "2" would hide counts
 			own = func(text string) string { return rewrite("", text) }
 		}
+		c.Description = rewrite("", c.Description)
 		reason := own(c.Reason)
 		if c.Cause == c.Reason {
 			c.Cause = reason

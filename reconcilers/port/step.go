@@ -109,7 +109,7 @@ func (t *Turn) Supersede(kind *Kind, key scrolls.Key, g *scrolls.Glyph, reason s
 // Part adds one glyph's change to both t.Changes and t.Step.
 func (t *Turn) Part(kind *Kind, key scrolls.Key, old, next *scrolls.Glyph, op state.Op, c Change, changed bool) {
 	g := cmp.Or(next, old)
-	c.Key, c.Kind, c.Op = key, g.Kind, op
+	c.Key, c.Kind, c.Op, c.Description = key, g.Kind, op, kind.Description(g)
 	c.keepCause()
 	t.Changes = append(t.Changes, c)
 	leaf := t.Leaf

@@ -200,6 +200,8 @@ type Change struct {
 	Op     state.Op    `json:"Op"`
 	Effect Effect      `json:"Effect"`
 	Reason string      `json:"Reason"`
+	// Description is the scroll's own text for a command, or "".
+	Description string `json:"Description,omitempty"`
 	// Cause is the part of Reason that explains the change: in a repair, how the host differs. It defaults to the whole
 	// Reason. Notes are the parts that AddNote appended.
 	Cause string   `json:"-"`
@@ -274,6 +276,8 @@ type UnitEffect struct {
 	Unit   string      `json:"Unit"`
 	Key    scrolls.Key `json:"Key"` // the glyph that causes the action
 	Reason string      `json:"Reason"`
+	// Caveat follows the description of a triggered command, like "cannot be undone".
+	Caveat string `json:"-"`
 	// Done is the report's text for the finished action. If empty, the report uses Do and Reason.
 	Done string `json:"Done"`
 	// Todo describes a manual action that the user must take in any case, or is "".

@@ -55,6 +55,8 @@ type Result struct {
 	Check   string `json:"check"`
 	Outcome string `json:"outcome"`
 	Cause   string `json:"cause,omitempty"`
+	// Description, if set, is shown in place of Check.
+	Description string `json:"description,omitempty"`
 }
 
 func (opts *options) run(ctx context.Context, env *command.Env) error {
@@ -185,10 +187,13 @@ func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *sta
 }
 
 func runCheck(ctx context.Context, env *command.Env, w *port.World, g *scrolls.Glyph) Result {
-	r := Result{Check: env.Host.Secrets.Redact(checks.Text(g)), Outcome: Passed}
+	r := Result{Check: env.Host.Secrets.Redact(checks.Text(g)), Description: env.Host.Secrets.Redact(checks.Description(g)), Outcome: Passed}
 	if !checks.CanRun(env.Host, g) {
 		r.Outcome = Skipped
 	} else if err := checks.Run(ctx, w, g); err != nil {
+		if failed, ok := errors.AsType[*checks.Error](err); ok {
+			failed.Description = "" // the result has the description already
+		}
 		r.Outcome, r.Cause = Failed, env.Host.Secrets.RedactMessage(err.Error())
 	}
 	return r
@@ -245,7 +250,7 @@ func printResults(out *plan.Printer, results []Result) error {
 			folded[family]++
 			continue
 		}
-		rows = append(rows, []string{r.Outcome, cmp.Or(plan.Printable(r.Name), "-"), cmp.Or(plan.Printable(r.Leaf), "-"), plan.Printable(r.Check)})
+		rows = append(rows, []string{r.Outcome, cmp.Or(plan.Printable(r.Name), "-"), cmp.Or(plan.Printable(r.Leaf), "-"), plan.Printable(cmp.Or(r.Description, r.Check))})
 	}
 	for _, family := range slices.Sorted(maps.Keys(folded)) {
 		rows = append(rows, []string{Passed, "-", "-", family + ":NAME, for " + plan.Count(folded[family], "unit", "units")})

@@ -7,6 +7,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	"golem/reconcilers/port"
 )
 
 // eventText formats an event as a log line. It returns "" for events that are not worth logging.
@@ -23,10 +24,16 @@ func eventText(ev apply.Event) string {
 			return "" // another glyph replaced this one, and has its own event
 		}
 		text = ev.Did.Done() + " " + ev.Key
+		if ev.Description != "" && !ev.Unchanged {
+			text = "finished: " + ev.Description
+		}
 	case "triggered":
 		text = cmp.Or(triggerPastTense[ev.Message], ev.Message) + " " + ev.Key
+		if ev.Description != "" {
+			text = "finished: " + ev.Description
+		}
 	case "checking":
-		text = "checking that " + ev.Message
+		text = "checking that " + cmp.Or(ev.Description, ev.Message)
 	case "retrying":
 		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), failureReason(ev))
 		if ev.Early {
@@ -35,7 +42,7 @@ func eventText(ev apply.Event) string {
 			text = fmt.Sprintf("attempt %d failed like the first, trying again in %s", ev.Attempt, plan.Seconds(ev.Delay))
 		}
 	case "alive":
-		text = apply.About(ev.Key, ev.Message)
+		text = cmp.Or(ev.Description, apply.About(ev.Key, ev.Message))
 		if ev.Elapsed > 0 {
 			text = fmt.Sprintf("still running after %s: %s", plan.Seconds(ev.Elapsed), text)
 		}
@@ -65,7 +72,7 @@ func eventText(ev apply.Event) string {
 
 // failureReason joins the log line that explains a failure (ev.Why), if any, with golem's own error.
 func failureReason(ev apply.Event) string {
-	return strings.TrimPrefix(ev.Why+"; "+apply.About(ev.Key, ev.Cause), "; ")
+	return port.JoinReasons(ev.Description, ev.Why, apply.About(ev.Key, ev.Cause))
 }
 
 var triggerPastTense = map[string]string{"reload": "reloaded", "restart": "restarted"}

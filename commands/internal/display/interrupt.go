@@ -1,7 +1,6 @@
 package display
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -39,7 +38,7 @@ func (w *Run) printInterruptNotice() {
 		return
 	}
 	text := "interrupted; undoing the unfinished part."
-	if step := apply.About(string(at.Key), cmp.Or(at.Command, at.What)); step != "" {
+	if step := at.Text(); step != "" {
 		text = "interrupted; finishing " + plan.Printable(step) + ", then undoing the unfinished part."
 	}
 	w.Close()

@@ -1,7 +1,6 @@
 package display
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -240,7 +239,7 @@ func (v *liveView) renderLeaf(l *liveLeaf, width int, current bool) (mark, text 
 }
 
 func (v *liveView) activityText(l *liveLeaf) string {
-	text := apply.About(string(v.activity.Key), cmp.Or(v.activity.Command, v.activity.What))
+	text := v.activity.Text()
 	if v.activity.Command == "" && v.activity.What == "" && l.batchSize > 1 {
 		text += fmt.Sprintf(" and %d more", l.batchSize-1)
 	}

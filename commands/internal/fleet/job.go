@@ -302,7 +302,7 @@ func (j *Job) SendActivity(d apply.Doing) {
 	if !j.SendProgress {
 		return
 	}
-	text := apply.About(string(d.Key), cmp.Or(d.Command, d.What))
+	text := d.Text()
 	if d.Leaf != "" && text != "" {
 		text = plan.LeafName(d.Leaf) + ": " + text
 	}

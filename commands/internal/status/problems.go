@@ -115,7 +115,7 @@ func (h *Host) sortProblems() {
 func (h *Host) addScrollProblems(s Scroll) {
 	name := " --name " + host.CommandText([]string{s.Name})
 	for _, c := range s.FailingChecks {
-		h.AddProblem(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
+		h.AddProblem(Check, s.Name, `"`+cmp.Or(c.Description, c.Name)+`" does not hold: `+c.Cause, "golem check"+name)
 	}
 	h.addFailedUnits(Unit, s.Name, s.FailedUnits...)
 	h.addFailedRun(s.Name, s.LastRun, "golem show"+name)

@@ -70,6 +70,8 @@ type ManagedCheckout struct {
 type Finding struct {
 	Name  string `json:"name"`
 	Cause string `json:"cause"`
+	// Description, if set, is shown in place of a check's Name.
+	Description string `json:"description,omitempty"`
 }
 
 // A Run is the result of one run of golem.

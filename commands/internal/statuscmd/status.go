@@ -229,7 +229,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 			own.Checks++
 		}
 		if r.Outcome == checkcmd.Failed {
-			own.FailingChecks = append(own.FailingChecks, status.Finding{Name: r.Check, Cause: c.env.UI.OneLine(r.Cause)})
+			own.FailingChecks = append(own.FailingChecks, status.Finding{Name: r.Check, Description: r.Description, Cause: c.env.UI.OneLine(r.Cause)})
 		}
 	}
 	c.Scrolls = append(c.Scrolls, own)
