@@ -126,7 +126,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 		if leaf.Gone {
 			continue
 		}
-		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.DeclaredNeeds}
+		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.DeclaredNeeds, InModule: leaf.InModule}
 		for _, c := range e.plan.ChecksOf(leaf.Path) {
 			d.Checks = append(d.Checks, c.Glyph)
 		}
@@ -156,7 +156,7 @@ func readLeafSettings(h historyReader, lineage string, revision int) (leafSettin
 	}
 	for _, d := range rev.Declared {
 		if _, ok := all[d.Leaf]; !ok {
-			all[d.Leaf] = state.Declared{Policy: d.Policy, Checks: d.Checks, Needs: d.Needs}
+			all[d.Leaf] = state.Declared{Policy: d.Policy, Checks: d.Checks, Needs: d.Needs, InModule: d.InModule}
 		}
 	}
 	return all, nil

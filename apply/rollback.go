@@ -297,7 +297,7 @@ func scrollFromRevision(rev *state.Revision) (*scrolls.Scroll, error) {
 		if d.Policy != nil {
 			leaf.Policy = *d.Policy
 		}
-		leaf.Needs = d.Needs
+		leaf.Needs, leaf.InModule = d.Needs, d.InModule
 		for _, g := range d.Glyphs {
 			if reconcilers.KindOf(g.Kind) == nil {
 				unknown = append(unknown, string(g.Key))

@@ -42,10 +42,14 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	return all
 }
 
-// writeData writes the values that the scroll read from the host. Empty results appear only with --verbose.
+// writeData writes the values that the scroll read from the host. Empty results and the values of modules appear only
+// with --verbose.
 func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 	var lines []string
 	for _, d := range all {
+		if isInModule := strings.Contains(d.Name, "/data."); isInModule && !out.style.Verbose {
+			continue
+		}
 		addLine := func(name, text string) {
 			lines = append(lines, "  "+out.width.Clip(name+"  "+Printable(text), 2))
 		}

@@ -240,7 +240,7 @@ func (pl *planner) listLeaves() {
 	pl.addLeaves(removedAfter[""]...)
 	for _, leaf := range pl.Scroll.Leaves {
 		if pl.isLeafSelected(leaf) {
-			pl.addLeaves(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs})
+			pl.addLeaves(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs, InModule: leaf.InModule})
 		}
 		pl.addLeaves(removedAfter[leaf.Path]...)
 		pl.plan.completeLeaves[leaf.Path] = pl.isCompleteAfterRun(leaf)

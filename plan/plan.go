@@ -108,6 +108,8 @@ type Leaf struct {
 	Turns         []*port.Turn
 	// GoesOn is true if another part of the same leaf follows later in the plan.
 	GoesOn bool
+	// InModule is true if a module declares the leaf.
+	InModule bool
 
 	cachedUnchangedCount int // number of unchanged glyphs in a cached plan, which has no turns
 }

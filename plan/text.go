@@ -83,7 +83,7 @@ func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 	}
 }
 
-func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
+func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView, unlisted *unlistedCounts) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
@@ -95,8 +95,15 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView) {
 		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(truncateList(leaf.Needs), ", ")))
 	}
 	fmt.Fprintf(b, "\n%s\n", out.wrapHeading(title, Printable(leaf.Path)))
-	width := layout.ColumnWidth(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
-	for _, c := range leaf.Changes {
+	listed, own := out.listedChanges(leaf)
+	if len(listed) == 0 {
+		fmt.Fprintf(b, "  %s\n", out.width.HangingIndent(own.String()+" (--verbose lists them)", 2, 4))
+		return
+	}
+	unlisted.files += own.files
+	unlisted.recorded += own.recorded
+	width := layout.ColumnWidth(listed, func(c port.Change) scrolls.Key { return c.Key })
+	for _, c := range listed {
 		out.writeChange(&b.Builder, c, width)
 		b.FlushIfFull()
 	}
@@ -272,10 +279,12 @@ func (out *Printer) byProductList(group port.ByProduct, names []string) string {
 		shown = layout.ElideInnerPaths(shown)
 	}
 	mark, list := out.coloredSymbol(group.Op), Printable(strings.Join(shown, ", "))
-	switch group.Op {
-	case state.Install, state.Remove:
+	switch {
+	case group.Op == state.Install && len(names) > maxListedDependencies && !out.style.Verbose:
+		list = fmt.Sprintf("%d to install (--verbose lists them)", len(names))
+	case group.Op == state.Install, group.Op == state.Remove:
 		list = fmt.Sprintf("%d to %s: %s", len(names), group.Op, list)
-	case state.Noop:
+	case group.Op == state.Noop:
 		mark = out.Faint(verbRecord.symbol())
 	}
 	width := out.width

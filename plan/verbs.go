@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"golem/reconcilers/port"
@@ -184,15 +183,3 @@ func (l *Leaf) Verbs() map[string]Verb {
 	}
 	return all
 }
-
-// isLong reports whether the changes span several leaves and more than one screen, so that the plan needs totals at its
-// end.
-func (v *View) isLong() bool {
-	n := 0
-	for _, leaf := range v.Leaves {
-		n += len(leaf.Changes)
-	}
-	return n > changesPerScreen && slices.ContainsFunc(v.Leaves, func(l LeafView) bool { return len(l.Changes) > 0 && len(l.Changes) < n })
-}
-
-const changesPerScreen = 20

@@ -31,6 +31,8 @@ type LeafView struct {
 	Gone    bool          `json:"Gone"`
 	Changes []port.Change `json:"Changes"`
 	Needs   []string      `json:"Needs"`
+
+	InModule bool `json:"InModule,omitempty"`
 }
 
 // A ByProductView is the planned change to a by-product, like a package's dependency.
@@ -43,7 +45,7 @@ type ByProductView struct {
 func (p *Plan) View() *View {
 	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
-		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs})
+		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs, leaf.InModule})
 	}
 	for c := range p.EachChange {
 		v.KeptData = append(v.KeptData, c.KeptData...)
@@ -99,8 +101,9 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	}
 	var warnings, irreversible []string
 	adopted, changed := 0, 0
+	var unlisted unlistedCounts
 	for _, leaf := range v.Leaves {
-		out.writeLeaf(p, leaf)
+		out.writeLeaf(p, leaf, &unlisted)
 		for _, c := range leaf.Changes {
 			for _, effect := range c.Irreversible {
 				irreversible = append(irreversible, out.row(string(c.Key), port.JoinReasons(c.Description, effect)))
@@ -116,7 +119,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	out.writeByProducts(b, v.ByProducts)
 	out.writeKeptBack(b, v.Upgrade)
 	out.writeRuns(b, v.Runs)
-	out.writeChecks(b, v.Checks)
+	out.writeChecks(b, out.listedChecks(v, &unlisted))
 	for _, w := range v.Warnings {
 		warnings = append(warnings, out.row(w.Key, w.Message))
 	}
@@ -128,8 +131,11 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	b.WriteString(out.KeptData(v.KeptData))
 	layout.Section(b, out.Warn("Cannot be undone"), irreversible)
 	out.writeUnits(b, v.Effects)
-	if v.isLong() {
+	if v.isLong(out) {
 		out.writeLeafTotals(b, v.Leaves)
+	}
+	if text := unlisted.String(); text != "" {
+		out.writeNote(b, "Also in modules (--verbose lists them): "+text+".")
 	}
 	for _, key := range v.Unknown {
 		out.writeNote(b, string(key)+": golem does not know this kind; left as it is")

@@ -297,3 +297,14 @@ func TestAHandlerIsNotCalledIrreversible(t *testing.T) {
 	h.apply(file("/x", "1") + handler)
 	says(t, printed(t, plan.Style{}, h.plan(file("/x", "2")+handler).Text), "it has no undo: a rollback can only run it again")
 }
+
+func TestOnlyMoreThanTwentyNewDependenciesAreCounted(t *testing.T) {
+	text := func(n int, op state.Op, style plan.Style) string {
+		one := plan.ByProductView{Resource: "lib", ByProduct: port.ByProduct{Title: "Dependencies", Op: op}}
+		return printed(t, style, (&plan.View{ByProducts: slices.Repeat([]plan.ByProductView{one}, n)}).Text)
+	}
+	says(t, text(20, state.Install, plan.Style{}), "20 to install: lib")
+	says(t, text(21, state.Install, plan.Style{}), "21 to install (--verbose lists them)")
+	says(t, text(21, state.Install, plan.Style{Verbose: true}), "21 to install: lib")
+	says(t, text(21, state.Remove, plan.Style{}), "21 to remove: lib")
+}

@@ -121,6 +121,8 @@ type Leaf struct {
 	// Checks are the leaf's check blocks. They must pass after its glyphs are applied and its triggers have run.
 	Checks []*Glyph `json:"Checks"`
 	At     Place    `json:"At"`
+	// InModule is true if a module declares the leaf. A plan then only counts the leaf's minor changes.
+	InModule bool `json:"InModule,omitempty"`
 }
 
 // A Scroll is the result of a load: a flat list of leaves in source order, each with its policy.

@@ -54,6 +54,8 @@ type declaredBody struct {
 	Checks []int64         `json:"checks,omitempty"`
 	Policy *scrolls.Policy `json:"policy,omitempty"`
 	Needs  []string        `json:"needs,omitempty"`
+
+	InModule bool `json:"in_module,omitempty"`
 }
 
 // A binaryString may hold any bytes. Its JSON form is a plain string if it is UTF-8, and {"b64": …} otherwise.

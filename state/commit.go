@@ -57,7 +57,7 @@ func (tx *Tx) Commit(rev *Revision) error {
 func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
 	declared := make([]declaredBody, len(rev.Declared))
 	for i, d := range rev.Declared {
-		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs}
+		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs, InModule: d.InModule}
 		var err1, err2 error
 		declared[i].Glyphs, err1 = tx.glyphIDs(d.Glyphs)
 		declared[i].Checks, err2 = tx.glyphIDs(d.Checks)

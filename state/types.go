@@ -202,6 +202,8 @@ type Declared struct {
 	Checks []*scrolls.Glyph
 	Policy *scrolls.Policy // nil means the default policy
 	Needs  []string        // paths of the leaves that this one depends on
+
+	InModule bool
 }
 
 // A Revision is one committed run.

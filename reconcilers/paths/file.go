@@ -56,7 +56,8 @@ var fileWords = scrolls.Kind{
 		{Name: "sensitive", Type: cty.Bool, Default: "`false`", Doc: "Never show the content, its size or its hash."},
 		{
 			Name: "diff", Type: cty.String, Default: "`\"full\"`",
-			Doc: "With `\"brief\"`, a plan that creates or deletes the file shows one line, and the content only with `--verbose`. Changes are shown in full.",
+			Doc: "With `\"brief\"`, a plan that creates or deletes the file shows one line, and the content only with `--verbose`. " +
+				"A module's new file is only counted. Changes are shown in full.",
 		},
 		edit.ValidateAttr,
 		ensureAttr,

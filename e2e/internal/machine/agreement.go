@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golem/e2e/internal/harness"
@@ -21,6 +22,8 @@ var pastOf = map[string]string{
 var (
 	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
 	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
+	// unlistedLine matches the counts of the changes in modules that a plan does not name.
+	unlistedLine = regexp.MustCompile(`(?m)^(?:  |Also in modules .*: )(?:(\d+) new files?)?(?:, | and )?(?:(\d+) glyphs? to record)?`)
 	// openResult matches the words with which a plan leaves a result to the run.
 	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|it stays as long as|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
 )
@@ -32,6 +35,7 @@ func Disagreements(output string) (all []string) {
 	if !strings.Contains(report, ": started") {
 		return nil
 	}
+	unlisted := countUnlisted(plan)
 	plan, _, _ = strings.Cut(plan, "\nDependencies ")
 	done := map[string][]string{}
 	for _, m := range enactedLine.FindAllStringSubmatch(report, -1) {
@@ -45,12 +49,29 @@ func Disagreements(output string) (all []string) {
 		}
 	}
 	for key, did := range done {
-		if !planned[key] && slices.ContainsFunc(did, isEffect) {
+		switch {
+		case planned[key] || !slices.ContainsFunc(did, isEffect):
+		case unlisted[did[0]] > 0 && (did[0] == "recorded" || strings.HasPrefix(key, "file:")):
+			unlisted[did[0]]--
+		default:
 			all = append(all, fmt.Sprintf("%s: the plan lacks it, the run says %q", key, did))
 		}
 	}
 	slices.Sort(all)
 	return all
+}
+
+// countUnlisted returns the numbers of changes that a plan only counts, by the word that the run reports.
+func countUnlisted(plan string) map[string]int {
+	counts := map[string]int{}
+	for _, m := range unlistedLine.FindAllStringSubmatch(plan, -1) {
+		for i, past := range []string{"created", "recorded"} {
+			if n, err := strconv.Atoi(m[i+1]); err == nil {
+				counts[past] += n
+			}
+		}
+	}
+	return counts
 }
 
 // isEffect reports whether a word is the past of a plan's verb, and not one that a trigger uses, too.
