@@ -155,6 +155,7 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 			x.report.byProducts[*left] = byProduct
 			x.report.Remains = append(x.report.Remains, *left)
 		}
+		x.report.addCommits(leaf, t)
 		for _, c := range t.Changes { // the plan may not have known a removal's final verb
 			if c.Op != state.Remove || c.Verb == "" {
 				continue

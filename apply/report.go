@@ -95,6 +95,7 @@ type LeafReport struct {
 	byKey             map[scrolls.Key]*GlyphReport
 	fireCounts        map[scrolls.Key]int // how often each glyph's triggers fired
 	refireCounts      map[scrolls.Key]int // how often each glyph's triggers fired after the leaf's undo
+	commits           []state.CommitRange
 	undoneSteps       int
 	hasLeftovers      bool // some change has no undo
 	passedChecks      int
@@ -271,9 +272,18 @@ func (r *Report) addFailure(leaf string, err error) {
 	l.Failures = append(l.Failures, f)
 }
 
+// addCommits records the git checkouts that an applied turn has moved.
+func (r *Report) addCommits(leaf string, t *port.Turn) {
+	for i := range t.Changes {
+		if moved := t.Changes[i].Commits; moved != nil {
+			r.leaf(leaf).commits = append(r.leaf(leaf).commits, *moved)
+		}
+	}
+}
+
 // toJournal returns the leaf in the journal's format, with the given outcome.
 func (l *LeafReport) toJournal(outcome state.Outcome) state.LeafOutcome {
-	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome}
+	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome, Commits: l.commits}
 	for _, f := range l.Failures {
 		stored.Failures = append(stored.Failures, f.Message)
 	}

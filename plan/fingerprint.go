@@ -72,7 +72,8 @@ func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 var dataSizePattern = pattern.Of(`\([^()]*\d (bytes?|[kMGTPE]B)\)`)
 
 // withoutSizes returns a copy of changes with sizes like "(32.6 kB)" removed from the messages about data, so that a
-// saved plan does not become stale whenever a running program writes more data.
+// saved plan does not become stale whenever a running program writes more data. It also removes the lists of
+// commits, which a slow source leaves out.
 func withoutSizes(changes []port.Change) []port.Change {
 	strip := func(text string) string {
 		if !strings.Contains(text, "data") {
@@ -83,6 +84,7 @@ func withoutSizes(changes []port.Change) []port.Change {
 	all := slices.Clone(changes)
 	for i := range all {
 		c := &all[i]
+		c.Commits = nil
 		c.Reason, c.Irreversible, c.KeptData = strip(c.Reason), slices.Clone(c.Irreversible), slices.Clone(c.KeptData)
 		for j, data := range c.KeptData {
 			c.KeptData[j].Name = dataSizePattern().ReplaceAllLiteralString(data.Name, "")

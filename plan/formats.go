@@ -19,7 +19,7 @@ func (p *Plan) HTML(w io.Writer) error {
 		for i, c := range leaf.Changes {
 			verb := VerbOf(c)
 			leaf.Changes[i].Reason = shownReason(c)
-			shown.Changes = append(shown.Changes, markup.Change{Change: &leaf.Changes[i], Verb: string(verb), Symbol: verb.symbol()})
+			shown.Changes = append(shown.Changes, markup.Change{Change: &leaf.Changes[i], Verb: string(verb), Symbol: verb.symbol(), CommitLines: commitLines(c.Commits)})
 		}
 		page.Leaves = append(page.Leaves, shown)
 	}

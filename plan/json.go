@@ -85,6 +85,7 @@ type ChangeJSON struct {
 	Leaves       []string    `json:"leaves,omitempty"` // the leaves that share the key
 
 	Services []port.ServiceChange `json:"services,omitzero"` // only of a compose project
+	Commits  *state.CommitRange   `json:"commits,omitempty"` // only of a git checkout
 }
 
 // reasonInJSON returns the "reason" field of a change. If c.Reason is empty, it uses c.Detail, "added" or "changed".
@@ -123,7 +124,7 @@ func (p *Plan) ChangesJSON() []ChangeJSON {
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: validUTF8(reasonInJSON(c)), Detail: validUTF8(c.Detail),
 			Before: c.Before, After: c.After, Diff: validUTF8(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
 			Irreversible: append(irreversible, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesSharing(c.Key),
-			Services: c.Services, Description: validUTF8(c.Description),
+			Services: c.Services, Commits: c.Commits, Description: validUTF8(c.Description),
 		})
 	}
 	return all

@@ -83,7 +83,10 @@ func redactOutcomes(secrets *scrolls.Secrets, leaves []state.LeafOutcome) []stat
 		for _, text := range leaf.Failures {
 			failures = append(failures, secrets.RedactMessage(text))
 		}
-		leaf.Failures = failures
+		leaf.Failures, leaf.Commits = failures, slices.Clone(leaf.Commits)
+		for i, r := range leaf.Commits {
+			leaf.Commits[i] = r.Redacted(func(text string) string { return secrets.Redact(text) })
+		}
 		all = append(all, leaf)
 	}
 	return all

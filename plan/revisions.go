@@ -32,6 +32,8 @@ type RevisionRow struct {
 	Version     string              `json:"version"`
 	Counts      map[state.Op]int    `json:"counts"`
 	Leaves      []state.LeafOutcome `json:"leaves"`
+	// ChangedLeaves names the leaves that the run changed, or tried to. Only golem history sets it.
+	ChangedLeaves []string `json:"changed_leaves,omitempty"`
 }
 
 // Revisions converts revisions to rows. pending is the run that awaits confirmation, or nil.
@@ -61,6 +63,9 @@ func newRevisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 
 // RevisionTable shows a list of revisions.
 func RevisionTable(out *Printer, rows []RevisionRow) error {
+	if len(rows) == 0 {
+		return out.Printf("There is no revision yet.\n")
+	}
 	var cells [][]string
 	for _, r := range rows {
 		does, ended := r.Command, r.outcomeText()
@@ -70,9 +75,26 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 		if r.Unconfirmed {
 			ended += ", unconfirmed"
 		}
-		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.sourceText()})
+		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.sourceText(), r.leavesText()})
 	}
-	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
+	header := []string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM", "LEAVES"}
+	return out.Printf("%s", out.width.TableWithNotes(header, cells, out.Faint))
+}
+
+// leavesText names the changed leaves, and each moved git checkout with its newest commit. It omits a leaf that is the
+// whole scroll, since the revision's id has that name.
+func (r RevisionRow) leavesText() string {
+	names := slices.DeleteFunc(slices.Clone(r.ChangedLeaves), func(leaf string) bool { return leaf == r.Lineage && len(r.Leaves) == 1 })
+	text := strings.Join(truncateList(names), ", ")
+	for _, leaf := range r.Leaves {
+		for _, moved := range leaf.Commits {
+			text = port.JoinReasons(text, rangeText(&moved))
+			if newest := slices.Concat(moved.Added.Newest, moved.Removed.Newest); len(newest) > 0 {
+				text += ": " + newest[0].Subject
+			}
+		}
+	}
+	return Printable(text)
 }
 
 // outcomeText describes the revision's outcome. It shows "partial" as "rolled back" if a leaf was rolled back and the
@@ -246,6 +268,7 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		changes = append(changes, strings.TrimRight(line, " "))
 	}
 	layout.Section(b, "Changes", changes)
+	out.writeMovedCheckouts(b, d.Leaves)
 	if d.Lineage == port.UpgradeLineage { // an upgrade has no declarations
 		return out.Printf("%s", b.String())
 	}

@@ -110,7 +110,9 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView, unlisted *unl
 }
 
 // shownReason returns the text after a change's verb.
-func shownReason(c port.Change) string { return port.JoinReasons(c.Description, c.Reason) }
+func shownReason(c port.Change) string {
+	return port.JoinReasons(c.Description, c.Reason) + commitCounts(c.Commits)
+}
 
 // writeChange writes the symbol, key, verb and reason of a change, followed by its diff. Text that does not fit beside
 // the key moves to the next line.
@@ -143,6 +145,7 @@ func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	}
 	out.writeServices(b, c.Services)
 	if !isBrief {
+		out.writeCommits(b, c.Commits)
 		out.writeDiff(b, c)
 	}
 }

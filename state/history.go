@@ -44,6 +44,20 @@ func (s *store) RevisionsOf(lineage, digest string) ([]*Revision, error) {
 	return s.revisions(revisionQuery+" WHERE v.run IN (SELECT id FROM runs WHERE digest = ?) AND +rl.name = ? ORDER BY v.id", digest, lineage)
 }
 
+// LeavesWithSteps returns, by run id, the leaves in which each run had steps.
+func (s *store) LeavesWithSteps() (map[int64][]string, error) {
+	return read(s, func(c *conn) (map[int64][]string, error) {
+		all := map[int64][]string{}
+		return all, c.query(func(scan scanner) error {
+			var run int64
+			var leaf string
+			err := scan(&run, &leaf)
+			all[run] = append(all[run], leaf)
+			return err
+		}, "SELECT DISTINCT run, leaf FROM steps")
+	})
+}
+
 func (s *store) revisions(query string, args ...any) ([]*Revision, error) {
 	return read(s, func(c *conn) (all []*Revision, err error) {
 		err = c.query(func(scan scanner) error {

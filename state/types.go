@@ -193,6 +193,8 @@ type LeafOutcome struct {
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Worse names the checks that passed before the run and failed after it. It is set only if the leaf made changes.
 	Worse []string `json:"worse,omitempty"`
+	// Commits has the git checkouts that the leaf moved, even if the leaf was then rolled back.
+	Commits []CommitRange `json:"commits,omitempty"`
 }
 
 // A Declared holds one leaf's declarations, as a revision stores them.

@@ -183,6 +183,7 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
 	t.FollowsSource = isAsLeft && v.Now.Commit != commit
 	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to))
+	t.Commits = commitRange(ctx, w, v, to)
 	if isShort(commit) {
 		t.AddNote("no branch or tag has that name, so the run looks for the commit")
 	} else if args.version != "" && v.Now.Commit != commit {
@@ -269,7 +270,7 @@ const unknown = "unknown"
 
 func short(commit string) string { return commit[:min(len(commit), 8)] }
 
-func (checkouts) Undeclare(_ context.Context, w *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
+func (checkouts) Undeclare(ctx context.Context, w *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
 	leave := func(reason string) (single.Target[Checkout], error) {
 		return single.Target[Checkout]{Forget: true, Reason: reason}, nil
 	}
@@ -284,6 +285,7 @@ func (checkouts) Undeclare(_ context.Context, w *port.World, v single.View[Check
 	}
 	t := single.Target[Checkout]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}}
 	t.Reason = "commit " + short(v.Now.Commit) + " → " + short(v.Found.Commit)
+	t.Commits = commitRange(ctx, w, v, v.Found)
 	if !v.Found.is() {
 		t.Effect, t.Reason = port.EffectDelete, "golem cloned it, and nothing in it was changed"
 	} else if v.Now.Commit == v.Found.Commit && len(v.Found.astray()) > 0 {

@@ -68,6 +68,8 @@ type Host struct {
 		// Protected makes diffs show the content of files that are not world-readable. Sensitive values stay hidden.
 		Protected bool
 	}
+	// SkipsCommits keeps a plan from fetching the commits of a changed git checkout, if nobody will read them.
+	SkipsCommits bool
 	// PullsImages makes the plan download the newest images of declared tags, for `apply --pull`.
 	PullsImages bool
 

@@ -95,6 +95,9 @@ func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 			own = func(text string) string { return rewrite("", text) }
 		}
 		c.Description = rewrite("", c.Description)
+		if c.Commits != nil {
+			c.Commits = new(c.Commits.Redacted(own))
+		}
 		reason := own(c.Reason)
 		if c.Cause == c.Reason {
 			c.Cause = reason

@@ -250,6 +250,8 @@ type Change struct {
 	SaysAdopted bool `json:"-"`
 	// CreatesFile is true if the file to edit is missing, so that golem creates it. The text in Cause already says so.
 	CreatesFile bool `json:"-"`
+	// Commits is set if a git checkout gets another commit.
+	Commits *state.CommitRange `json:"Commits,omitempty"`
 	// Services lists the services of a compose project that the change touches. It is nil for other kinds.
 	Services []ServiceChange `json:"Services,omitzero"`
 }

@@ -100,6 +100,8 @@ type Target[S any] struct {
 	IsListing   bool // Diff lists many paths, each followed by its own diff
 	// FollowsSource means that the resource changes because its source has a new version, and not because of drift.
 	FollowsSource bool
+	// Commits is set if a git checkout gets another commit.
+	Commits *state.CommitRange
 	// Irreversible lists the parts of the change that cannot be undone.
 	Irreversible []string
 	// VerboseReason is appended to Reason in JSON and with --verbose. KeptData lists the application data that stays on

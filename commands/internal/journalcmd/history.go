@@ -44,7 +44,14 @@ func listRevisions(env *command.Env, r *state.Reader) error {
 	if err := command.CheckLineageExists("list revisions", env.Global.Name, snap); err != nil {
 		return err
 	}
+	withSteps, err := r.LeavesWithSteps()
+	if err != nil {
+		return err
+	}
 	rows := plan.Revisions(revisions, snap.Pending)
+	for i, rev := range revisions {
+		rows[i].ChangedLeaves = changedLeaves(rev, withSteps[rev.Run.ID])
+	}
 	reboots, err := apply.Reboots(r)
 	if err != nil {
 		return err
@@ -58,6 +65,17 @@ func listRevisions(env *command.Env, r *state.Reader) error {
 	return env.UI.PrintResult("revisions", rows, func(out *plan.Printer) error {
 		return errors.Join(plan.RevisionTable(out, rows), printReboots(out, reboots), printNewestRelease(out, r, revisions))
 	})
+}
+
+// changedLeaves returns the leaves of a revision that had steps, failed or were rolled back.
+func changedLeaves(rev *state.Revision, withSteps []string) (names []string) {
+	for _, l := range rev.Leaves {
+		hadWork := l.Outcome == apply.RolledBack || l.Outcome == apply.Kept || slices.Contains(withSteps, l.Leaf)
+		if hadWork && l.Leaf != plan.WaveLeaf {
+			names = append(names, l.Leaf)
+		}
+	}
+	return names
 }
 
 // printNewestRelease names the revision that golem rollback would undo, if rollback would skip the last revision (a

@@ -215,6 +215,7 @@ func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error
 
 // PlanRepair returns the plan that would bring the host back to a scroll's current revision. Its changes are the drift.
 func PlanRepair(ctx context.Context, env *command.Env, name string, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
+	env.Host.SkipsCommits = true
 	return newPlanner(env, &plannerOptions{}).planCurrentRevision(ctx, goal{lineage: name}, journal, snap)
 }
 

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -31,6 +32,31 @@ func sum(widths []int) int {
 
 // Table formats rows under a header, with aligned columns. The header is styled with the faint function.
 func (w Width) Table(header []string, rows [][]string, faint func(...string) string) string {
+	return strings.Join(w.tableRows(header, rows, faint), "")
+}
+
+// TableWithNotes is like Table, but the last column holds long notes. On a terminal, each note gets its own lines below
+// its row. The column is omitted if all notes are empty.
+func (w Width) TableWithNotes(header []string, rows [][]string, faint func(...string) string) string {
+	last := len(header) - 1
+	if w == 0 && slices.ContainsFunc(rows, func(row []string) bool { return row[last] != "" }) {
+		return w.Table(header, rows, faint)
+	}
+	var cells [][]string
+	for _, row := range rows {
+		cells = append(cells, row[:last])
+	}
+	lines := w.tableRows(header[:last], cells, faint)
+	for i, row := range rows {
+		if row[last] != "" {
+			lines[i+1] += w.IndentBlock(row[last], 4)
+		}
+	}
+	return strings.Join(lines, "")
+}
+
+// tableRows returns the formatted header, followed by each formatted row.
+func (w Width) tableRows(header []string, rows [][]string, faint func(...string) string) []string {
 	width := make([]int, len(header))
 	for _, row := range append([][]string{header}, rows...) {
 		for i, cell := range row {
@@ -51,10 +77,9 @@ func (w Width) Table(header []string, rows [][]string, faint func(...string) str
 		}
 		return alone + w.Clip(strings.TrimRight(strings.Join(cells, "  "), " "), 0) + "\n"
 	}
-	var b strings.Builder
-	b.WriteString(faint(strings.TrimSuffix(line(header), "\n")) + "\n")
+	lines := []string{faint(strings.TrimSuffix(line(header), "\n")) + "\n"}
 	for _, row := range rows {
-		b.WriteString(line(row))
+		lines = append(lines, line(row))
 	}
-	return b.String()
+	return lines
 }

@@ -58,6 +58,7 @@ type Leaf struct {
 type Change struct {
 	*port.Change
 	Verb, Symbol string
+	CommitLines  []string
 }
 
 // HTML writes a plan as a single web page: warnings and units first, and then collapsible leaves and diffs.
@@ -118,6 +119,9 @@ func writeLeaf(b *strings.Builder, leaf Leaf, many bool) {
 			class, c.Symbol, escapeHTML(string(c.Key)), class, escapeHTML(c.Verb), escapeHTML(c.Reason))
 		for _, s := range c.Services {
 			head += fmt.Sprintf("<br>&emsp;%s <b>%s</b> <span class=\"pale\">%s</span>", escapeHTML(s.Action), escapeHTML(s.Name), escapeHTML(s.Reason))
+		}
+		for _, line := range c.CommitLines {
+			head += "<br>&emsp;" + escapeHTML(line)
 		}
 		if c.Diff == "" {
 			fmt.Fprintf(b, "<div class=\"glyph\">%s</div>\n", head)
