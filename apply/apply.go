@@ -199,6 +199,11 @@ func (e *engine) start() error {
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
 		e.record.bindTo = e.Scroll
 	}
+	e.writer.beforeCommit = func() {
+		if e.record.hasBegun {
+			e.events.outputs.flush(e.writer, &e.record.Run)
+		}
+	}
 	return e.journalMovedDirs()
 }
 

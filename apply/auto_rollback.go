@@ -153,7 +153,7 @@ func (rc *recoverer) rollBackUnhealthy() (*Returned, error) {
 	defer rc.events.beginActivity(Activity{What: "rolling back the run, because the host got worse"})()
 	o := Options{Journal: rc.journal, Host: rc.host, Scroll: rc.scroll, Run: rc.run, Now: rc.retrier.now}
 	silent := newRecoverer(o, newEmitter(o)) // emit no events after the leaves' "leaf_ended"
-	silent.failedUndos = rc.failedUndos
+	silent.failedUndos, silent.events.outputs = rc.failedUndos, rc.events.outputs
 	return silent.rollBackPending(snap, p)
 }
 
@@ -239,6 +239,7 @@ func (rc *recoverer) commitRollback(p *plan.Pending, was *state.Revision, r *Ret
 	}
 	rev := &state.Revision{Lineage: p.Lineage, Outcome: RolledBack, Leaves: r.Leaves, Counts: countUndone(all)}
 	rc.writer.enqueueFirst(func(tx *state.Tx) error { return tx.Begin(&run) })
+	rc.events.outputs.flush(rc.writer, &run)
 	err := rc.writer.commit(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil {
 			return err

@@ -47,15 +47,18 @@ type Event struct {
 // An emitter sends the events and activities of a run to the caller's listeners.
 type emitter struct {
 	activityTracker
-	host *host.Host
-	now  func() time.Time
+	host    *host.Host
+	now     func() time.Time
+	outputs *outputQueue
 
 	mu       sync.Mutex  // heartbeats come from another goroutine
 	listener func(Event) // nil discards the events
 	seq      int
 }
 
-func newEmitter(o Options) *emitter { return &emitter{host: o.Host, now: o.clock(), listener: o.Tell} }
+func newEmitter(o Options) *emitter {
+	return &emitter{host: o.Host, now: o.clock(), outputs: &outputQueue{}, listener: o.Tell}
+}
 
 func (e *emitter) emit(ev Event) {
 	e.mu.Lock()
@@ -96,6 +99,8 @@ type Activity struct {
 	Since   time.Time
 	// Description is the scroll's own text for Command, or "".
 	Description string
+	// LastLine is the newest line that a command glyph has printed, redacted.
+	LastLine string
 }
 
 // Text describes the activity in one line, without its leaf.
@@ -222,8 +227,9 @@ func (e *emitter) listen(watch func(Activity)) (end func()) {
 		e.emit(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
 		return end
 	}
+	e.host.Log = e.logOutput
 	return func() {
-		e.host.Watch, e.host.Waits = nil, nil
+		e.host.Watch, e.host.Waits, e.host.Log = nil, nil, nil
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.listener = nil // discard a heartbeat that is already under way

@@ -148,6 +148,7 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 	r.health.recordFailedChecks(r.Leaves)
 	redactOutcomes(&rc.host.Secrets, r.Leaves)
 	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: outcomeRecovered, Leaves: r.Leaves}
+	rc.events.outputs.flush(rc.writer, &dead.Run)
 	err = rc.writer.commit(func(tx *state.Tx) error {
 		for _, leaf := range r.Leaves[len(dead.Leaves):] {
 			if err := tx.LeafEnd(dead.Run.ID, leaf); err != nil {

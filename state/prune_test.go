@@ -411,3 +411,30 @@ func arrangedAfterFailure(t *testing.T, path, where string, said map[string]int)
 	}
 	arrangedOr(t, filepath.Join(whole, filepath.Base(path)), "failed at "+where, said)
 }
+
+func TestOutputIsPrunedWithItsRevision(t *testing.T) {
+	j := open(t, filepath.Join(t.TempDir(), "planroom.db"), Options{})
+	outputs := []Output{{Text: "first"}, {Text: "second"}}
+	const runs = 10 // the id 1 is a prefix of the id 10
+	for n := range runs {
+		run := &Run{Lineage: "web", Command: "apply"}
+		s := install(run, "base", "file:/b", fmt.Sprint(n), nil)
+		begin(t, j, run, s)
+		done(t, j, s)
+		for _, o := range outputs {
+			if err := j.Do(func(tx *Tx) error { return tx.AddOutput(run.ID, o) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		commit(t, j, run, "settled")
+	}
+	if _, err := j.Prune(later(), 1); err != nil {
+		t.Fatal(err)
+	}
+	for run, want := range map[int64][]Output{1: {}, runs: outputs} {
+		if got, err := j.OutputsOf(run); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("run %d has %v, %v", run, got, err)
+		}
+	}
+	sound(t, j)
+}

@@ -112,7 +112,7 @@ func otherSecretCases(address string) []secretCase {
 	for _, c := range [][2]string{
 		{`check "http" { url = "http://` + address + `/" }`, "url contains timeout"},
 		{`check "tcp" { address = "` + address + `" }`, "address timeout"},
-		{`check "command" { run = ["true"] }`, "run timeout"},
+		{`check "command" { run = ["true"] }`, "run timeout description"},
 		{`check "unit" { unit = "dbus" }`, "unit for"},
 		{`data "command" "x" { run = ["false"] }`, "run timeout default"},
 		{`data "file" "x" { path = "/gone" }`, "path default"},
@@ -145,6 +145,13 @@ func otherSecretCases(address string) []secretCase {
 		}
 	}
 	return append(all, secretCase{
+		sample: "printer", argument: "env", works: true, block: `command "printer" {
+  description = "print SECRET"
+  run         = ["sh", "-c", "echo $Word; printf %s $Word | base64 >&2"]
+  env         = { Word = "SECRET" }
+}
+`,
+	}, secretCase{
 		sample: "data-command", argument: "sensitive", setup: "echo SECRET >/root/token", block: "directory \"/srv/data\" {}\n", works: true,
 		data: "data \"command\" \"x\" {\n run = [\"sh\", \"-c\", \"cat /root/token >&2; false\"]\n sensitive = true\n default = \"\"\n}\n",
 	})

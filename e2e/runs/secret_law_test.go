@@ -153,7 +153,7 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	t, ok := r.m.T, []int{0}
 	r.declare("")
 	warned := r.warnings()
-	a, programs := r.traced([]int{0, 3}, "apply", "--auto-approve", "--json", machine.Site)
+	a, programs := r.traced([]int{0, 3}, "apply", "--auto-approve", "--json", "--verbose", machine.Site)
 	var report struct {
 		Leaves []struct {
 			Leaf, Outcome string
@@ -169,6 +169,7 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	places := slices.DeleteFunc(openSecrets(r.m), func(place string) bool { return slices.Contains(prepared, place) })
 	r.golem(ok, "state", "export")
 	r.golem(ok, "show")
+	r.golem(ok, "show", "--log")
 	codes := []int{0, 3}
 	if slices.ContainsFunc(r.cases, func(c secretCase) bool { return c.argument == "undo" && !c.works }) {
 		codes = append(codes, 1) // the plan refuses the missing program if no other glyph of the round could bring it

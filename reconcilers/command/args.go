@@ -15,7 +15,7 @@ type arguments struct {
 
 	stdin, user, dir, timeout string
 	env                       map[string]any
-	retry                     bool
+	retry, sensitive          bool
 
 	// capturesAll, isLive and captureDirs are the three forms of `capture`: true, "live", and a list.
 	capturesAll, isLive bool
@@ -40,6 +40,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		dir:         port.Str(a, "dir"),
 		env:         port.Object(a, "env"),
 		retry:       a["retry"] != false,
+		sensitive:   a["sensitive"] == true,
 		capturesAll: capture == true,
 		isLive:      capture == captureLive,
 		captureDirs: port.Strings(a, "capture"),

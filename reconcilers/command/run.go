@@ -261,6 +261,9 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 		Secret: slices.Contains(g.Secret, attr), Changes: attr == "run" || attr == "undo", OwnLocale: true,
 		Description: Kind.Description(g),
 	}
+	if c.Changes && !args.sensitive {
+		c.LogAs = g.Key
+	}
 	if attr == "undo" && c.Description != "" {
 		c.Description = "undo: " + c.Description
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"golem/reconcilers/internal/system/linux"
+	"golem/scrolls"
 )
 
 // An Output holds an external command's stdout and stderr.
@@ -60,6 +61,8 @@ type Command struct {
 	ToldBy []string `json:",omitempty"`
 	// Description, if set, replaces the command line in the progress display.
 	Description string `json:"-"`
+	// LogAs, if set, is the glyph under which Host.Log records the output.
+	LogAs scrolls.Key `json:"-"`
 	// Secret hides the arguments in all messages.
 	Secret  bool
 	Timeout time.Duration
@@ -125,7 +128,7 @@ func (h *Host) Do(ctx context.Context, c Command) (Output, error) {
 }
 
 // exec is Do without the hooks for tests.
-func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
+func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	if c.Changes {
 		ctx = context.WithoutCancel(ctx) // let the command finish on an interrupt
 	}
@@ -148,6 +151,11 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	cmd.Env = append(cmd.Env, c.Env...)
 	out, errs := c.outputs(func() { kill(ErrTooMuchOutput) })
 	cmd.Stdout, cmd.Stderr = out, errs
+	if c.LogAs != "" && h.Log != nil {
+		stdout, stderr, ended := h.Log(c)
+		defer func() { ended(err) }()
+		cmd.Stdout, cmd.Stderr = io.MultiWriter(out, stdout), io.MultiWriter(errs, stderr)
+	}
 	closeInput, err := c.connectInput(cmd)
 	if err != nil {
 		return Output{}, fmt.Errorf("run %s: %w", c.Argv[0], err)

@@ -55,6 +55,9 @@ type Host struct {
 	// Watch, if set, is called when a command starts. The function that it returns is called when the command ends.
 	// Read-only commands may call Watch concurrently.
 	Watch func(Command) (ended func())
+	// Log, if set, is called when a command with LogAs starts. The writers get a copy of the output, and the function
+	// gets the command's result.
+	Log func(Command) (stdout, stderr io.Writer, ended func(error))
 	// Waits, if set, is called when a long wait or task begins. The function that it returns is called at the end.
 	Waits func(what string) (ended func())
 
@@ -63,7 +66,7 @@ type Host struct {
 
 	// Shows holds the user's display options for plans.
 	Shows struct {
-		// All lists a command's changes in full, instead of summarizing them.
+		// All lists a command's changes in full, instead of summarizing them, and shows its output as it comes.
 		All bool
 		// Protected makes diffs show the content of files that are not world-readable. Sensitive values stay hidden.
 		Protected bool

@@ -121,7 +121,7 @@ func BriefFlag() cli.Flag {
 }
 
 func VerboseFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "verbose", Usage: "print sizes, modes and hashes, and whole diffs"}
+	return &cli.BoolFlag{Name: "verbose", Usage: "print every detail, whole diffs, and commands' output"}
 }
 
 func ShowSensitiveFlag() cli.Flag {

@@ -19,14 +19,13 @@ func eventText(ev apply.Event) string {
 		if ev.Glyphs > 0 {
 			text += ", " + plan.Count(ev.Glyphs, "glyph", "glyphs") + " to apply"
 		}
+	case "enacting":
+		text = ev.Description
 	case "enacted":
 		if ev.Did == "" {
 			return "" // another glyph replaced this one, and has its own event
 		}
 		text = ev.Did.Done() + " " + ev.Key
-		if ev.Description != "" && !ev.Unchanged {
-			text = "finished: " + ev.Description
-		}
 	case "triggered":
 		text = cmp.Or(triggerPastTense[ev.Message], ev.Message) + " " + ev.Key
 		if ev.Description != "" {

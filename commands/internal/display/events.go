@@ -26,6 +26,7 @@ type Run struct {
 	hasLogged        bool            // log lines were written after the plan
 	live             *liveView       // nil unless the output is a terminal
 	startedLeaves    map[string]bool // the leaves whose start was logged
+	outputTitle      string          // the command whose output was shown last
 	logPrinter       *plan.Printer   // created on first use
 	logBuffer        []byte          // log lines that are not written yet
 
@@ -81,6 +82,9 @@ func (w *Run) ShowEvent(ev apply.Event) {
 	w.mu.Lock()
 	w.isApplying = w.isApplying || ev.Type == "leaf_started"
 	w.mu.Unlock()
+	if ev.Type == "enacting" && w.live == nil {
+		w.outputTitle = eventText(ev) // the log names a described command already
+	}
 	switch {
 	case w.JSON:
 		w.lastSeq = ev.Seq
@@ -90,6 +94,8 @@ func (w *Run) ShowEvent(ev apply.Event) {
 		_ = SentencePrinter(ev.Message)(w.Printer())
 		_ = w.Printer().Printf("\n")
 	case w.Quiet, ev.Type == "alive" && w.SharesTerminal && (!w.planShown || w.terminalReleased):
+	case ev.Type == "output":
+		w.showOutput(ev)
 	case w.live != nil:
 		_ = w.writeSeparator()
 		w.live.handleEvent(ev)

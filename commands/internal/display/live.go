@@ -158,6 +158,10 @@ func (v *liveView) renderLines(columns, rows int) []string {
 	if isOutsideLeaf {
 		room-- // an activity outside any leaf needs its own line
 	}
+	showsOutput := v.activity.LastLine != "" && room > 2
+	if showsOutput {
+		room--
+	}
 	var hidden []*liveLeaf
 	if len(leaves) > room {
 		cut := len(leaves) - max(room-1, 0)
@@ -178,6 +182,9 @@ func (v *liveView) renderLines(columns, rows int) []string {
 	}
 	if isOutsideLeaf {
 		lines = append(lines, v.renderLine(columns, "▸", strings.TrimLeft(formatElapsed(v.now().Sub(v.activity.Since))+"  ", " ")+v.activityText(&liveLeaf{})))
+	}
+	if showsOutput {
+		lines = append(lines, v.renderLine(columns, " ", "| "+v.activity.LastLine))
 	}
 	return lines
 }

@@ -237,3 +237,10 @@ func TestTheScreenIsNeverClearedFromItsFirstColumn(t *testing.T) {
 		t.Errorf("the cursor has not left a cleared first column after %q", before)
 	}
 }
+
+func TestProgressShowsADescriptionAndTheLastLineOfOutput(t *testing.T) {
+	v := liveAt(80, 24)
+	v.events(apply.Event{Type: "leaf_started", Leaf: "shop"})
+	v.setActivity(apply.Activity{Leaf: "shop", Key: "command:b", Command: "make", Description: "build shop", LastLine: "50%\x1b[2J", Since: v.now()})
+	v.shows(t, "during a build", "▸ shop  build shop", `  | 50%\u001b[2J`)
+}

@@ -306,5 +306,8 @@ func (j *Job) SendActivity(d apply.Doing) {
 	if d.Leaf != "" && text != "" {
 		text = plan.LeafName(d.Leaf) + ": " + text
 	}
+	if d.LastLine != "" {
+		text += outputSeparator + d.LastLine
+	}
 	j.server.out.setActivity(text)
 }

@@ -107,11 +107,18 @@ func (b *progressView) log(line string) {
 	})
 }
 
+// outputSeparator stands between an activity and the last line of its command's output.
+const outputSeparator = " | "
+
 func (b *progressView) setActivity(h *Host, activity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if l := b.byHost[h]; l != nil && activity != "" && activity != l.text {
-		l.mark, l.text, l.since = markRunning, activity, time.Now()
+		was, _, _ := strings.Cut(l.text, outputSeparator)
+		if is, _, _ := strings.Cut(activity, outputSeparator); is != was {
+			l.since = time.Now()
+		}
+		l.mark, l.text = markRunning, activity
 	}
 }
 

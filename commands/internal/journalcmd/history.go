@@ -115,7 +115,10 @@ func printReboots(out *plan.Printer, all []apply.Reboot) error {
 	return err
 }
 
-type showOptions struct{ against command.Optional[string] }
+type showOptions struct {
+	against command.Optional[string]
+	log     bool
+}
 
 // ShowCommand defines golem show.
 func ShowCommand() *command.Spec {
@@ -127,8 +130,9 @@ func ShowCommand() *command.Spec {
 		Flags: []cli.Flag{
 			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(),
 			command.OptionalFlag(&opts.against, "against", "compare with revision `REV` of the same scroll; 0: empty"),
+			command.BoolFlag(&opts.log, "log", "print the output of the revision's commands"),
 		},
-		ReadOnly: true, OnForgottenSudo: command.Warn, Run: opts.run, RunRemote: showRemote,
+		ReadOnly: true, OnForgottenSudo: command.Warn, Prepare: opts.checkLogFlag, Run: opts.run, RunRemote: showRemote,
 	}
 }
 
@@ -158,6 +162,9 @@ func (opts *showOptions) run(_ context.Context, env *command.Env) error {
 		rev, err := findRevision(r, env.Global.Name, id)
 		if err != nil {
 			return err
+		}
+		if opts.log {
+			return showLog(env, r, rev)
 		}
 		steps, err := r.StepsOf(rev.Run.ID)
 		if err != nil {
