@@ -255,6 +255,20 @@ func MaskedDiff(old, next *Glyph, attr string, unified func(old, next []byte) st
 	return mask.Diff(unified([]byte(from.Masked), []byte(to.Masked)), from, to)
 }
 
+// ChangedVariables returns the variables that next sets and removes, if the argument is the text of an environment file
+// whose names are not sensitive.
+func ChangedVariables(old, next *Glyph, attr string) (set, removed []string) {
+	from, isOldKnown := old.maskedText(attr)
+	to, isNextKnown := next.maskedText(attr)
+	if !isNextKnown {
+		return nil, nil
+	}
+	if !isOldKnown {
+		from.Masked = ""
+	}
+	return mask.ChangedVariables(from, to)
+}
+
 // maskedText returns a string argument in clear and masked form. It returns false if the whole value must stay hidden.
 func (g *Glyph) maskedText(attr string) (mask.Text, bool) {
 	text, isText := g.Attrs[attr].(string)

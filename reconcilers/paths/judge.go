@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -222,6 +223,24 @@ func (t *turn) viaText(g *scrolls.Glyph) []string {
 	return []string{text}
 }
 
+// variablesText names the variables that change in a sensitive environment file, like "sets TOKEN (sensitive)". It
+// returns "" for any other file, and for one that somebody has edited.
+func (t *turn) variablesText(g *scrolls.Glyph) string {
+	old := t.wasBase(g)
+	if old == nil || !t.hasContentOf(old.Glyph) {
+		return ""
+	}
+	set, removed := scrolls.ChangedVariables(old.Glyph, g, "content")
+	var parts []string
+	if len(set) > 0 {
+		parts = append(parts, "sets "+port.AndList(set))
+	}
+	if len(removed) > 0 {
+		parts = append(parts, "removes "+port.AndList(removed))
+	}
+	return port.JoinReasons(parts...)
+}
+
 // changeReason describes the differences between the current and the declared node, like "mode 0644 → 0600".
 func (t *turn) changeReason(g *scrolls.Glyph) string {
 	from, to := t.bare, t.unedited
@@ -245,7 +264,7 @@ func (t *turn) changeReason(g *scrolls.Glyph) string {
 	case to.Type == host.Link:
 		parts = append(parts, t.targetText(from, g)+" → "+t.targetText(to, g))
 	case to.Type == host.File && t.secretNear(g):
-		parts = append(parts, "content is secret")
+		parts = append(parts, cmp.Or(t.variablesText(g), "content is secret"))
 	case to.Type == host.File && from.Hash != to.Hash:
 		parts = append(parts, port.Sizes(from.Size, to.Size))
 	}

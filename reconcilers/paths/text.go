@@ -47,6 +47,11 @@ func (t *turn) hasTextOf(old *scrolls.Glyph) bool {
 	if kind := kindOf(old); isEdit(kind) {
 		return t.now.Data != nil && t.editHolds(kind, old)
 	}
+	return t.hasContentOf(old)
+}
+
+// hasContentOf reports whether the file, without the edits of other glyphs, equals the `content` of an applied file glyph.
+func (t *turn) hasContentOf(old *scrolls.Glyph) bool {
 	return t.bare.Hash == host.FileNode([]byte(argumentsOf(old.Attrs).content)).Hash
 }
 

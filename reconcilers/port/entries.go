@@ -11,7 +11,16 @@ import (
 // NoteEntries describes map arguments that have sensitive values, because the plan shows no diff for them. It appends
 // a remark to c.Reason, like "env has the sensitive TOKEN" for a new glyph, or "env changes in TOKEN".
 func NoteEntries(c *Change, old, next *scrolls.Glyph) {
-	for _, attr := range slices.Sorted(maps.Keys(next.SecretEntries)) {
+	attrs := slices.Collect(maps.Keys(next.SecretEntries))
+	if old != nil {
+		for attr := range old.SecretEntries {
+			if !slices.Contains(next.Secret, attr) { // its last sensitive value goes
+				attrs = append(attrs, attr)
+			}
+		}
+	}
+	slices.Sort(attrs)
+	for _, attr := range attrs {
 		secret := next.SecretEntries[attr]
 		if old == nil {
 			c.AddNote(attr + " has the sensitive " + AndList(secret))
