@@ -48,6 +48,8 @@ file "end-sessions" {
 }
 
 command "end-sessions" {
+  description = "end the sessions of ${each.key}"
+
   for_each     = local.leavers
   name         = "end-sessions-of-${each.key}"
   run          = [local.end_sessions, each.key]
@@ -59,6 +61,8 @@ command "end-sessions" {
 }
 
 check "command" {
+  description = "${each.key} may use sudo"
+
   for_each = var.admins
   run      = ["sudo", "--list", "--other-user=${each.key}", "/bin/sh"]
 }
@@ -70,6 +74,8 @@ data "command" "sshd" {
 }
 
 check "command" {
+  description = "sshd accepts the account ${each.key}"
+
   for_each = var.admins
   when     = data.command.sshd.stdout != ""
   run      = ["sh", "-c", "! getent shadow $0 | grep -q '^[^:]*:!' || { echo \"sshd refuses $0, who has no password. Set UsePAM yes.\" >&2; exit 1; }", each.key]

@@ -41,6 +41,8 @@ service "timer" {
 
 # A later file in apt.conf.d can turn the updates off.
 check "command" {
+  description = "no file in apt.conf.d turns ${each.key} off"
+
   for_each = toset(local.switches)
   run      = ["sh", "-c", "! apt-config dump ${each.key} | grep '\"0\"' >&2"]
 }

@@ -71,6 +71,8 @@ scroll "key" {
 
   # The key is data, so nothing undoes this.
   command "self-sign" {
+    description = "make a self-signed certificate for ${join(", ", var.domains)}"
+
     name       = "self-sign-${local.name}"
     global     = true
     moved_from = "command:self-sign"
@@ -80,10 +82,14 @@ scroll "key" {
   }
 
   check "command" {
+    description = "the key fits the certificate of ${local.name}"
+
     run = [local.manage, "key-fits"]
   }
 
   check "command" {
+    description = "the certificate of ${local.name} is valid"
+
     run     = concat([local.manage, "is-valid"], var.domains)
     monitor = true
   }
@@ -150,6 +156,8 @@ scroll "certbot" {
 
   # The ACME server is asked only once this host would answer its challenges.
   check "http" {
+    description = "${each.key} answers the challenge of the certificate authority"
+
     for_each = toset(var.domains)
     when     = local.by_nginx
     url      = "http://${each.key}/${local.probe}"
@@ -158,6 +166,8 @@ scroll "certbot" {
   }
 
   check "command" {
+    description = "the certificate of ${local.name} is renewed in time"
+
     when    = !local.is_copy
     run     = [local.manage, "is-renewed"]
     monitor = true
@@ -178,6 +188,8 @@ scroll "order" {
   }
 
   command "order" {
+    description = "order a certificate for ${join(", ", var.domains)}"
+
     name       = "order-${local.name}"
     global     = true
     moved_from = "command:order-${local.name}"

@@ -66,6 +66,8 @@ compose "project" {
 }
 
 check "unit" {
+  description = "Docker is running"
+
   unit = "docker.service"
   for  = "1ms" # the policy's stays_up watches each start
 }

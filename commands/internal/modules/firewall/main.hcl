@@ -110,6 +110,8 @@ service "golem-firewall.service" {
 
 # The unit stays active when somebody changes or flushes the table by hand.
 command "restore-table" {
+  description = "load the firewall's rules"
+
   run    = [local.program, "load"]
   unless = [local.program, "check"]
   undo   = ["true"]
@@ -120,5 +122,7 @@ command "restore-table" {
 }
 
 check "command" {
+  description = "the firewall's rules are loaded"
+
   run = [local.program, "check"]
 }

@@ -95,10 +95,14 @@ process "dump" {
 }
 
 check "tcp" {
+  description = "MariaDB accepts connections"
+
   address = "127.0.0.1:3306"
 }
 
 check "command" {
+  description = "the database ${var.name} has a recent dump"
+
   when    = var.dump_schedule != null
   run     = [local.check, var.name, coalesce(var.dump_schedule, "never")]
   monitor = true

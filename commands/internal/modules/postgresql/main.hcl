@@ -69,6 +69,8 @@ database "database" {
 }
 
 command "private" {
+  description = "close the database ${var.name} to other users"
+
   when   = var.private
   name   = "private-database-${var.name}"
   global = true
@@ -137,15 +139,21 @@ process "dump" {
 }
 
 check "tcp" {
+  description = "PostgreSQL accepts connections"
+
   address = "127.0.0.1:5432"
 }
 
 check "command" {
+  description = "PostgreSQL uses the declared settings"
+
   when = length(var.settings) > 0
   run  = ["runuser", "-u", "postgres", "--", "env", "-C", "/", "psql", "-Xc", join(" ", [for line in split("\n", local.settings_hold) : trimspace(line)])]
 }
 
 check "command" {
+  description = "the database ${var.name} has a recent dump"
+
   when    = var.dump_schedule != null
   run     = [local.check, var.name, coalesce(var.dump_schedule, "never")]
   monitor = true

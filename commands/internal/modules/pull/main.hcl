@@ -80,5 +80,7 @@ service "golem-pull.timer" {
 
 # Settings with which the host could not pull again are rolled back.
 check "command" {
+  description = "the host can pull its scroll"
+
   run = [local.script, "check"]
 }

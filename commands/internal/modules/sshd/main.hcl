@@ -72,6 +72,8 @@ file "listen" {
 }
 
 command "restart-socket" {
+  description = "restart sshd's socket"
+
   when         = local.socketed
   run          = ["sh", "-ec", local.restart_socket]
   undo         = ["sh", "-ec", local.restart_socket]
@@ -83,6 +85,8 @@ command "restart-socket" {
 }
 
 check "command" {
+  description = "sshd uses the declared settings, and somebody can log in"
+
   run = [local.check]
 }
 
