@@ -11,6 +11,12 @@ import (
 func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
 	machine.GitRules(t,
+		machine.Rule{Name: "APlanListsTheCommitsAndLeavesTheCheckout", Test: testAPlanListsTheCommitsAndLeavesTheCheckout},
+		machine.Rule{Name: "ASubjectStaysText", Test: testASubjectStaysText},
+		machine.Rule{Name: "ASlowSourceLeavesTheIDs", Test: testASlowSourceLeavesTheIDs},
+		machine.Rule{Name: "ADescriptionReplacesTheCommandLine", Test: testADescriptionReplacesTheCommandLine},
+		machine.Rule{Name: "OutputStaysWithItsRevision", Test: testOutputStaysWithItsRevision},
+		machine.Rule{Name: "AGigabyteOfOutputCostsNoMemory", Test: testAGigabyteOfOutputCostsNoMemory},
 		machine.Rule{Name: "RollbackReturnsToTheCommit", Test: testRollbackReturnsToTheCommit},
 		machine.Rule{Name: "TheTimerDoesNotBringARolledBackCommitBack", Test: testTheTimerDoesNotBringARolledBackCommitBack},
 		machine.Rule{Name: "ANewCommitIsAChangeAndNoRepair", Test: testANewCommitIsAChangeAndNoRepair},
