@@ -121,6 +121,9 @@ func (h *Host) addScrollProblems(s Scroll) {
 	h.addFailedRun(s.Name, s.LastRun, "golem show"+name)
 	var keys []string
 	for _, d := range s.Drift {
+		if d.Description != "" {
+			d.Name += " (" + d.Description + ")"
+		}
 		keys = append(keys, d.Name)
 	}
 	if len(keys) > 0 {

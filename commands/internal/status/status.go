@@ -70,7 +70,7 @@ type ManagedCheckout struct {
 type Finding struct {
 	Name  string `json:"name"`
 	Cause string `json:"cause"`
-	// Description, if set, is shown in place of a check's Name.
+	// Description is the scroll's own text for a command or check.
 	Description string `json:"description,omitempty"`
 }
 

@@ -276,7 +276,9 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 	}
 	all := []status.Finding{}
 	for _, moved := range plan.CompareDrift(p, nil).Moved {
-		all = append(all, status.Finding{Name: string(moved.Key), Cause: c.env.UI.OneLine(moved.Found)})
+		applied, _ := c.snap.InForce(moved.Key)
+		description := c.env.Host.Secrets.Redact(reconcilers.Description(applied.Glyph))
+		all = append(all, status.Finding{Name: string(moved.Key), Cause: c.env.UI.OneLine(moved.Found), Description: description})
 	}
 	return all
 }
