@@ -116,7 +116,8 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 	} else {
 		s.reboot = rebootAdvice(w, held.Packages)
 	}
-	to.RunsPrograms = to.RunsPrograms || len(held.Packages) > 0
+	// The restored files may hold the state of any other resource, like an account. The run must expect such changes.
+	to.RunsPrograms = to.RunsPrograms || len(held.Packages) > 0 || w.Applying
 	if !w.Applying && len(v.Set) == 0 && !v.Retires {
 		s.back.SetPlanned(w, ownerOf(v.Resource))
 		systemd.SetPlanned(w, false, s.allStops()...)
