@@ -183,6 +183,7 @@ func (e *engine) approve(ctx context.Context) error {
 	if err := errors.Join(e.checkMaxRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
+	e.warnOfLastingCommands(ctx)
 	yes, err := e.Approve(e.plan)
 	e.report.Warnings = e.plan.Warnings // Approve may have added some
 	if err == nil && !yes {
@@ -194,7 +195,7 @@ func (e *engine) approve(ctx context.Context) error {
 // start records the approval time, prepares the runRecord, and journals the directories that somebody has moved.
 func (e *engine) start() error {
 	e.report.approvedAt = e.Now()
-	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now}
+	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, triggers: newTriggerLog(e.plan)}
 	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
 		e.record.bindTo = e.Scroll
@@ -219,6 +220,7 @@ func (e *engine) checkBefore(ctx context.Context) error {
 func (e *engine) execute(ctx context.Context) error {
 	x := newExecutor(e.planResult, e.record, e.report, e.events, e.guard, e.store, e.writer)
 	x.monitor = e.monitor
+	e.report.NotInEffect = e.report.NotInEffect[:0] // the run's findings replace the plan's
 	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 	x.blockFailedUndos(e.failedUndos)
 	return x.run(ctx)

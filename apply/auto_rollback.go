@@ -203,6 +203,9 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 			r.Stays = append(r.Stays, rc.host.Secrets.RedactMessage(stays))
 		}
 	}
+	for _, text := range u.describeFailedReruns() { // nobody may be watching, so the history gets them, too
+		r.Stays, r.Leaves[0].Failures = append(r.Stays, rc.host.Secrets.RedactMessage(text)), append(r.Leaves[0].Failures, text)
+	}
 	if u.cause != causeFailedAfterReboot { // the Rebooter runs the checks itself, after a second reboot
 		if r.health, err = rc.checkAfterUndo(context.Background(), snap.Pending.Run, r.Leaves); err != nil {
 			return nil, err

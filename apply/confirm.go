@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -228,4 +230,27 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 		return nil, err
 	}
 	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(removeRollbackUnit(ctx, o.Journal, o.Host, p.Unit, true), clearStepLogs(o.Journal, o.Host))
+}
+
+// warnOfLastingCommands warns of each new command that the rollback of --confirm-within could not undo.
+func (e *engine) warnOfLastingCommands(ctx context.Context) {
+	if e.Confirm == nil {
+		return
+	}
+	var changes []*port.Turn
+	for _, leaf := range e.plan.Leaves {
+		changes = append(changes, leaf.Turns...)
+	}
+	changes = slices.DeleteFunc(changes, func(t *port.Turn) bool { return !t.Acts || t.Step == nil })
+	for _, t := range changes {
+		for _, part := range t.Step.Glyphs {
+			if part.Old != nil || part.New == nil {
+				continue
+			}
+			if why := reconcilers.WhyRollbackLeaves(ctx, e.world, part.New, changes); why != "" {
+				message := "--confirm-within cannot undo this command: " + e.Host.Secrets.Redact(why) + ". If it can lock you out, give it an `undo`."
+				e.plan.Warnings = append(e.plan.Warnings, plan.Warning{Leaf: t.Leaf, Key: string(part.Key), Argument: "undo", Message: message})
+			}
+		}
+	}
 }

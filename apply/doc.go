@@ -40,7 +40,7 @@
 // # Undoing
 //
 // A failed leaf, a recovery and an automatic rollback all use undoer.undoSteps (undo.go), which needs no scroll and no
-// plan. They then fire the steps' triggers again, so that services read the restored files. If an undo fails, every
+// plan. They then fire the steps' triggers again (undo_triggers.go). If an undo fails, every
 // later run retries it (ADR 0014). In contrast, "golem rollback" is an ordinary run, with a scroll that is rebuilt from
 // an earlier revision (rollback.go). [ChooseRollback] (release.go) chooses that revision.
 //

@@ -38,7 +38,7 @@ func (x *executor) checkUnitLogs(ctx context.Context) error {
 // reportEffects adds the monitor's findings to the report, and queues their journal writes for the final commit.
 func (e *engine) reportEffects(ctx context.Context) {
 	r, result := e.report, e.monitor.Result(context.WithoutCancel(ctx), e.guard.requiresRollback())
-	r.NotInEffect = append(r.NotInEffect[:0], result.NotInEffect...)
+	r.NotInEffect = append(r.NotInEffect, result.NotInEffect...)
 	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports
 	if result.PendingChanged {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, result.Pending) })

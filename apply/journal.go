@@ -83,6 +83,7 @@ type runRecord struct {
 	state.Run
 	host            *host.Host
 	now             func() time.Time
+	triggers        triggerLog
 	pendingRollback *plan.Pending   // the rollback of --confirm-within, or nil
 	baseline        *baseline       // the host's health before the run, or nil
 	bindTo          *scrolls.Scroll // the scroll to whose directory a new lineage is bound, or nil
@@ -95,7 +96,7 @@ func (r *runRecord) begin(tx *state.Tx) error {
 	if err := tx.Begin(&r.Run); err != nil {
 		return err
 	}
-	err := errors.Join(r.journalPending(tx), r.baseline.store(tx, r.ID))
+	err := errors.Join(r.journalPending(tx), r.baseline.store(tx, r.ID), r.storeTriggers(tx))
 	if err != nil || r.bindTo == nil {
 		return err
 	}

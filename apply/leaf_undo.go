@@ -32,7 +32,9 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	x.report.markUndone(leaf.Path, steps)
 	x.report.markFailedGlyph(leaf.Path, failure)
 	u := x.undoLeafSteps(ctx, leaf.Path, steps, len(done), failure)
-	if err := x.refireAfterUndo(ctx, leaf.Path, steps, refusedSteps(failed, failure)); err != nil {
+	err := x.refireLeaf(ctx, leaf.Path, u, refusedSteps(failed, failure))
+	x.report.addUndoResult(u)
+	if err != nil {
 		x.report.addFailure(leaf.Path, fmt.Errorf("after undoing it: %w", err))
 	}
 	x.triggers.resetChecks(leaf.Path, u.undoneSteps())
@@ -67,7 +69,7 @@ func refusedSteps(batch []*state.Step, failure error) []*state.Step {
 	return nil
 }
 
-// undoLeafSteps undoes steps of the running leaf, and updates the report. steps[:finished] had run to completion.
+// undoLeafSteps undoes steps of the running leaf. steps[:finished] had run to completion. The caller reports the result.
 func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
 	if len(steps) > 0 {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
@@ -79,7 +81,6 @@ func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*stat
 	for s := range u.failed {
 		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
 	}
-	x.report.addUndoResult(u)
 	if err != nil {
 		x.report.addFailure(leaf, err)
 	}
@@ -144,6 +145,7 @@ func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 // whether it is complete. An error comes from the journal.
 func (x *executor) undoPartOfLeaf(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) (bool, error) {
 	u := x.undoLeafSteps(ctx, leaf, steps, finished, failure)
+	x.report.addUndoResult(u)
 	x.triggers.resetTriggers(leaf, u.undoneSteps())
 	if len(steps) > 0 {
 		if err := x.writer.commit(noExtraWrite); err != nil {

@@ -196,8 +196,8 @@ func (rc *recoverer) retryFailedUndos(ctx context.Context, snap *state.Snapshot,
 				r.Owed = append(r.Owed, string(keyOfStep(s)))
 			}
 		}
-		if r != nil && !u.isComplete() {
-			r.UndoComplete = false
+		if r != nil {
+			r.UndoComplete, r.Stays = r.UndoComplete && u.isComplete(), append(r.Stays, u.describeFailedReruns()...)
 		}
 	}
 	return r, nil
@@ -226,6 +226,7 @@ func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) 
 			}
 		}
 	}
+	r.Stays = append(r.Stays, u.describeFailedReruns()...)
 	for _, f := range failed {
 		if n := len(r.Leaves); n > 0 {
 			r.Leaves[n-1].Failures = append(r.Leaves[n-1].Failures, "after undoing it: "+f.err.Error())

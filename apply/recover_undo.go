@@ -1,10 +1,10 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"golem/plan"
 	"golem/reconcilers"
@@ -20,7 +20,7 @@ const CommandRollbackUpgrade = "rollback --upgrade"
 // returns the failed triggers, which stay due.
 func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, lineage string, u *undoRequest) ([]failedTrigger, error) {
 	plan.LearnSecrets(&rc.host.Secrets, rc.scroll, snap, u.steps)
-	triggers, due := triggersFromJournal(snap, lineage, u.steps), newDueSet(lineage, snap.Due, rc.writer)
+	due := newDueSet(lineage, snap.Due, rc.writer)
 	store := &store{rc.journal, rc.host, &rc.backups}
 	w := port.NewWorld(rc.host, store)
 	defer w.Close()
@@ -34,7 +34,11 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 		return nil, err
 	}
 	maps.Copy(rc.failedUndos, u.failed)
-	failed, ended := rc.refireAfterUndo(w, triggers, due, u.undoneSteps()), u.steps
+	failed, err := rc.refire(w, snap, due, u)
+	if err != nil {
+		return nil, err
+	}
+	ended := u.steps
 	if u.cause.keepsRunPending() {
 		ended = u.undoneSteps() // steps whose undo failed stay applied, so their triggers stay due
 	}
@@ -42,95 +46,35 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	return failed, nil
 }
 
-// triggersFromJournal lists the triggers of a lineage's managed glyphs, of the glyphs that the steps applied, and of
-// removed glyphs whose units kept running.
-func triggersFromJournal(snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
-	var all []plan.Trigger
-	seen := map[string]int{}
-	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
-		for _, t := range reconcilers.Triggers(g) {
-			trigger := plan.Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: sort, Resource: resource}
-			if at, known := seen[trigger.Name()]; !known {
-				seen[trigger.Name()] = len(all)
-				all = append(all, trigger)
-			} else if g.Shares != nil { // several leaves declare this key, so merge their trigger conditions
-				all[at].On = slices.Concat(all[at].On, t.On)
-			}
-		}
-	}
-	for _, a := range snap.Applied {
-		if a.Lineage == lineage {
-			add(a.Glyph, a.Leaf, a.Sort, a.Resource)
-		}
-	}
-	for _, s := range steps {
-		for _, part := range s.Glyphs {
-			if part.New != nil {
-				add(part.New, s.Leaf, s.Sort, s.Resource)
-			}
-			wasLetGo := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
-			if wasLetGo && reconcilers.FiresLast(part.Old) {
-				add(part.Old, s.Leaf, s.Sort, s.Resource) // its unit may have read the files that the steps wrote
-			}
-		}
-	}
-	return addSharedKeyTriggers(all, snap, lineage, steps)
-}
-
-// addSharedKeyTriggers adds the due triggers that are missing from the journal's glyphs. That happens when a leaf newly
-// declares a key that another leaf has: its triggers reach the stored glyph only when the leaf ends.
-func addSharedKeyTriggers(all []plan.Trigger, snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
-	for _, d := range snap.Due {
-		i := strings.LastIndexByte(d.Name, ' ')
-		by := slices.IndexFunc(steps, func(s *state.Step) bool { return s.ID == d.Step })
-		a, inForce := snap.InForce(scrolls.Key(d.Name[:max(i, 0)]))
-		isCalled := d.Lineage == lineage && by >= 0
-		isJoining := inForce && !slices.Contains(a.Leaves(), d.Leaf)
-		if !isCalled || !isJoining {
-			continue
-		}
-		at := slices.IndexFunc(all, func(t plan.Trigger) bool { return t.Name() == d.Name })
-		if at < 0 {
-			at = len(all)
-			all = append(all, plan.Trigger{Trigger: port.Trigger{Action: d.Name[i+1:]}, Leaf: d.Leaf, Glyph: a.Glyph, Sort: a.Sort, Resource: a.Resource})
-		}
-		for _, part := range steps[by].Glyphs {
-			all[at].On = append(slices.Clip(all[at].On), string(part.Key))
-		}
-	}
-	return all
-}
-
-// A failedTrigger is a trigger that could not be fired. An empty id means that reconcilers.Flush failed.
-type failedTrigger struct {
-	id  dueID
-	err error
-}
-
-// refireAfterUndo fires the triggers that the undone steps had requested, so that services read the restored files.
-func (rc *recoverer) refireAfterUndo(w *port.World, triggers []plan.Trigger, due *dueSet, undone []*state.Step) (failed []failedTrigger) {
+// refire fires the triggers that the undone steps had requested. An error comes from the journal.
+func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u *undoRequest) (failed []failedTrigger, _ error) {
 	ctx := context.Background()
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		failed = append(failed, failedTrigger{err: err})
 	}
-	for _, t := range requestedTriggers(triggers, undone, "", true) {
-		if stepperOf(t) != nil {
-			continue // this trigger runs as a step, which is undone rather than fired again
-		}
-		ran, err := rc.fire(ctx, w, t)
-		if err != nil {
-			failed = append(failed, failedTrigger{dueIDOf(t), err})
-			continue
-		}
-		if ran {
-			rc.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
-			for _, follower := range plan.Followers(triggers, t) {
-				due.addDue(dueIDOf(follower), 0)
-			}
-		}
-		due.clearDue(dueIDOf(t))
+	if len(u.steps) == 0 {
+		return failed, nil
 	}
-	return failed
+	run := u.steps[len(u.steps)-1].Run
+	log, err1 := readTriggerLog(rc.journal, run)
+	steps, err2 := rc.journal.StepsOf(run) // a leaf that is undone already may have had a trigger for these files
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, err
+	}
+	plan.LearnSecrets(&rc.host.Secrets, nil, nil, steps)
+	logged, declared := log.triggersOf(glyphsWithTriggers(snap, due.lineage, steps))
+	again := refiring{
+		undo: u, restored: u.undoneSteps(), ranBefore: log.mayHaveRun,
+		triggers: plan.UndoTriggers(logged, declared, isUnmanagedIn(w)),
+		fire: func(t plan.Trigger) (bool, error) {
+			ran, err := rc.fire(ctx, w, t)
+			if err == nil {
+				due.clearDue(dueIDOf(t))
+			}
+			return ran, err
+		},
+	}
+	return append(failed, again.run()...), nil
 }
 
 // fire fires a trigger, with retries, and reports whether its action ran.
@@ -141,6 +85,9 @@ func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (r
 		ran, err = reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
 		return err
 	})
+	if ran && err == nil {
+		rc.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
+	}
 	return ran, err
 }
 

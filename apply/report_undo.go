@@ -17,6 +17,7 @@ import (
 
 // addUndoResult reports each step that was not undone completely.
 func (r *Report) addUndoResult(u *undoRequest) {
+	r.addFailedReruns(u.failedReruns...)
 	for _, s := range u.steps {
 		switch {
 		case u.irreversible[s] != nil:
@@ -32,6 +33,14 @@ func (r *Report) addUndoResult(u *undoRequest) {
 		if !u.isCompleteFor(s) {
 			r.markUndoIncomplete(s.Leaf)
 		}
+	}
+}
+
+// addFailedReruns lists removed commands that failed on the restored files as not in effect.
+func (r *Report) addFailedReruns(all ...reconcilers.NotInEffect) {
+	for _, f := range all {
+		f.Reason, f.Fix = r.secrets.RedactMessage(f.Reason), r.secrets.RedactMessage(f.Fix)
+		r.NotInEffect = append(r.NotInEffect, f)
 	}
 }
 

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"encoding/json"
 	"slices"
 
 	"golem/plan"
@@ -19,10 +20,11 @@ type dueSet struct {
 	lineage string
 	writer  *journalWriter
 	due     map[dueID]state.Due
+	bodies  map[dueID]json.RawMessage // see plan.Trigger.DueBody
 }
 
 func newDueSet(lineage string, all []state.Due, writer *journalWriter) *dueSet {
-	s := &dueSet{lineage, writer, map[dueID]state.Due{}}
+	s := &dueSet{lineage, writer, map[dueID]state.Due{}, map[dueID]json.RawMessage{}}
 	for _, d := range all {
 		if d.Lineage == lineage {
 			s.due[dueID{d.Leaf, d.Name}] = d
@@ -39,7 +41,7 @@ func (s *dueSet) isDue(id dueID) bool {
 // addDue marks a trigger or check as due. The next commit journals that.
 func (s *dueSet) addDue(id dueID, step int64) {
 	if !s.isDue(id) {
-		d := state.Due{Lineage: s.lineage, Leaf: id.leaf, Name: id.name, Step: step}
+		d := state.Due{Lineage: s.lineage, Leaf: id.leaf, Name: id.name, Step: step, Body: s.bodies[id]}
 		s.due[id] = d
 		s.writer.enqueue(func(tx *state.Tx) error { return tx.SetDue(d) })
 	}
@@ -70,6 +72,9 @@ type triggerQueue struct {
 // current leaves, and clears those that are no longer declared.
 func newTriggerQueue(p *plan.Plan, due *dueSet) *triggerQueue {
 	q := &triggerQueue{dueSet: due, plan: p, requesters: map[dueID][]int64{}, servedRequests: map[dueID]int{}, undone: map[int64]bool{}}
+	for _, t := range p.Triggers {
+		q.bodies[dueIDOf(t)] = t.DueBody()
+	}
 	for _, d := range q.plan.LeftDue {
 		id := dueID{d.Leaf, d.Name}
 		q.requesters[id] = []int64{stepOfEarlierRun}
@@ -111,7 +116,7 @@ func (q *triggerQueue) journalDue(tx *state.Tx, id dueID, step int64) error {
 	if q.isDue(id) {
 		return nil
 	}
-	d := state.Due{Lineage: q.lineage, Leaf: id.leaf, Name: id.name, Step: step}
+	d := state.Due{Lineage: q.lineage, Leaf: id.leaf, Name: id.name, Step: step, Body: q.bodies[id]}
 	if err := tx.SetDue(d); err != nil {
 		return err
 	}
@@ -142,15 +147,15 @@ func isRequestedBy(t plan.Trigger, steps []*state.Step) bool {
 	return slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
 }
 
-// requestedTriggers returns the triggers that the steps request in leaf, or in any leaf if late is set.
-func requestedTriggers(triggers []plan.Trigger, steps []*state.Step, leaf string, late bool) []plan.Trigger {
+// requestedTriggers returns the triggers that the steps request, and their followers.
+func requestedTriggers(triggers []plan.Trigger, steps []*state.Step) []plan.Trigger {
 	called := map[string]bool{}
 	for _, t := range triggers {
 		if isRequestedBy(t, steps) {
 			called[t.ID()] = true
 		}
 	}
-	fire, _ := plan.Firing(triggers, func(name string) bool { return called[name] }, leaf, late)
+	fire, _ := plan.Firing(triggers, func(name string) bool { return called[name] }, "", true)
 	return fire
 }
 
@@ -173,16 +178,18 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	}
 }
 
-// resetTrigger updates a trigger that is not fired again after its leaf's undo. It stays due only if a step that
-// requested it is still applied.
+// resetTrigger updates a trigger after its leaf's undo. It stays due only if a step that requested it is still applied.
+// A trigger that has fired for that step becomes due again only if it ran as a step, which is now undone.
 func (q *triggerQueue) resetTrigger(t plan.Trigger, undone []*state.Step) {
 	id := dueIDOf(t)
-	isApplied := func(caller int64) bool {
-		return !q.undone[caller] && !slices.ContainsFunc(undone, func(s *state.Step) bool { return s.ID == caller })
+	isOfLeaf := func(caller int64) bool {
+		return slices.ContainsFunc(undone, func(s *state.Step) bool { return s.ID == caller })
 	}
-	if slices.ContainsFunc(q.requesters[id], isApplied) {
+	isApplied := func(caller int64) bool { return !q.undone[caller] && !isOfLeaf(caller) }
+	switch isRequested := slices.ContainsFunc(q.requesters[id], isApplied); {
+	case isRequested && stepperOf(t) != nil:
 		q.addDue(id, 0)
-	} else {
+	case !isRequested && slices.ContainsFunc(q.requesters[id], isOfLeaf):
 		q.clearDue(id)
 	}
 }

@@ -75,6 +75,9 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 	if ctx.Err() != nil || !x.triggers.isDue(dueIDOf(t)) {
 		return nil, ctx.Err()
 	}
+	if t.Removed {
+		return nil, x.fireRemoved(ctx, t)
+	}
 	return x.fire(ctx, t)
 }
 
@@ -107,6 +110,7 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 	}
 	if ran && !x.isRefiring { // firing again after an undo must not set off chained triggers
 		x.triggers.queueFollowers(t)
+		err = x.logLeader(t)
 	}
 	x.recordUnitStart()
 	if x.world.Started.Has(t.Glyph.Key) {
@@ -114,7 +118,7 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 	} else {
 		x.triggers.markFired(t)
 	}
-	return steps, nil
+	return steps, err
 }
 
 // stepperOf returns the reconciler that fires a trigger as a step; nil for any other trigger.
@@ -135,13 +139,12 @@ func (x *executor) fireAsStep(ctx context.Context, stepper port.TriggerStepper, 
 	if failure == nil || len(steps) == 0 {
 		return steps, cmp.Or(err, failure)
 	}
-	x.undoLeafSteps(ctx, t.Leaf, steps, 0, failure)
+	x.report.addUndoResult(x.undoLeafSteps(ctx, t.Leaf, steps, 0, failure))
 	return nil, errors.Join(failure, x.writer.commit(noExtraWrite))
 }
 
 // fireLateTriggers fires the triggers that became due after their own leaf had ended, each under that leaf's policy. A
 // trigger that fails stays due, and its leaf keeps its changes. Triggers of failed leaves are left for the next run.
-// Triggers of removed glyphs fire last, and are dropped even if they fail, because nothing declares them any more.
 func (x *executor) fireLateTriggers(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
@@ -176,13 +179,10 @@ func (x *executor) fireLateTriggers(ctx context.Context) {
 		for _, t := range own {
 			steps, err := x.fireIfDue(ctx, t)
 			if len(steps) > 0 {
-				err = x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, steps) })
+				err = errors.Join(err, x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, steps) }))
 			}
 			if err != nil {
 				x.failFinishedLeaf(leaf.Path, err)
-				if t.Leaf == plan.WaveLeaf {
-					x.triggers.clearDue(dueIDOf(t))
-				}
 				continue
 			}
 			fired = append(fired, t)
@@ -235,60 +235,4 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 func (x *executor) failFinishedLeaf(leaf string, err error) {
 	x.events.leafFailed(x.report, leaf, err)
 	x.report.leaf(leaf).Outcome = Kept
-}
-
-// followsOnlyIdleCommands reports whether the undone steps request a trigger only indirectly, through command glyphs
-// that never ran. Such a trigger need not fire.
-func (x *executor) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
-	fired := x.report.leaf(t.Leaf).fireCounts
-	leaderRan := slices.ContainsFunc(x.plan.Triggers, func(leader plan.Trigger) bool {
-		return fired[leader.Glyph.Key] > 0 && t.Matches(leader.Glyph.Key)
-	})
-	return !isRequestedBy(t, steps) && !leaderRan
-}
-
-// refireAfterUndo fires the leaf's triggers that the undone steps had requested, so that services read the restored
-// files. A trigger that fails stays due. The refused steps, which are the last of steps, changed nothing and fire nothing.
-func (x *executor) refireAfterUndo(ctx context.Context, leaf string, steps, refused []*state.Step) error {
-	x.isRefiring = true
-	defer func() { x.isRefiring = false }()
-	err := x.flushReconcilers(ctx, leaf)
-	for _, t := range x.plan.Triggers {
-		if t.Leaf == leaf && (stepperOf(t) != nil || isRequestedBy(t, refused)) {
-			x.triggers.resetTrigger(t, steps)
-		}
-	}
-	applied := steps[:len(steps)-len(refused)]
-	for _, t := range requestedTriggers(x.plan.Triggers, applied, leaf, false) {
-		if stepperOf(t) != nil {
-			continue // this trigger runs as a step, which is undone rather than fired again
-		}
-		if x.followsOnlyIdleCommands(t, applied) {
-			x.triggers.resetTrigger(t, steps)
-			continue
-		}
-		r := x.report.leaf(leaf)
-		before := r.fireCounts[t.Glyph.Key]
-		// A service that refused its configuration at the first attempt never loaded the changes, so needs no reload.
-		isConfigRefused := func(why error) bool {
-			firstAttempt := before == 0 && !errors.As(why, new(*retriesError))
-			return firstAttempt && failedKey(why) == t.Glyph.Key && reconcilers.ConfigRefused(why)
-		}
-		if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
-			x.triggers.resetTrigger(t, steps)
-			continue
-		}
-		x.triggers.addDue(dueIDOf(t), 0)
-		_, failed := x.fire(ctx, t)
-		if isConfigRefused(failed) { // the service rejects the restored configuration, so it was broken before the run
-			x.triggers.resetTrigger(t, steps)
-			continue
-		}
-		err = errors.Join(err, failed)
-		r.refireCounts[t.Glyph.Key] += r.fireCounts[t.Glyph.Key] - before
-		if firedOnlyForward := before > 0 && r.fireCounts[t.Glyph.Key] == before; firedOnlyForward && failed == nil {
-			x.report.addIrreversibleCommand(leaf, t.Glyph)
-		}
-	}
-	return err
 }

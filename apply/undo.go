@@ -29,6 +29,8 @@ type undoRequest struct {
 	failed       undoFailures          // the undo failed, and is tried again later
 	irreversible map[*state.Step]error // the step stays applied permanently
 	leftovers    map[*state.Step]error // the step is undone, except for something that has no undo
+
+	failedReruns []reconcilers.NotInEffect // the removed commands that failed on the restored files
 }
 
 // An undoer undoes steps. The executor uses it for a failed leaf, and the recoverer for earlier runs.

@@ -19,7 +19,7 @@
 //   - shared.go merges the declarations of a shared key, and shared_turns.go gives each of its leaves a turn.
 //   - resources.go groups the glyphs by resource and leaf, and turns.go asks the reconcilers for each group's turn.
 //   - parts.go puts the turns in execution order. assemble.go prepares them in that order, and plans the cleanup.
-//   - triggers.go and check.go schedule the triggers and checks.
+//   - triggers.go and check.go schedule the triggers and checks; undo_triggers.go lists the triggers of an undo.
 //   - adoption.go and protect.go check the finished plan against adopt blocks and protected glyphs.
 //
 // # Order of removals

@@ -1,9 +1,11 @@
 package plan
 
 import (
+	"errors"
 	"strings"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -17,9 +19,28 @@ func (pl *planner) addOverdueTriggers() {
 	forecast := reconcilers.NewForecast(pl.World, pl.snap.NotInEffect, pl.plan.PolicyAt("").IgnoredChecks(), isEditable)
 	pl.plan.forecast = forecast
 	for _, t := range pl.plan.Triggers {
-		if !t.Left && t.Leaf != WaveLeaf && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
+		if !t.Left && !t.Removed && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
 			pl.carryOverPending(state.Due{Lineage: pl.Lineage}, t.Leaf, t.Name())
 			pl.pendingTriggers[t.ID()] = &Due{Trigger: t}
+		}
+	}
+}
+
+// forecastOmittedTriggers tells the forecast of the omitted commands, and of the omitted restarts of running system units.
+func (pl *planner) forecastOmittedTriggers() {
+	for _, t := range pl.omittedTriggers {
+		omitted := reconcilers.OmittedTrigger{Trigger: t.Trigger, Key: t.Glyph.Key}
+		switch {
+		case t.runsCommand():
+			omitted.Command = reconcilers.CommandLine(t.Glyph)
+			pl.plan.forecast.AddOmitted(omitted)
+		case t.Sort == port.UnitSort:
+			effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
+			pl.otherErrors = errors.Join(pl.otherErrors, err)
+			if effect != nil {
+				omitted.Unit = effect.Unit
+				pl.plan.forecast.AddOmitted(omitted)
+			}
 		}
 	}
 }

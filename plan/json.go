@@ -147,9 +147,7 @@ func (p *Plan) Outline() Document {
 		d.Unknown = append(d.Unknown, string(key))
 	}
 	for _, due := range p.Due {
-		if due.Effect == nil || due.Effect.Todo == "" {
-			d.Due = append(d.Due, due.Name())
-		}
+		d.Due = append(d.Due, due.Name())
 	}
 	for _, c := range p.Checks {
 		d.Due = append(d.Due, c.Name())

@@ -68,6 +68,7 @@ type planner struct {
 	resourceOrder        []*resource     // in order of first mention
 	firstLeafInDir       map[string]int  // the first leaf that declares a path beneath each directory; built lazily
 	pendingTriggers      map[string]*Due // by Trigger.ID: the triggers that are set off but not yet in Plan.Due
+	omittedTriggers      []Trigger       // the restarts and commands that do not fire, because their glyphs are removed
 
 	// newVersions[i] is the scroll's glyph with the key of snap.Applied[i], or nil.
 	newVersions  []*scrolls.Glyph
@@ -125,7 +126,7 @@ func Make(in Input) (*Plan, error) {
 	for _, phase := range [][]func(){
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded},
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
-		{pl.assembleLeaves, pl.planCleanup},
+		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
 	} {
 		for _, step := range phase {

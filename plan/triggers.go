@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ type Trigger struct {
 	Left bool
 	// Shared is true if several leaves share the glyph's key, so Name alone may not be unique.
 	Shared bool
+	// Removed is true if the trigger fires although its glyph is removed.
+	Removed bool
 
 	// checkingLeaves is used if several leaves declare the same recursive directory. It lists the selected leaves that
 	// have their own "check" trigger for the directory. A change in such a leaf sets off only that leaf's trigger.
@@ -57,10 +60,9 @@ type Due struct {
 	Effect *port.UnitEffect
 }
 
-// listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. If a
-// removed glyph's resource keeps running, like a service, its triggers are assigned to the cleanup phase.
+// listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. It then
+// calls listRemovedTriggers.
 func (pl *planner) listTriggers() {
-	resources := map[string]bool{} // declared resources whose reconciler is a port.LastFirer
 	for _, g := range pl.allGlyphs {
 		if reconcilers.KindOf(g.Kind).Triggers == nil {
 			continue
@@ -74,9 +76,6 @@ func (pl *planner) listTriggers() {
 		} else {
 			pl.addDeclaredTriggers(k, g)
 		}
-		if reconcilers.FiresLast(g) {
-			resources[host.RecordKey(reconcilers.FormOf(g).Sort, resource)] = true
-		}
 	}
 	for i := range pl.snap.Applied {
 		was := &pl.snap.Applied[i]
@@ -87,16 +86,18 @@ func (pl *planner) listTriggers() {
 		case pl.newVersions[i] != nil:
 		case !pl.selection.Has(was.Key):
 			pl.addTriggers(was.Glyph, was.Leaf, was.Resource)
-		case reconcilers.SuccessorOf(pl.World, was.Glyph) != nil:
-		case reconcilers.FiresLast(was.Glyph) && !resources[host.RecordKey(was.Sort, was.Resource)]:
-			pl.addTriggers(was.Glyph, WaveLeaf, was.Resource)
 		}
 	}
+	pl.listRemovedTriggers()
+}
+
+func (pl *planner) newTrigger(t port.Trigger, leaf string, g *scrolls.Glyph, resource string) Trigger {
+	return Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: reconcilers.FormOf(g).Sort, Resource: resource, Left: !pl.selection.Has(g.Key)}
 }
 
 func (pl *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
 	for _, t := range reconcilers.Triggers(g) {
-		pl.plan.Triggers = append(pl.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !pl.selection.Has(g.Key), false, nil})
+		pl.plan.Triggers = append(pl.plan.Triggers, pl.newTrigger(t, leaf, g, resource))
 	}
 }
 
@@ -113,7 +114,7 @@ func (pl *planner) loadPending() {
 				pl.pendingTriggers[t.ID()] = &Due{Trigger: *t}
 			} else if pl.selection != nil {
 				pl.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll may drop an undeclared trigger
-			} else if t := triggerOfRemovedGlyph(d.Name); t != nil {
+			} else if t := triggerOfRemovedGlyph(d); t != nil {
 				pl.plan.Triggers = append(pl.plan.Triggers, *t)
 				pl.carryOverPending(d, t.Leaf, d.Name)
 				pl.pendingTriggers[d.Name] = &Due{Trigger: *t}
@@ -131,20 +132,38 @@ func (pl *planner) loadPending() {
 	}
 }
 
-// triggerOfRemovedGlyph rebuilds a pending trigger from its name, after an earlier run removed the glyph but ended
-// before firing the trigger. It returns nil unless the glyph's kind still fires triggers after its removal.
-func triggerOfRemovedGlyph(name string) *Trigger {
-	i := strings.LastIndexByte(name, ' ')
-	key := scrolls.Key(name[:max(i, 0)])
+// A dueBody is the state.Due.Body of a trigger whose glyph a rollback removes.
+type dueBody struct {
+	Glyph    *scrolls.Glyph `json:"glyph"`
+	Resource string         `json:"resource"`
+}
+
+// DueBody returns the data with which a later run can fire t if this run ends early; nil if t's name is enough.
+func (t Trigger) DueBody() json.RawMessage {
+	if !t.Removed || t.firesOnUndeclare() {
+		return nil
+	}
+	return host.Encode(dueBody{t.Glyph, t.Resource})
+}
+
+// triggerOfRemovedGlyph rebuilds a pending trigger, after an earlier run removed the glyph but ended before firing the
+// trigger. It returns nil unless the trigger still fires after that removal.
+func triggerOfRemovedGlyph(d state.Due) *Trigger {
+	i := strings.LastIndexByte(d.Name, ' ')
+	key, trigger := scrolls.Key(d.Name[:max(i, 0)]), port.Trigger{Action: d.Name[i+1:]}
 	kind := reconcilers.KindOf(key.Kind())
-	if kind == nil || len(key.Parts()) != 1 {
-		return nil
+	var body dueBody
+	switch {
+	case kind == nil:
+	case json.Unmarshal(d.Body, &body) == nil && body.Glyph != nil:
+		return new(removedTrigger(trigger, WaveLeaf, body.Glyph, body.Resource))
+	case len(key.Parts()) == 1:
+		g := &scrolls.Glyph{Kind: kind.Name, Key: key, Attrs: scrolls.Attrs{kind.LabelAttr: key.Parts()[0]}}
+		if t := removedTrigger(trigger, WaveLeaf, g, key.Parts()[0]); t.firesOnUndeclare() {
+			return &t
+		}
 	}
-	g := &scrolls.Glyph{Kind: kind.Name, Key: key, Attrs: scrolls.Attrs{kind.LabelAttr: key.Parts()[0]}}
-	if !reconcilers.FiresLast(g) {
-		return nil
-	}
-	return &Trigger{port.Trigger{Action: name[i+1:]}, WaveLeaf, g, kind.Sort, key.Parts()[0], false, false, nil}
+	return nil
 }
 
 func (pl *planner) carryOverPending(d state.Due, leaf, name string) {
@@ -211,7 +230,8 @@ func Firing(triggers []Trigger, due func(name string) bool, leaf string, late bo
 			continue
 		}
 		restarts := func(o Trigger) bool {
-			return o.Resource == t.Resource && o.Action == "restart" && o.Leaf != WaveLeaf && fires(o)
+			isSameUnit := o.Sort == t.Sort && o.Resource == t.Resource
+			return isSameUnit && o.Action == "restart" && fires(o)
 		}
 		if t.Action != "restart" && slices.ContainsFunc(triggers, restarts) {
 			met = append(met, t)
@@ -295,7 +315,7 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 			pl.otherErrors = errors.Join(pl.otherErrors, err)
 			return
 		}
-		if effect == nil && t.Leaf == WaveLeaf {
+		if effect == nil && t.Removed {
 			continue
 		}
 		if d.Late, d.Effect = late, effect; effect != nil {

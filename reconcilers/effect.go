@@ -18,6 +18,8 @@ type (
 	Monitor = effect.Monitor
 	// A NotInEffect is a warning that a change is not in effect.
 	NotInEffect = effect.Finding
+	// An OmittedTrigger is a restart or a command that a run does not trigger, because the run removes its glyph.
+	OmittedTrigger = effect.Omitted
 	// A LoggedError is a new error in the log of a unit that golem started, restarted or reloaded.
 	LoggedError = effect.LoggedError
 	// A PortChange has the ports that a service opened or closed during a run.

@@ -22,6 +22,7 @@ var (
 	SecretsRow   = Row{"secrets"}    // the generated secrets that runs have applied, without their values
 	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically
 	BaselineRow  = Row{"baseline"}   // the host's health before the newest run that checked it
+	TriggersRow  = Row{"triggers"}   // the triggers of the newest run that had any
 	RebootsRow   = Row{"reboots"}    // the newest reboots and their results
 
 	NotInEffectRow  = Row{"not_in_effect"} // the changed files that running services have not loaded

@@ -24,6 +24,8 @@ func TestChangedFiles(t *testing.T) {
 		machine.Rule{Name: "IgnoreChecksTakesUnitsAndPaths", Test: testIgnore},
 		machine.Rule{Name: "AnUndoWhoseReloadSkipsTheOlderFileWarns", Test: testStaleAfterUndo},
 		machine.Rule{Name: "TheAdviceFitsHandlersSocketsTheBusAndOtherScrolls", Test: testAdvice},
+		machine.Rule{Name: "ADestroyListsTheRestartsAndHandlersThatItOmits", Test: testOmittedTriggers},
+		machine.Rule{Name: "AHandlerWhoseProgramIsGoneStopsNoRollback", Test: testHandlerWithoutProgram},
 		machine.Rule{Name: "TryAndOnWarnToo", Test: testTryAndOn},
 	)
 }

@@ -232,7 +232,9 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	if captures(g) {
 		return captured(w, v, to)
 	}
-	if !hasUndo(g) {
+	if IsHandler(g) {
+		to.Irreversible = append(to.Irreversible, "a rollback runs it again once its files are restored; a destroy does not")
+	} else if !hasUndo(g) {
 		to.Irreversible = append(to.Irreversible, "it has no undo, so what it does stays")
 	}
 	return to, nil

@@ -24,7 +24,10 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 	if len(argumentsOf(g.Attrs).onlyIf) > 0 {
 		more = append(more, "if its `onlyif` succeeds then")
 	}
-	if !hasUndo(g) && !captures(g) {
+	switch {
+	case w.RollsBack && IsHandler(g):
+		more = append(more, "it loads the restored files")
+	case !hasUndo(g) && !captures(g):
 		more = append(more, "it has no undo: a rollback can only run it again")
 		if len(w.TakenBack) > 0 {
 			more = append(more, "what it did before this rollback stays")
@@ -48,13 +51,15 @@ func caveatOf(w *port.World, g *scrolls.Glyph) string {
 }
 
 // triggered returns the version of a command to run when a glyph in its `triggered_by` changes. That is the version in
-// the journal, which is older than g after a rollback. It returns nil if the journal has none, or if `onlyif` fails.
+// the journal, which is older than g after a rollback. It returns nil if `onlyif` fails, or if a rollback has removed
+// a command that is no handler.
 func triggered(ctx context.Context, w *port.World, g *scrolls.Glyph, rec *state.Record) (*scrolls.Glyph, error) {
-	if rec == nil || len(rec.Layers) == 0 {
+	isManaged := rec != nil && len(rec.Layers) > 0
+	if !isManaged && !IsHandler(g) {
 		return nil, nil
 	}
-	if was := rec.Layers[0].Glyph; Kind.CID(was) != Kind.CID(g) {
-		g = was
+	if isManaged && Kind.CID(rec.Layers[0].Glyph) != Kind.CID(g) {
+		g = rec.Layers[0].Glyph
 	}
 	if len(argumentsOf(g.Attrs).onlyIf) > 0 {
 		if holds, err := askGuard(ctx, w, g, "onlyif"); err != nil || !holds {

@@ -47,7 +47,7 @@ func TestRemovingAServicePrintsTheRestartCommandInsteadOfRunningIt(t *testing.T)
 	if h.Called("restart", "docker.service") != was {
 		t.Error("it is restarted on the way out")
 	}
-	const hint = "it keeps running with its old configuration until you run: systemctl restart docker.service"
+	const hint = "To load the change, run: systemctl restart docker.service"
 	applytest.Says(t, strings.Join(strings.Fields(applytest.PlanText(t, r.Plan)), " "), hint)
 	applytest.Says(t, strings.Join(strings.Fields(applytest.ReportText(t, r)), " "), hint)
 	if len(r.Due) != 0 {

@@ -19,21 +19,15 @@ func leaves(w *port.World, g *scrolls.Glyph) bool {
 	return (w.Located || w.Applying) && w.InForce(g.Key) == nil
 }
 
-// Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running. If the unit's glyph
-// is being removed, a restart is left to the operator.
+// Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running.
 func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
-	effect, err := foretell(w, g, resource, action)
-	if effect == nil || err != nil || !leaves(w, g) {
-		return effect, err
+	if leaves(w, g) && w.Host.Systemd() {
+		u, err := systemd.Find(context.Background(), w, resource) // an earlier run may have removed the glyph
+		if err != nil || systemd.RemovedWith(w, u.ID) != "" {
+			return nil, err
+		}
 	}
-	if systemd.RemovedWith(w, effect.Unit) != "" {
-		return nil, nil
-	}
-	if action == "restart" {
-		effect.Do, effect.Along = "forget", nil
-		effect.Todo = "it keeps running with its old configuration until you run: systemctl restart " + effect.Unit
-	}
-	return effect, nil
+	return foretell(w, g, resource, action)
 }
 
 func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
@@ -82,7 +76,7 @@ func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []strin
 // declared running, or that ran until golem's previous attempt, because the changed files may have caused the failure.
 func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (did bool, err error) {
 	defer w.Forget()
-	if !w.Host.Systemd() || (action == "restart" && leaves(w, g)) {
+	if !w.Host.Systemd() {
 		return false, nil
 	}
 	systemd.Invalidate(w)
@@ -121,14 +115,15 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 
 // triggerStarts reports whether reload_on or restart_on should start a unit that is not running.
 func triggerStarts(w *port.World, g *scrolls.Glyph, u *systemd.Unit) bool {
-	if leaves(w, g) || !u.Startable() { // a rollback may have removed its package
+	if (leaves(w, g) && !w.RollsBack) || !u.Startable() { // a rollback may have removed its package
 		return false
 	}
 	if _, ran := triggeredUnits(w.Host).Load(u.ID); ran {
 		return true
 	}
 	// When an earlier run is undone, that run may have caused the failure.
-	return u.Active == "failed" && (!w.Applying || argumentsOf(g.Attrs).state == "running")
+	mustRun := argumentsOf(g.Attrs).state == "running" && !leaves(w, g)
+	return u.Active == "failed" && (!w.Applying || mustRun)
 }
 
 // triggeredUnits returns the units that were running when this process reloaded or restarted them, so that a retry or

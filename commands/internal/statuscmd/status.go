@@ -306,7 +306,7 @@ func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scrol
 	}
 	ignored, err := checkcmd.IgnoredChecks(c.env, applied)
 	byScroll := reconcilers.StillNotInEffect(ctx, c.world, c.snap.NotInEffect, ignored)
-	for _, scroll := range c.Scrolls {
+	for _, scroll := range applied { // a destroyed scroll may have left a unit with its settings
 		for _, f := range byScroll[scroll.Name] {
 			c.NotInEffect = append(c.NotInEffect, f)
 			c.AddProblem(status.Effect, scroll.Name, strings.TrimSuffix(f.Reason, ". Run: "+f.Fix), f.Fix)

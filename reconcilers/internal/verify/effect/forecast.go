@@ -97,13 +97,13 @@ func (f *Forecast) addEffect(u port.UnitEffect) {
 
 // Findings returns the plan's warnings: one for each service, then one for each ignored file.
 func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) {
-	if len(f.changes) > 0 {
+	if len(f.changes)+len(f.omissions) > 0 {
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
 			return f.isLoaded(p) || systemd.RemovedWith(w, p.Unit) != ""
 		})
 		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
 	}
-	return append(all, sortedValues(f.ignoredFiles)...)
+	return slices.Concat(all, f.omittedCommands(), sortedValues(f.ignoredFiles))
 }
 
 // advise returns a warning for each unit that has not loaded its changed files. It suggests a reload_on or restart_on line
@@ -120,7 +120,7 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage
 		})
 		canAddTrigger := fix != "" && !isOfOtherScroll && !needsReboot(files)
-		if !canAddTrigger || !slices.ContainsFunc(files, canTrigger) {
+		if !canAddTrigger || files[0].RemovedFrom != "" || !slices.ContainsFunc(files, canTrigger) {
 			instruction, fix = "To load the change, run:", f.Fix
 		}
 		all = append(all, f.withFix(w.Host, instruction, fix))

@@ -57,6 +57,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
+			omitted: f.omitted,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), ignoredFiles: map[*state.Step]string{}, firstLogSizes: map[string]int64{},
@@ -243,6 +244,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 		}
 	}
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
+	m.omissions = slices.DeleteFunc(m.omissions, func(o omission) bool { return isUndone[o.step] })
 	m.UndoneErrors = appendNew(m.UndoneErrors, m.leafErrors...)
 	m.UndoneErrors = m.UndoneErrors[max(0, len(m.UndoneErrors)-maxUndoneErrors):]
 }
@@ -298,7 +300,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 		}
 		p.Boot = m.host.BootID()
 		p.Fired = p.Fired || slices.ContainsFunc(m.fired, func(loads func(Pending) bool) bool { return loads(p) })
-		if isDeclared(p) {
+		if p.scroll(m.world) != "" {
 			stored = append(stored, p)
 		}
 	}
@@ -313,7 +315,7 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	}
 	canTrigger := func(p Pending) bool { return m.forecast.hasScroll && isDeclared(p) }
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	r.NotInEffect = slices.Concat(services, m.staleAfterUndo, sortedValues(ignored), m.unitFileWarnings(ctx))
+	r.NotInEffect = slices.Concat(services, m.omittedCommands(), m.staleAfterUndo, sortedValues(ignored), m.unitFileWarnings(ctx))
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r
 }

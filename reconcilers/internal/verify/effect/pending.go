@@ -1,8 +1,10 @@
 package effect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"path"
 	"slices"
 	"strconv"
 	"time"
@@ -32,6 +34,9 @@ type Pending struct {
 	ReloadSkipped bool `json:"reload_skipped,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
+	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
+	// Path is then a key, unless the content of a file changed.
+	RemovedFrom string `json:"removed_from,omitempty"`
 
 	advisesRestart bool
 }
@@ -67,6 +72,9 @@ func (p Pending) isLoadedBy(t port.Trigger, g *scrolls.Glyph, resource string) b
 	return slices.Contains(p.units(), resource) && satisfies(t.Action, p.Needs) && t.Matches(p.Key)
 }
 
+// scroll returns the name of the scroll under which golem status lists p, or "".
+func (p Pending) scroll(w *port.World) string { return cmp.Or(scrollOf(w, p.Path), p.RemovedFrom) }
+
 // scrollOf returns the name of a scroll that declares a path, or "".
 func scrollOf(w *port.World, file string) string {
 	if record := w.Record(port.PathSort, file); record != nil && len(record.Layers) > 0 {
@@ -85,12 +93,12 @@ func monotonicNow() time.Duration {
 func wallTime(at time.Duration) time.Time { return time.Now().Add(at - monotonicNow()) }
 
 // decodePending decodes the journal's list of changed files that services have not loaded. It drops entries from
-// before the last reboot, and files that are no longer declared.
+// before the last reboot, and those that belong to no scroll.
 func decodePending(w *port.World, stored string) (all []Pending) {
 	if stored == "" || json.Unmarshal([]byte(stored), &all) != nil {
 		return nil // a damaged list of warnings must not stop a run, which replaces the list
 	}
-	return slices.DeleteFunc(all, func(p Pending) bool { return p.Boot != w.Host.BootID() || scrollOf(w, p.Path) == "" })
+	return slices.DeleteFunc(all, func(p Pending) bool { return p.Boot != w.Host.BootID() || p.scroll(w) == "" })
 }
 
 // reloadNotice matches the line that a server logs when a signal or its own tool makes it reload.
@@ -141,10 +149,17 @@ func stillPending(ctx context.Context, w *port.World, all []Pending) []Pending {
 			reloadCounts := p.Needs == reload || p.ReloadSkipped
 			return times[unit].started > p.At || (reloadCounts && times[unit].reloaded > p.At)
 		}
-		now, err := w.Host.Observe(w.Dirs, p.Path, 0)
-		isMoot := err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
-		return isMoot || slices.ContainsFunc(p.candidates(), hasLoaded)
+		return p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded)
 	})
+}
+
+// isMoot reports whether a file is back at the version that its service has loaded, or has become a directory.
+func (p Pending) isMoot(w *port.World) bool {
+	if !path.IsAbs(p.Path) {
+		return false
+	}
+	now, err := w.Host.Observe(w.Dirs, p.Path, 0)
+	return err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
 }
 
 // Status returns, by scroll name, warnings about services that have not loaded a changed file. The string argument is
@@ -153,7 +168,7 @@ func Status(ctx context.Context, w *port.World, stored string, ignore []string) 
 	all := slices.DeleteFunc(decodePending(w, stored), func(p Pending) bool { return p.isIgnored(ignore) })
 	byScroll, findings := map[string][]Pending{}, map[string][]Finding{}
 	for _, p := range stillPending(ctx, w, all) {
-		scroll := scrollOf(w, p.Path)
+		scroll := p.scroll(w)
 		byScroll[scroll] = append(byScroll[scroll], p)
 	}
 	for scroll, own := range byScroll {

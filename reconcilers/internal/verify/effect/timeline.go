@@ -70,12 +70,14 @@ type action struct {
 
 // A timeline orders a run's file changes and systemctl actions: by a counter in a plan, by the monotonic clock in an apply.
 type timeline struct {
-	host    *host.Host
-	ignore  []string // the patterns of ignore_checks
-	lineage string
-	isRun   bool // false for a plan
-	changes []change
-	actions []action
+	host      *host.Host
+	ignore    []string // the patterns of ignore_checks
+	lineage   string
+	isRun     bool // false for a plan
+	changes   []change
+	actions   []action
+	omitted   []*Omitted
+	omissions []omission
 	// handlers holds the triggered_by lists of commands that reload a server themselves, like `rndc reload`.
 	handlers []port.Trigger
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
@@ -108,6 +110,7 @@ func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
 		return
 	}
 	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
+	l.addOmissions(t, at)
 	for _, g := range t.Set {
 		l.addHandler(g, "run")
 	}
@@ -130,8 +133,9 @@ func (l *timeline) isLoaded(p Pending) bool {
 // omits a file that was changed back to the version that the service has loaded. The argument has the pairs from
 // previous runs.
 func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
+	all = l.omittedRestarts()
 	if len(l.changes) == 0 || len(l.readers().services) == 0 {
-		return nil
+		return all
 	}
 	first, last := map[string]change{}, map[string]change{}
 	for i, c := range l.changes {
@@ -151,7 +155,8 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 			}
 			isRestored := c.to != "" && c.to == p.Loaded
 			isByOwnTool := c.to == "" && !r.hasProcess // a command like `ufw allow` also applies its change
-			if !isRestored && !isByOwnTool && !p.isIgnored(l.ignore) {
+			needsWarning := !p.isIgnored(l.ignore) && !l.isOmitted(p)
+			if !isRestored && !isByOwnTool && needsWarning {
 				all = append(all, p)
 			}
 		}

@@ -1,0 +1,110 @@
+package apply
+
+import (
+	"slices"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A triggerLog holds the triggers of the newest run that had any, so that the run can be undone without its scroll.
+// The journal stores it as JSON in state.TriggersRow.
+type triggerLog struct {
+	Run      int64           `json:"run"`
+	Triggers []loggedTrigger `json:"triggers"`      // in the scroll's order
+	Ran      []scrolls.Key   `json:"ran,omitempty"` // the commands that ran by their trigger, and have followers
+}
+
+type loggedTrigger struct {
+	Key    scrolls.Key `json:"key"`
+	Action string      `json:"action"`
+	On     []string    `json:"on"`
+}
+
+func newTriggerLog(p *plan.Plan) (log triggerLog) {
+	for _, t := range p.Triggers {
+		log.Triggers = append(log.Triggers, loggedTrigger{t.Glyph.Key, t.Action, t.On})
+	}
+	return log
+}
+
+func (r *runRecord) storeTriggers(tx *state.Tx) error {
+	if len(r.triggers.Triggers) == 0 {
+		return nil
+	}
+	r.triggers.Run = r.ID
+	return state.TriggersRow.Store(tx, r.triggers)
+}
+
+// logLeader journals that a command has run by its trigger, before any of its followers fires.
+func (x *executor) logLeader(t plan.Trigger) error {
+	if len(x.plan.Followers(t)) == 0 {
+		return nil
+	}
+	x.record.triggers.Ran = append(x.record.triggers.Ran, t.Glyph.Key)
+	return x.writer.journal.Do(x.record.storeTriggers) // not through the writer, whose queue may need a sync first
+}
+
+// readTriggerLog returns the log of a run. It is empty if a later run has replaced it, or an older golem made the run.
+func readTriggerLog(j metaReader, run int64) (log triggerLog, err error) {
+	if err := state.TriggersRow.Load(j, &log); err != nil || log.Run != run {
+		return triggerLog{}, err
+	}
+	return log, nil
+}
+
+// mayHaveRun reports whether a command with followers ran by its trigger. Without a log, any command may have.
+func (log triggerLog) mayHaveRun(key scrolls.Key) bool {
+	return log.Run == 0 || slices.Contains(log.Ran, key)
+}
+
+// triggersOf returns the logged triggers of the given glyphs, and those that the glyphs declare.
+func (log triggerLog) triggersOf(glyphs []state.Applied) (logged, declared []plan.Trigger) {
+	of := func(a state.Applied, t port.Trigger) plan.Trigger {
+		return plan.Trigger{Trigger: t, Leaf: a.Leaf, Glyph: a.Glyph, Sort: a.Sort, Resource: a.Resource}
+	}
+	for _, t := range log.Triggers {
+		if i := slices.IndexFunc(glyphs, func(a state.Applied) bool { return a.Key == t.Key }); i >= 0 {
+			logged = append(logged, of(glyphs[i], port.Trigger{Action: t.Action, On: t.On}))
+		}
+	}
+	for _, a := range glyphs {
+		for _, t := range reconcilers.Triggers(a.Glyph) {
+			declared = append(declared, of(a, t))
+		}
+	}
+	return logged, declared
+}
+
+// glyphsWithTriggers lists the glyphs that can have triggers: those that a lineage manages, and those that the steps
+// applied or removed. They are in the order that the journal has, followed by new keys.
+func glyphsWithTriggers(snap *state.Snapshot, lineage string, steps []*state.Step) (all []state.Applied) {
+	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
+		if _, fires := reconcilers.Reconcilers[sort].(port.Firer); fires && g != nil {
+			all = append(all, state.Applied{Key: g.Key, Leaf: leaf, Glyph: g, Sort: sort, Resource: resource})
+		}
+	}
+	for _, a := range snap.Applied {
+		if a.Lineage == lineage {
+			add(a.Glyph, a.Leaf, a.Sort, a.Resource)
+		}
+	}
+	for _, s := range steps {
+		for _, part := range s.Glyphs {
+			add(part.New, s.Leaf, s.Sort, s.Resource)
+			wasRemoved := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
+			if wasRemoved && reconcilers.FiresInRollback(part.Old) {
+				add(part.Old, s.Leaf, s.Sort, s.Resource) // a reboot or the operator may have loaded the run's files
+			}
+		}
+	}
+	order, distanceToEnd := snap.Order[lineage], map[scrolls.Key]int{}
+	for i, slot := range slices.Backward(order) {
+		distanceToEnd[state.KeyOfSlot(slot)] = len(order) - i
+	}
+	slices.SortStableFunc(all, func(a, b state.Applied) int { return distanceToEnd[b.Key] - distanceToEnd[a.Key] })
+	return all
+}

@@ -1,0 +1,170 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A refiring fires triggers after an undo without a plan, so that services read the restored files.
+type refiring struct {
+	undo     *undoRequest
+	triggers []plan.Trigger // from plan.UndoTriggers
+	restored []*state.Step  // the undone steps that request triggers
+	// ranBefore reports whether the undone run ran a command glyph by its trigger.
+	ranBefore func(scrolls.Key) bool
+	fire      func(plan.Trigger) (ran bool, err error)
+}
+
+// A failedTrigger is a trigger that could not be fired, and stays due. An empty id means that reconcilers.Flush failed.
+type failedTrigger struct {
+	id  dueID
+	err error
+}
+
+// run fires the requested triggers, and continues after a failure. It skips a trigger that runs as a step, which is
+// undone instead, and one that only follows commands which ran neither before nor after the undo.
+func (r refiring) run() (failed []failedTrigger) {
+	ranNow := map[scrolls.Key]bool{}
+	for _, t := range requestedTriggers(r.triggers, r.restored) {
+		leaderRan := slices.ContainsFunc(r.triggers, func(leader plan.Trigger) bool {
+			key := leader.Glyph.Key
+			return t.Matches(key) && (ranNow[key] || r.ranBefore(key))
+		})
+		if stepperOf(t) != nil || (!leaderRan && !isRequestedBy(t, r.restored)) {
+			continue
+		}
+		ran, err := r.fire(t)
+		ranNow[t.Glyph.Key] = ran && err == nil
+		switch {
+		case t.IsRemovedCommand() && (ran || err != nil):
+			r.undo.recordRerun(t.Glyph, err)
+		case err != nil:
+			failed = append(failed, failedTrigger{dueIDOf(t), err})
+		}
+	}
+	return failed
+}
+
+// recordRerun records the result of running a removed command on the restored files, which serves as its undo.
+func (u *undoRequest) recordRerun(g *scrolls.Glyph, err error) {
+	maps.DeleteFunc(u.leftovers, func(s *state.Step, _ error) bool { return keyOfStep(s) == g.Key })
+	if err != nil {
+		u.failedReruns = append(u.failedReruns, failedRerun(g, err))
+	}
+}
+
+// failedRerun describes a removed command that failed on the restored files.
+func failedRerun(g *scrolls.Glyph, err error) reconcilers.NotInEffect {
+	line := reconcilers.CommandLine(g)
+	reason := fmt.Sprintf("It did not load the restored files (%s). Correct that, then run: %s", firstLineOf(err), line)
+	return reconcilers.NotInEffect{Key: string(g.Key), Reason: reason, Fix: line}
+}
+
+// describeFailedReruns returns a text for each of u.failedReruns.
+func (u *undoRequest) describeFailedReruns() (all []string) {
+	for _, f := range u.failedReruns {
+		all = append(all, f.Key+": "+f.Reason)
+	}
+	return all
+}
+
+// isUnmanagedIn returns a function that reports whether a trigger's resource has no glyph.
+func isUnmanagedIn(w *port.World) func(plan.Trigger) bool {
+	return func(t plan.Trigger) bool {
+		record := w.Record(t.Sort, t.Resource)
+		return record == nil || len(record.Layers) == 0
+	}
+}
+
+// refireLeaf fires a leaf's triggers after its undo. A trigger that fails stays due. The refused steps, which are the
+// last of u.steps, changed nothing and fire nothing.
+func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, refused []*state.Step) error {
+	x.isRefiring = true
+	defer func() { x.isRefiring = false }()
+	err := x.flushReconcilers(ctx, leaf)
+	own := slices.DeleteFunc(slices.Clone(x.plan.Triggers), func(t plan.Trigger) bool { return t.Leaf != leaf })
+	hasFired := func(key scrolls.Key) bool { return x.report.leaf(leaf).fireCounts[key] > 0 }
+	isRemoved := isUnmanagedIn(x.world)
+	for _, t := range own {
+		x.triggers.resetTrigger(t, u.steps)
+		hasNoWayBack := stepperOf(t) == nil && isRemoved(t) && !reconcilers.FiresInRollback(t.Glyph)
+		if hasNoWayBack && hasFired(t.Glyph.Key) {
+			x.report.addIrreversibleCommand(leaf, t.Glyph)
+		}
+	}
+	neverRan := func(t plan.Trigger) bool {
+		hasStep := slices.ContainsFunc(u.steps, func(s *state.Step) bool { return keyOfStep(s) == t.Glyph.Key })
+		return t.IsRemovedCommand() && !hasStep && !hasFired(t.Glyph.Key)
+	}
+	again := refiring{
+		undo: u, restored: u.steps[:len(u.steps)-len(refused)], ranBefore: hasFired,
+		triggers: slices.DeleteFunc(plan.UndoTriggers(own, nil, isRemoved), neverRan),
+		fire:     func(t plan.Trigger) (bool, error) { return x.refire(ctx, t) },
+	}
+	for _, f := range again.run() {
+		x.triggers.addDue(f.id, 0)
+		err = errors.Join(err, f.err)
+	}
+	return err
+}
+
+// refire fires one trigger after the undo of its leaf, and updates the report.
+func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err error) {
+	r, key := x.report.leaf(t.Leaf), t.Glyph.Key
+	before := r.fireCounts[key]
+	// A service that refused its configuration at the first attempt never loaded the changes, so needs no reload.
+	isConfigRefused := func(why error) bool {
+		firstAttempt := before == 0 && !errors.As(why, new(*retriesError))
+		return firstAttempt && failedKey(why) == key && reconcilers.ConfigRefused(why)
+	}
+	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
+		return false, nil
+	}
+	_, err = x.fire(ctx, t)
+	if isConfigRefused(err) { // the service rejects the restored configuration, so it was broken before the run
+		return false, nil
+	}
+	ran = r.fireCounts[key] > before
+	if ran {
+		r.refireCounts[key]++
+	} else if before > 0 && err == nil {
+		x.report.addIrreversibleCommand(t.Leaf, t.Glyph)
+	}
+	return ran, err
+}
+
+// fireRemoved fires the trigger of a glyph that the run removes. A failure undoes no leaf, and the trigger is not kept
+// for the next run, because nothing declares it any more.
+func (x *executor) fireRemoved(ctx context.Context, t plan.Trigger) error {
+	var err error
+	// The plan omits the trigger of a unit that goes with its package, which may happen only in the cleanup.
+	if t.Leaf == plan.WaveLeaf || slices.ContainsFunc(x.plan.Due, func(d plan.Due) bool { return d.ID() == t.ID() }) {
+		if err := x.awaitUnits(ctx, t.Leaf); err != nil {
+			return err
+		}
+		watched := x.world.Started
+		x.world.Started = nil // wait for this unit apart from those that can fail the leaf
+		_, err = x.fire(ctx, t)
+		x.world.Started = watched
+	}
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return err
+	case t.IsRemovedCommand():
+		x.report.addFailedReruns(failedRerun(t.Glyph, err))
+	default:
+		x.removedUnitErrors = append(x.removedUnitErrors, err)
+	}
+	x.triggers.clearDue(dueIDOf(t))
+	return nil
+}

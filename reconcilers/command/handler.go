@@ -1,0 +1,62 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+	"golem/state"
+)
+
+// settingsKey matches the keys and key patterns of files in /etc, and of the base system's settings elsewhere.
+var settingsKey = pattern.Of(`^fstab:|^(file|directory|link|line|region|entry|archive|git|\*):(/etc/|` +
+	`/usr(/local)?/share/ca-certificates(/|$)|/var/spool/cron/|` +
+	`(/run|/lib|/usr(/local)?/lib)/(netplan|sysctl\.d|tmpfiles\.d|systemd/network|systemd/\w+\.conf\.d)(/|$))`)
+
+// IsHandler reports whether g is a command that only loads settings, like `netplan apply`. A rollback that removes such
+// a command runs it once more, on the restored files (ADR 0135).
+func IsHandler(g *scrolls.Glyph) bool {
+	if g.Kind != Sort {
+		return false
+	}
+	args := argumentsOf(g.Attrs)
+	hasOwnUndo := len(args.undo) > 0 || args.captures()
+	runsOnce := args.creates != "" || len(args.unless) > 0 || !args.retry
+	isOtherKey := func(key string) bool { return !settingsKey().MatchString(key) }
+	watchesOnlySettings := len(args.triggeredBy) > 0 && !slices.ContainsFunc(args.triggeredBy, isOtherKey)
+	return watchesOnlySettings && !hasOwnUndo && !runsOnce
+}
+
+// Line returns a glyph's command line for a message, with its user and directory, and without secrets.
+func Line(g *scrolls.Glyph) string { return phrase(g) }
+
+// WhyRollbackLeaves explains why a rollback of the planned changes cannot undo the new command g. It returns "" if the
+// rollback can, or if g is no command.
+func WhyRollbackLeaves(ctx context.Context, w *port.World, g *scrolls.Glyph, changes []*port.Turn) string {
+	switch {
+	case g.Kind != Sort || hasUndo(g) || captures(g):
+		return ""
+	case !IsHandler(g):
+		return "it has no undo"
+	case missing(ctx, w, g, "run") != nil:
+		return "its program, directory or user goes with the rollback"
+	}
+	args, why := argumentsOf(g.Attrs), "it has no undo, and none of its files changes"
+	isWatched := func(part state.StepGlyph) bool {
+		return part.Changed && port.Trigger{On: args.triggeredBy}.Matches(part.Key)
+	}
+	for _, t := range changes {
+		isNewFile := t.Replacement != nil && t.Replacement.From.Type == host.Absent
+		if isNewFile && slices.Contains(args.run, t.Resource) {
+			return fmt.Sprintf("it needs %s, which goes with the rollback", host.Quoted(t.Resource))
+		}
+		if slices.ContainsFunc(t.Step.Glyphs, isWatched) {
+			why = ""
+		}
+	}
+	return why
+}

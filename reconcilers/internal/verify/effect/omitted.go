@@ -1,0 +1,79 @@
+package effect
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// An Omitted is a restart or a command that a run does not trigger, because the run removes its glyph.
+type Omitted struct {
+	Trigger port.Trigger
+	Key     scrolls.Key
+	Unit    string // the running unit; empty for a command
+	Command string // the command line; empty for a unit
+}
+
+// An omission is a change that would have fired an omitted trigger.
+type omission struct {
+	change
+	trigger *Omitted
+}
+
+// AddOmitted records a trigger that the run omits. Call it before AddTurn.
+func (f *Forecast) AddOmitted(o Omitted) { f.omitted = append(f.omitted, &o) }
+
+// addOmissions records the omitted triggers that watch a glyph which t changes.
+func (l *timeline) addOmissions(t *port.Turn, at time.Duration) {
+	if t.Step == nil {
+		return
+	}
+	for _, o := range l.omitted {
+		for _, part := range t.Step.Glyphs {
+			isNoticed := part.Changed && !part.Unnoticed
+			if !isNoticed || part.Key == o.Key || !o.Trigger.Matches(part.Key) {
+				continue
+			}
+			c := change{path: string(part.Key), key: part.Key, step: t.Step, at: at}
+			if r := t.Replacement; r != nil && t.Sort == port.PathSort && !r.From.SameContent(r.To) {
+				c.path, c.from, c.to = t.Resource, version(r.From), version(r.To)
+			}
+			l.omissions = append(l.omissions, omission{c, o})
+		}
+	}
+}
+
+// isOmitted reports whether the warning about an omitted trigger covers a changed file.
+func (l *timeline) isOmitted(p Pending) bool {
+	return slices.ContainsFunc(l.omissions, func(o omission) bool {
+		return o.path == p.Path && (o.trigger.Unit == "" || slices.Contains(p.candidates(), o.trigger.Unit))
+	})
+}
+
+// omittedRestarts pairs each change with the unit that its omitted trigger would have restarted.
+func (l *timeline) omittedRestarts() (all []Pending) {
+	for _, o := range l.omissions {
+		p := Pending{Key: o.key, Path: o.path, Unit: o.trigger.Unit, Needs: restart, At: o.at, Loaded: o.from, RemovedFrom: l.lineage}
+		if p.Unit != "" && !p.isIgnored(l.ignore) && !slices.ContainsFunc(all, p.isSameFile) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// omittedCommands returns a warning for each omitted command whose files change.
+func (l *timeline) omittedCommands() (all []Finding) {
+	for _, command := range l.omitted {
+		i := slices.IndexFunc(l.omissions, func(o omission) bool { return o.trigger == command && !isIgnored(l.ignore, "", o.path) })
+		if command.Unit != "" || i < 0 {
+			continue
+		}
+		reason := fmt.Sprintf("It leaves the scroll, so the change of %s does not run it.", host.Quoted(l.omissions[i].path))
+		all = append(all, Finding{Key: string(command.Key), Reason: reason}.withFix(l.host, "To load the change, run:", command.Command))
+	}
+	return all
+}
