@@ -236,3 +236,25 @@ func TestAPlanNamesTheScrollThatAMovedHostKeeps(t *testing.T) {
 	harness.Says(t, o.apply(0, "web1").Stdout, `The host also has the scroll "one", which stays.`)
 	o.has("web1", "etc/one", "1\n")
 }
+
+func TestStatusNamesAJournalOverOneGiBWithTheCommandThatShrinksIt(t *testing.T) {
+	t.Parallel()
+	o := appliedTree(t)
+	blob := o.Dir + "/hosts/web1/state/planroom.db.blobs/aa/" + strings.Repeat("a", 64)
+	o.Must(os.MkdirAll(filepath.Dir(blob), 0o700))
+	o.Must(os.WriteFile(blob, nil, 0o600))
+	wantNoNote := func() {
+		t.Helper()
+		if said := o.there(0, "web1", "status").Stdout; strings.Contains(said, "journal") {
+			t.Errorf("status names a small journal:\n%s", said)
+		}
+	}
+	o.Must(os.Truncate(blob, 1000<<20))
+	wantNoNote()
+	o.Must(os.Truncate(blob, 1<<30))
+	said := o.there(0, "web1", "status").Stdout
+	harness.Says(t, said, "the journal takes 1.1 GB")
+	harness.Says(t, said, "golem state prune --keep 7d")
+	o.there(0, "web1", "state", "prune", "--keep", "7d")
+	wantNoNote()
+}

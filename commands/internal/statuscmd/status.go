@@ -171,6 +171,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 		c.Reboot = append(c.Reboot, why...)
 		c.addUnknown("new kernels", err)
 	}
+	c.addUnknown("the sizes of the journal's files", c.addLargeJournal())
 	return c.addPending()
 }
 
