@@ -43,8 +43,9 @@ func TestSites(t *testing.T) {
 	const application = `proxy = "http://127.0.0.1:8000"`
 	unchanged := use(m, "moved", "site", `domains = ["old.test"]`, `root = "/srv"`, `extra = "return 301 http://a.test$request_uri;"`) +
 		use(m, "www", "site", `domains = ["www.test"]`, `redirect = "https://a.test/"`) +
-		use(m, "files", "site", `domains = ["files.test"]`, `root = "/srv"`, `extra = "if (-e /run/no-files) { return 503; }"`) +
-		use(m, "first", "site", `domains = ["first.test"]`, `root = "/var/www/html"`)
+		use(m, "files", "site", `domains = ["files.test"]`, `root = "/srv"`, `fallback = "secret"`, `extra = "if (-e /run/no-files) { return 503; }"`) +
+		use(m, "first", "site", `domains = ["first.test"]`, `root = "/var/www/html"`) +
+		use(m, "own", "site", `domains = ["own.test"]`, `root = "/srv"`, `extra = "gzip off; location / { try_files $uri /secret; }"`)
 	declare := func(domainsOfB, domainsOfA string, inputsOfA ...string) {
 		m.Declare(shortWaits + unchanged + use(m, "b", "site", "domains = "+domainsOfB, application, "health = null", `extra = <<-END
 			# Don't { proxy_set_header X-Inner comment;
@@ -58,6 +59,8 @@ func TestSites(t *testing.T) {
 
 	for _, c := range []struct{ rule, domain, path, want string }{
 		{"the printed block shows a page", "first.test", "/", "Welcome to nginx"},
+		{"a directory without a page gets the fallback", "files.test", "/media/", "the text of /srv/secret"},
+		{"extra replaces the module's directives", "own.test", "/a.js", "the text of /srv/secret"},
 		{"static files are served beside the application", "a.test", "/media/a.txt", "the text of /srv/media/a.txt"},
 		{"no path leads out of a static directory", "a.test", "/media../secret", "path=/media../secret"},
 		{"a static directory hides dot files", "a.test", "/media/.env", "404 Not Found"},

@@ -15,7 +15,25 @@ locals {
     Connection        = "$websocket_connection"
   }
 
-  root = try(var.app.root, var.root)
+  root      = try(var.app.root, var.root)
+  is_static = var.root != null || try(var.app.url == null && var.app.fastcgi == null, false)
+  fallback  = var.fallback != null ? "/${trimprefix(var.fallback, "/")}" : try(var.app.fallback, null)
+
+  # nginx refuses a second "location /", and an included file may have one.
+  has_own_routes = local.extra_routes_files || (contains(local.outer_names, "include") && local.fallback == null)
+
+  gzip = {
+    gzip            = "on"
+    gzip_vary       = "on"
+    gzip_proxied    = "any"
+    gzip_comp_level = 4
+    gzip_min_length = 256
+    gzip_types      = "text/css text/plain text/xml text/javascript application/javascript application/json application/xml application/wasm image/svg+xml"
+  }
+
+  # nginx 1.25 has replaced the parameter http2 of listen with a directive.
+  has_new_nginx = try(tonumber(host.os.version_id) >= { debian = 13, ubuntu = 25 }[host.os.id], false)
+  http2         = contains(local.outer_names, "http2") ? "" : local.has_new_nginx ? "directive" : "parameter"
 
   settings = {
     domains       = var.domains
@@ -34,6 +52,14 @@ locals {
     max_body_size = var.max_body_size
     extra         = trimspace(var.extra)
     static        = merge(try(var.app.static, {}), var.static)
+    fallback      = local.fallback
+    previous      = try(var.app.previous, null)
+    writable      = [for path in try(var.app.writable, []) : replace(path, "/[^\\w/-]/", ".+")] # as regular expressions
+    routes_files  = local.is_static && !local.has_own_routes
+    revalidates   = !local.extra_sets_expiry
+    streams       = !local.extra_sets_buffering
+    gzip          = { for name, value in local.gzip : name => value if !contains(local.outer_names, name) }
+    http2         = local.http2
 
     # nginx ignores a server's proxy_set_header in a location that has its own. So the location repeats those of extra.
     headers = concat(
@@ -52,6 +78,11 @@ claims = distinct([
   for pair in setproduct(var.domains, [var.port, local.public_port]) :
   contains([80, 443], pair[1]) ? "domain:${pair[0]}" : "domain:${pair[0]}:${pair[1]}"
 ])
+
+precondition {
+  condition     = local.fallback == null || !local.extra_routes_files
+  error_message = "fallback has no effect while extra has its own \"location /\" or try_files. Remove one of the two."
+}
 
 apt "nginx" {}
 

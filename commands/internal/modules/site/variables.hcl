@@ -54,6 +54,9 @@ variable "app" {
     static  = optional(map(string), {})
     # The main and the spare instance. An instance takes requests while its file "ready" exists.
     instances = optional(list(object({ address = string, ready = string })), [])
+    fallback  = optional(string)
+    previous  = optional(string)           # the document root of the release before
+    writable  = optional(list(string), []) # URL paths at which no script may run
   })
   default = null
 
@@ -83,6 +86,21 @@ variable "static" {
   validation {
     condition     = alltrue([for path, directory in var.static : can(regex("^(/[\\w.~-]+)+/?\\n/[^\"$\\\\\\n]+$", "${path}\n${directory}"))])
     error_message = "Write a path below / and an absolute directory without quotes, $ and backslashes: { \"/media/\" = \"/srv/media\" }."
+  }
+}
+
+variable "fallback" {
+  description = "The page for unknown paths, like /index.html for a single-page application."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.fallback == null || can(regex("^/?\\w[\\w.-]*(/\\w[\\w.-]*)*$", var.fallback))
+    error_message = "Write the path of a page in the document root, like \"/index.html\"."
+  }
+  validation {
+    condition     = var.fallback == null || var.root != null || try(var.app.url == null && var.app.fastcgi == null, false)
+    error_message = "Only a static site has a fallback. A server or PHP answers unknown paths itself."
   }
 }
 
