@@ -18,8 +18,9 @@ func TestEachBlockOfTheDeployGuideIsValidWithItsSite(t *testing.T) {
 	}
 	b.Write("server/shop-1.4.tar.gz", "")
 	blocks := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"), -1)
-	for _, block := range blocks[1:] {
-		b.Write("server/main.hcl", "name = \"web\"\n"+block[1]+blocks[0][1])
+	site, recipes, packages := blocks[0][1], blocks[1:len(blocks)-1], blocks[len(blocks)-1][1]
+	for _, block := range recipes {
+		b.Write("server/main.hcl", packages+block[1]+site)
 		if warning := in.Must(t, 0, "validate", "server").Stderr; warning != "" {
 			t.Errorf("%s\n%s", block[1], warning)
 		}
@@ -30,7 +31,8 @@ func TestEachBlockOfTheDeployGuideIsValidWithItsSite(t *testing.T) {
 func (h *appHost) declareFromGuide(t *testing.T, heading string, siteInputs ...string) {
 	block := regexp.MustCompile("(?s)## " + heading + "\n\n```hcl\n(.*?)```").FindStringSubmatch(harness.ReadPage(t, "../../docs/deploy.md"))[1]
 	h.CopyTree(machine.ModulesDir+"/app", machine.Site+"/modules/app")
-	h.Declare(`policy { stays_up = "0s" }` + "\n" + strings.Replace(block, "https://example.org/shop.git", shopRepository, 1) +
+	block = strings.NewReplacer("https://example.org/shop.git", shopRepository, "example.org", "shop.test", "\n}", "\n"+h.guideInputs+"\n}").Replace(block)
+	h.Declare(shortWaits + h.above + block +
 		use(h.Machine, "site", "site", append(siteInputs, `domains = ["shop.test"]`, "app = scroll.shop.site")...))
 }
 
@@ -38,11 +40,24 @@ func TestTheGuidesBlockForPHPInstallsWithComposer(t *testing.T) {
 	h := newAppHost(bootLanguages(t), "composer")
 	h.Sh("export COMPOSER_ALLOW_SUPERUSER=1; cd " + shopRepository + `; composer -nq -d library archive --format=zip --dir=/srv --file=library
 rm -r library; composer -nq update --no-install; cp public/index.php public/view.phtml`)
+	h.guideInputs = `writable = ["public/page.cache"]`
 	h.declareFromGuide(t, "PHP")
 	h.release()
 	h.visit(h.release)
 	h.rule("the source of a template is not served", func(t *testing.T) { harness.Says(t, h.get("/view.phtml"), "404 Not Found") })
 	h.rule("an answer may have long headers", func(t *testing.T) { harness.Says(t, h.get("/long"), "200 OK") })
+	h.rule("no script runs in a writable path", func(t *testing.T) {
+		h.Must("shop-run", "sh", "-c", "echo '<?php echo 6*7;' | tee public/page.cache/index.php public/page.cache/a.txt")
+		harness.Says(t, h.get("/page.cache/"), "404 Not Found")
+		harness.Says(t, h.get("/page.cache/index.php/a"), "404 Not Found")
+		harness.Says(t, h.get("/page.cache/a.txt"), "6*7")
+	})
+	h.rule("a health path that redirects to an error reaches no visitor", func(t *testing.T) {
+		h.guideInputs = `files = { "public/index.php" = "<?php header('Location: /a.php/b');", "public/a.php" = "<?php }" }`
+		h.declareFromGuide(t, "PHP")
+		h.guideInputs = ""
+		h.failsUnseen("/ redirects to /a.php/b, which answers with status 500")
+	})
 	h.rule("extra may set the buffers", func(t *testing.T) {
 		h.declareFromGuide(t, "PHP", `extra = "fastcgi_buffers 16 4k;"`)
 		h.Apply()

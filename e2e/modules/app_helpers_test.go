@@ -32,6 +32,7 @@ type appHost struct {
 	path        string // the page that visitors ask for
 	above       string // blocks above the application's
 	afterCommit string // a script
+	guideInputs string // inputs that declareFromGuide adds
 	newest      int
 	live        int
 }

@@ -23,7 +23,7 @@ func TestPumaIsReleasedOnASocket(t *testing.T) {
 	h := newAppHost(bootLanguages(t), "puma")
 	h.declare(fromGit, "build = ["+checkBuild+"]", `command = ["puma", "--bind", "tcp://127.0.0.1:3000"]`, "port = 3000", "socket = true")
 	h.release()
-	h.testReleases(h.fails, "check http")
+	h.testReleases(h.fails, "check command")
 }
 
 func TestAGoProgramIsReleasedFromAnArchive(t *testing.T) {

@@ -116,7 +116,7 @@ func countStarts(m *machine.Machine, units []string) map[string]int {
 	return starts
 }
 
-func TestADjangoSiteOfTheSecondModulesIsUpdatedWithoutARestart(t *testing.T) {
+func TestADjangoSiteOfTheSecondModulesIsUpdatedWithoutABuildOrALostRequest(t *testing.T) {
 	const release = "3ab9d3d7"
 	machine.NeedCommit(t, release)
 	s := bootShop(t)
@@ -130,15 +130,12 @@ func TestADjangoSiteOfTheSecondModulesIsUpdatedWithoutARestart(t *testing.T) {
 	s.Sh("chmod +x /root/released; /root/released apply --auto-approve " + machine.Site + "; shop-run sh -c 'echo picture >$UPLOADS/a.txt'")
 	s.SQL("postgresql", "shop", "CREATE TABLE kept AS SELECT 'a row'")
 	s.Settled()
-	pid, site := s.PID("shop"), s.Read("/etc/nginx/conf.d/shop.test.conf")
+	current := s.Must("readlink", shopDir+"/current")
 
 	s.Must("env", "-C", machine.Site, "golem", "add", "--update")
-	harness.Says(t, s.Apply().Stdout, "file:"+shopDir+"/release")
+	s.visit(func() { harness.Says(t, s.Apply().Stdout, "file:"+shopDir+"/release") })
 	s.Settled()
-	s.Holds("/etc/nginx/conf.d/shop.test.conf", site)
-	if s.PID("shop") != pid {
-		t.Error("the application was restarted")
-	}
+	harness.Says(t, s.Must("readlink", shopDir+"/current"), current)
 
 	s.Must("sed", "-i", "s/^proxy = .*/app = scroll.app.site/; /^static = try/d", machine.Site+"/main.hcl")
 	s.Sh("cd " + shopRepository + "; mkdir staticfiles; ln -s ../vendor /etc/hostname staticfiles")

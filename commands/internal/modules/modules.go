@@ -20,7 +20,10 @@ var embeddedModules embed.FS
 
 // linkedFiles lists the targets of each module's symlinks into other modules, because go:embed skips symlinks.
 var linkedFiles = map[string][]string{
-	"app": {"python-app/release.sh", "python-app/settings.sh.tftpl", "python-app/start.sh"},
+	"app": {
+		"python-app/common.hcl", "python-app/paths.sh", "python-app/probe.sh", "python-app/release.sh",
+		"python-app/settings.sh.tftpl", "python-app/start.sh",
+	},
 }
 
 // searchTermsByModule maps a module's name to the space-separated terms that users may type instead.

@@ -3,9 +3,13 @@ package machine
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 var nodeTree = sync.OnceValues(func() (string, error) {
@@ -44,4 +48,25 @@ func BootNode(t testing.TB) *Machine {
 func BootLanguages(t testing.TB) *Machine {
 	t.Helper()
 	return bootForServers(t, languagesTree, nil)
+}
+
+// AddNpmPackages lets npm ci work without a network in dir, which has a package.json. The npm of the machine that runs
+// the tests fetches the packages once, and runs none of their scripts.
+func (m *Machine) AddNpmPackages(dir string) {
+	m.T.Helper()
+	steady.NeedPrograms(m.T, "npm")
+	manifest := m.Read(dir + "/package.json")
+	fetched, err := CachedOver("npm", func(_, tree string) error {
+		const script = `mkdir -p "$0"; cd "$0"; echo "$1" >package.json
+npm install --cache cache --ignore-scripts --no-audit --omit-lockfile-registry-resolved=false; rm -r node_modules`
+		return harness.Quiet(exec.Command("sh", "-ec", script, tree, manifest))
+	}, manifest)
+	if err != nil {
+		steady.Missing(m.T, "no packages of npm: %v", err)
+	}
+	cache := "/var/cache/" + filepath.Base(fetched)
+	m.CopyTree(fetched+"/cache", cache)
+	m.Must("chmod", "-R", "a+rwX", cache)
+	m.CopyIn(fetched+"/package-lock.json", dir+"/package-lock.json")
+	m.Write(dir+"/.npmrc", "offline=true\naudit=false\ncache="+cache+"\n")
 }

@@ -3,7 +3,6 @@
 # shellcheck disable=SC2154 # that script sets the variables
 
 code=$(realpath -m "$release/code")
-is_in_code() { [[ $(realpath -m "$code/$1")/ = "$code"/* ]]; }
 
 # create_target PATH TARGET starts the lasting data as a copy of the code's path, or as an empty directory. A name with a dot
 # stands for a file, which the application creates. The application owns the place, so root does not write there.
@@ -38,8 +37,15 @@ link_public() {
   [[ $root/ = "$code"/* ]] || fail "the document root $public leaves the code: it is a link, or is shared"
   ln -s "$root" "$release/public"
   for page in "${pages[@]}"; do
-    [[ -f $release/public$page || -f $release/public$page/index.html ]] || fail "health names $page, but the release has no such page"
+    [[ -f $release/public$page || -f $release/public$page/index.html ]] || fail "health or fallback names $page, but the release has no such page"
   done
+}
+
+# nginx makes a file's ETag from its time and size. Builds may fix the times of pages, and archives those of all files.
+renew_times() {
+  local names='*.html'
+  [ -n "$head" ] || names='*'
+  find "$release/public/" "${static[@]/#/$release/static/}" -type f -name "$names" -exec touch {} +
 }
 
 copy_code
@@ -50,5 +56,6 @@ chmod -R g+rX,go-w "$code" # root owns the built files now; the application must
 link_shared                # the build may have replaced a link
 publish_static
 link_public
+renew_times
 guard_links public/. "${shared_paths[@]/#/code/}"
 as_app "$dir/instance" find "${programs[@]}"

@@ -14,9 +14,11 @@ locals {
   release  = "${local.dir}/release"
   start    = "${local.dir}/start"
   instance = "${local.dir}/instance"
+  probe    = "${local.dir}/probe"
   url      = var.port == null ? null : "http://127.0.0.1:${var.port}"
 
   has_command = length(var.command) > 0
+  is_static   = !local.has_command && !var.php
   has_spare   = var.spare_port != null
   has_socket  = var.socket || var.php
   php_socket  = "/run/app-${var.name}.sock"
@@ -36,6 +38,8 @@ locals {
     for path in toset(var.shared) : path => trimsuffix(path, "/") == local.uploads_path ? local.uploads : "${local.data}-shared/${path}"
   })
 
+  fallback = var.fallback == null ? null : "/${trimprefix(var.fallback, "/")}"
+
   # A release has a copy of each static directory, unless the directory holds shared data.
   static = { for url, path in var.static : url => path if url != "/" }
   copied_static = [
@@ -50,10 +54,10 @@ locals {
   step     = "app-${var.name}"
   code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
   kinds    = ["file", "directory", "link", "line", "region", "entry"]
-  sources  = concat([local.code_key, "file:${local.dir}/*"], formatlist("%s:${local.code}/**", local.kinds))
+  sources  = concat([local.code_key, "file:${local.dir}/*", "file:${local.dir}/files/**"], formatlist("%s:${local.code}/**", local.kinds))
 
   # The arguments of a health request: the path, the host, and the lowest status that fails.
-  request = [coalesce(var.health, "/"), coalesce(var.domain, "localhost"), var.health == null ? "500" : "400"]
+  request = [coalesce(var.health, "/"), coalesce(var.domain, var.port == null ? "localhost" : "127.0.0.1:${var.port}"), var.health == null ? "500" : "400"]
 
   env = merge(
     { HOME = local.data, PATH = "/usr/local/bin:/usr/bin:/bin", LANG = "C.UTF-8" },
@@ -195,7 +199,7 @@ archive "code" {
 }
 
 file "scripts" {
-  for_each = setunion(["assemble.sh", "instance.sh", "release.sh", "start.sh"], var.php ? ["pool.sh", "request.php"] : [])
+  for_each = setunion(["assemble.sh", "instance.sh", "paths.sh", "probe.sh", "release.sh", "start.sh"], var.php ? ["pool.sh", "request.php"] : [])
   path     = "${local.dir}/${trimsuffix(each.key, ".sh")}"
   source   = each.key
   mode     = "0755"
@@ -206,7 +210,7 @@ file "pool" {
   when    = var.php
   path    = "${local.dir}/pool.conf"
   diff    = "brief"
-  content = templatefile("pool.conf.tftpl", { name = var.name, settings = local.php_pool })
+  content = templatefile("pool.conf.tftpl", { name = var.name, settings = local.php_pool, stop_seconds = local.stop_seconds })
 }
 
 file "settings" {
@@ -216,13 +220,13 @@ file "settings" {
   content = templatefile("settings.sh.tftpl", {
     name   = var.name
     values = { keep = var.keep_releases, public = local.public, pool = var.php ? sha1(jsonencode(local.php_pool)) : "" }
-    lists = {
+    lists = merge(local.optional_lists, {
       static         = local.copied_static
       shared_paths   = keys(local.shared)
       shared_targets = values(local.shared)
       programs       = distinct([for words in concat([var.command], values(var.workers), values(var.jobs)[*].command) : words[0] if length(words) > 0])
-      pages          = local.has_command || var.php ? [] : compact([var.health])
-    }
+      pages          = local.is_static ? compact([local.fallback != null ? local.fallback : var.health]) : []
+    })
     steps = {
       build   = var.build
       migrate = var.migrate
@@ -238,6 +242,21 @@ file "env" {
   mode    = "0600"
   diff    = "brief"
   content = join("", [for name, value in local.env : value == null ? "" : "${name}=\"${replace(value, "/[\"$`\\\\]/", "\\$0")}\"\n"])
+}
+
+file "build-env" {
+  when    = length(local.build_env) > 0
+  path    = "${local.dir}/build-env"
+  mode    = "0600"
+  diff    = "brief"
+  content = join("", [for name, value in var.build_env : value == null ? "unset ${name}\n" : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+}
+
+file "files" {
+  for_each = toset(local.file_paths)
+  path     = "${local.dir}/files/${each.key}"
+  mode     = issensitive(var.files[each.key]) ? "0600" : "0644"
+  content  = var.files[each.key]
 }
 
 file "run" {

@@ -1,4 +1,5 @@
 locals {
+  in_public = trimprefix("${local.public}/", "./")
   served = merge(
     { for url, path in local.static : url => "${local.current}/${contains(local.copied_static, path) ? "static" : "code"}/${path}" },
     var.uploads == null ? {} : { (var.uploads) = local.uploads },
@@ -13,6 +14,9 @@ output "site" {
     fastcgi   = var.php ? "unix:${local.php_socket}" : null
     static    = local.served
     instances = [for port in local.ports : { address = "127.0.0.1:${port}", ready = "/run/app-${var.name}-${port}/ready" }]
+    fallback  = local.fallback
+    previous  = local.is_static ? "${local.current}/previous" : null
+    writable  = [for path in local.writable : "/${trimprefix(path, local.in_public)}" if startswith(path, local.in_public)]
   }
 }
 

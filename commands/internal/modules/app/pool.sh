@@ -21,4 +21,4 @@ until [ -S "$temp/socket" ]; do
   kill -0 $! 2>/dev/null
   sleep 0.02
 done
-php -n "$dir/request.php" "$temp/socket" ../public "${@:2}"
+"$dir/probe" "$temp/socket" "${@:2}" ../public

@@ -3,21 +3,36 @@ locals {
   # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
   link    = "-+${local.release} link"
   job     = { NoNewPrivileges = "yes", EnvironmentFile = "${local.current}/env" }
-  service = merge(local.job, { RestartSec = "2", StartLimitIntervalSec = "0" })
+  service = merge(local.job, { RestartSec = "2", StartLimitIntervalSec = "0", TimeoutStopSec = local.stop_seconds })
   before_start = [
     for words in var.before_start :
     join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
   ]
 
   # With a spare, the start of an instance waits for its first good answer, and its stop waits for its requests.
-  ports = local.has_spare ? [var.port, var.spare_port] : []
+  drain_seconds = min(5, floor(local.stop_seconds / 3))
+  ports         = local.has_spare ? [var.port, var.spare_port] : []
   instances = [
     for port in local.ports : {
       RuntimeDirectory = "app-${var.name}-${port}"
-      ExecStartPost    = "${local.instance} await ${port} ${replace(replace(join(" ", local.request), "%", "%%"), "$", "$$")}"
-      ExecStop         = "${local.instance} drain ${port} ${var.port}"
+      ExecStartPost = compact([
+        "${local.instance} await ${port} ${replace(replace(join(" ", local.request), "%", "%%"), "$", "$$")}",
+        port == var.port ? "-+${local.instance} recall ${var.spare_port} ${var.name}-spare.service ${local.drain_seconds}" : null,
+      ])
+      TimeoutStartSec = port == var.port ? 100 + local.stop_seconds : 90 # the main instance may wait for a restart of the spare
+      ExecStop        = "${local.instance} drain ${port} ${var.port} ${local.drain_seconds}"
+      # systemd counts anew after ExecStop, and its timers may be a quarter of a second late.
+      TimeoutStopSec = local.stop_seconds - local.drain_seconds - 0.5
     }
   ]
+
+  # The glyphs that may manage a target of shared. These are patterns, because a key that no glyph has gets a warning.
+  shared_sources = flatten([
+    for target in try(values(var.shared), []) : [
+      for suffix in ["*", "/**"] : formatlist("%s:%s", ["file", "line", "region", "entry"], "${trimsuffix(target, "/")}${suffix}")
+    ]
+  ])
+  restart_on = concat(["command:${local.step}-switch"], local.shared_sources)
 
   php_sources = concat(formatlist("%s:/etc/php/**", local.kinds), [for name in var.packages : "apt:${name}" if startswith(name, "php")])
 }
@@ -63,7 +78,7 @@ process "spare" {
   user       = var.name
   after      = var.after
   restart    = "always"
-  restart_on = ["command:${local.step}-stage"]
+  restart_on = concat(["command:${local.step}-stage"], local.shared_sources)
 
   # golem starts a changed unit ahead of all plain restarts. So this unit changes with the units below, and stays the first.
   env = { GOLEM_UNITS = substr(sha1(jsonencode([var.port, var.workers])), 0, 8) }
@@ -122,11 +137,11 @@ process "app" {
   user       = var.name
   after      = var.after
   restart    = "always"
-  restart_on = concat(["command:${local.step}-switch"], var.php ? local.php_sources : [])
+  restart_on = concat(local.restart_on, var.php ? local.php_sources : [])
   settings = merge(
     local.service,
     { SyslogIdentifier = var.name, ExecStartPre = concat([local.link], local.before_start) },
-    local.has_spare ? local.instances[0] : {},
+    try(local.instances[0], {}),
     local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
     var.php ? { KillSignal = "SIGQUIT" } : {},
   )
@@ -140,7 +155,7 @@ process "workers" {
   user       = var.name
   after      = var.after
   restart    = "always"
-  restart_on = ["command:${local.step}-switch"]
+  restart_on = local.restart_on
   settings   = merge(local.service, { SyslogIdentifier = "${var.name}-${each.key}", ExecStartPre = local.link, KillMode = "mixed" })
 }
 
@@ -170,14 +185,7 @@ check "tcp" {
   address = "127.0.0.1:${var.port}"
 }
 
-check "http" {
-  when = var.port != null && var.health != null
-  url  = "${local.url}${var.health}"
-
-  headers = var.domain == null ? null : { Host = var.domain, X-Forwarded-Proto = "https" }
-}
-
 check "command" {
-  when = var.php
-  run  = concat(["php", "-n", "${local.dir}/request.php", local.php_socket, "${local.current}/public"], local.request)
+  when = var.php || (var.port != null && var.health != null)
+  run  = concat([local.probe, var.php ? local.php_socket : var.port], local.request, var.php ? ["${local.current}/public"] : [])
 }

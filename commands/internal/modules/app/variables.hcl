@@ -175,6 +175,70 @@ variable "env" {
   }
 }
 
+variable "build_env" {
+  description = "Variables that only the build gets, on top of env. null hides a variable of env. A change makes a new release."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for name in keys(var.build_env) : can(regex("^[A-Za-z_]\\w*$", name))])
+    error_message = "A variable's name has letters, digits and _, and does not begin with a digit."
+  }
+}
+
+variable "files" {
+  description = "Files of each release: their text, by their path in the code. A change makes a new release."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for path in keys(var.files) : !can(regex("(^|/)(\\.{0,2}|\\.git)(/|$)|[[:cntrl:]]", path))])
+    error_message = "A path in files stays inside the release: write it without a leading / and without ., .. or .git, like \"config/app.json\"."
+  }
+  validation {
+    condition = alltrue(flatten([
+      for path in keys(var.files) : [for shared in try(keys(var.shared), toset(var.shared), []) : !startswith("${path}/", "${trimsuffix(shared, "/")}/")]
+    ]))
+    error_message = "A path in files stays inside the release, so it cannot be shared, or lie in a shared directory."
+  }
+}
+
+variable "writable" {
+  description = "Paths of the code that the application may write to, like caches. Each release has its own, and no backup has them."
+  type        = set(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for path in var.writable : !can(regex("(^|/)(\\.{0,2}|\\.git)(/|$)|[[:cntrl:]]", trimsuffix(path, "/")))])
+    error_message = "A writable path stays inside the release: write it without a leading / and without ., .. or .git, like \"tmp/cache\"."
+  }
+  validation {
+    condition = alltrue(flatten([
+      for path in var.writable : [for shared in try(keys(var.shared), toset(var.shared), []) : !startswith("${path}/", "${trimsuffix(shared, "/")}/")]
+    ]))
+    error_message = "A writable path stays inside the release, so it cannot be shared. The application can write to shared paths anyway."
+  }
+  validation {
+    condition     = alltrue([for path in var.writable : !startswith("${lookup(var.static, "/", "")}${var.php ? "/" : ""}", "${trimsuffix(path, "/")}/")])
+    error_message = "A writable path cannot contain the document root. Name the directories that the application writes to."
+  }
+}
+
+variable "stop_timeout" {
+  description = "How long the server or a worker may take to stop. Then systemd kills it, with its open connections."
+  type        = string
+  default     = "30s"
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^[1-9][0-9]{0,4}[sm]?$", var.stop_timeout))
+    error_message = "Write whole seconds or minutes, like \"10s\" or \"2m\"."
+  }
+}
+
 variable "port" {
   description = "The port on 127.0.0.1 where the application listens. It gets it as PORT, and the check connects to it."
   type        = number
@@ -210,7 +274,7 @@ variable "spare_port" {
 }
 
 variable "health" {
-  description = "A path that must answer with status 200, like /health."
+  description = "A path that must answer without an error, like /health. golem follows redirects within the application."
   type        = string
   default     = null
 
@@ -221,7 +285,7 @@ variable "health" {
 }
 
 variable "domain" {
-  description = "The site's name. The check of health then asks as the site does: with this Host, and X-Forwarded-Proto: https."
+  description = "The site's name, which the request for health has as its Host."
   type        = string
   default     = null
 
@@ -276,6 +340,21 @@ variable "static" {
   validation {
     condition     = alltrue([for url, path in var.static : can(regex("^/(.+/)?$", url)) && can(regex("^(\\.?\\w[\\w.-]*/)+$", "${path}/"))])
     error_message = "Write a URL path between slashes, and a directory relative to the code, like { \"/\" = \"public\" }."
+  }
+}
+
+variable "fallback" {
+  description = "The page for unknown paths, like /index.html for a single-page application."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.fallback == null || can(regex("^/?\\w[\\w.-]*(/\\w[\\w.-]*)*$", var.fallback))
+    error_message = "Write the path of a page in the document root, like \"/index.html\"."
+  }
+  validation {
+    condition     = var.fallback == null || (length(var.command) == 0 && !var.php)
+    error_message = "Only a static site has a fallback. A server or PHP answers unknown paths itself."
   }
 }
 

@@ -26,7 +26,7 @@ locals {
   # The steps of a release are commands. They run when the code or the module's own files change.
   step     = "python-app-${var.name}"
   code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
-  sources  = concat([local.code_key, "file:${local.dir}/*"], formatlist("%s:${local.code}/**", ["file", "directory", "link", "line", "region", "entry"]))
+  sources  = concat([local.code_key, "file:${local.dir}/*", "file:${local.dir}/files/**"], formatlist("%s:${local.code}/**", ["file", "directory", "link", "line", "region", "entry"]))
 
   # With a socket, gunicorn ignores its own addresses. So by default it gets one only if both are the same.
   command_line = "${join(" ", var.command)} "
@@ -47,7 +47,7 @@ locals {
 
   # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
   link    = "-+${local.release} link"
-  service = { NoNewPrivileges = "yes", RestartSec = "2", StartLimitIntervalSec = "0" }
+  service = { NoNewPrivileges = "yes", RestartSec = "2", StartLimitIntervalSec = "0", TimeoutStopSec = local.stop_seconds }
   before_start = [
     for words in var.before_start :
     join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
@@ -120,7 +120,7 @@ command "fill" {
 }
 
 file "scripts" {
-  for_each = toset(["make-venv", "release", "sandbox", "start"])
+  for_each = toset(["make-venv", "paths", "probe", "release", "sandbox", "start"])
   path     = "${local.dir}/${each.key}"
   source   = "${each.key}.sh"
   mode     = "0755"
@@ -134,7 +134,7 @@ file "settings" {
   content = templatefile("settings.sh.tftpl", {
     name   = var.name
     values = { keep = var.keep_releases, system_site_packages = var.system_site_packages }
-    lists  = { requirements = [coalesce(var.requirements, "/dev/null")], static = values(var.static) }
+    lists  = merge(local.optional_lists, { requirements = [coalesce(var.requirements, "/dev/null")], static = values(var.static) })
     steps  = { build = var.build, migrate = var.migrate, before_switch = var.before_switch != null ? var.before_switch : local.import_test }
   })
 }
@@ -144,6 +144,21 @@ file "env" {
   mode    = "0600"
   diff    = "brief"
   content = join("", [for name, value in local.env : value == null ? "" : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+}
+
+file "build-env" {
+  when    = length(local.build_env) > 0
+  path    = "${local.dir}/build-env"
+  mode    = "0600"
+  diff    = "brief"
+  content = join("", [for name, value in var.build_env : value == null ? "unset ${name}\n" : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+}
+
+file "files" {
+  for_each = toset(local.file_paths)
+  path     = "${local.dir}/files/${each.key}"
+  mode     = issensitive(var.files[each.key]) ? "0600" : "0644"
+  content  = var.files[each.key]
 }
 
 file "run" {
@@ -267,11 +282,9 @@ check "tcp" {
   address = "127.0.0.1:${var.port}"
 }
 
-check "http" {
+check "command" {
   when = var.health != null
-  url  = "${local.url}${var.health}"
-
-  headers = var.domain == null ? null : { Host = var.domain, X-Forwarded-Proto = "https" }
+  run  = ["${local.dir}/probe", var.port, var.health, coalesce(var.domain, "127.0.0.1:${var.port}"), "400"]
 }
 
 output "url" {

@@ -17,7 +17,9 @@ fail() { echo "$*" >&2 && exit 1; }
 [ "$EUID" = 0 ] || fail "this needs root: use sudo"
 cd -P "${0%/*}"
 dir=$PWD
+files=() build_env=() # the settings omit empty lists
 . ./settings
+. ./paths
 source=/srv/$name
 
 # The modules python-app and app share this script.
@@ -36,7 +38,12 @@ digest() {
 
 has_line() { [[ -e $1 && $'\n'$(<"$1")$'\n' = *$'\n'"$2"$'\n'* ]]; }
 
+print_build_env() { ((${#build_env[@]} == 0)) || cat "$dir/build-env"; }
+
 describe_release() {
+  local path
+  print_build_env
+  for path in "${files[@]}"; do stat -c %a "files/$path" && sha256sum "files/$path"; done
   cd "$source"
   if is_python; then readlink -f /usr/bin/python3; else cat "$dir/env"; fi
   grep -v '^keep=' "$dir/settings"
@@ -45,10 +52,11 @@ describe_release() {
 }
 
 find_commit() {
-  commit=
-  [ ! -f "$source/.git/HEAD" ] || read -r commit <"$source/.git/HEAD"
-  [[ $commit =~ ^[0-9a-f]+$ ]] || commit=code
-  commit=${commit:0:7}
+  head=
+  [ ! -f "$source/.git/HEAD" ] || read -r head <"$source/.git/HEAD"
+  [[ $head =~ ^[0-9a-f]+$ ]] || head=
+  commit=${head:0:7}
+  commit=${commit:-code}
 }
 
 find_release() {
@@ -59,11 +67,20 @@ find_release() {
   migration="$id $env_digest" # a new env may name another database, so it counts as a new migration
 }
 
+is_building=false
+print_env() {
+  cat "$dir/env"
+  ! $is_building || print_build_env
+}
+
 # as_app runs a program in $release. Only root can open the file "env", and only the application's user evaluates it.
 as_app() {
+  local variables
+  variables=$(print_env)
   env -i -C "$release/code" USER="$name" LOGNAME="$name" ${TERM:+"TERM=$TERM"} \
+    GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0="$(realpath "$release/code")" \
     setpriv --reuid "$name" --regid "$(id -g "$name")" --init-groups --no-new-privs \
-    sh -ac 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<"$dir/env"
+    sh -ac 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<<<"$variables"
 }
 
 step() { as_app "$@" >&2 || fail "$*: exit status $?"; }
@@ -101,9 +118,11 @@ copy_code() (
 
 # The application owns the public files of its release only while it builds them.
 build_code() {
+  place_files
   find "$release/code" '(' -type d -o -perm -004 ')' -exec chown -h "$name" {} +
-  run_build
+  is_building=true run_build
   chown -hR --from="$name" root "$release/code"
+  place_files # the build may have emptied their directory
 }
 
 # is_publishable PATH accepts a resolved path that holds no secret of another application, and that this application cannot replace.
@@ -150,6 +169,7 @@ publish_links() {
   mapfile -td '' links < <(find "$1" -type l -user "$name" -print0)
   for link in "${links[@]}"; do
     IFS= read -rd '' target < <(realpath -qez "$link") && [ -O "$target" ] && is_publishable "$target" || continue
+    ! is_writable "$target" || continue
     ln -sfT "$target" "$link"
     if [[ -d $target && $target = "$release"/* ]]; then publish_links "$target"; fi
   done
@@ -161,9 +181,17 @@ keep_current_static() {
   for path in "${static[@]}"; do
     copy_static "$(realpath current/code)" "$path" -n 2>/dev/null || true # that release may have none
   done
+  [ ! -e current/public ] || ln -sfT "$(realpath current/public)" "$release/previous" || true # the disk may be full
 }
 
-make_venv() { (cd "$1" && "$dir/make-venv" "$2" "${requirements[0]}" "$system_site_packages" "${@:3}"); }
+make_venv() (
+  cd "$1"
+  eval "$(print_build_env)"
+  "$dir/make-venv" "$2" "${requirements[0]}" "$system_site_packages" "${@:3}"
+)
+
+# The script "start" exports this as GOLEM_COMMIT.
+note_commit() { has_line "$release/commit" "$head" || echo "$head" >"$release/commit"; }
 
 is_built() { [ -e "$release/built" ] && { ! is_python || [[ -e $release/venv/made-from && -x $release/venv/bin/python ]]; }; }
 
@@ -174,7 +202,7 @@ discard() {
 
 # assemble_python VENV fills a new release of python-app.
 assemble_python() {
-  mkdir -p venvs "$release"
+  mkdir -p venvs
   [[ $(stat -Lc %A "$source") = *[xt] ]] || install -d -m 750 -g "$(id -g "$name")" "$release/code" # private code stays private
   copy_code
   make_venv "$release/code" "$dir/$1"
@@ -192,13 +220,16 @@ build() {
     return
   fi
   local venv=
-  ! is_python || venv=venvs/$(make_venv "$source" "$id" describe | digest)
+  ! is_python || venv=venvs/$({ make_venv "$source" "$id" describe && print_build_env; } | digest)
   mkdir -p releases
   touch history
   prune "$venv"
   rm -rf "$release"
   trap discard EXIT
+  mkdir "$release"
+  note_commit
   if is_python; then assemble_python "$venv"; else . ./assemble; fi
+  grant_writable
   sync --file-system "$release"
   touch "$release/built"
   trap - EXIT
@@ -259,6 +290,7 @@ case $* in
 build)
   find_release
   if is_switched; then forget_later_migrations; else build; fi # after a failed release, golem runs only this step for the old one
+  note_commit                                                 # an older module may have built the release
   ;;
 migrate | stage | switch)
   find_release

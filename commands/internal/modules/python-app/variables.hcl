@@ -125,6 +125,54 @@ variable "env" {
   nullable    = false
 }
 
+variable "build_env" {
+  description = "Variables that only the build gets, on top of env. null hides a variable of env. A change makes a new release."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for name in keys(var.build_env) : can(regex("^[A-Za-z_]\\w*$", name))])
+    error_message = "A variable's name has letters, digits and _, and does not begin with a digit."
+  }
+}
+
+variable "files" {
+  description = "Files of each release: their text, by their path in the code. A change makes a new release."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for path in keys(var.files) : !can(regex("(^|/)(\\.{0,2}|\\.git)(/|$)|[[:cntrl:]]", path))])
+    error_message = "A path in files stays inside the release: write it without a leading / and without ., .. or .git, like \"config/app.json\"."
+  }
+}
+
+variable "writable" {
+  description = "Paths of the code that the application may write to, like caches. Each release has its own, and no backup has them."
+  type        = set(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for path in var.writable : !can(regex("(^|/)(\\.{0,2}|\\.git)(/|$)|[[:cntrl:]]", trimsuffix(path, "/")))])
+    error_message = "A writable path stays inside the release: write it without a leading / and without ., .. or .git, like \"tmp/cache\"."
+  }
+}
+
+variable "stop_timeout" {
+  description = "How long the server or a worker may take to stop. Then systemd kills it, with its open connections."
+  type        = string
+  default     = "30s"
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^[1-9][0-9]{0,4}[sm]?$", var.stop_timeout))
+    error_message = "Write whole seconds or minutes, like \"10s\" or \"2m\"."
+  }
+}
+
 variable "port" {
   description = "The port on 127.0.0.1 where the application listens. It gets it as PORT, and the check connects to it."
   type        = number
@@ -137,7 +185,7 @@ variable "port" {
 }
 
 variable "health" {
-  description = "A path that must answer with status 200, like /health."
+  description = "A path that must answer without an error, like /health. golem follows redirects within the application."
   type        = string
   default     = null
 
@@ -148,7 +196,7 @@ variable "health" {
 }
 
 variable "domain" {
-  description = "The site's name. The check of health then asks as the site does: with this Host, and X-Forwarded-Proto: https."
+  description = "The site's name, which the request for health has as its Host."
   type        = string
   default     = null
 

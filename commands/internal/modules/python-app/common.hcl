@@ -1,0 +1,13 @@
+# The modules app and python-app share this file.
+locals {
+  stop_seconds = endswith(var.stop_timeout, "m") ? 60 * trimsuffix(var.stop_timeout, "m") : tonumber(trimsuffix(var.stop_timeout, "s"))
+
+  file_paths = nonsensitive(keys(var.files))
+  writable   = [for path in var.writable : trimsuffix(path, "/")]
+  build_env  = nonsensitive(keys(var.build_env))
+
+  # The settings are part of a release's name. Without the empty lists, the releases of an older module stay valid.
+  optional_lists = {
+    for name, words in { files = local.file_paths, writable = local.writable, build_env = local.build_env } : name => words if length(words) > 0
+  }
+}

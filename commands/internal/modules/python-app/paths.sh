@@ -1,0 +1,40 @@
+#!/bin/bash
+# Managed by golem. The inputs files and writable. The script "release" sources this file.
+# shellcheck disable=SC2154 # that script sets the variables
+
+is_in_code() { [[ $(realpath -m "$release/code/$1")/ = "$(realpath "$release/code")"/* ]]; }
+
+# Only the application can read a sensitive file.
+place_files() {
+  local path mode
+  for path in "${files[@]}"; do
+    is_in_code "$(dirname -- "$path")" || fail "the path $path in files leaves the release: a directory above it is a link, or is shared"
+    [ "$(stat -c %a "$dir/files/$path")" = 644 ] && mode=644 || mode=640
+    rm -f "$release/code/$path" || fail "files names $path, which is a directory of the code"
+    install -DT -m "$mode" -g "$(id -g "$name")" "$dir/files/$path" "$release/code/$path"
+  done
+}
+
+# is_writable PATH reports whether the application will own a resolved path.
+is_writable() {
+  local path code
+  for path in "${writable[@]}"; do
+    : "${code:=$(realpath "$release/code")}"
+    [[ $1/ != "$code/$path"/* ]] || return 0
+  done
+  return 1
+}
+
+# This is the last step of a build: root must not work in a directory that the application can change.
+grant_writable() (
+  local path
+  cd -P "$release/code" || exit
+  for path in "${writable[@]}"; do
+    [ "$(realpath -m "./$path")" = "$PWD/$path" ] || fail "the writable path $path leaves the release: it leads through a link, or is shared"
+    [ -e "$path" ] || mkdir -p "./$path"
+    chmod -R u+w "./$path"
+  done
+  for path in "${writable[@]}"; do
+    is_writable "$(dirname "$PWD/$path")" || chown -hR "$name" "./$path"
+  done
+)
