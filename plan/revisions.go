@@ -75,22 +75,23 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 		if r.Unconfirmed {
 			ended += ", unconfirmed"
 		}
-		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.sourceText(), r.leavesText()})
+		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.leavesText(), r.sourceText()})
 	}
-	header := []string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM", "LEAVES"}
-	return out.Printf("%s", out.width.TableWithNotes(header, cells, out.Faint))
+	header := []string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "LEAVES", "FROM"}
+	return out.Printf("%s", out.width.TableWithNotes(header, cells, slices.Index(header, "LEAVES"), out.Faint))
 }
 
 // leavesText names the changed leaves, and each moved git checkout with its newest commit. It omits a leaf that is the
 // whole scroll, since the revision's id has that name.
 func (r RevisionRow) leavesText() string {
+	const subjectWidth layout.Width = 72
 	names := slices.DeleteFunc(slices.Clone(r.ChangedLeaves), func(leaf string) bool { return leaf == r.Lineage && len(r.Leaves) == 1 })
 	text := strings.Join(truncateList(names), ", ")
 	for _, leaf := range r.Leaves {
 		for _, moved := range leaf.Commits {
 			text = port.JoinReasons(text, rangeText(&moved))
 			if newest := slices.Concat(moved.Added.Newest, moved.Removed.Newest); len(newest) > 0 {
-				text += ": " + newest[0].Subject
+				text += ": " + subjectWidth.Clip(newest[0].Subject, 0)
 			}
 		}
 	}

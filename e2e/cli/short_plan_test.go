@@ -28,7 +28,7 @@ file "/etc/settings" { content = "y" }
 check "command" { run = ["true"] }
 `), 0o644))
 	b.Declare(`scroll "m" { source = "./m" }`)
-	b.Must(os.Rename(filepath.Dir(module), filepath.Join(b.Scroll, "m")))
+	b.Must(os.Rename(filepath.Dir(module), filepath.Join(filepath.Dir(b.Scroll), "m")))
 	isShort := func(output string) {
 		t.Helper()
 		plan, _, _ := strings.Cut(output, "Plan:")

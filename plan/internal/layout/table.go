@@ -35,21 +35,21 @@ func (w Width) Table(header []string, rows [][]string, faint func(...string) str
 	return strings.Join(w.tableRows(header, rows, faint), "")
 }
 
-// TableWithNotes is like Table, but the last column holds long notes. On a terminal, each note gets its own lines below
-// its row. The column is omitted if all notes are empty.
-func (w Width) TableWithNotes(header []string, rows [][]string, faint func(...string) string) string {
-	last := len(header) - 1
-	if w == 0 && slices.ContainsFunc(rows, func(row []string) bool { return row[last] != "" }) {
+// TableWithNotes is like Table, but the column at index notes holds long notes. On a terminal, each note gets its own
+// lines below its row. The column is omitted if all notes are empty.
+func (w Width) TableWithNotes(header []string, rows [][]string, notes int, faint func(...string) string) string {
+	if w == 0 && slices.ContainsFunc(rows, func(row []string) bool { return row[notes] != "" }) {
 		return w.Table(header, rows, faint)
 	}
+	withoutNote := func(row []string) []string { return slices.Concat(row[:notes], row[notes+1:]) }
 	var cells [][]string
 	for _, row := range rows {
-		cells = append(cells, row[:last])
+		cells = append(cells, withoutNote(row))
 	}
-	lines := w.tableRows(header[:last], cells, faint)
+	lines := w.tableRows(withoutNote(header), cells, faint)
 	for i, row := range rows {
-		if row[last] != "" {
-			lines[i+1] += w.IndentBlock(row[last], 4)
+		if row[notes] != "" {
+			lines[i+1] += w.IndentBlock(row[notes], 4)
 		}
 	}
 	return strings.Join(lines, "")
