@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/sqlitecopy"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/state"
 )
@@ -14,6 +15,9 @@ import (
 // code and true. main must call Inside first, or golem cannot record the changes of commands and packages.
 func Inside(args []string) (code int, did bool) {
 	if code, did := watch.Inside(args); did {
+		return code, true
+	}
+	if code, did := sqlitecopy.Inside(args); did {
 		return code, true
 	}
 	return capture.Inside(args)

@@ -22,7 +22,7 @@ import (
 // not here is a kind: it stands where "a kind" does, and imports other kinds only along kindEdges.
 var order = []string{
 	"golem", "golem/commands",
-	"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd",
+	"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",
 	"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
 	"golem/commands/internal/remote", "golem/commands/internal/load", "golem/commands/internal/secrets",
 	"golem/commands/internal/command", "golem/commands/internal/ui",
@@ -31,12 +31,14 @@ var order = []string{
 	"golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/internal/verify/health", "golem/reconcilers/internal/verify/effect", "golem/reconcilers/facts",
+	"golem/reconcilers/internal/backup",
 	"a kind",
 	"golem/reconcilers/packages/internal/upgrade", "golem/reconcilers/packages/internal/scripts", "golem/reconcilers/packages/internal/apt",
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
-	"golem/reconcilers/internal/backup/pending",
+	"golem/reconcilers/internal/backup/pending", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/backup/files",
+	"golem/reconcilers/internal/backup/restic", "golem/reconcilers/internal/backup/series",
 	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/sockets",
 	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/verify/faults",
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",
@@ -283,11 +285,11 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 		library  string
 		packages []string // that may import it directly
 	}{
-		{"modernc.org/sqlite", []string{"golem/state"}},
-		{"database/sql", []string{"golem/state"}},
+		{"modernc.org/sqlite", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy"}},
+		{"database/sql", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy"}},
 		{"github.com/urfave/cli/v3", []string{
 			"golem/commands", "golem/commands/internal/command", "golem/commands/internal/help",
-			"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd",
+			"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",
 			"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
 		}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/internal/layout"}},

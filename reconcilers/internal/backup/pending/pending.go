@@ -31,12 +31,18 @@ const (
 // Their jobs have a file of this name.
 const Undeclared = "undeclared"
 
+// ProgramKey is the glyph by which each copy of the module restic declares Program.
+const ProgramKey = scrolls.Key("file:" + Program)
+
 const timeout = 7 * 24 * time.Hour
 
 // Look reports whether an item waits for its restore, and describes that restore for the plan.
 func Look(w *port.World, item string) (text string, ok bool) {
-	if !w.Host.Booted || !exists(w, Dir) || !exists(w, Program) {
+	if !w.Host.Booted || !exists(w, Dir) {
 		return "", false
+	}
+	if w.InForce(ProgramKey) == nil && !exists(w, Program) {
+		return "", false // the jobs outlast the module
 	}
 	if item != Undeclared {
 		if !exists(w, Dir+"/"+item) {
@@ -95,7 +101,7 @@ func Fill(ctx context.Context, w *port.World, item string) error {
 	shown := make(chan struct{})
 	go func() {
 		defer close(shown)
-		showProgress(w.Host, item, lines)
+		showProgress(w.Host, lines)
 	}()
 	_, err := w.Host.Do(ctx, host.Command{Argv: []string{Program, "fill", item}, Sink: sink, Changes: true, Timeout: timeout})
 	err = errors.Join(err, sink.Close())
@@ -106,7 +112,7 @@ func Fill(ctx context.Context, w *port.World, item string) error {
 	return host.Wrap(err, "restore", item)
 }
 
-func showProgress(h *host.Host, item string, output io.Reader) {
+func showProgress(h *host.Host, output io.Reader) {
 	end := func() {}
 	for lines := bufio.NewReader(output); ; {
 		line, err := lines.ReadString('\n')
@@ -114,7 +120,7 @@ func showProgress(h *host.Host, item string, output io.Reader) {
 		if err != nil {
 			return
 		}
-		end = h.Waiting("for the restore of " + item + ": " + strings.TrimSpace(line))
+		end = h.Doing(strings.TrimSpace(line))
 	}
 }
 
@@ -129,4 +135,26 @@ func Unfill(ctx context.Context, w *port.World, item string) error {
 }
 
 // IsFilled reports whether an item was restored, and the host has made no backup since.
-func IsFilled(w *port.World, item string) bool { return w.Host.Booted && exists(w, FilledDir+"/"+item) }
+func IsFilled(w *port.World, item string) bool {
+	return w.Host.Booted && exists(w, FilledDir+"/"+item) && exists(w, Program)
+}
+
+// PathsItem is the item for the input paths of the module restic.
+const PathsItem = "paths"
+
+// HoldsOtherScrolls reports whether the module restic has yet to choose the host's data, or to restore its input paths.
+func HoldsOtherScrolls(w *port.World) bool {
+	isSetUp := w.Host.Booted && w.Host.UID == 0 && exists(w, Program)
+	return isSetUp && (!exists(w, StateDir+"/series") || exists(w, Dir+"/"+PathsItem))
+}
+
+var quoting = strings.NewReplacer("'", `'\''`, "\n", `'$'\n''`, "\r", `'$'\r''`)
+
+// CommandLine quotes a command for a line of an item's file, which bash runs.
+func CommandLine(argv ...string) string {
+	var words []string
+	for _, word := range argv {
+		words = append(words, "'"+quoting.Replace(word)+"'")
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/passwd"
+)
+
+// An account is a user or a group that owns saved files, or has rights on them. A backup has no password.
+type account struct {
+	name, number                string
+	group, home, shell, expires string // of a user
+}
+
+// lookUp returns the lines that the name services have for some names or numbers. A key without an account has no line.
+func (p *program) lookUp(ctx context.Context, database string, keys ...string) ([]string, error) {
+	const someKeyIsMissing = 2
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
+	out, err := p.host.Query(ctx, host.QueryTimeout, append([]string{"getent", "--", database}, keys...)...)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Code == someKeyIsMissing {
+		err = nil
+	}
+	return linesOf(string(out.Stdout)), err
+}
+
+// recordAccounts adds the accounts with some numbers to a manifest.
+func (p *program) recordAccounts(ctx context.Context, m *manifest, ids map[files.ID]bool) error {
+	var uids, gids, names []string
+	for id := range ids {
+		if id.IsGroup {
+			gids = append(gids, fmt.Sprint(id.Number))
+		} else {
+			uids = append(uids, fmt.Sprint(id.Number))
+		}
+	}
+	users, usersErr := p.lookUp(ctx, "passwd", uids...)
+	for _, line := range users {
+		names, gids = append(names, passwd.Field(line, 0)), append(gids, passwd.Field(line, 3))
+	}
+	groups, groupsErr := p.lookUp(ctx, "group", gids...)
+	shadows, shadowsErr := p.lookUp(ctx, "shadow", names...)
+	groupNames, expiry := map[string]string{}, map[string]string{}
+	for _, line := range groups {
+		m.groups = append(m.groups, account{name: passwd.Field(line, 0), number: passwd.Field(line, 2)})
+		groupNames[passwd.Field(line, 2)] = passwd.Field(line, 0)
+	}
+	for _, line := range shadows {
+		expiry[passwd.Field(line, 0)] = passwd.Field(line, 7)
+	}
+	for _, line := range users {
+		field := func(i int) string { return passwd.Field(line, i) }
+		m.users = append(m.users, account{field(0), field(2), groupNames[field(3)], field(5), field(6), expiry[field(0)]})
+	}
+	return errors.Join(usersErr, groupsErr, shadowsErr)
+}
+
+// ownerText formats the owner of a savedPath.
+func (p *program) ownerText(e files.Entry, isNumeric bool) string {
+	if !isNumeric {
+		user, group := p.host.NSSName("passwd", int(e.Stat.Uid)), p.host.NSSName("group", int(e.Stat.Gid))
+		if user != "" && group != "" {
+			return user + ":" + group
+		}
+	}
+	return fmt.Sprintf("+%d:+%d", e.Stat.Uid, e.Stat.Gid)
+}
+
+// ownerOf is the inverse of ownerText.
+func (p *program) ownerOf(saved savedPath) (uid, gid int, err error) {
+	user, group, _ := strings.Cut(saved.Owner, ":")
+	uid, userErr := p.host.UserID(strings.TrimPrefix(user, "+"))
+	gid, groupErr := p.host.GroupID(strings.TrimPrefix(group, "+"))
+	return uid, gid, errors.Join(userErr, groupErr)
+}
+
+// createAccounts adds the accounts of a manifest that this host lacks. Otherwise, their files would belong to whoever gets
+// their numbers. It returns this host's number for each old one.
+func (p *program) createAccounts(ctx context.Context, m *manifest) (map[files.ID]uint32, error) {
+	numbers := map[files.ID]uint32{}
+	for i, a := range slices.Concat(m.groups, m.users) {
+		old, err := strconv.ParseUint(a.number, 10, 32)
+		id := files.ID{IsGroup: i < len(m.groups), Number: uint32(old)}
+		if err == nil {
+			numbers[id], err = p.createAccount(ctx, a, id)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("create the account %s: %w", a.name, err)
+		}
+	}
+	return numbers, nil
+}
+
+func (p *program) createAccount(ctx context.Context, a account, old files.ID) (uint32, error) {
+	const firstOrdinary = 1000
+	find, numberOption, argv := p.host.GroupID, "--gid", []string{"groupadd"}
+	if !old.IsGroup {
+		find, numberOption = p.host.UserID, "--uid"
+		argv = []string{"useradd", "--gid", cmp.Or(a.group, "nogroup"), "--home-dir", a.home, "--shell", a.shell, "--expiredate", a.expires}
+	}
+	if number, err := find(a.name); err == nil {
+		return uint32(number), nil
+	}
+	if old.Number < firstOrdinary {
+		argv = append(argv, "--system")
+	} else if !old.IsGroup && !exists(a.home) {
+		argv = append(argv, "--create-home")
+	}
+	if !p.hasAccount(old) {
+		argv = append(argv, numberOption, a.number)
+	}
+	if _, err := p.host.Change(ctx, p.world.Timeout, append(argv, "--", a.name)...); err != nil {
+		return 0, err
+	}
+	p.host.ForgetNames()
+	p.world.Forget()
+	number, err := find(a.name)
+	return uint32(number), err
+}
+
+func (p *program) hasAccount(id files.ID) bool {
+	database := "passwd"
+	if id.IsGroup {
+		database = "group"
+	}
+	return host.Remember(p.world.Cache, fmt.Sprint("has account ", id), func() bool { return p.host.NSSName(database, int(id.Number)) != "" })
+}

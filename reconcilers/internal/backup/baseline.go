@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/series"
+	"golem/scrolls"
+)
+
+// A baseline describes an item's last good copy. The next copy is compared with it.
+type baseline struct {
+	Counts series.Counts `json:"counts"`
+	// Keys are the keys by which a scroll may declare the item's database.
+	Keys []scrolls.Key `json:"keys,omitempty"`
+	// Listed are the paths that a command printed, like a project's volumes. No scroll says when one of them may go.
+	Listed []string `json:"listed,omitempty"`
+	// Uncopied are the SQLite files that a person lets the backup save as they are.
+	Uncopied []string `json:"uncopied,omitempty"`
+}
+
+// baselines maps the names of items to their baselines.
+type baselines map[string]baseline
+
+func (p *program) readBaselines() (baselines, error) {
+	all := baselines{}
+	if !p.state.has(baselineFile) {
+		return all, nil
+	}
+	if err := json.Unmarshal([]byte(p.state.files[baselineFile]), &all); err != nil {
+		return nil, failf("%s is damaged: %s. Make sure that all disks are mounted, and delete it.", p.state.pathOf(baselineFile), causeOf(err))
+	}
+	return all, nil
+}
+
+// nonempty returns the lines of nonemptyFile.
+func (all baselines) nonempty() (nonempty []string) {
+	for _, one := range all {
+		for name, count := range one.Counts {
+			if !count.IsEmpty() {
+				nonempty = append(nonempty, name)
+			}
+		}
+	}
+	slices.Sort(nonempty)
+	return nonempty
+}
+
+// compareWithBaselines gives a fault to each item that has lost data. The counts of the good items become their baselines.
+// That happens before restic runs, so that no snapshot has data of which the baselines know nothing.
+func (b *backup) compareWithBaselines(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return ctx.Err() // the counts are incomplete
+	}
+	next := baselines{}
+	for _, c := range b.copies {
+		last, now := b.baselineOf(c), maps.Clone(c.Counts)
+		expected := last.Listed
+		if b.declared.glyphOf(last.Keys...) != nil {
+			expected = append(slices.Clone(expected), c.name)
+		}
+		for _, name := range expected {
+			now[name] = c.Counts[name]
+		}
+		isAccepted := slices.Contains(b.state.lines(acceptedFile), c.name) || (b.acceptsEmpty && series.Emptied(last.Counts, now) != "")
+		if !isAccepted {
+			c.reportLosses(last, now)
+		}
+		next[c.name] = last
+		if len(c.Faults) == 0 {
+			next[c.name] = c.baseline()
+		}
+	}
+	return errors.Join(b.state.save(baselineFile, string(host.Encode(next))), b.state.save(nonemptyFile, next.nonempty()...))
+}
+
+// baselineOf returns an item's baseline. Before the item has one, it uses the record of golem 1.2.
+func (b *backup) baselineOf(c *itemCopy) baseline {
+	if last, isKnown := b.baselines[c.name]; isKnown {
+		return last
+	}
+	last := baseline{Counts: series.Counts{}}
+	for _, name := range slices.Concat(c.lines["path"], slices.Collect(maps.Keys(c.Counts)), []string{c.name}) {
+		if slices.Contains(b.state.lines(nonemptyFile), name) {
+			last.Counts[name] = series.Count{Files: 1}
+		}
+	}
+	return last
+}
+
+func (c *itemCopy) reportLosses(last baseline, now series.Counts) {
+	if loss := series.Loss(c.name, last.Counts, now); loss != "" && len(c.Faults) == 0 {
+		c.addFaultf("%s. If that is right, run \"golem-restic accept %s\".", loss, c.name)
+	}
+	for _, file := range slices.Sorted(maps.Keys(c.uncopied)) {
+		if !slices.Contains(last.Uncopied, file) {
+			c.addFaultf("SQLite cannot copy %s: %s. The file is saved as it is. Repair it, stop its program with stop, or run \"golem-restic accept %s\".",
+				file, c.uncopied[file], c.name)
+			return
+		}
+	}
+}
+
+func (c *itemCopy) baseline() baseline {
+	next := baseline{Counts: c.Counts, Uncopied: slices.Sorted(maps.Keys(c.uncopied))}
+	if c.database != nil {
+		next.Keys = c.database.keys()
+	}
+	for _, saved := range c.paths {
+		if !slices.Contains(c.lines["path"], saved.Path) {
+			next.Listed = append(next.Listed, saved.Path)
+		}
+	}
+	return next
+}
+
+// recordBaseline counts the restored data, so that the next backup notices its loss. This host may have other mounts than the
+// snapshot's host, and golem 1.2 did not count.
+func (r *restore) recordBaseline(ctx context.Context) error {
+	all, err := r.readBaselines()
+	if err != nil {
+		return err
+	}
+	c := &itemCopy{item: r.item, manifest: manifest{Counts: series.Counts{}}}
+	(&backup{program: r.program, copies: []*itemCopy{c}}).scanItems(ctx)
+	tables, err := r.countTables(ctx, r.item)
+	if err := errors.Join(err, ctx.Err()); err != nil {
+		return err
+	}
+	c.Counts[c.name] = series.Count{Tables: tables}
+	restored := c.baseline()
+	restored.Uncopied = all[c.name].Uncopied
+	all[c.name] = restored
+	return errors.Join(r.state.save(baselineFile, string(host.Encode(all))), r.state.add(nonemptyFile, all.nonempty()...))
+}
+
+// accept lets the next backup take some items as they are.
+func (p *program) accept(names []string) error {
+	all, err := p.readBaselines()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, isKnown := all[name]; !isKnown {
+			return failf("The last backup has no data %s. It has: %s", name, strings.Join(slices.Sorted(maps.Keys(all)), " "))
+		}
+	}
+	if err := p.state.add(acceptedFile, names...); err != nil {
+		return err
+	}
+	p.out.sayf("The next backup accepts the state of %s, and lets older copies expire. Make it: golem-restic run", strings.Join(names, " "))
+	return nil
+}

@@ -1,0 +1,261 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// JournalSuffixes end the names of the files that SQLite keeps beside a database.
+var JournalSuffixes = []string{"-wal", "-shm", "-journal"}
+
+// A Placement moves a restored file or tree to its target, on one file system. It deletes no present data: files that are
+// in the way move aside. Call MakeRoom, record that durably, and call MoveIn. Each can be repeated after a crash.
+type Placement struct {
+	Host     *host.Host
+	Restored Entry
+	Target   Entry
+	// Aside is the path for the present files. It is created when needed, and only root can enter it.
+	Aside string
+	// Replaces moves all present files aside, and not only those that the snapshot has, too.
+	Replaces bool
+	// ClaimOn returns the properties of a present path that stay as they are.
+	ClaimOn func(path string) Claim
+	// Spares reports whether MakeRoom must leave a present path alone, like a mount point.
+	Spares func(path string) bool
+}
+
+// MakeRoom moves aside the present files that must not stay beside the restored ones.
+func (p Placement) MakeRoom() error {
+	if p.Restored.IsDir() {
+		return p.makeRoomIn(p.Restored, p.Target)
+	}
+	for _, suffix := range JournalSuffixes {
+		journal, err := At(p.Target.Dir, p.Target.Path+suffix)
+		if err == nil && journal.IsFile() {
+			err = p.moveAside(journal)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// makeRoomIn handles one present directory. The snapshot's entry of that name need not exist.
+func (p Placement) makeRoomIn(restored, present Entry) error {
+	if !present.IsDir() || (!restored.IsDir() && !p.Replaces) {
+		return nil
+	}
+	dir, err := present.Open()
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	inSnapshot := func(string) (Entry, error) { return Entry{}, nil }
+	if restored.IsDir() {
+		other, err := restored.Open()
+		if err != nil {
+			return err
+		}
+		defer other.Close()
+		inSnapshot = func(file string) (Entry, error) { return At(int(other.Fd()), file) }
+	}
+	return eachName(dir, func(name string) error { return p.makeRoomAt(int(dir.Fd()), path.Join(present.Path, name), inSnapshot) })
+}
+
+func (p Placement) makeRoomAt(dir int, file string, inSnapshot func(string) (Entry, error)) error {
+	// SQLite would apply a stale journal to the restored database, and corrupt it.
+	isStaleJournal := slices.ContainsFunc(JournalSuffixes, func(suffix string) bool {
+		database, hasSuffix := strings.CutSuffix(file, suffix)
+		if !hasSuffix {
+			return false
+		}
+		e, err := inSnapshot(database)
+		return err == nil && e.IsFile()
+	})
+	if p.ClaimOn(file).Content || (p.Spares(file) && !isStaleJournal) {
+		return nil
+	}
+	present, err := At(dir, file)
+	if err != nil || !present.Exists() {
+		return err
+	}
+	if !present.IsDir() {
+		if p.Replaces || isStaleJournal {
+			return p.moveAside(present)
+		}
+		return nil
+	}
+	restored, err := inSnapshot(file)
+	if err == nil {
+		err = p.makeRoomIn(restored, present)
+	}
+	isSurplus := p.Replaces && !restored.IsDir() && !p.ClaimOn(file).Exists
+	if err != nil || !isSurplus {
+		return err
+	}
+	if err := unix.Unlinkat(dir, present.Name, unix.AT_REMOVEDIR); !errors.Is(err, unix.ENOTEMPTY) {
+		return host.Wrap(err, "remove", file)
+	}
+	return nil // the directory has spared files
+}
+
+// MoveIn moves the restored files to the target.
+func (p Placement) MoveIn() error { return p.moveIn(p.Restored, p.Target.Dir, p.Target.Path) }
+
+func (p Placement) moveIn(restored Entry, dir int, file string) error {
+	present, err := At(dir, file)
+	switch {
+	case err != nil, !restored.Exists():
+		return err
+	case !present.Exists():
+	case p.ClaimOn(file).Content:
+		return host.Wrap(os.RemoveAll(host.ProcPath(restored.Dir, restored.Name)), "drop the snapshot's", file)
+	case restored.IsDir() && present.IsDir():
+		return p.mergeDirs(restored, present)
+	case !haveSameContent(restored, present):
+		if err := p.moveAside(present); err != nil {
+			return err
+		}
+	}
+	return host.Wrap(unix.Renameat(restored.Dir, restored.Name, dir, present.Name), "restore", file)
+}
+
+// mergeDirs keeps the present directory, since it may be a mount point, or be mounted in a container.
+func (p Placement) mergeDirs(restored, present Entry) error {
+	from, err := restored.Open()
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	to, err := present.Open()
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	if err := CopyMetadata(from, to, p.ClaimOn(present.Path)); err != nil { // first, so that no private file is open meanwhile
+		return err
+	}
+	for hasMoved := true; hasMoved; { // some file systems skip names while a directory shrinks
+		hasMoved = false
+		err := eachName(from, func(name string) error {
+			child, err := At(int(from.Fd()), path.Join(present.Path, name))
+			if err != nil {
+				return err
+			}
+			hasMoved = true
+			return p.moveIn(child, int(to.Fd()), child.Path)
+		})
+		if _, seekErr := from.Seek(0, io.SeekStart); err != nil || seekErr != nil {
+			return errors.Join(err, seekErr)
+		}
+	}
+	return errors.Join(present.SetTimes(restored), host.Wrap(unix.Unlinkat(restored.Dir, restored.Name, unix.AT_REMOVEDIR), "finish", present.Path))
+}
+
+// haveSameContent reports whether two files or links are known to be equal.
+func haveSameContent(a, b Entry) bool {
+	if a.Stat.Size != b.Stat.Size || a.IsDir() || b.IsDir() {
+		return false
+	}
+	first, firstErr := host.ObserveAt(a.Dir, a.Name, 0)
+	second, secondErr := host.ObserveAt(b.Dir, b.Name, 0)
+	return firstErr == nil && secondErr == nil && first.SameContent(second)
+}
+
+// moveAside moves a present entry to its place at or below p.Aside. It overwrites nothing there.
+func (p Placement) moveAside(e Entry) error {
+	place := p.Aside + strings.TrimPrefix(e.Path, p.Target.Path)
+	dir, err := p.openAside(path.Dir(place))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	free, err := At(int(dir.Fd()), place)
+	for n := 1; err == nil && free.Exists(); n++ {
+		free, err = At(int(dir.Fd()), fmt.Sprintf("%s.~%d~", place, n))
+	}
+	if err != nil {
+		return err
+	}
+	return host.Wrap(unix.Renameat(e.Dir, e.Name, free.Dir, free.Name), "move aside", e.Path)
+}
+
+// openAside opens a directory for present files. It creates a missing one like the directory that the files come from.
+func (p Placement) openAside(dir string) (*os.File, error) {
+	if dir == p.Aside {
+		return PrivateDir(p.Host, dir)
+	}
+	opened, err := OpenDir(p.Host, dir)
+	if !errors.Is(err, fs.ErrNotExist) || !host.Beneath(dir, p.Aside) {
+		return opened, err
+	}
+	parent, err := p.openAside(path.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	defer parent.Close()
+	model, err := OpenDir(p.Host, p.Target.Path+strings.TrimPrefix(dir, p.Aside))
+	if err != nil {
+		return nil, err
+	}
+	defer model.Close()
+	opened, err = PrivateDir(p.Host, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := CopyMetadata(model, opened, Claim{}); err != nil {
+		return nil, errors.Join(err, opened.Close())
+	}
+	return opened, nil
+}
+
+// OpenDir opens a directory whose path has no links.
+func OpenDir(h *host.Host, dir string) (*os.File, error) {
+	fd, err := h.OpenDir(dir)
+	if err != nil {
+		return nil, host.Wrap(err, "open", dir)
+	}
+	return os.NewFile(uintptr(fd), dir), nil
+}
+
+// PrivateDir opens a directory that only golem's user can enter, and creates it if it is missing.
+func PrivateDir(h *host.Host, dir string) (*os.File, error) {
+	err := With(h, dir, func(e Entry) error {
+		if e.Exists() {
+			return nil
+		}
+		return host.Wrap(unix.Mkdirat(e.Dir, e.Name, 0o700), "create", dir)
+	})
+	if err != nil {
+		return nil, err
+	}
+	opened, err := OpenDir(h, dir)
+	if err != nil {
+		return nil, err
+	}
+	var st unix.Stat_t
+	if err := unix.Fstat(int(opened.Fd()), &st); err != nil || int(st.Uid) != h.UID {
+		return nil, errors.Join(fmt.Errorf("use %s: it does not belong to root", dir), opened.Close())
+	}
+	return opened, nil
+}
+
+// RemoveAll deletes a tree that golem created. A missing tree is no error.
+func RemoveAll(h *host.Host, top string) error {
+	err := With(h, top, func(e Entry) error { return host.Wrap(os.RemoveAll(host.ProcPath(e.Dir, e.Name)), "remove", top) })
+	if host.NoDir(err) {
+		return nil
+	}
+	return err
+}

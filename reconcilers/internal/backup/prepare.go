@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/backup/pending"
+)
+
+// preparePathsInput creates the accounts, links and directories of the input paths. That data is restored before the leaves
+// that declare them, and the plan of those leaves must find them.
+func (p *program) preparePathsInput(ctx context.Context) error {
+	j, err := readJob(pending.Dir, pending.PathsItem)
+	if err != nil {
+		return err
+	}
+	if _, err := p.createAccounts(ctx, &j.manifest); err != nil {
+		return err
+	}
+	return host.Wrap(p.prepare(j), "prepare", "the input paths")
+}
+
+// prepare creates the missing links and directories of a job's paths.
+func (p *program) prepare(j *job) error {
+	for _, link := range j.links {
+		dir, _, err := p.mounts.Resolve(path.Dir(link.Path))
+		file := path.Join(dir, path.Base(link.Path))
+		if err == nil && !exists(file) && !p.awaitsMount(j, file) {
+			err = errors.Join(p.createParents(j, file), files.With(p.host, file, func(e files.Entry) error { return unix.Symlinkat(link.Target, e.Dir, e.Name) }))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, saved := range j.paths {
+		dir, _, err := p.mounts.Resolve(saved.Path)
+		if err == nil && saved.IsDir && !p.awaitsMount(j, dir) {
+			err = errors.Join(p.createParents(j, dir), p.createDir(dir, saved))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitsMount reports whether a path lies below a mount of the old host that this host lacks. golem mounts only on an empty directory.
+func (p *program) awaitsMount(j *job, file string) bool {
+	return slices.ContainsFunc(j.mounts, func(mount string) bool { return mount != "/" && host.Beneath(file, mount) && !p.mounts.Has(mount) })
+}
+
+// createParents creates the missing directories above a path, with the owners and modes that they had.
+func (p *program) createParents(j *job, file string) error {
+	for _, dir := range slices.Backward(host.Ancestors(file)) {
+		model := savedPath{Owner: "+0:+0", Mode: host.DefaultDirMode}
+		if at := slices.IndexFunc(j.Parents, func(parent savedPath) bool { return parent.Real == dir }); at >= 0 {
+			model = j.Parents[at]
+		}
+		if err := p.createDir(dir, model); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *program) createDir(dir string, model savedPath) error {
+	if exists(dir) {
+		return nil
+	}
+	uid, gid, err := p.ownerOf(model)
+	if err != nil {
+		return err
+	}
+	created, err := files.PrivateDir(p.host, dir)
+	if err != nil {
+		return err
+	}
+	defer created.Close()
+	return errors.Join(created.Chown(uid, gid), unix.Fchmod(int(created.Fd()), model.Mode))
+}

@@ -1,0 +1,114 @@
+// Package restic runs Debian's restic, from version 0.11 on, and parses its answers.
+//
+// client.go builds the command line, commands.go has a method for each of restic's commands, errors.go reduces restic's
+// output to one cause, and patterns.go matches paths as restic does.
+package restic
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/scrolls/pattern"
+)
+
+// CacheDir is restic's cache.
+const CacheDir = "/var/cache/golem-restic"
+
+const (
+	listTimeout     = 2 * time.Minute
+	transferTimeout = 7 * 24 * time.Hour
+)
+
+// A Client runs restic on one repository. No other program gets the repository's secrets.
+type Client struct {
+	Host         *host.Host
+	Repository   string
+	PasswordFile string
+	Env          []string
+	// KeyFile and KnownHostsFile are for sftp, and may be empty.
+	KeyFile, KnownHostsFile string
+}
+
+var sftpLogin = pattern.Of(`^sftp:(?:(//[^/]+)|([^:]+))`)
+
+func (c *Client) argv(args []string) []string {
+	login := sftpLogin().FindStringSubmatch(c.Repository)
+	if login == nil {
+		return slices.Concat([]string{"restic"}, args)
+	}
+	ssh := []string{"ssh -o BatchMode=yes -o ConnectTimeout=30 -o ServerAliveInterval=30 -o LogLevel=error"}
+	if c.KeyFile != "" {
+		ssh = append(ssh, "-i", c.KeyFile, "-o IdentitiesOnly=yes")
+	}
+	if c.KnownHostsFile != "" {
+		ssh = append(ssh, "-o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o UserKnownHostsFile="+c.KnownHostsFile)
+	} else {
+		ssh = append(ssh, "-o StrictHostKeyChecking=accept-new")
+	}
+	destination := login[2]
+	if destination == "" {
+		destination = "ssh:" + login[1]
+	}
+	return slices.Concat([]string{"restic", "-o", "sftp.command=" + strings.Join(append(ssh, destination, "-s sftp"), " ")}, args)
+}
+
+// environment also blanks the variables by which the caller's shell would choose another repository or password.
+func (c *Client) environment() []string {
+	own := []string{
+		"RESTIC_PASSWORD=", "RESTIC_PASSWORD_COMMAND=", "RESTIC_REPOSITORY_FILE=",
+		"RESTIC_PASSWORD_FILE=" + c.PasswordFile, "RESTIC_CACHE_DIR=" + CacheDir,
+	}
+	return slices.Concat(own, c.Env, []string{"RESTIC_REPOSITORY=" + c.Repository})
+}
+
+// Interactive returns a command for a person's own call of restic. It bypasses the Host, because restic may prompt.
+func (c *Client) Interactive(args []string) *exec.Cmd {
+	argv := c.argv(args)
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env = append(os.Environ(), c.environment()...)
+	return cmd
+}
+
+// A call is one run of restic.
+type call struct {
+	args    []string
+	sink    io.Writer // receives the standard output, if set
+	isQuick bool      // the call only lists snapshots
+}
+
+// run returns an *Error if restic fails. If the repository is locked, it removes the stale locks, and tries again.
+func (c *Client) run(ctx context.Context, one call) (host.Output, error) {
+	out, err := c.runOnce(ctx, one)
+	if !IsLocked(err) {
+		return out, err
+	}
+	if _, err := c.runOnce(ctx, call{args: []string{"unlock"}}); err != nil {
+		return out, err
+	}
+	return c.runOnce(ctx, one)
+}
+
+func (c *Client) runOnce(ctx context.Context, one call) (host.Output, error) {
+	command := host.Command{
+		Argv: c.argv(one.args), Env: append(c.environment(), "RESTIC_PROGRESS_FPS=1"), Dir: "/", Sink: one.sink,
+		Timeout: transferTimeout, Awaited: !one.isQuick, ClipOutput: !one.isQuick,
+	}
+	if one.isQuick {
+		command.Timeout = listTimeout
+	}
+	out, err := c.Host.Do(ctx, command)
+	if errors.Is(err, exec.ErrWaitDelay) {
+		return out, nil // restic succeeded, but a shared ssh connection still has its output open
+	}
+	if failed, ok := errors.AsType[*host.CommandError](err); ok {
+		return out, &Error{Code: failed.Code, Lines: append(messagesIn(string(out.Stderr)), failed.Err.Error())}
+	}
+	return out, err
+}

@@ -1,0 +1,179 @@
+package restic
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/series"
+)
+
+func (c *Client) quietly(ctx context.Context, args ...string) error {
+	_, err := c.run(ctx, call{args: append([]string{"--quiet"}, args...)})
+	return err
+}
+
+// Init creates the repository.
+func (c *Client) Init(ctx context.Context) error { return c.quietly(ctx, "init") }
+
+// Snapshots lists golem's snapshots, and reports whether restic skipped a damaged one.
+// Reading takes no lock, since a dead host may have left one.
+func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bool, err error) {
+	out, err := c.run(ctx, call{args: []string{"--no-lock", "snapshots", "--json"}, isQuick: true})
+	if err != nil {
+		return nil, false, err
+	}
+	var all []struct {
+		ShortID  string `json:"short_id"`
+		Time     time.Time
+		Hostname string
+		Tags     []string
+	}
+	if err := json.Unmarshal(out.Stdout, &all); err != nil {
+		return nil, false, fmt.Errorf("read restic's list of snapshots: %w", err)
+	}
+	for _, one := range all {
+		if s, ok := series.FromTags(one.Tags); ok {
+			s.ID, s.Time, s.Host = one.ShortID, one.Time, one.Hostname
+			list = append(list, s)
+		}
+	}
+	return series.Sorted(list), containsAny(string(out.Stderr), "ignoring", "could not load"), nil
+}
+
+// A Backup is the input of Client.Backup.
+type Backup struct {
+	Sources, Tags []string
+	Exclude       []string
+	ExcludeFile   string // has patterns from Literal, which may be too many for a command line
+	Parent        string // "" for none; restic's own search for the parent fails if any snapshot's file is damaged
+	Progress      func(bytesDone int64)
+}
+
+// Backup writes a snapshot. It returns the snapshot's short id, and a message for each file that restic could not read.
+func (c *Client) Backup(ctx context.Context, b Backup) (id string, unread []string, err error) {
+	const someFilesUnread = 3
+	parent := "--force"
+	if b.Parent != "" {
+		parent = "--parent=" + b.Parent
+	}
+	type event struct {
+		BytesDone  int64  `json:"bytes_done"`
+		SnapshotID string `json:"snapshot_id"`
+	}
+	sink := &jsonLines[event]{take: func(e event) {
+		if e.SnapshotID != "" {
+			id = fmt.Sprintf("%.8s", e.SnapshotID)
+		} else if e.BytesDone > 0 {
+			b.Progress(e.BytesDone)
+		}
+	}}
+	args := []string{"backup", "--json", parent, "--exclude-file=" + b.ExcludeFile}
+	out, err := c.run(ctx, call{args: slices.Concat(args, options("tag", b.Tags), options("exclude", b.Exclude), b.Sources), sink: sink})
+	if failed, ok := errors.AsType[*Error](err); ok && failed.Code == someFilesUnread {
+		return id, slices.DeleteFunc(messagesIn(string(out.Stderr)), isHarmless), nil
+	}
+	return id, nil, err
+}
+
+// isHarmless reports whether a message is only restic's summary, or is about a file that its program deleted during the backup.
+func isHarmless(message string) bool {
+	if file, isUnexplained := strings.CutSuffix(message, ": cannot be read"); isUnexplained {
+		_, err := os.Lstat(file)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return containsAny(message, "no such file or directory", "at least one source", "failed to read all source", "retrying after")
+}
+
+// MarkPartial replaces the tag "whole" of a snapshot, which changes its id.
+func (c *Client) MarkPartial(ctx context.Context, s series.Snapshot) error {
+	return c.quietly(ctx, "tag", "--tag", s.SerialTag(), "--remove", series.WholeTag, "--add", series.PartialTag)
+}
+
+// Check verifies the repository, and reads a part of its data, like "3/7".
+func (c *Client) Check(ctx context.Context, part string) error {
+	return c.quietly(ctx, "check", "--read-data-subset", part)
+}
+
+// Forget deletes snapshots, but not yet their data. restic 0.18 exits 0 after a failed deletion, so its messages decide.
+func (c *Client) Forget(ctx context.Context, list series.List) error {
+	args := []string{"--quiet", "forget"}
+	for _, s := range list {
+		args = append(args, s.ID)
+	}
+	out, err := c.run(ctx, call{args: args})
+	if err == nil && containsAny(string(out.Stderr), "unable to remove") {
+		return &Error{Lines: messagesIn(string(out.Stderr))}
+	}
+	return err
+}
+
+// Prune deletes the data that no snapshot uses. If the repository is full, it deletes only whole packs, which needs no room.
+func (c *Client) Prune(ctx context.Context, isFull bool) error {
+	if isFull {
+		return c.quietly(ctx, "prune", "--max-repack-size", "0")
+	}
+	return c.quietly(ctx, "prune")
+}
+
+// Restore writes the files that match the patterns below target, with their whole paths and their owners' old numbers.
+func (c *Client) Restore(ctx context.Context, id, target string, include []string) error {
+	args := slices.Concat([]string{"--no-lock", "restore", id, "--target", target}, options("include", include))
+	help, err := c.Host.Query(ctx, listTimeout, "restic", "restore", "--help")
+	if err != nil {
+		return err
+	}
+	if bytes.Contains(help.Stdout, []byte("--sparse")) {
+		args = append(args, "--sparse")
+	}
+	return c.quietly(ctx, args...)
+}
+
+// Count adds up the files that a snapshot has at or below some paths.
+func (c *Client) Count(ctx context.Context, id string, paths []string) (total series.Count, err error) {
+	type node struct {
+		Path, Type string
+		Size       int64
+	}
+	sink := &jsonLines[node]{take: func(n node) {
+		isInside := slices.ContainsFunc(paths, func(p string) bool { return n.Path == p || host.Beneath(n.Path, p) })
+		if isInside && n.Type != "dir" && n.Type != "socket" {
+			total.Files, total.Bytes = total.Files+1, total.Bytes+n.Size
+		}
+	}}
+	_, err = c.run(ctx, call{args: append([]string{"--no-lock", "ls", "--json", "--recursive", id}, paths...), sink: sink})
+	return total, err
+}
+
+func options(name string, values []string) (args []string) {
+	for _, value := range values {
+		args = append(args, "--"+name+"="+value)
+	}
+	return args
+}
+
+// jsonLines is an io.Writer that decodes each line. It skips the lines of plain text that restic mixes in.
+type jsonLines[T any] struct {
+	take func(T)
+	rest []byte
+}
+
+func (w *jsonLines[T]) Write(p []byte) (int, error) {
+	lines := bytes.Split(append(w.rest, p...), []byte("\n"))
+	for _, line := range lines[:len(lines)-1] {
+		var value T
+		if json.Unmarshal(line, &value) == nil {
+			w.take(value)
+		}
+	}
+	w.rest = lines[len(lines)-1]
+	return len(p), nil
+}

@@ -1,0 +1,233 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A finding is data that no item has.
+type finding struct {
+	name    string // a path, or "database:NAME"
+	example string // one file below that path, or ""
+}
+
+func namesOf(all []finding) (names []string) {
+	for _, f := range all {
+		names = append(names, host.Quoted(f.name))
+	}
+	return names
+}
+
+// A search looks for data on all local file systems. search_rules.go lists the files that are no data.
+type search struct {
+	*program
+	items    items
+	declared *declared
+	servers  []databases.Server
+
+	skipped restic.Patterns
+	known   map[inode]bool // the paths that are saved or ignored; a bind mount may show them in a second place
+	code    []string       // the directories in which root's files are no data
+	seed    maphash.Seed
+	shipped map[uint64]bool // hashes of the packages' paths, which need a tenth of the memory
+	found   []finding
+}
+
+type inode struct{ device, number uint64 }
+
+func inodeOf(st *unix.Stat_t) inode { return inode{uint64(st.Dev), st.Ino} }
+
+func (p *program) findUncovered(ctx context.Context, all items, d *declared, servers []databases.Server) ([]finding, error) {
+	s, err := p.newSearch(ctx, all, d, servers)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range append(all.values("search"), "/") {
+		if err := s.walk(ctx, dir); err != nil {
+			return nil, err
+		}
+	}
+	for _, it := range all.sorted() {
+		names, err := p.ask(ctx, it, "list-databases")
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			s.addDatabase(name)
+		}
+	}
+	slices.SortFunc(s.found, func(a, b finding) int { return strings.Compare(a.name, b.name) })
+	return s.found, nil
+}
+
+// repeat searches only the places of some earlier findings.
+func (s *search) repeat(ctx context.Context, names []string) error {
+	for i, name := range names {
+		if plain, err := strconv.Unquote(name); err == nil {
+			names[i] = plain
+		}
+		if database, isDatabase := strings.CutPrefix(names[i], "database:"); isDatabase {
+			s.addDatabase(database)
+		} else if err := s.walk(ctx, names[i]); err != nil {
+			return err
+		}
+	}
+	s.found = slices.DeleteFunc(s.found, func(f finding) bool { return !slices.Contains(names, f.name) })
+	return nil
+}
+
+func (p *program) newSearch(ctx context.Context, all items, d *declared, servers []databases.Server) (*search, error) {
+	s := &search{
+		program: p, items: all, declared: d, servers: servers, code: all.values("code"),
+		known: map[inode]bool{}, seed: maphash.MakeSeed(), shipped: map[uint64]bool{},
+	}
+	journal := restic.Literal(strings.TrimSuffix(p.settings.keyFile, state.KeySuffix)) + "*"
+	excluded := slices.DeleteFunc(slices.Clone(p.settings.exclude), func(pattern string) bool { return !restic.IsValid(pattern) })
+	s.skipped = restic.Parse(slices.Concat(excluded, p.ownPatterns(), []string{journal}))
+	known := slices.Concat(p.settings.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(p.host, "/proc/swaps")), scrollDirs(d.sources))
+	for _, it := range all.sorted() {
+		paths, err := p.pathsOf(ctx, it)
+		if err != nil {
+			return nil, err
+		}
+		known = append(known, paths...)
+	}
+	for _, server := range servers {
+		known = append(known, server.DataDir, server.DataDir+"/pg_wal")
+	}
+	for _, file := range known {
+		if id, ok := s.inodeAt(file); ok {
+			s.known[id] = true
+		}
+	}
+	return s, s.readPackages()
+}
+
+func (s *search) inodeAt(file string) (inode, bool) {
+	var st unix.Stat_t
+	resolved, _, err := s.mounts.Resolve(file)
+	isThere := err == nil && path.IsAbs(file) && unix.Lstat(resolved, &st) == nil
+	return inodeOf(&st), isThere
+}
+
+// scrollDirs returns the directories of the scrolls that lie on this host, or their git checkouts.
+func scrollDirs(sources []string) (dirs []string) {
+	for _, source := range sources {
+		if path.Ext(source) == ".hcl" {
+			source = path.Dir(source)
+		}
+		if scrolls, err := filepath.Glob(restic.Literal(source) + "/*.hcl"); err != nil || len(scrolls) == 0 {
+			continue // the path is one on the machine of --on
+		}
+		for _, dir := range append(host.Ancestors(source), source) {
+			if (dir == source || exists(dir+"/.git")) && !isShared(dir) && homeOf(dir) != dir {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
+}
+
+func (s *search) readPackages() error {
+	infos, err := dpkg.InfoFiles(s.host)
+	for _, info := range infos {
+		if info.Kind != "list" {
+			continue
+		}
+		paths, listErr := dpkg.Info{info.Owner}.Paths(s.host)
+		err = errors.Join(err, listErr)
+		for _, file := range paths {
+			s.shipped[maphash.String(s.seed, file)] = true
+		}
+	}
+	return err
+}
+
+// addDatabase reports a database that an item's command has listed, unless the backup has it.
+func (s *search) addDatabase(name string) {
+	isDumped := slices.ContainsFunc(s.servers, func(server databases.Server) bool { return slices.Contains(server.Databases, name) })
+	key := "database:" + name
+	if !isDumped && !s.hasFound(key) && !slices.Contains(slices.Concat(s.settings.ignore, s.items.values("covers"), s.items.values("ignore")), key) {
+		s.found = append(s.found, finding{name: key})
+	}
+}
+
+func (s *search) hasFound(name string) bool {
+	return slices.ContainsFunc(s.found, func(f finding) bool { return f.name == name })
+}
+
+// walk searches a tree. A directory that a line "search" names is searched even if it lies among the system's files, or on
+// a network mount.
+func (s *search) walk(ctx context.Context, top string) error {
+	isKnown := func(dir string) bool {
+		id, isThere := s.inodeAt(dir)
+		return !isThere || s.known[id]
+	}
+	if slices.ContainsFunc(append(host.Ancestors(top), top), isKnown) {
+		return nil
+	}
+	isNamed := slices.Contains(s.items.values("search"), top)
+	if isNamed && deviceOf(top) == 0 {
+		return nil // a single file, like /etc/timezone
+	}
+	return files.Walker{
+		Skips: func(file string) bool {
+			isDone := slices.ContainsFunc(s.found, func(f finding) bool { return isWithin(file, f.name) && !isShared(f.name) })
+			isSystems := file != top && (s.mounts.IsForeign(file) || isSystemPath(file))
+			return isDone || isSystems || s.isAccountedFor(file)
+		},
+		Visit: func(e files.Entry) error {
+			if s.known[inodeOf(&e.Stat)] || (e.IsDir() && isCacheOrRepository(e)) {
+				return fs.SkipDir
+			}
+			if s.isData(e) {
+				s.add(e.Path, top, isNamed)
+			}
+			return ctx.Err()
+		},
+		Unreadable: func(error) {}, // a directory that root cannot read could not be saved either
+	}.Walk(s.host, top)
+}
+
+func (s *search) isAccountedFor(file string) bool {
+	return s.declared.claims[file].Content || s.skipped.Match(file)
+}
+
+func (s *search) isData(e files.Entry) bool {
+	if e.Size() == 0 || s.shipped[maphash.String(s.seed, e.Path)] || isNoData(e) {
+		return false
+	}
+	isCode := e.Stat.Uid == 0 && slices.ContainsFunc(s.code, func(dir string) bool { return host.Beneath(e.Path, dir) })
+	return !isCode && !pathclass.IsPassing(e.Path)
+}
+
+func (s *search) add(file, top string, isNamed bool) {
+	f := finding{placeOf(file), host.Quoted(file)}
+	if isNamed {
+		f.name = top
+	}
+	if f.name == file {
+		f.example = ""
+	}
+	if !s.hasFound(f.name) {
+		s.found = append(s.found, f)
+	}
+}

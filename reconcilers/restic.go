@@ -1,0 +1,24 @@
+package reconcilers
+
+import (
+	"context"
+	"os"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup"
+	"golem/reconcilers/internal/backup/pending"
+)
+
+// Restic runs a command of `golem restic`, like "run". The caller has checked the number of its arguments.
+func Restic(ctx context.Context, h *host.Host, version string, args []string, stdin, stdout, stderr *os.File) error {
+	return backup.Run(ctx, h, version, args, stdin, stdout, stderr)
+}
+
+// PendingSnapshot describes the snapshot whose data waits for its restore on a host, or returns "".
+func PendingSnapshot(h *host.Host) string {
+	names := pending.Names(h)
+	if len(names) == 0 {
+		return ""
+	}
+	return pending.Snapshot(h, names[0])
+}
