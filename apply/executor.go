@@ -63,6 +63,7 @@ func (x *executor) run(ctx context.Context) error {
 		}
 	}
 	for i, leaf := range active {
+		x.world.NeededBy = leavesNeeding(leaf.Path, active[i+1:])
 		if err := x.runOrSkipLeaf(ctx, leaf, i == len(active)-1 && len(x.plan.Wave) == 0); err != nil {
 			return err
 		}
@@ -75,6 +76,15 @@ func (x *executor) run(ctx context.Context) error {
 		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}
 	return nil
+}
+
+func leavesNeeding(needed string, leaves []*plan.Leaf) (paths []string) {
+	for _, leaf := range leaves {
+		if slices.Contains(leaf.Needs, needed) && !slices.Contains(paths, leaf.Path) {
+			paths = append(paths, leaf.Path)
+		}
+	}
+	return paths
 }
 
 // runOrSkipLeaf runs a leaf, unless it has already failed, the run is interrupted, or a leaf that it needs has failed.

@@ -79,7 +79,10 @@ var Kind = port.Kind{
 				Doc: "The text that `run` reads on standard input. It may be sensitive: other users cannot see it, unlike an argument. " +
 					"`undo`, `found` and the guards do not get it.",
 			},
-			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables, in addition to golem's own."},
+			{
+				Name: "env", Type: cty.Map(cty.String),
+				Doc: "Environment variables, in addition to golem's own. `run` also gets `GOLEM_NEEDED_BY` if later leaves of the run need this one.",
+			},
 			{Name: "user", Type: cty.String, Default: "the user who runs golem", Doc: "The user to run it as, by name or number, with that user's groups and home."},
 			{Name: "dir", Type: cty.String, Default: "`/`", Doc: "The directory to run it in."},
 			{

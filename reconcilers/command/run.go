@@ -288,6 +288,9 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 		return c, err
 	}
 	c.As, c.Env = as, env
+	if attr == "run" && len(w.NeededBy) > 0 {
+		c.Env = append(c.Env, "GOLEM_NEEDED_BY="+port.SomeNames(w.NeededBy))
+	}
 	for _, name := range slices.Sorted(maps.Keys(args.env)) {
 		c.Env = append(c.Env, name+"="+port.Str(args.env, name))
 	}

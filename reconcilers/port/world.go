@@ -67,6 +67,8 @@ type World struct {
 	TakenBack []*state.Step
 	// Applying is true during an apply. Reconcilers must then observe the host, and not predict its state.
 	Applying bool
+	// NeededBy lists the leaves that this run still applies, and that need the current leaf. It is set for an apply only.
+	NeededBy []string
 	// AfterChanges is true if the plan so far changes the host, and so may provide a missing requirement.
 	// It is set for a plan only.
 	AfterChanges bool
