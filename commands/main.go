@@ -20,6 +20,7 @@
 //	statuscmd   status, report
 //	checkcmd    check
 //	adoptcmd    adopt
+//	resticcmd   restic
 //	secrets     secret
 //
 // They build on command (global flags, host, journal, exit codes), ui (printing and prompts), load (scrolls and the

@@ -11,6 +11,7 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/journalcmd"
 	"golem/commands/internal/remote"
+	"golem/commands/internal/resticcmd"
 	"golem/commands/internal/runcmd"
 	"golem/commands/internal/scrollcmd"
 	"golem/commands/internal/secrets"
@@ -50,6 +51,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"state", journalcmd.StateCommand},
 		{"backups", func() *command.Spec { return journalcmd.BackupsCommand("backups") }},
 		{"kept", func() *command.Spec { return journalcmd.BackupsCommand("kept") }},
+		{"restic", resticcmd.Command},
 		{"output", scrollcmd.OutputCommand},
 		{"secret", secrets.Command},
 		{"validate", scrollcmd.ValidateCommand},
@@ -140,7 +142,7 @@ func checkForgottenSudo(env *command.Env) error {
 
 // listSubcommands is the action of a command that only groups others, like golem state.
 func listSubcommands(_ context.Context, c *cli.Command) error {
-	if c.Args().Present() {
+	if c.Args().Present() && c.Args().First() != "help" {
 		return unknownCommandError(c, c.Args().First())
 	}
 	return cli.ShowSubcommandHelp(c)

@@ -103,9 +103,14 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	return exitInterrupted, nil
 }
 
-// HasKeyChanged reports whether a host's key for secrets was replaced during Apply.
-func (f *Fleet) HasKeyChanged() bool {
-	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.applyOutcome != nil && t.applyOutcome.KeyChanged })
+// Outdated returns the first reason for which a host needs another apply after Apply, or "".
+func (f *Fleet) Outdated() string {
+	for _, t := range f.targets {
+		if t.applyOutcome != nil && t.applyOutcome.Outdated != "" {
+			return t.applyOutcome.Outdated
+		}
+	}
+	return ""
 }
 
 // planHost runs the planning phase on one host: the remote golem does crash recovery, plans, and stops before approval.

@@ -202,7 +202,7 @@ type Outcome struct {
 	Paused         *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
 	Hostname       string      `json:",omitempty"` // the host's own name, as printed in the plan's heading
 	IsUnprivileged bool        `json:",omitempty"` // golem did not run as root
-	KeyChanged     bool        `json:",omitempty"` // the key for secrets was replaced during the run
+	Outdated       string      `json:",omitempty"` // why the run must be followed by another, like a replaced key for secrets
 }
 
 // A RemoteError is one error of a command, redacted by the host.

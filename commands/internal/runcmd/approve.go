@@ -10,19 +10,21 @@ import (
 	"golem/commands/internal/secrets"
 	"golem/commands/internal/ui"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/state"
 )
 
 // An approval decides whether the plan of one run may be applied.
 type approval struct {
-	env        *command.Env
-	opts       *runOptions
-	planner    *planner
-	goal       goal
-	events     *display.Run
-	reboot     *reboot
-	confirmErr error  // why --confirm-within cannot work on this host; getConsent returns it
-	plannedKey string // the key for secrets when the plan was approved
+	env             *command.Env
+	opts            *runOptions
+	planner         *planner
+	goal            goal
+	events          *display.Run
+	reboot          *reboot
+	confirmErr      error  // why --confirm-within cannot work on this host; getConsent returns it
+	plannedKey      string // the key for secrets when the plan was approved
+	plannedSnapshot string // the snapshot that waited for its restore at the same time
 }
 
 // approve shows a plan and reports whether to apply it. apply.Run calls it with the journal locked, before the plan's
@@ -48,7 +50,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	}
 	// Journal the secrets and the host's inventory name before making changes, so that a crash cannot lose them.
 	err := secrets.Record(journal, a.goal.desiredScroll())
-	a.plannedKey = keyInFile(a.env)
+	a.plannedKey, a.plannedSnapshot = keyInFile(a.env), reconcilers.PendingSnapshot(a.env.Host)
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
 		err = recordEntry(a.env, journal, a.goal.lineage, entry)
 	}

@@ -87,11 +87,7 @@ func (opts *runOptions) applyRemote(ctx context.Context, env *command.Env) error
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if f.HasKeyChanged() {
-			opts.printKeyChanged(env, opts.fleetLoader)
-		}
-	}()
+	defer func() { opts.printOutdated(env, opts.fleetLoader, f.Outdated()) }()
 	if opts.planFile == "" {
 		return remote.ExitError(f.Apply(ctx))
 	}

@@ -27,7 +27,7 @@ type runner struct {
 	goal            goal          // zero until execute is called
 	isPlainRollback bool          // a rollback for which the user gave no --to
 	report          *apply.Report // nil if the run ended before apply.Run
-	hasKeyChanged   bool          // the key for secrets was replaced during the run
+	outdated        string        // see approval.whyOutdated
 }
 
 func newRunner(env *command.Env, opts *runOptions) *runner {
@@ -88,7 +88,9 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	stopWatching := events.WatchInterrupt(ctx)
 	r.report, err = reboot.runApply(ctx, o) // apply.Run, plus the bookkeeping of --reboot
 	stopWatching()
-	r.hasKeyChanged = r.report.Ran() && !g.destroy && keyInFile(r.env) != a.plannedKey
+	if r.report.Ran() && !g.destroy {
+		r.outdated = a.whyOutdated()
+	}
 
 	if err == nil {
 		err = r.recordInputs(ctx, journal, g)

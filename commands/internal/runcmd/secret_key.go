@@ -10,6 +10,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 	"golem/state"
@@ -61,10 +62,28 @@ func keyInFile(env *command.Env) string {
 	return key.Hex()
 }
 
-// printKeyChanged ends the output of an apply during which the key file changed. Under --on, the controller prints.
-func (opts *runOptions) printKeyChanged(env *command.Env, loader *load.Loader) {
+// whyOutdated says why a finished run must be followed by another: it has replaced the key, or queued a restore. Otherwise it returns "".
+func (a *approval) whyOutdated() string {
+	ready := ""
+	if snapshot := reconcilers.PendingSnapshot(a.env.Host); snapshot != "" && a.plannedSnapshot == "" {
+		ready = "Ready to restore " + plan.Printable(snapshot) + ".\n"
+	}
+	switch {
+	case keyInFile(a.env) != a.plannedKey:
+		return ready + "The key for secrets changed after this run was planned"
+	case ready != "":
+		return ready + "This run was planned without that data"
+	}
+	return ""
+}
+
+// printOutdated ends the output of an apply with the result of whyOutdated, and the next command. Under --on, the controller prints.
+func (opts *runOptions) printOutdated(env *command.Env, loader *load.Loader, why string) {
+	if why == "" {
+		return
+	}
 	if env.Job != nil {
-		env.Job.Outcome.KeyChanged = true
+		env.Job.Outcome.Outdated = why
 		return
 	}
 	out, next := env.UI.Stdout, "apply again:\n  "+nextCommand(env, loader)
@@ -74,7 +93,7 @@ func (opts *runOptions) printKeyChanged(env *command.Env, loader *load.Loader) {
 	if opts.planFile != "" {
 		next = "make a new plan."
 	}
-	fmt.Fprintf(out, "\nThe key for secrets changed after this run was planned, so %s\n", next)
+	fmt.Fprintf(out, "\n%s, so %s\n", why, next)
 }
 
 // nextCommand returns this command line for the whole scroll, with the inventory's logins in place of root.

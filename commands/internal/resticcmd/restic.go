@@ -1,0 +1,97 @@
+// Package resticcmd defines the command line of golem restic. The program is in reconcilers/internal/backup.
+package resticcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os/exec"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/reconcilers"
+)
+
+const many = math.MaxInt
+
+// Command defines golem restic.
+func Command() *command.Spec {
+	var acceptsEmpty bool
+	run := subcommand("run", "", "make a backup now", 0, 0)
+	run.Flags = []cli.Flag{command.BoolFlag(&acceptsEmpty, "accept-empty", "accept each path and database that has lost all its data")}
+	run.Run = func(ctx context.Context, env *command.Env) error {
+		if acceptsEmpty {
+			return runProgram(ctx, env, "--accept-empty")
+		}
+		return runProgram(ctx, env)
+	}
+	plain := subcommand("restic", "ARGUMENT...", "run restic itself on the repository", 0, many)
+	plain.SkipFlagParsing, plain.RunRemote = true, command.LocalOnly
+	key := subcommand("key", "[SNAPSHOT]", "print the key for secrets", 0, 1)
+	key.RunRemote = command.LocalOnly
+	restore := subcommand("restore", "SNAPSHOT NAME...", "replace data, and keep the present data aside", 1, many)
+	restore.SingleHost = true
+	return &command.Spec{
+		Name: "restic", Usage: "back up this host's data, and restore it",
+		Description: "Needs the module restic, which also installs this command as golem-restic.\n" +
+			"SNAPSHOT is \"latest\" or an id. NAME is a dataset's name, or one like\npostgresql-shop, mariadb-blog, compose-wiki or paths.",
+		Subcommands: []*command.Spec{
+			run,
+			readOnly(subcommand("list", "", "list the snapshots, oldest first", 0, 0)),
+			readOnly(subcommand("check", "", "fail without a fresh, whole backup", 0, 1)), // the module passes a hash of its inputs
+			readOnly(subcommand("uncovered", "", "list the data that no backup covers", 0, 0)),
+			restore,
+			subcommand("skip", "NAME", "give up the restore of some data", 1, 1),
+			subcommand("accept", "NAME...", "let the next backup accept that data is gone", 1, many),
+			subcommand("expire", "", "make room in a full repository, by keep_snapshots", 0, 0),
+			subcommand("take-over", "", "make this machine the one that writes backups", 0, 0),
+			key,
+			subcommand("accept-key", "", "let the next apply use another key for secrets", 0, 0),
+			plain,
+			forModules("install", 0), forModules("is-installed", 0), forModules("open", 0), forModules("close", 0),
+			forModules("join", 0), forModules("has-joined", 0), forModules("start-stopped", 0), forModules("fill", 1), forModules("unfill", 1),
+		},
+	}
+}
+
+func subcommand(name, arguments, usage string, least, most int) *command.Spec {
+	return &command.Spec{
+		Name: name, ArgsUsage: arguments, Usage: usage,
+		CheckArgs: func(env *command.Env) error {
+			if count := env.Args.Len(); count < least || count > most {
+				return env.Usagef("write: golem restic %s", strings.TrimSpace(name+" "+arguments))
+			}
+			return nil
+		},
+		Run: func(ctx context.Context, env *command.Env) error { return runProgram(ctx, env, env.Args.Slice()...) },
+	}
+}
+
+func readOnly(spec *command.Spec) *command.Spec {
+	spec.ReadOnly = true
+	return spec
+}
+
+// forModules defines a command that only modules and kinds call.
+func forModules(name string, count int) *command.Spec {
+	spec := subcommand(name, strings.Repeat("NAME", count), "a step of an apply", count, count)
+	spec.Hidden, spec.RunRemote = true, command.LocalOnly
+	return spec
+}
+
+// runProgram prints an error as one plain line, which `golem status` and the report of an apply then quote.
+func runProgram(ctx context.Context, env *command.Env, args ...string) error {
+	err := reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && env.Spec.SkipFlagParsing {
+		return command.ExitCode(max(1, exit.ExitCode())) // restic has printed its own message
+	}
+	if err == nil || errors.Is(err, context.Canceled) || env.Job != nil {
+		return err
+	}
+	fmt.Fprintln(env.UI.Stderr, plan.Printable(strings.ReplaceAll(err.Error(), "\n", " ")))
+	return command.ExitFailure
+}
