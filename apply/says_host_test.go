@@ -94,6 +94,8 @@ func (h *wholeHost) answer(argv []string, dir string, stdin []byte) (fake.Answer
 	case "docker", "docker-compose":
 		a, ok := h.compose.Run(stdin, argv...)
 		return a, ok, nil
+	case "golem-restic":
+		return fake.Answer{}, true, os.RemoveAll(h.RootDir + "/var/lib/golem-restic/pending/" + argv[2])
 	case "mkdir":
 		return fake.Answer{}, true, os.MkdirAll(h.RootDir+argv[1], 0o755)
 	case "ln":

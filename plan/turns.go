@@ -52,6 +52,9 @@ func (pl *planner) locateResources() {
 	pl.copySharedLocations()
 	for _, problem := range reconcilers.Review(pl.Context, pl.World, pl.World.Glyphs) {
 		pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
+		if problem.ForNow {
+			pl.markUnavailable(problem.Glyph.Key)
+		}
 	}
 }
 

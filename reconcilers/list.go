@@ -24,6 +24,7 @@ import (
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/kinds/dataset"
 	"golem/reconcilers/internal/kinds/trees"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/kernel"
@@ -71,6 +72,7 @@ var list = []port.Reconciler{
 	databases.UserReconciler,
 	databases.AsideReconciler,
 	archives.Reconciler{},
+	dataset.Reconciler,
 }
 
 // init derives these variables from list.

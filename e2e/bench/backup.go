@@ -2,20 +2,29 @@ package main
 
 import "fmt"
 
-// backupTable measures a backup and a restore by the module restic, beside restic and tar by hand.
+// backupTable measures golem restic, beside restic by hand.
 func backupTable() (string, error) {
-	const most = 1.3
-	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackup$", "-benchtime", "1x")
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackup", "-benchtime", "1x", "-timeout", "1h")
 	if err != nil {
 		return "", err
 	}
-	table := "| 2 GB in 20,000 files | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
-	for _, work := range []string{"backup", "restore"} {
-		golem, hand := medianOf(said, "Backup", work+"-golem-ms"), medianOf(said, "Backup", work+"-hand-ms")
+	table := "| golem restic | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	for _, row := range []struct {
+		title, benchmark, work string
+		most                   float64
+	}{
+		{"a backup of 2 GB in 20,000 files", "Backup", "backup", 1.2},
+		{"its restore", "Backup", "restore", 1.3},
+		{"a rebuild's restore of 1,000 small files, by sftp with 20 ms", "BackupBySftp", "sftp", 2},
+		{"the same by golem restic restore", "BackupBySftp", "replace", 2},
+	} {
+		golem, hand := medianOf(said, row.benchmark, row.work+"-golem-ms"), medianOf(said, row.benchmark, row.work+"-hand-ms")
 		if hand == 0 {
 			return "A backup is not measured: that needs " + needsHost + ".\n", nil
 		}
-		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", work, golem, hand, golem/hand, most, yesNo(golem/hand <= most))
+		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, hand, golem/hand, row.most, yesNo(golem/hand <= row.most))
 	}
-	return table + fmt.Sprintf("\nAfter the restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
+	backup, restore := medianOf(said, "BackupMemory", "backup-MiB"), medianOf(said, "BackupMemory", "restore-MiB")
+	table += fmt.Sprintf("\nWith a million files, golem takes %.0f MiB to back up and %.0f to restore. Under 100: %s.\n", backup, restore, yesNo(max(backup, restore) < 100))
+	return table + fmt.Sprintf("After a restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
 }

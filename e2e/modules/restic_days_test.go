@@ -121,7 +121,7 @@ scroll "files" {
 	old.Sh("echo saved >/srv/files/page; golem-restic run")
 
 	m := boot(takingOver)
-	m.Golem(3, "apply", "--auto-approve", machine.Site, "--target", "backup")
+	fetchKey(m)
 	m.Apply()
 	wantOutput(m, "cat /data/files/page /root/found/page", "saved\nsaved\n")
 	m.Settled()

@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
@@ -36,9 +37,9 @@ ln -s /nowhere dangling; chown -hR wiki: . '/etc/wiki key'; find . '/etc/wiki ke
 )
 
 // bootWithStore boots a host with a machine id of its own, on which a directory of the test is /mnt/store.
-func bootWithStore(tb testing.TB, store string) *machine.Machine {
+func bootWithStore(tb testing.TB, store string, args ...string) *machine.Machine {
 	tb.Helper()
-	m := machine.ServerHost(tb, "--bind="+store+":/mnt/store")
+	m := machine.ServerHost(tb, append(args, "--bind="+store+":/mnt/store")...)
 	m.NewMachineID()
 	return m
 }
@@ -65,6 +66,39 @@ func restoreByTwoApplies(m *machine.Machine) {
 	harness.SaysAll(m.T, oneLine(m.ApplyFails(3)), "Ready to restore snapshot", " old (", "Apply again")
 	harness.Says(m.T, m.Apply().Stdout, " old (")
 	m.Settled()
+}
+
+// fetchKey runs the first command of a rebuild, and wants it to succeed.
+func fetchKey(m *machine.Machine) {
+	m.T.Helper()
+	said := m.Golem(0, "apply", "--auto-approve", machine.Site, "--target", "backup").Stdout
+	harness.SaysAll(m.T, said, "done", "Ready to restore snapshot", " old (", "apply again")
+	if strings.Contains(said, "failed") {
+		m.T.Errorf("the first command speaks of a failure:\n%s", said)
+	}
+}
+
+// backUpWhole wants a whole backup, after which the status is OK.
+func backUpWhole(m *machine.Machine) {
+	m.T.Helper()
+	harness.Says(m.T, m.Must("golem", "restic", "run"), " is whole")
+	m.Golem(0, "status")
+}
+
+// declareWithBackup declares some leaves, and below them a backup without the input paths.
+func declareWithBackup(m *machine.Machine, leaves string, inputs ...string) {
+	m.T.Helper()
+	m.Declare(hurried + leaves + use(m, "backup", "restic", append(inputs, inDirectory, withPassword, `ignore = ["/srv/repo"]`)...))
+}
+
+// datasetLeaf is a leaf with a dataset for /srv/NAME.
+func datasetLeaf(name string, arguments ...string) string {
+	return fmt.Sprintf("scroll %q {\ndataset %[1]q {\npaths = [\"/srv/%[1]s\"]\n%s\n}\n}\n", name, strings.Join(arguments, "\n"))
+}
+
+func installPython(m *machine.Machine) {
+	m.T.Helper()
+	m.Sh("apt-get install -y -qq --no-install-recommends python3 >/dev/null 2>&1")
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -1,64 +1,111 @@
 package modules
 
 import (
-	"fmt"
-	"strings"
+	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/steady"
 )
 
-// killAtStep is read by each bash. It kills golem and its restore before the n-th command that can change the host.
-const killAtStep = `case "$0 $1" in *golem-restic\ join | *golem-restic\ fill) export GOLEM_PID=$PPID ;; esac
-[ -n "${GOLEM_PID-}" ] || return 0
-count() {
-	case ${1%%%% *} in mv | rm | rmdir | ln | touch | chown | useradd | groupadd | xargs | runuser) ;; *) return 0 ;; esac
-	echo "$1" >>/run/steps
-	[ "$(wc -l </run/steps)" -lt %d ] || { touch /run/killed; kill -KILL "$GOLEM_PID" 0; }
+// killAtRename runs `golem restic`, and kills it after its n-th rename. Each durable step of the program is a rename.
+func killAtRename(m *machine.Machine, n int, args ...string) (wasKilled bool) {
+	m.T.Helper()
+	m.TraceUntil(append([]string{"restic"}, args...), func(call uint64) bool {
+		if slices.Contains([]uint64{unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2}, call) {
+			n--
+		}
+		return n == 0
+	})
+	return n == 0
 }
-set -T
-trap 'count "$BASH_COMMAND"' DEBUG
-`
 
 func TestARestoreThatIsKilledAtAnyStepIsFinishedByTheNextApply(t *testing.T) {
-	steady.Soak.Only(t, "it restores a host for each step")
+	steady.Soak.Only(t, "it restores for each step")
 	t.Parallel()
 	old := bootWikiWithDatabase(t)
 	old.Apply()
 	old.Sh(writeWiki)
 	old.SQL("postgresql", "shop", "CREATE ROLE reader; SET ROLE shop; CREATE TABLE orders AS SELECT 'a row'; GRANT SELECT ON orders TO reader")
 	old.Must("golem-restic", "run")
-	url := "postgresql://shop:" + strings.TrimSpace(old.Golem(0, "secret", "shop-database").Stdout) + "@127.0.0.1/shop"
 
-	for step := range steady.Steps(t, 1, 1000) {
-		wasKilled := false
-		t.Run(fmt.Sprint(step), func(t *testing.T) {
-			m := bootWikiWithDatabase(t, takingOver)
-			copyStore(old, m)
-			m.Write("/srv/wiki/page", "was here\n")
-			m.Write("/run/kill", fmt.Sprintf(killAtStep, step))
-			applies := 0
-			for ; applies < 2 && !wasKilled; applies++ {
-				m.Run(append([]string{"env", "BASH_ENV=/run/kill", "golem"}, machine.ApplySite...)...)
-				wasKilled = m.Exists("/run/killed")
-			}
-			t.Logf("killed: %t, in apply %d, at %s", wasKilled, applies, m.Sh("tail -n 1 /run/steps"))
+	m := bootWikiWithDatabase(t, takingOver)
+	copyStore(old, m)
+	fetchKey(m)
+	m.Sh("golem-restic take-over; cp -a /var/lib/golem-restic/pending /root/pending")
+	m.Apply()
+	for _, item := range []struct{ name, empty, show, want string }{
+		{
+			"paths", `rm -r /srv/wiki* '/etc/wiki key'; install -d -o wiki /srv/wiki; echo was here >/srv/wiki/page`,
+			listWiki + "; cat /srv/wiki.before-restore-*/page; find /srv /etc -name '*.golem-restoring'", old.Sh(listWiki) + "was here\n",
+		},
+		{
+			"postgresql-shop", "cd /; runuser -u postgres -- psql -Xqc 'DROP TABLE orders' shop",
+			`psql -XAtc 'TABLE orders' "postgresql://shop:$(golem secret shop-database)@127.0.0.1/shop"`, "a row\n",
+		},
+	} {
+		for step := range steady.Steps(t, 1, 1000) {
+			m.Sh(item.empty + "; cd /var/lib/golem-restic; rm -r filled/" + item.name + "; cp -a /root/pending/" + item.name + " pending")
+			wasKilled := killAtRename(m, step, "fill", item.name)
+			t.Logf("%s, step %d, killed: %t", item.name, step, wasKilled)
 			if step == 1 && !wasKilled {
 				t.Fatal("the test kills nothing")
 			}
-			if applies == 1 { // the key may be back already, so this apply may do all
-				m.Run(append([]string{"golem"}, machine.ApplySite...)...)
-			}
 			m.Apply()
-			m.Settled()
-			wantOutput(m, listWiki, old.Sh(listWiki))
-			wantOutput(m, "cat /srv/wiki.before-restore-*/page; cut -d' ' -f1 /tmp/starts | uniq; find /srv /etc -name '*.golem-restoring'", "was here\nsaved\n")
-			harness.Says(t, m.Must("psql", "-XAtc", "TABLE orders", url), "a row")
-		})
+			wantOutput(m, item.show, item.want)
+			if !wasKilled {
+				break
+			}
+		}
+	}
+	m.Settled()
+}
+
+func TestTheFirstRunOfARebuildThatIsKilledAtAnyStepCanBeRepeated(t *testing.T) {
+	steady.Soak.Only(t, "it restores for each step")
+	t.Parallel()
+	store := t.TempDir()
+	old := bootWiki(t, store)
+	old.Must("golem-restic", "run")
+
+	m := bootWithStore(t, store)
+	declareWiki(m, takingOver)
+	m.Golem(0, "apply", "--auto-approve", machine.Site, "--target", "backup/repository")
+	m.Sh("cp -a /var/lib/golem /root/journal")
+	// The tracer starts "golem". This one has the inputs that the module gives to the join.
+	m.Write("/root/golem", "#!/bin/sh\nRESTORE=latest TAKE_OVER=true FETCHES_KEY=true FINGERPRINT=other exec /usr/local/lib/golem-restic/golem \"$@\"\n")
+	m.Sh("install /root/golem $(command -v golem)")
+	for step := range steady.Steps(t, 1, 1000) {
+		m.Sh("rm -rf /var/lib/golem /var/lib/golem-restic /etc/golem-restic.d /srv/wiki '/etc/wiki key'; cp -a /root/journal /var/lib/golem")
+		wasKilled := killAtRename(m, step, "join")
+		const apply = "golem apply --auto-approve " + machine.Site + " --target backup/restore"
+		m.Sh(apply + " || test $? = 3; " + apply) // the first may have to put the key back
+		wantOutput(m, listWiki, old.Sh(listWiki))
+		wantOutput(m, "cat /var/lib/golem/*.key", old.Sh("cat /var/lib/golem/*.key"))
 		if !wasKilled {
 			return
 		}
 	}
+}
+
+func TestABackupThatIsKilledAtAnyStepFailsTheStatusAndTheNextOneGoesOn(t *testing.T) {
+	steady.Soak.Only(t, "it backs up for each step")
+	t.Parallel()
+	m := bootWiki(t, t.TempDir(), "keep_snapshots = 1")
+	m.Write("/etc/golem-restic.d/stopping", "stop wiki\n")
+	for step := range steady.Steps(t, 1, 1000) {
+		m.Must("systemctl", "reset-failed", "wiki") // systemd limits the rate of starts
+		if !killAtRename(m, step, "run") {
+			break
+		}
+		resticRefuses(m, "ended early", "check")
+		harness.Says(t, m.Must("golem-restic", "run"), " is whole")
+		m.Is("wiki.service active")
+	}
+	m.Reboot()
+	backUpWhole(m)
+	wantOutput(m, "golem-restic list | wc -l", "1\n")
 }

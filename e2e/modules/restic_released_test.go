@@ -48,6 +48,51 @@ func TestTheBackupsOfReleasedGolemsAreRestoredWhole(t *testing.T) {
 	}
 }
 
+func TestAHostGoesOnWithItsSeriesAfterAnUpdateOfItsModulesAndItsRollback(t *testing.T) {
+	steady.OneShard(t, "its host is large")
+	t.Parallel()
+	m := bootWikiWithDatabase(t)
+	applyWithRelease(m, "30cfcca3")
+	m.Sh(writeWiki)
+	m.SQL("postgresql", "shop", "SET ROLE shop; CREATE TABLE orders AS SELECT 'a row'")
+	backUpAndRestore := func(number string) {
+		t.Helper()
+		m.Sh("golem-restic run | grep 'Backup " + number + " is whole'; echo lost >/srv/wiki/page")
+		m.SQL("postgresql", "shop", "DELETE FROM orders")
+		m.Must("golem-restic", "restore", "latest", "paths", "postgresql-shop")
+		m.Holds("/srv/wiki/page", "saved\n")
+		harness.Says(t, m.SQL("postgresql", "shop", "TABLE orders"), "a row")
+	}
+	m.Settled()
+	m.Must("golem-restic", "run")
+
+	m.Sh("cd " + machine.Site + "; cp -a modules /tmp/released; golem add --update postgresql")
+	harness.Says(t, oneLine(m.ApplyFails(1)), "golem add --update restic")
+	m.Sh("cd " + machine.Site + "; rm -r modules; mv /tmp/released modules; golem add --update restic")
+	m.Apply()
+	backUpAndRestore("2")
+	m.Sh("cd " + machine.Site + "; golem add --update")
+	m.Apply()
+	m.Settled()
+	backUpAndRestore("3")
+
+	m.Golem(0, "rollback", "--auto-approve", "--to", "1", machine.Site)
+	wantOutput(m, "head -n 1 /usr/local/sbin/golem-restic; find /usr/local/lib -name golem-restic", "#!/bin/bash\n")
+	m.Sh("echo lost >/srv/wiki/page; golem-restic restore latest paths postgresql-shop") // the shell reads golem's snapshot
+	backUpAndRestore("4")
+	wantOutput(m, "golem-restic restic snapshots --json | grep -o 'series-[a-z0-9]*' | uniq | wc -l", "1\n")
+}
+
+const withRelease = "set -e; PATH=/root/release:$PATH; "
+
+// applyWithRelease applies the scroll of bootWikiWithDatabase with a released golem and its own modules.
+func applyWithRelease(m *machine.Machine, commit string) {
+	m.T.Helper()
+	m.CopyIn(machine.ReleasedGolem(m.T, commit), "/root/release/golem")
+	m.Must("chmod", "+x", "/root/release/golem")
+	m.Sh(withRelease + "cd " + machine.Site + "; rm -r modules; golem add postgresql; golem add restic; golem apply --auto-approve .")
+}
+
 // bootWikiWithDatabase boots a new host, and declares the wiki, the database shop and their backup.
 func bootWikiWithDatabase(t *testing.T, inputs ...string) *machine.Machine {
 	t.Helper()
@@ -61,11 +106,8 @@ func bootWikiWithDatabase(t *testing.T, inputs ...string) *machine.Machine {
 // recordBackup backs up a host with a released golem and its own modules, and writes the archive to releasedBackups.
 func recordBackup(t *testing.T, commit string) {
 	t.Helper()
-	const withRelease = "set -e; PATH=/root/release:$PATH; "
 	m := bootWikiWithDatabase(t)
-	m.CopyIn(machine.ReleasedGolem(t, commit), "/root/release/golem")
-	m.Must("chmod", "+x", "/root/release/golem")
-	m.Sh(withRelease + "cd " + machine.Site + "; rm -r modules; golem add postgresql; golem add restic; golem apply --auto-approve .")
+	applyWithRelease(m, commit)
 	m.Sh(writeWiki)
 	m.SQL("postgresql", "shop", "CREATE ROLE reader; SET ROLE shop; CREATE TABLE orders AS SELECT 'a row'; GRANT SELECT ON orders TO reader")
 	harness.Says(t, m.Sh(withRelease+"golem-restic run"), "Backup 1 is whole")

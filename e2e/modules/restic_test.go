@@ -84,8 +84,9 @@ func TestNoOtherHostReplacesOrExpiresAGoodSnapshot(t *testing.T) {
 	heir := bootWithStore(t, store)
 	declareWiki(heir, keepOne, takingOver)
 	restoreByTwoApplies(heir)
-	old.Must("golem-restic", "run") // the old host returns before its heir's first backup, and must not block that
-	heir.Sh("golem-restic run; golem-restic run")
+	old.Must("golem-restic", "run") // the old host returns before its heir's first backup
+	resticRefuses(heir, "The old server has made a newer snapshot", "run")
+	heir.Sh("golem-restic take-over; golem-restic run; golem-restic run")
 	old.Apply()
 	resticRefuses(old, "Another machine", "run")
 	statusFails(old, "Another machine")

@@ -55,7 +55,25 @@ func TestEachExampleAppliesOnAHostWithNothingInstalled(t *testing.T) {
 				args := append([]string{filepath.Join(dir, needs.below)}, needs.args...)
 				m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...)
 				m.Golem(0, append([]string{"plan", "--detailed-exitcode"}, args...)...)
+				wantNoFalseAlarmOfTheBackup(m)
 			})
 		}
 	}
+}
+
+// wantNoFalseAlarmOfTheBackup adds a backup to a host, and wants its check to pass after the first snapshot.
+// It ignores only the test's own archive and file tree.
+func wantNoFalseAlarmOfTheBackup(m *machine.Machine) {
+	m.T.Helper()
+	m.CopyTree(machine.ModulesDir+"/restic", "/root/backup/modules/restic")
+	m.Write("/root/backup/main.hcl", `scroll "backup" {
+  source     = "./modules/restic"
+  repository = "/var/backups/restic"
+  password   = "the example's password"
+  ignore     = ["/srv/repo", "/srv/tree"]
+}
+`)
+	m.Golem(0, "apply", "--auto-approve", "/root/backup")
+	m.Golem(0, "restic", "run")
+	m.Golem(0, "restic", "check")
 }

@@ -52,7 +52,7 @@ podman push --quiet --tls-verify=false --format v2s2 localhost/standin $name; po
 // ExamplePackages are the packages that the examples install, beside those in every host's archive, and the registry.
 var ExamplePackages = []string{
 	"docker.io", "docker-compose", "docker-registry", "podman", "postgresql", "nginx", "certbot", "python3-venv", "python3-psycopg2",
-	"curl", "unattended-upgrades", "kmod",
+	"curl", "unattended-upgrades", "kmod", "restic",
 }
 
 // BootWithoutEngines boots a host that has ExamplePackages in its archive, and no engine or compose installed. It has only

@@ -132,6 +132,12 @@ var sampleTable = []Sample{
 		}},
 	},
 	{
+		Name: "dataset", Kind: "dataset",
+		Text:  `dataset "sample" { paths = ["/srv/dataset-<1|2>"] }`,
+		Drift: `echo 'path /srv/other' >>/etc/golem-restic.d/sample`,
+		Files: []string{"/etc/golem-restic.d/sample"},
+	},
+	{
 		Name: "service", Kind: "service",
 		setup: `printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/found.service
 systemctl daemon-reload`,

@@ -116,29 +116,12 @@ directory "shared" {
   mode  = "2750"
 }
 
-# The module restic backs this data up. On a new host, "fill" restores the data.
-file "backup" {
-  path    = "/etc/golem-restic.d/app-${var.name}"
-  diff    = "brief"
-  content = <<-END
-    path ${local.data}
-    path ${local.uploads}
-    path ${local.data}-shared
-    unit ${var.name} ${var.name}-spare ${local.socket}
-    unit ${join(" ", concat(formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs))), formatlist("${var.name}-%s.timer", keys(var.jobs))))}
-    code ${local.code}
-    ignore ${local.dir}
-  END
-}
-
-command "fill" {
-  name    = "fill-app-${var.name}"
-  global  = true
-  run     = ["/usr/local/sbin/golem-restic", "fill", "app-${var.name}"]
-  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/app-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
-  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "app-${var.name}"]
-  retry   = false
-  timeout = "24h"
+dataset "data" {
+  name             = "app-${var.name}"
+  paths            = [local.data, local.uploads, "${local.data}-shared"]
+  stop_for_restore = concat([var.name, "${var.name}-spare", local.socket], formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs), formatlist("%s.timer", keys(var.jobs)))))
+  code             = [local.code]
+  ignore           = [local.dir]
 }
 
 # The code and its build may hold secrets, so only the application and nginx can enter.

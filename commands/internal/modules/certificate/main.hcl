@@ -44,29 +44,9 @@ scroll "key" {
     diff    = "brief"
   }
 
-  # The module restic backs this data up. On a new host, "fill" restores the data.
-  file "backup" {
-    path    = "/etc/golem-restic.d/certificates"
-    diff    = "brief"
-    content = <<-END
-      path /etc/certificates
-      path /etc/letsencrypt/accounts
-      path /etc/letsencrypt/archive
-      path /etc/letsencrypt/live
-      path /etc/letsencrypt/renewal
-      exclude /etc/certificates/*/manage
-      exclude ${local.renewals}
-    END
-  }
-
-  command "fill" {
-    name    = "fill-certificates"
-    global  = true
-    run     = ["/usr/local/sbin/golem-restic", "fill", "certificates"]
-    onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/certificates", "-a", "-x", "/usr/local/sbin/golem-restic"]
-    undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "certificates"]
-    retry   = false
-    timeout = "24h"
+  dataset "certificates" {
+    paths   = concat(["/etc/certificates"], formatlist("/etc/letsencrypt/%s", ["accounts", "archive", "live", "renewal"]))
+    exclude = ["/etc/certificates/*/manage", local.renewals]
   }
 
   # The key is data, so nothing undoes this.

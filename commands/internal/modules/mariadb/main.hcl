@@ -60,28 +60,10 @@ directory "dumps" {
   mode = "0700"
 }
 
-# The module restic backs this data up. On a new host, "fill" restores the data.
-file "backup" {
-  path    = "/etc/golem-restic.d/mariadb-${var.name}"
-  diff    = "brief"
-  content = <<-END
-    dump mariadb-dump --single-transaction --routines --events --hex-blob --comments --max-allowed-packet=1G ${var.name}
-    load /usr/local/sbin/golem-mariadb-restore ${var.name}
-    list-tables mariadb -BNe 'SHOW TABLES' ${var.name}
-    list-databases mariadb -BNe 'SHOW DATABASES' | sed -E '/^(information_schema|performance_schema|mysql|sys)$/d'
-    covers database:${var.name}
-    ignore /var/lib/mysql
-  END
-}
-
-command "fill" {
-  name    = "fill-mariadb-${var.name}"
-  global  = true
-  run     = ["/usr/local/sbin/golem-restic", "fill", "mariadb-${var.name}"]
-  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/mariadb-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
-  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "mariadb-${var.name}"]
-  retry   = false
-  timeout = "24h"
+# The module restic dumps the database under this name. On a new host, this step restores it.
+dataset "database" {
+  name   = "mariadb-${var.name}"
+  ignore = [local.dumps]
 }
 
 process "dump" {

@@ -11,17 +11,6 @@ locals {
   dumps    = "/var/backups/postgresql/${var.name}"
   check    = "/usr/local/sbin/golem-postgresql-check"
 
-  as_postgres  = "runuser -u postgres -- env -i PATH=/usr/bin:/bin"
-  psql         = "${local.as_postgres} psql -XAtq -v ON_ERROR_STOP=1 --dbname=${var.name}"
-  tables_query = "SELECT relname FROM pg_stat_user_tables WHERE relid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
-
-  # A dump does not load without the roles that it names. This prints statements that create the missing ones, without passwords.
-  roles_query = join(" ", [
-    "SELECT format('DO %L;', format('BEGIN CREATE ROLE %I %s; EXCEPTION WHEN duplicate_object THEN END', rolname, CASE WHEN rolcanlogin THEN 'LOGIN' END))",
-    "FROM pg_roles WHERE rolname !~ '^pg_' AND oid IN (SELECT refobjid FROM pg_shdepend, pg_database d WHERE d.oid = dbid AND datname = current_database()",
-    "UNION SELECT setrole FROM pg_db_role_setting, pg_database d WHERE d.oid = setdatabase AND datname = current_database())",
-  ])
-
   # Somebody may have dropped the database.
   reopen = "SELECT format('GRANT CONNECT ON DATABASE %I TO PUBLIC', datname) FROM pg_database WHERE datname = '${var.name}' \\gexec"
 
@@ -102,30 +91,10 @@ directory "dumps" {
   mode  = "0700"
 }
 
-# The module restic backs this data up. On a new host, "fill" restores the data.
-file "backup" {
-  path    = "/etc/golem-restic.d/postgresql-${var.name}"
-  diff    = "brief"
-  content = <<-END
-    dump ${local.as_postgres} pg_dump --format=custom --compress=0 --dbname=${var.name}
-    load /usr/local/sbin/golem-postgresql-restore ${var.name}
-    dump-roles ${local.psql} -c "${local.roles_query}"
-    load-roles ${local.psql} <
-    list-tables ${local.psql} -c "${local.tables_query}"
-    list-databases ${local.psql} -c "SELECT datname FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres'"
-    covers database:${var.name}
-    ignore /var/lib/postgresql
-  END
-}
-
-command "fill" {
-  name    = "fill-postgresql-${var.name}"
-  global  = true
-  run     = ["/usr/local/sbin/golem-restic", "fill", "postgresql-${var.name}"]
-  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/postgresql-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
-  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "postgresql-${var.name}"]
-  retry   = false
-  timeout = "24h"
+# The module restic dumps the database under this name. On a new host, this step restores it.
+dataset "database" {
+  name   = "postgresql-${var.name}"
+  ignore = [local.dumps]
 }
 
 process "dump" {

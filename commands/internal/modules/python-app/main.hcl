@@ -95,28 +95,12 @@ directory "uploads" {
   mode  = "2750"
 }
 
-# The module restic backs this data up. On a new host, "fill" restores the data.
-file "backup" {
-  path    = "/etc/golem-restic.d/python-app-${var.name}"
-  diff    = "brief"
-  content = <<-END
-    path ${local.data}
-    path ${local.uploads}
-    unit ${var.name} ${local.has_socket ? local.socket : ""}
-    unit ${join(" ", concat(formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs))), formatlist("${var.name}-%s.timer", keys(var.jobs))))}
-    code ${local.code}
-    ignore ${local.dir}
-  END
-}
-
-command "fill" {
-  name    = "fill-python-app-${var.name}"
-  global  = true
-  run     = ["/usr/local/sbin/golem-restic", "fill", "python-app-${var.name}"]
-  onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/python-app-${var.name}", "-a", "-x", "/usr/local/sbin/golem-restic"]
-  undo    = ["sh", "-c", "! test -x $0 || $0 unfill $1", "/usr/local/sbin/golem-restic", "python-app-${var.name}"]
-  retry   = false
-  timeout = "24h"
+dataset "data" {
+  name             = "python-app-${var.name}"
+  paths            = [local.data, local.uploads]
+  stop_for_restore = concat([var.name], local.has_socket ? [local.socket] : [], formatlist("${var.name}-%s", concat(keys(var.workers), keys(var.jobs), formatlist("%s.timer", keys(var.jobs)))))
+  code             = [local.code]
+  ignore           = [local.dir]
 }
 
 file "scripts" {

@@ -1,7 +1,7 @@
 # This secret shows whether a run was planned with the key that the data was written with.
 data "secret" "restic-fingerprint" {}
 
-# The plan shows this text. It is empty once the host has its data.
+# This text is empty once the host has its data.
 data "command" "restore" {
   run     = ["sh", "-c", "test -e $0/series || echo this host is new to the repository; cat $0/pending/*/description 2>/dev/null | sort -u", "/var/lib/golem-restic"]
   default = ""
@@ -9,6 +9,7 @@ data "command" "restore" {
 
 locals {
   program      = "/usr/local/sbin/golem-restic"
+  golem_dir    = "/usr/local/lib/golem-restic"
   has_password = nonsensitive(var.password != null)
   restore      = var.restore == null ? "" : var.restore
   paths        = distinct([for path in var.paths : trimsuffix(path, "/")])
@@ -32,13 +33,17 @@ locals {
     schedule  = compact([var.schedule])
     directory = local.backend == "local" ? [trimprefix(var.repository, "local:")] : []
     ignore    = [for name in var.ignore : trimsuffix(name, "/")]
+    exclude   = var.exclude
     keep      = [for rule, amount in local.keep : "--keep-${rule}=${amount}"]
   }
+
+  # The first run of a rebuild only fetches the key for secrets. The plan of the second shows the data.
+  fetches_key = startswith(data.command.restore.stdout, "this host is new") && !contains(["", "none"], local.restore)
 
   # The modules with data always wait for this one. While other data may still come, so does each leaf that runs a program.
   is_filling = startswith(data.command.restore.stdout, "snapshot")
   may_fill   = data.command.restore.stdout != "" && (local.restore != "" || length(local.paths) > 0)
-  needed_by  = concat(["file:/etc/golem-restic.d/*", "compose:*"], local.is_filling || local.may_fill ? ["command:*", "container:*", "process:*", "service:*"] : [])
+  needed_by  = concat(["file:/etc/golem-restic.d/*", "compose:*", "database:*"], local.is_filling || local.may_fill ? ["command:*", "container:*", "process:*", "service:*"] : [])
 }
 
 claims = ["restic"]
@@ -47,14 +52,26 @@ scroll "repository" {
   needs = data.command.restore.stdout == "" ? [] : ["mount:*"] # the repository or the data may have a disk of its own
 
   apt "tools" {
-    for_each = toset(concat(["jq", "restic"], lookup({ local = [], sftp = ["openssh-client"] }, local.backend, ["ca-certificates"])))
+    for_each = toset(concat(["restic"], lookup({ local = [], sftp = ["openssh-client"] }, local.backend, ["ca-certificates"])))
     name     = each.key
+  }
+
+  # The timer needs a golem that lasts. /proc/self/exe is the golem that applies this scroll.
+  command "golem" {
+    description = "copy golem to ${local.golem_dir}, for the backups"
+
+    when   = local.has_password
+    name   = "restic-golem"
+    global = true
+    run    = ["/proc/self/exe", "restic", "install"]
+    unless = ["/proc/self/exe", "restic", "is-installed"]
+    undo   = ["rm", "-rf", local.golem_dir]
   }
 
   file "program" {
     when    = local.has_password
     path    = local.program
-    content = replace(join("\n", [for name in ["common", "join", "backup", "restore", "check", "main"] : file("${name}.sh")]), "\r\n", "\n")
+    content = "#!/bin/sh\n# Managed by golem.\nexec ${local.golem_dir}/golem restic \"$@\"\n"
     mode    = "0755"
     diff    = "brief"
   }
@@ -73,11 +90,13 @@ scroll "repository" {
     path    = "/etc/golem-restic/settings"
     mode    = "0600"
     diff    = "brief"
-    content = join("", [for name, words in local.settings : format(contains(["ignore", "keep"], name) ? "%s=(%s)\n" : "%s=%s\n", name, join(" ", [for word in words : "'${replace(word, "'", "'\\''")}'"]))])
+    content = join("", [for name, words in local.settings : format(contains(["ignore", "exclude", "keep"], name) ? "%s=(%s)\n" : "%s=%s\n", name, join(" ", [for word in words : "'${replace(word, "'", "'\\''")}'"]))])
   }
 
   # Settings that do not open the repository are rolled back. A trigger would fail again in that rollback while the repository is away.
   command "open" {
+    description = "open the backup's repository"
+
     when      = local.has_password
     name      = "restic-open"
     global    = true
@@ -89,6 +108,8 @@ scroll "repository" {
   }
 
   check "command" {
+    description = "the backup has a password"
+
     when    = !local.has_password
     run     = ["sh", "-c", "echo No backup is made: the module restic needs a password. >&2; false"]
     monitor = true
@@ -103,42 +124,46 @@ scroll "restore" {
   policy { on_exhaust = "keep" } # the next apply goes on with a restore
 
   command "join" {
+    description = local.fetches_key ? "fetch the key for secrets and the accounts of the snapshot \"${local.restore}\"" : "join the backup's repository"
+
     name      = "restic-join"
     global    = true
     run       = [local.program, "join"]
     unless    = [local.program, "has-joined"]
     undo      = ["true"]
-    env       = { RESTORE = local.restore, TAKE_OVER = var.take_over, READ_ONLY = var.read_only, FINGERPRINT = local.fingerprint }
+    env       = { RESTORE = local.restore, TAKE_OVER = var.take_over, READ_ONLY = var.read_only, FINGERPRINT = local.fingerprint, FETCHES_KEY = local.fetches_key }
     on_change = "rerun"
     retry     = false
   }
 
-  file "backup" {
-    when    = length(local.paths) > 0
-    path    = "/etc/golem-restic.d/paths"
-    content = join("", formatlist("path %s\n", local.paths))
-  }
-
-  command "fill" {
-    when    = length(local.paths) > 0
-    name    = "fill-paths"
-    global  = true
-    run     = [local.program, "fill", "paths"]
-    onlyif  = ["test", "-e", "/var/lib/golem-restic/pending/paths"]
-    undo    = [local.program, "unfill", "paths"]
-    retry   = false
-    timeout = "24h"
+  dataset "paths" {
+    when  = length(local.paths) > 0 && !local.fetches_key
+    paths = local.paths
   }
 
   # A new repository, schedule or role makes a backup due. The hash then changes this check, so the run does not count as harmful.
   check "command" {
+    description = "all data has a fresh, whole backup"
+
+    when    = !local.fetches_key
     run     = [local.program, "check", substr(sha256(jsonencode([local.access_hash, var.schedule, var.read_only])), 0, 6)]
     monitor = true
   }
 }
 
+# This leaf stays where the block is written, so that it follows the database servers above.
+scroll "rest" {
+  when  = local.has_password && !local.fetches_key
+  needs = ["restore"]
+
+  policy { on_exhaust = "keep" }
+
+  # This name stands for all data without a step of its own, like a database that was created by hand.
+  dataset "undeclared" {}
+}
+
 scroll "schedule" {
-  when  = local.has_password && !var.read_only && var.schedule != null
+  when  = local.has_password && !local.fetches_key && !var.read_only && var.schedule != null
   needs = ["restore"]
 
   process "golem-restic" {

@@ -69,13 +69,30 @@ variable "paths" {
   }
 
   validation {
+    condition     = !anytrue([for path in var.paths : can(regex("^/var/lib/(mysql|postgresql)/?$", path))])
+    error_message = "A copy of a database server's directory would not work. Remove it: each backup has a dump of every database."
+  }
+
+  validation {
     condition     = !anytrue([for pair in setproduct(local.paths, local.paths) : startswith(pair[0], "${pair[1]}/")])
     error_message = "One of the paths lies in another. Name only the outer one."
   }
 }
 
+variable "exclude" {
+  description = "restic's patterns for files that no backup has, like \"/srv/wiki/cache\" or \"*.tmp\"."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for pattern in var.exclude : can(regex("^([^\\[\\\\[:cntrl:]]|\\\\.|\\[[^]/]+\\])+$", pattern)) && can(regex("[^*/!]", pattern))])
+    error_message = "Write patterns like \"/srv/wiki/cache\", \"*.tmp\" or \"**/tmp/*\", which leave some files in."
+  }
+}
+
 variable "ignore" {
-  description = "Data that needs no backup, as golem status names it: \"/srv/cache\", \"database:scratch\". This leaves nothing out of a backup."
+  description = "Data that needs no backup, as golem status names it: \"/srv/cache\", \"database:scratch\". This leaves out only a database that no scroll declares."
   type        = list(string)
   default     = []
   nullable    = false

@@ -311,3 +311,7 @@ scroll "captured-more" {
     capture = true
   }
 }
+
+scroll "data" {
+  dataset "mail" { paths = ["/var/vmail-${var.version}"] }
+}

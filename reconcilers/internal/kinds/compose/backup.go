@@ -2,66 +2,64 @@ package compose
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
-	"golem/scrolls"
+	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/pathclass"
 )
 
-// The module "restic" backs up the data that a file in /etc/golem-restic.d names, and restores it on a new host.
-
-const (
-	backupProgram  = "/usr/local/sbin/golem-restic"
-	pendingDir     = "/var/lib/golem-restic/pending/"
-	restoreTimeout = 24 * time.Hour
-)
+// `golem restic` backs up the data that a file in /etc/golem-restic.d names, and restores it on a new host.
 
 func backupItemName(project string) string { return "compose-" + project }
 
-func backupItemPath(project string) string { return "/etc/golem-restic.d/" + backupItemName(project) }
+func backupItemPath(project string) string { return pending.ItemsDir + "/" + backupItemName(project) }
 
-// addBackupItem plans a file in /etc/golem-restic.d that makes restic back up the project's directory and volumes. Files
-// that the scroll declares are excluded, so that a restore does not overwrite them with older versions.
-func (t *turn) addBackupItem(l layout) error {
-	if program := t.w.InForce(scrolls.MakeKey("file", backupProgram)); program != nil && !strings.Contains(port.Str(program.Attrs, "content"), labelProject) {
-		return port.WithHint("this copy of the module restic can neither stop the project nor restore it before its start", "run: golem add --update restic")
-	}
+// addBackupItem plans the file that names the project's directory and volumes. It also names the declared files, which win
+// over a snapshot's, and the other directories that services write to, so that `golem status` reports those without a backup.
+func (t *turn) addBackupItem(l layout) {
 	const localVolumes = `'{{if and (eq .Driver "local") (not .Options)}}{{.Mountpoint}}{{end}}'`
 	lines := []string{
 		"path " + l.Dir,
 		"list-paths docker volume ls --quiet --filter label=" + labelProject + "=" + t.name + " | xargs -r docker volume inspect --format " + localVolumes,
-		"create-paths cd " + shellWords(l.Dir) + "; " + shellWords(t.argv(l.invocation)...) + " up --no-start --no-recreate",
+		"create-paths cd " + pending.CommandLine(l.Dir) + "; " + pending.CommandLine(t.argv(l.invocation)...) + " up --no-start --no-recreate",
 		"owners numeric",
 		"unit " + string(t.glyph.Key),
 	}
 	for _, p := range slices.Sorted(maps.Keys(l.nodes)) {
-		if l.nodes[p].Type != host.Dir && !t.isShared(p, l.nodes[p]) && !strings.ContainsAny(p, "\n*?[\\$") {
-			lines = append(lines, "exclude "+t.declaredPath(p))
+		if l.nodes[p].Type != host.Dir && !t.isShared(p, l.nodes[p]) {
+			lines = append(lines, "declared "+p)
 		}
+	}
+	for _, p := range t.writtenElsewhere() {
+		lines = append(lines, "search "+p)
 	}
 	if t.args.stopForBackup {
 		lines = append(lines, "stop "+string(t.glyph.Key))
 	}
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "\n") })
 	l.nodes[backupItemPath(t.name)] = textNode(strings.Join(lines, "\n")+"\n", host.DefaultFileMode)
-	return nil
 }
 
-func shellWords(words ...string) string {
-	var quoted []string
-	for _, word := range words {
-		quoted = append(quoted, "'"+strings.ReplaceAll(word, "'", `'\''`)+"'")
+// writtenElsewhere returns the sources of the writable bind mounts outside the project's directory, except the system's own.
+func (t *turn) writtenElsewhere() (sources []string) {
+	for _, s := range t.To.Services {
+		for _, p := range s.Writes {
+			isSystems := host.Protected[p] || host.IsKernels(p) || pathclass.IsPassing(p)
+			if !isSystems && p != t.dir && !host.Beneath(p, t.dir) {
+				sources = append(sources, p)
+			}
+		}
 	}
-	return strings.Join(quoted, " ")
+	return slices.Compact(slices.Sorted(slices.Values(sources)))
 }
 
-// awaitsRestore reports whether the host is rebuilt from a backup, and the project's data is not back yet.
-func (c client) awaitsRestore() bool {
-	return c.w.DirExists(pendingDir + backupItemName(c.name))
+// pendingRestore describes the restore that the project waits for on a rebuilt host, or returns "".
+func (c client) pendingRestore() string {
+	text, _ := pending.Look(c.w, backupItemName(c.name))
+	return text
 }
 
 // restoreData fills the project's directory and volumes, before any container starts.
@@ -69,17 +67,13 @@ func (t *turn) restoreData(ctx context.Context) error {
 	if !t.Restores {
 		return nil
 	}
-	if _, err := t.w.Host.Change(ctx, restoreTimeout, backupProgram, "fill", backupItemName(t.name)); err != nil {
-		return fmt.Errorf("restore the data of %s: %w", t.name, err)
-	}
-	return nil
+	return pending.Fill(ctx, t.w, backupItemName(t.name))
 }
 
 // undoRestore marks the project's restore as pending again.
 func (c client) undoRestore(ctx context.Context, done *change) error {
-	if !done.Restores || port.ReadSmall(c.w.Host, backupProgram) == "" {
+	if !done.Restores {
 		return nil
 	}
-	_, err := c.w.Host.Change(ctx, restoreTimeout, backupProgram, "unfill", backupItemName(c.name))
-	return err
+	return pending.Unfill(ctx, c.w, backupItemName(c.name))
 }

@@ -125,7 +125,7 @@ func (t *turn) reason() string {
 		parts = append(parts, firstAndCount(drifted)+" changed by hand")
 	}
 	if t.Restores {
-		parts = append(parts, "restores its data from the backup")
+		parts = append(parts, t.pendingRestore())
 	}
 	return port.JoinReasons(append(parts, t.envChange(), t.serviceCount())...)
 }

@@ -89,7 +89,7 @@ func (t *turn) plan() error {
 
 // planDeclared plans a project that the scroll declares.
 func (t *turn) planDeclared() error {
-	t.causes, t.isModules, t.Restores = t.findCauses(), t.isModulesProject(), t.awaitsRestore()
+	t.causes, t.isModules, t.Restores = t.findCauses(), t.isModulesProject(), t.pendingRestore() != ""
 	if t.NoObserve && t.isDeclaredAsBefore() && t.causes.isEmpty() {
 		t.To = t.left
 		return nil
@@ -145,9 +145,7 @@ func (t *turn) planProject() (*model, error) {
 	if err := t.addMountPoints(l, m); err != nil {
 		return nil, err
 	}
-	if err := t.addBackupItem(l); err != nil {
-		return nil, err
-	}
+	t.addBackupItem(l)
 	t.addUnit(l, m)
 	if err := t.planFiles(l.nodes); err != nil {
 		return nil, err

@@ -1,0 +1,71 @@
+package dataset
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/suite"
+	"golem/scrolls"
+)
+
+// TestConformance checks the laws of package suite, with and without a pending restore. e2e/modules restores real data.
+func TestConformance(t *testing.T) {
+	suite.Run(t, suite.Subject{
+		Reconciler: Reconciler,
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
+			"dataset": func(t *rapid.T) scrolls.Attrs {
+				return scrolls.Attrs{"name": rapid.SampledFrom([]string{"mail", "new"}).Draw(t, "name"), "paths": []any{"/var/vmail"}}
+			},
+		},
+		Lost:      []string{pending.StateDir},
+		ToolState: []string{pending.StateDir, pending.Program},
+		Host: func(b *suite.Bench) func() string {
+			for _, dir := range []string{pending.Dir + "/mail", pending.FilledDir, path.Dir(pending.Program)} {
+				b.Must(os.MkdirAll(b.Root+dir, 0o755))
+			}
+			b.Must(os.WriteFile(b.Root+pending.Program, nil, 0o755))
+			suite.Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
+				from, to := pending.Dir, pending.FilledDir
+				if c.Argv[1] == "unfill" {
+					from, to = to, from
+				}
+				err := os.Rename(path.Join(b.Root, from, c.Argv[2]), path.Join(b.Root, to, c.Argv[2]))
+				if errors.Is(err, fs.ErrNotExist) {
+					err = nil
+				}
+				return fake.Answer{}, c.Argv[0] == pending.Program, err
+			})
+			return b.PrintFiles
+		},
+	})
+}
+
+func TestADatasetThatCouldNotBeRestoredIsRefused(t *testing.T) {
+	paths := []any{"/srv/a"}
+	for want, attrs := range map[string]scrolls.Attrs{
+		"Dataset names no data":       {},
+		"Not a dataset's name":        {"name": "../a", "paths": paths},
+		"Name is taken":               {"name": "undeclared", "paths": paths},
+		"Dump cannot be restored":     {"dump": []any{"slapcat"}},
+		"Not a path":                  {"paths": []any{"/srv/a\nload reboot"}},
+		"Path is the system's":        {"paths": []any{"/etc/"}},
+		"Path is a database server's": {"paths": []any{"/var/lib/postgresql/15/main"}},
+		"Path lies in another":        {"paths": []any{"/srv", "/srv/a"}},
+		"Not a pattern":               {"paths": paths, "exclude": []any{"[a"}},
+	} {
+		if attrs["name"] == nil {
+			attrs["name"] = "a"
+		}
+		if problems := Kind.Check(attrs); len(problems) != 1 || problems[0].Summary != want {
+			t.Errorf("%v: got %+v, want %s", attrs, problems, want)
+		}
+	}
+}
