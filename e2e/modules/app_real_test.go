@@ -52,8 +52,11 @@ func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 	h.rule("server-sent events pass with TLS", func(*testing.T) {
 		h.Until("the first event arrives", func() bool { return strings.Contains(h.curl("/events", "-HHost: tls.test", "--http1.1", "-m0.5"), "data: first") })
 	})
+	h.commit("500")
+	h.rule("the plan names the steps of a release", func(t *testing.T) {
+		harness.Says(t, h.Plan(), "Triggered\n  build shop: npm ci\n  try the release on port 3001\n  switch to the release\n")
+	})
 	h.rule("a health path that redirects to an error reaches no visitor", func(*testing.T) {
-		h.commit("500")
 		h.failsUnseen("/ redirects to /page, which answers with status 500")
 	})
 }

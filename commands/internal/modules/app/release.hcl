@@ -38,6 +38,8 @@ locals {
 }
 
 command "build" {
+  description = "build ${var.name}${local.commands_of.build}"
+
   name         = "${local.step}-build"
   global       = true
   run          = [local.release, "build"]
@@ -48,6 +50,8 @@ command "build" {
 }
 
 command "migrate" {
+  description = "migrate ${var.name}${local.commands_of.migrate}"
+
   when         = length(var.migrate) > 0
   name         = "${local.step}-migrate"
   global       = true
@@ -58,6 +62,8 @@ command "migrate" {
 }
 
 command "stage" {
+  description = "try the release on port ${var.spare_port}"
+
   when         = local.has_spare
   name         = "${local.step}-stage"
   global       = true
@@ -91,6 +97,8 @@ process "spare" {
 }
 
 command "switch" {
+  description = "switch to the release"
+
   name         = "${local.step}-switch"
   global       = true
   run          = [local.release, "switch"]
@@ -122,6 +130,8 @@ file "socket" {
 
 # A socket whose file goes would stay active without listening. No "service" can own it: the port is free only during the restart.
 command "socket" {
+  description = "let requests wait in a socket while ${var.name} restarts"
+
   when   = local.has_socket
   name   = "${local.step}-socket-${local.socket_name}"
   global = true
@@ -171,6 +181,8 @@ process "jobs" {
 }
 
 check "unit" {
+  description = "${each.key} is running"
+
   for_each = toset(concat(
     [for name in keys(local.workers) : "${var.name}-${name}"],
     local.has_spare ? ["${var.name}-spare"] : [],
@@ -181,11 +193,15 @@ check "unit" {
 }
 
 check "tcp" {
+  description = "${var.name} listens on port ${var.port}"
+
   when    = var.port != null && var.health == null
   address = "127.0.0.1:${var.port}"
 }
 
 check "command" {
+  description = "${var.name} answers at ${local.request[0]}"
+
   when = var.php || (var.port != null && var.health != null)
   run  = concat([local.probe, var.php ? local.php_socket : var.port], local.request, var.php ? ["${local.current}/public"] : [])
 }

@@ -6,6 +6,12 @@ locals {
   writable   = [for path in var.writable : trimsuffix(path, "/")]
   build_env  = nonsensitive(keys(var.build_env))
 
+  # The commands of each step, as the end of its description.
+  commands_of = {
+    for step, commands in { build = var.build, migrate = var.migrate } :
+    step => length(commands) == 0 ? "" : ": ${join("; ", [for words in commands : join(" ", words)])}"
+  }
+
   # The settings are part of a release's name. Without the empty lists, the releases of an older module stay valid.
   optional_lists = {
     for name, words in { files = local.file_paths, writable = local.writable, build_env = local.build_env } : name => words if length(words) > 0

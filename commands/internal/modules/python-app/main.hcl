@@ -153,6 +153,8 @@ file "run" {
 }
 
 command "build" {
+  description = "build ${var.name}${local.commands_of.build}"
+
   name         = "${local.step}-build"
   global       = true
   moved_from   = "command:venv"
@@ -164,6 +166,8 @@ command "build" {
 }
 
 command "migrate" {
+  description = "migrate ${var.name}${local.commands_of.migrate}"
+
   when         = length(var.migrate) > 0
   name         = "${local.step}-migrate"
   global       = true
@@ -174,6 +178,8 @@ command "migrate" {
 }
 
 command "switch" {
+  description = "switch to the release"
+
   name         = "${local.step}-switch"
   global       = true
   run          = [local.release, "switch"]
@@ -202,6 +208,8 @@ file "socket" {
 
 # A socket whose file goes would stay active without listening. No "service" can own it: the port is free only during the restart.
 command "socket" {
+  description = "let requests wait in a socket while ${var.name} restarts"
+
   when   = local.has_socket
   name   = "${local.step}-socket-${var.port}"
   global = true
@@ -251,22 +259,30 @@ process "jobs" {
 }
 
 check "unit" {
+  description = "${each.key} is running"
+
   for_each = toset(concat([for name in keys(local.workers) : "${var.name}-${name}"], local.has_socket && var.health == null ? [var.name] : []))
   unit     = each.key
   for      = "1ms" # the policy's stays_up watches each start
 }
 
 check "unit" {
+  description = "${var.name} stays up"
+
   when = var.port == null
   unit = var.name
 }
 
 check "tcp" {
+  description = "${var.name} listens on port ${var.port}"
+
   when    = var.port != null && var.health == null
   address = "127.0.0.1:${var.port}"
 }
 
 check "command" {
+  description = "${var.name} answers at ${var.health}"
+
   when = var.health != null
   run  = ["${local.dir}/probe", var.port, var.health, coalesce(var.domain, "127.0.0.1:${var.port}"), "400"]
 }

@@ -110,6 +110,8 @@ service "nginx" {
 }
 
 check "http" {
+  description = "nginx has loaded the site ${local.name}"
+
   url      = "http://${local.stamp}:${var.port}/.well-known/golem-site"
   resolve  = "127.0.0.1"
   contains = local.stamp
@@ -118,6 +120,8 @@ check "http" {
 # Of two sites with one domain, nginx takes the first. Any site of this module may answer: the domain may be moving here from a
 # site that changes later in the run.
 check "http" {
+  description = "no other site of nginx takes ${each.key}"
+
   for_each = toset(var.domains)
   url      = "http://${replace(each.key, "*", "any")}:${var.port}/.well-known/golem-site"
   resolve  = "127.0.0.1"
@@ -125,6 +129,8 @@ check "http" {
 }
 
 check "http" {
+  description = "${each.key} answers at ${var.health}"
+
   for_each     = toset(var.domains)
   when         = var.health != null
   url          = "${local.scheme}://${replace(each.key, "*", "any")}:${local.public_port}${var.health}"
