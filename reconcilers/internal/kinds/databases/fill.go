@@ -1,7 +1,13 @@
 package databases
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
 
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/port"
@@ -58,4 +64,55 @@ func unfill(ctx context.Context, w *port.World, c single.Change[Database]) error
 		c.Step.Stays = "the database keeps its restored data"
 	}
 	return pending.Unfill(ctx, w, item)
+}
+
+// The restore of a server's first database creates all its users, also those that the scroll declares further down. Load lists
+// them in its job's directory, which lasts until the host's first backup.
+const restoredUsersFile = "restored-users"
+
+func readRestoredUsers(file string) (all []address, err error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	err = json.Unmarshal(text, &all)
+	return all, failed(err, "read %s", file)
+}
+
+func (s Server) recordRestoredUsers(ctx context.Context, l *loading) error {
+	file := filepath.Join(filepath.Dir(l.Dump), restoredUsersFile)
+	all, readErr := readRestoredUsers(file)
+	now, err := s.client.catalog(ctx)
+	if err := cmp.Or(readErr, err); err != nil {
+		return err
+	}
+	for _, u := range now.Users {
+		if at := (address{s.Engine, now.Port, u.Name, u.Host}); l.before.user(at) == nil {
+			all = append(all, at)
+		}
+	}
+	return writeWhole(file, func(f *os.File) error { return json.NewEncoder(f).Encode(all) })
+}
+
+// isRestoredUser reports whether a newly declared user exists only because a restore has created it.
+func isRestoredUser(w *port.World, v userView) (bool, error) {
+	if !v.First() || !v.Now.Exists {
+		return false, nil
+	}
+	for _, jobs := range []string{pending.Dir, pending.FilledDir} {
+		for _, file := range glob(w, jobs+"/*/"+restoredUsersFile) {
+			if all, err := readRestoredUsers(file); err != nil || slices.Contains(all, v.Now.At) {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// claimRestored counts a restored user's declared password and grants as golem's, so that a later scroll can take them away.
+func (u *User) claimRestored(args userArguments) {
+	u.Given, u.Opened = maps.Clone(u.Grants), false
+	if args.hasPassword {
+		u.Old = &credentials{Methods: engines[u.At.Engine].withoutPassword()}
+	}
 }

@@ -170,6 +170,9 @@ func (s Server) prepareScratch(ctx context.Context, l *loading) error {
 		if err == nil {
 			err = s.client.loadRoles(ctx, l, string(sql))
 		}
+		if err == nil {
+			err = s.recordRestoredUsers(ctx, l)
+		}
 		if err != nil {
 			return failed(err, "load the roles")
 		}
@@ -206,12 +209,14 @@ func (s Server) finish(ctx context.Context, l *loading) (string, error) {
 		return "", err
 	}
 	var facts, created []string
+	where := ""
 	if now.database(l.aside()) != nil {
-		if where := s.retireAside(ctx, l); where != "" {
-			facts = append(facts, fmt.Sprintf("earlier data of %s is in %s", host.Quoted(l.Name), where))
-		}
+		where = s.retireAside(ctx, l)
 	} else if l.HadData {
-		facts = append(facts, fmt.Sprintf("earlier data of %s is in %s", host.Quoted(l.Name), l.dir))
+		where = l.dir // an earlier attempt has saved it
+	}
+	if where != "" {
+		facts = append(facts, fmt.Sprintf("earlier data of %s is in %s", host.Quoted(l.Name), where))
 	}
 	for _, u := range now.Users {
 		if l.Replace && u.Login && l.before.user(address{Name: u.Name, Host: u.Host}) == nil {

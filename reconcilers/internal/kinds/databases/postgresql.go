@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,7 +66,7 @@ func (c *postgresClient) command(database string, argv ...string) host.Command {
 
 // psql returns the command that runs SQL from standard input, and stops at the first error.
 func (c *postgresClient) psql(database string) host.Command {
-	cmd := c.command(database, "psql", "--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1", "--set=SHOW_CONTEXT=never")
+	cmd := c.command(database, path.Join(c.bin, "psql"), "--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1", "--set=SHOW_CONTEXT=never")
 	// The names of roles and databases are stored as bytes, so no database may convert them to its own encoding.
 	cmd.Env = append(cmd.Env, "PGCLIENTENCODING=SQL_ASCII")
 	return cmd

@@ -116,7 +116,7 @@ func (c *closingWriter) flush() error {
 // loader returns the command that runs the SQL from source, with the psql in the directory bin.
 func (c *postgresClient) loader(bin string, source io.Reader) host.Command {
 	cmd := c.psql(c.adminDatabase)
-	cmd.Argv[0] = path.Join(bin, cmd.Argv[0])
+	cmd.Argv[0] = path.Join(bin, "psql")
 	cmd.Source, cmd.Changes, cmd.ClipOutput = source, true, true
 	return cmd
 }

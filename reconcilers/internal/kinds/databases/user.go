@@ -168,9 +168,15 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 	} else if !v.Now.Login {
 		to.Opened = true
 	}
-	if v.Now.Closed {
+	switch isRestored, err := isRestoredUser(w, v); {
+	case err != nil:
+		return t, err
+	case v.Now.Closed:
 		t.Found = &User{place: to.place}
-	} else if v.First() && len(v.Now.Given) > 0 { // the journal was lost
+	case isRestored:
+		t.Found = &User{place: to.place}
+		to.claimRestored(args)
+	case v.First() && len(v.Now.Given) > 0: // the journal was lost
 		found := v.Now
 		found.revokeGiven()
 		t.Found, t.Marked = &found, true

@@ -1,0 +1,73 @@
+package databases
+
+import (
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestEachDatabaseHasAnItemNameOfItsOwn(t *testing.T) {
+	for _, number := range []int{0, 5432} {
+		if got := ItemName(postgresql, number, "my-shop_2"); got != "postgresql-my-shop_2" {
+			t.Errorf("on port %d, the released name became %s", number, got)
+		}
+	}
+	fileName, long := regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,200}$`), strings.Repeat("店", 63)
+	seen := map[string]bool{}
+	for _, number := range []int{0, 5433} {
+		for _, name := range []string{"a", "5433-a", "a b", "a.20b", "../a", "a\n", "\xe9", "\xe8", "é", long + "a", long + "b"} {
+			item := ItemName(postgresql, number, name)
+			if seen[item] || !fileName.MatchString(item) {
+				t.Errorf("%q on port %d has the name %q", name, number, item)
+			}
+			seen[item] = true
+		}
+	}
+}
+
+func TestRestoredRolesLeaveTheScrollsSettingsAndAdministratorsAlone(t *testing.T) {
+	const script = `-- it's a dump;
+\restrict key
+CREATE ROLE "a;b";
+COMMENT ON ROLE "a;b" IS 'x;
+-- y';
+CREATE ROLE admin;
+ALTER ROLE admin WITH NOSUPERUSER NOLOGIN;
+CREATE ROLE shop;
+ALTER ROLE shop WITH CREATEDB NOLOGIN PASSWORD 'old' VALID UNTIL 'infinity';
+COMMENT ON ROLE shop IS 'Closed by golem.';
+GRANT golem_all_blog TO shop GRANTED BY postgres;
+GRANT "a;b" TO shop GRANTED BY admin;
+DO 'BEGIN CREATE ROLE released; END';
+`
+	now := &catalog{Users: []*userEntry{{Name: "admin", Super: true}, {Name: "shop", credentials: credentials{Methods: []method{{Hash: "new"}}}}}}
+	ofExisting := []string{"ALTER ROLE shop WITH CREATEDB VALID UNTIL 'infinity'", `GRANT "a;b" TO shop`}
+	all := slices.Concat([]string{`CREATE ROLE "a;b"`, "COMMENT ON ROLE \"a;b\" IS 'x;\n-- y'"}, ofExisting, []string{"DO 'BEGIN CREATE ROLE released; END'"})
+	for onlyMissing, want := range map[bool][]string{false: all, true: without(all, ofExisting)} {
+		if got := roleStatements(script, now, onlyMissing); !slices.Equal(got, want) {
+			t.Errorf("onlyMissing = %v:\n%q\nwant:\n%q", onlyMissing, got, want)
+		}
+	}
+}
+
+func TestNoRowAndNoTriggersTextStartsASectionOfAMariaDBDump(t *testing.T) {
+	const (
+		header  = "SET NAMES utf8mb4;\n"
+		trigger = "/*!50003 SET @saved_cs_client = 1 */ ;\nDELIMITER ;;\nCREATE TRIGGER\n-- Table structure for table `x`\nEND;;\nDELIMITER ;\n"
+		end     = "-- Dumping routines for database 'a'\n-- Dump completed on 2020\n"
+	)
+	table := "-- Table structure for table `t`\n('" + strings.Repeat("x", 64<<10-2) + "ALTER DATABASE x');\n"
+	var tables strings.Builder
+	outline, err := splitMariaDump(strings.NewReader(header+table+trigger+table+end), &tables)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tables.String() != header+table+table || outline.objects.String() != header+trigger+end {
+		t.Errorf("the tables have %d bytes, and the objects are:\n%.500s", tables.Len(), &outline.objects)
+	}
+	if _, err := splitMariaDump(strings.NewReader(header+table), io.Discard); err == nil {
+		t.Error("a dump without its end is accepted")
+	}
+}
