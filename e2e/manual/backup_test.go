@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,6 +14,14 @@ const (
 	lostServer     = "/root/lost-server"
 	backupPassword = "correct-horse-of-the-backups"
 	shopsData      = "found: order post photo.jpg\n"
+
+	// mailLeaf takes the page's dataset. Its stand-in for a mail server fails without the mails.
+	mailLeaf = `scroll "mail" {
+  directory "/var/vmail" {}
+  %s
+  process "dovecot" { command = ["sh", "-c", "test -d /var/vmail/bob/cur && exec sleep infinity"] }
+}
+`
 )
 
 // rentHost boots a host that only root can log in to, from the desk. A script makes it differ from other hosts.
@@ -25,7 +34,9 @@ func rentHost(t *testing.T, desk *machine.Machine, suite, address, script string
 	m.Sh(`rm -f /run/nologin /usr/local/bin/golem; echo 192.0.2.1 store.example >>/etc/hosts
 cat /usr/local/share/ca-certificates/pebble.crt >>/etc/ssl/certs/ca-certificates.crt
 mv /srv/repo /var/cache/repo; ln -s /var/cache/repo /srv/repo
+apt-get install -y -qq acl attr sqlite3 2>&1
 ` + script)
+	m.InstallDocker()
 	desk.Sh("rm -f /root/.ssh/known_hosts")
 	return m
 }
@@ -56,8 +67,12 @@ func TestThePageOnBackupsBringsALostServerBackAsPasted(t *testing.T) {
 	old := rentHost(t, desk, "bookworm", "192.0.2.10", "echo old >/etc/provider.conf")
 	typeIn("golem --on root@prod apply --target admins; golem --on prod apply; curl -fsSk -X POST https://prod.example/")
 	wantSite("prod")
+	script := func(name string) string { return desk.Read(lostServer + "/" + name) }
+	old.Sh(script("files.sh") + script("databases.sh") + "redis-cli set greeting hello; printf 'secret\\nsecret\\n' | smbpasswd -sa bob")
+	listAll := script("list-files.sh") + script("list-databases.sh") + "redis-cli get greeting; pdbedit -Lw | cut -d: -f1,4"
+	saved := strings.Split(old.Sh(listAll), "\n")
 	typeIn(page.snippet("add"))
-	desk.Write(dir+"/main.hcl", desk.Read(dir+"/main.hcl")+page.snippet("block"))
+	desk.Write(dir+"/main.hcl", desk.Read(dir+"/main.hcl")+fmt.Sprintf(mailLeaf, page.snippet("dataset"))+page.snippet("block"))
 	desk.Write("/dev/shm/vars", "backup_password = \""+backupPassword+"\"\nbackup_ssh_key = <<END\n"+desk.Read(lostServer+"/store-key")+"END\n")
 	typeIn("age -e -a -i ~/age.key -o secrets.auto.vars.hcl /dev/shm/vars; git init -q; git add .; git commit -qm first")
 	typeIn(page.snippet("first"))
@@ -69,13 +84,18 @@ func TestThePageOnBackupsBringsALostServerBackAsPasted(t *testing.T) {
 	desk.Sh("git clone -q " + lostServer + "/scroll " + dir + "; rm -r " + lostServer + "/scroll " + lostServer + "/store-key")
 	m := rentHost(t, desk, "trixie", "192.0.2.10", "echo new >/etc/provider.conf; useradd cloud; useradd --system agent --non-unique --uid "+uid)
 	second := strings.TrimSpace(page.snippet("rebuild 2"))
-	shown := typeIn("code=0; " + strings.TrimSpace(page.snippet("rebuild 1")) + " || code=$?; test $code = 3")
-	harness.Says(t, shown, " old (")
+	shown := typeIn(page.snippet("rebuild 1"))
+	harness.SaysAll(t, shown, " old (", "done")
 	if !strings.HasSuffix(shown, second) {
 		t.Errorf("the first command does not end with %s", second)
 	}
 	harness.Says(t, typeIn(second), " old (")
 	wantSite("prod")
+	if diff := harness.Difference(saved, strings.Split(m.Sh(listAll), "\n")); diff != "" {
+		t.Errorf("the rebuilt server's data differs:\n%s", diff)
+	}
+	m.SQL("mariadb", "blog", "CREATE TABLE migrated (name text); SELECT * FROM migrated JOIN tags USING (name)")
+	m.Holds("/var/log/notes-starts", "found: in the volume\n")
 	harness.Says(t, desk.Sh(certificate), issued)
 	m.Sh("sort -uo /root/starts /var/tmp/shop-starts; test $(stat -c %U /var/lib/shop-uploads/photo.jpg) = shop")
 	m.Holds("/root/starts", "mail "+shopsData+"migrate "+shopsData+"serve "+shopsData)

@@ -22,4 +22,4 @@ systemd-run --same-dir -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 -p Sta
 age-keygen -o ~/age.key
 cd scroll
 cp ~/.ssh/id_ed25519.pub ops.pub
-for module in admins sshd postgresql mariadb app certificate site; do golem add $module; done
+for module in admins sshd firewall postgresql mariadb app certificate site compose; do golem add $module; done

@@ -14,13 +14,19 @@ scroll "sshd" {
   root_login = false
 }
 
+scroll "firewall" {
+  source = "./modules/firewall"
+  tcp    = [22, 80, 443]
+}
+
 scroll "provider" {
   file "/etc/provider.conf" { content = "managed\n" }
 }
 
 scroll "orders" {
-  source = "./modules/postgresql"
-  name   = "shop"
+  source  = "./modules/postgresql"
+  name    = "shop"
+  private = true
 }
 
 scroll "posts" {
@@ -54,5 +60,29 @@ scroll "site" {
   domains     = ["${host.name}.example"]
   app         = scroll.app.site
   certificate = scroll.certificate.files
+}
+
+scroll "notes" {
+  source  = "./modules/compose"
+  project = "notes"
+  compose = file("compose.yaml")
+}
+
+scroll "samba" {
+  dataset "samba" {
+    paths = ["/srv/share", "/var/lib/samba"]
+    stop  = ["smbd"]
+  }
+  apt "samba" { recommends = false }
+  service "smbd" { state = "running" }
+}
+
+scroll "redis" {
+  apt "redis-server" {}
+  dataset "redis" {
+    paths = ["/var/lib/redis"]
+    stop  = ["redis-server"]
+  }
+  service "redis-server" { state = "running" }
 }
 
