@@ -41,8 +41,12 @@ func (p *program) newRestore(ctx context.Context, j *job) (*restore, error) {
 
 func (r *restore) errNoPlace() error {
 	if db := r.job.Database; db != nil {
-		return failf("%s is not restored: this host lacks its server. Install %s, and apply again. To go on without that data, run: golem-restic skip %[1]s",
-			r.job.name, db.Engine)
+		next := "Install and start " + db.Engine
+		if server, _, _ := strings.Cut(r.job.name, "-"); strings.HasPrefix(server, "postgresql.") {
+			next = "Run pg_createcluster --start --port=" + strings.TrimPrefix(server, "postgresql.") + " VERSION NAME"
+		}
+		return failf("%s is not restored: this host lacks its server. %s, and apply again. To go on without that data, run: golem-restic skip %[1]s",
+			r.job.name, next)
 	}
 	return failf("No scroll declares the data %s.", r.job.name)
 }
