@@ -40,7 +40,7 @@ var order = []string{
 	"golem/reconcilers/internal/backup/pending", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/backup/files",
 	"golem/reconcilers/internal/backup/restic", "golem/reconcilers/internal/backup/series",
 	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/sockets",
-	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/verify/faults",
+	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/system/sysctl", "golem/reconcilers/internal/verify/faults",
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",
 	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/dpkg",
 	"golem/reconcilers/internal/system/passwd", "golem/reconcilers/internal/system/systemd", "golem/reconcilers/internal/installed",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/port"
 )
 
@@ -37,8 +38,8 @@ type assignment struct {
 
 // parseAssignment parses a line of sysctl.d(5).
 func parseAssignment(file, line string) (assignment, bool) {
-	key, value, ok := strings.Cut(line, "=")
-	return assignment{dotted(strings.TrimSpace(strings.TrimPrefix(key, "-"))), setting{plainValue(value), file}}, ok
+	name, value, ok := sysctl.ParseLine(line)
+	return assignment{name, setting{value, file}}, ok
 }
 
 // assignments returns the assignments of all sysctl.d files, in the order in which they are applied at boot.
@@ -57,7 +58,7 @@ func assigned(all []assignment, name string) setting {
 	for _, a := range all {
 		if a.name == name {
 			named = a.setting
-		} else if hit, err := path.Match(exchanged(a.name), exchanged(name)); err == nil && hit {
+		} else if hit, err := path.Match(sysctl.Exchanged(a.name), sysctl.Exchanged(name)); err == nil && hit {
 			matched = a.setting
 		}
 	}

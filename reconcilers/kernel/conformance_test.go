@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
@@ -102,7 +103,7 @@ func TestSysctlNamesAndValuesAreValidated(t *testing.T) {
 	if a, b := ParameterKind.KeyOf(dots), ParameterKind.KeyOf(slashes); a != b {
 		t.Errorf("one parameter has the keys %s and %s", a, b)
 	}
-	if file := procSys + exchanged(nameOf(dots)); file != "/proc/sys/net/ipv4/conf/eth0.100/forwarding" {
+	if file := procSys + sysctl.Exchanged(nameOf(dots)); file != "/proc/sys/net/ipv4/conf/eth0.100/forwarding" {
 		t.Errorf("it is read from %s", file)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/internal/problem"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -111,22 +112,10 @@ func checkModule(a scrolls.Attrs) []scrolls.Problem {
 
 // nameOf returns a parameter's name in dotted form. A dot within a part, as in the network device eth0.10, becomes a
 // slash (sysctl.d(5)).
-func nameOf(a scrolls.Attrs) string { return dotted(parameterArgumentsOf(a).name) }
-
-func dotted(name string) string {
-	if first := strings.IndexAny(name, "./"); first >= 0 && name[first] == '/' {
-		return exchanged(name)
-	}
-	return name
-}
-
-// exchanged swaps dots and slashes, which converts between a parameter's name and its path below /proc/sys.
-func exchanged(name string) string { return strings.NewReplacer(".", "/", "/", ".").Replace(name) }
+func nameOf(a scrolls.Attrs) string { return sysctl.Dotted(parameterArgumentsOf(a).name) }
 
 // valueOf returns the declared value with normalized white space, because the kernel separates numbers with tabs.
-func valueOf(a scrolls.Attrs) string { return plainValue(parameterArgumentsOf(a).value) }
-
-func plainValue(text string) string { return strings.Join(strings.Fields(text), " ") }
+func valueOf(a scrolls.Attrs) string { return sysctl.Plain(parameterArgumentsOf(a).value) }
 
 // moduleOf returns a module's name in the kernel's spelling. modprobe treats a hyphen as an underscore.
 func moduleOf(a scrolls.Attrs) string { return strings.ReplaceAll(moduleArgumentsOf(a).name, "-", "_") }

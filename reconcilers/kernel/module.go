@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -76,7 +77,7 @@ func moduleInFile(file string) string {
 
 // builtIn reports whether a module is built into the running kernel.
 func builtIn(w *port.World, name string) bool {
-	release := plainValue(port.ReadSmall(w.Host, procSys+"kernel/osrelease"))
+	release := sysctl.Plain(port.ReadSmall(w.Host, procSys+"kernel/osrelease"))
 	for line := range strings.Lines(port.ReadSmall(w.Host, "/lib/modules/"+release+"/modules.builtin")) {
 		if moduleInFile(line) == name {
 			return true

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -59,14 +60,14 @@ func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter
 	if now.boots, now.reset, err = bootValue(w, name); err != nil || !w.Host.Booted {
 		return now, err
 	}
-	file := procSys + exchanged(name)
+	file := procSys + sysctl.Exchanged(name)
 	if now.Value, now.There, err = read(w, file); err != nil && isWriteOnly(w, file) {
 		return now, &port.AttrError{Attr: "name", Summary: "Parameter holds no value", Err: fmt.Errorf(
 			"%s holds no value: writing to it makes the kernel do something once. Declare a command that runs sysctl", name)}
 	}
 	patterns := along[name]
 	if partner := partners[name]; partner != "" {
-		patterns = []string{exchanged(partner)}
+		patterns = []string{sysctl.Exchanged(partner)}
 	}
 	for _, others := range patterns {
 		if err == nil {
@@ -101,7 +102,7 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 	if err != nil {
 		return single.Target[Parameter]{}, err
 	}
-	name, value := v.Resource, kernelForm(v.Resource, valueOf(v.Glyph.Attrs), v.Now.Value)
+	name, value := v.Resource, sysctl.KernelForm(v.Resource, valueOf(v.Glyph.Attrs), v.Now.Value)
 	t := target(v, port.EffectWrite, to)
 	switch {
 	case v.Now.There && refuses(name, v.Now.Value, value):
@@ -110,7 +111,7 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 		t.To.There, t.To.Value = true, value
 	}
 	if v.Now.There && t.To.Value != v.Now.Value {
-		if err := mayWrite(w, procSys+exchanged(name)); err != nil {
+		if err := mayWrite(w, procSys+sysctl.Exchanged(name)); err != nil {
 			return t, &port.AttrError{Attr: "name", Summary: "Parameter cannot be set", Err: err}
 		}
 		if refuses(name, t.To.Value, v.Now.Value) {
@@ -118,7 +119,7 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 		}
 	}
 	t.Reason = difference(v.Now, t.To)
-	if legacy := legacyValue(w, name); legacy.file != "" && kernelForm(name, legacy.value, v.Now.Value) != value {
+	if legacy := legacyValue(w, name); legacy.file != "" && sysctl.KernelForm(name, legacy.value, v.Now.Value) != value {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: fmt.Sprintf(
 			"%s sets it to %s, and sysctl --system reads that file last. Remove the line there.", legacyFile, legacy.value)})
 	}
@@ -137,7 +138,7 @@ func withBootFile(w *port.World, v single.View[Parameter]) (Parameter, error) {
 		return to, &port.AttrError{Attr: "name", Summary: "Parameter cannot be set", Err: err}
 	}
 	means := func(at setting) bool {
-		return at.file != "" && kernelForm(name, at.value, v.Now.Value) == kernelForm(name, value, v.Now.Value)
+		return at.file != "" && sysctl.KernelForm(name, at.value, v.Now.Value) == sysctl.KernelForm(name, value, v.Now.Value)
 	}
 	file := parameterFile(name)
 	late := readAfter(v.Now.reset.file, file) && !means(v.Now.reset)
@@ -223,7 +224,7 @@ func fileChanges(c single.Change[Parameter]) []ownfile.Change {
 func (parameters) Prepare(w *port.World, t *port.Turn, c single.Change[Parameter]) error {
 	isMissing := c.To.There && !c.From.There && !c.Reverse
 	if isMissing && (w.Applying || !loadsModules(w)) {
-		if _, there, err := read(w, procSys+exchanged(c.Resource)); err != nil || !there {
+		if _, there, err := read(w, procSys+sysctl.Exchanged(c.Resource)); err != nil || !there {
 			return unknownParameter(c, err)
 		}
 	}
@@ -248,7 +249,7 @@ func unknownParameter(c single.Change[Parameter], cause error) error {
 	}
 	if m := dottedDevice().FindStringSubmatch(c.Resource); m != nil {
 		return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(cause, fmt.Errorf(
-			"this kernel has no parameter %s. Write a dot in the name of a device as a slash: %s", c.Resource, m[1]+exchanged(m[2])+m[3]))}
+			"this kernel has no parameter %s. Write a dot in the name of a device as a slash: %s", c.Resource, m[1]+sysctl.Exchanged(m[2])+m[3]))}
 	}
 	return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(cause, fmt.Errorf(
 		"this kernel has no parameter %s. See that it is spelled right (sysctl -a lists them). "+
@@ -266,7 +267,7 @@ func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c 
 	if !w.Host.Booted || !c.To.There || keepsValue {
 		return nil
 	}
-	now, _, err := read(w, procSys+exchanged(c.Resource))
+	now, _, err := read(w, procSys+sysctl.Exchanged(c.Resource))
 	if err != nil {
 		return err
 	}
@@ -285,11 +286,11 @@ func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c 
 
 // Adopt returns the attributes that declare a parameter with the value that the host already sets.
 func (p parameters) Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error) {
-	a := scrolls.Attrs{"name": dotted(id), "value": "0"}
+	a := scrolls.Attrs{"name": sysctl.Dotted(id), "value": "0"}
 	if err := port.RefuseFirst(checkParameter(a)); err != nil {
 		return nil, err
 	}
-	now, err := p.Look(ctx, w, dotted(id))
+	now, err := p.Look(ctx, w, sysctl.Dotted(id))
 	switch {
 	case err != nil:
 		return nil, err
@@ -297,7 +298,7 @@ func (p parameters) Adopt(ctx context.Context, w *port.World, id string) (scroll
 		return nil, port.Refuse("this kernel has no such parameter")
 	case now.boots.file == "":
 		return nil, port.Refuse("no file in %s sets it: it is as the kernel made it", parameterDir)
-	case w.Host.Booted && now.Value != kernelForm(dotted(id), now.boots.value, now.Value):
+	case w.Host.Booted && now.Value != sysctl.KernelForm(sysctl.Dotted(id), now.boots.value, now.Value):
 		return nil, port.Refuse("it is %s now, and %s at boot (%s)", now.Value, now.boots.value, host.Quoted(now.boots.file))
 	}
 	a["value"] = now.boots.value

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -35,7 +36,7 @@ func read(w *port.World, file string) (value string, there bool, err error) {
 	if err != nil {
 		return "", false, fmt.Errorf("read %s: %w", host.Quoted(file), err)
 	}
-	return plainValue(string(text)), true, nil
+	return sysctl.Plain(string(text)), true, nil
 }
 
 // isWriteOnly reports whether a parameter triggers an action instead of holding a value, like vm.drop_caches.
@@ -83,13 +84,13 @@ func mayWrite(w *port.World, file string) error {
 // setValue writes a parameter's new value. The kernel may change other parameters as a side effect. Those that the
 // scroll declares are set back afterwards; during an undo, all of them are.
 func setValue(w *port.World, c single.Change[Parameter]) error {
-	file := procSys + exchanged(c.Resource)
+	file := procSys + sysctl.Exchanged(c.Resource)
 	others := map[string]string{}
 	if c.Reverse {
 		maps.Copy(others, c.To.Along)
 	}
 	if partners[c.Resource] != "" { // a pair like vm.dirty_bytes and vm.dirty_ratio: one is zeroed by setting the other, not by writing 0
-		if partner := procSys + exchanged(partners[c.Resource]); others[partner] != "" && others[partner] != "0" {
+		if partner := procSys + sysctl.Exchanged(partners[c.Resource]); others[partner] != "" && others[partner] != "0" {
 			if err := set(w, partner, others[partner], true); err != nil {
 				return err
 			}
@@ -97,7 +98,7 @@ func setValue(w *port.World, c single.Change[Parameter]) error {
 		return set(w, file, c.To.Value, c.Undo)
 	}
 	for other, value := range c.From.Along {
-		name := exchanged(strings.TrimPrefix(other, procSys))
+		name := sysctl.Exchanged(strings.TrimPrefix(other, procSys))
 		if !c.Undo && along[name] == nil && w.Declares(parameterSort, name) != nil {
 			others[other] = value
 		}

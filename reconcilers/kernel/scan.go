@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/port"
 )
 
@@ -12,7 +13,7 @@ import (
 func (p parameters) InFile(ctx context.Context, w *port.World, file string) []string {
 	return inFile(w, file, "sysctl.d", func(line string) (string, bool) {
 		name, _, _ := strings.Cut(line, "=")
-		name = dotted(strings.TrimSpace(name))
+		name = sysctl.Dotted(strings.TrimSpace(name))
 		_, err := p.Adopt(ctx, w, name)
 		return name, err == nil
 	})

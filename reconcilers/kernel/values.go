@@ -1,81 +1,12 @@
 package kernel
 
 import (
-	"net/netip"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
+
+	"golem/reconcilers/internal/system/sysctl"
 )
-
-// kernelForm returns a value as the kernel prints it after a write. The last argument is the current value, or "" if
-// unknown.
-func kernelForm(name, value, now string) string {
-	switch {
-	case strings.HasSuffix(name, "_reserved_ports"):
-		return portRanges(value)
-	case strings.HasSuffix(name, ".stable_secret"):
-		if secret, err := netip.ParseAddr(value); err == nil {
-			return secret.StringExpanded()
-		}
-		return value
-	}
-	wanted, present := numbers(value), numbers(now)
-	if wanted == nil || (now != "" && present == nil) {
-		return value
-	}
-	if len(wanted) < len(present) { // the kernel leaves the other numbers as they are
-		wanted = append(wanted, present[len(wanted):]...)
-	}
-	return strings.Join(wanted, " ")
-}
-
-// numbers returns the words of a value in decimal; nil unless all are numbers. As in C, 0x starts a hexadecimal one, and 0 an
-// octal one.
-func numbers(value string) []string {
-	var all []string
-	for word := range strings.FieldsSeq(value) {
-		if n, err := strconv.ParseInt(word, 0, 64); err == nil {
-			all = append(all, strconv.FormatInt(n, 10))
-		} else if n, err := strconv.ParseUint(word, 0, 64); err == nil {
-			all = append(all, strconv.FormatUint(n, 10))
-		} else {
-			return nil
-		}
-	}
-	return all
-}
-
-// portRanges sorts a list of ports and ranges, and merges adjacent ranges. It returns an invalid list unchanged.
-func portRanges(list string) string {
-	var ranges [][2]uint64
-	for part := range strings.SplitSeq(list, ",") {
-		first, last, isRange := strings.Cut(strings.TrimSpace(part), "-")
-		if !isRange {
-			last = first
-		}
-		from, err := strconv.ParseUint(first, 0, 16)
-		to, toErr := strconv.ParseUint(last, 0, 16)
-		if err != nil || toErr != nil || to < from {
-			return list
-		}
-		ranges = append(ranges, [2]uint64{from, to})
-	}
-	slices.SortFunc(ranges, func(a, b [2]uint64) int { return int(a[0]) - int(b[0]) })
-	var parts []string
-	for i := 0; i < len(ranges); {
-		from, to := ranges[i][0], ranges[i][1]
-		for i++; i < len(ranges) && ranges[i][0] <= to+1; i++ {
-			to = max(to, ranges[i][1])
-		}
-		part := strconv.FormatUint(from, 10)
-		if to > from {
-			part += "-" + strconv.FormatUint(to, 10)
-		}
-		parts = append(parts, part)
-	}
-	return strings.Join(parts, ",")
-}
 
 // locks has the values that the kernel keeps until the next boot, once they are set.
 var locks = map[string]string{
@@ -120,13 +51,13 @@ func resetBy(name, broad, value string) (string, bool) {
 		return "", false
 	}
 	family, _, _ := strings.Cut(along[broad][0], "*")
-	if value = kernelForm(broad, value, ""); value == "0" && family == "net/ipv4/conf/" {
+	if value = sysctl.KernelForm(broad, value, ""); value == "0" && family == "net/ipv4/conf/" {
 		return "", false // IPv4 forwarding is already 0 at boot, and rewriting the same value resets no device
 	}
 	if name == "net.ipv4.conf.all.accept_redirects" && family == "net/ipv4/conf/" {
 		return "0", true
 	}
-	matches, _ := path.Match(along[broad][0], exchanged(name)) // the patterns are valid
+	matches, _ := path.Match(along[broad][0], sysctl.Exchanged(name)) // the patterns are valid
 	return value, matches
 }
 

@@ -1,4 +1,4 @@
-package kernel
+package sysctl
 
 import "testing"
 
@@ -13,7 +13,7 @@ func TestSysctlValuesAreNormalizedAsTheKernelPrintsThem(t *testing.T) {
 		{"net.ipv4.ip_local_reserved_ports", "9-1", "", "9-1"},
 		{"net.ipv6.conf.lo.stable_secret", "1::2", "", "0001:0000:0000:0000:0000:0000:0000:0002"},
 	} {
-		if got := kernelForm(c.name, c.value, c.now); got != c.want {
+		if got := KernelForm(c.name, c.value, c.now); got != c.want {
 			t.Errorf("%s = %s is %q, want %q", c.name, c.value, got, c.want)
 		}
 	}
