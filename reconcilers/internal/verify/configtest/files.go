@@ -34,6 +34,9 @@ func (t Test) AffectedBy(h *host.Host, changed []string) bool {
 	if slices.ContainsFunc(slices.Concat(t.reads, shared), holdsChange) {
 		return true
 	}
+	if t.row.parse != nil {
+		return false
+	}
 	if t.Unit != "" && slices.ContainsFunc(changed, func(c string) bool { return strings.Contains(c, "/"+t.Unit) }) {
 		return true
 	}

@@ -1,7 +1,8 @@
 // Package configtest runs the tests that programs have for their own configuration.
 //
 // table.go has one row for each test. test.go finds and runs the tests, and files.go lists the files that a test reads
-// and creates. Each test has a timeout, is cleaned up after, and reports a failure as one redacted line.
+// and creates. Each test has a timeout, is cleaned up after, and reports a failure as one redacted line. PAM and cron
+// have no test, so golem parses their files (parse.go).
 package configtest
 
 import (
@@ -55,6 +56,10 @@ type row struct {
 	// error, the server still starts but skips part of its configuration. With anyExit, tolerated also applies on exit code 0.
 	fatal, tolerated func() *regexp.Regexp
 	shippedFault     string // a substring of an error that the package's default configuration causes
+
+	// parse, if set, tests each file that matches each, unless its name matches skip. command then only has to exist.
+	parse parser
+	skip  func() *regexp.Regexp
 }
 
 var table = []row{
@@ -65,6 +70,18 @@ var table = []row{
 	// With a file's name, visudo tests only the syntax. Without one, it also tests owners and modes.
 	{name: "sudo", command: "/usr/sbin/visudo -c -f /etc/sudoers", reads: "/etc/sudoers /etc/sudoers.d /etc/sudo.conf"},
 	{name: "sudo", part: "modes", command: "/usr/sbin/visudo -c", reads: "/etc/sudoers /etc/sudoers.d", judge: sudoersFault, anyExit: true},
+	{name: "pam", each: "/etc/pam.d/*", skip: notPAMService, command: "/etc/pam.d", parse: pamFault},
+	{name: "cron", each: "/etc/crontab", command: "/usr/sbin/cron", parse: crontabParser(true)},
+	{name: "cron", each: "/etc/cron.d/*", skip: notCronFile, command: "/usr/sbin/cron", parse: crontabParser(true)},
+	{name: "cron", each: CrontabDir + "/*", skip: pattern.Of(`^(tmp)?\.`), command: "/usr/sbin/cron", parse: crontabParser(false)},
+	{
+		name: "ifupdown", each: "/etc/network/interfaces", unless: "/usr/share/ifupdown2", command: "/sbin/ifquery --list",
+		unit: "networking.service", reads: "/etc/network", anyExit: true, tolerated: pattern.Of(`(/\S+:\d+: unknown or no .*)`),
+	},
+	{
+		name: "netplan", each: "/etc/netplan", command: "/usr/sbin/netplan get", reads: "/etc/netplan",
+		fatal: pattern.Of(`(/etc/netplan/\S+:\d+:\d+: .*|Error in network definition.*)`),
+	},
 	{
 		name: "nginx", command: "/usr/sbin/nginx -t -q", unit: "nginx.service", options: "-c -p -g", reads: "/etc/nginx",
 		creates: "/run/nginx.pid /var/log/nginx/access.log /var/log/nginx/error.log /var/cache/nginx/* " +

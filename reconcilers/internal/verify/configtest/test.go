@@ -30,10 +30,11 @@ type Test struct {
 
 	row                     *row
 	command, reads, creates []string
+	file                    string // the file to parse, if the row has a parser
 }
 
 // ID identifies a test. The name in Check is not unique, because a program may have several instances or tests.
-func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.part }
+func (t Test) ID() string { return t.command[0] + " " + t.Unit + t.row.part + t.file }
 
 // A memory holds the settings and cached test results of a host for the lifetime of the process.
 type memory struct {
@@ -111,7 +112,11 @@ func Installed(h *host.Host) (all []Test) {
 				Check: "config:" + r.name, Unit: fill(r.unit), row: r,
 				command: strings.Fields(fill(r.command)), reads: strings.Fields(fill(r.reads)), creates: strings.Fields(fill(r.creates)),
 			}
-			if !root.Lacks(t.command[0]) {
+			if r.parse != nil {
+				t.file, t.reads = match, []string{match, root.Real(match)}
+			}
+			isSkipped := r.skip != nil && r.skip().MatchString(path.Base(match))
+			if !isSkipped && !root.Lacks(t.command[0]) {
 				all = append(all, t)
 			}
 		}
@@ -149,6 +154,10 @@ func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host) (fault string,
 }
 
 func (t Test) run(ctx context.Context, h *host.Host) (fault string, isTolerated bool, err error) {
+	if t.row.parse != nil {
+		fault, err = t.parseFile(ctx, h)
+		return fault, false, err
+	}
 	out, err := t.execute(ctx, h)
 	if err != nil && !errors.As(err, new(*host.CommandError)) {
 		return "", false, err
