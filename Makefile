@@ -160,7 +160,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := large upgrades programs packages failures servers qemu debian11 debian13 debian12to13 ubuntu
+PARTS := large upgrades programs packages failures servers chores qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -180,6 +180,7 @@ release-test-programs: ; @$(call part,programs,Programs)
 release-test-packages: ; @$(call part,packages,Packages)
 release-test-failures: ; @$(call part,failures,Failures)
 release-test-servers:  ; @$(call part,servers,Servers)
+release-test-chores:   ; @$(call part,chores,Chores)
 release-test-qemu:     ; @$(call part,qemu,Qemu)
 release-test-debian11: ; @$(call suite,bullseye)
 release-test-debian13: ; @$(call suite,trixie)

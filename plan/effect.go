@@ -72,11 +72,10 @@ func (out *Printer) NotInEffect(all []reconcilers.NotInEffect) string {
 	for _, f := range all {
 		reason := strings.TrimSuffix(f.Reason, " "+f.Fix)
 		lines = append(lines, out.row(f.Key, reason))
-		fix := Printable(f.Fix)
-		if !out.width.Fits(6, fix) {
-			fix = strings.NewReplacer(`["`, "[\n        \"", `", "`, "\",\n        \"", `"]`, "\",\n      ]").Replace(fix)
-		}
-		if fix != "" {
+		for fix := range strings.Lines(f.Fix) {
+			if fix = Printable(strings.TrimSuffix(fix, "\n")); !out.width.Fits(6, fix) {
+				fix = strings.NewReplacer(`["`, "[\n        \"", `", "`, "\",\n        \"", `"]`, "\",\n      ]").Replace(fix)
+			}
 			lines = append(lines, "      "+fix)
 		}
 	}

@@ -13,6 +13,7 @@ func TestLoggedErrors(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ARejectedFileFailsTheLeafEachTime", Test: testRejection},
+		machine.Rule{Name: "AFileThatIsRejectedForItsNewModeFailsTheLeaf", Test: testRejectedMode},
 		machine.Rule{Name: "OldErrorsDoNotCountAndThreeNewOnesAreQuoted", Test: testQuotes},
 		machine.Rule{Name: "LongLinesAndJournalNamespacesAreRead", Test: testLongLinesAndNamespaces},
 		machine.Rule{Name: "TheWordClientHidesARejectionOnlyBesideAnAddress", Test: testRequestWords},
@@ -42,6 +43,15 @@ func testRejection(t *testing.T, m *machine.Machine) {
 	if m.PID("strict") != pid {
 		t.Error("the server was restarted")
 	}
+}
+
+func testRejectedMode(_ *testing.T, m *machine.Machine) {
+	const rules = "/etc/humble/rules.conf"
+	m.Write(toy(m, "humble", "User=daemon"), "test -r "+rules+" || echo failed to load "+rules+": Permission denied\n")
+	m.Write(rules, "")
+	declare(m, shortWatch, `file "`+rules+`" { mode = "0600" }`, triggered("humble", "reload", rules))
+	apply(m, 3).quotes("Permission denied")
+	m.Must("runuser", "-u", "daemon", "cat", rules)
 }
 
 func testLongLinesAndNamespaces(_ *testing.T, m *machine.Machine) {

@@ -20,6 +20,7 @@ const (
 	Qemu         Job = "qemu"         // a virtual machine with a kernel of its own
 	Packages     Job = "packages"     // a hundred of Debian's packages
 	Servers      Job = "servers"      // mistakes on thirty of Debian's servers
+	Chores       Job = "chores"       // twenty chores of the base system, and their undo
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
 	Debian12To13 Job = "debian12to13" // hosts that are upgraded to the next release
@@ -31,7 +32,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Programs, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, Packages, Servers, Chores, Programs, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))

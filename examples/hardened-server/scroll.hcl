@@ -27,6 +27,12 @@ scroll "kernel" {
     source = "files/hardening.conf"
     mode   = "0644"
   }
+  command "sysctl" {
+    when         = host.init == "systemd"
+    run          = ["systemctl", "restart", "systemd-sysctl.service"]
+    undo         = ["systemctl", "restart", "systemd-sysctl.service"]
+    triggered_by = ["file:/etc/sysctl.d/60-hardening.conf"]
+  }
   file "/etc/modprobe.d/blacklist-rare.conf" {
     content = join("", [for m in ["dccp", "sctp", "rds", "tipc"] : "install ${m} /bin/false\n"])
     mode    = "0644"

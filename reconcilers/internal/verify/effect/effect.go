@@ -3,6 +3,7 @@
 // A plan feeds its changes and triggers (like reload_on) to a Forecast, which warns of files that no service will load.
 // A run feeds them to a Monitor, which also reads the logs, file accesses and ports of the units that it starts or reloads.
 // The journal keeps a list of Pending files, for golem status and for triggers that are added later.
+// subsystems.go has the parts of the base system that load files on request, like netplan.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error. The package never changes the host. The tests with real servers are in e2e/effect.
@@ -51,10 +52,11 @@ func isIgnored(patterns []string, unit, file string) bool {
 	return configtest.Matches(patterns, "effect:"+unit)
 }
 
-// groupByUnit splits a list by unit, in the order of first mention.
+// groupByUnit splits a list by unit or subsystem, in the order of first mention.
 func groupByUnit(all []Pending) (groups [][]Pending) {
 	for _, p := range all {
-		if i := slices.IndexFunc(groups, func(g []Pending) bool { return g[0].Unit == p.Unit }); i >= 0 {
+		hasSameReader := func(g []Pending) bool { return g[0].Unit == p.Unit && g[0].commandSubsystem() == p.commandSubsystem() }
+		if i := slices.IndexFunc(groups, hasSameReader); i >= 0 {
 			groups[i] = append(groups[i], p)
 		} else {
 			groups = append(groups, []Pending{p})
@@ -80,10 +82,7 @@ func needsReboot(files []Pending) bool {
 // describe returns the warning that a unit has not loaded some files, with a systemctl command as the fix. The arguments
 // of format are the unit, the files and "reload" or "restart".
 func describe(files []Pending, format string) Finding {
-	unit, action, subject := files[0].Unit, neededAction(files), host.Quoted(files[0].Path)
-	if len(files) > 1 {
-		subject += fmt.Sprintf(" and %d more", len(files)-1)
-	}
+	unit, action, subject := files[0].Unit, neededAction(files), andMore(host.Quoted(files[0].Path), len(files))
 	if slices.ContainsFunc(files, func(p Pending) bool { return p.ReloadSkipped }) {
 		format = "The reload of %[1]s did not open %[2]s: the service needs a restart, or does not use that file."
 	}
@@ -91,10 +90,33 @@ func describe(files []Pending, format string) Finding {
 	if needsReboot(files) {
 		command = []string{"reboot"}
 	}
-	return Finding{
+	f := Finding{
 		Key: string(files[0].Key), Unit: unit, Reason: fmt.Sprintf(format, unit, subject, action),
 		Fix: "systemctl " + host.CommandText(command),
 	}
+	if s := files[0].commandSubsystem(); s != nil {
+		f.Reason, f.Fix = fmt.Sprintf("The change of %s takes effect only after %q.", subject, s.command), s.command
+	}
+	if s := files[0].subsystem(); s != nil && s.isNetwork {
+		f.Reason += " The next boot would load it untested, so --confirm-within proves nothing."
+	}
+	return f
+}
+
+// andMore names a list by its first item and its length.
+func andMore(first string, count int) string {
+	if count == 1 {
+		return first
+	}
+	return fmt.Sprintf("%s and %d more", first, count-1)
+}
+
+func hclList(items []string) string {
+	var quoted []string
+	for _, item := range items {
+		quoted = append(quoted, strconv.Quote(item))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
 // withFix completes a finding's reason with an instruction and its fix, and hides secrets.
@@ -108,6 +130,10 @@ func (f Finding) withFix(h *host.Host, instruction, fix string) Finding {
 // line. Both are empty if the scroll has that trigger already.
 func triggerLine(w *port.World, files []Pending) (instruction, line string) {
 	g, argument := declaringGlyph(w, files[0].units()), neededAction(files)+"_on"
+	s := files[0].commandSubsystem()
+	if s != nil {
+		g, argument = w.InForce(scrolls.MakeKey("command", s.name)), "triggered_by"
+	}
 	var trigger port.Trigger
 	if g != nil {
 		if g.Kind == "process" {
@@ -121,14 +147,12 @@ func triggerLine(w *port.World, files []Pending) (instruction, line string) {
 			trigger.On = append(trigger.On, triggerPattern(p.Key, len(files) > 3))
 		}
 	}
-	var quoted []string
-	for _, pattern := range trigger.On {
-		quoted = append(quoted, strconv.Quote(pattern))
-	}
-	line = fmt.Sprintf("%s = [%s]", argument, strings.Join(quoted, ", "))
+	line = argument + " = " + hclList(trigger.On)
 	switch {
 	case len(trigger.On) == declared:
 		return "", ""
+	case g == nil && s != nil:
+		return "Add to the scroll:", s.commandBlock(line)
 	case g == nil:
 		return "Add to the scroll:", fmt.Sprintf("service %q { %s }", files[0].Unit, line)
 	case declared > 0:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,15 +25,14 @@ type Forecast struct {
 	// were loaded since the last run.
 	isVerified bool
 	// hasScroll is false for golem destroy, rollback and try, which have no scroll to add a reload_on to.
-	hasScroll    bool
-	ignoredFiles map[string]Finding // by path, warnings about files that their program will ignore, e.g. for a wrong name
+	hasScroll bool
 }
 
 // NewForecast starts the forecast of a plan. It reads nothing from the host until a file in /etc changes.
 func NewForecast(w *port.World, stored string, ignore []string, hasScroll bool) *Forecast {
 	return &Forecast{
-		timeline: timeline{host: w.Host, ignore: ignore, needsNoRestart: map[string]bool{}},
-		stored:   stored, earlier: decodePending(w, stored), hasScroll: hasScroll, ignoredFiles: map[string]Finding{},
+		timeline: timeline{host: w.Host, blobs: w.Blobs, ignore: ignore, needsNoRestart: map[string]bool{}, sysctlBefore: map[string]string{}},
+		stored:   stored, earlier: decodePending(w, stored), hasScroll: hasScroll,
 	}
 }
 
@@ -60,10 +58,11 @@ func (f *Forecast) IsOverdue(ctx context.Context, w *port.World, t port.Trigger,
 func (f *Forecast) AddTurn(t *port.Turn) {
 	f.clock++
 	f.addChanges(t, f.clock)
+	f.mayGainFiles = f.mayGainFiles || (t.Acts && t.RunsPrograms)
 	for _, u := range t.Units {
 		f.addEffect(u)
 	}
-	if !t.Acts || !isEtcTurn(t) {
+	if !t.Acts || !isSettingsTurn(t) {
 		return
 	}
 	file, r := t.Resource, t.Replacement
@@ -71,15 +70,13 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 		wasHarmless, isRepeated := f.needsNoRestart[file]
 		f.needsNoRestart[file] = (wasHarmless || !isRepeated) && keepsProcessSettings(f.host, file, r.From, r.To)
 	}
-	delete(f.ignoredFiles, file)
-	if why := whyIgnored(f.host, file, r.To); why != "" && len(t.Set) > 0 && !isIgnored(f.ignore, "", file) {
-		f.ignoredFiles[file] = Finding{Key: string(t.Set[0].Key), Reason: why}
-	}
 }
 
 // AddTrigger records a reload, restart or command that a change will trigger. effect is nil for a command.
 func (f *Forecast) AddTrigger(g *scrolls.Glyph, effect *port.UnitEffect) {
 	f.addHandler(g, "run")
+	f.clock++
+	f.addLoaders(g, f.clock)
 	if effect != nil {
 		f.addEffect(*effect)
 	}
@@ -99,11 +96,11 @@ func (f *Forecast) addEffect(u port.UnitEffect) {
 func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) {
 	if len(f.changes)+len(f.omissions) > 0 {
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
-			return f.isLoaded(p) || systemd.RemovedWith(w, p.Unit) != ""
+			return f.isLoaded(p) || f.isInEffectAlready(p) || systemd.RemovedWith(w, p.Unit) != ""
 		})
 		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
 	}
-	return slices.Concat(all, f.omittedCommands(), sortedValues(f.ignoredFiles))
+	return slices.Concat(all, f.omittedCommands(), f.fileWarnings(w))
 }
 
 // advise returns a warning for each unit that has not loaded its changed files. It suggests a reload_on or restart_on line
@@ -126,10 +123,6 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 		all = append(all, f.withFix(w.Host, instruction, fix))
 	}
 	return all
-}
-
-func sortedValues(byPath map[string]Finding) []Finding {
-	return slices.SortedFunc(maps.Values(byPath), func(a, b Finding) int { return strings.Compare(a.Key, b.Key) })
 }
 
 // managerSetting matches the lines of a unit file that concern only systemd, and not the running process.

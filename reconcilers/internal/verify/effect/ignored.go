@@ -8,10 +8,11 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
+	"golem/reconcilers/internal/verify/configtest"
 	"golem/scrolls/pattern"
 )
 
-// nameRules has the file names that programs accept in their directories below /etc.
+// nameRules has the file names that programs accept in their directories, by default below /etc.
 var nameRules = []struct {
 	dirs, reader string
 	accepts      func() *regexp.Regexp
@@ -20,6 +21,9 @@ var nameRules = []struct {
 	{"cron.d cron.*ly", "cron", pattern.Of(`^[\w-]+$`), `may have only letters, digits, "_" and "-"`},
 	{"sudoers.d", "sudo", pattern.Of(`^[^.]*[^.~]$`), `must not have a dot or end in "~"`},
 	{"sysctl.d", "sysctl", pattern.Of(`\.conf$`), "must end in .conf"},
+	{"security/limits.d", "pam_limits", pattern.Of(`\.conf$`), "must end in .conf"},
+	{"netplan", "netplan", pattern.Of(`\.yaml$`), "must end in .yaml"},
+	{caDir + " " + caDir + "/*", "update-ca-certificates", pattern.Of(`\.crt$`), "must end in .crt"},
 	{"apt/apt.conf.d apt/auth.conf.d", "apt", pattern.Of(`^([\w:-]+|[\w:.-]+\.conf)$`), "must end in .conf" + plainName},
 	{"apt/preferences.d", "apt", pattern.Of(`^([\w:-]+|[\w:.-]+\.pref)$`), "must end in .pref" + plainName},
 	{"apt/sources.list.d", "apt", pattern.Of(`^[\w:.-]+\.(list|sources)$`), "must end in .list or .sources" + plainName},
@@ -66,11 +70,15 @@ func whyIgnored(h *host.Host, file string, n host.Node) string {
 	isOtherThanRoot := func(id int) bool { return h.Booted && id != 0 && id != host.Any }
 	switch {
 	case n.Type != host.File:
-	case dir == "cron.d" || file == "/etc/crontab":
+	case isCrontab(file):
 		reader = "cron"
 		text, _ := contentOf(h, file, n)
 		lastLine := strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
 		add(lastLine != "" && lastLine[0] != '#', "its last line must end in a newline")
+		if dir == configtest.CrontabDir {
+			add(n.Mode != host.Any && n.Mode != 0o600, `it needs a file block with mode = "0600", and its user as the owner`)
+			break
+		}
 		add(isOtherThanRoot(n.UID), "its owner must be root")
 		add(hasMode(0o022), "its mode must let only the owner write")
 	case reader == "cron":

@@ -42,7 +42,7 @@ type Monitor struct {
 	restored       []Pending            // files that were rolled back after a service had loaded their new version
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
-	ignoredFiles   map[*state.Step]string // by change, the written file that its program ignores, e.g. for a wrong name
+	accessChanges  []change // the files whose mode or owner changed, and not their content
 	ports          portTracker
 
 	watches       []*watch
@@ -57,10 +57,11 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			omitted: f.omitted,
+			omitted:      f.omitted,
+			sysctlBefore: f.sysctlBefore,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
-		earlier: f.verifiedEarlier(ctx, w), ignoredFiles: map[*state.Step]string{}, firstLogSizes: map[string]int64{},
+		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{},
 	}
 	if m.isLive() {
 		systemd.Observe(w.Host, m.beforeAction)
@@ -101,8 +102,8 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 		m.index = nil
 	}
 	m.addChanges(t, at)
-	if _, isIgnoredFile := m.forecast.ignoredFiles[file]; isIgnoredFile {
-		m.ignoredFiles[t.Step] = file
+	if isSettingsTurn(t) && t.Replacement.From.Type == host.File && t.Replacement.From.SameContent(t.Replacement.To) {
+		m.accessChanges = append(m.accessChanges, change{path: file, key: changedKey(t), step: t.Step, at: at})
 	}
 	if changedKey(t).Kind() == "process" {
 		file = systemd.Dir + "/" + port.ServiceOf(t.Resource)
@@ -116,6 +117,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 // because golem cannot reliably verify that.
 func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) {
 	m.addHandler(g, "run")
+	m.addLoaders(g, monotonicNow())
 	m.fired = append(m.fired, func(p Pending) bool { return p.isLoadedBy(t, g, resource) })
 }
 
@@ -233,7 +235,6 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	isUndone := map[*state.Step]bool{}
 	for _, s := range steps {
 		isUndone[s] = true
-		delete(m.ignoredFiles, s)
 	}
 	byUndoneStep := func(c change) bool { return isUndone[c.step] }
 	for _, p := range m.pendingFiles(m.earlier) {
@@ -245,6 +246,8 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	}
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
 	m.omissions = slices.DeleteFunc(m.omissions, func(o omission) bool { return isUndone[o.step] })
+	m.accessChanges = slices.DeleteFunc(m.accessChanges, byUndoneStep)
+	m.written = slices.DeleteFunc(m.written, func(file written) bool { return isUndone[file.step] })
 	m.UndoneErrors = appendNew(m.UndoneErrors, m.leafErrors...)
 	m.UndoneErrors = m.UndoneErrors[max(0, len(m.UndoneErrors)-maxUndoneErrors):]
 }
@@ -309,13 +312,9 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	}
 	r.PendingChanged = r.Pending != m.forecast.stored
 
-	ignored := map[string]Finding{}
-	for _, file := range m.ignoredFiles {
-		ignored[file] = m.forecast.ignoredFiles[file]
-	}
 	canTrigger := func(p Pending) bool { return m.forecast.hasScroll && isDeclared(p) }
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	r.NotInEffect = slices.Concat(services, m.omittedCommands(), m.staleAfterUndo, sortedValues(ignored), m.unitFileWarnings(ctx))
+	r.NotInEffect = slices.Concat(services, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx))
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r
 }

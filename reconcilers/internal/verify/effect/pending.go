@@ -23,7 +23,7 @@ import (
 type Pending struct {
 	Key     scrolls.Key   `json:"key"`
 	Path    string        `json:"path"`
-	Unit    string        `json:"unit"`
+	Unit    string        `json:"unit"`              // "" if only the command of a subsystem loads the file
 	Leaders []string      `json:"leaders,omitempty"` // the units that pass a reload or restart on to Unit
 	Others  []string      `json:"others,omitempty"`  // other services that may read the file, if Unit is only a guess
 	Needs   string        `json:"needs"`             // reload or restart
@@ -57,6 +57,22 @@ func (p Pending) units() []string { return append([]string{p.Unit}, p.Leaders...
 
 // candidates returns the units whose reload or restart counts as loading the file.
 func (p Pending) candidates() []string { return append(p.units(), p.Others...) }
+
+// subsystem returns the subsystem that has yet to load the file; nil if p is about another service.
+func (p Pending) subsystem() *subsystem {
+	if s := subsystemOf(p.Path); s != nil && (p.Unit == "" || p.Unit == s.unit) {
+		return s
+	}
+	return nil
+}
+
+// commandSubsystem returns the subsystem whose command loads the file; nil if a unit loads it.
+func (p Pending) commandSubsystem() *subsystem {
+	if p.Unit != "" {
+		return nil
+	}
+	return subsystemOf(p.Path)
+}
 
 func (p Pending) isSameFile(other Pending) bool { return p.Path == other.Path && p.Unit == other.Unit }
 
@@ -142,14 +158,20 @@ func readLoadTimes(ctx context.Context, h *host.Host, unit string, since time.Du
 func stillPending(ctx context.Context, w *port.World, all []Pending) []Pending {
 	times := map[string]loadTimes{}
 	for _, files := range groupByUnit(all) {
-		times[files[0].Unit] = readLoadTimes(ctx, w.Host, files[0].Unit, files[0].At)
+		if unit := files[0].Unit; unit != "" {
+			times[unit] = readLoadTimes(ctx, w.Host, unit, files[0].At)
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(p Pending) bool {
 		hasLoaded := func(unit string) bool {
 			reloadCounts := p.Needs == reload || p.ReloadSkipped
 			return times[unit].started > p.At || (reloadCounts && times[unit].reloaded > p.At)
 		}
-		return p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded)
+		if p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded) {
+			return true
+		}
+		s := p.subsystem()
+		return s != nil && s.hasLoaded(ctx, w.Host, p)
 	})
 }
 

@@ -81,6 +81,9 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 			all = append(all, reader{s, needs(s), false})
 		}
 	}
+	if s := subsystemOf(file); s != nil && len(all) == 0 {
+		return s.readers(x)
+	}
 	if len(all) > 0 || !x.mayBeSettings(file) {
 		return all
 	}

@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// A change is a file in /etc that a run writes or removes.
+// A change is a file in /etc, or of a subsystem, that a run writes or removes.
 type change struct {
 	path     string
 	key      scrolls.Key
@@ -24,15 +24,15 @@ type change struct {
 // version identifies the content of a file or link.
 func version(n host.Node) string { return string(n.Type) + ":" + n.Hash + string(n.Target) }
 
-// changesOf returns the files in /etc whose content the planned change t modifies.
+// changesOf returns the files whose content the planned change t modifies.
 func changesOf(t *port.Turn, at time.Duration) (all []change) {
 	if !t.Acts || t.Step == nil || len(t.Step.Glyphs) == 0 {
 		return nil
 	}
 	c := change{path: t.Resource, key: changedKey(t), step: t.Step, at: at}
 	r := t.Replacement
-	isEtcFile := isEtcTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
-	if isEtcFile && !r.From.SameContent(r.To) {
+	isSettingsFile := isSettingsTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
+	if isSettingsFile && !r.From.SameContent(r.To) {
 		c.from, c.to = version(r.From), version(r.To)
 		return []change{c}
 	}
@@ -44,8 +44,9 @@ func changesOf(t *port.Turn, at time.Duration) (all []change) {
 	return all
 }
 
-func isEtcTurn(t *port.Turn) bool {
-	return t.Sort == port.PathSort && t.Replacement != nil && host.Beneath(t.Resource, "/etc")
+func isSettingsTurn(t *port.Turn) bool {
+	isSettings := host.Beneath(t.Resource, "/etc") || (host.Beneath(t.Resource, caDir) && subsystemOf(t.Resource) != nil)
+	return t.Sort == port.PathSort && t.Replacement != nil && isSettings
 }
 
 // changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
@@ -83,6 +84,12 @@ type timeline struct {
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
 	needsNoRestart map[string]bool
 	index          *readerIndex // nil until needed
+
+	loaders      []loader
+	written      []written
+	blobs        host.Blobs
+	sysctlBefore map[string]string // the text that each written sysctl file had before the run
+	mayGainFiles bool              // true in a plan whose programs may create files that it does not know
 }
 
 func (l *timeline) readers() *readerIndex {
@@ -111,11 +118,14 @@ func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
 	}
 	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
 	l.addOmissions(t, at)
+	l.addWritten(t)
 	for _, g := range t.Set {
 		l.addHandler(g, "run")
+		l.addLoaders(g, at)
 	}
 	for _, g := range t.Drop {
 		l.addHandler(g, "undo")
+		l.addLoaders(g, 0) // a triggered command that goes is undone, runs again, or gets a warning of its own
 	}
 }
 
@@ -125,7 +135,7 @@ func (l *timeline) isLoaded(p Pending) bool {
 		isInTime := a.at > p.At || a.verb == "stop"
 		return isInTime && slices.Contains(p.candidates(), a.unit) && satisfies(a.verb, p.Needs)
 	}
-	return slices.ContainsFunc(l.actions, loads) ||
+	return slices.ContainsFunc(l.actions, loads) || l.isLoadedBySubsystem(p) ||
 		slices.ContainsFunc(l.handlers, func(t port.Trigger) bool { return t.Matches(p.Key) })
 }
 

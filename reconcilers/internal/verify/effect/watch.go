@@ -76,7 +76,7 @@ func (m *Monitor) hasLogOfLastLoad(ctx context.Context, u *watch) bool {
 func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectionError) {
 	var changed []string
 	var keys []scrolls.Key
-	for _, c := range m.changes {
+	for _, c := range slices.Concat(m.changes, m.accessChanges) {
 		if c.at < u.at {
 			// A server logs a file in sites-available under the name of its link in sites-enabled.
 			changed = append(changed, c.path, strings.Replace(c.path, "-available/", "-enabled/", 1))
