@@ -18,6 +18,7 @@ func TestTheBaseSystem(t *testing.T) {
 	m.Must("apt-get", "install", "-y", "cron")
 	m.Rules(
 		machine.Rule{Name: "ALineThatPAMOrCronRejectsIsRolledBack", Test: testRejectedLines},
+		machine.Rule{Name: "ACronJobDoesNotKeepAnAbsentUser", Test: testJobOfAbsentUser},
 		machine.Rule{Name: "ASettingThatDoesNothingIsWarnedOf", Test: testIdleSettings},
 		machine.Rule{Name: "AFileWaitsForItsCommand", Test: testFilesThatWait},
 		machine.Rule{Name: "TheKernelsValuesDecideAboutASysctlFile", Test: testSysctlValues},
@@ -47,6 +48,13 @@ func testRejectedLines(t *testing.T, m *machine.Machine) {
 	declare(m, "", file("/etc/cron.d/job", "0 3 * * * late true\n"), `user "late" {}`)
 	apply(m, 0).warns()
 	m.Must("rm", "/etc/cron.d/old")
+}
+
+func testJobOfAbsentUser(t *testing.T, m *machine.Machine) {
+	m.Sh("useradd leaver; echo '@yearly leaver true' >/etc/cron.d/leaver")
+	declare(m, "", `user "leaver" { ensure = "absent" }`)
+	harness.Says(t, m.Apply().Stdout, "/etc/cron.d/leaver names it")
+	m.Sh("! id leaver")
 }
 
 func testIdleSettings(_ *testing.T, m *machine.Machine) {

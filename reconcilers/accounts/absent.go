@@ -99,12 +99,23 @@ func keepPrimaryGroup(w *port.World, v userView, g *userTarget) error {
 }
 
 // warnOfUses warns about the units, cron jobs and rules that still refer to a user that is declared absent.
-func warnOfUses(w *port.World, m userChange) []port.Warning {
+// A cron job must not keep the account open, so its file may fail its check.
+func warnOfUses(w *port.World, t *port.Turn, m userChange) []port.Warning {
 	isRemoved := m.From.There && m.Glyph != nil && port.Absent(m.Glyph.Attrs)
 	if w.Applying || !isRemoved {
 		return nil
 	}
-	return uses.Warnings("The user "+m.Resource, uses.NamingUser(w, m.Resource, m.From.uid()))
+	all := uses.NamingUser(w, m.Resource, m.From.uid())
+	for _, use := range all {
+		if isSystemCrontab(use.File) {
+			t.Breaks = append(t.Breaks, use.File)
+		}
+	}
+	return uses.Warnings("The user "+m.Resource, all)
+}
+
+func isSystemCrontab(file string) bool {
+	return file == "/etc/crontab" || host.Beneath(file, "/etc/cron.d")
 }
 
 // wasRemoved reports whether golem removed the user because a glyph declared it absent.

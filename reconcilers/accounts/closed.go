@@ -64,7 +64,7 @@ func warnOfCronJobs(w *port.World, m userChange) (warnings []port.Warning) {
 		return nil
 	}
 	for _, use := range uses.NamingUser(w, m.Resource, m.From.uid()) {
-		if use.File == "/etc/crontab" || host.Beneath(use.File, "/etc/cron.d") {
+		if isSystemCrontab(use.File) {
 			warnings = append(warnings, port.Warning{Message: fmt.Sprintf(
 				"The job of %s in %s will stop: cron runs nothing for an expired account. Give the job another user, or keep this one.",
 				m.Resource, use.Who)})

@@ -226,7 +226,7 @@ func dirNode(mode, uid, gid int) host.Node {
 // Prepare plans the journal entries that track parent directories and disabled users, and adds warnings to the plan.
 func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
 	recordClosed(w, t, m)
-	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, m), warnOfCronJobs(w, m))
+	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, t, m), warnOfCronJobs(w, m))
 	for _, up := range m.To.Parents {
 		if countsAsMade(w, up.Path) {
 			t.SetLedger(w, up.Path, &port.LedgerBody{Made: true, Node: up.Node})
