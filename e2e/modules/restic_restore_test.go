@@ -77,6 +77,14 @@ cd /srv/d; mkdir a z; seq 4 6 | split -l 1 - a/; seq 7 9 | split -l 1 - z/; gole
 	m.Write("/run/bin/restic", `#!/bin/sh
 /usr/bin/restic "$@" && rm -rf /srv/*.golem-restoring/tree/srv/d/[mz]`)
 	harness.Says(t, m.Sh("chmod +x /run/bin/restic; ! PATH=/run/bin:$PATH golem-restic restore latest d 2>&1"), "only 3 of 9 files came back")
+
+	// A copy of the snapshot without z, like the one that restic's repair writes. restic 0.14 has no such command.
+	m.Sh(`golem-restic restic restore latest --include /var/lib/golem-restic/stage --target /
+golem-restic restic backup --exclude /srv/d/z /srv/d /var/lib/golem-restic/stage
+golem-restic restic tag --set whole,epoch-1,serial-2-x,series-$(cat /var/lib/golem-restic/series) latest`)
+	resticRefuses(m, "the snapshot has only 6 files", "restore", "latest", "d")
+	m.Sh("golem-restic accept d; golem-restic restore latest d; mv /srv/d.before-restore-*/z /srv/d; rm -r /srv/d.*")
+
 	m.Sh("xargs rm </tmp/packs; rm -r /var/cache/golem-restic")
 	resticRefuses(m, "Nothing of d was restored", "restore", "latest", "d")
 	wantOutput(m, "cat /srv/d/z/aa; find /srv/d* -type f | wc -l", "live\n9\n")

@@ -46,7 +46,7 @@ func Command() *command.Spec {
 			readOnly(subcommand("uncovered", "", "list the data that no backup covers", 0, 0)),
 			restore,
 			subcommand("skip", "NAME", "give up the restore of some data", 1, 1),
-			subcommand("accept", "NAME...", "let the next backup accept that data is gone", 1, many),
+			subcommand("accept", "NAME...", "let the next backup or restore accept a loss", 1, many),
 			subcommand("expire", "", "make room in a full repository, by keep_snapshots", 0, 0),
 			subcommand("take-over", "", "make this machine the one that writes backups", 0, 0),
 			key,

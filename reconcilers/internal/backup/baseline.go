@@ -67,7 +67,7 @@ func (b *backup) compareWithBaselines(ctx context.Context) error {
 		for _, name := range expected {
 			now[name] = c.Counts[name]
 		}
-		isAccepted := slices.Contains(b.state.lines(acceptedFile), c.name) || (b.acceptsEmpty && series.Emptied(last.Counts, now) != "")
+		isAccepted := b.isAccepted(c.name) || (b.acceptsEmpty && series.Emptied(last.Counts, now) != "")
 		if !isAccepted {
 			c.reportLosses(last, now)
 		}
@@ -136,23 +136,28 @@ func (r *restore) recordBaseline(ctx context.Context) error {
 	restored := c.baseline()
 	restored.Uncopied = all[c.name].Uncopied
 	all[c.name] = restored
-	return errors.Join(r.state.save(baselineFile, string(host.Encode(all))), r.state.add(nonemptyFile, all.nonempty()...))
+	stillAccepted := slices.DeleteFunc(r.state.lines(acceptedFile), func(name string) bool { return name == c.name })
+	return errors.Join(
+		r.state.save(baselineFile, string(host.Encode(all))), r.state.add(nonemptyFile, all.nonempty()...), r.state.save(acceptedFile, stillAccepted...),
+	)
 }
 
-// accept lets the next backup take some items as they are.
+func (p *program) isAccepted(name string) bool { return slices.Contains(p.state.lines(acceptedFile), name) }
+
+// accept lets the next backup or restore take some items as they are.
 func (p *program) accept(names []string) error {
 	all, err := p.readBaselines()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if _, isKnown := all[name]; !isKnown {
+		if _, isKnown := all[name]; !isKnown && !isPending(name) {
 			return failf("The last backup has no data %s. It has: %s", name, strings.Join(slices.Sorted(maps.Keys(all)), " "))
 		}
 	}
 	if err := p.state.add(acceptedFile, names...); err != nil {
 		return err
 	}
-	p.out.sayf("The next backup accepts the state of %s, and lets older copies expire. Make it: golem-restic run", strings.Join(names, " "))
+	p.out.sayf("The next backup or restore accepts that data of %s is gone. Older copies then expire as usual.", strings.Join(names, " "))
 	return nil
 }

@@ -157,7 +157,8 @@ func (r *restore) lacksData(file string) (bool, error) {
 }
 
 // checkComplete compares the fetched files with the snapshot's counts. Files may have changed between the count and restic's
-// reading, and golem 1.2 did not count. So if the numbers differ, the snapshot's own listing decides.
+// reading, and golem 1.2 did not count. So if the numbers differ, the snapshot's own listing decides, unless most
+// files are missing or restic has rewritten the snapshot.
 func (r *restore) checkComplete(ctx context.Context, paths []savedPath, got, counted series.Count) error {
 	if r.job.Counts != nil && got.Files == counted.Files && got.Bytes == counted.Bytes {
 		return nil
@@ -170,11 +171,17 @@ func (r *restore) checkComplete(ctx context.Context, paths []savedPath, got, cou
 	if err != nil {
 		return err
 	}
-	if series.Loss("", series.Counts{"files": counted}, series.Counts{"files": listed}) != "" && r.job.Faults == nil {
-		listed = counted // no busy directory changes that much: the snapshot has lost files, as by restic's own repair
-	}
 	if got.Files < listed.Files || got.Bytes < listed.Bytes {
 		return fmt.Errorf("only %d of %d files came back, with %d of %d bytes", got.Files, listed.Files, got.Bytes, listed.Bytes)
 	}
+	hasShrunk := got.Files < counted.Files || got.Bytes < counted.Bytes
+	isLoss := (hasShrunk && r.job.has(rewrittenFile)) || series.HasLostMost(counted.Files, got.Files)
+	if isLoss && !r.isAccepted(r.job.name) {
+		return fmt.Errorf("the snapshot has only %s of %s. %s", sizeOf(got), sizeOf(counted), r.acceptHint())
+	}
 	return nil
+}
+
+func (r *restore) acceptHint() string {
+	return fmt.Sprintf("To take the rest all the same, first run \"golem-restic accept %s\"", r.job.name)
 }

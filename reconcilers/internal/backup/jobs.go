@@ -32,6 +32,9 @@ const (
 	refillMode  = "refill"  // after golem undid the item's leaf: only empty paths and databases are filled again
 )
 
+// rewrittenFile marks the job of a snapshot that restic has changed after the backup.
+const rewrittenFile = "rewritten"
+
 // The files of a job that record its progress, in order.
 const (
 	triedFile      = "tried"   // the database's step has begun; its item's file goes if golem rolls the leaf back
@@ -124,6 +127,9 @@ func (p *program) newJob(from *source, name, mode string) (*job, error) {
 	texts := map[string]string{"snapshot": from.ID, "description": describe(from.Snapshot), "mode": mode, "time": timestamp(), "notice": p.noticeFor(from, j)}
 	if j.Counts != nil {
 		texts["size"] = sizeOf(j.Counts.Total())
+	}
+	if from.IsRewritten {
+		texts[rewrittenFile] = ""
 	}
 	if j.IsUndeclared {
 		texts[pending.Undeclared] = ""

@@ -64,8 +64,8 @@ func (r *restore) checkTables(ctx context.Context) error {
 		return nil
 	}
 	got, err := r.countTables(ctx, r.item)
-	if err == nil && got < want {
-		return fmt.Errorf("only %d of %d tables came back", got, want)
+	if err == nil && got < want && !r.isAccepted(r.job.name) {
+		return fmt.Errorf("only %d of %d tables came back. %s", got, want, r.acceptHint())
 	}
 	return err
 }

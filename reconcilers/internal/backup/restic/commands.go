@@ -35,6 +35,7 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 		ShortID  string `json:"short_id"`
 		Time     time.Time
 		Hostname string
+		Original string
 		Tags     []string
 	}
 	if err := json.Unmarshal(out.Stdout, &all); err != nil {
@@ -42,7 +43,7 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 	}
 	for _, one := range all {
 		if s, ok := series.FromTags(one.Tags); ok {
-			s.ID, s.Time, s.Host = one.ShortID, one.Time, one.Hostname
+			s.ID, s.Time, s.Host, s.IsRewritten = one.ShortID, one.Time, one.Hostname, one.Original != ""
 			list = append(list, s)
 		}
 	}

@@ -35,7 +35,9 @@ func messagesIn(stderr string) (lines []string) {
 			line = cmp.Or(event.Message, event.Item+": "+causeIn(event.Error))
 		}
 		line = strings.Join(strings.Fields(line), " ")
-		line = strings.TrimPrefix(strings.TrimPrefix(line, "Fatal: "), "subprocess ssh: ")
+		for _, prefix := range []string{"Fatal: ", "subprocess ssh: ", "ignoring error for "} {
+			line = strings.TrimPrefix(line, prefix)
+		}
 		if line != "" {
 			lines = append(lines, strings.TrimSuffix(line, "."))
 		}

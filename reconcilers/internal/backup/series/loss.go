@@ -46,11 +46,14 @@ func Loss(item string, before, now Counts) string {
 			}
 		}
 	}
-	if has := now.Total().Files; had >= manyFiles && has*10 <= had {
+	if has := now.Total().Files; HasLostMost(had, has) {
 		return fmt.Sprintf("%s had %d files, and has %d", item, had, has)
 	}
 	return ""
 }
+
+// HasLostMost reports whether nine tenths of many files are gone.
+func HasLostMost(had, has int64) bool { return had >= manyFiles && has*10 <= had }
 
 // Emptied returns a path or database that had data and has none, or "".
 func Emptied(before, now Counts) string {

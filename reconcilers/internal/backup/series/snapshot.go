@@ -27,11 +27,13 @@ const (
 	PartialTag = "partial"
 )
 
-// A Snapshot is one backup. restic's tags store all fields but ID, Time and Host.
+// A Snapshot is one backup. restic's tags store the fields from Series on.
 type Snapshot struct {
 	ID   string // restic's short id
 	Time time.Time
 	Host string
+	// IsRewritten is true if restic has changed the snapshot since, as its commands repair, rewrite and tag do.
+	IsRewritten bool
 
 	Series        string
 	Epoch, Serial int
