@@ -142,7 +142,9 @@ func (r *restore) recordBaseline(ctx context.Context) error {
 	)
 }
 
-func (p *program) isAccepted(name string) bool { return slices.Contains(p.state.lines(acceptedFile), name) }
+func (p *program) isAccepted(name string) bool {
+	return slices.Contains(p.state.lines(acceptedFile), name)
+}
 
 // accept lets the next backup or restore take some items as they are.
 func (p *program) accept(names []string) error {

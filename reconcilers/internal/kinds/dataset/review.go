@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // Review checks all glyphs with data against the host's backup.
@@ -22,7 +23,7 @@ func (reconciler) Review(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 			withData = append(withData, g)
 		}
 	}
-	if len(withData) == 0 {
+	if len(withData) == 0 && program == nil {
 		return nil
 	}
 	mistakes := slices.Concat(refuseShellProgram(w, program, withData), refuseTakenNames(w, withData))
@@ -42,17 +43,33 @@ func hasData(g *scrolls.Glyph) bool {
 // refuseShellProgram refuses a dataset or a project beside the program of golem 1.2, which would not save all of their data.
 // Either may belong to another scroll.
 func refuseShellProgram(w *port.World, program *scrolls.Glyph, withData []*scrolls.Glyph) []port.Mistake {
-	if program == nil && w.ResourceOf(pending.ProgramKey) == "" {
-		if record := w.Record(port.PathSort, pending.Program); record != nil && len(record.Layers) > 0 {
-			program = record.Layers[0].Glyph
+	refused := slices.DeleteFunc(slices.Clone(withData), func(g *scrolls.Glyph) bool { return !needsNewProgram(g) })
+	if program == nil {
+		program = ofOtherScroll(w, w.Record(port.PathSort, pending.Program))
+	} else if isShellProgram(program) {
+		for _, record := range w.Records {
+			if needsNewProgram(ofOtherScroll(w, record)) {
+				refused = append(refused, program)
+			}
 		}
 	}
-	at := slices.IndexFunc(withData, func(g *scrolls.Glyph) bool { return g.Kind == "dataset" || g.Kind == "compose" })
-	if at < 0 || !isShellProgram(program) {
+	if len(refused) == 0 || !isShellProgram(program) {
 		return nil
 	}
-	return problem.OfAll(withData[at:at+1], "", "The module restic is too old",
+	return problem.OfAll(refused[:1], "", "The module restic is too old",
 		"This copy of the module restic would not back up and restore all of this data. Run: golem add --update restic")
+}
+
+// ofOtherScroll returns a record's glyph if another scroll has applied it, and otherwise nil.
+func ofOtherScroll(w *port.World, record *state.Record) *scrolls.Glyph {
+	if record == nil || len(record.Layers) == 0 || w.ResourceOf(record.Layers[0].Key) != "" {
+		return nil
+	}
+	return record.Layers[0].Glyph
+}
+
+func needsNewProgram(g *scrolls.Glyph) bool {
+	return g != nil && (g.Kind == "dataset" || g.Kind == "compose")
 }
 
 func isShellProgram(g *scrolls.Glyph) bool {
