@@ -72,9 +72,6 @@ func (p *program) expireByHand(ctx context.Context) error {
 		return err
 	}
 	count, err := p.expire(ctx, true)
-	if err == nil && len(p.settings.keep) > 0 {
-		err = p.restic.Prune(ctx, false) // now that there is room to rewrite half-used packs
-	}
 	if err != nil {
 		return failf("The expiry failed: %s. restic needs a little room to work.", causeOf(err))
 	}

@@ -117,10 +117,12 @@ func (c *Client) Forget(ctx context.Context, list series.List) error {
 	return err
 }
 
-// Prune deletes the data that no snapshot uses. If the repository is full, it deletes only whole packs, which needs no room.
+// Prune deletes the data that no snapshot uses. If the repository is full, it first deletes whole packs, which needs no room.
 func (c *Client) Prune(ctx context.Context, isFull bool) error {
 	if isFull {
-		return c.quietly(ctx, "prune", "--max-repack-size", "0")
+		if err := c.quietly(ctx, "prune", "--max-repack-size", "0"); err != nil {
+			return err
+		}
 	}
 	return c.quietly(ctx, "prune")
 }
