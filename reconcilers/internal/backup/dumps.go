@@ -3,7 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -16,12 +16,7 @@ import (
 func (b *backup) findDatabases(ctx context.Context) {
 	b.servers = databases.Servers(ctx, b.world)
 	for _, s := range b.servers {
-		ignoresServer := slices.ContainsFunc(b.settings.ignore, func(dir string) bool { return isWithin(s.DataDir, dir) })
-		if s.Err != nil && !ignoresServer {
-			b.faults = append(b.faults, fmt.Sprintf("The databases in %s cannot be dumped: %s. If they need no backup, add that path to the input ignore.",
-				s.DataDir, causeOf(s.Err)))
-		}
-		for _, name := range s.Databases {
+		for _, name := range b.databasesOf(s) {
 			if !slices.Contains(b.settings.ignore, "database:"+name) || b.declared.glyphOf(s.Keys(name)...) != nil {
 				b.items.addDatabase(database{s, name})
 			}
@@ -32,6 +27,26 @@ func (b *backup) findDatabases(ctx context.Context) {
 			b.items[name] = &item{name: name} // a declared database is gone; compareWithBaselines reports that
 		}
 	}
+}
+
+// databasesOf lists a server's databases. Of a server that does not answer, it lists the declared ones and those of the last
+// backup, whose dumps then fail. If there are none, the server is not in use, and the search names its directory.
+func (b *backup) databasesOf(s databases.Server) (names []string) {
+	if s.Err == nil {
+		return s.Databases
+	}
+	keys := slices.Collect(maps.Keys(b.declared.glyphs))
+	for name, last := range b.baselines {
+		if !b.isAccepted(name) {
+			keys = append(keys, last.Keys...)
+		}
+	}
+	for _, key := range keys {
+		if key.Kind() == "database" && slices.Contains(s.Keys(key.Parts()[0]), key) {
+			names = append(names, key.Parts()[0])
+		}
+	}
+	return names
 }
 
 func stagedDump(item, part string) string { return stageDir + "/" + item + "." + part }

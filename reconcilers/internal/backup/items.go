@@ -72,6 +72,9 @@ func (all items) addDatabase(db database) {
 	if all[name] == nil {
 		all[name] = &item{name: name}
 	}
+	if all[name].database != nil && db.server.Err != nil {
+		return // a stopped cluster has the port of a running one
+	}
 	load := all[name].command("load")
 	if !all[name].has("dump") || strings.HasPrefix(load, "/usr/local/sbin/golem-"+db.server.Engine+"-restore ") {
 		all[name].database = &db

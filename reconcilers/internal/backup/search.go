@@ -111,7 +111,9 @@ func (p *program) newSearch(ctx context.Context, all items, d *declared, servers
 		known = append(known, paths...)
 	}
 	for _, server := range servers {
-		known = append(known, server.DataDir, server.DataDir+"/pg_wal")
+		if server.Err == nil {
+			known = append(known, server.DataDir, server.DataDir+"/pg_wal")
+		}
 	}
 	for _, file := range known {
 		if id, ok := s.inodeAt(file); ok {
