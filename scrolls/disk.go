@@ -83,6 +83,12 @@ func (l *loader) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) 
 		q.Journal = l.opts.Journal
 		l.isHashing.Store(op == diskHash || op == DiskContent || op == diskFolder)
 		defer l.isHashing.Store(false)
+		if op == diskFolder || op == DiskContent {
+			pattern = "**"
+		}
+		if pattern != "" {
+			l.inputs.add(string(q.Path), pattern)
+		}
 		return q.answer(l.trackPath)
 	case l.opts.Offline:
 		l.neededHostFile = true

@@ -102,6 +102,7 @@ func (l *loader) finish(err error) (*Scroll, error) {
 		return nil, &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
 	}
 	l.result.Digest = l.digest.sum()
+	l.result.inputs = l.listInputs()
 	l.result.dropSyntaxTrees()
 	return l.result, nil
 }

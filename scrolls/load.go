@@ -83,6 +83,7 @@ type loader struct {
 	dataKinds         map[string]*dataInfo
 	diags             hcl.Diagnostics
 	digest            digester
+	inputs            inputList
 	facts             cty.Value
 	// module is the module being loaded. ctx is its evaluation context, or a child context that adds `each`.
 	module *scope

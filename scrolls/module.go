@@ -172,6 +172,7 @@ func (l *loader) moduleBody(dir, shown string) (*hclsyntax.Body, error) {
 	case !st.IsDir():
 		return nil, fmt.Errorf("%q is not a directory", shown)
 	}
+	l.inputs.add(dir, scrollFilePattern)
 	files, _, err := listSourceFiles(dir, resolvePath(l.displayDir, shown), true)
 	if err != nil {
 		return nil, err

@@ -157,6 +157,7 @@ type Scroll struct {
 	Files map[string]*hcl.File `json:"Files"`
 
 	blockTypes map[string]bool // see BlockTypes
+	inputs     []input         // see InputsAmong
 }
 
 // Glyphs returns every glyph of the scroll in source order.

@@ -251,11 +251,13 @@ func (l *loader) findFiles(path string) (files, vars []string, err error) {
 	}
 	l.displayDir = dir
 	l.trackPath(l.result.Dir)
+	l.inputs.add(l.result.Dir, variableFilePattern)
 	files, vars, err = listSourceFiles(l.result.Dir, dir, st.IsDir())
 	if err == nil && !st.IsDir() {
 		files = []string{path}
 	}
 	if err == nil && st.IsDir() {
+		l.inputs.add(l.result.Dir, scrollFilePattern)
 		err = l.checkInventoryFile(dir)
 	}
 	if inv := l.opts.Inventory; err == nil && inv != nil && st.IsDir() {

@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// trackPath passes a path to Options.Note. Call it before reading or looking for any file.
+// trackPath records an input, and passes it to Options.Note. Call it before reading or looking for any file.
 func (l *loader) trackPath(path string) {
+	l.inputs.add(path, "")
 	if l.opts.Note == nil {
 		return
 	}
