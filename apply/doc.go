@@ -42,7 +42,8 @@
 // A failed leaf, a recovery and an automatic rollback all use undoer.undoSteps (undo.go), which needs no scroll and no
 // plan. They then fire the steps' triggers again (undo_triggers.go). If an undo fails, every
 // later run retries it (ADR 0014). In contrast, "golem rollback" is an ordinary run, with a scroll that is rebuilt from
-// an earlier revision (rollback.go). [ChooseRollback] (release.go) chooses that revision.
+// an earlier revision (rollback.go). [ChooseRollback] (release.go) chooses that revision,
+// and a [Selection] narrows its choice.
 //
 // This package imports no kind of resource. It uses port.Reconciler and the optional interfaces in package port.
 //

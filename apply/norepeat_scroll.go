@@ -128,7 +128,7 @@ func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string
 // revisions are passed in two slices, split so that since[0] is the rollback.
 func uncorrectedLeaves(j historyReader, scroll *scrolls.Scroll, earlier, since []*state.Revision) ([]string, error) {
 	revs := revisionList{j, earlier}
-	runs, err := revs.undoableRuns(1)
+	runs, err := revs.undoableRuns(1, Selection{})
 	release := cmp.Or(ChooseRollback([]*PastRuns{{Undoable: runs}}, nil).Release...)
 	if err != nil || release == nil {
 		return nil, err

@@ -23,6 +23,20 @@ type PastRuns struct {
 	Undoable []PastRun
 	// Undone has the ids of the runs that somebody rolled back lately.
 	Undone []string
+	// Attempts has the ids of the recent runs that failed, or changed a scroll's declarations.
+	Attempts []string
+	// OfCommit lists the runs of Selection.Commit, including the failed and the undone ones.
+	OfCommit []PastRun
+}
+
+// NewestRevision returns the number of a scroll's newest revision, including the one that a recovery will add.
+func (past *PastRuns) NewestRevision(lineage string) (number int) {
+	for _, run := range slices.Concat(past.Newest, past.Undoable) {
+		if run.Lineage == lineage {
+			number = max(number, run.Revision)
+		}
+	}
+	return number
 }
 
 // A PastRun is a run that made a revision, or will when it is recovered.
@@ -53,6 +67,11 @@ const (
 
 // ReadPastRuns reads the runs of the named lineage. An empty name selects all scrolls, but not the upgrades.
 func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
+	return Selection{}.ReadPastRuns(journal, name)
+}
+
+// ReadPastRuns is like the function ReadPastRuns, but reads the runs from which s chooses.
+func (s Selection) ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 	if name == port.UpgradeLineage {
 		return readPastUpgrades(journal)
 	}
@@ -65,7 +84,7 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 		if lineage == port.UpgradeLineage || (name != "" && lineage != name) {
 			continue
 		}
-		if err := past.addScroll(journal, lineage, snap.Dead); err != nil {
+		if err := past.addScroll(journal, lineage, snap.Dead, s); err != nil {
 			return nil, err
 		}
 	}
@@ -73,7 +92,7 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 }
 
 // addScroll adds the runs of one scroll. dead is the journal's interrupted run, or nil.
-func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *state.Dead) error {
+func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *state.Dead, selection Selection) error {
 	all, err := journal.Revisions(lineage)
 	if err != nil {
 		return err
@@ -82,6 +101,9 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 	for _, rev := range all[max(len(all)-maxUndone, 0):] {
 		if id := rev.Run.Origin.Undoes; id != "" && !isAutoRollback(rev) {
 			past.Undone = append(past.Undone, id)
+		}
+		if id := rev.Run.Origin.Run; id != "" && (hasFailed(rev) || rev.ChangesScroll()) {
+			past.Attempts = append(past.Attempts, id)
 		}
 	}
 	if len(all) > 0 {
@@ -96,7 +118,16 @@ func (past *PastRuns) addScroll(journal historyReader, lineage string, dead *sta
 	if isInterrupted {
 		revs.all = append(all, revisionAfterRecovery(dead, revs.newest()+1))
 	}
-	runs, err := revs.undoableRuns(maxUndoable)
+	ofCommit, err := revs.runsOfCommit(selection.Commit)
+	if err != nil {
+		return err
+	}
+	past.OfCommit = append(past.OfCommit, ofCommit...)
+	limit := maxUndoable
+	if len(ofCommit) > 0 { // reach the commit, however old it is
+		limit += revs.newest() - ofCommit[0].Revision
+	}
+	runs, err := revs.undoableRuns(limit, selection)
 	if err != nil {
 		return err
 	}
@@ -175,12 +206,15 @@ func hasFailed(rev *state.Revision) bool {
 
 // undoableRuns returns the runs for PastRuns.Undoable, with at most limit changes. It skips repairs, rollbacks, and
 // the runs that were rolled back.
-func (r revisionList) undoableRuns(limit int) (runs []PastRun, err error) {
+func (r revisionList) undoableRuns(limit int, selection Selection) (runs []PastRun, err error) {
 	at, unreachedTarget := r.newest(), 0
 	switch last := r.get(at); {
 	case last == nil:
 	case last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil:
-		at, unreachedTarget = at-1, last.Run.Target
+		at--
+		if !isLimitedRollback(last) && !selection.hasTargets() && selection.Commit == "" {
+			unreachedTarget = last.Run.Target
+		}
 	case isAutoRollback(last):
 		failure := newPastRun(cmp.Or(r.get(at-1), last))
 		if failure.Before, err = r.revisionBefore(at + 1); err != nil {
@@ -188,21 +222,43 @@ func (r revisionList) undoableRuns(limit int) (runs []PastRun, err error) {
 		}
 		runs = append(runs, failure)
 	}
+	standing, err := r.standingRuns(at, limit, selection)
+	if unreachedTarget > 0 && len(standing) > 0 { // the last rollback failed, so try its target again
+		standing[0].Before = unreachedTarget
+	}
+	return append(runs, standing...), err
+}
+
+// standingRuns does the search for undoableRuns, from the revision at backwards.
+func (r revisionList) standingRuns(at, limit int, selection Selection) (runs []PastRun, err error) {
+	restored := restoredKeys{}
 	for ; at > 0 && limit > 0; at-- {
 		if at, err = r.followRollbacks(at); err != nil {
 			return nil, err
 		}
 		rev := r.get(at)
+		if isLimitedRollback(rev) {
+			if err := restored.add(r, rev); err != nil {
+				return nil, err
+			}
+		}
 		if rev == nil || rev.Run.GoesBack() { // pruned, or a partial rollback
 			continue
 		}
 		if rev.Run.Origin.Undoes != "" { // a destroy that undid the first release
 			break
 		}
-		run, err := r.describeRun(rev)
+		run, changes, err := r.describeRun(rev)
 		if err != nil {
 			return nil, err
 		}
+		if restored.hasUndoneAll(changes, at) {
+			if last := len(runs) - 1; last >= 0 && runs[last].Before == at {
+				runs[last].Before = run.Before
+			}
+			continue
+		}
+		run.Changed = run.Changed && selection.isChangedBy(changes)
 		if isNewestFailure := at == r.newest() && hasFailed(rev); run.Changed || isNewestFailure {
 			runs = append(runs, run)
 		}
@@ -210,35 +266,40 @@ func (r revisionList) undoableRuns(limit int) (runs []PastRun, err error) {
 			limit--
 		}
 	}
-	if unreachedTarget > 0 && len(runs) > 0 { // the last rollback failed, so try its target again
-		runs[0].Before = unreachedTarget
-	}
 	return runs, nil
 }
 
-// describeRun builds a revision's PastRun: whether it changed anything, and which revision its rollback restores.
-func (r revisionList) describeRun(rev *state.Revision) (PastRun, error) {
-	run := newPastRun(rev)
+// describeRun is like readChanges, and also finds the revision that the run's rollback restores.
+func (r revisionList) describeRun(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
+	if run, changes, err = r.readChanges(rev); err == nil {
+		run.Before, err = r.revisionBefore(rev.Number)
+	}
+	run.IsFirst = run.Before == 0 && r.get(1) != nil
+	return run, changes, err
+}
+
+// readChanges builds a revision's PastRun from its steps, and lists the glyphs that the run changed.
+func (r revisionList) readChanges(rev *state.Revision) (run PastRun, changes []glyphChange, err error) {
+	run = newPastRun(rev)
 	steps, err := r.StepsOf(rev.Run.ID)
 	if err != nil {
-		return run, err
+		return run, nil, err
 	}
 	attemptedChange := false
 	for _, s := range steps {
 		for _, g := range s.Glyphs {
-			attemptedChange = attemptedChange || (g.Op != state.Repair && g.Op != state.Noop)
-			was, err1 := resolvedVersion(g.Old, s.Before)
-			is, err2 := resolvedVersion(g.New, s.After)
-			pulled, err3 := pulledVersion(s, g)
-			if err := cmp.Or(err1, err2, err3); err != nil {
-				return run, fmt.Errorf("read the version of %s: %w", g.Key, err)
+			isEdit := g.Op != state.Repair && g.Op != state.Noop
+			version, followsSource, err := newVersion(s, g)
+			if err != nil {
+				return run, nil, fmt.Errorf("read the version of %s: %w", g.Key, err)
 			}
-			if pulled != "" {
-				run.Versions, run.FollowsSource = run.Versions+pulled+" ", true
-			}
-			if is != "" && is != was && s.Status == state.Done {
-				run.Versions += is + " "
-				run.FollowsSource = run.FollowsSource || (was != "" && reconcilers.CID(g.Old) == reconcilers.CID(g.New))
+			attemptedChange = attemptedChange || isEdit
+			run.Versions, run.FollowsSource = run.Versions+version, run.FollowsSource || followsSource
+			if s.Status == state.Done && (isEdit || followsSource) {
+				changes = append(changes, glyphChange{g.Key, cmp.Or(g.Leaf, s.Leaf), followsSource})
+				if g.Old != nil && g.Old.Key != g.Key {
+					changes = append(changes, glyphChange{key: g.Old.Key, leaf: s.Leaf})
+				}
 			}
 		}
 	}
@@ -246,9 +307,24 @@ func (r revisionList) describeRun(rev *state.Revision) (PastRun, error) {
 	if !run.Changed && !attemptedChange {
 		run.Commit = "" // a run that only repaired drift does not count as a release of its commit
 	}
-	run.Before, err = r.revisionBefore(rev.Number)
-	run.IsFirst = run.Before == 0 && r.get(1) != nil
-	return run, err
+	return run, changes, nil
+}
+
+// newVersion returns the commit, package version or image to which a step moved a glyph, followed by a space, or "".
+// followsSource is true if the glyph's declaration did not cause that move.
+func newVersion(s *state.Step, g state.StepGlyph) (version string, followsSource bool, err error) {
+	was, err1 := resolvedVersion(g.Old, s.Before)
+	is, err2 := resolvedVersion(g.New, s.After)
+	pulled, err3 := pulledVersion(s, g)
+	switch err := cmp.Or(err1, err2, err3); {
+	case err != nil:
+		return "", false, err
+	case pulled != "":
+		return pulled + " ", true, nil
+	case is != "" && is != was && s.Status == state.Done:
+		return is + " ", was != "" && reconcilers.CID(g.Old) == reconcilers.CID(g.New), nil
+	}
+	return "", false, nil
 }
 
 // resolvedVersion returns the commit of a checkout or the version of a "latest" package, and "" for any other glyph.

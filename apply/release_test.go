@@ -86,7 +86,7 @@ func (f *modelFleet) rollBack(t *rapid.T) {
 	for i, h := range f.hosts {
 		if i != absent {
 			pasts[i], newest = &PastRuns{}, max(newest, h.top())
-			if err := pasts[i].addScroll(h, "web", nil); err != nil {
+			if err := pasts[i].addScroll(h, "web", nil, Selection{}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -52,6 +51,14 @@ func (e *NoTargetError) Error() string { return fmt.Sprintf("roll back %s: %s", 
 // Hint returns advice for the user, like another golem command to try.
 func (e *NoTargetError) Hint() string { return e.Way }
 
+// NoEarlierRevisionError returns the error for a rollback of a scroll's oldest release.
+func NoEarlierRevisionError(lineage string) error {
+	return &NoTargetError{
+		lineage, "there is no revision to roll back to",
+		"golem rollback --to REV takes any revision of golem history; golem destroy undoes everything",
+	}
+}
+
 // FindTarget finds the revision that a rollback restores, and rebuilds its scroll. Set interrupted if the lineage's
 // last run still awaits recovery, which will add a revision before the rollback.
 func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*Target, error) {
@@ -69,10 +76,7 @@ func FindTarget(h historyReader, lineage string, back Back, interrupted bool) (*
 			return nil, err
 		}
 		if to == 0 {
-			return nil, &NoTargetError{
-				lineage, "there is no revision to roll back to",
-				"golem rollback --to REV takes any revision of golem history; golem destroy undoes everything",
-			}
+			return nil, NoEarlierRevisionError(lineage)
 		}
 	}
 	if to < 0 || to > revs.newest() {
@@ -147,7 +151,7 @@ func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote strin
 		to, err = r.revisionBefore(r.newest() + 1)
 		return to, "", err
 	}
-	runs, err := r.undoableRuns(1)
+	runs, err := r.undoableRuns(1, Selection{})
 	if err != nil || len(runs) == 0 {
 		return 0, "", err
 	}
@@ -164,10 +168,7 @@ func (r revisionList) defaultTarget(interrupted bool) (to int, failureNote strin
 
 // undoCommand returns the golem command line that brings a scroll back to a revision. Revision 0 is the empty scroll.
 func undoCommand(name string, revision int) string {
-	if revision == 0 {
-		return host.CommandText([]string{"golem", "destroy", "--name", name})
-	}
-	return host.CommandText([]string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision)})
+	return "golem " + Selection{}.UndoArgs(&PastRun{Lineage: name, Before: revision})
 }
 
 // revisionBefore returns the revision whose state the host had before the given one, or 0.
@@ -237,7 +238,11 @@ func (r revisionList) isFullRollback(rev *state.Revision) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return maps.Equal(contentIDs(is), contentIDs(was)), nil
+	if isEqual := maps.Equal(contentIDs(is), contentIDs(was)); !isEqual || !isLimitedRollback(rev) {
+		return isEqual, nil
+	}
+	keepsSource, err := r.keepsNewerSource(rev)
+	return !keepsSource, err
 }
 
 // reverseRenames sets moved_from on the glyphs that were renamed after the target revision, so that the rollback
