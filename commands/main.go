@@ -85,7 +85,11 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	// would inherit an ignored signal and their pipelines would never end.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	a := &app{ui: &ui.UI{Stdin: stdin, Stdout: stdout, Stderr: stderr}}
-	return int(a.reportError(a.run(ctx, args)))
+	err := a.run(ctx, args)
+	if errors.As(err, new(*command.UsageError)) && peekCommandName(a.args) == "apply" {
+		a.noteRejectedApply()
+	}
+	return int(a.reportError(err))
 }
 
 // withSystemDirs appends the standard directories to a PATH. cron's PATH lacks useradd and dpkg's helpers.

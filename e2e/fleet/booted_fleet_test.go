@@ -56,7 +56,7 @@ func (f *bootedFleet) atTerminal(hosts string, args ...string) (*exec.Cmd, *harn
 	f.t.Helper()
 	bin, _ := harness.Binary()
 	cmd := exec.Command(bin, append([]string{"--on", hosts}, args...)...)
-	cmd.Dir, cmd.Env = f.Dir, append([]string{"TERM=xterm"}, f.Env...)
+	cmd.Dir, cmd.Env = f.Dir, append([]string{"TERM=xterm", harness.StateHome(f.t)}, f.Env...)
 	return cmd, (&office{Box: &harness.Box{T: f.t}}).atTerminal(cmd)
 }
 

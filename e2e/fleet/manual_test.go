@@ -58,7 +58,7 @@ func (f *bootedFleet) shell(script string, questions int, env ...string) string 
 	bin, _ := harness.Binary()
 	cmd := exec.Command("sh", "-ec", script)
 	path := "PATH=" + f.Dir + "/bin:" + filepath.Dir(bin) + ":" + strings.TrimPrefix(f.Env[0], "PATH=")
-	cmd.Dir, cmd.Env = f.Dir, slices.Concat(f.Env, env, []string{"TERM=xterm", path})
+	cmd.Dir, cmd.Env = f.Dir, slices.Concat(f.Env, env, []string{"TERM=xterm", path, harness.StateHome(f.t)})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	term := (&office{Box: &harness.Box{T: f.t}}).atTerminal(cmd)
 	for asked := range questions {

@@ -82,7 +82,7 @@ func (f *rebootingFleet) on(code int, hosts string, args ...string) harness.Answ
 	var stdout, stderr machine.SyncBuffer
 	cmd := exec.CommandContext(f.t.Context(), bin, append([]string{"--on", hosts}, args...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = f.dir, &stdout, &stderr
-	cmd.Env = []string{"PATH=" + f.keys + ":" + os.Getenv("PATH"), "GOLEM_IDENTITY=example-key.txt"}
+	cmd.Env = []string{"PATH=" + f.keys + ":" + os.Getenv("PATH"), "GOLEM_IDENTITY=example-key.txt", harness.StateHome(f.t)}
 	harness.NoError(f.t, cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()

@@ -246,7 +246,7 @@ func TestEveryCommandOfTheJournalTakesOn(t *testing.T) {
 	harness.NoError(t, err)
 	o.apply(0, "web1,web2")
 	o.Write("hosts/web1/tree/etc/one", "by \xff hand\x1b[2J")
-	o.files("new", "")
+	o.files("new.hcl", "# not committed\n")
 	o.apply(0, "web1,web2", "--var", "v=2")
 
 	from := fmt.Sprintf("@%s %[1]s:%s at %s", machine, o.repo, bytes.TrimSpace(commit))

@@ -250,6 +250,8 @@ func TestATeamsWeek(t *testing.T) {
 	w.merge("three")
 	web3.Sh("mv /root/.ssh/authorized_keys /root/keys")
 	w.job(3, "apply")
+	web1.Holds("/etc/release", "one\n") // --rollback-all begins only if it can plan every host
+	w.sh(0, "ada", "golem --on web1,web2 apply --auto-approve --ff-only --no-repeat --batch 1 --rollback-all")
 	w.isTrue(3, "three", "three", "away")
 	web3.Sh("mv /root/keys /root/.ssh/authorized_keys; systemctl start golem-pull")
 	harness.Says(t, w.job(3, "status"), "golem-pull.service") // web1's unit is failed until its next run

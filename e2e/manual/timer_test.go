@@ -36,5 +36,10 @@ check "command" { run = ["sh", "-c", "! grep bad /etc/app.conf >>/run/outages"] 
 	m.Holds("/run/outages", "bad\n")
 	harness.ReportOf(t, harness.NewValidator(), m.Golem(3, "apply", "--auto-approve", "--no-repeat", "--json", "/etc/golem/host").Stdout)
 	pull("three", "0", "three")
+	m.Golem(0, "rollback", "--auto-approve") // the person's own apply has failed, and did not bring the timer's release
+	m.Holds("/etc/app.conf", "three")
+	m.Golem(0, "apply", "--auto-approve", "/etc/golem/host")
 	m.Sh("golem pause 'this fails no unit' && systemctl start golem.service")
+	m.Golem(0, "rollback", "--auto-approve") // the timer's refusal does not stop a person
+	m.Holds("/etc/app.conf", "one")
 }

@@ -104,7 +104,7 @@ func (env *Env) OpenHost() (err error) {
 	if env.Host, err = host.OpenHost(root); err != nil {
 		return err
 	}
-	if env.JournalPath, err = resolveJournalPath(env.Global.State, root); err != nil {
+	if env.JournalPath, err = ResolveJournalPath(env.Global.State, root); err != nil {
 		return err
 	}
 	env.Host.Running = env.JournalPath + state.RunningSuffix
@@ -116,8 +116,8 @@ func (env *Env) OpenHost() (err error) {
 	return nil
 }
 
-// resolveJournalPath returns the path given by --state, or else the default for the root and the user.
-func resolveJournalPath(given, root string) (string, error) {
+// ResolveJournalPath returns the path given by --state, or else the default for the root and the user.
+func ResolveJournalPath(given, root string) (string, error) {
 	const name = "golem/planroom.db"
 	switch {
 	case given != "":

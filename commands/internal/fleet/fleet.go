@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/notes"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -38,8 +39,9 @@ type Fleet struct {
 	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
-	SaveTo        string    // the path given to plan --out
-	SavedPlan     *PlanFile // the plan file given on the command line, or nil
+	SaveTo        string     // the path given to plan --out
+	SavedPlan     *PlanFile  // the plan file given on the command line, or nil
+	Call          notes.Call // for a rollback: where the user runs it
 
 	targets   []*target
 	programs  binaryCache
@@ -49,6 +51,11 @@ type Fleet struct {
 	sudo      sudoPassword
 	sudoTrial sudoTrial
 	isHalted  atomic.Bool // an "after" hook failed, so no further host is started
+
+	// prepareRollback sets these fields.
+	undoes      *apply.PastRun         // any host's run of the release that is undone, or nil
+	finishes    []notes.MissedRollback // the earlier rollbacks that this one finishes
+	needsNoHost bool                   // the failed apply changed no host, so an unreachable one is no failure
 
 	mu         sync.Mutex     // guards sources
 	sources    scrolls.Scroll // holds only the Files of all hosts' scrolls, for source snippets in errors
@@ -67,14 +74,15 @@ type Command struct {
 	Name            string // --name
 	Format          Format
 	Quiet           bool
-	Unattended      bool          // --auto-approve
-	ConfirmWithin   time.Duration // --confirm-within
-	UndoesNewestRun bool          // a rollback without --to
-	IsUndo          bool          // a destroy or a rollback, or the plan of one
-	IsUpgrade       bool          // the command acts on upgrades rather than a scroll
-	NoRepeat        bool          // --no-repeat
-	Reboots         bool          // --reboot
-	NamesScroll     bool          // the scroll comes from the command line, not from the inventory
+	Unattended      bool            // --auto-approve
+	ConfirmWithin   time.Duration   // --confirm-within
+	UndoesNewestRun bool            // a rollback without --to
+	Selection       apply.Selection // the release that such a rollback undoes
+	IsUndo          bool            // a destroy or a rollback, or the plan of one
+	IsUpgrade       bool            // the command acts on upgrades rather than a scroll
+	NoRepeat        bool            // --no-repeat
+	Reboots         bool            // --reboot
+	NamesScroll     bool            // the scroll comes from the command line, not from the inventory
 	ReadOnly        bool
 	ReadsInput      bool // the command reads standard input
 }
@@ -128,6 +136,7 @@ type target struct {
 	conn         *conn // nil between logins
 	command      Command
 	scroll       *packedScroll // nil if the command needs no scroll
+	scrollName   string        // set when the scroll is loaded
 	origin       state.Origin
 	clone        Clone
 	blocked      apply.Blocks  // leaves to skip because --no-repeat excludes them on another host
@@ -141,6 +150,10 @@ type target struct {
 	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
 	reboot *rebootStatus // nil unless a reboot was requested
+
+	// queryPastRuns sets these fields.
+	past            *apply.PastRuns
+	missedRollbacks []notes.MissedRollback
 
 	hasStarted   bool // a command that may change the host was sent
 	isUnaffected bool // the release that is rolled back did not change this host
@@ -200,6 +213,11 @@ func (f *Fleet) isLogging() bool {
 
 func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
 	return slices.DeleteFunc(slices.Clone(f.targets), func(t *target) bool { return !keep(t) })
+}
+
+// hasStarted reports whether any host was sent a command that may change it.
+func (f *Fleet) hasStarted() bool {
+	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.hasStarted })
 }
 
 func (f *Fleet) connect(ctx context.Context, t *target, fresh bool) (err error) {
@@ -276,6 +294,9 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
 	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
+	if t.past != nil {
+		o.ChosenAt = t.past.NewestRevision(c.Name)
+	}
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.SendEventLog = !o.SendProgress && !c.Quiet && c.Format == Text
 	if o.SavedPlanName != "" && !t.conn.hasPlan {

@@ -15,6 +15,7 @@ import (
 	"golem/commands/internal/status"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -30,6 +31,11 @@ type Clone struct {
 	Lacks string `json:",omitempty"`
 	// Unknown is the reason why git could not determine or compare the commit.
 	Unknown string `json:",omitempty"`
+	// DirtyFiles lists the scroll's files that differ from the commit. MarkDirty sets it.
+	DirtyFiles []string `json:",omitempty"`
+
+	topLevel string
+	changes  []string // all paths that git status lists, relative to topLevel; an untracked directory ends in a slash
 }
 
 // gitTimeout limits each git command. An apply can proceed without git's answer.
@@ -77,27 +83,21 @@ func ReadClone(ctx context.Context, dir string) Clone {
 	if _, err := exec.LookPath("git"); err != nil {
 		return Clone{Unknown: "git is not installed"}
 	}
-	changes, err := runGit(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind")
+	listing, err := runGit(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind", "--no-renames", "--untracked-files=normal", "-z")
 	if err != nil {
 		return Clone{Unknown: gitErrorText(err)}
 	}
-	commit, dirty := "", ""
-	for line := range strings.Lines(changes) {
-		if id, ok := strings.CutPrefix(line, "# branch.oid "); ok {
-			commit = strings.TrimSpace(id)
-		} else if !strings.HasPrefix(line, "#") {
-			dirty = "-dirty"
-		}
-	}
+	commit, changes := parseGitStatus(listing)
 	if !isCommitID(commit) {
 		return Clone{Unknown: "the repository has no commit yet"}
 	}
-	place, err := runGit(ctx, dir, "rev-parse", "--is-shallow-repository", "--show-prefix")
+	place, err := runGit(ctx, dir, "rev-parse", "--is-shallow-repository", "--show-toplevel", "--show-prefix")
 	if err != nil {
 		return Clone{Unknown: gitErrorText(err)}
 	}
-	shallow, path, _ := strings.Cut(place, "\n")
-	c := Clone{Checkout: state.Checkout{Commit: commit + dirty, Path: filepath.Clean(path)}, Shallow: shallow == "true"}
+	shallow, place, _ := strings.Cut(place, "\n")
+	topLevel, path, _ := strings.Cut(place, "\n")
+	c := Clone{Checkout: state.Checkout{Commit: commit, Path: filepath.Clean(path)}, Shallow: shallow == "true", topLevel: topLevel, changes: changes}
 	if root, err := runGit(ctx, dir, "rev-list", "--max-parents=0", "--first-parent", commit, "--"); err == nil && !c.Shallow {
 		c.Root = root
 	}
@@ -106,6 +106,38 @@ func ReadClone(ctx context.Context, dir string) Clone {
 	}
 	if log, err := runGit(ctx, dir, "rev-list", "--timestamp", fmt.Sprint("--max-count=", maxAncestors), commit, "--"); err == nil {
 		c.Ancestry = parseAncestry(log, c.Shallow)
+	}
+	return c
+}
+
+// parseGitStatus parses the output of git status --porcelain=v2 --branch --no-renames -z.
+func parseGitStatus(listing string) (commit string, changes []string) {
+	fieldCounts := map[string]int{"1": 9, "u": 11, "?": 2} // of a changed, an unmerged and an untracked entry
+	for entry := range strings.SplitSeq(listing, "\x00") {
+		kind, _, _ := strings.Cut(entry, " ")
+		if id, ok := strings.CutPrefix(entry, "# branch.oid "); ok {
+			commit = id
+		} else if fields := strings.SplitN(entry, " ", fieldCounts[kind]); len(fields) > 0 {
+			changes = append(changes, fields[len(fields)-1])
+		}
+	}
+	return commit, changes
+}
+
+// MarkDirty returns a copy of c whose commit ends in "-dirty" if git lists a file that the scroll's load depends on.
+func (c Clone) MarkDirty(ctx context.Context, scroll *scrolls.Scroll) Clone {
+	var candidates []string
+	for _, name := range scroll.InputsAmong(c.topLevel, c.changes) {
+		if strings.HasSuffix(name, "/") { // if git cannot list its files, the untracked directory itself counts
+			if files, err := runGit(ctx, c.topLevel, "--literal-pathspecs", "ls-files", "--others", "--exclude-standard", "-z", "--", name); err == nil {
+				candidates = append(candidates, strings.FieldsFunc(files, func(r rune) bool { return r == 0 })...)
+				continue
+			}
+		}
+		candidates = append(candidates, name)
+	}
+	if c.DirtyFiles = scroll.InputsAmong(c.topLevel, candidates); len(c.DirtyFiles) > 0 {
+		c.Commit += "-dirty"
 	}
 	return c
 }

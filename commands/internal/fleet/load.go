@@ -141,6 +141,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	if t.clone, err = f.cloneFor(ctx, t, scroll.Name, scroll.Dir); err != nil {
 		return err
 	}
+	t.clone, t.scrollName = t.clone.MarkDirty(ctx, scroll), scroll.Name
 	scroll.Source = machineName() + ":" + scroll.Source
 	scroll.Dir, t.command.Args = scroll.Source, []string{scroll.Source}
 	packed, files, err := scroll.Pack()

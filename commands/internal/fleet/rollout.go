@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/display"
+	"golem/commands/internal/notes"
 	"golem/plan"
 	"golem/reconcilers/port"
 )
@@ -86,6 +88,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		}
 		f.rollOut(ctx, batches)
 	}
+	f.recordMissedHosts(ctx)
 	f.progress.stop()
 	f.showResults()
 	notDone := f.filterTargets(func(t *target) bool {
@@ -93,7 +96,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		return t.hasFailed() || t.wasSkipped() || lacksSources
 	})
 	switch {
-	case ctx.Err() == nil && len(notDone) == 0:
+	case ctx.Err() == nil && (len(notDone) == 0 || f.needsNoHost):
 		return exitOK, nil
 	case ctx.Err() == nil && f.SavedPlan != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
 		return exitStale, nil
@@ -101,6 +104,17 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		return exitPartial, nil
 	}
 	return exitInterrupted, nil
+}
+
+// DescribeApply adds to c the scrolls of the finished Apply, and its id if it began to change a host.
+func (f *Fleet) DescribeApply(c notes.Call) notes.Call {
+	for _, t := range f.targets {
+		c = c.WithScroll(cmp.Or(t.scrollName, cmp.Or(t.firstOutcome, &Outcome{}).Scroll))
+	}
+	if f.hasStarted() {
+		c.Run = f.origin.Run
+	}
+	return c
 }
 
 // Outdated returns the first reason for which a host needs another apply after Apply, or "".

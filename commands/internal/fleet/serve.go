@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/notes"
 	"golem/commands/internal/status"
 	"golem/scrolls"
 	"golem/state"
@@ -176,10 +177,12 @@ func handleQuery(here LocalHost, r request, a *response) (readErr, failed error)
 		}
 	case r.QueryRuns != nil:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
-			a.Now = time.Now()
-			a.Runs, err = apply.ReadPastRuns(journal, *r.QueryRuns)
+			a.Now, a.MissedRollbacks = time.Now(), notes.BesideJournal(here.JournalPath).MissedRollbacks()
+			a.Runs, err = r.Selection.ReadPastRuns(journal, *r.QueryRuns)
 			return err
 		})
+	case r.RecordRollback != nil:
+		failed = notes.BesideJournal(here.JournalPath).RecordRollback(*r.RecordRollback)
 	case r.QueryCommit != nil:
 		failed = here.Journal(func(journal *state.Reader) error {
 			last, err := journal.LastApplied(*r.QueryCommit)

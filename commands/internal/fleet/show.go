@@ -116,7 +116,11 @@ func (f *Fleet) showPlans() error {
 		err = errors.Join(err, showBlock(out, g.targets, collapseRepeatedSections(sanitizeOutput([]byte(text)), joinNames(g.targets[:1]), shown)))
 	}
 	if spared := f.filterTargets(func(t *target) bool { return t.isUnaffected }); len(spared) > 0 && !f.Command.Quiet {
-		err = errors.Join(err, showBlock(out, spared, "No changes. The newest run changed nothing here."))
+		text := "No changes."
+		if f.undoes != nil || f.Command.IsUpgrade {
+			text += " The newest run changed nothing here."
+		}
+		err = errors.Join(err, showBlock(out, spared, text))
 	}
 	for _, note := range f.notes {
 		err = errors.Join(err, out.Say("%s", plan.Printable(note)), out.Printf("\n"))
@@ -306,7 +310,7 @@ func (f *Fleet) showJSON() error {
 		hosts[i] = h
 	}
 	doc := map[string]any{"format_version": plan.FormatVersion, "hosts": hosts}
-	if slices.ContainsFunc(f.targets, func(t *target) bool { return t.hasStarted }) {
+	if f.hasStarted() {
 		doc["run"] = f.origin.Run
 	}
 	if len(f.notes) > 0 {

@@ -84,6 +84,7 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 			f.markAssigned(ctx, hosts[i], t.InventoryEntry, load)
 		}
 	}
+	status.MarkRollbacks(hosts)
 	if expected == "" {
 		status.MarkBehind(hosts, isAncestor)
 	}

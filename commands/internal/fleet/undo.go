@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"golem/apply"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -19,7 +17,7 @@ import (
 // with --on, the start time is taken from the run ID, so that it does not depend on the host's clock.
 func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
 	asked := time.Now()
-	a, err := f.query(ctx, t, request{QueryRuns: &name})
+	a, err := f.query(ctx, t, request{QueryRuns: &name, Selection: f.Command.Selection})
 	if err == nil && a.Runs == nil {
 		err = errProtocol
 	}
@@ -36,111 +34,12 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 			}
 		}
 	}
+	t.past, t.missedRollbacks = a.Runs, a.MissedRollbacks
 	return a.Runs, nil
 }
 
 // maxClockSkew is how far a host's clock may be off before golem distrusts its timestamps for ordering releases.
 const maxClockSkew = time.Minute
-
-// prepareRollback sets each host's command so that all hosts roll back the same release.
-func (f *Fleet) prepareRollback(ctx context.Context) error {
-	if f.Command.IsUpgrade {
-		f.prepareUpgradeRollback(ctx)
-		return nil
-	}
-	if f.LoadScroll == nil && !f.Command.UndoesNewestRun {
-		return nil
-	}
-	pasts := make([]*apply.PastRuns, len(f.targets))
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
-		scroll, err := f.loadScroll(ctx, t)
-		if scroll != nil {
-			t.command.Name = scroll.Name
-		}
-		if t.err = err; err == nil && f.Command.UndoesNewestRun {
-			pasts[slices.Index(f.targets, t)], t.err = f.queryPastRuns(ctx, t, t.command.Name)
-		}
-	})
-	choice := apply.ChooseRollback(pasts, func(older, newer string) bool { return f.isAncestor(ctx, older, newer) })
-	if choice.Release == nil {
-		return nil // each host reports why there is nothing to roll back
-	}
-	hasEarlierRelease := slices.ContainsFunc(choice.Release, func(r *apply.PastRun) bool { return r != nil && r.Before > 0 })
-	canOffer := hasEarlierRelease && !f.Command.Unattended && isTerminal(f.Screen.Stdin)
-	undone := choice.Release
-	switch {
-	case choice.Failed != nil && !canOffer:
-		f.notes, undone = append(f.notes, choice.FailureNote(f.undoCommands(choice.Release))), choice.Failed
-	case choice.IsAmbiguous:
-		return port.WithHint("roll back: the hosts have different releases and a wrong clock, so golem cannot tell which is the newest",
-			"golem "+f.HostFlags+" history lists them; roll back only the hosts that have the bad one")
-	case choice.Failed != nil:
-		f.notes = append(f.notes, choice.FailureNote(""))
-	}
-	for i, t := range f.targets {
-		if pasts[i] != nil {
-			t.setUndoCommand(cmp.Or(undone[i], interruptedAttempt(pasts[i])), hasEarlierRelease)
-		}
-	}
-	f.noteUncertainHosts(cmp.Or(undone...))
-	return nil
-}
-
-// interruptedAttempt returns an interrupted run that recorded no change and so needs only crash recovery, or nil.
-func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
-	if i := slices.IndexFunc(past.Undoable, func(r apply.PastRun) bool { return r.IsInterrupted && !r.Changed }); i >= 0 {
-		return &past.Undoable[i]
-	}
-	return nil
-}
-
-// setUndoCommand sets t.command to undo the run r, or marks t unaffected if there is nothing to undo. If r first
-// installed the scroll on t, the undo is a destroy. That requires an earlier release on some host (hasEarlierRelease),
-// so that a rollback never removes a scroll from every host.
-func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
-	if r == nil || (!r.Changed && !r.IsInterrupted && r.Before == 0) {
-		t.isUnaffected = true
-		return
-	}
-	t.command.Name, t.origin.Undoes = r.Lineage, r.Origin.Run
-	if isRepairable := !r.Changed && !slices.Contains(t.command.Flags, "--no-observe=true"); isRepairable {
-		t.command.Flags = append(slices.Clip(t.command.Flags), "--no-observe") // repairing drift would hide the failure from golem status
-	}
-	if r.Before > 0 {
-		t.command.Flags = append(slices.Clip(t.command.Flags), fmt.Sprint("--to=", r.Before))
-	} else if hasEarlierRelease && r.IsFirst {
-		t.command.Words, t.origin.Undoes = []string{"destroy"}, cmp.Or(r.Origin.Run, "local")
-	}
-}
-
-// undoCommands returns a shell line that undoes a release. Revision numbers vary by host, so the line has one golem
-// command for each revision to roll back to.
-func (f *Fleet) undoCommands(release []*apply.PastRun) string {
-	groups := groupBy(f.targets, func(t *target) string {
-		switch r := release[slices.Index(f.targets, t)]; {
-		case r == nil:
-			return ""
-		case r.Before == 0:
-			return host.CommandText([]string{"destroy", "--name", r.Lineage})
-		default:
-			return host.CommandText([]string{"rollback", "--name", r.Lineage, "--to", fmt.Sprint(r.Before)})
-		}
-	})
-	commands := convertEach(groups, func(g *targetGroup) string { return "golem " + f.hostFlagsFor(g.targets) + " " + g.key })
-	return strings.Join(commands, "; ")
-}
-
-// noteUncertainHosts adds warnings about hosts that may still have the release that is being rolled back. The argument
-// is any host's run of that release.
-func (f *Fleet) noteUncertainHosts(undone *apply.PastRun) {
-	if away := f.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
-		f.notes = append(f.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
-	}
-	spared := f.filterTargets(func(t *target) bool { return t.isUnaffected })
-	if undone.Changed && !isCommitID(undone.Commit) && len(spared) > 0 {
-		f.notes = append(f.notes, "This release has no commit, or uncommitted changes, so golem cannot tell whether another run brought it to "+joinNames(spared)+".")
-	}
-}
 
 // prepareUpgradeRollback marks the hosts that the newest upgrade did not change as unaffected, so that they do not roll
 // back an older upgrade. Upgrades started without --on have no run ID, and all count as the same upgrade.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/notes"
 	"golem/commands/internal/status"
 	"golem/plan"
 	"golem/scrolls"
@@ -96,11 +97,14 @@ type request struct {
 	Data              *dataQuery         `json:",omitempty"`
 	QueryMissingFiles []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
 	QueryRuns         *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
+	Selection         apply.Selection    `json:",omitzero"`  // narrows QueryRuns
 	QueryCommit       *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
 	QueryClones       bool               `json:",omitempty"` // asks for the AppliedClones
 	QueryReboot       bool               `json:",omitempty"` // asks for the progress of the last reboot
 	QueryOutcome      string             `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
 	Order             *JobOptions        `json:",omitempty"`
+	// RecordRollback asks the host to store or remove this note.
+	RecordRollback *notes.MissedRollback `json:",omitempty"`
 	// Scroll is the encoded scroll for this and all later commands on the connection.
 	Scroll json.RawMessage `json:",omitempty"`
 }
@@ -128,6 +132,8 @@ type response struct {
 	Now     time.Time             `json:",omitzero"` // the host's clock, sent with Runs
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`
+
+	MissedRollbacks []notes.MissedRollback `json:",omitempty"` // sent with Runs
 }
 
 // JobOptions holds the options with which the remote golem runs a command.
@@ -136,9 +142,10 @@ type JobOptions struct {
 	Clone            Clone `json:",omitzero"`
 	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
 	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
-	// for a rollback in which the user gave no --to.
+	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
 	Blocked         apply.Blocks `json:",omitempty"`
 	IsPlainRollback bool         `json:",omitempty"`
+	ChosenAt        int          `json:",omitempty"`
 	// LoadError is why the scroll did not load. The run fails with it, so that golem status shows the failure.
 	LoadError string `json:",omitempty"`
 	// StopAfterPlan ends the job after planning. To apply that plan, send a second job with ApprovedPlan set to the first

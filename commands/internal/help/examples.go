@@ -43,7 +43,7 @@ var examples = []struct {
 		"golem upgrade --auto-approve --quiet --reboot   # from a timer",
 	}},
 	{"golem rollback", []string{
-		"golem rollback              # to the previous revision",
+		"golem rollback              # undo the newest release",
 		"golem rollback --to web@1",
 	}},
 	{"golem status", []string{

@@ -95,6 +95,7 @@ func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 	env.Host.PullsImages = opts.pull
 	r := newRunner(env, opts)
 	err := r.supervise(ctx, r.apply)
+	r.noteLocalApply(err)
 	opts.printOutdated(env, r.planner.loader, r.outdated)
 	return err
 }

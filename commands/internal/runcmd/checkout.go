@@ -46,7 +46,7 @@ func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g go
 	default:
 		var match status.Match
 		match, err = status.ReadMatch(pl.env.JournalPath, journal, g.lineage)
-		c = fleet.ReadClone(ctx, g.scroll.Dir).CompareWithHost(ctx, g.scroll.Dir, last.Run.Checkout.Commit, match.Commit)
+		c = fleet.ReadClone(ctx, g.scroll.Dir).CompareWithHost(ctx, g.scroll.Dir, last.Run.Checkout.Commit, match.Commit).MarkDirty(ctx, g.scroll)
 	}
 	pl.clone = c
 	return last, c, cmp.Or(err, ctx.Err())
@@ -109,7 +109,7 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	}
 	if g.rollbackTo != nil {
 		p.Notes = append(p.Notes, g.notes...)
-		return describeRollback(pl.env, journal, p)
+		return describeRollback(pl.env, journal, g, p)
 	}
 	if g.destroy {
 		return nil
@@ -119,11 +119,29 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	} else if old != nil && last.Run.Checkout.Commit != "" {
 		prependWarning(p, "git", port.Sentence(fmt.Errorf("%s. The plan may undo that work; %s", old.why, old.advice)))
 	}
+	if len(clone.DirtyFiles) > 0 {
+		p.Notes = append(p.Notes, fmt.Sprintf("Not committed: %s. golem records this release as %s.", port.SomeNames(clone.DirtyFiles), plan.ShortCommit(clone.Commit)))
+	}
+	if err := noteUndoneCommit(journal, last, p); err != nil {
+		return err
+	}
 	isNewHere := last.Number == 0 || last.Run.Command == "destroy"
 	if isNewHere && pl.env.Job != nil && pl.env.Job.IsScrollAssigned {
 		return warnOfOtherScrolls(journal, p)
 	}
 	return nil
+}
+
+// noteUndoneCommit says in p.Notes if the plan applies a commit that the last applied revision has rolled back.
+func noteUndoneCommit(journal historyReader, last *state.Revision, p *plan.Plan) error {
+	if last.Run.Command != state.CommandRollback {
+		return nil
+	}
+	all, err := journal.Revisions(p.Name)
+	if status.ReadReleases(all, status.Match{}).HasUndone(status.Release{Commit: p.Checkout.Commit}) {
+		p.Notes = append(p.Notes, "Commit "+plan.ShortCommit(p.Checkout.Commit)+" was rolled back on this host, and this plan applies it again.")
+	}
+	return err
 }
 
 // prependWarning puts a warning about the whole plan before the warnings about single glyphs.

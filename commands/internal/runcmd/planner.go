@@ -72,6 +72,7 @@ type goal struct {
 	destroy    bool
 	rollbackTo *apply.Back // nil unless the run is a rollback
 	notes      []string    // messages to add to a rollback's plan
+	chosenAt   int         // the newest revision when golem chose rollbackTo; 0 if the user chose it
 
 	isTry, isLiveTry bool // golem try, and its --live
 

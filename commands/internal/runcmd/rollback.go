@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -12,16 +13,16 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
+	"golem/commands/internal/notes"
 	"golem/commands/internal/remote"
-	"golem/plan"
 	"golem/scrolls"
-	"golem/state"
 )
 
 type rollbackOptions struct {
 	runOptions
-	to command.Optional[string]
+	to, commit command.Optional[string]
 }
 
 // RollbackCommand defines golem rollback.
@@ -36,31 +37,52 @@ func RollbackCommand() *command.Spec {
 			"them brings the newer version back.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
+			command.OptionalFlag(&opts.commit, "commit", "undo only the release of `COMMIT`, like HEAD"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
 		}, opts.commonFlags(), opts.reboot.flags()),
 		TakesScroll: true, OnForgottenSudo: command.Warn,
-		Prepare: opts.prepareUpgrade, Run: opts.run, RunRemote: opts.runRemote,
+		Prepare: opts.checkFlags, Run: opts.run, RunRemote: opts.runRemote,
 	}
 }
 
+func (opts *rollbackOptions) checkFlags(env *command.Env) error {
+	switch {
+	case !opts.commit.IsSet:
+	case opts.commit.Value == "":
+		return env.Usagef("--commit needs a commit, like HEAD")
+	case opts.to.IsSet, opts.upgrade.enabled:
+		return env.RejectFlags("--commit does not go with --%s", "to", "upgrade")
+	}
+	return opts.prepareUpgrade(env)
+}
+
+// selection returns the flags that choose the release. It resolves --commit in the clone of PATH, or else of dir.
+func (opts *rollbackOptions) selection(ctx context.Context, env *command.Env, dir string) (apply.Selection, error) {
+	commit, err := fleet.ResolveCommit(ctx, opts.commit.Value, fleet.ScrollDir(cmp.Or(env.Args.First(), dir)), ".")
+	return apply.Selection{Commit: commit, Choice: opts.choice()}, err
+}
+
 func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
+	if err := opts.checkJSONApproval(env); err != nil {
+		return err
+	}
 	r := newRunner(env, &opts.runOptions)
+	r.isPlainRollback = !opts.upgrade.enabled && (!opts.to.IsSet || (env.Job != nil && env.Job.IsPlainRollback))
 	return r.supervise(ctx, func(ctx context.Context) error {
 		setGCPace(gcPace{minGrowth: growthWhileLoading})
-		g, err := opts.findGoal(ctx, env, r.planner.loader)
+		g, whyNot, err := opts.chooseGoal(ctx, r)
 		if err != nil {
 			return err
 		}
 		if g.policies, err = env.HostPolicies(); err != nil {
 			env.UI.PrintError(err) // a broken golem.hcl must not block the rollback that would repair it
 		}
-		r.isPlainRollback = g.rollbackTo != nil && (!opts.to.IsSet || (env.Job != nil && env.Job.IsPlainRollback))
-		if isAtTerminal := env.Job == nil && !opts.isUnattended() && env.UI.CanAsk(); isAtTerminal && r.isPlainRollback {
-			if err := offerEarlierRelease(env, &g); err != nil {
-				return err
-			}
+		if whyNot != "" {
+			err = r.reportNothingToUndo(g.lineage, whyNot)
+		} else {
+			err = r.execute(ctx, g)
 		}
-		if err := r.execute(ctx, g); err != nil {
+		if err != nil {
 			return err
 		}
 		if isSilent := env.UI.Quiet && !env.UI.JSON && !r.report.Ran(); isSilent && len(r.report.Notes) > 0 {
@@ -70,31 +92,29 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// offerEarlierRelease handles a rollback after a failed run that changed nothing: it makes g undo the release applied
-// before that run. Call it only if a person will approve the plan.
-func offerEarlierRelease(env *command.Env, g *goal) error {
-	return env.WithReader(func(journal *state.Reader) error {
-		past, err := apply.ReadPastRuns(journal, g.lineage)
-		if choice := apply.ChooseRollback([]*apply.PastRuns{past}, nil); choice.Failed != nil && choice.Release[0].Before > 0 {
-			g.rollbackTo.To, g.notes = choice.Release[0].Before, []string{choice.FailureNote("")}
-		}
-		return err
-	})
-}
-
-// describeRollback lists in p.Notes the undone revisions that have a git commit or were applied by another user.
-func describeRollback(env *command.Env, journal historyReader, p *plan.Plan) error {
-	undone, err := apply.UndoneRevisions(journal, p.Name, p.Back)
-	var texts []string
-	for _, rev := range undone {
-		if rev.Run.Checkout.Commit != "" || env.UserOf(rev.Run) != env.UserOf(env.NewRun("", nil)) {
-			texts = append(texts, describeRevision(env, rev))
+// chooseGoal is like findGoal, and also chooses the release if the user gave no --to. whyNot is set if the rollback
+// must change nothing.
+func (opts *rollbackOptions) chooseGoal(ctx context.Context, r *runner) (g goal, whyNot string, err error) {
+	selection, err := opts.selection(ctx, r.env, ".")
+	if err != nil {
+		return g, "", err
+	}
+	g, err = opts.findGoal(ctx, r.env, r.planner.loader)
+	isUnattendedPlain := r.isPlainRollback && selection.Commit == "" && !r.canOffer()
+	switch {
+	case isUnattendedPlain && errors.As(err, new(*scrolls.Diagnostics)) && r.hasApplyFailed(""):
+		return g, notes.FailedApplyText + " " + notes.GoFurtherText("", ""), nil
+	case err != nil || !r.isPlainRollback:
+		return g, "", err
+	case opts.to.IsSet: // the controller of --on has chosen
+		g.chosenAt = r.env.Job.ChosenAt
+	default:
+		if whyNot, err = r.chooseRelease(&g, selection); err != nil {
+			return g, "", err
 		}
 	}
-	if len(texts) > 0 {
-		p.Notes = append(p.Notes, "This rolls back "+strings.Join(slices.Compact(texts), "; and ")+".")
-	}
-	return err
+	err = r.excludeUndoneKeys(&g)
+	return g, whyNot, err
 }
 
 func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) error {
@@ -110,7 +130,10 @@ func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) er
 	if err != nil {
 		return err
 	}
-	f.Command.UndoesNewestRun = !opts.to.IsSet
+	if f.Command.Selection, err = opts.selection(ctx, env, f.Dir); err != nil {
+		return err
+	}
+	f.Command.UndoesNewestRun, f.Call = !opts.to.IsSet, newCall(env)
 	return remote.ExitError(f.Apply(ctx))
 }
 

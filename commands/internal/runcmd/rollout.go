@@ -79,11 +79,14 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 }
 
 // applyRemote runs apply, destroy or upgrade on the hosts of --on.
-func (opts *runOptions) applyRemote(ctx context.Context, env *command.Env) error {
+func (opts *runOptions) applyRemote(ctx context.Context, env *command.Env) (err error) {
 	if err := opts.checkJSONApproval(env); err != nil {
 		return err
 	}
 	f, err := opts.newRollout(ctx, env)
+	if opts.appliesScroll() {
+		defer func() { noteRemoteApply(env, f, err) }()
+	}
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
@@ -71,23 +72,38 @@ func (r *runner) matchAfterRun(ctx context.Context) (status.Match, error) {
 	case r.env.Job != nil && g.saved == nil:
 		r.planner.clone = r.env.Job.Clone
 	default:
-		if g.scroll == nil { // the plan came from the cache
-			path, _, err := r.planner.loader.LocalScroll(ctx)
+		if isKnown, err := r.isHeadStamped(ctx, before); err != nil || isKnown {
+			return before, err
+		}
+		if g.scroll == nil { // the plan came from the cache, and only a load tells which files make the commit dirty
+			scroll, err := r.planner.loader.Load(ctx)
 			if err != nil {
 				return before, err
 			}
-			g = goal{lineage: p.Name, scroll: &scrolls.Scroll{Dir: fleet.ScrollDir(path)}}
-		}
-		if g.saved == nil {
-			if head := fleet.HeadCommit(ctx, g.scroll.Dir); head == "" || (head == before.Commit && before.Revision == p.Revision) {
-				return before, nil
-			}
+			g = goal{lineage: p.Name, scroll: scroll}
 		}
 		if err := r.planner.loadClone(ctx, g); err != nil {
 			return before, err
 		}
 	}
 	return r.advanceMatch(before)
+}
+
+// isHeadStamped reports whether a run with nothing to do has no new commit to record.
+func (r *runner) isHeadStamped(ctx context.Context, stamped status.Match) (bool, error) {
+	if r.goal.saved != nil {
+		return false, nil
+	}
+	scroll := r.goal.scroll
+	if scroll == nil { // the plan came from the cache, so a file that was dirty still is
+		path, _, err := r.planner.loader.LocalScroll(ctx)
+		if err != nil {
+			return false, err
+		}
+		scroll, stamped.Commit = &scrolls.Scroll{Dir: fleet.ScrollDir(path)}, strings.TrimSuffix(stamped.Commit, "-dirty")
+	}
+	head := fleet.HeadCommit(ctx, scroll.Dir)
+	return head == "" || (head == stamped.Commit && stamped.Revision == r.report.Plan.Revision), nil
 }
 
 // advanceMatch returns the git commit that the host now matches, normally the commit just applied. If the run changed

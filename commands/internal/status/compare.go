@@ -14,6 +14,7 @@ import (
 type Origin struct {
 	Source   string // the scroll's path
 	Checkout state.Checkout
+	Releases Releases
 	Ancestry // the history of Scroll.MatchesCommit
 }
 
@@ -36,13 +37,20 @@ func MarkBehind(hosts []*Host, isAncestor func(older, newer string) bool) {
 	}
 	for _, h := range hosts {
 		for _, s := range h.Scrolls {
-			h.compareWithOthers(s, distinct[s.Name], precedes)
+			wanted := slices.DeleteFunc(slices.Clone(distinct[s.Name]), Scroll.hasMissedRollback)
+			if p := compareWithOthers(s, wanted, precedes); p != nil {
+				h.Problems = append(h.Problems, *p)
+			} else if p := compareWithOthers(s, distinct[s.Name], precedes); p != nil {
+				p.Text, p.Next, p.isOnlyInJSON = p.Text+", which was rolled back", correctFirst, true
+				h.Problems = append(h.Problems, *p)
+			}
 		}
 		h.sortProblems()
 	}
 }
 
-func (h *Host) compareWithOthers(s Scroll, others []Scroll, precedes func(a, b Scroll) bool) {
+// compareWithOthers returns a Behind or a Differs problem of s, or nil.
+func compareWithOthers(s Scroll, others []Scroll, precedes func(a, b Scroll) bool) *Problem {
 	own, newest, unrelated := s.lastCommit(), s, ""
 	for _, other := range others {
 		switch {
@@ -54,10 +62,14 @@ func (h *Host) compareWithOthers(s Scroll, others []Scroll, precedes func(a, b S
 		}
 	}
 	if newer := newest.lastCommit(); newer != own {
-		h.AddProblem(Behind, s.Name, fmt.Sprintf("it has commit %s, and another host the newer %s", plan.ShortCommit(own), plan.ShortCommit(newer)), "golem plan")
-	} else if unrelated != "" {
-		h.AddProblem(Differs, s.Name, fmt.Sprintf("golem cannot tell whether commit %s is older than another host's %s", plan.ShortCommit(own), plan.ShortCommit(unrelated)), "golem status --expect HEAD")
+		text := fmt.Sprintf("it has commit %s, and another host the newer %s", plan.ShortCommit(own), plan.ShortCommit(newer))
+		return &Problem{Kind: Behind, Scroll: s.Name, Text: text, Next: "golem plan"}
 	}
+	if unrelated != "" {
+		text := fmt.Sprintf("golem cannot tell whether commit %s is older than another host's %s", plan.ShortCommit(own), plan.ShortCommit(unrelated))
+		return &Problem{Kind: Differs, Scroll: s.Name, Text: text, Next: "golem status --expect HEAD"}
+	}
+	return nil
 }
 
 // lastCommit returns the fully applied commit, or else the partly applied one, without "-dirty".
@@ -92,7 +104,11 @@ func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) 
 		case isAncestor(s.MatchesCommit, commit):
 			kind = Behind
 		}
-		h.AddProblem(kind, s.Name, text+"; expected "+plan.ShortCommit(commit), "golem plan")
+		text, next := text+"; expected "+plan.ShortCommit(commit), "golem plan"
+		if s.isUndoneAnywhere(commit) {
+			text, next = text+", which was rolled back", correctFirst
+		}
+		h.AddProblem(kind, s.Name, text, next)
 	}
 	h.sortProblems()
 	h.OK = h.OK && !h.isOutdated()

@@ -18,6 +18,10 @@ func UnreachableHost(why, next string) *Host {
 // PrintFleet prints a row for each host and scroll, and then each distinct problem. nextFor adapts a suggested command
 // to the hosts with the given indexes.
 func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, hosts []int) string) error {
+	hosts = slices.Clone(hosts)
+	for i, h := range hosts {
+		hosts[i] = h.forText()
+	}
 	var rows []row
 	failing, outdated := 0, 0
 	for _, h := range hosts {
@@ -77,7 +81,7 @@ func mergeProblems(hosts []*Host) (all []*sharedProblem) {
 			case Reboot:
 				p.Text = "a reboot is wanted"
 			}
-			gist := Problem{p.Kind, p.Scroll, apply.Gist(p.Text), p.Next}
+			gist := Problem{Kind: p.Kind, Scroll: p.Scroll, Text: apply.Gist(p.Text), Next: p.Next}
 			if byGist[gist] == nil {
 				byGist[gist] = &sharedProblem{Problem: p}
 				all = append(all, byGist[gist])

@@ -18,6 +18,8 @@ type Problem struct {
 	Scroll string      `json:"scroll,omitempty"`
 	Text   string      `json:"text"`
 	Next   string      `json:"next,omitempty"`
+
+	isOnlyInJSON bool // the text shows a Rollback instead
 }
 
 // A ProblemKind is a category of problems. Its value is also the label in text output.
@@ -37,6 +39,10 @@ const (
 	Behind     ProblemKind = "behind"
 	Differs    ProblemKind = "differs"
 
+	// JSON has these two as Rollback.State, and not as problems.
+	MissedRollback ProblemKind = "missed_a_rollback"
+	RolledBack     ProblemKind = "rolled_back"
+
 	Confirm   ProblemKind = "confirm"
 	Effect    ProblemKind = "effect"
 	Paused    ProblemKind = "paused"
@@ -48,19 +54,22 @@ const (
 	Note      ProblemKind = "note"
 )
 
-var kindsBySeverity = [...]ProblemKind{NoAnswer, Undo, Check, Unit, Failed, Drift, NotApplied, Behind, Differs, Confirm, Effect, Paused, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note}
+var kindsBySeverity = [...]ProblemKind{
+	NoAnswer, Undo, Check, Unit, Failed, Drift, MissedRollback, NotApplied, Behind, Differs,
+	Confirm, Effect, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
+}
 
 func (k ProblemKind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 
 func (k ProblemKind) isFailure() bool { return k.rank() <= Drift.rank() }
 
-func (k ProblemKind) isOutdated() bool { return k == NotApplied || k == Behind || k == Differs }
+func (k ProblemKind) isOutdated() bool { return !k.isFailure() && k.rank() <= Differs.rank() }
 
 func (k ProblemKind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
 
 // AddProblem records a problem. scroll is "" if the problem affects the whole host.
 func (h *Host) AddProblem(kind ProblemKind, scroll, text, next string) {
-	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
+	h.Problems = append(h.Problems, Problem{Kind: kind, Scroll: scroll, Text: text, Next: next})
 }
 
 // timerUnit is the service that golem's systemd timer starts. Its state is the only evidence of a run that failed

@@ -4,7 +4,7 @@
 // status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several
 // hosts, and metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available
 // upgrades, and pause.go stores the pause (ADR 0105). match.go finds the commit that a host matches, and compare.go
-// compares it with other hosts or with --expect.
+// compares it with other hosts or with --expect. rollback.go finds the hosts that made or missed a rollback.
 package status
 
 import (
@@ -55,9 +55,12 @@ type Scroll struct {
 	// MatchesCommit is the commit whose scroll is fully applied, even if applying it changed nothing. It may be empty.
 	MatchesCommit string            `json:"matches_commit"`
 	Checkouts     []ManagedCheckout `json:"checkouts"`
+	Rollback      *Rollback         `json:"rollback,omitempty"`
 
 	Origin     Origin `json:"-"`
 	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
+
+	rolledBack []Releases // of all hosts that have rolled this scroll back
 }
 
 // A ManagedCheckout is a working tree that a git glyph manages, with the commit that golem last checked out there.

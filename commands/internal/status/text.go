@@ -14,7 +14,9 @@ import (
 )
 
 // PrintText prints the status of one host.
-func (h *Host) PrintText(out *plan.Printer) error {
+func (h *Host) PrintText(out *plan.Printer) error { return h.forText().printText(out) }
+
+func (h *Host) printText(out *plan.Printer) error {
 	err := out.Printf("%s · %s\n\n", out.Bold("golem status"), plan.Printable(h.Name))
 	var rows []row
 	for _, s := range h.Scrolls {
@@ -41,7 +43,7 @@ func (h *Host) scrollRow(s Scroll) row {
 	if len(kinds) > 0 {
 		rank = kinds[0].rank()
 	}
-	kinds = slices.DeleteFunc(kinds, func(k ProblemKind) bool { return k.rank() > Paused.rank() })
+	kinds = slices.DeleteFunc(kinds, func(k ProblemKind) bool { return k.rank() > RolledBack.rank() })
 	switch len(kinds) {
 	case 0:
 	case 1:

@@ -94,6 +94,7 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	err = env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
 	h.Time = status.NormalizeTime(command.Now())
 	h.DeriveProblems()
+	status.MarkRollbacks([]*status.Host{h})
 	if expected != "" {
 		h.Expect(expected, func(older, newer string) bool { return fleet.IsAncestor(ctx, ".", older, newer) })
 	}
@@ -208,7 +209,8 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	last, err2 := c.journal.LastApplied(scroll.Name)
 	match, err3 := status.ReadMatch(c.env.JournalPath, c.journal, scroll.Name)
 	checkouts, err4 := c.checkoutsOf(scroll.Name)
-	if err := cmp.Or(err1, err2, err3, err4); err != nil {
+	revisions, err5 := c.journal.Revisions(scroll.Name)
+	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
 	hasGlyphs := slices.ContainsFunc(c.snap.Applied, func(a state.Applied) bool { return a.Lineage == scroll.Name })
@@ -219,7 +221,7 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	own := status.Scroll{
 		Name: scroll.Name, Revision: c.snap.Revision(scroll.Name), LastRun: *run, Drift: c.driftOf(ctx, scroll.Name),
 		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{}, MatchesCommit: match.Commit, Checkouts: checkouts,
-		Origin: status.Origin{Source: c.snap.Lineages[scroll.Name].Source, Ancestry: match.Ancestry},
+		Origin: status.Origin{Source: c.snap.Lineages[scroll.Name].Source, Ancestry: match.Ancestry, Releases: status.ReadReleases(revisions, match)},
 	}
 	if last != nil {
 		own.Origin.Checkout = last.Run.Checkout

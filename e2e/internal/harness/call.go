@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,6 +39,9 @@ func (c Call) Golem(t *testing.T, args ...string) Answer {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr, cmd.Dir = &stdout, &stderr, c.Dir
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TERM=dumb", "HOME=/nonexistent"}, c.Env...)
+	if slices.Contains(args, "--on") && c.Uid == 0 {
+		cmd.Env = slices.Insert(cmd.Env, 0, StateHome(t))
+	}
 	if c.Stdin != "" {
 		cmd.Stdin = strings.NewReader(c.Stdin)
 	}
@@ -50,6 +54,13 @@ func (c Call) Golem(t *testing.T, args ...string) Answer {
 		t.Fatal(err)
 	}
 	return Answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// StateHome returns an environment variable that gives a test its own directory for the notes of golem --on.
+func StateHome(t testing.TB) string {
+	dir := filepath.Join(Tools, "state", fmt.Sprintf("%p", t))
+	t.Cleanup(func() { NoError(t, os.RemoveAll(dir)) })
+	return "XDG_STATE_HOME=" + dir
 }
 
 // Must runs the binary and wants an exit code.

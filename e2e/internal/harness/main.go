@@ -70,6 +70,9 @@ func run(m *testing.M) int {
 	if Tools, err = os.MkdirTemp("", fmt.Sprintf("golem-e2e-%d-tools-", os.Getpid())); err == nil {
 		err = os.Chmod(Tools, 0o755)
 	}
+	if err == nil { // a golem that inherits the environment must leave no notes in the user's home
+		err = os.Setenv("XDG_STATE_HOME", Tools+"/state")
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -65,7 +65,7 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
           AGE_KEY: ${{ secrets.AGE_KEY }}
-      - run: golem --on @all apply --auto-approve --ff-only --no-repeat --batch 1 --lock-timeout 5m
+      - run: golem --on @all apply --auto-approve --ff-only --no-repeat --batch 1 --rollback-all --lock-timeout 5m
 
   status:
     if: github.event_name == 'schedule'
