@@ -221,18 +221,24 @@ file "settings" {
 
 # Both sh and systemd read this file.
 file "env" {
-  path    = "${local.dir}/env"
-  mode    = "0600"
-  diff    = "brief"
-  content = join("", [for name, value in local.env : value == null ? "" : "${name}=\"${replace(value, "/[\"$`\\\\]/", "\\$0")}\"\n"])
+  path = "${local.dir}/env"
+  mode = "0600"
+  diff = "brief"
+  content = join("", [
+    for name in nonsensitive(keys(local.env)) : # a plan names the variables that change
+    nonsensitive(local.env[name] == null) ? "" : "${name}=\"${replace(local.env[name], "/[\"$`\\\\]/", "\\$0")}\"\n"
+  ])
 }
 
 file "build-env" {
-  when    = length(local.build_env) > 0
-  path    = "${local.dir}/build-env"
-  mode    = "0600"
-  diff    = "brief"
-  content = join("", [for name, value in var.build_env : value == null ? "unset ${name}\n" : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+  when = length(local.build_env) > 0
+  path = "${local.dir}/build-env"
+  mode = "0600"
+  diff = "brief"
+  content = join("", [
+    for name in nonsensitive(keys(var.build_env)) :
+    nonsensitive(var.build_env[name] == null) ? "unset ${name}\n" : "export ${name}='${replace(var.build_env[name], "'", "'\\''")}'\n"
+  ])
 }
 
 file "files" {
