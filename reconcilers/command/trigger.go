@@ -40,7 +40,9 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 func caveatOf(w *port.World, g *scrolls.Glyph) string {
 	isRollback := len(w.TakenBack) > 0
 	switch {
-	case hasUndo(g) || captures(g):
+	case w.RollsBack && IsHandler(g):
+		return "it loads the restored files"
+	case hasUndo(g) || captures(g) || IsHandler(g):
 		return ""
 	case !isRollback:
 		return "cannot be undone"
