@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -44,6 +45,9 @@ func (pl *planner) markPending(t Trigger, because scrolls.Key) {
 	if d == nil {
 		d = &Due{Trigger: t}
 		pl.pendingTriggers[t.ID()] = d
+	}
+	if len(d.Because) == 0 {
+		d.firstCause = reconcilers.Description(pl.plan.InForce(because))
 	}
 	d.Because = append(d.Because, because)
 }

@@ -58,6 +58,8 @@ type Due struct {
 	Late bool
 	// Effect is the predicted effect of firing, or nil if there is none.
 	Effect *port.UnitEffect
+
+	firstCause string // the description of the command Because[0], or ""
 }
 
 // listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. It then
@@ -330,6 +332,9 @@ func (d *Due) reason() string {
 	case 0:
 		return "pending since an earlier run"
 	case 1:
+		if d.firstCause != "" {
+			return `after "` + d.firstCause + `"`
+		}
 		return string(d.Because[0]) + " changes"
 	default:
 		return string(d.Because[0]) + " and " + Count(n-1, "other changes", "others change")
