@@ -2,7 +2,6 @@ package cli
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,10 +12,9 @@ import (
 func TestAPlanOnlyCountsTheMinorPartsOfAModule(t *testing.T) {
 	t.Parallel()
 	b := harness.NewBox(t)
-	b.Write("/etc/found", "x")
-	b.Write("/etc/replaced", "old")
-	module := filepath.Join(t.TempDir(), "main.hcl")
-	b.Must(os.WriteFile(module, []byte(`
+	b.Must(os.WriteFile(b.Tree+"/etc/found", []byte("x"), 0o644))
+	b.Must(os.WriteFile(b.Tree+"/etc/replaced", []byte("old"), 0o644))
+	b.Write("m/main.hcl", `
 data "file" "source" { path = "/etc/found" }
 file "all" {
   for_each = toset(["found", "replaced", "helper"])
@@ -26,9 +24,8 @@ file "all" {
 }
 file "/etc/settings" { content = "y" }
 check "command" { run = ["true"] }
-`), 0o644))
+`)
 	b.Declare(`scroll "m" { source = "./m" }`)
-	b.Must(os.Rename(filepath.Dir(module), filepath.Join(filepath.Dir(b.Scroll), "m")))
 	isShort := func(output string) {
 		t.Helper()
 		plan, _, _ := strings.Cut(output, "Plan:")

@@ -151,3 +151,24 @@ func testAGigabyteOfOutputCostsNoMemory(t *testing.T, m *machine.Machine) {
 		t.Errorf("golem's memory peaked at %q: %v", peak, err)
 	}
 }
+
+func testOutputReachesTheCallerAndOutlivesACrash(t *testing.T, m *machine.Machine) {
+	const answer = `command "answer" { run = ["expr", "40", "+", "2"] }` + "\n"
+	m.Declare(answer + `command "crash" {
+  run  = ["sh", "-c", "kill -9 $PPID"]
+  undo = ["echo", "cleaned"]
+}`)
+	m.Sh("! golem apply --auto-approve " + machine.Site)
+	m.Run("golem", "recover") // it reports that "answer" has no undo
+	harness.SaysAll(t, m.Golem(0, "show", "--log").Stdout, "| 42", "| cleaned")
+
+	m.Sh(`mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys
+systemctl start ssh; ssh-keyscan -T 60 127.0.0.1 >known_hosts 2>/dev/null`)
+	m.Declare(answer)
+	harness.Says(t, m.Sh("TERM=xterm script -qec 'golem --on root@127.0.0.1 apply --auto-approve --verbose "+machine.Site+"' /dev/null"), "web: | 42")
+	harness.Says(t, m.Golem(0, "--on", "root@127.0.0.1", "show", "--log").Stdout, "| 42")
+
+	// The command ends only when the terminal has shown its line.
+	m.Declare(`command "build" { run = ["sh", "-c", "expr 40 + 3; until grep -q '| 4[3]' /srv/other; do sleep 0.1; done"] }`)
+	m.Sh("TERM=xterm script -qefc 'golem apply --auto-approve " + machine.Site + "' /srv/other")
+}

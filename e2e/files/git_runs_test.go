@@ -16,6 +16,7 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 		machine.Rule{Name: "ASlowSourceLeavesTheIDs", Test: testASlowSourceLeavesTheIDs},
 		machine.Rule{Name: "ADescriptionReplacesTheCommandLine", Test: testADescriptionReplacesTheCommandLine},
 		machine.Rule{Name: "OutputStaysWithItsRevision", Test: testOutputStaysWithItsRevision},
+		machine.Rule{Name: "OutputReachesTheCallerAndOutlivesACrash", Test: testOutputReachesTheCallerAndOutlivesACrash},
 		machine.Rule{Name: "AGigabyteOfOutputCostsNoMemory", Test: testAGigabyteOfOutputCostsNoMemory},
 		machine.Rule{Name: "RollbackReturnsToTheCommit", Test: testRollbackReturnsToTheCommit},
 		machine.Rule{Name: "TheTimerDoesNotBringARolledBackCommitBack", Test: testTheTimerDoesNotBringARolledBackCommitBack},
