@@ -72,7 +72,7 @@ func mergeRanges(all []hiddenRange) []hiddenRange {
 }
 
 // alwaysSecretArguments are the arguments that are always sensitive, like a user's password.
-var alwaysSecretArguments = []string{"password"}
+var alwaysSecretArguments = []string{"password", "initial_password"}
 
 // hideableArguments are the arguments that "sensitive = true" hides: those of a file, a variable and an output.
 var hideableArguments = []string{"content", "content_base64", "default", "value"}

@@ -61,6 +61,7 @@ var workingSecrets = map[string][2]string{
 	"user.shell":             {`"/bin/SECRET"`, "ln -s sh /bin/SECRET"},
 	"user.groups":            {`["SECRET"]`, "groupadd SECRET"},
 	"user.password":          {`"$6$salt$SECRET"`},
+	"user.initial_password":  {`"$6$salt$SECRET"`},
 	"user.authorized_keys":   {`["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJx0vXq0n5q8bQnX3eYt5g6rVh8b0Yd2n9u3kQw1cM7p SECRET"]`},
 	"database_user.password": {`"SECRET"`},
 	"mount.options":          {`"bind,x-password=SECRET"`},

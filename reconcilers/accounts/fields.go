@@ -92,7 +92,7 @@ func (t *turn) saySecret(attr, was, value string) {
 		t.say("expires %s", expiryText(value))
 	case attr == "expires":
 		t.say("expires %s → %s", expiryText(was), expiryText(value))
-	case fresh:
+	case fresh && value != "!"+was:
 		t.say("with a password")
 	case value == "!"+was:
 		t.say("locked")
@@ -220,7 +220,7 @@ func (t *turn) defaultOf(attr string) string {
 		}
 		return setting(t.w, "/etc/default/useradd", "SHELL", "/bin/sh")
 	case "password":
-		return "!"
+		return t.undeclaredPassword()
 	case "changed":
 		return t.get(attr)
 	case "group":
@@ -236,7 +236,9 @@ func (t *turn) defaultOf(attr string) string {
 func (t *turn) shadow() error {
 	args := t.args()
 	if t.to.Shadow == "" {
-		if args.locked != nil || args.hasPassword || args.hasExpires {
+		setsFirst := !t.v.Now.There && (args.hasInitialPassword || args.mustChangePassword)
+		setsPassword := args.hasPassword || setsFirst
+		if args.locked != nil || setsPassword || args.hasExpires {
 			return attrError("name", "User has no shadow line",
 				"the user %s has no line in %s: there is nowhere to put a password, a lock or a day to expire", t.v.Resource, passwd.ShadowFile)
 		}

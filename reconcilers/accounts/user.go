@@ -62,6 +62,14 @@ var UserKind = port.Kind{
 			{Name: "expires", Type: cty.String, Doc: "The day from which the account is closed, like `2031-12-31`, or `never`."},
 			{Name: "password", Type: cty.String, Secret: true, Doc: "The password, only as a hash (crypt(5)) like `mkpasswd` prints it. Never shown."},
 			{
+				Name: "initial_password", Type: cty.String, Sum: scrolls.FromTheStart, Secret: true,
+				Doc: "A hash like `password`, but set only when golem creates the user. The user's own later password is no drift.",
+			},
+			{
+				Name: "must_change_password", Type: cty.Bool, Sum: scrolls.FromTheStart, Default: "`false`",
+				Doc: "Makes a user that golem creates replace `initial_password` at the first login. Ignored if the user already exists.",
+			},
+			{
 				Name: "authorized_keys", Type: cty.List(cty.String), Sum: scrolls.AddsUp,
 				Doc: "SSH public keys that may log in: lines of `.ssh/authorized_keys` in the home. Keys that others added stay. A " +
 					"key that is already there with other options gets yours.",
@@ -84,23 +92,24 @@ var UserKind = port.Kind{
 // userArguments are the arguments of a user glyph.
 type userArguments struct {
 	accountArguments
-	comment, home, shell, group, expires, password string
+	comment, home, shell, group, expires, password, initialPassword string
 	// These distinguish an empty string from an unset argument.
-	hasComment, hasHome, hasShell, hasGroup, hasExpires, hasPassword bool
+	hasComment, hasHome, hasShell, hasGroup, hasExpires, hasPassword, hasInitialPassword bool
 
-	groups, authorizedKeys []string
-	exclusive              bool
-	locked, linger         *bool // nil if unset
+	groups, authorizedKeys        []string
+	exclusive, mustChangePassword bool
+	locked, linger                *bool // nil if unset
 }
 
 func userArgumentsOf(a scrolls.Attrs) userArguments {
 	args := userArguments{
-		accountArguments: accountArgumentsOf(a),
-		groups:           port.Strings(a, "groups"),
-		authorizedKeys:   port.Strings(a, "authorized_keys"),
-		exclusive:        a["exclusive"] == true,
-		locked:           port.Bool(a, "locked"),
-		linger:           port.Bool(a, "linger"),
+		accountArguments:   accountArgumentsOf(a),
+		groups:             port.Strings(a, "groups"),
+		authorizedKeys:     port.Strings(a, "authorized_keys"),
+		exclusive:          a["exclusive"] == true,
+		mustChangePassword: a["must_change_password"] == true,
+		locked:             port.Bool(a, "locked"),
+		linger:             port.Bool(a, "linger"),
 	}
 	args.comment, args.hasComment = a["comment"].(string)
 	args.home, args.hasHome = a["home"].(string)
@@ -108,6 +117,7 @@ func userArgumentsOf(a scrolls.Attrs) userArguments {
 	args.group, args.hasGroup = a["group"].(string)
 	args.expires, args.hasExpires = a["expires"].(string)
 	args.password, args.hasPassword = a["password"].(string)
+	args.initialPassword, args.hasInitialPassword = a["initial_password"].(string)
 	return args
 }
 
@@ -210,11 +220,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 			problems.Addf("expires", "Not a day", "%q is too early: the first that can be kept is 1970-01-02, which closes an account as well.", text)
 		}
 	}
-	if args.hasPassword && !passwordHash().MatchString(args.password) {
-		// Report the problem at the block, so that the error does not quote the line with the password.
-		problems.Addf("", "Password is not a hash",
-			"golem takes a password only as a hash, as mkpasswd or openssl passwd -6 print it: a text that begins like \"$6$\" or \"$y$\".")
-	}
+	problems = append(problems, checkPasswords(args)...)
 	for _, key := range args.keys() {
 		switch {
 		case strings.Contains(key, "PRIVATE KEY"):
@@ -254,7 +260,9 @@ func checkGroupRef(attr, name string) []scrolls.Problem {
 func canonicalUser(a scrolls.Attrs) scrolls.Attrs {
 	args := userArgumentsOf(a)
 	c := maps.Clone(port.WithoutPresent(a))
-	delete(c, "linger") // linger becomes a separate glyph
+	delete(c, "linger")           // linger becomes a separate glyph
+	delete(c, "initial_password") // these two do not describe an existing user
+	delete(c, "must_change_password")
 	for _, name := range []string{"system", "exclusive"} {
 		if c[name] == false {
 			delete(c, name)

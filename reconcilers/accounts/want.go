@@ -74,7 +74,7 @@ func (t *turn) declared() (userTarget, error) {
 		}
 	}
 	t.to.said = t.said
-	g := userTarget{To: t.to, Effect: port.EffectWrite, Reason: strings.Join(t.said, ", ")}
+	g := userTarget{To: t.to, Effect: port.EffectWrite, Reason: strings.Join(t.said, ", "), Warnings: t.warnOfForcedChange()}
 	if len(t.said) == 0 {
 		g.Reason = "already correct"
 	}
@@ -135,10 +135,11 @@ func (t *turn) create() error {
 	if err := t.newHome(home, args.system); err != nil {
 		return err
 	}
-	if was != nil {
-		if err := t.restoreManualChanges(was); err != nil {
-			return err
-		}
+	if was == nil {
+		return t.firstShadow()
+	}
+	if err := t.restoreManualChanges(was); err != nil {
+		return err
 	}
 	return t.shadow()
 }
