@@ -32,6 +32,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	warnOfRivals(w, t)
 	warnOfRuntimeDirectory(t)
 	warnOfMaskedACL(w, t)
+	warnOfUnwritableInHome(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
