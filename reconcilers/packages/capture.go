@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -152,6 +153,26 @@ func (t *turn) captureDebs(store port.Store, dir string) error {
 			}
 		}
 	}
+	err := t.storeOldDebs(store, dir, going, fetch)
+	if err != nil && t.lostArchiveOf(fetch) {
+		return t.captureDebs(store, dir)
+	}
+	return err
+}
+
+// lostArchiveOf asks apt anew, and reports whether one of the versions, given as "name=version", is in no archive any
+// more. A destroy may remove a file with apt's sources before it removes the dependencies that came from there.
+func (t *turn) lostArchiveOf(pinned []string) bool {
+	apt.ListsOf(t.w.Host).Forget()
+	return slices.ContainsFunc(pinned, func(one string) bool {
+		name, version, _ := strings.Cut(one, "=")
+		has, err := t.apt().Archived(name, version)
+		return err == nil && !has
+	})
+}
+
+// storeOldDebs downloads the versions in fetch, and stores the .deb file of each version that goes.
+func (t *turn) storeOldDebs(store port.Store, dir string, going []*txn.Effect, fetch []string) error {
 	if err := t.downloadTogether(dir, fetch); err != nil {
 		return err
 	}
