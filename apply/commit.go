@@ -86,19 +86,22 @@ func (e *engine) finishEmptyPlan() error {
 	return nil
 }
 
-// journalUpdates records scroll edits that need no change on the host: checks, key order and reworded declarations.
+// journalUpdates records scroll edits that need no change on the host: checks, claims, key order and reworded declarations.
 func (e *engine) journalUpdates() error {
 	order := e.plan.Reordered()
 	if err := e.journalMovedDirs(); err != nil {
 		return err
 	}
 	checks, hasNewChecks, err := encodeChecks(e.Journal, e.plan, e.plan.Revision, nil)
-	hasUpdates := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
+	hasUpdates := hasNewChecks || len(e.plan.Updates) > 0 || order != nil || e.plan.NewClaims != nil
 	if err != nil || !hasUpdates {
 		return err
 	}
 	if hasNewChecks {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.ChecksRow.Of(e.Lineage).SetText(tx, checks) })
+	}
+	if claims := e.plan.NewClaims; claims != nil {
+		e.writer.enqueue(func(tx *state.Tx) error { return tx.SetClaims(e.Lineage, claims) })
 	}
 	if order != nil { // removing a command glyph later depends on the order of the keys
 		e.writer.enqueue(func(tx *state.Tx) error { return tx.SetOrder(e.Lineage, order) })
@@ -115,7 +118,7 @@ func (r *Report) keepsOldVersion(key scrolls.Key, leaf string) bool {
 	return l.byKey[key] != nil && l.byKey[key].Outcome != Applied
 }
 
-// leafSettings maps the path of each leaf to its policy, checks and needs.
+// leafSettings maps the path of each leaf to its policy, checks, needs and claims.
 type leafSettings map[string]state.Declared
 
 // settingsAfterRun returns the leaf settings for the new revision. A leaf gets the scroll's settings if it succeeded.
@@ -126,7 +129,7 @@ func (e *engine) settingsAfterRun() (leafSettings, error) {
 		if leaf.Gone {
 			continue
 		}
-		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.DeclaredNeeds, InModule: leaf.InModule}
+		d := state.Declared{Policy: &leaf.Policy, Needs: leaf.DeclaredNeeds, Claims: leaf.Claims, InModule: leaf.InModule}
 		for _, c := range e.plan.ChecksOf(leaf.Path) {
 			d.Checks = append(d.Checks, c.Glyph)
 		}
@@ -156,7 +159,7 @@ func readLeafSettings(h historyReader, lineage string, revision int) (leafSettin
 	}
 	for _, d := range rev.Declared {
 		if _, ok := all[d.Leaf]; !ok {
-			all[d.Leaf] = state.Declared{Policy: d.Policy, Checks: d.Checks, Needs: d.Needs, InModule: d.InModule}
+			all[d.Leaf] = state.Declared{Policy: d.Policy, Checks: d.Checks, Needs: d.Needs, Claims: d.Claims, InModule: d.InModule}
 		}
 	}
 	return all, nil
@@ -199,7 +202,7 @@ func expandSharedKeys(applied []state.InForce) []state.InForce {
 			all = append(all, a)
 		}
 		for _, share := range a.Glyph.Shares {
-			if !share.Gone {
+			if share.IsOwn() {
 				all = append(all, state.InForce{Key: state.Slot(a.Key, share.Leaf), Leaf: share.Leaf, Glyph: share.Glyph})
 			}
 		}

@@ -24,7 +24,7 @@ func unknownKeyError(verb string, key scrolls.Key) error {
 // state is forgotten, so removing it from the scroll later leaves the host unchanged.
 //
 // Forget is journaled as a run. It also abandons the key's failed undos. A by-product can be forgotten by the name of
-// its resource.
+// its resource. Of several scrolls that share the key, only o.Lineage forgets it.
 func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*state.Revision, error) {
 	if _, err := newRecoverer(o, newEmitter(o)).recover(ctx); err != nil {
 		return nil, err
@@ -37,6 +37,11 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 		return nil, err
 	}
 	a, ok := snap.InForce(key)
+	if !foundOnly {
+		if a, ok, err = holderToForget(snap, key, o.Lineage); err != nil {
+			return nil, err
+		}
+	}
 	failedUndos, removals := OwedOf(snap, key), byProductRemovals(snap, key)
 	var steps []*state.Step
 	switch {
@@ -180,6 +185,14 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 		step.After = &after
 		return step, nil
 	}
+	step.Glyphs = []state.StepGlyph{{
+		Op: state.Remove, Key: a.Key, CID: reconcilers.CID(a.Glyph), Old: a.Glyph, New: withoutOwnShares(a), Leaf: a.Leaf,
+		Reason: "forgotten by golem state forget; left as it is",
+	}}
+	if a.Glyph.HasForeignShare() {
+		step.After = record
+		return step, nil
+	}
 	if reconcilers.FormOf(a.Glyph).IsBase() && len(record.Layers) > 1 {
 		return nil, fmt.Errorf("forget %s: %s depends on it; forget that first", a.Key, record.Layers[len(record.Layers)-1].Key)
 	}
@@ -187,9 +200,5 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 	if len(after.Layers) > 0 {
 		step.After = &after
 	}
-	step.Glyphs = []state.StepGlyph{{
-		Op: state.Remove, Key: a.Key, CID: reconcilers.CID(a.Glyph), Old: a.Glyph, Leaf: a.Leaf,
-		Reason: "forgotten by golem state forget; left as it is",
-	}}
 	return step, nil
 }

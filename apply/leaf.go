@@ -74,6 +74,11 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 	if leaf.GoesOn {
 		return x.commitLeafPart(ctx, leaf, done)
 	}
+	if failure, err := x.prepareHolderChanges(leaf.Path); err != nil {
+		return err
+	} else if failure != nil {
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, failure)
+	}
 	if err := x.verifyLeaf(ctx, leaf.Path, &done); err != nil {
 		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}

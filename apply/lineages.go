@@ -81,6 +81,9 @@ func CheckMove(snap *state.Snapshot, key scrolls.Key, to string) error {
 		return unknownKeyError("move", key)
 	case scrolls.CheckName(to) != nil:
 		return fmt.Errorf("%s: %w", action, scrolls.CheckName(to))
+	case a.Glyph.HasForeignShare():
+		return port.WithHint(fmt.Sprintf("%s: the scrolls %s share it", action, lineagesOf(snap.Holders(a))),
+			"apply it in the new scroll, and then remove it from the old one")
 	case a.Lineage == to:
 		return fmt.Errorf("%s: it is there already", action)
 	}

@@ -62,7 +62,7 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 		return nil, err
 	}
 	plan.LearnSecrets(&rc.host.Secrets, nil, nil, steps)
-	logged, declared := log.triggersOf(glyphsWithTriggers(snap, due.lineage, steps))
+	logged, declared := log.triggersOf(snap, glyphsWithTriggers(snap, due.lineage, steps))
 	again := refiring{
 		undo: u, restored: u.undoneSteps(), ranBefore: log.mayHaveRun,
 		triggers: plan.UndoTriggers(logged, declared, isUnmanagedIn(w)),

@@ -302,7 +302,7 @@ func scrollFromRevision(rev *state.Revision) (*scrolls.Scroll, error) {
 		if d.Policy != nil {
 			leaf.Policy = *d.Policy
 		}
-		leaf.Needs, leaf.InModule = d.Needs, d.InModule
+		leaf.Needs, leaf.Claims, leaf.InModule = d.Needs, d.Claims, d.InModule
 		for _, g := range d.Glyphs {
 			if reconcilers.KindOf(g.Kind) == nil {
 				unknown = append(unknown, string(g.Key))

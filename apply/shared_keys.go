@@ -158,9 +158,11 @@ func (x *executor) updateShares(leaf string, outcome state.Outcome) func(*state.
 }
 
 // updateShare returns a function that journals the new glyph of a key that several leaves declare. If the run may be
-// rolled back, it journals a step, because only steps can be undone.
+// rolled back, it journals a step, because only steps can be undone. So it does if the scroll begins or stops to share
+// the key with other scrolls.
 func (x *executor) updateShare(s *plan.Share, current, after *scrolls.Glyph) func(*state.Tx) error {
-	if !x.mayRollBack || !x.record.hasBegun {
+	changesHolders := plan.HolderOp(current, after) != ""
+	if !changesHolders && (!x.mayRollBack || !x.record.hasBegun) {
 		return func(tx *state.Tx) error { return tx.UpdateGlyph(x.record.Lineage, s.Key, after.Leaf, after) }
 	}
 	record := x.world.Record(s.Turn.Sort, s.Turn.Resource)
@@ -169,6 +171,11 @@ func (x *executor) updateShare(s *plan.Share, current, after *scrolls.Glyph) fun
 		Glyphs: []state.StepGlyph{{
 			Op: state.Noop, Key: s.Key, CID: reconcilers.CID(after), Old: current, New: after, Leaf: after.Leaf, Reason: "other leaves declare it",
 		}},
+	}
+	if changesHolders {
+		step.Glyphs[0].Reason = "another scroll declares it"
+		x.labelSharedParts(step)
+		x.reportApplied(s.Leaf, []*port.Turn{{Request: port.Request{Set: []*scrolls.Glyph{after}}, Step: step}})
 	}
 	return func(tx *state.Tx) error {
 		if err := tx.Intend([]*state.Step{step}); err != nil {

@@ -62,13 +62,15 @@ func (log triggerLog) mayHaveRun(key scrolls.Key) bool {
 }
 
 // triggersOf returns the logged triggers of the given glyphs, and those that the glyphs declare.
-func (log triggerLog) triggersOf(glyphs []state.Applied) (logged, declared []plan.Trigger) {
+func (log triggerLog) triggersOf(snap *state.Snapshot, glyphs []state.Applied) (logged, declared []plan.Trigger) {
 	of := func(a state.Applied, t port.Trigger) plan.Trigger {
 		return plan.Trigger{Trigger: t, Leaf: a.Leaf, Glyph: a.Glyph, Sort: a.Sort, Resource: a.Resource}
 	}
 	for _, t := range log.Triggers {
 		if i := slices.IndexFunc(glyphs, func(a state.Applied) bool { return a.Key == t.Key }); i >= 0 {
 			logged = append(logged, of(glyphs[i], port.Trigger{Action: t.Action, On: t.On}))
+		} else if a, isManaged := snap.InForce(t.Key); isManaged { // the run was about to share another scroll's key
+			logged = append(logged, of(a, port.Trigger{Action: t.Action, On: t.On}))
 		}
 	}
 	for _, a := range glyphs {

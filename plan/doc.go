@@ -17,6 +17,7 @@
 //   - recovery.go simulates the undo of an interrupted run.
 //   - choice.go applies --target and --exclude. Excluded glyphs stay managed, like those of another lineage.
 //   - shared.go merges the declarations of a shared key, and shared_turns.go gives each of its leaves a turn.
+//     shared_scrolls.go adds the declarations of other scrolls.
 //   - resources.go groups the glyphs by resource and leaf, and turns.go asks the reconcilers for each group's turn.
 //   - parts.go puts the turns in execution order. assemble.go prepares them in that order, and plans the cleanup.
 //   - triggers.go and check.go schedule the triggers and checks; undo_triggers.go lists the triggers of an undo.

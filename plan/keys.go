@@ -68,6 +68,8 @@ type KeyDoc struct {
 	Layers   []string        `json:"layers"`
 	// Changes lists the side effects of external programs, like a package's install scripts.
 	Changes []string `json:"changes,omitempty"`
+	// SharedWith names the other scrolls that declare the key.
+	SharedWith []string `json:"shared_with,omitempty"`
 
 	original string // describes the state before golem's first change; "" if not recorded
 }
@@ -92,6 +94,11 @@ func newKeyDoc(snap *state.Snapshot, applied state.Applied, secrets *scrolls.Sec
 		KeyRow: newKeyRow(applied),
 		Kind:   applied.Glyph.Kind, Resource: validUTF8(resource), Attrs: redactedAttrs(applied.Glyph, secrets), Secret: append([]string{}, applied.Glyph.Secret...),
 		Layers: []string{},
+	}
+	for _, holder := range snap.Holders(applied) {
+		if holder.Lineage != applied.Lineage {
+			d.SharedWith = append(d.SharedWith, holder.Lineage)
+		}
 	}
 	if rec := snap.Records[host.RecordKey(applied.Sort, applied.Resource)]; rec != nil {
 		d.Found, d.original = redactJSON(secrets, reconcilers.FoundShown(rec)), secrets.Redact(reconcilers.FoundText(rec))
@@ -127,6 +134,9 @@ func (d *KeyDoc) Text(out *Printer) error {
 	where := "leaf " + d.Leaf
 	if d.joinLeaves() != d.Leaf {
 		where = "leaves " + d.joinLeaves()
+	}
+	if len(d.SharedWith) > 0 {
+		where += "; shared with " + port.AndList(d.SharedWith)
 	}
 	fmt.Fprintf(b, "%s\n", out.width.LabeledText(Printable(d.Key), fmt.Sprintf("%s@%d, %s", Printable(d.Lineage), d.Revision, Printable(where)), 0))
 	for _, name := range slices.Sorted(maps.Keys(d.Attrs)) {

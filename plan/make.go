@@ -124,7 +124,8 @@ func Make(in Input) (*Plan, error) {
 	}
 	// Each phase depends on the earlier ones, and starts only if they found no error.
 	for _, phase := range [][]func(){
-		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded},
+		{pl.rejectContradictedScrolls},
+		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
@@ -146,6 +147,7 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfSelfMoves()
 	pl.warnOfNewSecrets()
 	pl.warnOfBlockedPurges()
+	pl.warnOfHeldClaims()
 	pl.warnOfIneffectiveConfig()
 	pl.warnNotInEffect()
 	return pl.plan, nil
@@ -176,6 +178,7 @@ func (pl *planner) loadSnapshot() error {
 	if err := pl.followMovedDirs(); err != nil {
 		return err
 	}
+	pl.viewSharedKeys()
 	for i := range snap.Applied {
 		if a := &snap.Applied[i]; a.Lineage == pl.Lineage {
 			pl.applied[a.Key] = a
@@ -241,7 +244,7 @@ func (pl *planner) listLeaves() {
 	pl.addLeaves(removedAfter[""]...)
 	for _, leaf := range pl.Scroll.Leaves {
 		if pl.isLeafSelected(leaf) {
-			pl.addLeaves(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs, InModule: leaf.InModule})
+			pl.addLeaves(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: needs[leaf.Path], DeclaredNeeds: leaf.Needs, Claims: leaf.Claims, InModule: leaf.InModule})
 		}
 		pl.addLeaves(removedAfter[leaf.Path]...)
 		pl.plan.completeLeaves[leaf.Path] = pl.isCompleteAfterRun(leaf)
@@ -307,7 +310,7 @@ func (pl *planner) selectGlyphs() {
 		if lineage, taken := others[g.Key]; taken {
 			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
-				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". A key belongs to at most one. " +
+				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". Scrolls can share only " + port.AndList(kindsThatScrollsShare) + ". " +
 					"Remove it there first, or leave it out here.",
 			}, nil)
 		}

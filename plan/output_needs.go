@@ -85,7 +85,7 @@ func isChangedBy(use scrolls.OutputUse, old, g *scrolls.Glyph) bool {
 	if old == nil {
 		return true
 	}
-	if i := slices.IndexFunc(old.Shares, func(s scrolls.Share) bool { return s.Leaf == g.Leaf && !s.Gone }); i >= 0 {
+	if i := slices.IndexFunc(old.Shares, func(s scrolls.Share) bool { return s.Leaf == g.Leaf && s.IsOwn() }); i >= 0 {
 		old = old.Shares[i].Glyph
 	}
 	isSameOutput := use.Hash != "" && slices.Contains(old.Uses, use)

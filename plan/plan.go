@@ -59,6 +59,8 @@ type Plan struct {
 	AllChecks, Checks []Check
 	// Updates lists the keys whose journal entry changes although the host does not.
 	Updates []Update
+	// NewClaims has the scroll's claims after the run, or is nil if the journal already has the same.
+	NewClaims state.Claims
 	// MovedDirs lists the directories that were moved and replaced by a symlink since the last run. The plan uses their
 	// new paths.
 	MovedDirs []state.MovedDir
@@ -87,8 +89,9 @@ type Plan struct {
 	managedGlyphs  map[scrolls.Key]*scrolls.Glyph
 	keysByResource map[string][]scrolls.Key // by port.ResourceName
 
-	sharedKeys   map[scrolls.Key]*sharedKey // nil if there is none
-	sharesByLeaf map[string][]*Share
+	sharedKeys     map[scrolls.Key]*sharedKey // nil if there is none
+	sharesByLeaf   map[string][]*Share
+	changesHolders bool // the scroll begins or stops to share a key with another scroll
 
 	isDeclaredBefore func(key, other scrolls.Key) bool // see port.World.Before
 }
@@ -105,6 +108,7 @@ type Leaf struct {
 	Needs  []string // paths of leaves; if one of them fails, this leaf is skipped
 	// DeclaredNeeds lists only the needs written in the scroll. Needs adds those implied by module outputs.
 	DeclaredNeeds []string
+	Claims        []string
 	Turns         []*port.Turn
 	// GoesOn is true if another part of the same leaf follows later in the plan.
 	GoesOn bool
@@ -261,7 +265,7 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	hasSteps := slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
+	hasSteps := p.changesHolders || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 	// Merely dropping a by-product from the journal can wait for a run that has other work.
 	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })
 	hasRecovery := p.Recovers != nil && !p.Recovers.affectsOnlyOtherScrolls()

@@ -130,7 +130,7 @@ func (pl *planner) simulateRecovery() error {
 		}
 		for _, part := range step.Glyphs {
 			if step.Status == state.Done {
-				pl.snap.Applied = revertApplied(pl.snap.Applied, step, part)
+				pl.snap.Applied = revertApplied(pl.snap, step, part)
 			}
 		}
 	}
@@ -150,7 +150,12 @@ func setOrDelete[T any](in map[string]*T, key string, was *T) {
 }
 
 // revertApplied reverts a completed step's change to one glyph in the list of applied glyphs.
-func revertApplied(applied []state.Applied, step *state.Step, part state.StepGlyph) []state.Applied {
+func revertApplied(snap *state.Snapshot, step *state.Step, part state.StepGlyph) []state.Applied {
+	applied := snap.Applied
+	old := state.Applied{Lineage: step.Lineage, Key: part.Key, Leaf: part.Leaf, Glyph: part.Old, Sort: step.Sort, Resource: step.Resource, Changed: true}
+	if part.Old.HasForeignShare() {
+		return append(slices.DeleteFunc(applied, func(a state.Applied) bool { return a.Key == part.Key }), snap.Holders(old)...)
+	}
 	i := slices.IndexFunc(applied, func(a state.Applied) bool { return a.Lineage == step.Lineage && a.Key == part.Key })
 	switch {
 	case part.Old == nil && i >= 0:
@@ -161,8 +166,5 @@ func revertApplied(applied []state.Applied, step *state.Step, part state.StepGly
 		applied[i].Glyph = part.Old
 		return applied
 	}
-	return append(applied, state.Applied{
-		Lineage: step.Lineage, Key: part.Key, Leaf: part.Leaf, Glyph: part.Old,
-		Sort: step.Sort, Resource: step.Resource, Changed: true,
-	})
+	return append(applied, old)
 }

@@ -29,6 +29,8 @@ func (pl *planner) findEditedGlyphs() {
 
 // listJournalUpdates counts the glyphs that need no change on the host, and adds the edited ones to Plan.Updates.
 func (pl *planner) listJournalUpdates() {
+	pl.findNewClaims()
+	pl.describeHolderChanges()
 	pl.classifySharedKeys()
 	for key := range pl.plan.unchangedKeys {
 		pl.plan.unchangedCount++

@@ -3,6 +3,7 @@ package scrolls
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -54,6 +55,17 @@ func (l *loader) addClaim(word string, c claim) {
 		return
 	}
 	l.claims[word] = append(l.claims[word], c)
+	l.claimsByPath[c.path] = append(l.claimsByPath[c.path], word)
+}
+
+// claimsAround returns the names that the scroll at path and its enclosing scrolls claim, sorted.
+func (l *loader) claimsAround(path string) []string {
+	words := slices.Clone(l.claimsByPath[""])
+	for ; path != ""; path = path[:max(0, strings.LastIndexByte(path, '/'))] {
+		words = append(words, l.claimsByPath[path]...)
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
 }
 
 // callSiteOr returns the position of the scroll block that includes the current module, or at in the root module.

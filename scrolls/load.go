@@ -126,6 +126,8 @@ type loader struct {
 	enclosingUses []OutputUse
 	// claims maps each claimed name to the scrolls that claim it.
 	claims map[string][]claim
+	// claimsByPath maps each scroll to the names that it claims.
+	claimsByPath map[string][]string
 	// renames are the moved_from arguments of all scroll blocks. formerPaths has each scroll's possible earlier paths.
 	renames     []rename
 	formerPaths map[string][]string
@@ -206,7 +208,7 @@ func newLoader(o Options) *loader {
 		opts: o, result: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
 		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, children: map[string][]childScroll{}, parents: map[string]string{},
 		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
-		claims: map[string][]claim{}, formerPaths: map[string][]string{},
+		claims: map[string][]claim{}, claimsByPath: map[string][]string{}, formerPaths: map[string][]string{},
 		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},
 		traced: map[contextRoot]map[string]cty.Value{},
 	}

@@ -113,6 +113,8 @@ type Leaf struct {
 	// Needs are the paths of earlier leaves that this one depends on. If one of them fails, this leaf is skipped.
 	Needs  []string `json:"Needs"`
 	Glyphs []*Glyph `json:"Glyphs"` // in source order
+	// Claims are the words of the claims arguments of the leaf, and of the scrolls around it, sorted.
+	Claims []string `json:"Claims,omitempty"`
 	// Lacks describes the data that could not be read; if it is set, the leaf cannot be planned. Held then lists the
 	// keys that the leaf is known to declare, and Unsure means that there may be more.
 	Lacks  string `json:"Lacks"`

@@ -16,6 +16,8 @@ type Share struct {
 	// Gone means that the leaf no longer declares the key. Glyph then holds only its UnanimousForGood attribute, like
 	// purge = false, or all attributes if it had on_undeclare = "leave".
 	Gone bool `json:"Gone"`
+	// Scroll is the journal's id of the leaf's scroll, if that is another one than the glyph's. Otherwise it is 0.
+	Scroll int64 `json:"Scroll,omitempty"`
 }
 
 // A SumRule defines how the values of an attribute in several leaves are merged.
@@ -43,11 +45,11 @@ func (g *Glyph) SharesIn(leaf string) []Share {
 	return []Share{{Leaf: leaf, Glyph: g}}
 }
 
-// LeavesIn returns the paths of the leaves that still declare g. If g is not shared, it returns just leaf.
+// LeavesIn returns the paths of the leaves that still declare g in its own scroll. If g is not shared, it returns just leaf.
 func (g *Glyph) LeavesIn(leaf string) []string {
 	var leaves []string
 	for _, s := range g.SharesIn(leaf) {
-		if !s.Gone {
+		if s.IsOwn() {
 			leaves = append(leaves, s.Leaf)
 		}
 	}

@@ -30,9 +30,10 @@ type storedGlyph struct {
 }
 
 type storedShare struct {
-	Leaf  string          `json:"leaf"`
-	Gone  bool            `json:"gone,omitempty"`
-	Glyph json.RawMessage `json:"glyph"`
+	Leaf   string          `json:"leaf"`
+	Gone   bool            `json:"gone,omitempty"`
+	Scroll int64           `json:"scroll,omitempty"`
+	Glyph  json.RawMessage `json:"glyph"`
 	// Also lists the next leaves in Glyph.Shares whose declarations equal this one (see maxUngroupedShares).
 	Also []string `json:"also,omitempty"`
 }
@@ -112,7 +113,7 @@ func appendShares(b []byte, shares []Share) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, storedShare{Leaf: s.Leaf, Gone: s.Gone, Glyph: body})
+		all = append(all, storedShare{Leaf: s.Leaf, Gone: s.Gone, Scroll: s.Scroll, Glyph: body})
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
@@ -147,9 +148,9 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 		if err != nil {
 			return nil, err
 		}
-		shares = append(shares, Share{share.Leaf, g, share.Gone})
+		shares = append(shares, Share{share.Leaf, g, share.Gone, share.Scroll})
 		for _, leaf := range share.Also {
-			shares = append(shares, Share{leaf, g.AsStored(), share.Gone})
+			shares = append(shares, Share{leaf, g.AsStored(), share.Gone, share.Scroll})
 		}
 	}
 	return &Glyph{

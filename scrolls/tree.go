@@ -223,7 +223,7 @@ func (l *loader) rejectBlocks(body *hclsyntax.Body, detail string) {
 }
 
 func (l *loader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, path string, policy Policy) {
-	leaf := &Leaf{Path: path, Policy: policy, At: body.SrcRange, InModule: l.module.path != ""}
+	leaf := &Leaf{Path: path, Policy: policy, At: body.SrcRange, Claims: l.claimsAround(path), InModule: l.module.path != ""}
 	since, unsure := len(l.unknownReasons), l.unknownForEach
 	if path == "" {
 		leaf.Path = l.result.Name // the root itself is the leaf, so name it after the scroll

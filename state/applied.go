@@ -96,8 +96,9 @@ func computeApplied(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error
 }
 
 const doneStepsQuery = `SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, g.step, g.position,
-		coalesce(r.number, CAST(p.value AS INTEGER)), g.changed, e.amend
-	FROM step_glyphs g JOIN steps s ON s.id = g.step JOIN step_ends e ON e.step = g.step AND e.status = 'done'
+		coalesce(r.number, CAST(p.value AS INTEGER)), g.changed, e.amend ` + fromDoneSteps
+
+const fromDoneSteps = `FROM step_glyphs g JOIN steps s ON s.id = g.step JOIN step_ends e ON e.step = g.step AND e.status = 'done'
 	LEFT JOIN revisions r ON r.run = s.run LEFT JOIN meta p ON p.name = '` + prunedRowPrefix + `' || s.run
 	WHERE NOT EXISTS (SELECT 1 FROM step_ends x WHERE x.step = g.step AND x.status = 'reversed')`
 
@@ -127,17 +128,33 @@ func applyKeyMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args 
 // UpdateGlyph records a change that does not touch the host: a key moved to another leaf, or its glyph changed in a way
 // that keeps its content id. A nil g keeps the stored glyph.
 func (tx *Tx) UpdateGlyph(lineage string, key scrolls.Key, leaf string, g *scrolls.Glyph) error {
-	return tx.move(lineage, key, lineage, leaf, g)
+	id, err := tx.lineageID(lineage)
+	if err == nil && g.HasForeignShare() {
+		err = tx.takeOver(key, id)
+	}
+	if err != nil {
+		return err
+	}
+	return tx.move(key, id, id, leaf, g)
 }
 
 // MoveKey transfers a managed key to another lineage, both in the applied set and in its resource's record.
 func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
-	if err := tx.move(from, key, to, leaf, nil); err != nil {
-		return err
-	}
 	was, err1 := tx.lineageID(from)
 	is, err2 := tx.lineageID(to)
 	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	return tx.moveWithLayer(key, was, is, leaf, nil)
+}
+
+// moveWithLayer moves a key between the lineages with the ids was and is. A nil g keeps the stored glyph.
+func (tx *Tx) moveWithLayer(key scrolls.Key, was, is int64, leaf string, g *scrolls.Glyph) error {
+	glyph, err := tx.glyphID(g)
+	if err == nil {
+		err = tx.move(key, was, is, leaf, g)
+	}
+	if err != nil {
 		return err
 	}
 	var sort, resource string
@@ -152,8 +169,8 @@ func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
 		return tx.c.damagedError(fmt.Sprintf("the record of %q cannot be decoded", resource), err)
 	}
 	for i, l := range rec.Layers {
-		if l.Key == key && l.Lineage == was {
-			rec.Layers[i].Lineage = is
+		if l.Key == key {
+			rec.Layers[i].Lineage, rec.Layers[i].Glyph = is, cmp.Or(glyph, l.Glyph)
 		}
 	}
 	data, err := encode(rec)
@@ -163,11 +180,9 @@ func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
 	return tx.setRecord(sort, resource, sql.NullString{String: string(data), Valid: true})
 }
 
-func (tx *Tx) move(lineage string, key scrolls.Key, to, leaf string, g *scrolls.Glyph) error {
-	was, err1 := tx.lineageID(lineage)
-	is, err2 := tx.lineageID(to)
-	glyph, err3 := tx.glyphID(g)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+func (tx *Tx) move(key scrolls.Key, was, is int64, leaf string, g *scrolls.Glyph) error {
+	glyph, err := tx.glyphID(g)
+	if err != nil {
 		return err
 	}
 	n, err := tx.c.exec("UPDATE applied SET lineage = ?, leaf = ?, glyph = coalesce(nullif(?, 0), glyph) WHERE key = ? AND lineage = ?",

@@ -55,7 +55,8 @@ type declaredBody struct {
 	Policy *scrolls.Policy `json:"policy,omitempty"`
 	Needs  []string        `json:"needs,omitempty"`
 
-	InModule bool `json:"in_module,omitempty"`
+	InModule bool     `json:"in_module,omitempty"`
+	Claims   []string `json:"claims,omitempty"`
 }
 
 // A binaryString may hold any bytes. Its JSON form is a plain string if it is UTF-8, and {"b64": …} otherwise.

@@ -47,8 +47,11 @@ func (tx *Tx) Commit(rev *Revision) error {
 		return fmt.Errorf("commit %s@%d: %w", rev.Lineage, rev.Number, err)
 	}
 	_, err = tx.c.exec(`UPDATE applied SET revision = ?
-		WHERE revision = 0 AND lineage = ? AND step IN (SELECT id FROM steps WHERE run = ?)`, rev.Number, lineage, rev.Run.ID)
+		WHERE revision = 0 AND step IN (SELECT id FROM steps WHERE run = ?)`, rev.Number, rev.Run.ID)
 	if err != nil {
+		return err
+	}
+	if err := tx.SetClaims(rev.Lineage, claimsOf(rev.Declared)); err != nil {
 		return err
 	}
 	return tx.endRun(rev.Run.ID, rev.Outcome)
@@ -57,7 +60,7 @@ func (tx *Tx) Commit(rev *Revision) error {
 func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
 	declared := make([]declaredBody, len(rev.Declared))
 	for i, d := range rev.Declared {
-		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs, InModule: d.InModule}
+		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs, Claims: d.Claims, InModule: d.InModule}
 		var err1, err2 error
 		declared[i].Glyphs, err1 = tx.glyphIDs(d.Glyphs)
 		declared[i].Checks, err2 = tx.glyphIDs(d.Checks)

@@ -126,6 +126,7 @@ func (s *store) readDeclared(c *conn, revision int64) ([]Declared, error) {
 	declared := make([]Declared, len(bodies))
 	for i, b := range bodies {
 		declared[i].Leaf, declared[i].Policy, declared[i].Needs, declared[i].InModule = b.Leaf, b.Policy, b.Needs, b.InModule
+		declared[i].Claims = b.Claims
 		var err1, err2 error
 		declared[i].Glyphs, err1 = d.readGlyphs(b.Glyphs)
 		declared[i].Checks, err2 = d.readGlyphs(b.Checks)

@@ -39,6 +39,7 @@ const (
 	ChecksRow   LineageRow = iota // the checks of the last apply
 	EntryRow                      // the host's name in the inventory at the last apply
 	FailuresRow                   // the failed attempts that unattended runs must not repeat
+	claimsRow                     // the Claims of the applied leaves
 )
 
 // ChecksMeta and EntryMeta are the name prefixes of ChecksRow and EntryRow.
@@ -47,7 +48,7 @@ const (
 	EntryMeta  = "entry:"
 )
 
-var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:"}
+var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:", claimsRow: "claims:"}
 
 // Of returns the row of one lineage.
 func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + lineage} }

@@ -131,7 +131,7 @@ func (p *pruner) selectSteps() error {
 		add(step)
 	}
 	p.result.Owed = len(owed)
-	applied, err := querySet[int64](p.c, "SELECT step FROM applied")
+	applied, err := querySet[int64](p.c, appliedStepsQuery)
 	for step := range applied {
 		add(step)
 	}
@@ -144,6 +144,11 @@ func (p *pruner) selectSteps() error {
 	}
 	return err
 }
+
+// appliedStepsQuery selects the step of each managed key and, for a shared key, the last step of each lineage that
+// declares it. SQLite takes op from the row that has the maximum.
+const appliedStepsQuery = `SELECT step FROM applied UNION SELECT step FROM (SELECT max(g.step) AS step, g.op AS op ` + fromDoneSteps +
+	` AND g.key IN (SELECT key FROM applied) GROUP BY g.key, s.lineage) WHERE op <> 'remove'`
 
 // doneSteps returns the keys of each done step, and the last done step of each key.
 func (p *pruner) doneSteps() (keys map[int64][]string, last map[string]int64, err error) {

@@ -13,7 +13,7 @@ import (
 // Snapshot reads a consistent view of everything that a plan needs.
 func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 
-// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs and NotInEffect.
+// Outline is a cheaper Snapshot that omits Applied, Unknown, Order, Records, Ledger, MovedDirs, NotInEffect and Claims.
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
@@ -30,7 +30,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
-			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect)
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims)
 		}
 		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readInterruptedRun, d.readPendingUndos) {
 			if err == nil {
@@ -91,12 +91,14 @@ func (d *decoder) readNotInEffect(snap *Snapshot) (err error) {
 }
 
 func (d *decoder) readLineages(snap *Snapshot) error {
+	snap.lineageIDs = map[string]int64{}
 	return d.c.query(func(scan scanner) error {
 		l := &Lineage{}
-		err := scan(&l.Name, &l.Dir, &l.Revision, &l.Source)
-		snap.Lineages[l.Name] = l
+		var id int64
+		err := scan(&id, &l.Name, &l.Dir, &l.Revision, &l.Source)
+		snap.Lineages[l.Name], snap.lineageIDs[l.Name] = l, id
 		return err
-	}, `SELECT name, dir, (SELECT coalesce(max(number), 0) FROM revisions v WHERE v.lineage = l.id),
+	}, `SELECT id, name, dir, (SELECT coalesce(max(number), 0) FROM revisions v WHERE v.lineage = l.id),
 		coalesce((SELECT r.source FROM revisions v JOIN runs r ON r.id = v.run
 			WHERE v.lineage = l.id AND r.command = 'apply' AND r.source <> '' ORDER BY v.number DESC LIMIT 1), '') FROM lineages l`)
 }
@@ -133,9 +135,12 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 			return nil
 		}, `SELECT a.key, a.lineage, a.leaf, a.glyph, a.sort, a.resource, a.step, a.position, a.revision, a.changed, g.body
 			FROM applied a LEFT JOIN glyphs g ON g.id = a.glyph`)
+		if err == nil {
+			all, err = d.splitByLineage(snap, all)
+		}
 		for _, some := range [][]Applied{all, unknown} { // sort here, since ORDER BY would copy the glyph bodies, too
 			slices.SortFunc(some, func(a, b Applied) int {
-				return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position))
+				return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position), cmp.Compare(a.Lineage, b.Lineage))
 			})
 		}
 		for _, a := range unknown {
@@ -146,7 +151,8 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	}
 }
 
-// InForce returns the glyphs of known kinds that a lineage now manages, in the order they were applied.
+// InForce returns the glyphs of known kinds that a lineage now manages, in the order they were applied. Shared keys
+// that another lineage applied last come at the end.
 func (tx *Tx) InForce(lineage string) ([]InForce, error) {
 	id, err1 := tx.lineageID(lineage)
 	d, err2 := newDecoder(tx.c)
@@ -167,7 +173,11 @@ func (tx *Tx) InForce(lineage string) ([]InForce, error) {
 		all = append(all, InForce{scrolls.Key(key), d.intern(leaf), g})
 		return err
 	}, "SELECT key, leaf, glyph FROM applied WHERE lineage = ? ORDER BY step, position", id)
-	return all, err
+	if err != nil || len(d.lineages) == 1 {
+		return all, err
+	}
+	shared, err := tx.sharedInForce(d, id)
+	return append(all, shared...), err
 }
 
 func (d *decoder) readRecords(snap *Snapshot) error {

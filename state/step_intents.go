@@ -110,8 +110,10 @@ func (tx *Tx) appendStepRow(s *Step, rows []any) (intent, []any, error) {
 func (tx *Tx) appendGlyphRows(s *Step, lineage int64, rows []any) ([]any, error) {
 	for i := range s.Glyphs {
 		g := &s.Glyphs[i]
-		if err := tx.checkOwner(g.Key, lineage); err != nil {
-			return nil, err
+		if !g.CrossesLineages() {
+			if err := tx.checkOwner(g.Key, lineage); err != nil {
+				return nil, err
+			}
 		}
 		was, err1 := tx.glyphID(g.Old)
 		is, err2 := tx.glyphID(g.New)
@@ -158,7 +160,7 @@ func checkStep(s *Step) error {
 		}
 	}
 	for _, g := range s.Glyphs {
-		if (g.Op == Remove) != (g.New == nil) {
+		if (g.Op == Remove) == g.New.HasOwnShare() {
 			return fmt.Errorf("%s of %s does not fit what is declared after it", g.Op, g.Key)
 		}
 	}

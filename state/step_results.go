@@ -19,15 +19,16 @@ func (tx *Tx) Done(steps ...*Step) error {
 		if err == nil {
 			amend, err = tx.encodeAmendment(s, in)
 		}
-		if err == nil && (amend.Valid || !same.accepts(s, in)) {
+		isApart := amend.Valid || slices.ContainsFunc(s.Glyphs, StepGlyph.CrossesLineages)
+		if err == nil && (isApart || !same.accepts(s, in)) {
 			err = tx.finishBatch(&same)
 			same.steps = same.steps[:0]
 			clear(same.touched)
 		}
 		switch {
 		case err != nil:
-		case amend.Valid:
-			err = tx.finishAmendedStep(s, in.lineage, amend)
+		case isApart:
+			err = tx.finishStep(s, in.lineage, amend)
 		default:
 			same.add(s, in)
 		}
@@ -133,8 +134,8 @@ func (s *Step) declaresGlyph() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New != nil })
 }
 
-// finishAmendedStep marks a step as done whose fields have changed since Intend.
-func (tx *Tx) finishAmendedStep(s *Step, lineage int64, amend sql.NullString) error {
+// finishStep marks one step as done. Unlike finishBatch, it handles amendments, and keys that lineages share.
+func (tx *Tx) finishStep(s *Step, lineage int64, amend sql.NullString) error {
 	after, err := tx.encodeRecord(s.After)
 	if err := errors.Join(err, checkStep(s), tx.requireBlobs("the step", stepBodies(s, true)...)); err != nil {
 		return err
@@ -273,6 +274,11 @@ func (tx *Tx) setBody(table, sort, resource string, there bool, body any) error 
 // updateApplied updates the applied set for the i-th glyph of a finished step.
 func (tx *Tx) updateApplied(s *Step, lineage int64, i int) error {
 	g := &s.Glyphs[i]
+	if g.CrossesLineages() {
+		if err := tx.takeOver(g.Key, lineage); err != nil {
+			return err
+		}
+	}
 	if g.New == nil {
 		_, err := tx.c.exec("DELETE FROM applied WHERE key = ? AND lineage = ?", g.Key, lineage)
 		return err
@@ -281,10 +287,14 @@ func (tx *Tx) updateApplied(s *Step, lineage int64, i int) error {
 	if err != nil {
 		return err
 	}
-	return tx.putApplied(appliedRow{
+	err = tx.putApplied(appliedRow{
 		key: g.Key, lineage: lineage, leaf: g.Leaf, glyph: glyph, sort: s.Sort, resource: s.Resource,
 		step: s.ID, position: i, changed: g.Changed,
 	})
+	if err != nil || g.New.HasOwnShare() {
+		return err
+	}
+	return tx.handOver(g.New, lineage)
 }
 
 // MarkUndoPending records that a step's undo failed. The next run tries again.

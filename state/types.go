@@ -69,8 +69,8 @@ type StepGlyph struct {
 	Op      Op
 	Key     scrolls.Key
 	CID     scrolls.ContentID // of New, or of Old for a remove
-	Old     *scrolls.Glyph    // nil for an install
-	New     *scrolls.Glyph    // nil for a remove
+	Old     *scrolls.Glyph    // nil for an install, unless other lineages declare the key
+	New     *scrolls.Glyph    // nil for a remove, likewise
 	Leaf    string            // the glyph's leaf after the step
 	Changed bool
 	Reason  string
@@ -206,6 +206,7 @@ type Declared struct {
 	Needs  []string        // paths of the leaves that this one depends on
 
 	InModule bool
+	Claims   []string // see scrolls.Leaf
 }
 
 // A Revision is one committed run.
@@ -266,7 +267,7 @@ type Dead struct {
 type Snapshot struct {
 	Journal  string // the journal's id; "" if there is no journal yet
 	Lineages map[string]*Lineage
-	Applied  []Applied // the managed keys of all lineages, in the order they were applied
+	Applied  []Applied // the managed keys of all lineages, in the order they were applied; a shared key once per lineage
 	// Order maps each lineage to its keys, ordered as in the scroll that was applied last.
 	Order   map[string][]scrolls.Key
 	Records map[string]*Record // by Sort + ":" + Resource
@@ -283,6 +284,9 @@ type Snapshot struct {
 	MovedDirs []MovedDir
 	// NotInEffect is the value of NotInEffectRow: the changed files that running services have not loaded.
 	NotInEffect string
+	Claims      map[string]Claims // by lineage
+
+	lineageIDs map[string]int64
 }
 
 // InForce looks up a managed key in all lineages.

@@ -80,9 +80,9 @@ func (t *turn) checkLineages() error {
 		return nil
 	}
 	for _, l := range t.record.layers {
-		if l.Lineage != t.Lineage && byOwnName(l.Glyph) {
+		if !t.Owns(l) && byOwnName(l.Glyph) {
 			return &port.AttrError{Attr: "name", Summary: "Package belongs to another scroll", Err: host.ErrText(fmt.Sprintf(
-				"%s of the scroll %q is the same package. Remove it there first, or leave it out here", l.Key, l.Lineage))}
+				"%s of the scroll %q is the same package. To share it, write the same name here", l.Key, l.Lineage))}
 		}
 	}
 	return nil
@@ -91,7 +91,7 @@ func (t *turn) checkLineages() error {
 // foundHold reports whether the package should be on hold (apt-mark hold) when no glyph specifies that. If golem
 // changed the hold or removed the package, the earlier setting returns. Otherwise the current setting stays.
 func (t *turn) foundHold() bool {
-	set := slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return setsHold(l.Glyph) && l.Lineage == t.Lineage })
+	set := slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return setsHold(l.Glyph) && t.Owns(l) })
 	changedByGolem := set || t.removedByGolem()
 	if changedByGolem && t.record.found != nil && t.now.Hold == t.record.Left.Hold {
 		return t.record.found.Hold

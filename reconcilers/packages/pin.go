@@ -16,7 +16,7 @@ func (t *turn) unpinned() bool {
 	return t.record.pinned || slices.ContainsFunc(t.record.layers, func(l state.Layer) bool {
 		args := argumentsOf(l.Glyph.Attrs)
 		isPinned := args.version != "" && args.version != latest
-		return l.Lineage == t.Lineage && (isPinned || args.hasSource)
+		return t.Owns(l) && (isPinned || args.hasSource)
 	})
 }
 

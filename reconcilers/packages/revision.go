@@ -2,9 +2,11 @@ package packages
 
 import (
 	"fmt"
+	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -48,6 +50,9 @@ func (t *turn) replacedSince() (string, error) {
 		before, after, err := decode(s)
 		if err != nil {
 			return "", err
+		}
+		if !after.Want.Installed() && slices.ContainsFunc(t.Set, (*scrolls.Glyph).HasForeignShare) {
+			return "", nil // another scroll has installed the package since, and its version stays
 		}
 		if before.Now.Installed() && (!after.Want.Installed() || after.Want.Version != before.Now.Version) {
 			return before.Now.Version, nil

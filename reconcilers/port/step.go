@@ -2,6 +2,7 @@ package port
 
 import (
 	"cmp"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -31,6 +32,12 @@ func (r *Request) Layer(key scrolls.Key) *state.Layer {
 		}
 	}
 	return nil
+}
+
+// Owns reports whether a glyph in the journal is one of the request's scroll. A key that several scrolls share is
+// recorded under only one of them.
+func (r *Request) Owns(l state.Layer) bool {
+	return l.Lineage == r.Lineage || r.Drop[l.Key] != nil || slices.ContainsFunc(r.Set, func(g *scrolls.Glyph) bool { return g.Key == l.Key })
 }
 
 // OnlyLayer returns the journal's entry for the glyph of a single-glyph resource, or nil.

@@ -139,9 +139,9 @@ func (t *turn) readRecord() error {
 	if t.layer == nil {
 		return nil
 	}
-	if t.layer.Lineage != t.Lineage && t.glyph != nil {
+	if !t.Owns(*t.layer) && t.glyph != nil {
 		return refusal("unit", "Unit belongs to another scroll",
-			"%s is %s in the scroll %q; only one scroll can manage a unit", t.glyph.Key, t.layer.Key, t.layer.Lineage)
+			"%s is %s in the scroll %q; to share the unit, write the same name here", t.glyph.Key, t.layer.Key, t.layer.Lineage)
 	}
 	if len(t.layer.Inverse) == 0 {
 		return nil

@@ -142,7 +142,7 @@ func (opts *stateOptions) forgetKey(ctx context.Context, env *command.Env) error
 	if err != nil {
 		return err
 	}
-	rev, err := apply.Forget(ctx, apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun("state forget", nil)}, key, found)
+	rev, err := apply.Forget(ctx, apply.Options{Journal: journal, Host: env.Host, Lineage: env.Global.Name, Run: env.NewRun("state forget", nil)}, key, found)
 	if err = errors.Join(err, journal.Close()); err != nil {
 		return err
 	}
@@ -266,6 +266,7 @@ func checkAndOpenJournal(ctx context.Context, env *command.Env, check func(*stat
 // returns text unchanged.
 func resolveKey(text string, snap *state.Snapshot) scrolls.Key {
 	matches := slices.DeleteFunc(slices.Clone(snap.Applied), func(a state.Applied) bool { return a.Key.Typed() != text })
+	matches = slices.CompactFunc(matches, func(a, b state.Applied) bool { return a.Key == b.Key }) // scrolls may share a key
 	if _, isExact := snap.InForce(scrolls.Key(text)); isExact || len(matches) != 1 {
 		return scrolls.Key(text)
 	}
