@@ -8,13 +8,13 @@ import (
 
 // arguments holds the arguments of an apt glyph; Kind documents them. Package fetch reads the value of source.
 type arguments struct {
-	name, version, sha256 string
-	purge                 purge.Mode
+	name, version, release, sha256 string
+	purge                          purge.Mode
 	// hold and recommends are nil if they are unset.
 	hold, recommends             *bool
 	allowRemoval, allowDowngrade bool
 	// These distinguish an unset argument from an empty one.
-	hasVersion, hasSHA256, hasPurge, hasHold, hasSource bool
+	hasVersion, hasRelease, hasSHA256, hasPurge, hasHold, hasSource bool
 }
 
 func argumentsOf(a scrolls.Attrs) arguments {
@@ -25,6 +25,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		hasSource:  a["source"] != nil,
 	}
 	args.version, args.hasVersion = a["version"].(string)
+	args.release, args.hasRelease = a["release"].(string)
 	args.sha256, args.hasSHA256 = a["sha256"].(string)
 	args.allowRemoval, _ = a["allow_removal"].(bool)
 	args.allowDowngrade, _ = a["allow_downgrade"].(bool)

@@ -41,6 +41,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 	first := turns[0].Work.(*turn)
 	installs, removes, open := false, false, false
 	with, without := false, false // with or without recommended packages; apt has only one setting per call
+	releases := map[string]bool{} // likewise
 	for i, out := range turns {
 		t := out.Work.(*turn)
 		switch {
@@ -61,7 +62,11 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 			without = without || (t.installs() && slices.ContainsFunc(t.Set, skipsRecommends))
 			mixesDirections, mixesRecommends := installs && removes, with && without
 			mixesDeferred := open && (installs || removes)
-			if mixesDirections || mixesDeferred || mixesRecommends {
+			if t.installs() {
+				releases[t.release()] = true
+			}
+			mixesOptions := mixesRecommends || len(releases) > 1
+			if mixesDirections || mixesDeferred || mixesOptions {
 				return i
 			}
 		}

@@ -110,7 +110,7 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	if version, err := t.revisionVersion(wish); version != "" || err != nil {
 		return version, err
 	}
-	if wish == latest {
+	if wish == latest || (wish == "" && t.entersRelease()) {
 		return t.newestVersion()
 	}
 	if version, err := t.returningVersion(wish); version != "" || err != nil {
@@ -126,9 +126,9 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	if t.deferred != nil && !t.w.Applying {
 		return "", nil
 	}
-	o, err := t.apt().Offer(t.Resource)
+	o, err := t.apt().OfferFrom(t.release(), t.Resource)
 	if err != nil {
-		return "", err
+		return "", t.offerError(err)
 	}
 	version := pick(o, wish)
 	if version == "" && wish != "" {
@@ -148,9 +148,9 @@ func (t *turn) newestVersion() (string, error) {
 	if t.deferred != nil && t.listsFailure() != nil {
 		return "", t.listsFailure()
 	}
-	o, err := t.apt().Offer(t.Resource)
+	o, err := t.apt().OfferFrom(t.release(), t.Resource)
 	if err != nil {
-		return "", err
+		return "", t.offerError(err)
 	}
 	version := pick(o, "")
 	switch {
@@ -250,6 +250,9 @@ func (t *turn) describe() {
 	}
 	if t.from != nil && t.installs() {
 		what[0] += ", from " + t.from.shown
+	}
+	if t.release() != "" && t.installs() {
+		what = append(what, "preferring "+t.release())
 	}
 	if t.deferred != nil && want.Version != "" && t.isOpen() {
 		what = append(what, t.deferred.Text())

@@ -76,7 +76,8 @@ func installsFile(t *port.Turn) bool {
 // is an older copy that does not know the order of the changes.
 func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	isSkipped := t.NoObserve && t.unchanged()
-	follows := slices.ContainsFunc(t.Set, isLatest) && !t.w.RollsBack && !isSkipped
+	wantsNewest := slices.ContainsFunc(t.Set, isLatest) || t.entersRelease()
+	follows := wantsNewest && !t.w.RollsBack && !isSkipped
 	if len(t.Set) == 0 || (!t.installs() && !follows) {
 		return nil
 	}

@@ -43,6 +43,11 @@ var Kind = port.Kind{
 					"keeps the package current: each apply updates apt's lists, and installs what apt would.",
 			},
 			{
+				Name: "release", Type: cty.String, Sum: scrolls.FromTheStart, Exposed: scrolls.InArguments, Default: "apt's own choice",
+				Doc: "The release to prefer for the package and the dependencies that it needs, like `bookworm-backports`: apt's `-t`. " +
+					"When you add or change it, golem upgrades an installed package once.",
+			},
+			{
 				Name: "source", Type: cty.String, Sum: scrolls.FromTheStart, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
 				Doc: "A `.deb` to install the package from: a file, relative to the scroll's directory, or an https URL. A URL also needs " +
 					"`sha256`. What it depends on comes from the host's archives. The journal keeps the file, so that golem can install it again.",
@@ -87,6 +92,7 @@ var Kind = port.Kind{
 var (
 	packageName = pattern.Of(`^[a-z0-9][a-z0-9+.-]+$`)
 	packageArch = pattern.Of(`^[a-z0-9][a-z0-9-]*$`)
+	releaseName = pattern.Of(`^[0-9A-Za-z][0-9A-Za-z._+~/-]*$`)
 	packageVers = pattern.Of(`^([0-9]+:)?[0-9A-Za-z][0-9A-Za-z.+~:-]*\*?$`)
 )
 
@@ -98,6 +104,12 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems.Addf("version", "Not a version",
 			"%q is no version of a Debian package. Write it as apt shows it, like \"1:1.2-3\", or its beginning and a star, like \"1.2-*\".",
 			args.version)
+	}
+	if args.hasRelease && !releaseName().MatchString(args.release) {
+		problems.Addf("release", "Not a release", "%q is no name of a release. Write a suite or a codename, like \"bookworm-backports\".", args.release)
+	}
+	if args.hasRelease && args.hasSource {
+		problems.Addf("release", "Release with a source", "A package comes either from a file or from a release. Remove one of the two.")
 	}
 	if args.hasPurge && !slices.Contains([]purge.Mode{purge.Auto, purge.Always, purge.Never}, args.purge) {
 		problems.Addf("purge", "Not a way to purge", "%q is neither true, false nor \"auto\".", args.purge)
@@ -114,7 +126,7 @@ func CheckName(full string) []scrolls.Problem {
 		return one("Version in the name", fmt.Sprintf("A name names the package alone. Write %q, and version = %q.", name, version))
 	}
 	if name, release, ok := strings.Cut(full, "/"); ok {
-		return one("Release in the name", fmt.Sprintf("A name names the package alone. Write %q, and the version that %q has as its version.", name, release))
+		return one("Release in the name", fmt.Sprintf("A name names the package alone. Write %q, and release = %q.", name, release))
 	}
 	name, arch, qualified := strings.Cut(full, ":")
 	switch {

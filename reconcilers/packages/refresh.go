@@ -31,6 +31,11 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 	}
 	v.once.Do(func() { v.db = db }) // the plan reuses this database
 	stale, err := v.staleFor(packages)
+	if err != nil {
+		return err
+	}
+	lacking, err := v.lackingReleases(packages, applied)
+	stale = append(stale, lacking...)
 	if err != nil || len(stale) == 0 {
 		return err
 	}

@@ -42,6 +42,7 @@ func (b *batch) ask(turns []*turn) ([]apt.Action, error) {
 	for _, resource := range slices.Concat(b.dependents, b.avoided) {
 		args, going = append(args, resource+"-"), append(going, resource)
 	}
+	args = append(releaseOptions(turns), args...)
 	options, predicted, err := b.predictedOptions(dir)
 	if err != nil {
 		return nil, err
@@ -198,6 +199,13 @@ func (b *batch) blame(err error) error {
 	for i, t := range b.turns {
 		if _, again := b.ask(b.turns[:i+1]); again == nil {
 			continue
+		}
+		if _, alone := b.askAlone(t); alone != nil {
+			if hint, asked := t.dependencyHint(said.Said); asked != nil {
+				return b.at(t, errors.Join(err, asked))
+			} else if hint != "" {
+				return b.at(t, fmt.Errorf("%w. %s", err, hint))
+			}
 		}
 		for _, other := range b.turns[:i] {
 			if _, pair := b.ask([]*turn{other, t}); pair != nil {
