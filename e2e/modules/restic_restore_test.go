@@ -47,7 +47,7 @@ truncate -s 20M holes; golem apply --auto-approve --state /tmp/grants.db /tmp/gr
 	m.Sh("useradd -u 2002 -G staff ada; useradd -u 2001 -G staff bob")
 	declareWithBackup(m, strings.Replace(shareLeaf, "VERSION", "new", 1), takingOver)
 	fetchKey(m)
-	harness.SaysAll(t, oneLine(m.Plan()), "dataset:share restore 7 files, 2", " from snapshot "+snapshotFiles(m)[0][:8], " old (")
+	harness.SaysAll(t, oneLine(m.Plan()), "dataset:share change restores 7 files, 2", " from snapshot "+snapshotFiles(m)[0][:8], " old (")
 	m.Apply()
 	m.Settled()
 	const rights = `find /srv/closed /srv/links -printf '%p %y %m %u %g %n\n' | sort; cd /srv/closed/share; : >team/new; chmod o= team/new

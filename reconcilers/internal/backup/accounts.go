@@ -14,6 +14,12 @@ import (
 	"golem/reconcilers/internal/system/passwd"
 )
 
+// Debian gives a package's own account a number from firstServerID, and a person's from firstOrdinaryID.
+const (
+	firstServerID   = 100
+	firstOrdinaryID = 1000
+)
+
 // An account is a user or a group that owns saved files, or has rights on them. A backup has no password.
 type account struct {
 	name, number                string
@@ -102,7 +108,6 @@ func (p *program) createAccounts(ctx context.Context, m *manifest) (map[files.ID
 }
 
 func (p *program) createAccount(ctx context.Context, a account, old files.ID) (uint32, error) {
-	const firstOrdinary = 1000
 	find, numberOption, argv := p.host.GroupID, "--gid", []string{"groupadd"}
 	if !old.IsGroup {
 		find, numberOption = p.host.UserID, "--uid"
@@ -111,7 +116,7 @@ func (p *program) createAccount(ctx context.Context, a account, old files.ID) (u
 	if number, err := find(a.name); err == nil {
 		return uint32(number), nil
 	}
-	if old.Number < firstOrdinary {
+	if old.Number < firstOrdinaryID {
 		argv = append(argv, "--system")
 	} else if !old.IsGroup && !exists(a.home) {
 		argv = append(argv, "--create-home")

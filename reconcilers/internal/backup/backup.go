@@ -84,6 +84,7 @@ func (b *backup) write(ctx context.Context) error {
 		err = ctx.Err()
 	}
 	if err == nil {
+		b.warnOfUnknownUnits(ctx, b.items.values("stop"))
 		if err := b.stopUnits(ctx, b.state, b.items.values("stop")); err != nil {
 			b.faults = append(b.faults, "A program did not stop: "+causeOf(err)+".")
 		}

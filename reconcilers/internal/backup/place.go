@@ -16,7 +16,7 @@ func (r *restore) place(ctx context.Context, finish func() error) error {
 	j := r.job
 	if len(j.downloads()) > 0 {
 		r.out.beginf("Moving the files of %s into place", j.name)
-		err := r.stopUnits(ctx, j.folder, slices.Concat(r.item.lines["unit"], r.item.lines["stop"]))
+		err := r.stopServices(ctx)
 		if err == nil {
 			err = r.moveFiles()
 		}

@@ -31,17 +31,32 @@ func (p *program) stopUnits(ctx context.Context, record *folder, lines []string)
 	return errors.Join(err, p.systemctl(ctx, []string{"stop"}, units), p.docker(ctx, "stop", containers))
 }
 
+// runningOf returns the running units or containers that stop with a name, including the units that require it.
 func (p *program) runningOf(ctx context.Context, name string) ([]string, error) {
 	if project, isProject := strings.CutPrefix(name, "compose:"); isProject {
 		out, err := p.host.Query(ctx, host.QueryTimeout, "docker", "ps", "--filter", "label=com.docker.compose.project="+project,
 			"--filter", "label=com.docker.compose.oneoff=False", "--format", containerPrefix+"{{.ID}}")
 		return linesOf(string(out.Stdout)), err
 	}
-	unit, err := systemd.Properties(ctx, p.host, name, "ActiveState")
-	if slices.Contains([]string{"active", "activating", "reloading"}, unit["ActiveState"]) {
-		return []string{name}, err
+	unit, err := systemd.Find(ctx, p.world, systemd.FullName(name))
+	if err != nil || (!unit.Running() && unit.Active != "activating") {
+		return nil, err
 	}
-	return nil, err
+	followers, err := systemd.Followers(ctx, p.world, unit)
+	running := []string{unit.ID}
+	for _, follower := range followers {
+		running = append(running, follower.ID)
+	}
+	return running, err
+}
+
+// warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.
+func (p *program) warnOfUnknownUnits(ctx context.Context, lines []string) {
+	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
+		if unit, err := systemd.Find(ctx, p.world, systemd.FullName(name)); err == nil && !unit.Known() && !strings.HasPrefix(name, "compose:") {
+			p.out.sayf("stop names %s, but this host has no such unit.", name)
+		}
+	}
 }
 
 // startUnits starts the units that stopUnits has recorded, even after an interrupt. It forgets a unit that does not start,

@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"context"
-	"strings"
 
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/port"
@@ -41,7 +40,10 @@ func (datasets) Show(s State) map[string]any { return map[string]any{"awaits_res
 func (datasets) Want(_ context.Context, w *port.World, v single.View[State]) (single.Target[State], error) {
 	t := single.Target[State]{Effect: port.EffectWrite, SawBeyond: true}
 	if text, waits := pending.Look(w, v.Resource); waits {
-		t.Verb, t.Reason, t.RunsPrograms, t.FollowsSource = "restore", strings.TrimPrefix(text, "restores "), true, true
+		t.Reason, t.RunsPrograms, t.FollowsSource = text, true, true
+		if len(argumentsOf(v.Glyph.Attrs).paths) > 0 {
+			t.AddNote("services that use the files stop meanwhile")
+		}
 	} else {
 		t.Reason = "names data for backups"
 	}

@@ -37,7 +37,7 @@ var Kind = port.Kind{
 			{Name: "paths", Type: list, Doc: "Directories and files. A path may be a link of root's; links below it are saved as links."},
 			{Name: "exclude", Type: list, Doc: "restic's patterns for files that are not saved, and that a restore leaves in place. A relative one matches at any depth of `paths`."},
 			{Name: "stop", Type: list, Doc: "Units that stop while a backup reads the files, and while a restore moves them."},
-			{Name: "stop_for_restore", Type: list, Doc: "Units that stop only for a restore. The data then also waits for a database whose restore has failed."},
+			{Name: "stop_for_restore", Type: list, Doc: "Units that stop only while a restore moves the files, beside the services that golem sees using them. The data then also waits for a database whose restore has failed."},
 			{Name: "dump", Type: list, Exposed: scrolls.InArguments, Doc: "A command that prints a dump. It runs as root, before `stop`."},
 			{Name: "load", Type: list, Exposed: scrolls.InArguments, Doc: "The command that loads that dump. It runs as root, with the dump's path as its last argument."},
 			{Name: "ignore", Type: list, Doc: "Other directories that need no backup, so that `golem status` does not name them."},
