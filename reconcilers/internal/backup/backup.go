@@ -169,7 +169,7 @@ func (b *backup) runRestic(ctx context.Context) error {
 	b.snapshot.IsWhole, b.snapshot.Time = len(b.faults) == 0, time.Now()
 	b.out.beginf("Saving %s", sizeOf(totals.Total()))
 	id, unread, err := b.restic.Backup(ctx, restic.Backup{
-		Sources: outermost(sources), Tags: b.snapshot.Tags(), Exclude: b.exclude, ExcludeFile: omittedFile, Parent: b.snapshots.Newest().ID,
+		Sources: slices.Compact(slices.Sorted(slices.Values(sources))), Tags: b.snapshot.Tags(), Exclude: b.exclude, ExcludeFile: omittedFile, Parent: b.snapshots.Newest().ID,
 		Progress: func(done int64) { b.out.advance(done, totals.Total().Bytes) },
 	})
 	if restic.MayBeFull(err) {
@@ -181,16 +181,6 @@ func (b *backup) runRestic(ctx context.Context) error {
 	}
 	b.snapshot.ID = id
 	return err
-}
-
-// outermost returns the paths that lie in no other one.
-func outermost(paths []string) (outer []string) {
-	for _, file := range slices.Sorted(slices.Values(paths)) {
-		if !slices.ContainsFunc(outer, func(dir string) bool { return isWithin(file, dir) }) {
-			outer = append(outer, file)
-		}
-	}
-	return outer
 }
 
 // checkWhole reports the faults of a written snapshot. If one occurred while restic ran, it corrects the snapshot's tag.

@@ -152,7 +152,7 @@ func (p *program) repositoryDir() string {
 	return p.settings.directory
 }
 
-// exclusionsFor returns the patterns that leave files out of one path of an item. A relative pattern is bound to that path,
+// exclusionsFor returns the patterns that leave files out of one path of an item. Each is bound to that path,
 // so that it takes no files from other items.
 func (p *program) exclusionsFor(it *item, declared, resolved string) (patterns []string) {
 	for _, pattern := range slices.Concat(it.lines["exclude"], p.settings.exclude) {
@@ -163,12 +163,13 @@ func (p *program) exclusionsFor(it *item, declared, resolved string) (patterns [
 		if pattern[0] == '!' {
 			sign, pattern = "!", pattern[1:]
 		}
-		if !path.IsAbs(pattern) {
-			pattern = restic.Literal(resolved) + "/**/" + strings.TrimPrefix(pattern, "**/")
-		} else if below, isBelow := strings.CutPrefix(pattern, path.Clean(declared)+"/"); isBelow {
-			pattern = restic.Literal(resolved) + "/" + below
+		rests := []string{"**/" + strings.TrimPrefix(pattern, "**/")}
+		if path.IsAbs(pattern) {
+			rests = slices.Concat(restic.Below(pattern, declared), restic.Below(pattern, resolved))
 		}
-		patterns = append(patterns, sign+pattern)
+		for _, rest := range slices.Compact(rests) {
+			patterns = append(patterns, sign+path.Join(restic.Literal(resolved), rest))
+		}
 	}
 	return patterns
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -29,10 +30,9 @@ func (b *backup) scanItems(ctx context.Context) {
 	for _, c := range b.copies {
 		b.findPaths(ctx, c)
 	}
-	b.exclude = slices.Concat(b.exclude, b.ownPatterns(), []string{"!" + stageDir})
+	b.exclude = b.allExclusions()
 	excluded := restic.Parse(b.exclude)
 	for _, c := range b.copies {
-		c.paths = slices.DeleteFunc(c.paths, func(saved savedPath) bool { return excluded.Match(saved.Real) })
 		if len(c.paths) > 0 {
 			b.out.beginf("Counting the files of %s", c.name)
 			b.scanItem(ctx, c, excluded)
@@ -40,7 +40,29 @@ func (b *backup) scanItems(ctx context.Context) {
 	}
 }
 
-// findPaths resolves an item's paths. A path that does not exist counts as empty.
+// allExclusions returns the patterns for the whole snapshot. Inside a path, only the patterns of that path's own item count,
+// and of several items with the same path only their common ones.
+func (b *backup) allExclusions() (all []string) {
+	byPath := map[string][]string{}
+	for _, c := range b.copies {
+		for _, saved := range c.paths {
+			own := b.exclusionsFor(c.item, saved.Path, saved.Real)
+			if others, isShared := byPath[saved.Real]; isShared {
+				own = slices.DeleteFunc(own, func(pattern string) bool { return !slices.Contains(others, pattern) })
+			}
+			byPath[saved.Real] = own
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(byPath)) {
+		if len(all) > 0 {
+			all = append(all, "!"+restic.Literal(dir))
+		}
+		all = append(all, byPath[dir]...)
+	}
+	return append(all, b.ownPatterns()...)
+}
+
+// findPaths resolves an item's paths. A path that does not exist, or is excluded as a whole, counts as empty.
 func (b *backup) findPaths(ctx context.Context, c *itemCopy) {
 	paths, err := b.pathsOf(ctx, c.item)
 	if err != nil {
@@ -60,11 +82,10 @@ func (b *backup) findPaths(ctx context.Context, c *itemCopy) {
 			c.addFaultf("%q leads to a name with a tab, a line break or invalid text: name the directory around it.", declared)
 		case b.settings.directory != "" && isWithin(resolved, b.repositoryDir()):
 			c.addFaultf("%s lies in the repository, which no backup includes: give the repository a directory of its own.", declared)
-		case !exists(resolved):
+		case !exists(resolved), restic.Parse(slices.Concat(b.exclusionsFor(c.item, declared, resolved), b.ownPatterns())).Match(resolved):
 			c.Counts[declared] = series.Count{}
 		default:
 			c.paths, c.links = append(c.paths, savedPath{Path: declared, Real: resolved}), append(c.links, links...)
-			b.exclude = append(b.exclude, b.exclusionsFor(c.item, declared, resolved)...)
 		}
 	}
 }

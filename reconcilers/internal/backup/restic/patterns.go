@@ -67,3 +67,20 @@ func matchesStart(parts, names []string) bool {
 	matches, _ := path.Match(parts[0], names[0]) // IsValid has ruled out the only error
 	return matches && matchesStart(parts[1:], names[1:])
 }
+
+// Below returns the rests of an absolute pattern that can match inside a directory. The rest "" matches the directory itself.
+func Below(pattern, dir string) []string {
+	return restsAfter(strings.Split(path.Clean(pattern), "/"), strings.Split(path.Clean(dir), "/"))
+}
+
+func restsAfter(parts, names []string) []string {
+	switch {
+	case len(parts) == 0, len(names) == 0:
+		return []string{path.Join(parts...)}
+	case parts[0] == "**":
+		return append(restsAfter(parts[1:], names), restsAfter(parts, names[1:])...)
+	case matchesStart(parts[:1], names):
+		return restsAfter(parts[1:], names[1:])
+	}
+	return nil
+}
