@@ -132,7 +132,7 @@ func (r *restore) recordBaseline(ctx context.Context) error {
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}
-	c.Counts[c.name] = series.Count{Tables: tables}
+	c.Counts[c.name] = series.Count{Tables: tables, Bytes: r.job.Counts[c.name].Bytes}
 	restored := c.baseline()
 	restored.Uncopied = all[c.name].Uncopied
 	all[c.name] = restored

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
+	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/kinds/databases"
 )
 
@@ -33,6 +35,9 @@ func (r *restore) load(ctx context.Context) error {
 func (r *restore) loadDump(ctx context.Context, isRepeated bool) error {
 	j, db := r.job, r.item.database
 	if db == nil {
+		if err := r.dumpAside(ctx); err != nil {
+			return err
+		}
 		r.out.clear()
 		for _, part := range j.dumps {
 			if err := r.call(ctx, r.item, "load"+part[len("dump"):], r.out.file, j.pathOf(part)); err != nil {
@@ -55,6 +60,25 @@ func (r *restore) loadDump(ctx context.Context, isRepeated bool) error {
 		r.out.sayf("%s", aside)
 	}
 	return err
+}
+
+// dumpAside saves the present data before an item's own command loads over it. A failing dump does not stop the restore,
+// since damage may be the reason for it; a full disk does.
+func (r *restore) dumpAside(ctx context.Context) error {
+	file := "/var/backups/golem-restic/" + r.job.name + asideInfix + timestamp()
+	if r.job.mode() == mergeMode || !r.item.has("dump") {
+		return nil
+	}
+	_, err := writeFile(file, func(f *os.File) error { return errors.Join(r.call(ctx, r.item, "dump", f), f.Sync()) })
+	switch {
+	case err == nil:
+		r.out.sayf("A dump of the earlier data is in %s.", file)
+	case restic.MayBeFull(err), ctx.Err() != nil:
+		return err
+	default:
+		r.out.sayf("The earlier data of %s cannot be dumped: %s.", r.job.name, causeOf(err))
+	}
+	return nil
 }
 
 // checkTables fails if tables are missing after a load.

@@ -58,7 +58,8 @@ func HasLostMost(had, has int64) bool { return had >= manyFiles && has*10 <= had
 // Emptied returns a path or database that had data and has none, or "".
 func Emptied(before, now Counts) string {
 	for _, name := range slices.Sorted(maps.Keys(now)) {
-		if now[name].IsEmpty() && !before[name].IsEmpty() {
+		hasLostAllBytes := before[name].Bytes > 0 && now[name].Bytes == 0 // the only sign of a dump whose tables nobody counts
+		if now[name].IsEmpty() && (!before[name].IsEmpty() || hasLostAllBytes) {
 			return name
 		}
 	}
