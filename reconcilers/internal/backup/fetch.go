@@ -132,7 +132,11 @@ func (r *restore) choosePaths(ctx context.Context) (chosen []savedPath, err erro
 		case slices.ContainsFunc(chosen, func(outer savedPath) bool { return isWithin(saved.Real, outer.Real) }):
 			continue
 		case !isWanted:
-			err = r.leaveOutf("%s is in the snapshot %s, but was not restored, since the scroll does not name it.", saved.Path, r.job.snapshot())
+			parts, how := partsOf(saved, declared), "not restored, since the scroll does not name it"
+			if len(parts) > 0 && r.job.mode() != refillMode {
+				chosen, how = append(chosen, parts...), "restored only as far as the scroll names it"
+			}
+			err = r.leaveOutf("%s is in the snapshot %s, but was %s.", saved.Path, r.job.snapshot(), how)
 		case r.job.mode() == refillMode:
 			isWanted, err = r.lacksData(saved.Path)
 		}
@@ -144,6 +148,16 @@ func (r *restore) choosePaths(ctx context.Context) (chosen []savedPath, err erro
 		}
 	}
 	return chosen, nil
+}
+
+// partsOf returns the declared paths that lie inside a saved one.
+func partsOf(saved savedPath, declared []string) (parts []savedPath) {
+	for _, file := range declared {
+		if rest, isInside := strings.CutPrefix(file, saved.Path+"/"); isInside {
+			parts = append(parts, savedPath{Path: file, Real: path.Join(saved.Real, rest)})
+		}
+	}
+	return parts
 }
 
 // lacksData reports whether a path has no files but declared ones.
