@@ -121,6 +121,10 @@ func (p *program) createAccount(ctx context.Context, a account, old files.ID) (u
 	} else if !old.IsGroup && !exists(a.home) {
 		argv = append(argv, "--create-home")
 	}
+	if !old.IsGroup && p.hasBackup() { // on a host in use, somebody has deleted the account on purpose
+		argv = append(argv, "--expiredate", "1")
+		p.out.sayf("The deleted user %s owns restored files, so the account is back, but expired.", a.name)
+	}
 	if !p.hasAccount(old) {
 		argv = append(argv, numberOption, a.number)
 	}
