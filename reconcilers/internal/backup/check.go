@@ -25,7 +25,7 @@ func (p *program) check(ctx context.Context) error {
 	}
 	switch {
 	case !isBusy() && exists(p.state.pathOf(runningFile)):
-		return failf("The last backup ended early. See why: journalctl -e -u golem-restic. Then make one: golem-restic run")
+		return failf("The last backup ended early. If it was the timer's, \"journalctl -e -u golem-restic\" says why. Make one: golem-restic run")
 	case p.state.has(failureFile):
 		return failure(cmp.Or(p.state.text(failureFile), "The last backup failed: the disk of "+pending.StateDir+" is full."))
 	case !p.hasBackup():
@@ -44,7 +44,12 @@ func (p *program) check(ctx context.Context) error {
 	if err := p.checkCovered(ctx, all); err != nil {
 		return err
 	}
-	return p.checkPathsExist(all)
+	for _, it := range all.sorted() {
+		if err := p.checkPathsExist(it); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 var nextElapse = pattern.Of(`(?m)(?:Next elapse|\(in UTC\)): \w+ (\S+ \S+) UTC$`)
@@ -119,19 +124,23 @@ func (p *program) userOfVolume(ctx context.Context, dir string) string {
 	return ""
 }
 
-// checkPathsExist finds a mistyped path of the input paths, once a backup has missed it.
-func (p *program) checkPathsExist(all items) error {
-	file, err := os.Stat(pending.ItemsDir + "/" + pending.PathsItem)
-	if err != nil || all[pending.PathsItem] == nil || file.ModTime().After(p.state.times[succeededFile]) {
-		return nil
+// checkPathsExist finds a mistyped path, once a backup has missed it. A module's dataset has paths that exist only when needed,
+// so one existing path is enough for all items but the input paths.
+func (p *program) checkPathsExist(it *item) error {
+	file, err := os.Stat(pending.ItemsDir + "/" + it.name)
+	if err != nil || file.ModTime().After(p.state.times[succeededFile]) {
+		return err
 	}
-	paths := all[pending.PathsItem].lines["path"]
-	missing := slices.IndexFunc(paths, func(declared string) bool {
+	missing := slices.DeleteFunc(slices.Clone(it.lines["path"]), func(declared string) bool {
 		resolved, _, err := p.mounts.Resolve(declared)
-		return err == nil && !exists(resolved)
+		return err != nil || exists(resolved)
 	})
-	if missing >= 0 {
-		return failf("The input paths names %s, which does not exist.", paths[missing])
+	switch {
+	case len(missing) == 0:
+	case it.name == pending.PathsItem:
+		return failf("The input paths names %s, which does not exist.", missing[0])
+	case len(missing) == len(it.lines["path"]) && !it.has("list-paths"):
+		return failf("The data %s names %s, which does not exist.", it.name, missing[0])
 	}
 	return nil
 }

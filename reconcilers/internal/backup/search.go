@@ -44,10 +44,10 @@ type search struct {
 	servers  []databases.Server
 
 	skipped restic.Patterns
-	known   map[inode]bool // the paths that are saved or ignored; a bind mount may show them in a second place
-	code    []string       // the directories in which root's files are no data
+	known   map[inode]bool    // the paths that are saved or ignored; a bind mount may show them in a second place
+	code    map[string]uint32 // the directories in which one user's files are no data
 	seed    maphash.Seed
-	shipped map[uint64]bool // hashes of the packages' paths, which need a tenth of the memory
+	shipped map[uint64]bool // hashes of the paths of packages and scrolls, which need a tenth of the memory
 	found   []finding
 }
 
@@ -96,13 +96,13 @@ func (s *search) repeat(ctx context.Context, names []string) error {
 
 func (p *program) newSearch(ctx context.Context, all items, d *declared, servers []databases.Server) (*search, error) {
 	s := &search{
-		program: p, items: all, declared: d, servers: servers, code: all.values("code"),
+		program: p, items: all, declared: d, servers: servers, code: map[string]uint32{},
 		known: map[inode]bool{}, seed: maphash.MakeSeed(), shipped: map[uint64]bool{},
 	}
 	journal := restic.Literal(strings.TrimSuffix(p.settings.keyFile, state.KeySuffix)) + "*"
 	excluded := slices.DeleteFunc(slices.Clone(p.settings.exclude), func(pattern string) bool { return !restic.IsValid(pattern) })
 	s.skipped = restic.Parse(slices.Concat(excluded, p.ownPatterns(), []string{journal}))
-	known := slices.Concat(p.settings.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(p.host, "/proc/swaps")), scrollDirs(d.sources))
+	known := slices.Concat(p.settings.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(p.host, "/proc/swaps")))
 	for _, it := range all.sorted() {
 		paths, err := p.pathsOf(ctx, it)
 		if err != nil {
@@ -120,6 +120,12 @@ func (p *program) newSearch(ctx context.Context, all items, d *declared, servers
 			s.known[id] = true
 		}
 	}
+	for _, dir := range all.values("code") {
+		s.code[dir] = 0
+	}
+	for _, source := range d.sources {
+		s.addScroll(ctx, source)
+	}
 	return s, s.readPackages()
 }
 
@@ -130,22 +136,25 @@ func (s *search) inodeAt(file string) (inode, bool) {
 	return inodeOf(&st), isThere
 }
 
-// scrollDirs returns the directories of the scrolls that lie on this host, or their git checkouts.
-func scrollDirs(sources []string) (dirs []string) {
-	for _, source := range sources {
-		if path.Ext(source) == ".hcl" {
-			source = path.Dir(source)
-		}
-		if scrolls, err := filepath.Glob(restic.Literal(source) + "/*.hcl"); err != nil || len(scrolls) == 0 {
-			continue // the path is one on the machine of --on
-		}
-		for _, dir := range append(host.Ancestors(source), source) {
-			if (dir == source || exists(dir+"/.git")) && !isShared(dir) && homeOf(dir) != dir {
-				dirs = append(dirs, dir)
-			}
+// addScroll leaves a scroll out of the search: the files of its git checkout, and those in its directory that the directory's
+// owner has. An application's uploads beside the scroll are still found.
+func (s *search) addScroll(ctx context.Context, dir string) {
+	if path.Ext(dir) == ".hcl" {
+		dir = path.Dir(dir)
+	}
+	var st unix.Stat_t
+	if scrolls, err := filepath.Glob(restic.Literal(dir) + "/*.hcl"); err != nil || len(scrolls) == 0 || unix.Stat(dir, &st) != nil {
+		return // the path is one on the machine of --on
+	}
+	for _, checkout := range append(host.Ancestors(dir), dir) {
+		for _, name := range trackedFiles(ctx, s.host, checkout) {
+			s.shipped[maphash.String(s.seed, path.Join(checkout, name))], s.code[checkout+"/.git"] = true, st.Uid
 		}
 	}
-	return dirs
+	if isShared(dir) || homeOf(dir) == dir {
+		dir += "/modules"
+	}
+	s.code[dir] = st.Uid
 }
 
 func (s *search) readPackages() error {
@@ -217,8 +226,12 @@ func (s *search) isData(e files.Entry) bool {
 	if e.Size() == 0 || s.shipped[maphash.String(s.seed, e.Path)] || isNoData(e) {
 		return false
 	}
-	isCode := e.Stat.Uid == 0 && slices.ContainsFunc(s.code, func(dir string) bool { return host.Beneath(e.Path, dir) })
-	return !isCode && !pathclass.IsPassing(e.Path)
+	for dir, uid := range s.code {
+		if e.Stat.Uid == uid && host.Beneath(e.Path, dir) {
+			return false
+		}
+	}
+	return !pathclass.IsPassing(e.Path)
 }
 
 func (s *search) add(file, top string, isNamed bool) {
