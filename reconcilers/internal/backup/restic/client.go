@@ -80,12 +80,16 @@ func (c *Client) Interactive(args []string) *exec.Cmd {
 type call struct {
 	args    []string
 	sink    io.Writer // receives the standard output, if set
-	isQuick bool      // the call only lists snapshots
+	isQuick bool      // the call transfers no data
 }
 
 // run returns an *Error if restic fails. If the repository is locked, it removes the stale locks, and tries again.
 func (c *Client) run(ctx context.Context, one call) (host.Output, error) {
 	out, err := c.runOnce(ctx, one)
+	if ctx.Err() != nil && !slices.Contains(one.args, "--no-lock") { // the killed restic has left its lock
+		_, unlockErr := c.runOnce(context.WithoutCancel(ctx), call{args: []string{"unlock"}, isQuick: true})
+		return out, errors.Join(err, unlockErr)
+	}
 	if !IsLocked(err) {
 		return out, err
 	}
