@@ -38,16 +38,22 @@ func (p *program) runningOf(ctx context.Context, name string) ([]string, error) 
 			"--filter", "label=com.docker.compose.oneoff=False", "--format", containerPrefix+"{{.ID}}")
 		return linesOf(string(out.Stdout)), err
 	}
-	unit, err := systemd.Find(ctx, p.world, systemd.FullName(name))
-	if err != nil || (!unit.Running() && unit.Active != "activating") {
-		return nil, err
+	var running []string
+	for queue := []string{systemd.FullName(name)}; len(queue) > 0; queue = queue[1:] {
+		unit, err := systemd.Find(ctx, p.world, queue[0])
+		if err != nil {
+			return running, err
+		}
+		if slices.Contains(running, unit.ID) || (!unit.Running() && unit.Active != "activating") {
+			continue
+		}
+		followers, err := systemd.StopsWith(ctx, p.world, unit)
+		if err != nil {
+			return running, err
+		}
+		running, queue = append(running, unit.ID), append(queue, followers...)
 	}
-	followers, err := systemd.Followers(ctx, p.world, unit)
-	running := []string{unit.ID}
-	for _, follower := range followers {
-		running = append(running, follower.ID)
-	}
-	return running, err
+	return running, nil
 }
 
 // warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.

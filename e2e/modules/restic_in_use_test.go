@@ -1,0 +1,63 @@
+package modules
+
+import (
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
+)
+
+func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
+	steady.OneShard(t, "it boots two hosts")
+	t.Parallel()
+	const redis = `scroll "redis" {
+  apt "redis-server" {}
+  dataset "redis" { paths = ["/var/lib/redis"] }
+  service "redis-server" { state = "running" }
+}
+`
+	store := t.TempDir()
+	old := bootWithStore(t, store)
+	declareWithBackup(old, redis, `paths = ["/home"]`)
+	old.Apply()
+	old.Sh("useradd -m ada; useradd -m bob; echo saved >/home/ada/page; redis-cli set key saved; redis-cli save; golem-restic run")
+	harness.Says(t, old.Sh("userdel -r bob 2>&1; golem-restic restore latest paths"), "bob owns restored files")
+	wantOutput(old, "getent shadow bob | cut -d: -f8", "1\n") // a deleted user gets no login
+
+	m := bootWithStore(t, store)
+	declareWithBackup(m, redis, takingOver, `paths = ["/home/ada"]`) // a narrower path comes back, too
+	fetchKey(m)
+	m.Apply()
+	wantOutput(m, "redis-cli get key; cat /home/ada/page; systemctl is-active redis-server", "saved\nsaved\nactive\n")
+}
+
+func TestDatasetsOnAHostInUse(t *testing.T) {
+	steady.OneShard(t, "it runs restic twenty times")
+	t.Parallel()
+	m := bootWithStore(t, t.TempDir())
+	m.Unit("first.service", "[Service]\nExecStart=sleep infinity\n")
+	m.Unit("second.service", "[Unit]\nRequires=first.service\n[Service]\nExecStart=sleep infinity\n")
+	m.Sh(`systemctl start second; mkdir -p /srv/www/sites/wiki; cd /srv/www; echo saved | tee page sites/other sites/wiki/page /run/rows
+install -D -o www-data page /root/site/uploads/photo`)
+	declareWithBackup(m, datasetLeaf("www", `exclude = ["/srv/*/sites"]`, `stop = ["first", "mistyped"]`)+datasetLeaf("typo")+`scroll "wiki" {
+  dataset "wiki" {
+    paths = ["/srv/www/sites/wiki"]
+    dump  = ["cat", "/run/rows"]
+    load  = ["sh", "-c", "cp \"$0\" /run/rows"]
+  }
+}
+`)
+	m.Apply()
+	harness.SaysAll(t, m.Must("golem-restic", "run"), "stop names mistyped", "Dumping wiki", "Saving 2 files", " is whole")
+	for _, rule := range []struct{ name, script, want string }{
+		{"AnExcludeTakesNoFileOfAnotherDataset", "golem-restic restic ls latest | grep /sites/ | xargs", "/srv/www/sites/wiki /srv/www/sites/wiki/page\n"},
+		{"AUnitThatStoppedWithAnotherStartsAgain", "echo is $(systemctl is-active second)", "is active"},
+		{"UploadsBesideAScrollAreNamed", "! golem-restic check 2>&1; rm -r /root/site/uploads", "/root/site/uploads/photo"},
+		{"AMistypedPathIsNamed", "! golem-restic check 2>&1", "/srv/typo, which does not exist"},
+		{"AnEmptyDumpIsNotWhole", ": >/run/rows; ! golem-restic run 2>&1", "wiki had data, and has none"},
+		{"ALoadKeepsThePresentData", "echo live >/run/rows; golem-restic restore latest wiki; cat /run/rows /var/backups/golem-restic/*", "saved\nlive\n"},
+		{"AProgramWithAnOpenFileIsNamed", "exec 7>>/srv/www/page; golem-restic restore latest www 7>&-; true", "it has files of www open"},
+	} {
+		t.Run(rule.name, func(t *testing.T) { harness.Says(t, m.Sh(rule.script), rule.want) })
+	}
+}
