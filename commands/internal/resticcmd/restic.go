@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/plan"
 	"golem/reconcilers"
@@ -85,6 +86,12 @@ func forModules(name string, count int) *command.Spec {
 
 // runProgram prints an error as one plain line, which `golem status` and the report of an apply then quote.
 func runProgram(ctx context.Context, env *command.Env, args ...string) error {
+	if env.Job != nil {
+		env.Host.Waits = func(text string) func() {
+			env.Job.SendActivity(apply.Activity{What: text})
+			return func() {}
+		}
+	}
 	err := reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && env.Spec.SkipFlagParsing {
 		return command.ExitCode(max(1, exit.ExitCode())) // restic has printed its own message

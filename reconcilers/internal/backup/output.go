@@ -15,14 +15,16 @@ import (
 type output struct {
 	file  *os.File
 	width int // 0 if the file is no terminal
+	// remote, if set, shows the progress on the machine of --on, which gets the file only at the end.
+	remote func(text string) (ended func())
 
 	task             string
 	began, lastShown time.Time
 }
 
-func newOutput(file *os.File) *output {
+func newOutput(file *os.File, remote func(string) func()) *output {
 	width, _, _ := term.GetSize(int(file.Fd())) // it fails for a pipe
-	return &output{file: file, width: width}
+	return &output{file: file, width: width, remote: remote}
 }
 
 // sayf prints a line that stays.
@@ -51,11 +53,14 @@ func (o *output) advance(done, total int64) {
 
 func (o *output) show(text string) {
 	o.lastShown = time.Now()
-	if o.width == 0 {
+	switch {
+	case o.remote != nil:
+		o.remote(text) // the next text replaces this one
+	case o.width == 0:
 		fmt.Fprintln(o.file, text)
-		return
+	default:
+		fmt.Fprintf(o.file, "\r\x1b[K%s", runewidth.Truncate(text, o.width-1, "…"))
 	}
-	fmt.Fprintf(o.file, "\r\x1b[K%s", runewidth.Truncate(text, o.width-1, "…"))
 }
 
 // clear erases a terminal's line of progress.

@@ -42,7 +42,7 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	case "is-installed":
 		return checkInstalled(version)
 	}
-	p := &program{host: h, world: port.NewWorld(h, nil), out: newOutput(stdout)}
+	p := &program{host: h, world: port.NewWorld(h, nil), out: newOutput(stdout, h.Waits)}
 	defer p.world.Close()
 	defer p.out.clear()
 	if p.settings, p.restic, err = readSettings(h); err != nil {
