@@ -360,11 +360,12 @@ func (x *executor) replanTurn(ctx context.Context, b *batch, planned *port.Turn)
 	return t, b.reconciler.Prepare(x.world, t)
 }
 
-// isPlannedElsewhere reports whether a leaf has failed, and each effect of a recomputed batch appears in some planned
-// batch. A batch that takes over the failed leaf's work differs from its own plan, but is still approved.
+// isPlannedElsewhere reports whether golem has undone a leaf or a command, and each result of a recomputed batch appears in
+// some planned batch. Such a batch starts from another state, or takes over the failed leaf's work, but is still approved.
 func (x *executor) isPlannedElsewhere(now port.Sight) bool {
 	parts, ok := now.(port.Parted)
-	if !ok || !slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept }) {
+	hasFailedLeaf := slices.ContainsFunc(x.report.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack || l.Outcome == Kept })
+	if !ok || (!hasFailedLeaf && !x.changes.undidProgram) {
 		return false
 	}
 	var planned []any

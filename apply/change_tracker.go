@@ -12,10 +12,11 @@ import (
 // A changeTracker distinguishes the run's own changes from external ones. A resource may differ from the plan's
 // observation only if the run may have changed it.
 type changeTracker struct {
-	changed     map[string]bool // record keys of resources that this run's steps changed
-	movedTrees  []string        // directories that this run's steps moved aside or back, with all that is in them
-	programsRan bool            // a program ran that may have changed any resource
-	hasDeviated bool            // a leaf failed, or a step changed more than a plain file or directory
+	changed      map[string]bool // record keys of resources that this run's steps changed
+	movedTrees   []string        // directories that this run's steps moved aside or back, with all that is in them
+	programsRan  bool            // a program ran that may have changed any resource
+	undidProgram bool            // the undo of a glyph like a command may have changed any package
+	hasDeviated  bool            // a leaf failed, or a step changed more than a plain file or directory
 	// latestTurns holds the most recently computed turn of each resource that has several turns in this run.
 	latestTurns map[string]*port.Turn
 	// firstTurns caches the results of firstTurn.
@@ -30,6 +31,8 @@ func newChangeTracker() changeTracker {
 func (s *changeTracker) recordTurns(turns []*port.Turn) {
 	for _, t := range turns {
 		s.programsRan = s.programsRan || t.RunsPrograms
+		isOtherUndo := t.Removes() && t.Sort != port.PackageSort
+		s.undidProgram = s.undidProgram || (isOtherUndo && t.RunsPrograms)
 		s.hasDeviated = s.hasDeviated || !changesOnlyPlainPath(t)
 		for _, name := range t.Touched() {
 			s.changed[name] = true

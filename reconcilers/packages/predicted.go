@@ -9,6 +9,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -142,4 +144,18 @@ func (c *cache) foreseen() map[string]dpkg.State {
 	all := maps.Clone(c.predicted)
 	maps.DeleteFunc(all, func(resource string, _ dpkg.State) bool { return c.open[resource] })
 	return all
+}
+
+// foreseeCommandUndo predicts the package's hold and status after the undo of a captured command, like `apt-mark hold`,
+// that comes earlier in the plan. It predicts no other version, which apt's archives may lack.
+func (t *turn) foreseeCommandUndo(w *port.World) {
+	status, isRestored := changeset.PlannedText(w, dpkg.StatusFile)
+	if _, isPredicted := t.foreseen()[t.Resource]; !isRestored || isPredicted {
+		return
+	}
+	restored := dpkg.ParseEntries(t.db.Native, status).Package(t.Resource).State
+	if restored.Installed() && restored.Version == t.now.Version {
+		restored.Auto = t.now.Auto
+		t.predict(t.Resource, restored)
+	}
 }

@@ -124,6 +124,9 @@ func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 		return nil
 	}
 	t := out.Work.(*turn)
+	if len(t.Set) == 0 {
+		t.foreseeCommandUndo(w)
+	}
 	now := t.state(t.Resource)
 	redo := func() error {
 		again, err := t.view.turn(t.Request, now, out.Deferred)

@@ -393,32 +393,3 @@ func (pl *planner) finish() {
 
 // ChangedSince returns the set's files that others have edited since, and that still exist after the undo.
 func (r *Return) ChangedSince() []string { return r.merged }
-
-// A forecast holds the results of the undos that a plan contains so far.
-type forecast struct {
-	nodes  map[string]host.Node
-	gone   map[string]bool   // the journal keys of the programs that are undone
-	handed map[string][]Path // the corrections to each remaining program's undo data; see Return.Handed
-}
-
-func forecastOf(w *port.World) *forecast {
-	return port.Remember(w, "change sets", func() *forecast {
-		return &forecast{nodes: map[string]host.Node{}, gone: map[string]bool{}, handed: map[string][]Path{}}
-	})
-}
-
-// SetPlanned makes the rest of the plan see the host as it will be after this undo. owner is the journal key of the
-// command or package being undone.
-func (r *Return) SetPlanned(w *port.World, owner string) {
-	f := forecastOf(w)
-	f.gone[owner] = true
-	for _, p := range r.Paths {
-		f.nodes[string(p.Path)] = p.After
-		if p.After.Type == host.Absent {
-			w.SetPlanned(string(p.Path), p.After)
-		}
-	}
-	for other, paths := range r.Handed {
-		f.handed[other] = overlay(f.handed[other], paths)
-	}
-}
