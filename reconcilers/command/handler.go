@@ -3,7 +3,9 @@ package command
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -31,8 +33,37 @@ func IsHandler(g *scrolls.Glyph) bool {
 	return watchesOnlySettings && !hasOwnUndo && !runsOnce
 }
 
-// Line returns a glyph's command line for a message, with its user and directory, and without secrets.
-func Line(g *scrolls.Glyph) string { return phrase(g) }
+// Line returns a shell line that runs a command as golem does. For a command with a secret or with input, it returns a
+// description in parentheses.
+func Line(g *scrolls.Glyph) string {
+	args := argumentsOf(g.Attrs)
+	if port.Secret(g) || args.hasStdin {
+		return "(the command as the scroll had it)"
+	}
+	var prefix []string
+	if args.dir != "" {
+		prefix = append(prefix, "-C", args.dir)
+	}
+	for _, name := range slices.Sorted(maps.Keys(args.env)) {
+		prefix = append(prefix, name+"="+port.Str(args.env, name))
+	}
+	if len(prefix) > 0 {
+		prefix = slices.Insert(prefix, 0, "env")
+	}
+	if args.user != "" {
+		prefix = slices.Insert(prefix, 0, "runuser", "-u", args.user, "--")
+	}
+	words := slices.Concat(prefix, args.run)
+	for i, word := range words {
+		if !plainWord().MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// plainWord matches a word that a shell takes literally.
+var plainWord = pattern.Of(`^[\w@%+=:,./-]+$`)
 
 // WhyRollbackLeaves explains why a rollback of the planned changes cannot undo the new command g. It returns "" if the
 // rollback can, or if g is no command.
