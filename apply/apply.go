@@ -218,8 +218,12 @@ func (e *engine) checkBefore(ctx context.Context) error {
 
 // execute changes the host (executor.go), and undoes each leaf that fails (leaf_undo.go).
 func (e *engine) execute(ctx context.Context) error {
+	leaders, err := e.undoneLeaders()
+	if err != nil {
+		return err
+	}
 	x := newExecutor(e.planResult, e.record, e.report, e.events, e.guard, e.store, e.writer)
-	x.monitor = e.monitor
+	x.monitor, x.undoneLeaders = e.monitor, leaders
 	e.report.NotInEffect = e.report.NotInEffect[:0] // the run's findings replace the plan's
 	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 	x.blockFailedUndos(e.failedUndos)

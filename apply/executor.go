@@ -32,6 +32,7 @@ type executor struct {
 	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
 	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
 	commandUndoLeaves []*plan.Leaf             // leaves that drop a command glyph with an undo; set lazily
+	undoneLeaders     []scrolls.Key            // in a rollback, the commands whose followers fire even if the command is idle
 	removedUnitErrors []error                  // from the triggers of removed service glyphs; they fail the cleanup
 	mayRollBack       bool                     // the whole run may be rolled back after its commit
 	isRefiring        bool                     // triggers are firing after the undo of their leaf

@@ -110,3 +110,19 @@ func glyphsWithTriggers(snap *state.Snapshot, lineage string, steps []*state.Ste
 	slices.SortStableFunc(all, func(a, b state.Applied) int { return distanceToEnd[b.Key] - distanceToEnd[a.Key] })
 	return all
 }
+
+// undoneLeaders returns the commands with followers that ran in the newest run, if this rollback undoes that run.
+func (e *engine) undoneLeaders() ([]scrolls.Key, error) {
+	if e.plan.Back == 0 {
+		return nil, nil
+	}
+	var log triggerLog
+	if err := state.TriggersRow.Load(e.Journal, &log); err != nil || len(log.Ran) == 0 {
+		return nil, err
+	}
+	target, err := e.Journal.Revision(e.Lineage, e.plan.Back)
+	if err != nil || log.Run <= target.Run.ID {
+		return nil, err
+	}
+	return log.Ran, nil
+}

@@ -108,7 +108,8 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action, Description: reconcilers.Description(t.Glyph)})
 	}
-	if ran && !x.isRefiring { // firing again after an undo must not set off chained triggers
+	leads := ran || slices.Contains(x.undoneLeaders, t.Glyph.Key)
+	if leads && !x.isRefiring { // firing again after an undo must not set off chained triggers
 		x.triggers.queueFollowers(t)
 		err = x.logLeader(t)
 	}

@@ -198,12 +198,12 @@ func TestAnUndoFiresTheFollowerOfACommandThatRanOnlyBeforeIt(t *testing.T) {
 		migrate := loader("migrate", "run", "take /pending", "onlyif", "get /pending")
 		return applytest.Once(confOf(content), migrate, restartsOn("command:migrate"), applytest.FileGlyph("/etc/other", content))
 	}
-	for _, way := range []string{"a failed leaf", "no confirmation", "a recovery"} {
+	for way, undo := range undosOfARun {
 		t.Run(way, func(t *testing.T) {
 			h := newLoadingHost(t)
 			h.MustApply(t, of("old"))
 			s := of("new")
-			undosOfARun[way](h, applytest.Once(append(s.Leaves[0].Glyphs, applytest.Command("ask", "run", "put /pending yes"))...))
+			undo(h, applytest.Once(append(s.Leaves[0].Glyphs, applytest.Command("ask", "run", "put /pending yes"))...))
 			h.loaded("docker.service old")
 		})
 	}
@@ -300,7 +300,7 @@ func TestAnInterruptedRollbackLeavesItsHandlersToTheNextRun(t *testing.T) {
 
 func TestADestroyListsTheRestartsAndHandlersThatItOmits(t *testing.T) {
 	h := newLoadingHost(t)
-	h.MustApply(t, applytest.Once(confOf("new"), restartsOn("file:/etc/conf"), loader("a"), loader("b", "triggered_by", "file:/etc/b*")))
+	h.MustApply(t, applytest.Once(confOf("new"), restartsOn("file:/etc/conf"), loader("a", "dir", "/$a"), loader("b", "triggered_by", "file:/etc/b*")))
 	h.loads = nil
 	r := h.MustApply(t, nil)
 	h.loaded()
@@ -308,7 +308,7 @@ func TestADestroyListsTheRestartsAndHandlersThatItOmits(t *testing.T) {
 	for _, f := range slices.Concat(r.Plan.NotInEffect, r.NotInEffect) {
 		fixes = append(fixes, f.Fix)
 	}
-	if want := slices.Repeat([]string{"systemctl restart docker.service", "load a"}, 2); !slices.Equal(fixes, want) {
+	if want := slices.Repeat([]string{"systemctl restart docker.service", "env -C '/$a' load a"}, 2); !slices.Equal(fixes, want) {
 		t.Errorf("the plan and the report advise %q, want %q", fixes, want)
 	}
 }
