@@ -52,7 +52,7 @@ func TestAnOutlineIsASnapshotWithoutTheManagedGlyphs(t *testing.T) {
 	begin(t, j, run, install(run, "base", "file:/b", "x", nil))
 	do(t, j, func(tx *Tx) error { return tx.SetPending(&Pending{Run: run.ID, Body: []byte("{}")}) })
 	want := snapshot(t, j)
-	want.Applied, want.Order, want.Records = nil, nil, map[string]*Record{}
+	want.Applied, want.Order, want.Claims, want.Records = nil, nil, nil, map[string]*Record{}
 	if diff := differs(want, must(j.Outline())); diff != "" || want.Dead == nil {
 		t.Errorf("with the unfinished run %v:\n%s", want.Dead, diff)
 	}

@@ -49,10 +49,10 @@ func Disagreements(output string) (all []string) {
 		}
 	}
 	for key, did := range done {
-		switch {
-		case planned[key] || !slices.ContainsFunc(did, isEffect):
-		case unlisted[did[0]] > 0 && (did[0] == "recorded" || strings.HasPrefix(key, "file:")):
-			unlisted[did[0]]--
+		switch at := slices.IndexFunc(did, isEffect); {
+		case planned[key] || at < 0:
+		case unlisted[did[at]] > 0 && (did[at] == "recorded" || strings.HasPrefix(key, "file:")):
+			unlisted[did[at]]--
 		default:
 			all = append(all, fmt.Sprintf("%s: the plan lacks it, the run says %q", key, did))
 		}
