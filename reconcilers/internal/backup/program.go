@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +128,7 @@ func failf(format string, args ...any) error { return failure(fmt.Sprintf(format
 func causeOf(err error) string {
 	text := err.Error()
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && strings.HasPrefix(text, "run ") && failed.Message != "" {
-		text = host.CauseLine(host.LastLines(failed.Message))
+		text = cmp.Or(host.CauseLine(host.LastLines(failed.Message)), text)
 	}
 	text = strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
 	if strings.Contains(strings.ToLower(text), "no space left") && !strings.Contains(text, "is full") {
