@@ -122,3 +122,16 @@ func wantInputsAndOutputs(t *testing.T, archive []byte) {
 		}
 	}
 }
+
+// Without a description, a plan shows a command's guards and a check's arguments.
+func TestEachCommandAndCheckOfAModuleHasADescription(t *testing.T) {
+	all, err := All()
+	must(t, err)
+	for _, m := range all {
+		for _, block := range append(blocksOf(t, m.files, "command"), blocksOf(t, m.files, "check")...) {
+			if block.Body.Attributes["description"] == nil {
+				t.Errorf("%s: the %s at %s has no description", m.Name, block.Type, block.DefRange())
+			}
+		}
+	}
+}
