@@ -119,10 +119,9 @@ func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Must("apt-get", "install", "-y", "nginx-light", "sudo")
-	for _, name := range []string{"apache modules", "password file", "ufw"} {
-		p.snippet(name) // TestTheRecipesForApacheAndUfwWorkAsPasted has a host with these programs
-	}
 	var scroll strings.Builder
+	recipes := harness.ReadPage(t, "../../docs/base-system.md")
+	scroll.WriteString(harness.Snippet(t, recipes, "copy") + harness.Snippet(t, recipes, "timer"))
 	for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
 		if found[1] == "hcl" && !p.taken[found[2]] {
 			scroll.WriteString(found[2])

@@ -23,14 +23,15 @@ func topics() map[string]topic {
 	undo := topic{page: "undo", title: "Undo"}
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
+		"base-system":     {page: "base-system", title: "The base system"},
 		"become":          sudo,
-		"copy":            {page: "ansible", title: "Copy a directory", isSection: true},
+		"copy":            {page: "base-system", title: "Copy a directory", isSection: true},
 		"delegate_to":     rollouts,
 		"drain":           {page: "fleet", title: "Order and draining", isSection: true},
 		"hosts":           {page: "fleet", title: "What a scroll sees", isSection: true},
 		"run_once":        rollouts,
 		"serial":          rollouts,
-		"cron":            {page: "ansible", title: "Cron jobs", isSection: true},
+		"cron":            {page: "base-system", title: "Cron jobs", isSection: true},
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
