@@ -48,19 +48,15 @@ func testCronAgrees(_ *testing.T, m *machine.Machine) {
 
 func TestThePAMAndCronFilesOfAHundredPackagesRaiseNoAlarm(t *testing.T) {
 	steady.Chores.Only(t, "it fetches a hundred packages")
-	m := machine.HostWithArchive(t, machine.CommonPackages)
+	m := machine.BootWithShippedFiles(t)
 	m.Must("apt-get", "install", "-y", "cron")
-	files := strings.Fields(m.Sh(`mkdir /root/all; cd /root/all
-for deb in /srv/repo/*.deb; do
-	if dpkg-deb --info "$deb" conffiles 2>/dev/null | grep -Eq '^/etc/(pam.d|cron|security)'; then dpkg-deb --extract "$deb" .; fi
-done
-find etc/pam.d etc/cron* etc/security/limits* -type f`))
+	files := strings.Fields(m.Sh("cd /srv/shipped; find etc/pam.d etc/cron* etc/security/limits* -type f"))
 	t.Log(len(files), "files:", files)
 	harness.SaysAll(t, strings.Join(files, " "), "pam.d/vsftpd", "pam.d/dovecot", "cron.d/certbot", "cron.d/sysstat", "limits.conf")
 	var glyphs []string
 	for _, name := range files {
-		mode := strings.TrimSpace(m.Sh("rm -f /" + name + "; stat -c %04a /root/all/" + name))
-		glyphs = append(glyphs, `file "/`+name+`" {`, `source = "/root/all/`+name+`"`, `mode = "`+mode+`"`, "}")
+		mode := strings.TrimSpace(m.Sh("rm -f /" + name + "; stat -c %04a /srv/shipped/" + name))
+		glyphs = append(glyphs, `file "/`+name+`" {`, `source = "/srv/shipped/`+name+`"`, `mode = "`+mode+`"`, "}")
 	}
 	declare(m, "", glyphs...)
 	plan(m).warns()

@@ -36,3 +36,24 @@ rm -f /etc/rc[016].d/K* # or systemctl cannot enable a unit that has an init scr
 ip link add lan type veth peer name peer; ip link set peer up; systemctl daemon-reload`)
 	return m
 }
+
+// unpackShippedFiles fetches its arguments with their dependencies, and unpacks the packages that have files for PAM or cron.
+const unpackShippedFiles = `get() { apt-get install --yes --download-only -o APT::Cache-HashTableSize=196613 "$@"; }
+get $(printf '%s\n' "$@" | grep -vx postfix) # it conflicts with exim
+get postfix
+for deb in /srv/repo/*.deb /var/cache/apt/archives/*.deb; do
+	if dpkg-deb --info "$deb" conffiles 2>/dev/null | grep -Eq '^/etc/(pam.d|cron|security)'; then
+		dpkg-deb --extract "$deb" /srv/shipped
+	fi
+done`
+
+// BootWithShippedFiles boots a host that has the PAM and cron files of CommonPackages below /srv/shipped.
+func BootWithShippedFiles(t testing.TB) *Machine {
+	t.Helper()
+	argv := append([]string{"sh", "-ec", unpackShippedFiles, "sh"}, CommonPackages...)
+	unpack := func(tree, mirror string) error {
+		return WithSources(tree, Source(mirror), func() error { return InTree(tree)(argv...) })
+	}
+	fill := func(base, tree string) error { return TreeOver(base, tree, unpack) }
+	return bootForServers(t, func() (string, error) { return CachedOver("shipped", fill, argv) }, nil)
+}
