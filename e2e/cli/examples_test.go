@@ -31,7 +31,7 @@ func settles(c harness.Call, t *testing.T, tree string, look func(), args ...str
 		t.Errorf("the first plan installs nothing:\n%s", a.Stdout)
 	}
 	sameLines(t, "after plan", before, treeLines(t, tree))
-	c.Must(t, 0, with("apply", "--auto-approve")...)
+	harness.Hides(t, "Not in effect", c.Must(t, 0, with("apply", "--auto-approve")...).Stdout)
 	c.Must(t, 0, with("plan", "--detailed-exitcode")...)
 	applied := treeLines(t, tree)
 	if slices.Equal(before, applied) {
