@@ -195,13 +195,19 @@ func failedEntirely(rev *state.Revision) bool {
 // UndoneRevisions returns the changes that a rollback to the given revision undoes, newest first.
 func UndoneRevisions(h historyReader, lineage string, to int) (undone []*state.Revision, err error) {
 	all, err := h.Revisions(lineage)
-	revs := revisionList{h, all}
+	revs, restored := revisionList{h, all}, restoredKeys{}
 	for at := revs.newest(); at > to && err == nil; at-- {
 		at, err = revs.followRollbacks(at)
-		rev := revs.get(at)
-		isChange := rev != nil && rev.ChangesScroll() && !rev.Run.GoesBack()
-		if isChange && at > to {
-			undone = append(undone, rev)
+		switch rev := revs.get(at); {
+		case err != nil, rev == nil, at <= to:
+		case isLimitedRollback(rev):
+			err = restored.add(revs, rev)
+		case rev.ChangesScroll() && !rev.Run.GoesBack():
+			var changes []glyphChange
+			_, changes, err = revs.readChanges(rev)
+			if !restored.hasUndoneAll(changes, at) {
+				undone = append(undone, rev)
+			}
 		}
 	}
 	return undone, err

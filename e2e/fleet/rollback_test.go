@@ -191,7 +191,7 @@ func TestRollbackWithTargetUndoesTheNewestReleaseOfThatTarget(t *testing.T) {
 		has := func(app, keys string) { t.Helper(); o.runs("web1", app); o.has("web1", "etc/keys", keys) }
 		o.release("web1", "better")
 		bad := o.release("web1", "bad")
-		releaseKeys("1")
+		older := releaseKeys("1")
 		newest := releaseKeys("2")
 		said := golem(0, "rollback", "--target", "app")
 		harness.Says(t, said, bad[:9])
@@ -201,7 +201,9 @@ func TestRollbackWithTargetUndoesTheNewestReleaseOfThatTarget(t *testing.T) {
 		has("better", "1")
 		golem(0, "rollback", "--target", "file:/etc/app/*")
 		has("good", "1")
-		golem(0, "rollback")
+		said = golem(0, "rollback")
+		harness.Says(t, said, older[:9])
+		saysNot(t, said, newest[:9]) // undone already
 		has("good", "0")
 	})
 }
