@@ -188,8 +188,16 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 func newPastRun(rev *state.Revision) PastRun {
 	return PastRun{
 		Lineage: rev.Lineage, Revision: rev.Number, Started: rev.Run.Started, Origin: rev.Run.Origin,
-		Commit: rev.Run.Checkout.Commit, Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !isAutoRollback(rev),
+		Commit: releasedCommit(rev), Digest: rev.Run.Digest, IsRollback: rev.Run.GoesBack() && !isAutoRollback(rev),
 	}
+}
+
+// releasedCommit returns the git commit that a revision applied. A destroy records its checkout too, but applies no commit.
+func releasedCommit(rev *state.Revision) string {
+	if rev.Run.Command == "destroy" {
+		return ""
+	}
+	return rev.Run.Checkout.Commit
 }
 
 // isAutoRollback reports whether a revision is a rollback that golem started itself, because of a failed check, a

@@ -114,7 +114,7 @@ func (past *PastRuns) hasUndoneCommit(current *release) bool {
 // runsOfCommit returns the runs that applied a commit or tried to, oldest first.
 func (r revisionList) runsOfCommit(commit string) (runs []PastRun, err error) {
 	for _, rev := range r.all {
-		if commit == "" || rev.Run.GoesBack() || !strings.HasPrefix(rev.Run.Checkout.Commit, commit) {
+		if commit == "" || rev.Run.GoesBack() || !strings.HasPrefix(releasedCommit(rev), commit) {
 			continue
 		}
 		run, _, err := r.describeRun(rev)

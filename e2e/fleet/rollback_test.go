@@ -129,6 +129,23 @@ func TestRollbackOfACommitUndoesOnlyItsReleaseAndCanBeRepeated(t *testing.T) {
 	})
 }
 
+func TestRollbackOfADestroyInACheckoutRestoresTheLastRelease(t *testing.T) {
+	hereAndOn(t, func(t *testing.T, o *office, golem golemFunc) {
+		better := o.release(pair, "better")
+		golem(0, "destroy", o.repo)
+		harness.Says(t, golem(1, "rollback", "--commit", better), "a newer release")
+		saysNot(t, golem(0, "rollback"), "rolls back commit")
+		o.runs(pair, "better")
+		saysNot(t, o.want(0, pair, "status").Stdout, "rolled back")
+
+		golem(0, "destroy", o.repo)
+		o.rollBack(0, pair)
+		o.runs(pair, "better")
+		golem(0, "rollback", "--commit", better)
+		o.runs("web1", "good")
+	})
+}
+
 func TestRollbackOfACommitThatNoHostHasNamesTheNextStep(t *testing.T) {
 	hereAndOn(t, func(t *testing.T, o *office, golem golemFunc) {
 		o.release(pair, "better")

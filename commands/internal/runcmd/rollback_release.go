@@ -113,7 +113,11 @@ func describeRollback(env *command.Env, journal historyReader, g goal, p *plan.P
 		if g.chosenAt > 0 && rev.Number > g.chosenAt {
 			return port.WithHint(fmt.Sprintf("roll back %s: a newer release has arrived meanwhile", p.Name), "look at golem history, and roll back again")
 		}
-		if rev.Run.Checkout.Commit != "" || env.UserOf(rev.Run) != env.UserOf(env.NewRun("", nil)) {
+		switch user := env.UserOf(rev.Run); {
+		case rev.Run.Checkout.Commit == "" && user == env.UserOf(env.NewRun("", nil)):
+		case rev.Run.Command == "destroy":
+			texts = append(texts, "a destroy by "+user)
+		default:
 			texts = append(texts, describeRevision(env, rev))
 		}
 	}

@@ -46,6 +46,7 @@ func ReadReleases(revisions []*state.Revision, match Match) (r Releases) {
 		case !isUndone:
 			r.Current = release
 			return r
+		case rev.Run.Command == "destroy": // no apply brings an undone destroy back
 		case rollback.Run.Command == state.CommandRollback: // an automatic rollback shows as a failed run
 			r.Undone = append(r.Undone, release)
 			r.IsReverted = r.IsReverted || (match.Revision >= rollback.Number && match.HasAncestor(release.Commit))
