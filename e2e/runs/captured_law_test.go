@@ -14,7 +14,8 @@ import (
 
 // runningSamples drift in a server or in the kernel, which only a live command reaches.
 var runningSamples = []string{
-	"service", "process", "user_unit", "container", "compose", "network", "hostname", "mount", "database", "database_user", "mariadb", "mariadb_user",
+	"service", "process", "user_unit", "container", "compose", "network", "hostname", "sysctl", "mount",
+	"database", "database_user", "mariadb", "mariadb_user",
 }
 
 // everydayScripts change a sample's thing in ways that its glyph does not declare. A normal run tries only these.
