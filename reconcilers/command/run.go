@@ -259,13 +259,10 @@ func commandOf(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string
 	c := host.Command{
 		Argv: args.argv(attr), Dir: "/", ClipOutput: true, Timeout: timeout,
 		Secret: slices.Contains(g.Secret, attr), Changes: attr == "run" || attr == "undo", OwnLocale: true,
-		Description: Kind.Description(g),
+		Description: progressText(g, attr),
 	}
 	if c.Changes && !args.sensitive {
 		c.LogAs = g.Key
-	}
-	if attr == "undo" && c.Description != "" {
-		c.Description = "undo: " + c.Description
 	}
 	if args.hasStdin && attr == "run" {
 		c.Stdin, c.StdinIsFile = []byte(args.stdin), true

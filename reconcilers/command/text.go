@@ -111,3 +111,18 @@ func stdinText(g *scrolls.Glyph) string {
 	}
 	return b.String()
 }
+
+// progressText describes the command line in attr while it runs, or returns "" if g has no description.
+// A plan runs guards, too, and must not seem to run the command.
+func progressText(g *scrolls.Glyph, attr string) string {
+	description := Kind.Description(g)
+	switch {
+	case description == "" || attr == "run":
+		return description
+	case attr == "undo":
+		return "undo: " + description
+	case attr == "found":
+		return "looking at the host for: " + description
+	}
+	return "asking whether it is needed: " + description
+}
