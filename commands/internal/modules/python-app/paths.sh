@@ -4,12 +4,13 @@
 
 is_in_code() { [[ $(realpath -m "$release/code/$1")/ = "$(realpath "$release/code")"/* ]]; }
 
-# Only the application can read a sensitive file.
+# Only the application can read a sensitive file. A file that replaces a program of the code is executable.
 place_files() {
   local path mode
   for path in "${files[@]}"; do
     is_in_code "$(dirname -- "$path")" || fail "the path $path in files leaves the release: a directory above it is a link, or is shared"
-    [ "$(stat -c %a "$dir/files/$path")" = 644 ] && mode=644 || mode=640
+    [ "$(stat -c %a "$dir/files/$path")" = 644 ] && mode=u=rwx,go=rx || mode=u=rwx,g=rx
+    [ -x "$release/code/$path" ] || mode+=,a-x
     rm -f "$release/code/$path" || fail "files names $path, which is a directory of the code"
     install -DT -m "$mode" -g "$(id -g "$name")" "$dir/files/$path" "$release/code/$path"
   done
