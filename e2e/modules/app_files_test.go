@@ -20,14 +20,16 @@ func TestFilesAndWritablePathsBelongToOneRelease(t *testing.T) {
 			code := "/opt/" + module + "/shop/current/code/"
 			h.Write("/srv/outside/text", "not the application's")
 			h.Sh("mkdir -p " + shopRepository + "; cd " + shopRepository + "; ln -s /srv/outside out; ln -s /srv/outside/text key")
+			h.Must("install", "/dev/null", shopRepository+"/hook")
 			h.commit("")
 			declare := func(inputs ...string) {
 				h.Declare(noWaits + use(h.Machine, "app", module, append(inputs, own, `name = "shop"`, fromGit, `command = ["sleep", "1d"]`,
-					`env = { A = "env", B = "env" }`, `build_env = { A = "it's built", B = null }`,
+					`env = { A = "env", B = "env" }`, `build_env = { A = "it's built", B = null }`, "keep_releases = 1",
 					`build = [["sh", "-c", "echo $A,$B,$GOLEM_COMMIT >built"]]`)...))
 			}
 			release := func(word string) {
-				declare(`files = { "etc/a b" = "`+word+`", key = sensitive("xyzzy-key") }`, `writable = ["public", "public/in/", "var/.cache"]`)
+				declare(`files = { "etc/a b" = "`+word+`", key = sensitive("xyzzy-key"), hook = "true" }`,
+					`writable = ["public", "public/in/", "var/.cache"]`)
 				if said := h.Apply(); strings.Contains(said.Stdout+said.Stderr, "xyzzy") {
 					t.Errorf("the run shows a sensitive file:\n%s", said.Stdout)
 				}
@@ -38,17 +40,24 @@ func TestFilesAndWritablePathsBelongToOneRelease(t *testing.T) {
 			h.Holds(code+"built", "it's built,,"+h.Must("git", "-C", shopRepository, "rev-parse", "HEAD"))
 			harness.Says(t, h.Must("shop-run", "sh", "-ec", "echo $A; cat key; touch public/release public/in/a var/.cache/a"), "env\nxyzzy-key")
 			h.Must("shop-run", "sh", "-c", "! test -w key -o -w var -o -w etc -o -w .")
+			h.Must("shop-run", "sh", "-c", "./hook && ! test -x key")
 			h.wantUnreadable("www-data", code+"key")
 			h.Must("runuser", "-u", "www-data", "cat", code+"etc/a b")
 			release("second")
 			h.Must("test", "!", "-e", code+"var/.cache/a")
-			h.Golem(0, "rollback", "--auto-approve", "--name", "web")
-			h.Holds(code+"etc/a b", "first")
 
 			for _, input := range []string{`files = { "out/text" = "" }`, `writable = ["out"]`, `writable = ["out/new"]`} {
 				declare(input)
 				harness.Says(t, h.ApplyFails(3), "leaves the release")
-				h.Holds(code+"etc/a b", "first")
+				h.Holds(code+"etc/a b", "second")
+			}
+			h.Golem(0, "rollback", "--auto-approve", "--name", "web", "--to", "1")
+			h.Holds(code+"etc/a b", "first")
+			h.Must("test", "-e", code+"var/.cache/a") // the failed releases have not displaced the first one
+			release("third")
+			release("fourth")
+			if kept := strings.Fields(h.Must("ls", "/opt/"+module+"/shop/releases")); len(kept) != 2 {
+				t.Errorf("want a release and one before it, got %v", kept)
 			}
 			h.Holds("/srv/outside/text", "not the application's")
 			h.Sh(`test -z "$(find /srv/outside -user shop -o -name new)"`)

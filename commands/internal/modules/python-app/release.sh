@@ -92,10 +92,11 @@ end_list() {
   mv "$1.new" "$1"
 }
 
-# prune VENV deletes old and failed releases, and then each unused environment but VENV. A release in which a program runs stays.
+# prune COUNT [VENV] deletes all releases but the new one and the last COUNT good ones, and then each unused environment but VENV.
+# A release in which a program runs stays.
 prune() {
   local kept old
-  kept=$(tail -n "$keep" history; readlink current next /proc/[0-9]*/cwd || true)
+  kept=$(echo "$id"; tail -n "$1" history; readlink current next /proc/[0-9]*/cwd || true)
   for old in releases/*; do
     [[ $kept != *"${old#*/}"* ]] || continue
     rm -f "$old/built"
@@ -103,7 +104,7 @@ prune() {
   done
   kept=$(find releases -maxdepth 2 -name venv -printf '%l\n')
   for old in venvs/*; do
-    [[ "$kept $1" != *"$old"* ]] || continue
+    [[ "$kept ${2-}" != *"$old"* ]] || continue
     rm -f "$old/made-from"
     rm -rf "$old"
   done
@@ -223,8 +224,8 @@ build() {
   ! is_python || venv=venvs/$({ make_venv "$source" "$id" describe && print_build_env; } | digest)
   mkdir -p releases
   touch history
-  prune "$venv"
   rm -rf "$release"
+  prune $((keep + 1)) "$venv" # the new release may fail, so the oldest one stays until the switch
   trap discard EXIT
   mkdir "$release"
   note_commit
@@ -276,6 +277,7 @@ stage() {
 
 switch() {
   make_ready
+  has_line history "$id" || prune "$keep"
   # The module of golem 1.0.0 had its one environment at "venv". The application runs from there until the first switch is over.
   if is_python && [[ ! -L venv && (! -e venv || -L current) ]]; then
     rm -rf venv
