@@ -209,7 +209,7 @@ func (b *backup) checkWhole(ctx context.Context) error {
 
 // finish follows a whole snapshot. The search for other data runs while restic checks the repository.
 func (b *backup) finish(ctx context.Context) error {
-	if err := errors.Join(b.dropJobs(pending.FilledDir), b.state.save(succeededFile, b.repositoryHash())); err != nil {
+	if err := errors.Join(b.dropJobs(pending.FilledDir), b.state.save(latestFile, b.snapshot.ID), b.state.save(succeededFile, b.repositoryHash())); err != nil {
 		return err
 	}
 	var uncovered []finding

@@ -1,19 +1,16 @@
 package backup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
-	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/system/linux"
 )
 
@@ -71,47 +68,6 @@ func readJobs(dir string) (jobs []*job, err error) {
 
 func isPending(name string) bool {
 	return validName().MatchString(name) && exists(path.Join(pending.Dir, name))
-}
-
-// A source is a snapshot whose manifests have been fetched.
-type source struct {
-	series.Snapshot
-	isLatest bool // the user asked for "latest"
-	meta     *folder
-	items    []string
-}
-
-func (p *program) openSnapshot(ctx context.Context, wanted string) (*source, error) {
-	s, err := p.findSnapshot(wanted)
-	if err != nil {
-		return nil, err
-	}
-	tmp, err := os.MkdirTemp("/run", "golem-restic.") // in memory, since a disk may be full
-	if err != nil {
-		return nil, err
-	}
-	p.host.AtClose = append(p.host.AtClose, func() error { return os.RemoveAll(tmp) })
-	if err := p.restic.Restore(ctx, s.ID, tmp+"/tree", []string{metaDir}); err != nil {
-		return nil, failf("Nothing was restored: %s. Choose another snapshot: golem-restic list", causeOf(err))
-	}
-	from := &source{Snapshot: s, isLatest: wanted == series.Latest}
-	if from.meta, err = readFolder(tmp + "/tree" + metaDir); err != nil {
-		return nil, err
-	}
-	if !from.meta.has(keyFile) {
-		return nil, failf("Nothing was restored: the snapshot %s lacks %s. Choose another: golem-restic list", s.ID, metaDir)
-	}
-	from.items, err = namesIn(from.meta.pathOf("items"))
-	return from, err
-}
-
-func (from *source) checkHas(names []string) error {
-	for _, name := range names {
-		if !slices.Contains(from.items, name) {
-			return failf("The snapshot has no data %s. It has: %s", name, strings.Join(from.items, " "))
-		}
-	}
-	return nil
 }
 
 // newJob creates a job in manualDir.

@@ -208,7 +208,7 @@ func (p *program) adopt(ctx context.Context, from *source, mode string) error {
 		err = p.preparePathsInput(ctx)
 	}
 	if err == nil {
-		err = p.state.save(restoredFile, lineOf(from.Snapshot))
+		err = errors.Join(p.state.save(restoredFile, lineOf(from.Snapshot)), p.state.save(latestFile, from.ID))
 	}
 	if err != nil {
 		return err

@@ -29,6 +29,7 @@ type program struct {
 
 	snapshots          series.List // set by readSnapshots
 	hasDamagedSnapshot bool
+	metas              map[string]*folder // the results of fetchMeta
 }
 
 // Run runs a command like "restore latest paths", whose arguments the caller has counted. Errors are whole sentences with
@@ -43,7 +44,7 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	case "is-installed":
 		return checkInstalled(version)
 	}
-	p := &program{host: h, world: port.NewWorld(h, nil), out: newOutput(stdout, h.Waits)}
+	p := &program{host: h, world: port.NewWorld(h, nil), out: newOutput(stdout, h.Waits), metas: map[string]*folder{}}
 	defer p.world.Close()
 	defer p.out.clear()
 	if p.settings, p.restic, err = readSettings(h); err != nil {

@@ -135,7 +135,7 @@ func (p *program) unfill(ctx context.Context, name string) error {
 
 // restoreByHand replaces the data of some items, or lets the next apply replace all data.
 func (p *program) restoreByHand(ctx context.Context, wanted string, names []string) error {
-	if err := p.readSnapshots(ctx); err != nil {
+	if err := p.readSnapshotsFor(ctx, wanted); err != nil {
 		return err
 	}
 	from, err := p.openSnapshot(ctx, wanted)

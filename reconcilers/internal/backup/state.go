@@ -34,6 +34,7 @@ const (
 
 	runningFile   = "running"   // a backup has begun, and has not ended
 	succeededFile = "succeeded" // has the time of the last whole snapshot, and a hash of its repository's address
+	latestFile    = "latest"    // the id of that snapshot, or of the restored one
 	failureFile   = "failure"   // why the last backup failed
 	fullFile      = "full"      // the last backup found no room in the repository
 	damagedFile   = "damaged"   // the next backup must read the whole repository
