@@ -54,7 +54,8 @@ func TestARestoreThatIsKilledAtAnyStepIsFinishedByTheNextApply(t *testing.T) {
 			if step == 1 && !wasKilled {
 				t.Fatal("the test kills nothing")
 			}
-			m.Apply()
+			m.Apply("--target", "dataset:"+item.name)
+			m.Is("wiki.service active") // the resumed restore starts the units that the killed one has stopped
 			wantOutput(m, item.show, item.want)
 			if !wasKilled {
 				break
