@@ -38,7 +38,7 @@ locals {
 }
 
 command "build" {
-  description = "build ${var.name}${local.commands_of.build}"
+  description = "build ${var.name}${local.commands_of.build} (a kept build is reused)"
 
   name         = "${local.step}-build"
   global       = true

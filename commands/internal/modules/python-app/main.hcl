@@ -159,7 +159,7 @@ file "run" {
 }
 
 command "build" {
-  description = "build ${var.name}${local.commands_of.build}"
+  description = "build ${var.name}${local.commands_of.build} (a kept build is reused)"
 
   name         = "${local.step}-build"
   global       = true
