@@ -39,11 +39,11 @@ func TestLiftingProtectionTakesARunThatChangesOnlyTheJournal(t *testing.T) {
 	equal(t, "the plan", steps(h.plan("")), "web -/x")
 }
 
-func TestAKeyBelongsToOneScroll(t *testing.T) {
+func TestAScrollCannotContradictAnother(t *testing.T) {
 	h := newTree(t)
 	h.apply(file("/x", "1"))
 	asOther := func(in *plan.Input) { in.Lineage = "other" }
-	_, err := h.make(file("/x", "1"), asOther)
+	_, err := h.make(file("/x", "2"), asOther)
 	refuses(t, err, `file:/x is managed by the scroll "web"`)
 	equal(t, "the other scroll's plan", steps(h.plan(leaf("a", "/y"), asOther)), "a +/y")
 }
