@@ -207,7 +207,7 @@ func TestLawScrollsTakeNothingFromEachOtherAndTheLastRestoresTheHost(t *testing.
 	})
 }
 
-func TestARecoveryReloadsTheServiceThatAScrollWasAboutToShare(t *testing.T) {
+func TestAServiceThatScrollsShareReloadsOnceInARecoveryAndInADestroy(t *testing.T) {
 	t.Parallel()
 	h := applytest.NewUnitHost(t)
 	h.MustApply(t, applytest.Once(applytest.Service("web.service", "state", "running")))
@@ -235,5 +235,16 @@ func TestARecoveryReloadsTheServiceThatAScrollWasAboutToShare(t *testing.T) {
 	err := h.On(nil, func(o apply.Options) error { _, err := apply.Recover(t.Context(), o); return err })
 	if err != nil || reloads != 2 {
 		t.Errorf("%d reloads, want one by the run and one by the recovery: %v", reloads, err)
+	}
+	if _, err := h.Apply(second, "second"); err != nil {
+		t.Fatal(err)
+	}
+	reloads = 0
+	r, err := h.Apply(nil, "second")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := applytest.PlanText(t, r.Plan); reloads != 1 || strings.Contains(text, "if it is running") {
+		t.Errorf("%d reloads, want one that the plan is sure of:\n%s", reloads, text)
 	}
 }

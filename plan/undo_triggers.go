@@ -80,6 +80,7 @@ func (pl *planner) appliedTriggers() (all []Trigger) {
 		for _, t := range triggers {
 			switch {
 			case reconcilers.SuccessorOf(pl.World, was.Glyph) != nil:
+			case g == nil && k != nil && k.Was.HasForeignShare(): // the key stays; see addUndeclaredTriggers
 			case g == nil:
 				all = append(all, removedTrigger(t, pl.firstStayingLeaf(pl.plan.oldApplied[i:]), was.Glyph, was.Resource))
 			case pl.Back == nil || derivesTriggers(was):
