@@ -120,7 +120,9 @@ func TestADatabasesStepRestoresItAndTheScrollWinsOverTheDump(t *testing.T) {
 	old.Apply()
 	old.SQL("postgresql", "wiki", "CREATE TABLE pages AS SELECT 'home'")
 	old.SQL("mariadb", "forum", "CREATE TABLE threads AS SELECT 'hello'")
-	old.Sh("pg_createcluster --start $(ls /etc/postgresql) second; " + inSecond + `-c 'CREATE DATABASE shop' -c '\c shop' -c 'CREATE TABLE other AS SELECT 5433'`)
+	const addLocale = "localedef -i de_DE -f ISO-8859-1 de_DE; "
+	old.Sh(addLocale + "pg_createcluster --start --locale=de_DE $(ls /etc/postgresql) second")
+	old.Sh(inSecond + `-c 'CREATE DATABASE shop' -c '\c shop' -c 'CREATE TABLE other AS SELECT 5433'`)
 	old.Must("golem-restic", "run")
 	old.Cut()
 
@@ -133,9 +135,11 @@ func TestADatabasesStepRestoresItAndTheScrollWinsOverTheDump(t *testing.T) {
 	m.Sh("rm /run/broken")
 	applyRestoring(m, 0, "--target", "plain")
 	m.Sh("pg_createcluster --start $(ls /etc/postgresql) second")
+	harness.Says(t, applyRestoring(m, 3), `declare locale "de_DE"`)
+	m.Sh(addLocale + "pg_ctlcluster $(ls /etc/postgresql) second restart")
 	applyRestoring(m, 0)
 	harness.Says(t, applyRestoring(m, 0), "No changes")
-	wantOutput(m, inSecond+"shop -c 'TABLE other'", "5433\n")
+	wantOutput(m, inSecond+"shop -c 'SELECT other.*, datcollate FROM other, pg_database WHERE datname = current_database()'", "5433|de_DE\n")
 	wantOutput(m, "psql -XAt postgresql://editor:new@127.0.0.1/wiki -c 'TABLE pages'; mariadb -BN forum -e 'SELECT * FROM threads'", "home\nhello\nsince\n")
 
 	declareDataServer(m, "")
