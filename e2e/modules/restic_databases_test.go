@@ -204,18 +204,21 @@ func TestAKilledLoadGoesOnAndKeepsTheRowsWrittenSince(t *testing.T) {
 	declareDataServer(m, "")
 	applyRestoring(m, 0, "--target", "backup")
 	m.Write("/run/killer", `#!/bin/sh
-# Runs a client, and kills its caller after the statements that put the restored tables in place.
+# Runs a client. Once the restored tables are in place, it writes a row, and has root kill its caller.
 input=$(cat)
 printf '%s\n' "$input" | "$0.real" "$@" || exit
-case $input in *RENAME*golem_restoring_*) mv "$0.real" "$0"; kill -9 $PPID ;; esac
+case $input in *RENAME*golem_restoring_*)
+  case $0 in *psql) table=public.notes ;; *) table=blog.notes ;; esac
+  echo "INSERT INTO $table VALUES ('since')" | PGDATABASE=shop "$0.real" "$@"
+  echo $PPID >/run/victims
+  while test -e /proc/$PPID; do sleep 0.1; done ;;
+esac
 `)
-	m.Sh("for client in /usr/bin/mariadb /usr/lib/postgresql/*/bin/psql; do mv $client $client.real; install /run/killer $client; done")
-	m.Sh("systemctl start postgresql mariadb")
-	applyRestoring(m, 3)
-	for engine, name := range names {
-		m.SQL(engine, name, "INSERT INTO notes VALUES ('since')")
-	}
-	applyRestoring(m, 0)
+	m.Sh(`systemctl start postgresql mariadb; mkfifo -m 666 /run/victims
+for client in /usr/bin/mariadb /usr/lib/postgresql/*/bin/psql; do mv $client $client.real; install /run/killer $client; done
+systemd-run sh -c 'while xargs kill -9 </run/victims; do :; done'`)
+	const killed = ": run /usr/local/sbin/golem-restic: signal: killed"
+	harness.SaysAll(t, applyRestoring(m, 0), "postgresql-shop"+killed, "mariadb-blog"+killed) // the leaves try again
 	for engine, name := range names {
 		harness.Says(t, m.SQL(engine, name, "SELECT * FROM notes"), "saved\nsince")
 	}
