@@ -50,7 +50,9 @@ func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 		harness.Says(t, h.Must("shop-run", "git", "rev-parse", "HEAD"), head)
 	})
 	h.rule("server-sent events pass with TLS", func(*testing.T) {
-		h.Until("the first event arrives", func() bool { return strings.Contains(h.curl("/events", "-HHost: tls.test", "--http1.1", "-m0.5"), "data: first") })
+		h.Until("the first event arrives", func() bool {
+			return strings.Contains(h.curl("/events", "-HHost: tls.test", "--http1.1", "-m0.5"), "data: first")
+		})
 	})
 	h.commit("500")
 	h.rule("the plan names the steps of a release", func(t *testing.T) {
