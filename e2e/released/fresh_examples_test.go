@@ -22,6 +22,9 @@ func freshNeeds(name string) []exampleNeeds {
 		all[db].prepare += "; ip address add 10.0.0.21/32 dev lo" // PostgreSQL listens on db1's address in the inventory
 	}
 	needs := &all[0]
+	if name == "ansible" { // outside a checkout, the backup rightly names the playbook beside the scroll
+		needs.prepare += "\ngit init -q; git add ."
+	}
 	if needs.boot == nil {
 		return all
 	}

@@ -209,6 +209,9 @@ func (s *search) walk(ctx context.Context, top string) error {
 			if s.known[inodeOf(&e.Stat)] || (e.IsDir() && isCacheOrRepository(e)) {
 				return fs.SkipDir
 			}
+			if e.IsDir() && hasScroll(e) {
+				s.addScroll(ctx, e.Path)
+			}
 			if s.isData(e) {
 				s.add(e.Path, top, isNamed)
 			}

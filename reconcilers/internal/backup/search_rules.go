@@ -93,9 +93,18 @@ func isNoData(e files.Entry) bool {
 
 // isCacheOrRepository recognizes a tagged cache, and a repository of restic, like this host's earlier one.
 func isCacheOrRepository(dir files.Entry) bool {
-	has := func(name string) bool { return exists(host.ProcPath(dir.Dir, dir.Name) + "/" + name) }
-	isRepository := has("snapshots") && has("keys") && has("config")
-	return !isShared(dir.Path) && (isRepository || has("CACHEDIR.TAG"))
+	isRepository := dirHas(dir, "snapshots") && dirHas(dir, "keys") && dirHas(dir, "config")
+	return !isShared(dir.Path) && (isRepository || dirHas(dir, "CACHEDIR.TAG"))
+}
+
+// hasScroll recognizes the directory of an inventory, or of a scroll that this host has not applied. Other programs have
+// files in HCL too, so only the usual names count.
+func hasScroll(dir files.Entry) bool {
+	return dirHas(dir, "main.hcl") || dirHas(dir, "scroll.hcl") || dirHas(dir, "golem.hosts.hcl")
+}
+
+func dirHas(dir files.Entry, name string) bool {
+	return exists(host.ProcPath(dir.Dir, dir.Name) + "/" + name)
 }
 
 // isShared reports whether a directory has the data of unrelated programs, so that each entry is named by itself.
