@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/scrolls/pattern"
 )
@@ -44,8 +45,6 @@ var (
 	cronRange = pattern.Of(`^(?:\*|([[:alnum:]]+)(-[[:alnum:]]*)?)(/[[:alnum:]]*)?`)
 	// notCronFile matches the names that cron skips in cron.d.
 	notCronFile = pattern.Of(`[^\w-]`)
-	// cronUpToDebian12 matches dpkg's entry for a cron that rejects a variable without a value.
-	cronUpToDebian12 = pattern.Of(`(?m)^Package: cron\n(.+\n)*Version: 3\.0pl1-1[0-6]\d\b`)
 )
 
 // cronLines yields the numbered lines of a crontab, without comments and empty lines.
@@ -76,7 +75,7 @@ func crontabParser(hasUserField bool) parser {
 	return func(ctx context.Context, h *host.Host, text string) (fault lineFault, err error) {
 		for number, line := range cronLines(text) {
 			if variable := cronVariable().FindStringSubmatch(line); variable != nil {
-				fault = cronValueFault(h, variable[1])
+				fault, err = cronValueFault(h, variable[1])
 			} else {
 				fault, err = cronJobFault(ctx, h, line, hasUserField)
 			}
@@ -89,14 +88,19 @@ func crontabParser(hasUserField bool) parser {
 	}
 }
 
-func cronValueFault(h *host.Host, value string) lineFault {
-	switch {
-	case !cronValue().MatchString(value):
-		return lineFault{problem: "a quoted value must end its line"}
-	case value == "" && cronUpToDebian12().MatchString(rootfs.Root(h.Root).Read("/var/lib/dpkg/status")):
-		return lineFault{problem: "a variable has no value", advice: `write ""`}
+func cronValueFault(h *host.Host, value string) (lineFault, error) {
+	const takesEmptyValues = "3.0pl1-170" // the cron of Debian 12 is older
+	if !cronValue().MatchString(value) {
+		return lineFault{problem: "a quoted value must end its line"}, nil
 	}
-	return lineFault{}
+	if value != "" {
+		return lineFault{}, nil
+	}
+	installed, err := dpkg.ReadInventory(h)
+	if cron := installed["cron"]; cron != nil && dpkg.CompareVersions(cron.Version, takesEmptyValues) < 0 {
+		return lineFault{problem: "a variable has no value", advice: `write ""`}, err
+	}
+	return lineFault{}, err
 }
 
 func cronJobFault(ctx context.Context, h *host.Host, line string, hasUserField bool) (lineFault, error) {
