@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -82,6 +83,9 @@ func (a *app) buildCommand(spec *command.Spec) *cli.Command {
 		Name: spec.Name, Usage: spec.Usage, ArgsUsage: spec.ArgsUsage, Description: spec.Description,
 		Hidden: spec.Hidden, SkipFlagParsing: spec.SkipFlagParsing, Flags: spec.Flags,
 		Action: func(ctx context.Context, c *cli.Command) error {
+			if spec.SkipFlagParsing && !spec.Hidden && slices.Equal(c.Args().Slice(), []string{"--help"}) {
+				return cli.ShowCommandHelp(ctx, c.Lineage()[1], c.Name)
+			}
 			env := command.NewEnv(spec, c, a.ui, version)
 			env.CommandLine = a.args
 			return a.dispatch(ctx, env)

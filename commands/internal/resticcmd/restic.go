@@ -32,6 +32,7 @@ func Command() *command.Spec {
 	}
 	plain := subcommand("restic", "ARGUMENT...", "run restic itself on the repository", 0, many)
 	plain.SkipFlagParsing, plain.RunRemote = true, command.LocalOnly
+	plain.Description = "Each ARGUMENT goes to restic. Its own help is: golem restic restic help"
 	key := subcommand("key", "[SNAPSHOT]", "print the key for secrets", 0, 1)
 	key.RunRemote = command.LocalOnly
 	restore := subcommand("restore", "SNAPSHOT NAME...", "replace data, and keep the present data aside", 1, many)
