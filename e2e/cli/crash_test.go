@@ -243,7 +243,8 @@ func journalPrint(b *harness.Box) []string {
 	b.Must(err)
 	var kept []string
 	for _, line := range lines {
-		if !strings.HasPrefix(line, `"planroom.db-shm"`) {
+		isNoteOfRefusal := strings.HasPrefix(line, `"planroom.db.status/failed-apply-`) || strings.HasPrefix(line, `"planroom.db.status" `)
+		if !strings.HasPrefix(line, `"planroom.db-shm"`) && !isNoteOfRefusal {
 			kept = append(kept, line)
 		}
 	}
