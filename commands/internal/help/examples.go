@@ -166,14 +166,19 @@ var examples = []struct {
 
 const examplesTemplate = "{{with .Metadata.examples}}\n\nEXAMPLES:{{range .}}\n   {{.}}{{end}}{{end}}"
 
-func init() {
-	before := func(template, section string) string {
+// withExamples adds the examples to one of the cli library's templates, and to the root's also the groups of commands.
+func withExamples(template string) string {
+	before := func(section string) string {
 		return strings.Replace(template, "{{if "+section, examplesTemplate+"{{if "+section, 1)
 	}
-	cli.RootCommandHelpTemplate = before(cli.RootCommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
-	cli.RootCommandHelpTemplate = strings.Replace(cli.RootCommandHelpTemplate, "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", groupsTemplate, 1)
-	cli.SubcommandHelpTemplate = before(cli.SubcommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
-	cli.CommandHelpTemplate = before(cli.CommandHelpTemplate, ".VisibleFlagCategories}}")
+	const commands = ".VisibleCommands}}\n\nCOMMANDS"
+	switch template {
+	case cli.RootCommandHelpTemplate:
+		return strings.Replace(before(commands), "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", groupsTemplate, 1)
+	case cli.SubcommandHelpTemplate:
+		return before(commands)
+	}
+	return before(".VisibleFlagCategories}}")
 }
 
 // helpWidth is the standard terminal width minus the indentation of a description.

@@ -30,6 +30,7 @@ func relevantFlags(command string, flags []cli.Flag) []cli.Flag {
 
 // Print prints --help like urfave/cli, but omits the flags that the command ignores.
 func Print(w io.Writer, template string, data any) {
+	template = withExamples(template)
 	if c, ok := data.(*cli.Command); ok {
 		data = templateCommand{c}
 	}
