@@ -42,12 +42,16 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	return all
 }
 
+// lockoutData is the block by which the modules sshd and firewall, also their released copies, warn of a lock-out.
+const lockoutData = "/data.command.lockout"
+
 // writeData writes the values that the scroll read from the host. Empty results and the values of modules appear only
 // with --verbose.
 func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 	var lines []string
 	for _, d := range all {
-		if isInModule := strings.Contains(d.Name, "/data."); isInModule && !out.style.Verbose {
+		isMinor := strings.Contains(d.Name, "/data.") && !strings.HasSuffix(d.Name, lockoutData)
+		if isMinor && !out.style.Verbose {
 			continue
 		}
 		addLine := func(name, text string) {
