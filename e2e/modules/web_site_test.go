@@ -40,7 +40,7 @@ func TestASiteHasTLSInTheFirstRunAndItsKeyStays(t *testing.T) {
 	before := m.Read("/etc/nginx/conf.d/shop.test.conf")
 	for _, bad := range []struct{ input, said string }{
 		{`extra = "no_such_directive on;"`, `unknown directive "no_such_directive"`},
-		{"port = 22", "at 127.0.0.1"}, // sshd has it, and the reload says nothing
+		{"port = 22", `"nginx has loaded the site shop.test" does not hold`}, // sshd has it, and the reload says nothing
 	} {
 		declare(`["shop.test", "`+long+`"]`, bad.input, machine.OneAttempt)
 		harness.Says(t, m.ApplyFails(3), bad.said)
