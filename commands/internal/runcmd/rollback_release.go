@@ -90,7 +90,7 @@ func (r *runner) excludeUndoneKeys(g *goal) error {
 		keys, err := apply.KeysRolledBackBeyond(journal, g.lineage, g.rollbackTo.To)
 		if len(keys) > 0 {
 			r.opts.excludes = append(r.opts.excludes, keys...)
-			g.notes = append(g.notes, "This leaves out "+port.SomeNames(keys)+", which an earlier rollback took further back.")
+			g.notes = append(g.notes, "This leaves out "+port.SomeNames(keys)+", which an earlier rollback restored to an older revision.")
 		}
 		return err
 	})
