@@ -83,7 +83,7 @@ func testAMaskIsJudgedAfterItsPackage(t *testing.T, m *machine.Machine) {
 	for _, again := range [][]string{machine.ApplySite, {"rollback", "--auto-approve", "--name", "web"}} {
 		m.Destroy()
 		m.Declare(service)
-		harness.Says(t, m.ApplyFails(1), "proxy.service is masked")
+		harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "proxy.service is masked")
 		m.Declare(scroll)
 		m.Golem(0, again...)
 		m.Is("proxy.service active")
