@@ -34,14 +34,38 @@ var Kind = port.Kind{
 			"When you remove the glyph from the scroll, the data stays, and later backups lack it.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The data's name in the snapshots. Under a new name, older data does not come back. Defaults to the label."},
-			{Name: "paths", Type: list, Doc: "Directories and files. A path may be a link of root's; links below it are saved as links."},
-			{Name: "exclude", Type: list, Doc: "restic's patterns for files that are not saved, and that a restore leaves in place. A relative one matches at any depth of `paths`."},
-			{Name: "stop", Type: list, Doc: "Units that stop while a backup reads the files, and while a restore moves them."},
-			{Name: "stop_for_restore", Type: list, Doc: "Units that stop only while a restore moves the files, beside the services that golem sees using them. The data then also waits for a database whose restore has failed."},
-			{Name: "dump", Type: list, Exposed: scrolls.InArguments, Doc: "A command that prints a dump. It runs as root, before `stop`."},
-			{Name: "load", Type: list, Exposed: scrolls.InArguments, Doc: "The command that loads that dump. It runs as root, with the dump's path as its last argument."},
-			{Name: "ignore", Type: list, Doc: "Other directories that need no backup, so that `golem status` does not name them."},
-			{Name: "code", Type: list, Doc: "Like `ignore`, but only for root's files in these directories."},
+			{
+				Name: "paths", Type: list, Exposed: pending.ItemsDir,
+				Doc: "Directories and files. A path may be a link of root's; links below it are saved as links.",
+			},
+			{
+				Name: "exclude", Type: list, Exposed: pending.ItemsDir,
+				Doc: "restic's patterns for files that are not saved, and that a restore leaves in place. A relative one matches at any depth of `paths`.",
+			},
+			{
+				Name: "stop", Type: list, Exposed: pending.ItemsDir,
+				Doc: "Units that stop while a backup reads the files, and while a restore moves them.",
+			},
+			{
+				Name: "stop_for_restore", Type: list, Exposed: pending.ItemsDir,
+				Doc: "Units that stop only while a restore moves the files, beside the services that golem sees using them. The data then also waits for a database whose restore has failed.",
+			},
+			{
+				Name: "dump", Type: list, Exposed: scrolls.InArguments,
+				Doc: "A command that prints a dump. It runs as root, before `stop`.",
+			},
+			{
+				Name: "load", Type: list, Exposed: scrolls.InArguments,
+				Doc: "The command that loads that dump. It runs as root, with the dump's path as its last argument.",
+			},
+			{
+				Name: "ignore", Type: list, Exposed: pending.ItemsDir,
+				Doc: "Other directories that need no backup, so that `golem status` does not name them.",
+			},
+			{
+				Name: "code", Type: list, Exposed: pending.ItemsDir,
+				Doc: "Like `ignore`, but only for root's files in these directories.",
+			},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
 		Check:    check,
