@@ -40,11 +40,11 @@ func TestTheModuleUsesTheEngineOfAnotherPackage(t *testing.T) {
 	h.AddModules("compose")
 	h.Declare(byModule)
 	h.writeProject(twoServices)
-	harness.Says(t, h.Plan(), "apt:docker.io")
+	harness.Says(t, h.Plan("--verbose"), "apt:docker.io")
 	// Debian's engine under another name is the stand-in.
 	h.Sh(`cd /var/lib/dpkg; sed -i 's/^Package: docker.io$/Package: docker-ce/' status
 for file in info/docker.io.*; do mv $file info/docker-ce.${file##*.}; done`)
-	if plan := h.Plan(); strings.Contains(plan, "apt:docker.io") || !strings.Contains(plan, "start web") {
+	if plan := h.Plan("--verbose"); strings.Contains(plan, "apt:docker.io") || !strings.Contains(plan, "start web") {
 		t.Errorf("with docker-ce, the plan is:\n%s", plan)
 	}
 }
