@@ -22,3 +22,13 @@ func ReplaceFile(file, pattern string, write func(*os.File) error) error {
 	}
 	return nil
 }
+
+// SyncDir makes the new, renamed and removed entries of a directory survive a power cut.
+func SyncDir(name string) error {
+	dir, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}

@@ -65,7 +65,7 @@ func WritePause(journal string, h *host.Host, p plan.Pause) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return host.SyncDir(dir)
 }
 
 // RemovePause deletes the pause file, if it exists.
@@ -76,14 +76,5 @@ func RemovePause(journal string) error {
 	} else if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(journal))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return host.SyncDir(filepath.Dir(journal))
 }

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/undo/changeset"
 )
 
 // fetch downloads and verifies all data of the job, and changes none of the host's.
@@ -127,9 +128,9 @@ func (r *restore) choosePaths(ctx context.Context) (chosen []savedPath, err erro
 		return nil, err
 	}
 	for _, saved := range slices.SortedFunc(slices.Values(r.job.paths), func(a, b savedPath) int { return strings.Compare(a.Real, b.Real) }) {
-		isWanted := slices.ContainsFunc(declared, func(dir string) bool { return isWithin(saved.Path, dir) })
+		isWanted := changeset.Within(saved.Path, declared...)
 		switch {
-		case slices.ContainsFunc(chosen, func(outer savedPath) bool { return isWithin(saved.Real, outer.Real) }):
+		case slices.ContainsFunc(chosen, func(outer savedPath) bool { return changeset.Within(saved.Real, outer.Real) }):
 			continue
 		case !isWanted:
 			parts, how := partsOf(saved, declared), "not restored, since the scroll does not name it"

@@ -104,7 +104,7 @@ func (f *folder) remove(names ...string) error {
 		if !exists(f.pathOf(name)) {
 			continue
 		}
-		if err := errors.Join(os.RemoveAll(f.pathOf(name)), syncDir(f.path)); err != nil {
+		if err := errors.Join(os.RemoveAll(f.pathOf(name)), host.SyncDir(f.path)); err != nil {
 			return err
 		}
 		delete(f.files, name)
@@ -132,21 +132,10 @@ func writeDurably(file, text string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(path.Dir(file))
-}
-
-func syncDir(name string) error {
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return host.SyncDir(path.Dir(file))
 }
 
 func exists(file string) bool {
 	_, err := os.Lstat(file)
 	return err == nil
 }
-
-func isWithin(file, dir string) bool { return file == dir || host.Beneath(file, dir) }

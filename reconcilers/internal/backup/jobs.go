@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/linux"
@@ -158,7 +159,7 @@ func (p *program) makePending(j *job) error {
 		return err
 	}
 	j.path, old.path = old.path, j.path
-	return errors.Join(syncDir(pending.Dir), os.RemoveAll(old.path))
+	return errors.Join(host.SyncDir(pending.Dir), os.RemoveAll(old.path))
 }
 
 // moveTo moves a job to another directory, in place of any job of its name.
@@ -168,7 +169,7 @@ func (j *job) moveTo(dir string) error {
 		return err
 	}
 	j.path = to
-	return errors.Join(syncDir(dir), syncDir(path.Dir(from)))
+	return errors.Join(host.SyncDir(dir), host.SyncDir(path.Dir(from)))
 }
 
 // dropDownloads deletes a job's fetched files and dumps.
@@ -194,7 +195,7 @@ func (p *program) dropJob(j *job) error {
 	if err := errors.Join(p.dropDownloads(j), os.RemoveAll(trash)); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(j.path, trash), syncDir(path.Dir(j.path)), os.RemoveAll(trash))
+	return errors.Join(os.Rename(j.path, trash), host.SyncDir(path.Dir(j.path)), os.RemoveAll(trash))
 }
 
 // dropJobs deletes all jobs in a directory. It reads no manifest, since a crash may have left half of one.

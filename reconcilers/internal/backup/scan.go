@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/backup/sqlitecopy"
+	"golem/reconcilers/internal/undo/changeset"
 )
 
 // A sqliteFile is a SQLite database among an item's files.
@@ -80,7 +81,7 @@ func (b *backup) findPaths(ctx context.Context, c *itemCopy) {
 			c.addFaultf("%s is not saved: %s.", declared, causeOf(err))
 		case strings.ContainsFunc(declared+resolved, unicode.IsControl) || !utf8.ValidString(declared+resolved):
 			c.addFaultf("%q leads to a name with a tab, a line break or invalid text: name the directory around it.", declared)
-		case b.settings.directory != "" && isWithin(resolved, b.repositoryDir()):
+		case b.settings.directory != "" && changeset.Within(resolved, b.repositoryDir()):
 			c.addFaultf("%s lies in the repository, which no backup includes: give the repository a directory of its own.", declared)
 		case !exists(resolved), restic.Parse(slices.Concat(b.exclusionsFor(c.item, declared, resolved), b.ownPatterns())).Match(resolved):
 			c.Counts[declared] = series.Count{}

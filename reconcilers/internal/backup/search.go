@@ -19,6 +19,7 @@ import (
 	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -201,7 +202,7 @@ func (s *search) walk(ctx context.Context, top string) error {
 	}
 	return files.Walker{
 		Skips: func(file string) bool {
-			isDone := slices.ContainsFunc(s.found, func(f finding) bool { return isWithin(file, f.name) && !isShared(f.name) })
+			isDone := slices.ContainsFunc(s.found, func(f finding) bool { return changeset.Within(file, f.name) && !isShared(f.name) })
 			isSystems := file != top && (s.mounts.IsForeign(file) || isSystemPath(file))
 			return isDone || isSystems || s.isAccountedFor(file)
 		},

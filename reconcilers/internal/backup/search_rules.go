@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )
 
@@ -66,7 +67,7 @@ func isSystemPath(file string) bool {
 
 // homeOf returns the home directory that has a path, or "".
 func homeOf(file string) string {
-	if isWithin(file, "/root") {
+	if changeset.Within(file, "/root") {
 		return "/root"
 	}
 	if rest, isInHomes := strings.CutPrefix(file, "/home/"); isInHomes {

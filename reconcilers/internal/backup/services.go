@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )
 
@@ -43,7 +44,7 @@ func (r *restore) servicesUsingTargets(ctx context.Context) (services []string, 
 	own, downloads := host.ServiceOf("/proc/self/cgroup"), r.job.downloads()
 	leadsToTarget := func(link string) bool {
 		file, err := os.Readlink(link)
-		return err == nil && slices.ContainsFunc(downloads, func(d download) bool { return isWithin(file, d.target) })
+		return err == nil && slices.ContainsFunc(downloads, func(d download) bool { return changeset.Within(file, d.target) })
 	}
 	for _, p := range passwd.Processes(r.host) {
 		writes := slices.ContainsFunc(writtenDescriptors(p.PID), leadsToTarget)

@@ -185,7 +185,7 @@ func (s Server) prepareScratch(ctx context.Context, l *loading) error {
 
 // discardScratch deletes the progress first: without a scratch database, it would mean that the swap is done.
 func (s Server) discardScratch(ctx context.Context, l *loading) error {
-	if err := errors.Join(unlessMissing(os.Remove(l.Dump+ProgressSuffix)), syncDir(filepath.Dir(l.Dump))); err != nil {
+	if err := errors.Join(unlessMissing(os.Remove(l.Dump+ProgressSuffix)), host.SyncDir(filepath.Dir(l.Dump))); err != nil {
 		return err
 	}
 	return s.client.dropScratch(ctx, l.scratch)
@@ -264,7 +264,7 @@ func ensureDir(dir string, mode fs.FileMode, owner *host.Credentials) error {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	err := errors.Join(os.MkdirAll(dir, mode), os.Chmod(dir, mode), syncDir(filepath.Dir(dir)))
+	err := errors.Join(os.MkdirAll(dir, mode), os.Chmod(dir, mode), host.SyncDir(filepath.Dir(dir)))
 	if err == nil && owner != nil {
 		err = os.Lchown(dir, owner.UID, owner.GID)
 	}
@@ -273,24 +273,11 @@ func ensureDir(dir string, mode fs.FileMode, owner *host.Credentials) error {
 
 // writeWhole creates a private file, which gets its name only when it is complete and on the disk.
 func writeWhole(name string, write func(*os.File) error) error {
-	f, err := os.CreateTemp(filepath.Dir(name), "unfinished-")
+	err := host.ReplaceFile(name, "unfinished-", func(f *os.File) error { return errors.Join(write(f), f.Sync()) })
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
-	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(f.Name(), name), syncDir(filepath.Dir(name)))
-}
-
-func syncDir(name string) error {
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return host.SyncDir(filepath.Dir(name))
 }
 
 func unlessMissing(err error) error {
