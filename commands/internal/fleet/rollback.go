@@ -179,7 +179,8 @@ func interruptedAttempt(past *apply.PastRuns) *apply.PastRun {
 // installed the scroll on t, the undo is a destroy. That requires an earlier release on some host (hasEarlierRelease),
 // so that a rollback never removes a scroll from every host.
 func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
-	if r == nil || (!r.Changed && !r.IsInterrupted && r.Before == 0) {
+	hasSomethingToUndo := r != nil && (r.Changed || r.IsInterrupted || r.Before != 0)
+	if !hasSomethingToUndo {
 		t.isUnaffected = true
 		return
 	}

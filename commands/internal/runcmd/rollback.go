@@ -67,7 +67,8 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	r := newRunner(env, &opts.runOptions)
-	r.isPlainRollback = !opts.upgrade.enabled && (!opts.to.IsSet || (env.Job != nil && env.Job.IsPlainRollback))
+	controllerChoseRevision := env.Job != nil && env.Job.IsPlainRollback
+	r.isPlainRollback = !opts.upgrade.enabled && (!opts.to.IsSet || controllerChoseRevision)
 	return r.supervise(ctx, func(ctx context.Context) error {
 		setGCPace(gcPace{minGrowth: growthWhileLoading})
 		g, whyNot, err := opts.chooseGoal(ctx, r)

@@ -158,7 +158,9 @@ func (f cronField) accepts(list string) bool {
 		return false
 	}
 	start, end, step := match[1], match[2], match[3]
-	if (start != "" && !f.hasValue(start)) || (end != "" && !f.hasValue(end[1:])) {
+	hasBadStart := start != "" && !f.hasValue(start)
+	hasBadEnd := end != "" && !f.hasValue(end[1:])
+	if hasBadStart || hasBadEnd {
 		return false
 	}
 	if step != "" {
