@@ -69,7 +69,7 @@ func failedRerun(g *scrolls.Glyph, err error) reconcilers.NotInEffect {
 	return reconcilers.NotInEffect{Key: string(g.Key), Reason: reason, Fix: line}
 }
 
-// describeFailedReruns returns a text for each of u.failedReruns.
+// describeFailedReruns returns "key: reason" for each command that failed when the undo ran it on the restored files.
 func (u *undoRequest) describeFailedReruns() (all []string) {
 	for _, f := range u.failedReruns {
 		all = append(all, f.Key+": "+f.Reason)

@@ -207,7 +207,7 @@ func (b *backup) checkWhole(ctx context.Context) error {
 	return failf("The backup is not whole, so no snapshot expired. %s", strings.Join(slices.Compact(b.faults), " "))
 }
 
-// finish follows a whole snapshot. The search for other data runs while restic checks the repository.
+// finish runs after a whole snapshot. It searches for data that no item covers, while restic checks the repository.
 func (b *backup) finish(ctx context.Context) error {
 	if err := errors.Join(b.dropJobs(pending.FilledDir), b.state.save(latestFile, b.snapshot.ID), b.state.save(succeededFile, b.repositoryHash())); err != nil {
 		return err

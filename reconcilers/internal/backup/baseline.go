@@ -146,7 +146,7 @@ func (p *program) isAccepted(name string) bool {
 	return slices.Contains(p.state.lines(acceptedFile), name)
 }
 
-// accept lets the next backup or restore take some items as they are.
+// accept lets the next backup or restore of the named items succeed although files or tables are missing.
 func (p *program) accept(names []string) error {
 	all, err := p.readBaselines()
 	if err != nil {

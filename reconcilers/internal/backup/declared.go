@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// declared is the journal's knowledge of the host. During an apply, it includes the steps that have begun.
+// declared holds the glyphs that the journal records as applied. During an apply, it includes the steps that have begun.
 type declared struct {
 	glyphs  map[scrolls.Key]*scrolls.Glyph
 	claims  map[string]files.Claim // by path without links
@@ -117,7 +117,8 @@ func (d *declared) glyphOf(keys ...scrolls.Key) *scrolls.Glyph {
 	return nil
 }
 
-// lacksStep reports whether a rebuilt host will have a place for an item's data, but no step that restores the data.
+// lacksStep reports whether no dataset, database or command of a scroll would restore the item on a rebuilt host.
+// That is the case for an undeclared database, and for an item that a scroll defines only by a file in pending.ItemsDir.
 func (d *declared) lacksStep(it *item) bool {
 	if d.glyphOf(scrolls.MakeKey("file", pending.ItemsDir+"/"+it.name)) == nil {
 		return it.database != nil && d.glyphOf(it.database.keys()...) == nil

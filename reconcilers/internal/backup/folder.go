@@ -13,7 +13,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A folder is a directory of small files, with their contents in memory. All changes are durable.
+// A folder caches the contents of a directory of small state files. Its methods sync each change to the disk.
 type folder struct {
 	path  string
 	files map[string]string

@@ -113,7 +113,8 @@ func (p *program) noticeFor(from *source, j *job) string {
 	return strings.Join(notices, "; ")
 }
 
-// queue makes some items of a snapshot pending, and records how far the old server had come at this choice.
+// queue creates a pending restore job for each named item. For the snapshot "latest", it also records the old server's
+// newest snapshot, so that checkOldServerRests can detect a later one.
 func (p *program) queue(from *source, names []string, mode string) error {
 	if err := errors.Join(from.checkHas(names), p.dropJobs(manualDir)); err != nil {
 		return err

@@ -112,7 +112,8 @@ func (p *program) join(ctx context.Context, in inputs) error {
 	return failf("%s Apply again.", news)
 }
 
-// chooseData acts on the input restore. It returns a text if that outdates the plan.
+// chooseData queues the restores that the module's input "restore" asks for. If the running apply's plan is outdated by
+// that, it returns the explanation.
 func (p *program) chooseData(ctx context.Context, in inputs) (news string, err error) {
 	waiting, err := namesIn(pending.Dir)
 	isNewChoice := in.restore != "" && in.restore != p.state.text(choiceFile)
@@ -141,8 +142,8 @@ func (p *program) chooseData(ctx context.Context, in inputs) (news string, err e
 	return news, p.dropJobs(pending.Dir)
 }
 
-// checkChoiceIsMoot lets restore stay in the scroll of a host that has its data. It fails if the input asks for the data of
-// another series, as after an apply with "none" or with a mistyped repository.
+// checkChoiceIsMoot accepts the input "restore" on a host that already has its data. It fails if the input names a
+// snapshot of another series, as after an apply with "none" or with a mistyped repository.
 func (p *program) checkChoiceIsMoot(ctx context.Context, in inputs) error {
 	if !in.wantsData() || (in.restore == series.Latest && p.state.has(choiceFile)) {
 		return nil

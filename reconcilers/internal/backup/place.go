@@ -112,8 +112,8 @@ func (r *restore) claimOn(d download, file string, spared restic.Patterns) files
 	return claim
 }
 
-// restoreParents closes the directories above the targets as they were closed on the old host, since one of them may be all
-// that keeps the files private. It leaves alone the directories that are open to all in the snapshot, and those of a host in use.
+// restoreParents gives the directories above the targets the old host's permissions, which may be all that keeps the
+// files private. It skips the directories that are open to all in the snapshot, and those of a host in use.
 func (r *restore) restoreParents() error {
 	const othersCanEnter = 0o001
 	for _, d := range r.job.downloads() {

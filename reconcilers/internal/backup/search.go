@@ -173,7 +173,7 @@ func (s *search) readPackages() error {
 	return err
 }
 
-// addDatabase reports a database that an item's command has listed, unless the backup has it.
+// addDatabase adds a finding for a database, unless golem dumps that database, an item covers it, or the user ignores it.
 func (s *search) addDatabase(name string) {
 	isDumped := slices.ContainsFunc(s.servers, func(server databases.Server) bool { return slices.Contains(server.Databases, name) })
 	key := "database:" + name

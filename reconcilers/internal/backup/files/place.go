@@ -15,7 +15,7 @@ import (
 	"golem/reconcilers/host"
 )
 
-// JournalSuffixes end the names of the files that SQLite keeps beside a database.
+// JournalSuffixes are the suffixes of SQLite's auxiliary files, like the "-wal" of app.db-wal.
 var JournalSuffixes = []string{"-wal", "-shm", "-journal"}
 
 // A Placement moves a restored file or tree to its target, on one file system. It deletes no present data: files that are

@@ -68,7 +68,7 @@ func matchesStart(parts, names []string) bool {
 	return matches && matchesStart(parts[1:], names[1:])
 }
 
-// Below returns the rests of an absolute pattern that can match inside a directory. The rest "" matches the directory itself.
+// Below returns the suffixes of an absolute pattern that can match inside a directory. "" matches the directory itself.
 func Below(pattern, dir string) []string {
 	return restsAfter(strings.Split(path.Clean(pattern), "/"), strings.Split(path.Clean(dir), "/"))
 }
