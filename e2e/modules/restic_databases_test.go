@@ -177,6 +177,9 @@ func TestOneDatabaseIsReplacedWhollyOrNotAtAll(t *testing.T) {
 	m.SQL("mariadb", "old notes", "RENAME TABLE away TO notes")
 	wantSameLines(m, list, later)
 
+	t.Log("the tables that were in use during the failed load are kept")
+	harness.Says(t, m.Sh("zcat /var/backups/mariadb/blog/failed-restore-*"), "INSERT INTO `tags`")
+
 	t.Log("the replaced rows are kept, and existing roles stay as they are")
 	m.SQL("postgresql", "shop", `ALTER ROLE shop NOCREATEDB; DROP DATABASE "old notes"`)
 	harness.SaysAll(t, m.Must("golem-restic", "restore", "latest", "postgresql-shop", "mariadb-blog", "postgresql-old.20notes"),

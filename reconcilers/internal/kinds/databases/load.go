@@ -79,6 +79,7 @@ func (l *loading) aside() string {
 	return strings.ToValidUTF8(l.Name[:min(len(l.Name), maxPrefix)], "") + "_before_" + l.Time
 }
 
+// savedPath returns the path of a file with the earlier data.
 func (l *loading) savedPath(extension string) string {
 	return filepath.Join(l.dir, "before-restore-"+l.Time+extension)
 }
@@ -248,9 +249,8 @@ func (s Server) retireAside(ctx context.Context, l *loading) (where string) {
 	return where
 }
 
-// save writes a file with earlier data, unless an earlier attempt did. A new directory belongs to owner, or to root if that is nil.
-func (l *loading) save(extension string, owner *host.Credentials, write func(*os.File) error) (string, error) {
-	file := l.savedPath(extension)
+// save writes a file in l.dir, unless an earlier attempt did. A new directory belongs to owner, or to root if that is nil.
+func (l *loading) save(file string, owner *host.Credentials, write func(*os.File) error) (string, error) {
 	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
 		return file, err
 	}

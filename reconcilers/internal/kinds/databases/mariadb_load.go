@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -192,7 +193,7 @@ func (c *mariaClient) saveObjects(ctx context.Context, l *loading, present map[s
 	if len(slices.Concat(present["VIEW"], present["TRIGGER"], present["FUNCTION"], present["PROCEDURE"], present["EVENT"])) == 0 {
 		return nil
 	}
-	_, err := l.save(objectsExtension, nil, func(f *os.File) error {
+	_, err := l.save(l.savedPath(objectsExtension), nil, func(f *os.File) error {
 		args := []string{"--no-data", "--routines", "--events"}
 		for _, view := range present["broken view"] {
 			args = append(args, "--ignore-table="+l.Name+"."+view)
@@ -239,7 +240,12 @@ func (c *mariaClient) swap(ctx context.Context, l *loading) (unchanged bool, err
 	if backErr := c.swapBack(ctx, l, exchange{database: l.Name, definition: was, grants: forth.grants}, outline.hasTables); backErr != nil {
 		return false, fmt.Errorf("%w; its earlier data may be in the database %s and in %s: %w", err, l.aside(), l.dir, backErr)
 	}
-	return true, err
+	// Clients may have written to the restored tables before they moved back to the scratch database.
+	file, saveErr := c.saveDump(ctx, l, l.scratch, filepath.Join(l.dir, "failed-restore-"+l.Time+".sql.gz"), nil)
+	if saveErr != nil {
+		return false, fmt.Errorf("%w; rows written during the attempt are in the database %s, until the next attempt: %w", err, l.scratch, saveErr)
+	}
+	return true, fmt.Errorf("%w; rows written during the attempt are in %s", err, file)
 }
 
 // swapBack restores the earlier tables and objects after a failed exchange.
@@ -261,20 +267,25 @@ func (c *mariaClient) swapBack(ctx context.Context, l *loading, back exchange, d
 }
 
 func (c *mariaClient) saveAside(ctx context.Context, l *loading) (string, error) {
-	file, err := l.save(".sql.gz", nil, func(f *os.File) error {
-		objects, err := os.ReadFile(l.savedPath(objectsExtension))
-		if unlessMissing(err) != nil {
-			return err
-		}
-		packed := gzip.NewWriter(f)
-		if err := c.backUp(ctx, l.aside(), packed); err != nil {
-			return err
-		}
-		_, err = packed.Write(objects)
-		return errors.Join(err, packed.Close())
-	})
+	objects, err := os.ReadFile(l.savedPath(objectsExtension))
+	if unlessMissing(err) != nil {
+		return "", err
+	}
+	file, err := c.saveDump(ctx, l, l.aside(), l.savedPath(".sql.gz"), objects)
 	if err != nil {
 		return "", err
 	}
 	return file, unlessMissing(os.Remove(l.savedPath(objectsExtension)))
+}
+
+// saveDump writes a compressed dump of a database to a file, followed by the SQL in objects.
+func (c *mariaClient) saveDump(ctx context.Context, l *loading, database, file string, objects []byte) (string, error) {
+	return l.save(file, nil, func(f *os.File) error {
+		packed := gzip.NewWriter(f)
+		if err := c.backUp(ctx, database, packed); err != nil {
+			return err
+		}
+		_, err := packed.Write(objects)
+		return errors.Join(err, packed.Close())
+	})
 }

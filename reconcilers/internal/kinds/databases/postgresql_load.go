@@ -33,7 +33,7 @@ func (c *postgresClient) backUp(ctx context.Context, database string, to io.Writ
 }
 
 func (c *postgresClient) saveAside(ctx context.Context, l *loading) (string, error) {
-	return l.save(".dump", c.as, func(f *os.File) error {
+	return l.save(l.savedPath(".dump"), c.as, func(f *os.File) error {
 		if c.as != nil {
 			if err := f.Chown(c.as.UID, c.as.GID); err != nil {
 				return err
