@@ -11,6 +11,11 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
+// Parse returns the syntax tree of a file, for an editor. After syntax errors, the tree is partial.
+func Parse(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
+	return syntax.ParseConfig(src, name)
+}
+
 // Format returns src in HCL's canonical layout. Syntax errors are returned as *Diagnostics.
 func Format(src []byte, name string) ([]byte, error) {
 	if err := syntax.Check(src, name); err != nil {

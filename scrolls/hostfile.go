@@ -53,7 +53,10 @@ func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
 
 // loadHostFile reads golem.hcl alone, without a scroll.
 func loadHostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
-	l := &loader{opts: Options{HostPolicy: path}, result: &Scroll{Files: map[string]*hcl.File{}}, facts: toCty(facts), limits: defaultLimits}
+	l := &loader{
+		opts: Options{HostPolicy: path}, result: &Scroll{Files: map[string]*hcl.File{}},
+		facts: toCty(facts), limits: defaultLimits, parsed: &ParseCache{},
+	}
 	l.scannedRefs, l.isPublicText = map[scopedReference]bool{}, map[string]bool{}
 	l.module = l.newScope(nil, "", "", "", nil)
 	l.ctx = l.module.ctx

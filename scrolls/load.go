@@ -69,6 +69,8 @@ type Options struct {
 	AllowUnset bool
 	// Validating also looks for errors in expressions whose values are unknown.
 	Validating bool
+	// Parsed, if set, shares the parsed files with the loads for other hosts.
+	Parsed *ParseCache
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 
@@ -91,8 +93,8 @@ type loader struct {
 	// bodies caches parsed modules by directory. displayDir is the root module's directory as the user wrote it.
 	bodies     map[string]*hclsyntax.Body
 	displayDir string
-	// templateCache caches parsed templates by name and text.
-	templateCache map[[2]string]hclsyntax.Expression
+	// parsed is Options.Parsed, or else a cache for this load alone.
+	parsed *ParseCache
 	// readErrors maps each unread data block to the reason. unknownReasons collects those reasons whenever an unknown
 	// value is used. unknownScrolls has the paths of scroll blocks whose for_each or when is unknown. unknownForEach
 	// counts the for_each arguments with unknown keys.
@@ -205,8 +207,9 @@ func LoadText(text string, o Options) (*Scroll, error) {
 
 func newLoader(o Options) *loader {
 	l := &loader{
-		opts: o, result: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
-		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, children: map[string][]childScroll{}, parents: map[string]string{},
+		opts: o, result: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}, parsed: o.Parsed},
+		parsed: cmp.Or(o.Parsed, &ParseCache{}),
+		facts:  hostValue(o), bodies: map[string]*hclsyntax.Body{}, children: map[string][]childScroll{}, parents: map[string]string{},
 		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
 		claims: map[string][]claim{}, claimsByPath: map[string][]string{}, formerPaths: map[string][]string{},
 		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},

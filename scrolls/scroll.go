@@ -160,6 +160,7 @@ type Scroll struct {
 
 	blockTypes map[string]bool // see BlockTypes
 	inputs     []input         // see InputsAmong
+	parsed     *ParseCache     // Options.Parsed
 }
 
 // Glyphs returns every glyph of the scroll in source order.

@@ -84,7 +84,7 @@ func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags 
 		return nil, nil, nil, err
 	}
 	src = toUnixNewlines(src)
-	file, diags = parseFile(src, name)
+	file, diags = l.parsed.file(src, name)
 	return src, file, diags, nil
 }
 
@@ -114,7 +114,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 	if d := checkBareCR(src, name); d != nil {
 		return &hcl.File{}, hcl.Diagnostics{d} // no snippet: it would show the whole file
 	}
-	file, diags := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
+	file, diags := syntax.ParseConfig(src, name)
 	diags = dropRepeatedQuoteErrors(diags)
 	for _, d := range diags {
 		d.Extra = badSyntax{}

@@ -11,7 +11,6 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"golem/scrolls/internal/funcs"
-	"golem/scrolls/internal/syntax"
 )
 
 // templateFuncs returns templatefile and templatestring. A template may call every function except these two.
@@ -80,26 +79,15 @@ func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.V
 	return all
 }
 
-const maxCachedTemplates = 64
-
 // parseTemplate parses a template, and caches the result.
 func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, error) {
-	if expr := l.templateCache[[2]string{shown, source}]; expr != nil {
-		return expr, nil
-	}
-	data := []byte(source)
-	if err := syntax.CheckWith(data, shown, hclsyntax.LexTemplate); err != nil {
+	expr, diags, err := l.parsed.template(source, shown)
+	if err != nil {
 		return nil, function.NewArgErrorf(0, "cannot use %q: %w", shown, err)
 	}
-	expr, diags := hclsyntax.ParseTemplate(data, shown, hcl.InitialPos)
 	if diags.HasErrors() {
 		return nil, templateError(shown, diags)
 	}
-	guardDivisions(expr)
-	if len(l.templateCache)%maxCachedTemplates == 0 {
-		l.templateCache = map[[2]string]hclsyntax.Expression{}
-	}
-	l.templateCache[[2]string{shown, source}] = expr
 	return expr, nil
 }
 

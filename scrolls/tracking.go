@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"io/fs"
 	"path/filepath"
 	"strings"
@@ -69,7 +70,7 @@ func (s *Scroll) parsedFiles() map[string]*hcl.File {
 	all := map[string]*hcl.File{}
 	for name, file := range s.Files {
 		if file.Body == nil {
-			file, _ = parseFile(file.Bytes, name) // the file parsed without errors before
+			file, _ = cmp.Or(s.parsed, &ParseCache{}).file(file.Bytes, name) // the file parsed without errors before
 		}
 		all[name] = file
 	}

@@ -128,7 +128,7 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 	if len(bytes.TrimSpace(src)) == 0 {
 		l.result.BlankFiles = append(l.result.BlankFiles, name)
 	}
-	file, diags := parseFile(src, name)
+	file, diags := l.parsed.file(src, name)
 	if !sealed && !shared && !hasSecretVariable(known) {
 		l.result.Files[name] = file // allow source snippets, since the file has no secrets
 	} else {

@@ -140,7 +140,7 @@ func (e *server) didChange(ctx context.Context, d documentEvent) error {
 
 // checkSyntax publishes the parse errors of an open file.
 func (e *server) checkSyntax(ctx context.Context, path string) error {
-	_, diags := hclsyntax.ParseConfig([]byte(e.openFiles[path]), path, hcl.InitialPos)
+	_, diags := scrolls.Parse([]byte(e.openFiles[path]), path)
 	var problems []object
 	for _, diag := range diags {
 		problems = append(problems, object{
@@ -196,7 +196,7 @@ func findScrollOf(path string) string {
 	named := 0
 	for _, file := range files {
 		if src, _, err := scrolls.FormatFile(file); err == nil {
-			if f, _ := hclsyntax.ParseConfig(src, file, hcl.InitialPos); f != nil && f.Body.(*hclsyntax.Body).Attributes["name"] != nil {
+			if f, _ := scrolls.Parse(src, file); f != nil && f.Body.(*hclsyntax.Body).Attributes["name"] != nil {
 				named++
 			}
 		}
@@ -217,7 +217,7 @@ func (e *server) Paths(context.Context) []lang.Path { return nil }
 
 // PathContext implements decoder.PathReader for one open file.
 func (e *server) PathContext(p lang.Path) (*decoder.PathContext, error) {
-	file, _ := hclsyntax.ParseConfig([]byte(e.openFiles[p.Path]), p.Path, hcl.InitialPos) // a partial parse is good enough
+	file, _ := scrolls.Parse([]byte(e.openFiles[p.Path]), p.Path) // a partial parse is good enough
 	return &decoder.PathContext{Schema: e.schema, Functions: e.functions, Files: map[string]*hcl.File{p.Path: file}}, nil
 }
 

@@ -35,6 +35,7 @@ type Loader struct {
 
 	env           *command.Env
 	secretKey     secrets.Key
+	parsed        scrolls.ParseCache     // for the loads of other hosts; a local load frees its syntax trees
 	sensitiveVars sync.Map               // the names of sensitive variables; the loads for --on run concurrently
 	pipedVarFiles map[string][]byte      // the content of each --var-file that is a pipe
 	readIdentity  func() ([]byte, error) // set by BufferPipes; if nil, each load reads --identity itself
@@ -143,6 +144,7 @@ func (l *Loader) appliedClones() fleet.AppliedClones {
 func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.Options {
 	o := l.baseOptions(ctx)
 	o.Facts, o.Offline, o.Inventory, o.Member = facts.Blank(), true, l.Inventory, m
+	o.Parsed = &l.parsed
 	return o
 }
 
@@ -150,7 +152,7 @@ func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.
 func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) scrolls.Options {
 	o := l.baseOptions(ctx)
 	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.PolicyPath, r.Disk, l.Inventory, h.InventoryEntry
-	o.DefaultName = r.DefaultName
+	o.DefaultName, o.Parsed = r.DefaultName, &l.parsed
 	if r.RecordSourceFile != nil {
 		o.Note = l.trackSources(r.RecordSourceFile)
 	}

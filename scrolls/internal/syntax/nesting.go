@@ -20,26 +20,27 @@ const maxTokens = 3_000_000
 const previewBytes = 64 << 10
 
 // Check rejects source that is too large or too deeply nested to parse and evaluate safely.
-func Check(src []byte, name string) error {
-	return CheckWith(src, name, hclsyntax.LexConfig)
-}
+func Check(src []byte, name string) error { return configGrammar.check(src, name) }
 
-// CheckWith is Check with a given lexer. It lexes the whole source only if a quick estimate exceeds a limit.
-func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) error {
+// CheckTemplate is Check for a bare template.
+func CheckTemplate(src []byte, name string) error { return templateGrammar.check(src, name) }
+
+// check lexes the source only if its estimate exceeds a limit.
+func (g grammar) check(src []byte, name string) error {
+	e := estimateOf(src, g.isTemplate)
+	if e.tokens <= maxTokens && e.maxDepth <= maxNesting && e.longestChain <= maxChain {
+		return nil
+	}
 	if len(src) > 16*previewBytes {
-		tokens, _ := lex(src[:previewBytes], name, hcl.InitialPos)
+		tokens, _ := g.lex(src[:previewBytes], name, hcl.InitialPos)
 		if err := checkTokens(beforeOpenComment(tokens)); err != nil {
 			return err
 		}
 	}
-	if len(src) > maxTokens && estimateTokens(src) > maxTokens {
+	if e.tokens > maxTokens {
 		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxTokens)
 	}
-	nesting, operators := estimateDepth(src)
-	if nesting <= maxNesting && operators <= maxChain {
-		return nil
-	}
-	tokens, _ := lex(src, name, hcl.InitialPos)
+	tokens, _ := g.lex(src, name, hcl.InitialPos)
 	return checkTokens(tokens)
 }
 
@@ -72,43 +73,6 @@ func identifierAt(tokens hclsyntax.Tokens, i int) string {
 		return ""
 	}
 	return string(tokens[i].Bytes)
-}
-
-// estimateTokens returns an upper bound of the tokens in source.
-func estimateTokens(src []byte) int {
-	words := 0
-	inside := false // inside a word
-	for _, c := range src {
-		switch {
-		case c == ' ' || c == '\t':
-			inside = false
-		case c == '_', c >= '0' && c <= '9', c >= 'A' && c <= 'Z', c >= 'a' && c <= 'z', c >= 0x80:
-			if !inside {
-				words++
-			}
-			inside = true
-		default:
-			words++
-			inside = false
-		}
-	}
-	return words
-}
-
-// estimateDepth returns upper bounds of the brackets' depth and of the number of operators, without lexing. It ignores
-// closing brackets, since they may be in a string or a comment.
-func estimateDepth(src []byte) (nesting, operators int) {
-	for _, c := range src {
-		switch c {
-		case '{', '[', '(':
-			nesting++
-		}
-		switch c {
-		case '!', '-', '?', '+', '*', '/', '%', '=', '<', '>', '&', '|', '[':
-			operators++
-		}
-	}
-	return nesting, operators
 }
 
 // A depthCounter tracks, token by token, the nesting depth and the length of the operator chain. The chain consists of

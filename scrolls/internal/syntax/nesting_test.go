@@ -10,10 +10,10 @@ import (
 
 func TestHugeNestingIsRefusedWithoutLexingAllOfIt(t *testing.T) {
 	src, lexed := "a = "+strings.Repeat(`f(")", "]", `, 300_000)+strings.Repeat(")", 300_000), 0
-	err := CheckWith([]byte(src), "a.hcl", func(src []byte, name string, start hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics) {
+	err := grammar{lex: func(src []byte, name string, start hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics) {
 		lexed += len(src)
 		return hclsyntax.LexConfig(src, name, start)
-	})
+	}}.check([]byte(src), "a.hcl")
 	if err == nil || !strings.Contains(err.Error(), "nested more than 500 deep") || lexed > len(src)/10 {
 		t.Errorf("after %d bytes: %v", lexed, err)
 	}
