@@ -68,13 +68,5 @@ file "/etc/backends" {
 `
 
 func validateHosts(golem, dir string, n int) (run, error) {
-	var hosts strings.Builder
-	for i := range n {
-		fmt.Fprintf(&hosts, "host \"web%d\" {\n groups = [\"web\"]\n}\n", i)
-	}
-	scroll, inventory := filepath.Join(dir, "web.hcl"), filepath.Join(dir, "golem.hosts.hcl")
-	if err := errors.Join(os.WriteFile(scroll, []byte(backendsScroll), 0o644), os.WriteFile(inventory, []byte(hosts.String()), 0o644)); err != nil {
-		return run{}, err
-	}
-	return timed(nil, golem, "--inventory", inventory, "validate", scroll)
+	return validation{golem, backendsScroll, n}.measureIn(dir)
 }

@@ -123,9 +123,10 @@ func report(golem string) error {
 		{"release", releaseTable},
 		{"backup", backupTable},
 		{"compose", composeTable},
+		{"load", func() (string, error) { return loadTable(golem) }},
 		{"growth", func() (string, error) { return growthTable(golem) }},
 	} {
-		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "compose", "growth"}, only) && part.name != only {
+		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "compose", "load", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()
