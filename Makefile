@@ -17,14 +17,14 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck
+.PHONY: help build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
 
 define VARIABLES
 
 Variables of make:
   PKG=./apply RUN=TestLaw   select packages and tests
 
-Environment variables of the tests (docs/testing.md has more):
+Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_HOSTS=1             go test also runs the tests of make test-hosts
   GOLEM_SOAK=1              go test also runs the tests of make soak
   GOLEM_RELEASE=PART        go test also runs that part of make release-test
@@ -66,6 +66,15 @@ deb: ## dist/golem_VERSION_ARCH.deb for amd64 and arm64
 release: ## dist: an archive for each system, packages, static binaries, what is in them, and checksums; or only for SYSTEMS
 	@GO="$(GO)" .ci/package/release dist $(SYSTEMS)
 
+site: ## dist/site: the manual as web pages, with a search
+	@.ci/site/need "make site" mkdocs-material python3-markdown-it
+	@.ci/site/build
+
+pictures: ## draw docs/pictures anew; as root, since golem runs on a booted host for the README's
+	@.ci/site/need "make pictures" graphviz tmux python3-rich
+	dot -Tsvg -o docs/pictures/apply.svg docs/pictures/apply.dot
+	CI=true GOLEM_RELEASE=site $(GO) test -count=1 $(QUICK) ./e2e/manual -run READMEsPicture -update-docs
+
 try: build ## plan, apply, plan, destroy on a throw-away tree, and the proof that it came back
 	@examples/try.sh bin/golem
 
@@ -94,7 +103,7 @@ test: build ## the tests that need only Go; or those of them in PKG that match R
 test-hosts: tools build ## the rest: all that make test has not passed on these sources
 	@GOLEM_HOSTS=1 $(RUNNER) $(if $(WHOLE),-except $(PASSED)) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
 
-cover: ## the share of golem's statements that make test runs; fails below 70%
+cover: ## the share of golem's statements that make test runs, in bin/cover.out; fails below 70%
 	@GOLEM_HOSTS= GO="$(GO)" .ci/cover 70 -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
 
 # RACY are the engine, the fleet and the watcher. The fleet's goroutines run in the binary, which e2e/fleet starts.
@@ -160,7 +169,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := large upgrades programs packages failures servers chores qemu debian11 debian13 debian12to13 ubuntu
+PARTS := site large upgrades programs packages failures servers chores qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -174,6 +183,7 @@ part = export GOLEM_RELEASE=$(1); .ci/tools && \
 suite = export GOLEM_SUITE=$(1) GOLEM_RELEASE=upgrades; .ci/tools && \
 	$(RUNNER) -run '$(value RUN)' ./e2e/... -- $(QUICK) -timeout 3h
 
+release-test-site:     ; @$(call part,site,Site)
 release-test-large:    ; @$(call part,large,Large,-parallel 1)
 release-test-upgrades: ; @$(call part,upgrades,Upgrades)
 release-test-programs: ; @$(call part,programs,Programs)

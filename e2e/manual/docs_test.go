@@ -15,7 +15,7 @@ import (
 	"golem/e2e/internal/harness"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "write the plan in docs/output.md anew from what golem prints")
+var updateDocs = flag.Bool("update-docs", false, "write the plan in docs/output.md and the README's picture anew from what golem prints")
 
 // TestTheOutputPagesPlanIsWhatGolemPrints makes the host that docs/output.md tells of, and plans the page's scroll on it.
 func TestTheOutputPagesPlanIsWhatGolemPrints(t *testing.T) {

@@ -40,6 +40,12 @@ func layOutPackage(m *machine.Machine) {
 // showed. Every line must succeed.
 func paste(m *machine.Machine, lines string, env ...string) string {
 	m.T.Helper()
+	return strings.ReplaceAll(record(m, lines, env...), "\r", "")
+}
+
+// record is paste, and keeps the carriage returns.
+func record(m *machine.Machine, lines string, env ...string) string {
+	m.T.Helper()
 	m.Write("/dev/shm/pasted", lines)
 	cmd := m.Command("script", "--quiet", "--return", "--command", "stty cols 120 rows 50; cd; bash -e /dev/shm/pasted", "/dev/null")
 	cmd.Env = append(append(cmd.Env, "TERM=dumb"), env...)
@@ -48,7 +54,7 @@ func paste(m *machine.Machine, lines string, env ...string) string {
 	screen := &approver{keys: keys}
 	cmd.Stdout, cmd.Stderr = screen, screen
 	err = cmd.Run()
-	shown := strings.ReplaceAll(screen.shown.String(), "\r", "")
+	shown := screen.shown.String()
 	if err != nil {
 		m.T.Fatalf("$ %s\n%s\n%v", lines, shown, err)
 	}

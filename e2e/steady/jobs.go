@@ -22,6 +22,7 @@ const (
 	Servers      Job = "servers"      // mistakes on thirty of Debian's servers
 	Chores       Job = "chores"       // twenty chores of the base system, and their undo
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
+	Site         Job = "site"         // the manual as web pages, in a browser
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
 	Debian12To13 Job = "debian12to13" // hosts that are upgraded to the next release
 	Failures     Job = "failures"     // every module and twenty servers after a failed run and after a destroy
@@ -32,7 +33,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Chores, Programs, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, Packages, Servers, Chores, Programs, Site, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))
