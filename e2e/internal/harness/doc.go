@@ -1,6 +1,6 @@
 // Package harness runs golem's binary for the tests in e2e. Neither it nor they import anything of golem.
 //
-// The tests stand in rooms: one package for each subject, directly below e2e. docs/testing.md lists them. A room's
+// The tests stand in rooms: one package for each subject, directly below e2e. A room's
 // TestMain calls [Main], and its paths are relative to the room: ../testdata, ../../docs.
 //
 // To write a test, take the cheapest of these that can show its rule:

@@ -18,6 +18,17 @@
 // A method that returns no error fails the test instead. Short tests that leave the host as they found it share
 // one, through [Machine.Rules].
 //
+// debootstrap makes each Debian tree once, from a mirror (GOLEM_MIRROR). The tree stays in the user's cache directory under the
+// hash of its recipe, and every machine is an overlay on it. GOLEM_SUITE=bullseye, trixie or ubuntu-like replaces bookworm.
+//
+// [Machine.Print] and [Machine.Same] compare every path, package, mark, debconf answer, unit file and running unit.
+//
+// The simulated programs of reconcilers/fake give the answers that the real ones gave on Debian 11, 12 and 13
+// (reconcilers/fake/testdata/answers). Tests on booted hosts compare those with today's. This records them anew:
+//
+//	GOLEM_SUITE=trixie go test ./e2e/packages ./e2e/units ./e2e/users ./e2e/containers \
+//		-run 'TestAptInstalls|TestMasks|TestUserMistakes|TestContainersOf' -update
+//
 // Where to look:
 //
 //	machine.go, cgroup.go        boot, reboot, power cut; reboot.go: a host that reboots itself

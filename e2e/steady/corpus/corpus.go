@@ -1,4 +1,8 @@
 // Package corpus gives tests the configuration files of some hundred Debian packages, whatever this machine has installed.
+//
+// The machine's apt fetches the packages of packages.txt once, with lists of its own. They are unpacked, not installed, into
+// golem-corpus in the user's cache directory. The editors of files are also tested on the public suites of JSON, YAML and TOML,
+// which come in Go modules of fixed versions. The shards of a soak take every file, and many more edits of each.
 package corpus
 
 import (

@@ -4,6 +4,10 @@
 // The thing is the package alder. It has /usr/bin/alder, the generated /etc/alder/key, the account alder, /var/lib/alder, and an
 // entry in /etc/base/menu, which a tool writes. Its purge deletes the key and the directory. birch 2 depends on alder, and birch 1 does
 // not. cedar has an entry in the menu, too.
+//
+// A life's name replays it:
+//
+//	GOLEM_LIFE=apt,destroy,cron,move go test ./reconcilers/packages -run TakesNothingThatIsInUse
 package lives
 
 import (

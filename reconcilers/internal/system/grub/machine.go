@@ -4,6 +4,9 @@
 //
 //   - menu.go reads which kernel GRUB boots next, and trial.go changes that.
 //   - install.go finds where GRUB's packages install it.
+//
+// A trial writes custom.cfg and golem.env in /boot/grub, and golem-kernel-trial.service, and removes them afterwards. The new
+// kernel has panic=10 until the next reboot. A host that checks a disk, waits for a passphrase or hangs is never reset.
 package grub
 
 import (

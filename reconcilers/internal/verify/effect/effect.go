@@ -7,6 +7,26 @@
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error. The package never changes the host. The tests with real servers are in e2e/effect.
+//
+// docs/effect.md has the usual warnings. The package also warns of systemd's system.conf without its reload, a removed sysctl
+// line whose value the kernel keeps, a file written after its package started the service, a restored file that an undo's
+// reload did not open, and a changed socket that systemd has closed. A change of a unit's dependencies alone needs no restart.
+//
+// Limits of the warnings:
+//
+//   - A triggered command that looks like a reload, like rndc reload, is trusted. A reload by hand that bypasses systemd is
+//     seen only if the server logs it to the journal, or replaces its workers.
+//   - In tmpfiles.d, only the rules that create a path are judged. A .link file, or a sysctl that the kernel lacks, is not.
+//   - inotify does not tell who opened a file. If ExecReload tests the file first, the file counts as loaded. With a stays_up
+//     below one second, opened files are not judged.
+//
+// Limits of the logged errors:
+//
+//   - An error is old if the unit also logged it since its previous start or reload; after a restart, also at its previous
+//     start. If the journal no longer has that start, an error is only quoted. So is a warning of deprecation.
+//   - A log file needs timestamps with a year, in local time or UTC. Otherwise each error in its last 256 KiB is old.
+//   - Lines about a client's request are skipped. One that names a changed file must have an address or an HTTP method for that.
+//   - Of a flood, the first few thousand lines are read. A line that may quote a file with secrets is withheld.
 package effect
 
 import (

@@ -6,6 +6,15 @@
 //
 // A check that cannot run yields a message, never an error. The package waits only for units that have just started or
 // are unhealthy. The tests on booted hosts are in e2e/health.
+//
+// docs/checks.md has the rules for users. These are the finer ones:
+//
+//   - A unit's successor counts for the unit. The unit's file must still exist, and an upgrade must not have disabled the
+//     unit, or removed it without a replacement.
+//   - A program that the run installs must pass its configuration test, too.
+//   - A configuration test is skipped if the run's changes cannot affect it, and is not repeated after a reload unless
+//     something else has changed. The empty logs and directories that a test creates are removed.
+//   - PAM and cron have no test, so golem parses their files. The test of sudo includes its files' owners and modes.
 package health
 
 import (

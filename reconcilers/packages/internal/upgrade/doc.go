@@ -23,4 +23,15 @@
 //   - That function needs no .deb file, and runs no program before the files are restored.
 //
 // The tests on booted hosts are e2e/packages/patch_*_test.go.
+//
+// docs/patching.md has the rules for users. These are the finer ones:
+//
+//   - A failed service blocks the packages whose programs, libraries, modules or unit file it uses. A second timeout blocks
+//     the package that dpkg was working on, until the timeout is changed. A hook that stops apt before it begins blocks
+//     nothing, and neither does a check that also fails with the old versions.
+//   - A spared service makes the host want a reboot if the service is transient or runs golem, or if systemd would pass its
+//     restart on to a job or to another spared service. A timer's job does not, nor a service that would not start again.
+//   - A rollback reloads a service whose directory of configuration changes. For a removed kernel, it runs the hooks in
+//     /etc/kernel/postrm.d. In a container, it runs neither grub-install nor update-grub.
+//   - An upgrade of grub-pc is refused while debconf names a disk that is gone.
 package upgrade
