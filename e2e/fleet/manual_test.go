@@ -44,6 +44,13 @@ file "/etc/later" { content = "${join(" ", local.backends)}: ${var.workers}" }
 	o.Ends(cmd, 0, term.Shown)
 	o.has("web1.example", "etc/later", "web1 web2: 8")
 	o.has("web2", "etc/later", "web1 web2: 4")
+
+	o.files("web/more.hcl", `file "/etc/more" { content = "more" }`)
+	cmd, term = paste("rollout")
+	term.Await(harness.Prompt)
+	term.TypeIn("yes\n")
+	o.Ends(cmd, 0, term.Shown)
+	o.has("web1.example,web2", "etc/more", "more")
 }
 
 // paste runs a snippet of the page at a terminal of its own, and answers some questions with "yes".
@@ -97,4 +104,15 @@ func TestTheFleetPagesGroupIsDrainedAfterItsDatabase(t *testing.T) {
 	o.program("repo/balancer.sh", balancer)
 	o.apply(0, "web1,db1")
 	o.saw("db1=1 drain:web1 web1=1 ready:web1")
+}
+
+// The tests in team_test.go run the workflow's jobs.
+func TestTheTeamsPageShowsTheCommandsOfTheExampleWorkflow(t *testing.T) {
+	t.Parallel()
+	workflow := harness.ReadPage(t, exampleGitHub+"/workflows/golem.yml")
+	for line := range strings.Lines(harness.Snippet(t, harness.ReadPage(t, "../../docs/teams.md"), "jobs")) {
+		if !strings.HasPrefix(line, "#") {
+			harness.Says(t, workflow, strings.TrimSpace(line))
+		}
+	}
 }

@@ -30,6 +30,7 @@ scroll "login" {
 // followCommands continues with the scroll "web". "web1" is the host itself, by its own sshd, also for the examples of golem --help.
 func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
+	harness.SaysAll(t, paste(m, p.snippet("daily")), "No changes.", "web@1", "--commit")
 	m.Sh("sed -i s/one/two/ /root/web.hcl")
 	paste(m, p.snippet("target"))
 	harness.Says(t, m.Read("/etc/site.conf")+" "+m.Read("/etc/motd"), "two old")
@@ -38,8 +39,7 @@ func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
 
 	m.Sh(`mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >/root/.ssh/config; systemctl start ssh`)
-	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
-	harness.SaysAll(t, paste(m, p.snippet("confirm")), "Applied as revision 1", "Confirmed")
+	m.Write("/etc/golem/host/main.hcl", `file "/etc/reported" { content = "" }`)
 	harness.Says(t, paste(m, p.snippet("report")), "All done")
 	for _, line := range helpExamples(t, "") {
 		if needsSystemd(line) {
@@ -50,10 +50,26 @@ printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >
 	m.Must("rm", "-r", "/root/host")
 }
 
-// followAdopt destroys the scroll "web", and makes it anew from what is on the host.
+// followUndo confirms a change by ssh, and then undoes the scroll "web" step by step.
+func followUndo(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
+	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
+	harness.SaysAll(t, paste(m, p.snippet("confirm")), "Applied as revision 2", "Confirmed")
+
+	m.Sh("sed -i s/two/three/ /root/web.hcl; golem apply --auto-approve /root/web.hcl")
+	rollback, destroy, _ := strings.Cut(p.snippet("undo"), "\n")
+	paste(m, rollback)
+	m.Holds("/etc/motd", "two")
+	paste(m, destroy)
+	m.Holds("/etc/motd", "old\n")
+	if m.Exists("/etc/site.conf") {
+		t.Error("the destroy left /etc/site.conf")
+	}
+}
+
+// followAdopt makes the scroll "web" anew from what is on the host.
 func followAdopt(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
-	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
 	m.Write("/root/web.hcl", "name = \"web\"\n")
 	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
 	paste(m, p.snippet("adopt"))
@@ -64,6 +80,10 @@ func followAdopt(t *testing.T, m *machine.Machine, p *manualPage) {
 // followJournal continues with the adopted /etc/motd.
 func followJournal(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
+	harness.SaysAll(t, paste(m, p.snippet("look")), "rollback", "file:/etc/issue")
+	paste(m, p.snippet("forget"))
+	m.Golem(1, "state", "show", "file:/etc/issue")
+	m.Holds("/etc/issue", "old\n")
 	paste(m, p.snippet("move"))
 	harness.Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
 	paste(m, p.snippet("prune"))

@@ -26,6 +26,7 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 		{"docs/secrets.md", followSecrets},
 		{"docs/plan-files.md", followPlanFiles},
 		{"docs/commands.md", followCommands},
+		{"docs/undo.md", followUndo},
 		{"docs/adopt.md", followAdopt},
 		{"docs/journal.md", followJournal},
 		{"docs/try.md", followTry},

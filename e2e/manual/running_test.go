@@ -12,8 +12,7 @@ import (
 	"golem/e2e/steady"
 )
 
-// A runner runs the snippets of docs/running.md: golem acts on a tree, and /etc/golem/host is
-// a scroll in it.
+// A runner runs the snippets that need no live host: golem acts on a tree, and the directory web is a scroll.
 type runner struct{ dir string }
 
 func newRunner(t *testing.T) *runner {
@@ -45,7 +44,7 @@ func (r *runner) write(t *testing.T, name, text string, mode os.FileMode) {
 // sh runs a snippet, and returns what it prints.
 func (r *runner) sh(t *testing.T, text string) string {
 	t.Helper()
-	cmd := exec.Command("bash", "-euc", strings.ReplaceAll(text, "/etc/golem/host", "web"))
+	cmd := exec.Command("bash", "-euc", text)
 	cmd.Dir = r.dir
 	cmd.Env = append(os.Environ(), "PATH="+r.dir+"/bin:"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
@@ -75,35 +74,23 @@ func (r *runner) kept(t *testing.T) (back func(*testing.T)) {
 	}
 }
 
-// TestRunningPagesSnippetsDoWhatThePageSays runs the snippets of docs/running.md and docs/editors.md that need no
-// live host. pagesOnALiveHost runs those that write to /etc.
-func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
-	page := harness.ReadPage(t, "../../docs/running.md")
-	t.Run("editors", func(t *testing.T) {
-		steady.NeedPrograms(t, "git")
-		r := newRunner(t)
-		editors := harness.ReadPage(t, "../../docs/editors.md")
-		r.sh(t, harness.Snippet(t, editors, "editors"))
-		r.sh(t, "git init -q\n"+harness.Snippet(t, editors, "hook"))
-		var known map[string]struct{ Body []string }
-		if err := json.Unmarshal([]byte(harness.ReadPage(t, filepath.Join(r.dir, ".vscode/golem.code-snippets"))), &known); err != nil {
-			t.Fatal(err)
-		}
-		if body := known["file"].Body; len(body) == 0 || body[0] != `file "/etc/motd" {` {
-			t.Errorf("the snippet for a file is %q", body)
-		}
-		hook := ".git/hooks/pre-commit"
-		r.sh(t, hook)
-		r.write(t, "web/web.hcl", "name = \"web\"\nfile   \"/etc/motd\" {}\n", 0o644)
-		if out := r.sh(t, hook+" || echo refused"); !strings.HasSuffix(out, "refused\n") {
-			t.Errorf("the hook lets a scroll pass that is not laid out:\n%s", out)
-		}
-	})
-	t.Run("approval", func(t *testing.T) {
-		r := newRunner(t)
-		r.sh(t, harness.Snippet(t, page, "approval"))
-		if got := harness.ReadPage(t, filepath.Join(r.dir, "tree/etc/motd")); got != "hello\n" {
-			t.Errorf("the file holds %q", got)
-		}
-	})
+func TestTheEditorsPagesSnippetsDoWhatThePageSays(t *testing.T) {
+	steady.NeedPrograms(t, "git")
+	r := newRunner(t)
+	editors := harness.ReadPage(t, "../../docs/editors.md")
+	r.sh(t, harness.Snippet(t, editors, "editors"))
+	r.sh(t, "git init -q\n"+harness.Snippet(t, editors, "hook"))
+	var known map[string]struct{ Body []string }
+	if err := json.Unmarshal([]byte(harness.ReadPage(t, filepath.Join(r.dir, ".vscode/golem.code-snippets"))), &known); err != nil {
+		t.Fatal(err)
+	}
+	if body := known["file"].Body; len(body) == 0 || body[0] != `file "/etc/motd" {` {
+		t.Errorf("the snippet for a file is %q", body)
+	}
+	hook := ".git/hooks/pre-commit"
+	r.sh(t, hook)
+	r.write(t, "web/web.hcl", "name = \"web\"\nfile   \"/etc/motd\" {}\n", 0o644)
+	if out := r.sh(t, hook+" || echo refused"); !strings.HasSuffix(out, "refused\n") {
+		t.Errorf("the hook lets a scroll pass that is not laid out:\n%s", out)
+	}
 }
