@@ -16,7 +16,7 @@ func FunctionNames() []string {
 
 // ExplainFunction returns a function's signature and description, or "" if there is no such function.
 func ExplainFunction(name string) string {
-	f, ok := newLoader(Options{}).functions()[name]
+	f, ok := Functions()[name]
 	if !ok {
 		return ""
 	}
@@ -27,15 +27,18 @@ func ExplainFunction(name string) string {
 	if more := f.VarParam(); more != nil {
 		takes = append(takes, more.Name+"…")
 	}
-	text := fmt.Sprintf("%s(%s)\n\n", name, strings.Join(takes, ", "))
-	if does := f.Description(); does != "" {
-		text += does + "\n\n"
-	}
-	return text + "It works as terraform's function of this name. To try it, run golem console.\n"
+	return fmt.Sprintf("%s(%s)\n\n%s\n\nTo try it, run golem console.\n", name, strings.Join(takes, ", "), f.Description())
 }
 
-// Functions returns all functions that a scroll may call, by name.
-func Functions() map[string]function.Function { return newLoader(Options{}).functions() }
+// Functions returns all functions that a scroll may call, by name. Each has a description.
+func Functions() map[string]function.Function {
+	all := newLoader(Options{}).functions()
+	for name, doc := range functionDocs() {
+		f := all[name]
+		all[name] = f.WithNewDescriptions(doc, make([]string, len(f.Params())))
+	}
+	return all
+}
 
 // PolicyArguments returns the sorted argument names of a policy block, and of its retry block.
 func PolicyArguments() (policy, retry []string) {
