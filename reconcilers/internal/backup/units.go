@@ -28,7 +28,9 @@ func (p *program) stopUnits(ctx context.Context, record *folder, lines []string)
 		return err
 	}
 	units, containers := splitUnits(running)
-	return errors.Join(err, p.systemctl(ctx, []string{"stop"}, units), p.docker(ctx, "stop", containers))
+	// The restores of several datasets may each stop one unit, which would then reach systemd's limit on starts.
+	resetErr := p.systemctl(ctx, []string{"reset-failed"}, units)
+	return errors.Join(err, resetErr, p.systemctl(ctx, []string{"stop"}, units), p.docker(ctx, "stop", containers))
 }
 
 // runningOf returns the running units or containers that stop with a name, including the units that require it.
