@@ -236,7 +236,7 @@ func (c *comparison) restoreFlags(i int, rel, at string, before host.Node, after
 // isOriginal reports whether a file in an overlay was copied from the host's file, instead of being created in its place.
 func (c *comparison) isOriginal(i int, rel string) bool {
 	attrs, err := overlayAttrsOf(path.Join(c.out.cage.uppers[i].Root, rel))
-	return err != nil || slices.Contains(attrs, overlayAttrPrefix+"origin")
+	return err != nil || slices.Contains(attrs, linux.OverlayAttrPrefix()+"origin")
 }
 
 // isElsewhere reports whether a path belongs to another overlay or mount, or is golem's scratch directory.
@@ -260,7 +260,7 @@ func (c *comparison) hasOverlayAttr(i int, rel, attr string) bool {
 	if err != nil {
 		return true
 	}
-	n, err := unix.Fgetxattr(fd, overlayAttrPrefix+attr, nil)
+	n, err := unix.Fgetxattr(fd, linux.OverlayAttrPrefix()+attr, nil)
 	return err == nil && n > 0
 }
 

@@ -194,7 +194,11 @@ func (m *mounter) addOverlay(one mounted) error {
 // mountLayer mounts an overlay with options that allow renaming directories, preserve hard links, and copy files whole.
 // It disables syncing, because the overlay is never mounted again.
 func mountLayer(at string, below int, up, work string, flags uintptr) error {
-	layers := fmt.Sprintf("lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s,redirect_dir=on,metacopy=off", below, option(up), option(work))
+	directories := "redirect_dir=on"
+	if linux.InUserNamespace() { // the kernel allows no redirects there, so mv copies a directory
+		directories = "userxattr"
+	}
+	layers := fmt.Sprintf("lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s,%s,metacopy=off", below, option(up), option(work), directories)
 	var err error
 	for _, more := range []string{",index=on,volatile", ",index=on", ""} {
 		if err = linux.Mount("golem", at, "overlay", flags, layers+more); !errors.Is(err, unix.EINVAL) {

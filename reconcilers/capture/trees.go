@@ -30,9 +30,6 @@ func (t *tree) breakUp() {
 	}
 }
 
-// overlayAttrPrefix is the prefix of the extended attributes that overlayfs sets in an upper layer.
-const overlayAttrPrefix = "trusted.overlay."
-
 // overlayAttrsOf returns the names of the overlayfs attributes on a file in an upper layer.
 func overlayAttrsOf(file string) ([]string, error) {
 	buf := make([]byte, 256)
@@ -45,7 +42,7 @@ func overlayAttrsOf(file string) ([]string, error) {
 		return nil, fmt.Errorf("list extended attributes: %w", err)
 	}
 	names := strings.Split(string(buf[:max(n, 0)]), "\x00")
-	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, overlayAttrPrefix) }), nil
+	return slices.DeleteFunc(names, func(name string) bool { return !linux.IsOverlayAttr(name) }), nil
 }
 
 // inTree reads the state of a path in a new directory straight from the overlay's upper directory, which takes half the

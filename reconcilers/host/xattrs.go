@@ -78,7 +78,7 @@ func ReadXattrs(x xattrs) (map[string][]byte, error) {
 func isRestorable(name string) bool {
 	isIntegrityData := name == "security.ima" || name == "security.evm"
 	isBtrfsInternal := strings.HasPrefix(name, "btrfs.") && name != "btrfs.compression"
-	isFileSystemInternal := isBtrfsInternal || strings.HasPrefix(name, "trusted.overlay.") || strings.HasPrefix(name, "system.nfs4")
+	isFileSystemInternal := isBtrfsInternal || linux.IsOverlayAttr(name) || strings.HasPrefix(name, "system.nfs4")
 	return !isIntegrityData && !isFileSystemInternal
 }
 

@@ -68,7 +68,7 @@ func dropOverlayXattrs(fd int) error {
 		return fmt.Errorf("list extended attributes: %w", err)
 	}
 	for name := range strings.SplitSeq(string(buf[:n]), "\x00") {
-		if strings.HasPrefix(name, "trusted.overlay.") {
+		if linux.IsOverlayAttr(name) {
 			if err := unix.Fremovexattr(fd, name); err != nil {
 				return fmt.Errorf("remove extended attribute %s: %w", name, err)
 			}
