@@ -118,7 +118,8 @@ func (w *World) Enter(at *Place) error {
 	if err != nil {
 		return err
 	}
-	if n.Type != host.Dir || n.Mode == host.Any {
+	isKernels := w.Host.Booted && at.Real == "/proc" // in a user namespace, nobody owns /proc
+	if n.Type != host.Dir || n.Mode == host.Any || isKernels {
 		return nil
 	}
 	const others, group, sticky = 0o002, 0o020, 0o1000
