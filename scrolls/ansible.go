@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zclconf/go-cty/cty"
 	"golem/scrolls/pattern"
 )
 
@@ -156,6 +157,31 @@ func (inv *Inventory) MarkSensitive(matches func(name string) bool) {
 			}
 		}
 	}
+}
+
+// ReplaceSensitive replaces each string in the sensitive variables of all hosts by the variable's placeholder. Call it
+// before the first load.
+func (inv *Inventory) ReplaceSensitive(placeholder func(variable string) string) {
+	for _, m := range inv.Hosts {
+		for _, source := range m.vars {
+			for name, input := range source.values {
+				if input.value.ContainsMarked() {
+					input.value = replaceStrings(input.value, placeholder(name)).Mark(sensitive)
+				}
+			}
+		}
+	}
+}
+
+func replaceStrings(value cty.Value, text string) cty.Value {
+	value, _ = value.UnmarkDeep()
+	value, _ = cty.Transform(value, func(_ cty.Path, part cty.Value) (cty.Value, error) { // this callback never fails
+		if part.Type() == cty.String && !part.IsNull() {
+			return cty.StringVal(text), nil
+		}
+		return part, nil
+	})
+	return value
 }
 
 // unsupportedConnection returns the reason why golem cannot connect as Ansible would, or "". Using ssh and sudo anyway

@@ -11,14 +11,19 @@ func hostValue(o Options) cty.Value {
 	if o.Offline {
 		facts = unknownFacts(facts)
 	}
-	if o.Member == nil {
+	if o.Member == nil && !o.Offline {
 		return facts
 	}
 	all := map[string]cty.Value{}
 	for name, fact := range facts.Elements() {
 		all[name.AsString()] = fact
 	}
-	all["name"], all["groups"] = cty.StringVal(o.Member.Name), stringTuple(o.Member.Groups)
+	if isTest, ok := o.Facts["test"].(bool); ok { // the caller knows this fact without a connection
+		all["test"] = cty.BoolVal(isTest)
+	}
+	if o.Member != nil {
+		all["name"], all["groups"] = cty.StringVal(o.Member.Name), stringTuple(o.Member.Groups)
+	}
 	return cty.ObjectVal(all)
 }
 

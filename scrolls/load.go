@@ -40,6 +40,9 @@ type Options struct {
 	// Offline loads the scroll for a remote host without connecting to it. The host's facts and files are then unknown
 	// values, and so are sensitive variables that have no value.
 	Offline bool
+	// Placeholder, if set, lets a load go on without the secrets. Encrypted files are skipped if Identity is empty, and
+	// Placeholder returns the text for each string variable that then has no value.
+	Placeholder func(variable string) string
 	// Environ holds NAME=value entries. GOLEM_VAR_x sets the variable x.
 	Environ  []string
 	VarFiles []string

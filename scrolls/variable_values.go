@@ -118,7 +118,8 @@ func hasSecretVariable(known map[string]*variable) bool {
 // does not declare.
 func (l *loader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, shared bool) error {
 	src, sealed, err := l.readVariables(name)
-	if sealed && l.opts.Offline && l.opts.Identity == "" {
+	mayLackSecrets := l.opts.Offline || l.opts.Placeholder != nil
+	if sealed && mayLackSecrets && l.opts.Identity == "" {
 		l.skippedEncrypted = true
 		return nil
 	}

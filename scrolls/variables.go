@@ -247,7 +247,11 @@ func (l *loader) inputOrDefault(v *variable, g *variableInput) (value cty.Value,
 		l.failMissingInput(v)
 		return value, place, false
 	}
-	if l.opts.Offline && (v.secret || l.skippedEncrypted) {
+	mayBeSecret, takesText := v.secret || l.skippedEncrypted, v.typ == cty.String || v.typ == cty.DynamicPseudoType
+	if l.opts.Placeholder != nil && mayBeSecret && takesText {
+		return cty.StringVal(l.opts.Placeholder(v.name)), place, true
+	}
+	if l.opts.Offline && mayBeSecret {
 		return value, place, false // offline, a missing secret is an unknown value, not an error
 	}
 	if l.opts.AllowUnset { // for an editor: treat the variable as unknown, like a data block that was not read

@@ -42,6 +42,7 @@ func Of(h *host.Host) map[string]any {
 		"memory_bytes": memory(),
 		"init":         h.InitName(),
 		"container":    container(h),
+		"test":         isTest(h),
 		"key_file":     "", // the caller fills this in, because the path depends on the journal's location
 	}
 }
@@ -51,7 +52,7 @@ func Blank() map[string]any {
 	return map[string]any{
 		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": ""},
 		"arch": "", "kernel": "", "cpus": 0, "memory_bytes": int64(0), "init": "", "container": "", "address": "", "interface": "",
-		"key_file": "",
+		"key_file": "", "test": false,
 	}
 }
 
@@ -149,6 +150,15 @@ func container(h *host.Host) string {
 		return "podman"
 	}
 	return ""
+}
+
+// isTest reports whether golem runs in the container of golem test, which creates this file at each boot.
+func isTest(h *host.Host) bool {
+	if !h.Booted {
+		return false
+	}
+	_, err := os.Stat("/run/golem-test")
+	return err == nil
 }
 
 // MachineID returns the machine-id(5) of the running system; "" for a file tree, or if there is none.

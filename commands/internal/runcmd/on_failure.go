@@ -62,6 +62,9 @@ func runFailureHook(ctx context.Context, env *command.Env, report *apply.Report,
 }
 
 func execHook(ctx context.Context, env *command.Env, argv []string, input []byte) error {
+	if env.Facts()["test"] == true { // a test must page nobody
+		return nil
+	}
 	_, err := env.Host.Do(context.WithoutCancel(ctx), host.Command{
 		Argv: argv, Stdin: input, Timeout: scrolls.BuiltinPolicy.Timeout, ClipOutput: true, OwnLocale: true,
 	})

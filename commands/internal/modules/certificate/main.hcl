@@ -1,7 +1,7 @@
 # A self-signed certificate comes first, so that a server can start whatever the ACME server does. The link "current" then
 # moves to the certificate that certbot got.
 
-# The module restic marks a copy of a server, which must order and renew no certificate.
+# The module restic marks a copy of a server, which must order and renew no certificate. Neither may golem test.
 data "command" "read-only" {
   run     = ["sh", "-c", "! test -e $0 || cat $0", "/var/lib/golem-restic/read-only"]
   default = ""
@@ -15,7 +15,7 @@ locals {
   renewals = "/etc/certificates/_renewals" # one script for all certificates; no name begins with _
 
   ordered  = var.acme != null
-  is_copy  = data.command.read-only.stdout != ""
+  is_copy  = host.test || data.command.read-only.stdout != ""
   by_nginx = local.ordered && var.challenge == "nginx"
   webroot  = "/var/lib/acme-challenge" # the module site serves it, too
   probe    = ".well-known/acme-challenge/probe-${local.name}"

@@ -50,7 +50,7 @@ file "/etc/systemd/system/golem-pull.service" {
     [Service]
     Type=oneshot
     User=root
-    ExecStart=${local.script} apply
+    ExecStart=${host.test ? "/bin/true" : local.script} apply
     # The host is paused, or another run is at work.
     SuccessExitStatus=4
     CacheDirectory=golem-pull
@@ -82,5 +82,6 @@ service "golem-pull.timer" {
 check "command" {
   description = "the host can pull its scroll"
 
-  run = [local.script, "check"]
+  when = !host.test
+  run  = [local.script, "check"]
 }

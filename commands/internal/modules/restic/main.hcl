@@ -8,17 +8,21 @@ data "command" "restore" {
 }
 
 locals {
+  # golem test gets a new repository in its container.
+  repository = host.test ? "/var/backups/golem-test" : var.repository
+  restore    = host.test || var.restore == null ? "" : var.restore
+  read_only  = !host.test && var.read_only
+
   program      = "/usr/local/sbin/golem-restic"
   golem_dir    = "/usr/local/lib/golem-restic"
   has_password = nonsensitive(var.password != null)
-  restore      = var.restore == null ? "" : var.restore
   paths        = distinct([for path in var.paths : trimsuffix(path, "/")])
-  backend      = nonsensitive(sensitive(try(regex("^([a-z0-9]+):", var.repository)[0], "local")))
+  backend      = nonsensitive(sensitive(try(regex("^([a-z0-9]+):", local.repository)[0], "local")))
 
   access = {
-    repository  = "${var.repository}\n"
+    repository  = "${local.repository}\n"
     password    = var.password
-    env         = join("", [for name, value in var.env : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+    env         = join("", [for name, value in var.env : "export ${name}='${replace(value, "'", "'\\''")}'\n" if !host.test])
     ssh_key     = try("${trimspace(replace(var.ssh_key, "\r", ""))}\n", "\n")
     known_hosts = try("${trimspace(replace(var.known_hosts, "\r", ""))}\n", "\n")
   }
@@ -31,7 +35,7 @@ locals {
   settings = {
     key_file  = [host.key_file]
     schedule  = compact([var.schedule])
-    directory = local.backend == "local" ? [trimprefix(var.repository, "local:")] : []
+    directory = local.backend == "local" ? [trimprefix(local.repository, "local:")] : []
     ignore    = [for name in var.ignore : trimsuffix(name, "/")]
     exclude   = var.exclude
     keep      = [for rule, amount in local.keep : "--keep-${rule}=${amount}"]
@@ -102,7 +106,7 @@ scroll "repository" {
     global    = true
     run       = [local.program, "open"]
     undo      = [local.program, "close"]
-    env       = { RESTORE = local.restore, READ_ONLY = var.read_only, SETTINGS = local.access_hash }
+    env       = { RESTORE = local.restore, READ_ONLY = local.read_only, SETTINGS = local.access_hash }
     on_change = "rerun"
     retry     = false
   }
@@ -131,7 +135,7 @@ scroll "restore" {
     run       = [local.program, "join"]
     unless    = [local.program, "has-joined"]
     undo      = ["true"]
-    env       = { RESTORE = local.restore, TAKE_OVER = var.take_over, READ_ONLY = var.read_only, FINGERPRINT = local.fingerprint, FETCHES_KEY = local.fetches_key }
+    env       = { RESTORE = local.restore, TAKE_OVER = var.take_over, READ_ONLY = local.read_only, FINGERPRINT = local.fingerprint, FETCHES_KEY = local.fetches_key }
     on_change = "rerun"
     retry     = false
   }
@@ -146,7 +150,7 @@ scroll "restore" {
     description = "all data has a fresh, whole backup"
 
     when    = !local.fetches_key
-    run     = [local.program, "check", substr(sha256(jsonencode([local.access_hash, var.schedule, var.read_only])), 0, 6)]
+    run     = [local.program, "check", substr(sha256(jsonencode([local.access_hash, var.schedule, local.read_only])), 0, 6)]
     monitor = true
   }
 }
@@ -163,7 +167,7 @@ scroll "rest" {
 }
 
 scroll "schedule" {
-  when  = local.has_password && !local.fetches_key && !var.read_only && var.schedule != null
+  when  = local.has_password && !local.fetches_key && !local.read_only && var.schedule != null
   needs = ["restore"]
 
   process "golem-restic" {
