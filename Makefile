@@ -130,7 +130,7 @@ workflows: ## check GitHub's workflows, with the same result whether shellcheck 
 LOOSE_SCRIPTS := $(addprefix commands/internal/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh sshd/check.sh)
 
 shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shellcheck if that is missing
-	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh))
+	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh commands/internal/sandbox/*.sh))
 	@.ci/shellcheck --severity=warning --exclude=SC2046,SC2125,SC2154,SC2174,SC2254 $(LOOSE_SCRIPTS)
 
 lint: api cross workflows shellcheck ## the released Go names, other systems, the workflows, the modules' scripts, golangci-lint with .golangci.yml, and gofumpt's layout
@@ -169,7 +169,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := site large upgrades programs packages failures servers chores qemu debian11 debian13 debian12to13 ubuntu
+PARTS := site large upgrades programs packages failures servers chores sandbox qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -191,6 +191,7 @@ release-test-packages: ; @$(call part,packages,Packages)
 release-test-failures: ; @$(call part,failures,Failures)
 release-test-servers:  ; @$(call part,servers,Servers)
 release-test-chores:   ; @$(call part,chores,Chores)
+release-test-sandbox:  ; @$(call part,sandbox,Sandbox)
 release-test-qemu:     ; @$(call part,qemu,Qemu)
 release-test-debian11: ; @$(call suite,bullseye)
 release-test-debian13: ; @$(call suite,trixie)

@@ -19,6 +19,7 @@
 //	journalcmd  history, show, state, backups
 //	statuscmd   status, report
 //	checkcmd    check
+//	testcmd     test, with the containers of package sandbox
 //	adoptcmd    adopt
 //	resticcmd   restic
 //	secrets     secret

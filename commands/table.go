@@ -17,6 +17,7 @@ import (
 	"golem/commands/internal/scrollcmd"
 	"golem/commands/internal/secrets"
 	"golem/commands/internal/statuscmd"
+	"golem/commands/internal/testcmd"
 	"golem/reconcilers/port"
 )
 
@@ -56,6 +57,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"output", scrollcmd.OutputCommand},
 		{"secret", secrets.Command},
 		{"validate", scrollcmd.ValidateCommand},
+		{"test", testcmd.Command},
 		{"fmt", scrollcmd.FmtCommand},
 		{"explain", explainCommand},
 		{"console", scrollcmd.ConsoleCommand},

@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -57,17 +56,17 @@ done
 	},
 }
 
-// vmImages is the cached directory with a kernel, its initrd and a root disk.
-var vmImages = sync.OnceValues(func() (string, error) {
+// vmImages returns the cached directory with a kernel, its initrd and a root disk. The script setUp has run in that disk's tree.
+func vmImages(setUp string) (string, error) {
 	cache, err := harness.CacheDir()
 	if err != nil {
 		return "", err
 	}
-	key := fmt.Sprintf("vm-%.8x", sha256.Sum256(fmt.Append(nil, vmRecipe, machine.Suite, machine.TreeRecipe.Packages)))
+	key := fmt.Sprintf("vm-%.8x", sha256.Sum256(fmt.Append(nil, vmRecipe, setUp, machine.Suite, machine.TreeRecipe.Packages)))
 	return machine.CachedTree(cache, key, func(images string) error {
 		var errs []error
 		for _, mirror := range append(machine.OwnMirrors(), machine.UsualMirror()...) {
-			err := machine.Unsynced(images, func(dir string) error { return makeVMImages(dir, mirror) })
+			err := machine.Unsynced(images, func(dir string) error { return makeVMImages(dir, mirror, setUp) })
 			if err == nil {
 				return nil
 			}
@@ -75,13 +74,13 @@ var vmImages = sync.OnceValues(func() (string, error) {
 		}
 		return errors.Join(errs...)
 	})
-})
+}
 
 // fetchesOtherKernel puts the package of a second, small kernel into /srv/kernel.
 const fetchesOtherKernel = `mkdir -p /srv/kernel; cd /srv/kernel
 apt-get download $(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: //p')`
 
-func makeVMImages(dir, mirror string) error {
+func makeVMImages(dir, mirror, setUp string) error {
 	tree := filepath.Join(dir, "tree")
 	if err := machine.Debootstrap(machine.Suite, tree, mirror); err != nil {
 		return err
@@ -92,7 +91,7 @@ func makeVMImages(dir, mirror string) error {
 	in := machine.InTree(tree)
 	err := machine.WithSources(tree, machine.Source(mirror), func() error {
 		install := []string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-confold"}
-		return errors.Join(in(append(install, vmRecipe.packages...)...), in("sh", "-ec", fetchesOtherKernel))
+		return errors.Join(in(append(install, vmRecipe.packages...)...), in("sh", "-ec", setUp))
 	})
 	if err != nil {
 		return err
@@ -150,8 +149,14 @@ func needVM(t *testing.T) {
 // bootVM boots a new virtual machine.
 func bootVM(t *testing.T) *vm {
 	t.Helper()
+	return bootVMWith(t, fetchesOtherKernel)
+}
+
+// bootVMWith boots a virtual machine whose disk the script setUp has prepared, with a mirror at hand.
+func bootVMWith(t *testing.T, setUp string) *vm {
+	t.Helper()
 	needVM(t)
-	images, err := vmImages()
+	images, err := vmImages(setUp)
 	harness.NoError(t, err)
 	golem, err := harness.Binary()
 	harness.NoError(t, err)

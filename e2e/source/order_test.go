@@ -24,6 +24,7 @@ var order = []string{
 	"golem", "golem/commands",
 	"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",
 	"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
+	"golem/commands/internal/testcmd", "golem/commands/internal/sandbox",
 	"golem/commands/internal/remote", "golem/commands/internal/load", "golem/commands/internal/secrets",
 	"golem/commands/internal/command", "golem/commands/internal/ui",
 	"golem/commands/internal/fleet", "golem/commands/internal/notes",

@@ -21,6 +21,7 @@ const (
 	Packages     Job = "packages"     // a hundred of Debian's packages
 	Servers      Job = "servers"      // mistakes on thirty of Debian's servers
 	Chores       Job = "chores"       // twenty chores of the base system, and their undo
+	Sandbox      Job = "sandbox"      // golem test with every module and example, and with twenty mistakes
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
 	Site         Job = "site"         // the manual as web pages, in a browser
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
@@ -33,7 +34,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Chores, Programs, Site, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, Packages, Servers, Chores, Sandbox, Programs, Site, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))

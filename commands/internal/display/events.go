@@ -44,6 +44,8 @@ type Options struct {
 	OnActivity func(apply.Doing)    // if set, receives every progress update passed to SetActivity
 	Quiet      bool
 	JSON       bool
+	// OmitPlan prints the report without the plan before it.
+	OmitPlan bool
 }
 
 // New returns the display of one run.
@@ -167,7 +169,7 @@ func (w *Run) SetActivity(d apply.Activity) {
 func (w *Run) ShowPlan(p *plan.Plan) error {
 	w.Close()
 	w.planShown = true
-	if w.JSON {
+	if w.JSON || w.OmitPlan {
 		return nil
 	}
 	if w.Quiet {

@@ -13,7 +13,8 @@
 //   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
 //   - rollout.go plans, asks for approval once, and applies. reboot.go waits for a reboot, and undo.go rolls a run
 //     back. status.go implements golem status, and forward.go all other commands.
-//   - git.go queries git for a scroll's commit, also for local runs.
+//   - session.go runs the commands of golem test in a container.
+//   - git.go queries git for a scroll's commit, also for local runs. git_export.go writes out an earlier commit.
 //   - stages.go orders the hosts, drain.go runs the inventory's before and after hooks, and overview.go prints both
 //     ahead of the approval prompt.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go forwards standard input.

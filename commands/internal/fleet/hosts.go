@@ -20,6 +20,8 @@ type Host struct {
 	SuggestedName string
 	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.
 	IsImplicitLocal bool
+	// Exec, if set, replaces ssh. It is the start of a command line that runs a program in a local container.
+	Exec []string
 
 	address
 	sshOptions    []string // from an Ansible inventory

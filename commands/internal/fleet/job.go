@@ -268,7 +268,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o := &j.Outcome
 	o.Run, o.Ran, o.AwaitsConfirmation = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
-	o.LacksSources = r.LacksOnlySources()
+	o.LacksSources, o.NotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0
 	o.Scroll, o.Blocks, o.OnlyBlocked = r.Name, r.Blocks, r.IsOnlyBlocked()
 	if held {
 		j.RecordPlanSummary(r.Plan)

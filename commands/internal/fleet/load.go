@@ -164,7 +164,7 @@ func (f *Fleet) recordLoadError(ctx context.Context, t *target) {
 
 // compress gzips the scroll to save memory, since every host's scroll is kept until its plan is approved.
 func (p *packedScroll) compress() (err error) {
-	p.data, err = compress(bytes.NewReader(p.data))
+	p.data, err = compress(bytes.NewReader(p.data), gzip.BestSpeed)
 	p.isCompressed = true
 	return err
 }

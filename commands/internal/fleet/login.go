@@ -75,17 +75,15 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 		return nil, port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
 	f.progress.setActivity(h, "logging in")
-	args := baseSSHOptions
-	if fresh {
-		args = slices.Concat(args, noMultiplexOptions)
-	}
-	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startCommand(h.Sudo, f.StatePath, f.Root)}))
+	c, err := startShell(append(h.shellCommand(fresh), startCommand(h.Sudo, f.StatePath, f.Root)))
 	if err != nil {
 		return nil, unreachableError{err}
 	}
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
 	limit := loginTimeout // copied, because the callback may outlive the login and tests change the variable
-	c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
+	if h.Exec == nil {
+		c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
+	}
 	if h.Sudo {
 		go f.answerSudo(ctx, h, c)
 	}
@@ -96,9 +94,21 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	return c, nil
 }
 
-// startSSH starts ssh in its own session, so that it gets no Ctrl-C and has no terminal to prompt on.
-func startSSH(args []string) (*conn, error) {
-	cmd := exec.Command("ssh", args...)
+// shellCommand returns the command line that passes one more argument to a shell on the host.
+func (h *Host) shellCommand(fresh bool) []string {
+	if h.Exec != nil {
+		return slices.Concat(h.Exec, []string{"sh", "-c"})
+	}
+	options := baseSSHOptions
+	if fresh {
+		options = slices.Concat(options, noMultiplexOptions)
+	}
+	return slices.Concat([]string{"ssh"}, options, h.sshArgs("-T"))
+}
+
+// startShell starts a shellCommand in its own session, so that it gets no Ctrl-C and has no terminal to prompt on.
+func startShell(argv []string) (*conn, error) {
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GOLEM_") }) // SendEnv might forward these variables
 	c := newConn(cmd)

@@ -36,6 +36,7 @@ type golemBinary struct {
 // A binaryCache finds golem's binary for each architecture, and hashes each binary once.
 type binaryCache struct {
 	version string
+	isLocal bool // the hosts are containers on this machine, where compression would only take time
 	byPath  sync.Map
 }
 
@@ -58,7 +59,11 @@ func (p *binaryCache) forSystem(system string) (*golemBinary, error) {
 	if err != nil {
 		return nil, err
 	}
-	read, _ := p.byPath.LoadOrStore(path, sync.OnceValues(func() (*golemBinary, error) { return readProgram(path) }))
+	level := gzip.BestSpeed
+	if p.isLocal {
+		level = gzip.NoCompression
+	}
+	read, _ := p.byPath.LoadOrStore(path, sync.OnceValues(func() (*golemBinary, error) { return readProgram(path, level) }))
 	return read.(func() (*golemBinary, error))()
 }
 
@@ -107,7 +112,7 @@ func hashProgram(f io.ReadSeeker) (sum []byte, size int64, err error) {
 }
 
 // readProgram hashes a golem binary. It keeps the file open, so the upload matches even if the file is replaced.
-func readProgram(path string) (*golemBinary, error) {
+func readProgram(path string, level int) (*golemBinary, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read golem's binary: %w", err)
@@ -119,7 +124,7 @@ func readProgram(path string) (*golemBinary, error) {
 	}
 	return &golemBinary{name: programPrefix + hex.EncodeToString(sum), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
 		defer f.Close()
-		packed, err := compress(io.NewSectionReader(f, 0, size))
+		packed, err := compress(io.NewSectionReader(f, 0, size), level)
 		if err != nil {
 			return nil, fmt.Errorf("pack golem's binary: %w", err)
 		}
@@ -127,9 +132,9 @@ func readProgram(path string) (*golemBinary, error) {
 	})}, nil
 }
 
-func compress(r io.Reader) ([]byte, error) {
+func compress(r io.Reader, level int) ([]byte, error) {
 	var packed bytes.Buffer
-	w, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	w, err := gzip.NewWriterLevel(&packed, level)
 	if err == nil {
 		_, err = io.Copy(w, r)
 	}

@@ -169,6 +169,7 @@ type JobOptions struct {
 	Columns      int
 	SendEventLog bool // send a log line (frameLog) for each logged apply.Event
 	SendProgress bool // send progress updates (apply.Activity)
+	OmitPlan     bool // a run prints only its report
 	StreamStdout bool // stream standard output instead of collecting it
 	// Terminal, if set, runs the command on a pseudo-terminal of this size, with TERM=Term. It implies StreamStdout.
 	Terminal *TerminalSize `json:",omitempty"`
@@ -189,6 +190,7 @@ type Outcome struct {
 	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
 	Run                *apply.HostRun `json:",omitempty"`
 	Ran                bool           `json:",omitempty"` // the run started to apply its plan
+	NotInEffect        bool           `json:",omitempty"` // the report lists a change that is not in effect
 	Undone             bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
 	AwaitsConfirmation bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
 	Reboots            *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one

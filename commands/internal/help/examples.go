@@ -131,6 +131,10 @@ var examples = []struct {
 		"golem validate web.hcl",
 		"golem validate --json web.hcl    # for an editor or a job",
 	}},
+	{"golem test", []string{
+		"golem test web.hcl",
+		"golem test --host web1 --from main    # also the step from main, and back",
+	}},
 	{"golem fmt", []string{
 		"golem fmt                # every .hcl file here",
 		"golem fmt --check --diff web.hcl",

@@ -14,6 +14,7 @@ var hostFlags = []string{"on", "inventory", "sudo", "parallel"}
 var supportedHostFlags = map[string][]string{
 	"golem add": nil, "golem fmt": nil, "golem explain": nil, "golem schema": nil, "golem report": nil, "golem completion": nil, "golem version": nil,
 	"golem lsp":      {"inventory"},
+	"golem test":     {"inventory"},
 	"golem validate": {"on", "inventory"},
 	"golem new":      {"on", "inventory", "sudo"},
 	"golem try":      {"on", "inventory", "sudo"},

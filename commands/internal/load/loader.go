@@ -50,6 +50,22 @@ func New(env *command.Env) *Loader {
 	return l
 }
 
+// Relocated returns a Loader for another copy of the scroll at path. relocate maps the paths of the scroll, the inventory
+// and each --var-file to those of the copy. Call BufferPipes first.
+func (l *Loader) Relocated(ctx context.Context, path string, relocate func(string) string) (_ *Loader, err error) {
+	env := *l.env
+	env.Global.VarFiles = nil
+	for _, file := range l.env.Global.VarFiles {
+		env.Global.VarFiles = append(env.Global.VarFiles, relocate(file))
+	}
+	other := New(&env)
+	other.Paths, other.pipedVarFiles, other.readIdentity = []string{relocate(path)}, l.pipedVarFiles, l.readIdentity
+	if l.Inventory != nil {
+		other.Inventory, err = other.openInventory(ctx, relocate(l.Inventory.Path))
+	}
+	return other, err
+}
+
 // A DataReader reads the values of one data block from a host.
 type DataReader = func(*scrolls.Glyph) (map[string]string, error)
 

@@ -63,7 +63,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 		return nil, env.Usagef("it works on one host, and --on names %d", len(hosts))
 	}
 	f := &fleet.Fleet{
-		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: newScreen(env.UI),
+		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: NewScreen(env.UI),
 		StatePath: env.Global.State, Root: env.Global.Root, HostFlags: env.HostFlagsText(), ConnectionFlags: env.AccessFlags(),
 		Parallel: env.Global.Parallel, MaxFailures: -1, // no limit
 	}
@@ -79,7 +79,8 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	return f, source.check(ctx, hosts)
 }
 
-func newScreen(u *ui.UI) fleet.Screen {
+// NewScreen returns the Screen that prints through u.
+func NewScreen(u *ui.UI) fleet.Screen {
 	return fleet.Screen{
 		Stdin: u.Stdin, Out: u.Stdout, Err: u.Stderr, Color: u.UsesColor(u.Stdout), Columns: ui.TerminalWidth(u.Stdout),
 		Printer: u.Printer, PrintMessage: func(text string) { u.Warn("golem: ", text) }, PrintError: u.PrintError, Secrets: u.Secrets,

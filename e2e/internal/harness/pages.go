@@ -69,7 +69,7 @@ func FunctionsInTheSource(t *testing.T) []string {
 }
 
 // Snippet is the block of a page behind a marker.
-func Snippet(t *testing.T, page, name string) string {
+func Snippet(t testing.TB, page, name string) string {
 	t.Helper()
 	from, to, err := MarkedBlock(page, "<!-- run: "+name+" -->")
 	if err != nil {

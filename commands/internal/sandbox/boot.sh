@@ -1,0 +1,36 @@
+# shellcheck shell=sh
+# The container's first process, at each start: boot.sh HOSTNAME ADDRESS [UNIT]...
+# ADDRESS is empty in a container with a network. The units cannot run in a container.
+hostname=$1 address=$2
+shift 2
+
+if grep -q 4294967295 /proc/self/uid_map; then
+  echo "podman gave the container no user namespace" >&2
+  exit 1
+fi
+
+# host.test is true wherever this file exists.
+: >/run/golem-test
+for unit; do
+  mkdir -p "/run/systemd/system/$unit.d"
+  printf '[Unit]\nConditionPathExists=!/run/golem-test\n' >"/run/systemd/system/$unit.d/golem-test.conf"
+done
+
+# podman mounts these files, and writes them at each start. On a server they are plain files that a scroll can replace.
+resolver=
+[ -n "$address" ] || resolver=$(cat /etc/resolv.conf)
+for file in /etc/hostname /etc/resolv.conf; do
+  ! mountpoint --quiet "$file" || umount "$file"
+done
+if [ ! -e /var/lib/golem-test-booted ]; then
+  rm -f /etc/resolv.conf
+  echo "$resolver" >/etc/resolv.conf
+  echo "$hostname" >/etc/hostname
+  printf '127.0.0.1\tlocalhost\n127.0.1.1\t%s\n::1\tlocalhost ip6-localhost ip6-loopback\n' "$hostname" >/etc/hosts
+  : >/var/lib/golem-test-booted
+fi
+
+if [ -n "$address" ] && command -v ip >/dev/null; then
+  ip address add "$address/32" dev lo
+fi
+exec /sbin/init

@@ -1,0 +1,145 @@
+package sandbox
+
+import (
+	"context"
+	_ "embed" // boot.sh
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
+)
+
+// OfflineAddress is the address of a container without a network. It lies on the loopback interface.
+const OfflineAddress = "192.0.2.10"
+
+// capabilities are those that a firewall, the sandboxes of units and golem's records of packages need. They hold only
+// within the user namespace.
+const capabilities = "AUDIT_WRITE,DAC_READ_SEARCH,IPC_LOCK,MKNOD,NET_ADMIN,NET_RAW,SYS_ADMIN,SYS_CHROOT,SYS_NICE,SYS_PTRACE,SYS_RESOURCE"
+
+// UnavailableUnits need the kernel, the clock, hardware, or containers of their own. systemd skips them in the container.
+var UnavailableUnits = strings.Fields(`apparmor.service auditd.service chrony.service containerd.service docker.service docker.socket
+	irqbalance.service ntpsec.service podman.service podman.socket podman-auto-update.service podman-restart.service
+	qemu-guest-agent.service smartmontools.service systemd-modules-load.service systemd-sysctl.service systemd-timesyncd.service
+	systemd-udevd.service fstrim.timer`)
+
+//go:embed boot.sh
+var bootScript string
+
+// A Container is one throw-away Debian. Call PrepareImage, Boot and ProvidePackages, and finally Remove or Keep.
+type Container struct {
+	Name string
+
+	podman        *Podman
+	lease         lease
+	hasNetwork    bool
+	image, volume string
+	failedAtBoot  []string // the units that fail without any scroll
+}
+
+// NewContainer reserves a container, and removes those of killed tests.
+func (p *Podman) NewContainer(ctx context.Context, hasNetwork bool) (*Container, error) {
+	l, err := p.newLease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Container{Name: l.containerName(), podman: p, lease: l, hasNetwork: hasNetwork}, nil
+}
+
+// TempDir returns a private directory of the caller that lasts until Remove or Keep. The container cannot see it.
+func (c *Container) TempDir() string { return c.lease.dir.Name() }
+
+// Remove removes the container, however far it got.
+func (c *Container) Remove(ctx context.Context) error { return c.podman.removeLeased(ctx, c.lease) }
+
+// Keep leaves the container to the user, with the uploaded golem in its PATH. No later test removes the container.
+func (c *Container) Keep(ctx context.Context) error {
+	if _, err := c.shell(ctx, "ln -sf /var/lib/golem/planroom.db.bin/golem-* /usr/local/sbin/golem"); err != nil {
+		return errors.Join(fmt.Errorf("enter the kept container %s: %w", c.Name, err), c.lease.release())
+	}
+	return c.lease.release()
+}
+
+// ExecCommand returns the start of a command line that runs a program in the container.
+func (c *Container) ExecCommand() []string {
+	// podman looks for its detach keys even in binary input.
+	return []string{"podman", "exec", "--interactive", "--detach-keys=", c.Name}
+}
+
+var notInHostname = pattern.Of(`[^A-Za-z0-9.-]`)
+
+// Boot starts the container, and waits for the end of its boot.
+func (c *Container) Boot(ctx context.Context, hostname string) error {
+	hostname = fmt.Sprintf("%.63s", notInHostname().ReplaceAllString(hostname, "-"))
+	network, address := "none", OfflineAddress
+	if c.hasNetwork {
+		network, address = "private", ""
+	}
+	args := slices.Concat(c.podman.runArgs(c.Name), []string{
+		"--detach", "--tty", "--systemd", "always", "--cap-add", capabilities, "--hostname", hostname, "--no-hosts",
+		"--network", network, "--http-proxy=" + strconv.FormatBool(c.hasNetwork),
+		"--sysctl", "net.ipv4.ip_nonlocal_bind=1", // a server may listen on the real host's address
+		"--volume", c.volume + ":" + packagesDir + ":ro",
+		c.image, "-ec", bootScript, "sh", hostname, address,
+	}, UnavailableUnits)
+	_, err := c.podman.run(context.WithoutCancel(ctx), args...) // a killed podman run can leave half a container
+	if err == nil {
+		c.failedAtBoot, err = c.awaitBoot(ctx)
+	}
+	if err != nil {
+		return port.WrapWithHint(fmt.Errorf("boot the container: %w", err), c.bootHint(err))
+	}
+	return nil
+}
+
+func (c *Container) bootHint(err error) string {
+	if c.hasNetwork && (strings.Contains(err.Error(), "slirp4netns") || strings.Contains(err.Error(), "pasta")) {
+		return "--network needs a helper of podman: sudo apt-get install slirp4netns passt"
+	}
+	return "systemd needs a control group that you own: log in directly and not by su or sudo, or use systemd-run --user --scope golem test"
+}
+
+// Restart shuts the container down and boots it again. It returns the units that have failed, except for those that
+// also failed in the first boot.
+func (c *Container) Restart(ctx context.Context) (failed []string, err error) {
+	if _, err := c.podman.run(ctx, "stop", "--time", "100", c.Name); err != nil {
+		return nil, fmt.Errorf("stop the container: %w", err)
+	}
+	if _, err := c.podman.run(context.WithoutCancel(ctx), "start", c.Name); err != nil {
+		return nil, fmt.Errorf("start the container: %w", err)
+	}
+	failed, err = c.awaitBoot(ctx)
+	return slices.DeleteFunc(failed, func(unit string) bool { return slices.Contains(c.failedAtBoot, unit) }), err
+}
+
+// awaitBootScript waits until systemd has started all units, and prints those that failed.
+const awaitBootScript = `state=$(timeout 300 sh -c 'until [ -S /run/systemd/private ]; do sleep .02; done; systemctl is-system-running --wait') || true
+case $state in
+running) ;;
+degraded) systemctl --failed --plain --no-legend | cut -d" " -f1 ;;
+*) systemctl list-jobs --no-legend | grep running >&2 || true; echo "the boot did not finish: systemd is ${state:-still starting}" >&2; exit 1 ;;
+esac`
+
+func (c *Container) awaitBoot(ctx context.Context) (failed []string, err error) {
+	out, err := c.shell(ctx, awaitBootScript)
+	if err != nil && ctx.Err() == nil {
+		console, logErr := c.podman.run(ctx, "logs", "--tail", "5", c.Name)
+		return nil, errors.Join(fmt.Errorf("%w\n%s", err, terminalCodes().ReplaceAllString(console, "")), logErr)
+	}
+	return strings.Fields(out), err
+}
+
+var terminalCodes = pattern.Of(`\x1b\[[0-9;?!]*[a-zA-Z]|\r`)
+
+// UnitLog returns the last lines that a unit has logged.
+func (c *Container) UnitLog(ctx context.Context, unit string) (string, error) {
+	return c.podman.run(ctx, "exec", c.Name, "journalctl", "--quiet", "--output=cat", "--lines=8", "--unit="+unit)
+}
+
+// shell runs one of this package's scripts in the container.
+func (c *Container) shell(ctx context.Context, script string, args ...string) (string, error) {
+	return c.podman.run(ctx, append([]string{"exec", c.Name, "sh", "-ec", script, "sh"}, args...)...)
+}

@@ -1,0 +1,127 @@
+// Package sandbox runs a throw-away Debian with systemd in podman, for golem test (ADR 0137).
+//
+//   - podman.go checks podman, and runs it.
+//   - image.go builds golem's image once from a Debian image, with image.sh.
+//   - container.go boots, restarts and removes the container. boot.sh is its first process.
+//   - packages.go downloads packages into a volume, with download.sh, and offers them to apt, with sources.sh.
+//   - lease.go removes the containers of killed tests.
+//
+// Every container runs in a user namespace and mounts no path of the caller. The two helper containers, which build the
+// image and download packages, share the caller's network. They never see a scroll.
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"os/user"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// podmanTimeout limits one call of podman, which may download an image or packages.
+const podmanTimeout = time.Hour
+
+// rootIDMap maps a container's ids if podman runs as root. Neither useradd nor systemd assigns ids of this range.
+const rootIDMap = "0:2000000000:65536"
+
+// neededIDs is the number of ids that Debian uses: its user "nobody" is 65534.
+const neededIDs = 65535
+
+// Podman is the caller's podman.
+type Podman struct {
+	local     *host.Host
+	userFlags []string // the flags of podman run that give the container a user namespace
+}
+
+type podmanInfo struct {
+	Host struct {
+		Security   struct{ Rootless bool }
+		IDMappings struct{ UIDMap, GIDMap []idRange }
+	}
+}
+
+type idRange struct{ Size int64 }
+
+// Open checks that podman can run a container in a user namespace. local is the caller's machine.
+func Open(ctx context.Context, local *host.Host) (*Podman, error) {
+	p := &Podman{local: local}
+	out, err := p.run(ctx, "info", "--format", "json")
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return nil, port.WithHint("find podman: it is not installed", "sudo apt-get install podman uidmap slirp4netns")
+	case err != nil && strings.Contains(err.Error(), "newuidmap"):
+		return nil, port.WrapWithHint(fmt.Errorf("start podman: %w", err), "sudo apt-get install uidmap; if it is installed, check your ranges in /etc/subuid and /etc/subgid")
+	case err != nil:
+		return nil, port.WrapWithHint(fmt.Errorf("start podman: %w", err), "run podman info, and mend the problem that it names")
+	}
+	var info podmanInfo
+	if err := json.Unmarshal([]byte(out), &info); err != nil {
+		return nil, fmt.Errorf("read the output of podman info: %w", err)
+	}
+	if !info.Host.Security.Rootless {
+		p.userFlags = []string{"--uidmap", rootIDMap, "--gidmap", rootIDMap}
+	} else if min(countIDs(info.Host.IDMappings.UIDMap), countIDs(info.Host.IDMappings.GIDMap)) < neededIDs {
+		return nil, noRangeError()
+	}
+	return p, nil
+}
+
+func countIDs(ranges []idRange) (count int64) {
+	for _, r := range ranges {
+		count += r.Size
+	}
+	return count
+}
+
+func noRangeError() error {
+	name := "$USER"
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	return port.WithHint("start podman: "+name+" has no range of 65536 user ids in /etc/subuid and /etc/subgid",
+		"add a range that nobody else has there: sudo usermod --add-subuids 1000000-1065535 --add-subgids 1000000-1065535 "+name+" && podman system migrate")
+}
+
+// run runs podman, and returns its standard output.
+func (p *Podman) run(ctx context.Context, args ...string) (string, error) {
+	return p.do(ctx, host.Command{Argv: args})
+}
+
+// do runs podman with c.Argv as its arguments. An error has the end of podman's message, without the long command line.
+func (p *Podman) do(ctx context.Context, c host.Command) (string, error) {
+	const quotedLines = 4
+	c.Argv, c.Timeout = append([]string{"podman"}, c.Argv...), podmanTimeout
+	c.Unset = []string{"PODMAN_USERNS", "NOTIFY_SOCKET"}
+	out, err := p.local.Do(ctx, c)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok {
+		err = failed.Err
+		if message := strings.TrimSpace(string(out.Stderr)); message != "" {
+			lines := strings.Split(message, "\n")
+			err = errors.New(strings.TrimPrefix(strings.Join(lines[max(len(lines)-quotedLines, 0):], "\n"), "Error: "))
+		}
+	}
+	return strings.TrimSpace(string(out.Stdout)), cmp.Or(ctx.Err(), err)
+}
+
+// runArgs returns the arguments of podman run that all containers share. They override the user's containers.conf.
+func (p *Podman) runArgs(name string) []string {
+	return append([]string{
+		"run", "--name", name, "--pull", "never", "--user", "0:0", "--workdir", "/", "--entrypoint", "sh",
+		"--pid", "private", "--ipc", "private", "--uts", "private", "--image-volume", "ignore",
+	}, p.userFlags...)
+}
+
+// remove removes the containers that exist among names. An interrupt does not stop it.
+func (p *Podman) remove(ctx context.Context, names ...string) error {
+	if _, err := p.run(context.WithoutCancel(ctx), append([]string{"rm", "--force", "--ignore", "--time", "0"}, names...)...); err != nil {
+		return fmt.Errorf("remove the container %s: %w", names[0], err)
+	}
+	return nil
+}

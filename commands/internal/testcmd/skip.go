@@ -1,0 +1,130 @@
+package testcmd
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"golem/commands/internal/sandbox"
+	"golem/reconcilers/checks"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+// A skipped is a part of the scroll that the test leaves out.
+type skipped struct {
+	Name   string `json:"name"` // a glyph's key, or else words for people
+	Reason string `json:"reason"`
+}
+
+const (
+	needsKernel    = "a container has no kernel or disks of its own"
+	needsEngine    = "a container cannot run containers"
+	needsMachine   = "the unit cannot run in a container"
+	needsContainer = "it may need a skipped container"
+	isMonitor      = "a monitor check watches a real host"
+)
+
+// unsupportedKinds has the reason for each kind that a container cannot hold.
+var unsupportedKinds = map[string]string{
+	"sysctl": needsKernel, "kernel_module": needsKernel, "mount": needsKernel, "swap": needsKernel, "fstab": needsKernel,
+	"container": needsEngine, "network": needsEngine, "compose": needsEngine,
+}
+
+// clientKinds run a program that may talk to a container.
+var clientKinds = []string{"command", "process", "database", "database_user"}
+
+// kernelFiles configure the kernel, the disks or the boot. In a container they never take effect, or they stall the boot.
+var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl|modules-load|modprobe)\.d/.*|default/grub(\.d/.*)?)$`)
+
+// localPort matches a port of this host in a URL or an address. publishedPort matches one in a container's ports.
+var (
+	localPort     = pattern.Of(`(?:127\.0\.0\.1|localhost|\[::1\]):(\d+)`)
+	publishedPort = pattern.Of(`(\d+):\d+(?:[^:\d]|$)`)
+)
+
+// A skipper removes glyphs and checks from a scroll, leaf by leaf.
+type skipper struct {
+	skipped    []skipped
+	incomplete map[string]bool // the leaves that lack a container, or need such a leaf
+	deadPorts  map[string]bool // the ports that the skipped containers would publish
+}
+
+// removeUnsupported removes the glyphs that a container cannot hold, the programs and checks that may depend on a skipped
+// container, and the monitor checks.
+func removeUnsupported(scroll *scrolls.Scroll) []skipped {
+	s := &skipper{incomplete: map[string]bool{}, deadPorts: map[string]bool{}}
+	for _, leaf := range scroll.Leaves {
+		s.incomplete[leaf.Path] = slices.ContainsFunc(leaf.Needs, func(path string) bool { return s.incomplete[path] })
+		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool {
+			return s.record(g.Key.Typed(), s.whySkipGlyph(leaf, g))
+		})
+		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *scrolls.Glyph) bool {
+			return s.record(fmt.Sprintf("check %q", cmp.Or(checks.Description(g), checks.Text(g))), s.whySkipCheck(leaf, g))
+		})
+	}
+	return s.skipped
+}
+
+// record notes a skipped part. It reports false if there is no reason to skip.
+func (s *skipper) record(name, reason string) bool {
+	if reason != "" {
+		s.skipped = append(s.skipped, skipped{name, reason})
+	}
+	return reason != ""
+}
+
+func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
+	isContainer := g.Kind == "container" || g.Kind == "compose"
+	if isContainer {
+		for _, port := range portsIn(g, publishedPort()) {
+			s.deadPorts[port] = true
+		}
+	}
+	s.incomplete[leaf.Path] = s.incomplete[leaf.Path] || isContainer || s.usesDeadPort(g)
+	switch {
+	case unsupportedKinds[g.Kind] != "":
+		return unsupportedKinds[g.Kind]
+	case kernelFiles().MatchString(text(g, "path")):
+		return needsKernel
+	case g.Kind == "service" && isUnavailable(g.Key.Parts()[0]):
+		return needsMachine
+	case s.incomplete[leaf.Path] && slices.Contains(clientKinds, g.Kind):
+		return needsContainer
+	}
+	return ""
+}
+
+func (s *skipper) whySkipCheck(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
+	switch {
+	case checks.IsMonitor(g):
+		return isMonitor
+	case isUnavailable(text(g, "unit")):
+		return needsMachine
+	case s.incomplete[leaf.Path] || s.usesDeadPort(g):
+		return needsContainer
+	}
+	return ""
+}
+
+func (s *skipper) usesDeadPort(g *scrolls.Glyph) bool {
+	return len(s.deadPorts) > 0 && slices.ContainsFunc(portsIn(g, localPort()), func(port string) bool { return s.deadPorts[port] })
+}
+
+func portsIn(g *scrolls.Glyph, port *regexp.Regexp) (ports []string) {
+	for _, match := range port.FindAllStringSubmatch(fmt.Sprint(g.Attrs), -1) {
+		ports = append(ports, match[1])
+	}
+	return ports
+}
+
+func isUnavailable(unit string) bool {
+	return slices.ContainsFunc(sandbox.UnavailableUnits, func(name string) bool { return unit == name || unit+".service" == name })
+}
+
+// text returns a glyph's attribute if it is a string, and otherwise "".
+func text(g *scrolls.Glyph, attr string) string {
+	value, _ := g.Attrs[attr].(string)
+	return value
+}

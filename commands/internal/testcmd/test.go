@@ -1,0 +1,164 @@
+// Package testcmd implements golem test, which tries a scroll in a container of package sandbox (ADR 0137).
+//
+//   - test.go defines the command, and selects the hosts.
+//   - steps.go has the steps of one test, and report.go prints them.
+//   - version.go loads the scroll as it is now, or as it was in the commit of --from.
+//   - skip.go removes the parts that a container cannot hold, and modules.go knows the modules that talk to other servers.
+package testcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/commands/internal/sandbox"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+type options struct {
+	host, from, image command.Optional[string]
+	network, keep     bool
+}
+
+// Command defines golem test.
+func Command() *command.Spec {
+	var opts options
+	return &command.Spec{
+		Name: "test", Usage: "try a scroll on a throw-away Debian, in podman", ArgsUsage: "[PATH]",
+		Description: "Applies the scroll in a container, restarts that, runs the checks, and destroys.\nThe plan must be empty before and " +
+			"after the restart. No real host is contacted.\nWith an inventory, it tests each scroll as the first host that uses it.\n" +
+			"Exit codes: 0 passed, 1 the test could not run, 3 a step failed.",
+		Flags: []cli.Flag{
+			command.OptionalFlag(&opts.host, "host", "take scroll and variables of the inventory's host `NAME`"),
+			command.OptionalFlag(&opts.from, "from", "apply `COMMIT` first, and test the rollback to it"),
+			command.OptionalFlag(&opts.image, "image", "start from podman's `IMAGE`, not from Debian 12"),
+			command.BoolFlag(&opts.network, "network", "give the container a network"),
+			command.BoolFlag(&opts.keep, "keep", "keep the container, and print how to enter it"),
+			command.JSONFlag(),
+		},
+		TakesScroll: true, NoHost: true, Prepare: opts.checkFlags, Run: opts.run,
+	}
+}
+
+func (opts *options) checkFlags(env *command.Env) error {
+	for name, flag := range map[string]command.Optional[string]{"host": opts.host, "from": opts.from, "image": opts.image} {
+		if flag.IsSet && flag.Value == "" {
+			return env.Usagef("--%s is empty; perhaps a variable in it is not set", name)
+		}
+	}
+	return cmp.Or(
+		command.CheckGlobalFlags(env),
+		env.RejectFlags("it contacts no host, so it does not go with --%s; --host NAME takes a host's scroll and variables", "on", "sudo"),
+		env.RejectFlags("it works in a container, so it does not go with --%s", "root"),
+	)
+}
+
+func (opts *options) run(ctx context.Context, env *command.Env) (err error) {
+	if opts.network {
+		env.Global.Identity = "" // production's secrets must not meet a network
+	}
+	tests, err := opts.planTests(ctx, env)
+	if err != nil {
+		return err
+	}
+	local, err := host.OpenHost("")
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, local.Close()) }()
+	podman, err := sandbox.Open(ctx, local)
+	if err != nil {
+		return err
+	}
+	if opts.network {
+		env.UI.Warn("warning: ", "with --network, the scroll's own commands and services can reach every server that this machine can. "+
+			"Encrypted variables are not loaded.")
+	}
+	var reports []*report
+	for _, t := range tests {
+		if err := t.run(ctx, podman); err != nil {
+			return err
+		}
+		reports = append(reports, t.report)
+	}
+	return conclude(env.UI, reports)
+}
+
+// planTests returns a test for each selected scroll. It reports the mistakes that can be found without podman.
+func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, error) {
+	loader := load.New(env)
+	members, err := opts.selectHosts(ctx, loader)
+	if err == nil {
+		err = loader.BufferPipes()
+	}
+	if err != nil {
+		return nil, err
+	}
+	var tests []*test
+	for _, member := range members {
+		current, err := newVersion(loader, member, opts.network)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(tests, func(t *test) bool { return t.current.path == current.path }) {
+			continue
+		}
+		t := &test{env: env, opts: opts, current: current}
+		err = current.validate(ctx)
+		if err == nil && opts.from.IsSet {
+			t.commit, err = fleet.FindCommit(ctx, fleet.ScrollDir(current.path), opts.from.Value)
+		}
+		if err != nil {
+			return nil, err
+		}
+		tests = append(tests, t)
+	}
+	return tests, nil
+}
+
+// selectHosts returns the host of --host, or else the inventory's hosts that may use the scroll. If there are none, the
+// only element is nil.
+func (opts *options) selectHosts(ctx context.Context, loader *load.Loader) ([]*scrolls.Member, error) {
+	members, err := loader.HostsForScroll(ctx, cmp.Or(loader.Paths...))
+	switch {
+	case err != nil:
+		return nil, err
+	case opts.host.IsSet:
+		member, err := findMember(loader.Inventory, opts.host.Value)
+		return []*scrolls.Member{member}, err
+	}
+	if len(loader.Paths) == 0 && errors.Is(scrolls.CheckPath("."), scrolls.ErrNoScroll) {
+		members = slices.DeleteFunc(members, func(m *scrolls.Member) bool { return len(m.Scrolls) == 0 })
+	}
+	if len(members) == 0 {
+		return []*scrolls.Member{nil}, nil
+	}
+	return members, nil
+}
+
+func findMember(inventory *scrolls.Inventory, name string) (*scrolls.Member, error) {
+	if inventory == nil {
+		return nil, port.WithHint(fmt.Sprintf("--host %s: there is no inventory", name), "leave out --host, or name the inventory with --inventory")
+	}
+	if member := inventory.Member(name); member != nil {
+		return member, nil
+	}
+	hint := "name one of its hosts"
+	var names []string
+	for _, member := range inventory.Hosts {
+		names = append(names, member.Name)
+	}
+	if like := scrolls.Likeliest(name, names); like != "" {
+		hint = "did you mean " + like + "?"
+	}
+	return nil, port.WithHint(fmt.Sprintf("--host %s: %s has no such host", name, inventory.Path), hint)
+}

@@ -1,0 +1,155 @@
+package testcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/commands/internal/sandbox"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A version is a host's scroll in the working directory, or in the commit of --from.
+type version struct {
+	loader     *load.Loader
+	member     *scrolls.Member // nil without an inventory
+	path       string
+	hasNetwork bool
+	// successor is the version in the working directory, if this one comes from a commit.
+	successor *version
+	// keepsProtect is false where a glyph's protect would stop the test's own rollback or destroy.
+	keepsProtect bool
+
+	// The latest load sets these fields.
+	name, source, dir string
+	ignoredChecks     []string
+	isProtected       bool
+	skipped           []skipped
+}
+
+func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool) (*version, error) {
+	if hasNetwork && loader.Inventory != nil {
+		loader.Inventory.ReplaceSensitive(placeholder) // ansible-inventory has decrypted the vaults
+	}
+	path, err := loader.ScrollPathFor(member)
+	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork}, err
+}
+
+// placeholder returns the value of a secret that the test does not have.
+func placeholder(variable string) string { return "golem-test-placeholder-" + variable }
+
+// hostName returns the name of the host that the container stands in for.
+func (v *version) hostName() string {
+	if v.member == nil {
+		return "test"
+	}
+	return v.member.Name
+}
+
+// validate loads the scroll without a container, as golem validate does.
+func (v *version) validate(ctx context.Context) error {
+	o := v.loader.OfflineOptions(ctx, v.member)
+	o.Facts["test"] = true
+	scroll, err := scrolls.Load(v.path, o)
+	if err != nil {
+		return v.loader.AddHint(err)
+	}
+	v.name = scroll.Name
+	_, err = checkModules(scroll, v.hasNetwork)
+	return err
+}
+
+// load is a fleet.LoadFunc. It returns the part of the scroll that the container can hold.
+func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
+	o := v.loader.RemoteOptions(ctx, &fleet.Host{InventoryEntry: v.member}, r)
+	o.Read, o.DefaultName, o.Facts = r.ReadData, nil, maps.Clone(r.Facts)
+	o.Facts["test"] = true // also if the scroll has deleted the container's marker
+	if !v.hasNetwork {
+		o.Facts["address"], o.Facts["interface"] = sandbox.OfflineAddress, "lo"
+	}
+	var missing []skipped
+	o.Placeholder = func(variable string) string {
+		missing = append(missing, skipped{Name: "var." + variable, Reason: "a placeholder stands in for the secret"})
+		return placeholder(variable)
+	}
+	if v.successor != nil {
+		o.Name = v.successor.name
+	}
+	scroll, err := scrolls.Load(v.path, o)
+	if err != nil {
+		return nil, err
+	}
+	if scrolls.CheckKey(v.path, o) != nil {
+		missing = append(missing, skipped{Name: "encrypted variables", Reason: "they need --identity, and a test without --network"})
+	}
+	modules, err := checkModules(scroll, v.hasNetwork)
+	if err != nil {
+		return nil, err
+	}
+	v.skipped = append(append(missing, modules...), removeUnsupported(scroll)...)
+	v.name, v.source, v.dir, v.ignoredChecks = scroll.Name, scroll.Source, scroll.Dir, scroll.Policies[""].IgnoredChecks()
+	if v.successor != nil { // the host must take both versions for one scroll
+		scroll.Source, scroll.Dir = v.successor.source, v.successor.dir
+	}
+	v.isProtected = false
+	for _, g := range scroll.Glyphs() {
+		g.Protect = g.Protect && v.keepsProtect
+		v.isProtected = v.isProtected || g.Protect
+	}
+	return scroll, nil
+}
+
+// atCommit exports a commit to the directory temp, and returns its version of the scroll. The inventory and the files of
+// variables also come from that commit, if it has them.
+func (v *version) atCommit(ctx context.Context, commit fleet.Commit, temp string) (*version, error) {
+	exported, err := commit.Export(ctx, temp)
+	if err != nil {
+		return nil, err
+	}
+	inCommit := func(path string) string { return counterpart(path, commit.Top, exported) }
+	if inCommit(v.path) == "" {
+		return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: it has no %s", commit.ID, v.path), "leave out --from to test a new scroll")
+	}
+	loader, err := v.loader.Relocated(ctx, v.path, func(path string) string { return cmp.Or(inCommit(path), path) })
+	if err != nil {
+		return nil, err
+	}
+	member := v.member
+	if member != nil {
+		if member = loader.Inventory.Member(member.Name); member == nil {
+			return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: its inventory has no host %s", commit.ID, v.member.Name),
+				"name an older host with --host, or leave out --from")
+		}
+	}
+	earlier, err := newVersion(loader, member, v.hasNetwork)
+	if err != nil {
+		return nil, err
+	}
+	earlier.successor, earlier.keepsProtect = v, true
+	return earlier, earlier.validate(ctx)
+}
+
+// counterpart returns the file below to that corresponds to a path below from, or "" if there is none.
+func counterpart(path, from, to string) string {
+	full, err := scrolls.Abs(path)
+	if err == nil {
+		full, err = filepath.EvalSymlinks(full)
+	}
+	if err != nil {
+		return ""
+	}
+	relative, err := filepath.Rel(from, full)
+	if err != nil || !filepath.IsLocal(relative) {
+		return ""
+	}
+	if _, err := os.Stat(filepath.Join(to, relative)); err != nil {
+		return ""
+	}
+	return filepath.Join(to, relative)
+}
