@@ -31,16 +31,16 @@ sysctl "kernel" {
 }
 
 file "/etc/ssh/sshd_config.d/50-hardening.conf" {
-  content = <<-EOT
-    PermitRootLogin prohibit-password
-    PasswordAuthentication no
-    KbdInteractiveAuthentication no
-    X11Forwarding no
-    MaxAuthTries 3
-    %{if length(var.ssh_users) > 0~}
-    AllowUsers ${join(" ", var.ssh_users)}
-    %{endif~}
-  EOT
+  content = <<EOT
+PermitRootLogin prohibit-password
+PasswordAuthentication no
+KbdInteractiveAuthentication no
+X11Forwarding no
+MaxAuthTries 3
+%{if length(var.ssh_users) > 0~}
+AllowUsers ${join(" ", var.ssh_users)}
+%{endif~}
+EOT
   mode    = "0600"
 }
 
