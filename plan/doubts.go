@@ -16,11 +16,11 @@ import (
 // A Doubt is a warning about a part of a valid scroll that has no effect. The validate and plan commands print it.
 type Doubt struct {
 	scrolls.PlacedProblem
-	Glyph *scrolls.Glyph // nil if the warning is about a variable file
+	Glyph *scrolls.Glyph // nil if the warning is about no single glyph
 }
 
-// Doubts returns warnings about empty variable files, and about triggers that watch an unknown key or precede the
-// command that they watch. applied holds the managed glyphs of all scrolls on the host.
+// Doubts returns the warnings of the load, and those about empty variable files and about triggers that watch an unknown key
+// or precede the command that they watch. applied holds the managed glyphs of all scrolls on the host.
 func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	var all []Doubt
 	for _, name := range s.BlankFiles {
@@ -29,6 +29,9 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 		d.At.End = d.At.Start
 		d.Summary, d.Detail = "Variable file is empty", name+" is empty, so it sets no variable. If that is meant, write a comment in it."
 		all = append(all, d)
+	}
+	for _, w := range s.Warnings {
+		all = append(all, Doubt{PlacedProblem: w})
 	}
 	var triggers []declaredTrigger
 	for _, g := range s.Glyphs() {
@@ -167,6 +170,8 @@ func (pl *planner) warnOfIneffectiveConfig() {
 		w := Warning{Key: validUTF8(d.At.Filename), Message: validUTF8(d.Detail)}
 		if g := d.Glyph; g != nil {
 			w = Warning{g.Leaf, string(g.Key), d.Attr, validUTF8(fmt.Sprintf("%s:%d: %s", d.At.Filename, d.At.Start.Line, d.Detail))}
+		} else if !d.At.Empty() {
+			w.Key += fmt.Sprintf(":%d", d.At.Start.Line)
 		}
 		pl.plan.Warnings = append(pl.plan.Warnings, w)
 		pl.plan.lintWarningCount++

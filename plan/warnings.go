@@ -16,7 +16,7 @@ import (
 // A Warning reports something that may not work as intended, like a sensitive value that every user can read.
 type Warning struct {
 	Leaf     string `json:"leaf"` // "" if the warning is not about a glyph
-	Key      string `json:"key"`  // a glyph's key, a data block's name, a variable file or "inventory"
+	Key      string `json:"key"`  // a glyph's key, a data block's name, a variable file, FILE:LINE or "inventory"
 	Argument string `json:"argument"`
 	Message  string `json:"message"`
 }

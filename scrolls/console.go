@@ -56,8 +56,8 @@ func (c *Console) Eval(text string) (string, error) {
 		value, _ = l.eval(expr, l.ctx)
 	}
 	if l.diags.HasErrors() {
-		files := map[string]*hcl.File{name: {Bytes: []byte(text)}}
-		return "", &Diagnostics{All: dropRepeatedErrors(l.diags), Files: files}
+		l.result.Files[name] = &hcl.File{Bytes: []byte(text)}
+		return "", &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
 	}
 	return formatValue(value), nil
 }

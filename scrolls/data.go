@@ -103,6 +103,7 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 		return unknown
 	}
 	l.result.Data = append(l.result.Data, d)
+	hint := ""
 	switch {
 	case len(g.unknownAttrs) > 0:
 		d.Why = unknownArgumentsReason
@@ -114,6 +115,9 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 			var secrets Secrets
 			secrets.Add(g)
 			d.Values, d.Why = nil, secrets.RedactMessage(Sentence(err), g.Key)
+			if !kind.sensitive {
+				hint = fmt.Sprintf(" golem reads data before it changes the host. If the scroll itself provides the data, give the block at %s:%d a default.", g.At.Filename, g.At.Start.Line)
+			}
 		}
 	}
 	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {
@@ -121,7 +125,7 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 		d.Values[kind.valueNames[0]] = text
 	}
 	if d.Values == nil {
-		l.readErrors[name] = d.Why
+		l.readErrors[name] = d.Why + hint
 		return unknown
 	}
 	return l.datumValue(d, kind)

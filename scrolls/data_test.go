@@ -91,7 +91,8 @@ scroll "other" {
 		for i, key := range leaf.Held {
 			held[i] = string(key)
 		}
-		if strings.Join(held, " ") != want.held || leaf.Unsure != want.unsure || leaf.Lacks != "data.say.none: it says nothing" && leaf.Lacks != "data.say.none: It says nothing." {
+		explains := strings.HasPrefix(leaf.Lacks, "data.say.none: It says nothing. ") && strings.HasSuffix(leaf.Lacks, "main.hcl:2 a default.")
+		if strings.Join(held, " ") != want.held || leaf.Unsure != want.unsure || !explains {
 			t.Errorf("%s holds %v, unsure %v, and lacks %q", path, held, leaf.Unsure, leaf.Lacks)
 		}
 	}

@@ -18,7 +18,7 @@ func mistakeIn(t *testing.T, names, expr string, options ...func(*Options)) stri
 	}
 	var said []string
 	for _, d := range err.(*Diagnostics).All { //nolint:errorlint // Load returns them as they are
-		said = append(said, d.Summary+": "+d.Detail)
+		said = append(said, d.Error())
 	}
 	return strings.Join(said, "\n")
 }
@@ -62,7 +62,7 @@ func TestValidateFindsAnErrorBesideAnUnknownValue(t *testing.T) {
 func TestAMissingFileBesideASecretIsNamed(t *testing.T) {
 	for expr, want := range map[string]string{
 		`"${var.pw}%{for n, p in local.peers}${file("keys/${n}.wg")}%{endfor}"`: "keys/a.wg",
-		`templatefile("includes", { pw = var.pw })`:                             `includes:1: Invalid function argument; Invalid value for "path" parameter: cannot read "gone"`,
+		`templatefile("includes", { pw = var.pw })`:                             `includes:1,14-18: Invalid function argument; Invalid value for "path" parameter: cannot read "gone"`,
 		`templatefile("number", { pw = var.pw })`:                               "not shown",
 		`templatefile("number", sensitive({ pw = "hunter2" }))`:                 "not shown",
 		`file(var.pw)`: "not shown",

@@ -45,7 +45,10 @@ func (d *Diagnostics) Write(w io.Writer, width uint, color bool) error {
 		}
 		files := map[string]*hcl.File{}
 		if one.Subject != nil {
-			file := excerpt(d.Files[one.Subject.Filename], &shown)
+			file := &hcl.File{Bytes: []byte{}}
+			if _, isHidden := one.Extra.(noSnippet); !isHidden {
+				file = excerpt(d.Files[one.Subject.Filename], &shown)
+			}
 			shown.Subject, shown.Context = printableRange(shown.Subject), printableRange(shown.Context)
 			files[shown.Subject.Filename] = file
 		}
@@ -198,7 +201,12 @@ type PlacedProblem struct {
 	Problem
 	At   Place
 	Also *Place // the second position, if two declarations conflict
+	// NoSnippet hides the source line, which may have a secret.
+	NoSnippet bool
 }
+
+// noSnippet is the Extra of a diagnostic whose source line must not be printed.
+type noSnippet struct{}
 
 // Diagnose converts problems found after the load into Diagnostics with source snippets.
 func (s *Scroll) Diagnose(problems ...PlacedProblem) *Diagnostics {
@@ -211,11 +219,21 @@ func (s *Scroll) Diagnose(problems ...PlacedProblem) *Diagnostics {
 
 // Warn is like Diagnose, but returns warnings.
 func (s *Scroll) Warn(problems ...PlacedProblem) *Diagnostics {
-	d := s.Diagnose(problems...)
-	for _, one := range d.All {
-		one.Severity = hcl.DiagWarning
+	d := &Diagnostics{All: asWarnings(problems)}
+	if slices.ContainsFunc(problems, func(p PlacedProblem) bool { return !p.NoSnippet }) {
+		d.Files = s.parsedFiles()
 	}
 	return d
+}
+
+func asWarnings(problems []PlacedProblem) (all hcl.Diagnostics) {
+	for _, p := range problems {
+		all = append(all, p.diagnostics()...)
+	}
+	for _, one := range all {
+		one.Severity = hcl.DiagWarning
+	}
+	return all
 }
 
 // diagnostics converts the problem to a diagnostic. A conflict gets a second one, so that both snippets are printed.
@@ -225,6 +243,9 @@ func (p PlacedProblem) diagnostics() hcl.Diagnostics {
 	if at.Filename == "" { // a glyph from the journal has no source file
 		one.Subject = nil
 		return hcl.Diagnostics{one}
+	}
+	if p.NoSnippet {
+		one.Extra = noSnippet{}
 	}
 	if p.Also == nil {
 		return hcl.Diagnostics{one}

@@ -89,7 +89,12 @@ func (l *loader) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) 
 		if pattern != "" {
 			l.inputs.add(string(q.Path), pattern)
 		}
-		return q.answer(l.trackPath)
+		l.module.recordRead(name)
+		answer, err := q.answer(l.trackPath)
+		if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(name) && l.module.displayDir != "" {
+			err = fmt.Errorf("%w in %s", err, l.module.displayDir)
+		}
+		return answer, err
 	case l.opts.Offline:
 		l.neededHostFile = true
 		return DiskAnswer{}, errOffline

@@ -21,11 +21,12 @@ func (l *loader) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Valu
 		return cty.DynamicVal, false
 	}
 	l.setPosition(expr.Range())
-	l.neededHostFile = false
+	l.neededHostFile, l.jinjaUses = false, nil
 	value, diags := l.evalPartial(expr, ctx)
 	for _, d := range diags {
-		l.diags = append(l.diags, redactDiagnostic(tidyCallError(l.addHint(d, expr, ctx)), expr, ctx))
+		l.diags = append(l.diags, l.pointAtTemplate(redactDiagnostic(tidyCallError(l.addHint(d, expr, ctx)), expr, ctx)))
 	}
+	l.warnOfJinja(expr, ctx)
 	if diags.HasErrors() {
 		return value, false
 	}

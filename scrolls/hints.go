@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,6 +38,7 @@ var (
 		"systemd":     `Use a service: service "nginx.service" { state = "running" }.`,
 		"shell":       `Use a command, with run = ["sh", "-c", "…"], and an undo.`,
 		"unarchive":   "Use an archive, with the path of a directory and the source.",
+		"handler":     triggerHint,
 	}
 	argumentHints = map[string]string{
 		"count":      "There is no count. Use for_each for several, or when = … for none or one.",
@@ -49,6 +51,9 @@ var (
 		"ssh_keys": "A user's SSH keys are its authorized_keys.",
 		"gid":      "A user's primary group is its group, by name or number.",
 		"retry":    "It is a block: retry { max_attempts = 3 }, on lines of its own.",
+		"notify":   triggerHint,
+		"notifies": triggerHint,
+		"register": commandOutputHint,
 
 		"prevent_destroy": "Write protect = true.",
 		"ignore_changes":  "golem ignores what you do not write.",
@@ -80,6 +85,8 @@ var (
 const (
 	notRepeatableHint = "It would give another value each time, and a plan must be repeatable."
 	localPathHint     = "It would put the paths of this machine into the scroll. Use path.module or path.root."
+	triggerHint       = `The service names the glyphs that it watches: reload_on = ["file:/etc/app.conf"], or restart_on. A command has triggered_by.`
+	commandOutputHint = `A command glyph has no output. Use a data block: data "command" "NAME" { run = […] } gives data.command.NAME.stdout.`
 )
 
 // hintFor returns the hint for word with a leading space, or "".
@@ -101,6 +108,8 @@ func (l *loader) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalCo
 		return d
 	case d.Summary == "Unknown variable":
 		better.Detail = l.unknownNameDetail(d, expr, traversal)
+	case d.Summary == "Invalid template interpolation value" && len(traversal) == 1 && slices.Contains(referenceRoots, traversal.RootName()):
+		better.Detail += escapeHint(traversal.RootName()) // like nginx's ${host}
 	case d.Summary == "Unsupported attribute" || d.Summary == "Invalid index":
 		if detail := missingKeyDetail(traversal, at, ctx); detail != "" {
 			better.Detail = detail
@@ -159,19 +168,58 @@ func paddedKey(d *hcl.Diagnostic) string {
 func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
 	root := traversal.RootName()
 	switch whole, diags := hcl.AbsTraversalForExpr(expr); {
+	case len(traversal) == 1 && isInterpolated(traversal, expr):
+		return d.Detail + escapeHint(root)
 	case root == "each":
 		return "There is no for_each in this block, nor in a scroll block around it: each stands for one of its keys and values."
 	case referenceHints[root] != "":
 		return fmt.Sprintf("There is no variable named %q.%s", root, hintFor(referenceHints, root))
+	case len(traversal) > 2 && findBlock(l.module.body, "data", root, stepName(traversal[1])) != nil:
+		return fmt.Sprintf("There is no variable named %q. Did you mean data.%s?", root, formatReference(traversal))
 	case l.kinds[root] != nil:
-		return d.Detail + " A glyph's arguments cannot be referred to: give the value a name in locals, and write that in both places."
+		return d.Detail + " " + l.glyphReferenceHint(traversal)
 	case !diags.HasErrors() && len(whole) == 1:
 		return fmt.Sprintf("%s If it is meant as text, write it in quotes: %q.", d.Detail, root)
 	}
 	if root == strings.ToUpper(root) { // probably a shell variable
-		return fmt.Sprintf("%s Where the text is to hold ${%s} as it is, write $${%s}.", d.Detail, root, root)
+		return d.Detail + escapeHint(root)
 	}
 	return d.Detail
+}
+
+// glyphReferenceHint returns the hint for a reference that begins with a kind, like file.conf or command.token.stdout.
+func (l *loader) glyphReferenceHint(traversal hcl.Traversal) string {
+	kind, label := splitReference(traversal)
+	switch last := stepName(traversal[len(traversal)-1]); {
+	case len(traversal) == 2 || last == "id":
+		example := "file:/etc/app.conf"
+		if block := findBlock(l.module.body, kind, label); block != nil && l.kinds[kind].LabelAttr != "" {
+			if attr := block.Body.Attributes[l.kinds[kind].LabelAttr]; attr != nil {
+				label = cmp.Or(constantText(attr.Expr), "…")
+			}
+			example = kind + ":" + label
+		}
+		return fmt.Sprintf("Name a glyph by its key in quotes, as the plan shows it, like %q.", example)
+	case kind == "command" && l.kinds[kind].attrs[last] == nil:
+		return commandOutputHint
+	}
+	return "A glyph's arguments cannot be referred to: give the value a name in locals, and write that in both places."
+}
+
+// findBlock returns the first block of a type with these labels, at any depth, or nil. body may be nil.
+func findBlock(body *hclsyntax.Body, typ string, labels ...string) *hclsyntax.Block {
+	if body == nil {
+		return nil
+	}
+	for _, block := range body.Blocks {
+		if block.Type == typ && slices.Equal(block.Labels, labels) {
+			return block
+		}
+		if inner := findBlock(block.Body, typ, labels...); inner != nil {
+			return inner
+		}
+	}
+	return nil
 }
 
 // missingKeyDetail returns an error detail that lists the keys available at a reference's failing step, or "".

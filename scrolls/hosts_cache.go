@@ -26,6 +26,9 @@ type derivedValue struct {
 func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
 	d, ok := l.evalCached(expr, l.ctx)
 	l.setTraced(l.module.ctx, "local", name, l.trace(expr, l.ctx))
+	if tagged := l.evalTagged(expr, cty.NilVal); tagged != cty.NilVal {
+		l.module.taggedLocals[name] = tagged
+	}
 	if d.id != 0 {
 		l.module.derivedIDs[name] = d.id
 	}

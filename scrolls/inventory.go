@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,6 +34,8 @@ type Inventory struct {
 	// derivedCache caches derivedValues by their cacheKey.
 	derivedCache  sync.Map
 	lastDerivedID atomic.Int64
+	// usageCache caches the search of inventoryUsage by the scroll's path.
+	usageCache sync.Map
 }
 
 // A Member is one host of an inventory.
@@ -77,12 +78,7 @@ func (inv *Inventory) Member(name string) *Member {
 
 // isFile reports whether a path names the inventory's own file.
 func (inv *Inventory) isFile(path string) bool {
-	if filepath.Base(path) != filepath.Base(inv.Path) {
-		return false
-	}
-	own, err1 := os.Stat(inv.Path)
-	other, err2 := os.Stat(path)
-	return err1 == nil && err2 == nil && os.SameFile(own, other)
+	return filepath.Base(path) == filepath.Base(inv.Path) && isSameFile(path, inv.Path)
 }
 
 func (m *Member) values() map[string]cty.Value {
@@ -327,7 +323,7 @@ func (r *inventoryReader) readVars(attr *hclsyntax.Attribute, value cty.Value) m
 	}
 	all := map[string]*variableInput{}
 	for name, v := range value.AsValueMap() {
-		all[name] = &variableInput{expr: attr.Expr, value: v.WithMarks(marks), source: r.inv.Path}
+		all[name] = &variableInput{expr: attr.Expr, value: v.WithMarks(marks), source: r.inv.Path, isShared: true}
 	}
 	return all
 }
@@ -377,6 +373,8 @@ func (l *loader) addInventoryVariables(known map[string]*variable, values map[st
 		for name, g := range source.values {
 			if known[name] != nil {
 				values[name] = g
+			} else {
+				l.warnIfUnused(name, g.expr, hcl.Range{})
 			}
 		}
 		for _, file := range source.files {

@@ -99,8 +99,9 @@ func (l *loader) finish(err error) (*Scroll, error) {
 	case err != nil:
 		return nil, err
 	case l.diags.HasErrors():
-		return nil, &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
+		return nil, &Diagnostics{All: append(dropRepeatedErrors(l.diags), asWarnings(l.finishWarnings())...), Files: l.result.Files}
 	}
+	l.result.Warnings = l.finishWarnings()
 	l.result.Digest = l.digest.sum()
 	l.result.inputs = l.listInputs()
 	l.result.dropSyntaxTrees()

@@ -136,6 +136,12 @@ type loader struct {
 	// renames are the moved_from arguments of all scroll blocks. formerPaths has each scroll's possible earlier paths.
 	renames     []rename
 	formerPaths map[string][]string
+	// warnings is the set of Scroll.Warnings. jinjaUses are those of the current expression. templateFailures has the
+	// errors in template files, by the text that templatefile returned for them.
+	warnings         map[PlacedProblem]bool
+	passedPaths      []*passedPath
+	jinjaUses        []jinjaUse
+	templateFailures map[string]*templateFailure
 
 	limits           loadLimits
 	position         atomic.Pointer[loadPosition] // read by runWithLimits
@@ -216,7 +222,7 @@ func newLoader(o Options) *loader {
 		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
 		claims: map[string][]claim{}, claimsByPath: map[string][]string{}, formerPaths: map[string][]string{},
 		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},
-		traced: map[contextRoot]map[string]cty.Value{},
+		traced: map[contextRoot]map[string]cty.Value{}, warnings: map[PlacedProblem]bool{}, templateFailures: map[string]*templateFailure{},
 	}
 	if o.Member != nil {
 		l.result.Entry = o.Member.Name

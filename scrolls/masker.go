@@ -203,8 +203,7 @@ func (m masker) maskReference(traversal hcl.Traversal) (cty.Value, bool) {
 }
 
 func (m masker) maskCall(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
-	isTemplate := e.Name == "templatefile" || e.Name == "templatestring"
-	if isTemplate && !e.ExpandFinal {
+	if rendersTemplate(e.Name) && !e.ExpandFinal {
 		return m.maskTemplate(e)
 	}
 	if !slices.Contains(tokenSafeFuncs, e.Name) {
@@ -228,7 +227,7 @@ func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 		return cty.NilVal, true
 	}
 	masked, ok := m.mask(e.Args[1])
-	expr, err := m.l.parseTemplate(source.AsString(), "the template")
+	expr, err := m.l.parseTemplate(source.AsString(), inlineTemplate)
 	if !ok || err != nil || !masked.CanIterateElements() {
 		return cty.NilVal, false
 	}

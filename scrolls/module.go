@@ -73,6 +73,7 @@ func (l *loader) loadModule(block *hclsyntax.Block, path string) *scope {
 	s := l.newScope(l.module, dir, shown, path, body)
 	s.includedAt = block.DefRange()
 	inputs := l.evalInputs(block, body)
+	l.recordInputPaths(block, s)
 	for name, input := range inputs {
 		if input.value.IsMarked() && input.value.Type() == cty.String {
 			s.definitions["var."+name] = &definition{expr: block.Body.Attributes[name].Expr, scope: l.module, ctx: l.ctx}
@@ -289,6 +290,9 @@ func (l *loader) evalOutput(block *hclsyntax.Block) cty.Value {
 	}
 	if secret {
 		value = l.declareSecret(value.Mark(sensitive))
+	}
+	if caller := l.module.parent; caller != nil {
+		l.recordPassedPaths(attr.Expr, cty.NilVal, caller, secret)
 	}
 	l.traceOutput(block.Labels[0], attr.Expr, value)
 	return value

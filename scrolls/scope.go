@@ -36,12 +36,17 @@ type scope struct {
 	tracedOutputs map[string]cty.Value // the outputs, each with its funcs.TraceMark
 	outputs       cty.Value
 	ctx           *hcl.EvalContext
+	// taggedLocals and taggedInstances hold the results of evalTagged for locals, and for `each` by block and key.
+	taggedLocals    map[string]cty.Value
+	taggedInstances map[*hclsyntax.Block]map[string]cty.Value
+	receivedPaths   []*passedPath
 }
 
 func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
 	s := &scope{
 		parent: parent, dir: dir, displayDir: shown, path: path, body: body, derivedIDs: map[string]int64{}, definitions: map[string]*definition{},
 		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal, tracedOutputs: map[string]cty.Value{},
+		taggedLocals: map[string]cty.Value{}, taggedInstances: map[*hclsyntax.Block]map[string]cty.Value{},
 	}
 	var functions map[string]function.Function
 	if parent == nil {

@@ -10,6 +10,7 @@
 //
 // The result is a flat list of leaves. Of the modules, only their paths remain. The same files, variables and
 // facts always give the same scroll. Errors are collected and returned together, each with its position.
+// Values that nothing reads get warnings (warnings.go).
 //
 // A sensitive value carries a cty mark through all expressions. A Glyph records which attributes had the mark (Secret),
 // and the sensitive values within them (SecretParts). Secrets uses both to redact output. Diagnostics omit sensitive
@@ -149,6 +150,8 @@ type Scroll struct {
 	Skipped []Skipped `json:"Skipped,omitempty"`
 	// BlankFiles lists the variable files that are empty or contain only white space.
 	BlankFiles []string `json:"BlankFiles,omitempty"`
+	// Warnings are about written values that nothing reads, or that do not mean what they seem to.
+	Warnings []PlacedProblem `json:"Warnings,omitempty"`
 	// Written is set if the source has a glyph block or a module, even if for_each and when leave no glyphs. It
 	// distinguishes such a scroll from one that is deliberately empty.
 	Written bool `json:"Written"`

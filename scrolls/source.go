@@ -125,7 +125,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 			d.Detail = "A block on one line takes one argument. Write each on a line of its own."
 		}
 	}
-	diags = explainHeredoc(diags, src)
+	diags = explainSequence(explainHeredoc(diags, src), src)
 	if other := detectOtherLanguage(src, name); diags.HasErrors() && other != "" {
 		diags = diags[:1]
 		diags[0].Detail = "A scroll is written in HCL, not in " + other + ". golem new writes a first one."

@@ -2,7 +2,6 @@ package scrolls
 
 import (
 	"maps"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -30,7 +29,7 @@ func (l *loader) templateFuncs(all map[string]function.Function) (file, text fun
 		return l.renderTemplate(text, name, args[1], inner)
 	})
 	text = funcs.WithReturnType(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
-		return l.renderTemplate(args[0].AsString(), "the template", args[1], inner)
+		return l.renderTemplate(args[0].AsString(), inlineTemplate, args[1], inner)
 	})
 	return file, text
 }
@@ -48,12 +47,13 @@ func (l *loader) renderTemplate(source, shown string, args cty.Value, functions 
 	ctx := &hcl.EvalContext{Variables: templateVariables(expr, vars), Functions: functions}
 	value, diags := l.evalPartial(expr, ctx)
 	if diags.HasErrors() {
-		first := *redactDiagnostic(diags[0], expr, ctx)
+		first := *redactDiagnostic(l.addTemplateHint(diags[0], expr, ctx, len(marks) > 0), expr, ctx)
 		if len(marks) > 0 && !valueFreeSummaries[first.Summary] {
 			first.Detail = redactedMessage
 		}
-		return cty.NilVal, templateError(shown, hcl.Diagnostics{&first})
+		return cty.NilVal, l.templateError(shown, source, &first)
 	}
+	l.jinjaUses = append(l.jinjaUses, findJinjaUses(source, shown, expr, ctx.Variables)...)
 	text, err := convert.Convert(value, cty.String)
 	hasUnknownInput := l.neededHostFile || !vars.IsWhollyKnown()
 	if err == nil && !text.IsKnown() && hasUnknownInput {
@@ -86,17 +86,7 @@ func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, erro
 		return nil, function.NewArgErrorf(0, "cannot use %q: %w", shown, err)
 	}
 	if diags.HasErrors() {
-		return nil, templateError(shown, diags)
+		return nil, l.templateError(shown, source, explainSequence(diags, []byte(source))[0])
 	}
 	return expr, nil
-}
-
-// templateError returns a template's first diagnostic as an error, with its line number.
-func templateError(name string, diags hcl.Diagnostics) error {
-	d := diags[0]
-	line := 0
-	if d.Subject != nil {
-		line = d.Subject.Start.Line
-	}
-	return function.NewArgErrorf(0, "%s:%d: %s; %s", name, line, d.Summary, strings.TrimSuffix(d.Detail, "."))
 }

@@ -26,6 +26,7 @@ type variableInput struct {
 	source string    // the source for messages: "--var", or a file name
 	// whyUnusable is the reason why an inventory's value cannot be used, or "".
 	whyUnusable string
+	isShared    bool // the value is from an HCL inventory, so other scrolls get it, too
 }
 
 // evalConstant evaluates a variable's default, or its value in a file. References and functions are not allowed.
@@ -153,6 +154,7 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 	for _, variable := range sortedAttrs(body) {
 		attr := body.Attributes[variable]
 		if known[variable] == nil && shared {
+			l.warnIfUnused(variable, nil, attr.NameRange)
 			continue
 		}
 		if known[variable] == nil {
@@ -160,7 +162,7 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 			continue
 		}
 		known[variable].secret = known[variable].secret || sealed
-		values[variable] = &variableInput{expr: attr.Expr, source: name}
+		values[variable] = &variableInput{expr: attr.Expr, source: name, isShared: shared}
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ type variable struct {
 	defaults    *typeexpr.Defaults
 	secret      bool
 	nonNull     bool
+	isStrict    bool // an attribute that the type lacks is an error
 	validations []*hclsyntax.Block
 	call        *hclsyntax.Block // the scroll block that includes the module; nil in the root module
 }
@@ -95,7 +96,7 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 	l.module.variables = order
 }
 
-var variableArguments = []string{"type", "default", "description", "sensitive", "nullable"}
+var variableArguments = []string{"type", "default", "description", "sensitive", "nullable", "strict"}
 
 func (l *loader) declareVariable(block *hclsyntax.Block) *variable {
 	name, ok := l.requireLabel(block)
@@ -132,6 +133,8 @@ func (l *loader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
 		v.secret = l.literalBool(attr, false)
 	case "nullable":
 		v.nonNull = !l.literalBool(attr, true)
+	case "strict":
+		v.isStrict = l.literalBool(attr, false)
 	case "default":
 	case "description":
 		l.checkDescription(attr)
@@ -187,6 +190,9 @@ func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
 	overridesDefault := g != nil && v.block.Body.Attributes["default"] != nil
 	if value.IsNull() && v.nonNull && overridesDefault {
 		return l.variableValue(v, nil) // null selects the default
+	}
+	if !l.checkAttributes(v, g, value, place) {
+		return cty.UnknownVal(v.typ)
 	}
 	if v.defaults != nil && !value.IsNull() {
 		value = v.defaults.Apply(value)

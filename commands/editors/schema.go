@@ -39,7 +39,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 		scroll = blockSchema("name", &outer, p.keywordDoc("scroll"))
 	}
 	top := &hclschema.BodySchema{Blocks: withScrollBlock(inner, scroll), Attributes: p.keywordBodySchema("name", "claims").Attributes}
-	top.Blocks["variable"] = blockSchema("name", p.keywordBodySchema("type", "default", "description", "sensitive", "nullable"), p.keywordDoc("variable"))
+	top.Blocks["variable"] = blockSchema("name", p.keywordBodySchema("type", "default", "description", "sensitive", "nullable", "strict"), p.keywordDoc("variable"))
 	top.Blocks["output"] = blockSchema("name", p.keywordBodySchema("value", "description", "sensitive"), p.keywordDoc("output"))
 	top.Blocks["locals"] = blockSchema("", &hclschema.BodySchema{AnyAttribute: attributeSchema(cty.DynamicPseudoType, p.keywordDoc("locals"))}, p.keywordDoc("locals"))
 	var data []scrolls.Kind

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/url"
@@ -168,6 +169,7 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 	if path != e.Settings {
 		errors.As(e.LoadOpen(ctx, scroll, maps.Clone(e.openFiles)), &diags) // other errors are read errors, which the editor reports itself
 	}
+	moveTemplateErrors(diags)
 	for _, diag := range diags.Told() {
 		at := path
 		place := hcl.Range{}
@@ -186,6 +188,19 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 		}
 	}
 	return nil
+}
+
+// moveTemplateErrors moves each error in a template file to its templatefile call, because editors send only HCL files
+// to this server. diags may be nil.
+func moveTemplateErrors(diags *scrolls.Diagnostics) {
+	if diags == nil {
+		return
+	}
+	for _, d := range diags.All {
+		if call, ok := d.Extra.(hcl.Range); ok {
+			d.Summary, d.Subject = fmt.Sprintf("%s:%d: %s", filepath.Base(d.Subject.Filename), d.Subject.Start.Line, d.Summary), &call
+		}
+	}
 }
 
 // findScrollOf returns the path of the scroll that a file belongs to, normally the file's directory. It returns the

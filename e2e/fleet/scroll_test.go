@@ -318,3 +318,15 @@ func TestAScrollThatGolemWritesForAHostLiesHere(t *testing.T) {
 	o.want(0, "web1", "try", "--hcl", "tried", "--", "true")
 	harness.Says(t, o.Read("repo/tried/main.hcl"), `/hosts/web1"`)
 }
+
+func TestAnUnreadValueGetsAWarningOnOtherHosts(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t, "web1")
+	o.files("golem.hosts.hcl", `host "web1" { vars = { wrokers = 8 } }`, "main.hcl", `name = "site"
+variable "workers" { default = 1 }
+file "/etc/workers" { content = var.workers }
+`)
+	harness.SaysAll(t, o.apply(0, "web1").Stdout, "golem.hosts.hcl:1", `"wrokers". Did you mean "workers"?`)
+	harness.Says(t, o.apply(0, "web1").Stdout, `"wrokers"`)
+	harness.Says(t, o.apply(0, "web1", "--json").Stdout, "golem.hosts.hcl:1")
+}

@@ -45,7 +45,7 @@ func serveEditor(ctx context.Context, env *command.Env) error {
 }
 
 // loadForEditor loads a scroll for the first inventory host that uses it, or else for this machine. texts holds the
-// editor's unsaved files.
+// editor's unsaved files. The load's warnings are returned like its errors.
 func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts map[string]string) error {
 	if filepath.Base(scroll) == scrolls.InventoryFile {
 		_, err := fleet.ReadInventory(ctx, scroll)
@@ -63,6 +63,9 @@ func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts m
 		o.Inventory = loader.Inventory
 	}
 	o.Unsaved, o.AllowUnset = texts, true
-	_, err = scrolls.Load(scroll, o)
+	loaded, err := scrolls.Load(scroll, o)
+	if err == nil && len(loaded.Warnings) > 0 {
+		return loaded.Warn(loaded.Warnings...)
+	}
 	return err
 }

@@ -113,6 +113,9 @@ func TestDiagnosticsUseTheEditorsUnsavedText(t *testing.T) {
 	if err := os.WriteFile(file, []byte("name = \"web\"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "t.tftpl"), []byte("${HOME}"), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	const needsValue = "name = \"web\"\nvariable \"motd\" {}\nfile \"/etc/motd\" {\n  content = var.motd\n"
 	const wrong, place = needsValue + "  colour = 1\n}\n", `"range":{"start":{"line":4,"character":2},"end":{"line":4,"character":8}}`
 	const usesValues = `name = var.name
@@ -146,6 +149,8 @@ scroll "t" {
 		{"file://" + file, "\ufeff" + strings.ReplaceAll(wrong, "\n", "\r\n"), place},
 		{"file://" + strings.Replace(file, "web", "%77eb", 1), needsValue + "}\n", `"diagnostics":[]`},
 		{"file://" + file, usesValues, `"diagnostics":[]`},
+		{"file://" + file, `file "/x" { content = templatefile("t.tftpl", {}) }`, "t.tftpl:1: Unknown variable"},
+		{"file://" + file, `file "/x" { content = templatestring("{{ a }}", { a = 1 }) }`, `"severity":2`},
 		{"untitled:Untitled-1", "file \"/x\" {\n", "Unclosed configuration block"},
 	} {
 		e.send(0, "textDocument/didOpen", jsonObject{"textDocument": jsonObject{"uri": c.uri, "text": c.text}})

@@ -185,11 +185,10 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 			result = c.scroll.Name + ": " + summarizeScroll(c.scroll, unknown)
 			c.scroll = &scrolls.Scroll{Name: c.scroll.Name}
 		}
-		isNewWarning := hostWarnings != nil && !seenWarnings[hostWarnings.Error()]
-		if isNewWarning {
-			seenWarnings[hostWarnings.Error()], warnings = true, append(warnings, hostWarnings)
+		if unseen := unseenWarnings(hostWarnings, seenWarnings); unseen != nil {
+			warnings, doc.Diagnostics = append(warnings, unseen), append(doc.Diagnostics, unseen.Told()...)
 		}
-		if isNewWarning || (byResult[result] == nil && c.err != nil) {
+		if byResult[result] == nil && c.err != nil {
 			doc.Diagnostics = append(doc.Diagnostics, own.Diagnostics...)
 		}
 		if byResult[result] == nil {
@@ -212,6 +211,23 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 		return command.ExitFailure
 	}
 	return err
+}
+
+// unseenWarnings returns the warnings that are not in seen, or nil, and adds them to seen. warnings may be nil.
+func unseenWarnings(warnings *scrolls.Diagnostics, seen map[string]bool) *scrolls.Diagnostics {
+	if warnings == nil {
+		return nil
+	}
+	unseen := &scrolls.Diagnostics{Files: warnings.Files}
+	for _, w := range warnings.All {
+		if !seen[w.Error()] {
+			seen[w.Error()], unseen.All = true, append(unseen.All, w)
+		}
+	}
+	if len(unseen.All) == 0 {
+		return nil
+	}
+	return unseen
 }
 
 // A fleetValidationJSON is the output of golem validate --json for several hosts. It combines their diagnostics.

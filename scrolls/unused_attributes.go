@@ -1,0 +1,161 @@
+package scrolls
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+)
+
+// A droppedAttribute is an attribute of a value that the conversion to a variable's type removes.
+type droppedAttribute struct {
+	path     []string // attribute names, anyElement and indexStep, from the whole value down to the attribute
+	owner    cty.Type // the object type that lacks the attribute
+	isSecret bool     // the attribute's name is part of a sensitive value
+}
+
+// anyElement stands in a path for each element of a list, set or map.
+const anyElement = "\x00"
+
+func (d droppedAttribute) name() string { return d.path[len(d.path)-1] }
+
+// checkAttributes reports the attributes of value that v's type lacks. For a strict variable, any such attribute is an
+// error at place. Otherwise only those in a literal get a warning, because a computed object may have other readers.
+func (l *loader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
+	dropped := map[string]droppedAttribute{}
+	collectDropped(value, v.typ, nil, dropped)
+	for _, key := range slices.Sorted(maps.Keys(dropped)) {
+		d := dropped[key]
+		places := v.literalPlaces(g, d.path)
+		if v.isStrict {
+			l.diags = append(l.diags, PlacedProblem{
+				Problem: Problem{Summary: "Unsupported attribute", Detail: d.describe(v, "")},
+				At:      append(places, place)[0], NoSnippet: true,
+			}.diagnostics()...)
+			continue
+		}
+		if g != nil && g.isShared && l.othersMayRead(v, d.name()) {
+			continue
+		}
+		effect := ", so golem ignores it"
+		if g != nil && g.text != "" {
+			effect += " in " + g.source
+		}
+		for _, at := range places {
+			l.warn("Attribute is ignored", d.describe(v, effect), at)
+		}
+	}
+	return !v.isStrict || len(dropped) == 0
+}
+
+// describe returns the message for the attribute. It omits the attribute's name if that is part of a sensitive value.
+func (d droppedAttribute) describe(v *variable, effect string) string {
+	known := slices.Sorted(maps.Keys(d.owner.AttributeTypes()))
+	hint := cmp.Or(didYouMean(d.name(), known), fmt.Sprintf(" The attributes are: %s.", cmp.Or(strings.Join(known, ", "), "none")))
+	if v.secret || d.isSecret {
+		return fmt.Sprintf("The sensitive value of %q has an attribute that the variable's type lacks%s.%s", v.name, effect, hint)
+	}
+	return fmt.Sprintf("The type of the variable %q has no attribute %q%s.%s", v.name, d.name(), effect, hint)
+}
+
+// collectDropped adds the attributes of value that typ lacks to dropped, once for each path.
+func collectDropped(value cty.Value, typ cty.Type, path []string, dropped map[string]droppedAttribute) {
+	value, marks := value.Unmark()
+	if !hasElements(value) || typ == cty.DynamicPseudoType {
+		return
+	}
+	hasNames, index := value.Type().IsObjectType() || value.Type().IsMapType(), 0
+	for key, element := range value.Elements() {
+		element = element.WithMarks(marks)
+		switch {
+		case typ.IsCollectionType():
+			collectDropped(element, typ.ElementType(), append(path, anyElement), dropped)
+		case typ.IsTupleType() && index < typ.Length():
+			collectDropped(element, typ.TupleElementType(index), append(path, indexStep(index)), dropped)
+		case !typ.IsObjectType() || !hasNames: // the conversion will fail
+		case typ.HasAttribute(key.AsString()):
+			collectDropped(element, typ.AttributeType(key.AsString()), append(path, key.AsString()), dropped)
+		default:
+			whole := append(slices.Clone(path), key.AsString())
+			dropped[strings.Join(whole, ".")] = droppedAttribute{whole, typ, len(marks) > 0}
+		}
+		index++
+	}
+}
+
+// indexStep stands in a path for one element of a tuple type.
+func indexStep(index int) string { return fmt.Sprint(anyElement, index) }
+
+func hasElements(value cty.Value) bool {
+	return value.IsKnown() && !value.IsNull() && value.CanIterateElements()
+}
+
+// literalPlaces returns the places where the variable's value has the attribute at path in a literal object.
+func (v *variable) literalPlaces(g *variableInput, path []string) []hcl.Range {
+	switch {
+	case g == nil:
+		return literalKeys(v.block.Body.Attributes["default"].Expr, path)
+	case g.text != "": // a flag or the environment has no position
+		return []hcl.Range{v.block.DefRange()}
+	case g.isShared && g.value != cty.NilVal: // expr is the whole vars argument of an inventory
+		return literalKeys(g.expr, append([]string{v.name}, path...))
+	}
+	return literalKeys(g.expr, path)
+}
+
+// shapeKeepingFuncs are the functions whose result has the elements of their arguments.
+var shapeKeepingFuncs = []string{"merge", "concat", "tolist", "toset", "tomap", "sensitive"}
+
+// literalKeys returns the positions of the keys at path in the object literals that make up expr.
+func literalKeys(expr hcl.Expression, path []string) (all []hcl.Range) {
+	if len(path) == 0 {
+		return nil
+	}
+	switch e := expr.(type) {
+	case *hclsyntax.ParenthesesExpr:
+		return literalKeys(e.Expression, path)
+	case *hclsyntax.ConditionalExpr:
+		return append(literalKeys(e.TrueResult, path), literalKeys(e.FalseResult, path)...)
+	case *hclsyntax.ForExpr:
+		if !e.Group {
+			return literalKeys(e.ValExpr, path[1:])
+		}
+	case *hclsyntax.FunctionCallExpr:
+		if slices.Contains(shapeKeepingFuncs, e.Name) {
+			for _, arg := range e.Args {
+				all = append(all, literalKeys(arg, path)...)
+			}
+		}
+	case *hclsyntax.TupleConsExpr:
+		for i, element := range e.Exprs {
+			if path[0] == anyElement || path[0] == indexStep(i) {
+				all = append(all, literalKeys(element, path[1:])...)
+			}
+		}
+	case *hclsyntax.ObjectConsExpr:
+		for _, item := range e.Items {
+			switch {
+			case path[0] != anyElement && path[0] != constantText(item.KeyExpr):
+			case len(path) == 1:
+				all = append(all, item.KeyExpr.Range())
+			default:
+				all = append(all, literalKeys(item.ValueExpr, path[1:])...)
+			}
+		}
+	}
+	return all
+}
+
+// constantText returns the value of an expression that is a constant string, and "" for any other.
+func constantText(expr hcl.Expression) string {
+	value, diags := expr.Value(nil)
+	if diags.HasErrors() || value.IsNull() || value.Type() != cty.String {
+		return ""
+	}
+	return value.AsString()
+}

@@ -1,0 +1,60 @@
+package scrolls
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/hcl/v2"
+
+	"golem/scrolls/internal/usage"
+)
+
+// inventoryUsage returns the uses of variables in this scroll and in the inventory's other scrolls. It returns nil for
+// an inventory of Ansible, whose variables a playbook may read.
+func (l *loader) inventoryUsage() *usage.Index {
+	inv, source := l.opts.Inventory, l.result.Source
+	if inv == nil || inv.file == nil {
+		return nil
+	}
+	search, _ := inv.usageCache.LoadOrStore(source, sync.OnceValue(func() *usage.Index {
+		paths := []string{source}
+		for _, m := range inv.Hosts {
+			paths = append(paths, m.Scrolls...)
+		}
+		slices.Sort(paths)
+		return usage.Search(filepath.Dir(inv.Path), slices.Compact(paths), Decoded)
+	}))
+	return search.(func() *usage.Index)()
+}
+
+// warnIfUnused warns of an inventory's variable that this scroll does not declare, unless another scroll uses it. vars
+// is the argument that sets the variable. It is nil for a variable at the given place in var_files, which `hosts` omits.
+func (l *loader) warnIfUnused(name string, vars hcl.Expression, at hcl.Range) {
+	uses := l.inventoryUsage()
+	if uses == nil || uses.MayDeclare(name) {
+		return
+	}
+	if vars != nil {
+		if uses.MayRead(name) {
+			return
+		}
+		at = append(literalKeys(vars, []string{name}), vars.Range())[0]
+	}
+	hint := cmp.Or(didYouMean(name, slices.DeleteFunc(uses.Names(), func(other string) bool { return other == name })), " Declare it, or remove it.")
+	l.warn("Variable is not used", fmt.Sprintf("No scroll declares or reads the inventory's variable %q.%s", name, hint), at)
+	if l.opts.Note != nil { // a cached plan must lose the warning once another scroll uses the variable
+		for _, path := range uses.Paths {
+			l.trackAbsPath(path)
+		}
+	}
+}
+
+// othersMayRead reports whether an attribute of an inventory's variable may have a reader other than v.
+func (l *loader) othersMayRead(v *variable, attribute string) bool {
+	uses := l.inventoryUsage()
+	isOther := func(path string) bool { return !isSameFile(path, v.block.DefRange().Filename) }
+	return uses == nil || uses.MayRead(v.name) || slices.ContainsFunc(uses.FilesWithAttribute(v.name, attribute), isOther)
+}

@@ -1,0 +1,133 @@
+package scrolls
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"golem/scrolls/pattern"
+)
+
+// warn records a warning, once. It gets no snippet: a value that nothing reads is never marked as sensitive, so its
+// line may have a secret that golem cannot recognize.
+func (l *loader) warn(summary, detail string, at hcl.Range) {
+	l.warnings[PlacedProblem{Problem: Problem{Summary: summary, Detail: detail}, At: at, NoSnippet: true}] = true
+}
+
+// finishWarnings adds the warnings that need the whole load, and returns all warnings in source order.
+func (l *loader) finishWarnings() []PlacedProblem {
+	l.warnOfPassedPaths()
+	l.warnOfTerraformVariables()
+	if !l.diags.HasErrors() {
+		for _, file := range l.result.Files {
+			l.warnOfKeptIndentation(file)
+		}
+	}
+	return slices.SortedFunc(maps.Keys(l.warnings), func(a, b PlacedProblem) int {
+		return cmp.Or(strings.Compare(a.At.Filename, b.At.Filename), a.At.Start.Byte-b.At.Start.Byte, strings.Compare(a.Detail, b.Detail))
+	})
+}
+
+// warnOfTerraformVariables warns of the files beside the scroll that terraform would load by itself, unless the
+// directory also has a terraform configuration to read them.
+func (l *loader) warnOfTerraformVariables() {
+	if l.displayDir == "" {
+		return
+	}
+	entries, _ := os.ReadDir(l.result.Dir) // findFiles has reported any error
+	var names []string
+	for _, entry := range entries {
+		switch name := strings.TrimSuffix(entry.Name(), ".json"); {
+		case strings.HasPrefix(name, "."), entry.IsDir():
+		case strings.HasSuffix(name, ".tf"), strings.HasSuffix(name, ".tofu"):
+			return
+		case name == "terraform.tfvars", strings.HasSuffix(name, ".auto.tfvars"):
+			names = append(names, entry.Name())
+		}
+	}
+	for _, name := range names {
+		path := filepath.Join(l.displayDir, name)
+		if l.isLoaded(path) {
+			continue
+		}
+		stem, isJSON := strings.CutSuffix(name, ".json")
+		better := strings.TrimSuffix(strings.TrimSuffix(stem, ".tfvars"), ".auto") + ".auto.vars.hcl"
+		advice := fmt.Sprintf("Rename it to %s, or pass it with --var-file.", better)
+		if isJSON {
+			advice = fmt.Sprintf("Write its values in HCL, in %s.", better)
+		}
+		l.warn("Variable file is not loaded", fmt.Sprintf("golem does not load %s. %s", name, advice),
+			hcl.Range{Filename: path, Start: hcl.InitialPos, End: hcl.InitialPos})
+	}
+}
+
+// isLoaded reports whether the load read a file, or the command line or the inventory names it as a variable file.
+func (l *loader) isLoaded(path string) bool {
+	names := slices.Clone(l.opts.VarFiles)
+	for _, in := range l.inputs.all {
+		names = append(names, in.path)
+	}
+	if inv := l.opts.Inventory; inv != nil {
+		for _, m := range inv.Hosts {
+			for _, source := range m.vars {
+				names = append(names, source.files...)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.ContainsFunc(slices.Compact(names), func(name string) bool { return isSameFile(name, path) })
+}
+
+func isSameFile(a, b string) bool {
+	first, err1 := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return err1 == nil && err2 == nil && os.SameFile(first, second)
+}
+
+// indentAfterStrip matches a line that ends with a strip marker, and the indentation of the next line, unless that line
+// strips its own with "${~" or "%{~".
+var indentAfterStrip = pattern.Of(`[^$%][$%]\{.*(~\})[ \t]*\n[ \t]+(?:[^\s$%]|[$%][^{]|[$%]\{[^~])`)
+
+var unindentedLine = pattern.Of(`\n\S`)
+
+// warnOfKeptIndentation warns of each <<- heredoc in which "~}" ends a line. HCL strips that line break before it looks
+// for the starts of lines, so it does not unindent the next line.
+func (l *loader) warnOfKeptIndentation(file *hcl.File) {
+	body, ok := file.Body.(*hclsyntax.Body)
+	if !ok || !bytes.Contains(file.Bytes, []byte("~}")) {
+		return
+	}
+	_ = hclsyntax.VisitAll(body, func(node hclsyntax.Node) hcl.Diagnostics {
+		at := node.Range()
+		_, isTemplate := node.(*hclsyntax.TemplateExpr)
+		if !isTemplate || !bytes.HasPrefix(at.SliceBytes(file.Bytes), []byte("<<-")) {
+			return nil
+		}
+		text := bytes.TrimSpace(at.SliceBytes(file.Bytes))
+		text = text[:bytes.LastIndexByte(text, '\n')+1] // without the closing marker
+		if found := indentAfterStrip().FindSubmatchIndex(text); found != nil && !unindentedLine().Match(text) {
+			l.warn("Heredoc keeps its indentation",
+				"In a <<- heredoc, the line after ~} keeps all its indentation. Write << and do not indent the text, or use templatefile.",
+				rangeIn(at.Filename, file.Bytes, at.Start.Byte+found[2], at.Start.Byte+found[3]))
+		}
+		return nil
+	})
+}
+
+// rangeIn returns the range of src[from:to].
+func rangeIn(name string, src []byte, from, to int) hcl.Range {
+	pos := func(offset int) hcl.Pos {
+		before := src[:offset]
+		line := before[bytes.LastIndexByte(before, '\n')+1:]
+		return hcl.Pos{Line: bytes.Count(before, []byte("\n")) + 1, Column: len(bytes.Runes(line)) + 1, Byte: offset}
+	}
+	return hcl.Range{Filename: name, Start: pos(from), End: pos(to)}
+}
