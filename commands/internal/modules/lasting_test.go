@@ -135,3 +135,16 @@ func TestEachCommandAndCheckOfAModuleHasADescription(t *testing.T) {
 		}
 	}
 }
+
+func TestEachVariableWithAnObjectTypeIsStrict(t *testing.T) {
+	all, err := All()
+	must(t, err)
+	for _, m := range all {
+		for _, v := range blocksOf(t, m.files, "variable") {
+			at := v.Body.Attributes["type"].Range()
+			if strings.Contains(m.files[at.Filename][at.Start.Byte:at.End.Byte], "object(") && v.Body.Attributes["strict"] == nil {
+				t.Errorf("%s: the variable %s needs strict = true", m.Name, v.Labels[0])
+			}
+		}
+	}
+}

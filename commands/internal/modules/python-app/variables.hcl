@@ -33,6 +33,7 @@ variable "revision" {
 variable "archive" {
   description = "An archive with the code: a file, relative to the outermost scroll, or an https URL with its sha256. strip counts leading directories to remove."
   type        = object({ source = string, sha256 = optional(string), strip = optional(number) })
+  strict      = true
   default     = null
 }
 
@@ -232,6 +233,7 @@ variable "workers" {
 variable "jobs" {
   description = "Scheduled commands by name. A schedule is written like systemd's OnCalendar: daily, or Mon 03:00."
   type        = map(object({ schedule = string, command = list(string) }))
+  strict      = true
   default     = {}
   nullable    = false
 

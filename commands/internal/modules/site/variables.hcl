@@ -58,6 +58,7 @@ variable "app" {
     previous  = optional(string)           # the document root of the release before
     writable  = optional(list(string), []) # URL paths at which no script may run
   })
+  strict  = true
   default = null
 
   validation {
@@ -118,6 +119,7 @@ variable "health" {
 variable "certificate" {
   description = "The paths of a certificate's chain and key, like the output files of the module certificate. With it, HTTP redirects to HTTPS."
   type        = object({ chain = string, key = string })
+  strict      = true
   default     = null
 
   validation {
