@@ -2,6 +2,7 @@ package manual
 
 import (
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -23,9 +24,21 @@ func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 	harness.Says(t, string(out), "Applied as revision 1")
 }
 
-func TestTheREADMEHasAtMost900Words(t *testing.T) {
-	if words := len(strings.Fields(harness.ReadPage(t, "../../README.md"))); words > 900 {
-		t.Errorf("README.md has %d words: move something to a page in docs", words)
+func TestTheManualKeepsItsWordLimits(t *testing.T) {
+	for patterns, limit := range map[string]int{"README.md": 900, "README.md docs/*.md": 40_000, "docs/kinds/*.md": 24_000} {
+		words := 0
+		for pattern := range strings.FieldsSeq(patterns) {
+			names, err := filepath.Glob("../../" + pattern)
+			if len(names) == 0 {
+				t.Fatalf("no page matches %s: %v", pattern, err)
+			}
+			for _, name := range names {
+				words += len(strings.Fields(harness.ReadPage(t, name)))
+			}
+		}
+		if words > limit {
+			t.Errorf("%s: %d words, want at most %d", patterns, words, limit)
+		}
 	}
 }
 
