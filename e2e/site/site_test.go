@@ -20,7 +20,7 @@ func TestTheSite(t *testing.T) {
 	t.Run("HasNoBrokenLinkAndEmbedsNothingFromElsewhere", func(t *testing.T) { checkLinks(t, site) })
 
 	t.Run("SearchFindsTheRightPageFirst", func(t *testing.T) {
-		want := map[string]string{"?rollback": "undo.html", "?compose": "containers.html", "?template": "ansible.html"}
+		want := map[string]string{"?rollback": "undo.html", "?compose": "containers.html", "?template": "templates.html"}
 		for _, width := range []int{phone, desktop} {
 			for word, v := range browse(t, site, width, "?rollback", "?compose", "?template") {
 				if slices.Index(v.Results, want[word]) != 0 {

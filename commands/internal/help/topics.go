@@ -19,7 +19,8 @@ func topics() map[string]topic {
 	rebooting := topic{page: "rebooting", title: "Rebooting"}
 	rollouts := topic{page: "ansible", title: "serial, run_once and delegate_to", isSection: true}
 	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
-	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
+	templates := topic{page: "templates", title: "Templates and your own modules"}
+	handlers := topic{page: "ansible", title: "Templates and handlers", isSection: true}
 	undo := topic{page: "undo", title: "Undo"}
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
@@ -33,10 +34,10 @@ func topics() map[string]topic {
 		"serial":          rollouts,
 		"cron":            {page: "base-system", title: "Cron jobs", isSection: true},
 		"fleet":           {page: "fleet", title: "Many hosts"},
-		"handler":         templates,
+		"handler":         handlers,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
 		"modules":         {page: "modules", title: "The modules that come with golem"},
-		"notify":          templates,
+		"notify":          handlers,
 		"on_worse":        {page: "checks", title: "Does the host still work?"},
 		"patching":        patching,
 		"reboot":          rebooting,
@@ -52,6 +53,7 @@ func topics() map[string]topic {
 		"tags":            {page: "ansible", title: "Ansible's words", isSection: true},
 		"teams":           {page: "teams", title: "From git to the fleet"},
 		"template":        templates,
+		"templates":       templates,
 		"terraform":       {page: "terraform", title: "Terraform's words, and golem's"},
 		"timer":           {page: "running", title: "The timer", isSection: true},
 		"troubleshooting": {page: "troubleshooting", title: "When a run went wrong"},
