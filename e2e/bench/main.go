@@ -124,9 +124,10 @@ func report(golem string) error {
 		{"backup", backupTable},
 		{"compose", composeTable},
 		{"load", func() (string, error) { return loadTable(golem) }},
+		{"sandbox", sandboxTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},
 	} {
-		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "compose", "load", "growth"}, only) && part.name != only {
+		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "compose", "load", "sandbox", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()

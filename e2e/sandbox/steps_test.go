@@ -52,7 +52,7 @@ func (w workstation) signalDuringApply(signal string, code int, meanwhile string
 	w.T.Helper()
 	w.write("endless.hcl", hurried+`command "wait" { run = ["sleep", "4711"] }`)
 	w.exits(code, `env --default-signal `+golemTest+` endless.hcl &
-until pgrep -xf 'sleep 4711'; do kill -0 $!; sleep .2; done
+until pgrep -f '^[a-z/]*sleep 4711'; do kill -0 $!; sleep .2; done
 `+meanwhile+`
 kill -`+signal+` $!; wait $!`)
 }
@@ -62,13 +62,13 @@ func TestTheStepsOfATest(t *testing.T) {
 	w := boot(t)
 	w.rule(t, "CtrlCLeavesNoContainerAndAnotherTestRemovesNoLiveOne", func(*testing.T) {
 		w.write("empty.hcl", hurried)
-		w.signalDuringApply("INT", 130, golemTest+" empty.hcl; pgrep -xf 'sleep 4711'")
+		w.signalDuringApply("INT", 130, golemTest+" empty.hcl; pgrep -f '^[a-z/]*sleep 4711'")
 	})
 	w.rule(t, "TheNextTestRemovesTheContainerOfAKilledOne", func(t *testing.T) {
 		w.signalDuringApply("KILL", 137, "")
 		w.hasContainers(1)
 		w.declare(hurried + `directory "/run/shop" {}`)
-		harness.SaysAll(t, w.test(3, "main.hcl"), "the restart has undone", "+ directory:/run/shop")
+		harness.SaysAll(t, w.test(3, "main.hcl"), "the restart has undone", "! directory:/run/shop")
 	})
 	w.rule(t, "AKeptContainerIsUnprivilegedAndOutlivesLaterTests", func(t *testing.T) {
 		w.declare(hurried + `file "/etc/motd" { content = "test: ${host.test}, at ${host.address}" }`)

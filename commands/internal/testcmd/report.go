@@ -129,8 +129,10 @@ func (r *report) finish(all []skipped) error {
 		b.WriteString("\n" + out.Warn("Skipped") + "\n")
 	}
 	for _, reason := range reasons {
-		entry := plan.Printable(strings.Join(names[reason], ", ")) + ": " + reason
-		b.WriteString("  " + strings.Join(plan.Wrap(entry, out.Columns(4)), "\n    ") + "\n")
+		b.WriteString("  " + out.Faint(reason+":") + "\n")
+		for _, name := range names[reason] {
+			b.WriteString("    " + strings.Join(plan.Wrap(plan.Printable(name), out.Columns(6)), "\n      ") + "\n")
+		}
 	}
 	if r.Container != "" {
 		fmt.Fprintf(&b, "\nThe container still runs. To enter it, and to remove it:\n  podman exec -it %[1]s bash\n  podman rm -f %[1]s\n", r.Container)

@@ -22,7 +22,8 @@ const (
 	needsKernel    = "a container has no kernel or disks of its own"
 	needsEngine    = "a container cannot run containers"
 	needsMachine   = "the unit cannot run in a container"
-	needsContainer = "it may need a skipped container"
+	needsContainer = "a skipped container may be needed"
+	bindsJournal   = "the journal belongs to the container's machine id"
 	isMonitor      = "a monitor check watches a real host"
 )
 
@@ -88,6 +89,8 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return unsupportedKinds[g.Kind]
 	case kernelFiles().MatchString(text(g, "path")):
 		return needsKernel
+	case text(g, "path") == "/etc/machine-id":
+		return bindsJournal
 	case g.Kind == "service" && isUnavailable(g.Key.Parts()[0]):
 		return needsMachine
 	case s.incomplete[leaf.Path] && slices.Contains(clientKinds, g.Kind):

@@ -86,7 +86,7 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 		return nil, err
 	}
 	if scrolls.CheckKey(v.path, o) != nil {
-		missing = append(missing, skipped{Name: "encrypted variables", Reason: "they need --identity, and a test without --network"})
+		missing = append(missing, skipped{Name: "encrypted variables", Reason: "a test decrypts only with --identity, and never with --network"})
 	}
 	modules, err := checkModules(scroll, v.hasNetwork)
 	if err != nil {
