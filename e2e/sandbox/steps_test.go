@@ -84,6 +84,7 @@ podman exec `+name+` sh -ec 'xargs </proc/1/uid_map; golem rollback --auto-appro
 git "/srv/app" { source = "https://git.example.invalid/app.git" }`)
 		harness.Says(t, w.test(3), "This step needs a network")
 		w.declare(hurried + `apt "ngnix" {}`)
+		harness.SaysAll(t, w.test(3), "the mirror cannot provide ngnix", "know ngnix")
 		if w.testJSON(3, "apply").Steps[3].NeedsNetwork {
 			t.Error("golem blames the network for a misspelt package")
 		}
@@ -122,9 +123,9 @@ sed -i 's/"1"/"2"/' golem.hosts.hcl`)
 	})
 	w.rule(t, "GlyphsThatAContainerCannotHoldAreSkippedAndNamed", func(t *testing.T) {
 		w.declare(hurried + `hostname "shop" {}
-line "db" {
+line "self" {
   path = "/etc/hosts"
-  line = "10.0.0.1 db"
+  line = "127.0.1.1 shop"
 }
 sysctl "vm.swappiness" { value = "10" }
 mount "/srv/data" {

@@ -44,7 +44,7 @@ type Options struct {
 	OnActivity func(apply.Doing)    // if set, receives every progress update passed to SetActivity
 	Quiet      bool
 	JSON       bool
-	// OmitPlan prints the report without the plan before it.
+	// OmitPlan prints the report without the plan before it. A run that cannot begin has only its plan to show.
 	OmitPlan bool
 }
 
@@ -186,7 +186,8 @@ func (w *Run) ShowReport(r *apply.Report) error {
 	}
 	if !r.Ran() {
 		hasNothingToDo := r.Plan.Empty() && r.Reboots == nil
-		if hasNothingToDo && !w.Quiet && !w.planShown {
+		isPlanDue := hasNothingToDo && !w.Quiet && !w.planShown
+		if isPlanDue || w.OmitPlan {
 			return r.Plan.Text(w.Printer())
 		}
 		return nil

@@ -5,6 +5,7 @@ import (
 	_ "embed" // boot.sh
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,16 +79,16 @@ func (c *Container) Boot(ctx context.Context, hostname string) error {
 	if c.hasNetwork {
 		network, address = "private", ""
 	}
-	args := slices.Concat(c.podman.runArgs(c.Name), []string{
-		"--detach", "--tty", "--systemd", "always", "--cap-add", capabilities, "--hostname", hostname, "--no-hosts",
+	args := slices.Concat([]string{"create"}, commonFlags(c.Name), c.podman.userFlags, []string{
+		"--tty", "--systemd", "always", "--cap-add", capabilities, "--hostname", hostname, "--no-hosts",
 		"--network", network, "--http-proxy=" + strconv.FormatBool(c.hasNetwork),
 		"--sysctl", "net.ipv4.ip_nonlocal_bind=1", // a server may listen on the real host's address
 		"--volume", c.volume + ":" + packagesDir + ":ro",
 		c.image, "-ec", bootScript, "sh", hostname, address,
 	}, UnavailableUnits)
-	_, err := c.podman.run(context.WithoutCancel(ctx), args...) // a killed podman run can leave half a container
+	_, err := c.podman.run(context.WithoutCancel(ctx), args...) // a killed podman can leave half a container
 	if err == nil {
-		c.failedAtBoot, err = c.awaitBoot(ctx)
+		c.failedAtBoot, err = c.start(ctx)
 	}
 	if err != nil {
 		return port.WrapWithHint(fmt.Errorf("boot the container: %w", err), c.bootHint(err))
@@ -99,7 +100,10 @@ func (c *Container) bootHint(err error) string {
 	if c.hasNetwork && (strings.Contains(err.Error(), "slirp4netns") || strings.Contains(err.Error(), "pasta")) {
 		return "--network needs a helper of podman: sudo apt-get install slirp4netns passt"
 	}
-	return "systemd needs a control group that you own: log in directly and not by su or sudo, or use systemd-run --user --scope golem test"
+	if strings.Contains(err.Error(), "control group") || strings.Contains(err.Error(), "cgroup") {
+		return "systemd needs a control group that you own: log in directly and not by su, or use systemd-run --user --scope golem test"
+	}
+	return "check that podman can run a container here: podman run --rm " + c.image + " true"
 }
 
 // Restart shuts the container down and boots it again. It returns the units that have failed, except for those that
@@ -108,11 +112,10 @@ func (c *Container) Restart(ctx context.Context) (failed []string, err error) {
 	if _, err := c.podman.run(ctx, "stop", "--time", "100", c.Name); err != nil {
 		return nil, fmt.Errorf("stop the container: %w", err)
 	}
-	if _, err := c.podman.run(context.WithoutCancel(ctx), "start", c.Name); err != nil {
-		return nil, fmt.Errorf("start the container: %w", err)
+	if failed, err = c.start(ctx); err != nil {
+		return nil, fmt.Errorf("boot the container again: %w", err)
 	}
-	failed, err = c.awaitBoot(ctx)
-	return slices.DeleteFunc(failed, func(unit string) bool { return slices.Contains(c.failedAtBoot, unit) }), err
+	return slices.DeleteFunc(failed, func(unit string) bool { return slices.Contains(c.failedAtBoot, unit) }), nil
 }
 
 // awaitBootScript waits until systemd has started all units, and prints those that failed.
@@ -123,7 +126,16 @@ degraded) systemctl --failed --plain --no-legend | cut -d" " -f1 ;;
 *) systemctl list-jobs --no-legend | grep running >&2 || true; echo "the boot did not finish: systemd is ${state:-still starting}" >&2; exit 1 ;;
 esac`
 
-func (c *Container) awaitBoot(ctx context.Context) (failed []string, err error) {
+// start boots the container, and returns the units that have failed.
+func (c *Container) start(ctx context.Context) (failed []string, err error) {
+	if c.podman.userFlags != nil && os.Geteuid() == 0 {
+		if err := c.delegateCgroup(context.WithoutCancel(ctx)); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := c.podman.run(context.WithoutCancel(ctx), "start", c.Name); err != nil {
+		return nil, err
+	}
 	out, err := c.shell(ctx, awaitBootScript)
 	if err != nil && ctx.Err() == nil {
 		console, logErr := c.podman.run(ctx, "logs", "--tail", "5", c.Name)

@@ -4,20 +4,22 @@
 exec 9>lock
 flock 9
 mkdir -p apt/lists/partial apt/archives/partial pool
-apt() { apt-get -qq -o Dir::State::Lists="$PWD/apt/lists" -o Dir::Cache="$PWD/apt" -o APT::Sandbox::User=root "$@"; }
+apt() { apt-get -qq -o Dir::State::Lists="$PWD/apt/lists" -o Dir::Cache="$PWD/apt" -o APT::Sandbox::User=root "$@" >&2; }
 
 if [ -z "$(find . -maxdepth 1 -name updated -mmin -60)" ]; then
   apt update --error-on=any -o Acquire::Languages=none
   touch updated
 fi
 
-# A request that apt cannot resolve is no error here. The apply reports it, or finds the package in a repository of the scroll.
+# A request that apt cannot resolve is only printed. The apply reports it, or finds the package in a repository of the scroll.
 : >requests.new
 for request; do
   if apt --download-only --allow-downgrades "${request%% *}" -- "${request#* }"; then
     echo "$(date +%s) $request" >>requests.new
-  elif apt --simulate --allow-downgrades "${request%% *}" -- "${request#* }" >/dev/null 2>&1; then
+  elif apt --simulate --allow-downgrades "${request%% *}" -- "${request#* }" 2>/dev/null; then
     exit 1
+  else
+    echo "${request#* }"
   fi
 done
 

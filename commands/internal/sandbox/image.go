@@ -33,7 +33,8 @@ func (c *Container) PrepareImage(ctx context.Context, base string) (isNew bool, 
 	if _, err := c.podman.run(ctx, "image", "exists", c.image); err == nil {
 		return false, nil
 	}
-	if err := c.runHelper(ctx, id, "-ec", imageScript); err != nil {
+	// This helper gets no userFlags, because podman 4 would commit its files with the mapped ids.
+	if _, err := c.runHelper(ctx, id, "-ec", imageScript); err != nil {
 		return false, port.WrapWithHint(fmt.Errorf("install systemd in %s: %w", base, err),
 			"the image must be a Debian or Ubuntu, and this machine must reach its mirror")
 	}
@@ -70,7 +71,6 @@ func (p *Podman) findImage(ctx context.Context, name string) (string, error) {
 func (c *Container) helperName() string { return c.Name + helperSuffix }
 
 // runHelper runs sh in a second container, in the caller's network. args are more flags, the image, and the arguments of sh.
-func (c *Container) runHelper(ctx context.Context, args ...string) error {
-	_, err := c.podman.run(ctx, slices.Concat(c.podman.runArgs(c.helperName()), []string{"--network", "host"}, args)...)
-	return err
+func (c *Container) runHelper(ctx context.Context, args ...string) (string, error) {
+	return c.podman.run(ctx, slices.Concat([]string{"run", "--network", "host"}, commonFlags(c.helperName()), args)...)
 }

@@ -57,9 +57,11 @@ func (c *Container) ProvidePackages(ctx context.Context, requests []Request) (or
 	origin = "from the cache"
 	if missing, outdated := dueRequests(requests, log, time.Now()); len(missing)+len(outdated) > 0 {
 		helper := []string{"--rm", "--volume", c.volume + ":" + packagesDir, "--workdir", packagesDir, c.image, "-ec", downloadScript, "sh"}
-		switch err := c.runHelper(ctx, slices.Concat(helper, missing, outdated)...); {
+		switch unresolved, err := c.runHelper(ctx, slices.Concat(c.podman.userFlags, helper, missing, outdated)...); {
+		case err == nil && unresolved != "":
+			origin = "but the mirror cannot provide " + strings.ReplaceAll(unresolved, "\n", ", ")
 		case err == nil:
-			origin = "looked up on the mirror"
+			origin = "from the mirror"
 		case len(missing) == 0:
 			origin = "from the cache, since the mirror is out of reach"
 		default:

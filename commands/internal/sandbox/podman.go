@@ -2,12 +2,12 @@
 //
 //   - podman.go checks podman, and runs it.
 //   - image.go builds golem's image once from a Debian image, with image.sh.
-//   - container.go boots, restarts and removes the container. boot.sh is its first process.
+//   - container.go boots, restarts and removes the container. boot.sh is its first process, and cgroup.go helps root.
 //   - packages.go downloads packages into a volume, with download.sh, and offers them to apt, with sources.sh.
 //   - lease.go removes the containers of killed tests.
 //
-// Every container runs in a user namespace and mounts no path of the caller. The two helper containers, which build the
-// image and download packages, share the caller's network. They never see a scroll.
+// The test's container runs in a user namespace. Two helper containers build the image and download packages: they share
+// the caller's network, and never see a scroll. No container mounts a path of the caller.
 package sandbox
 
 import (
@@ -28,8 +28,8 @@ import (
 // podmanTimeout limits one call of podman, which may download an image or packages.
 const podmanTimeout = time.Hour
 
-// rootIDMap maps a container's ids if podman runs as root. Neither useradd nor systemd assigns ids of this range.
-const rootIDMap = "0:2000000000:65536"
+// firstMappedID is the id of a container's root if podman runs as root. Neither useradd nor systemd assigns such ids.
+const firstMappedID = 2_000_000_000
 
 // neededIDs is the number of ids that Debian uses: its user "nobody" is 65534.
 const neededIDs = 65535
@@ -37,7 +37,7 @@ const neededIDs = 65535
 // Podman is the caller's podman.
 type Podman struct {
 	local     *host.Host
-	userFlags []string // the flags of podman run that give the container a user namespace
+	userFlags []string // the flags for a user namespace; nil for rootless podman, which always has one
 }
 
 type podmanInfo struct {
@@ -66,7 +66,8 @@ func Open(ctx context.Context, local *host.Host) (*Podman, error) {
 		return nil, fmt.Errorf("read the output of podman info: %w", err)
 	}
 	if !info.Host.Security.Rootless {
-		p.userFlags = []string{"--uidmap", rootIDMap, "--gidmap", rootIDMap}
+		idMap := fmt.Sprintf("0:%d:%d", firstMappedID, 1<<16)
+		p.userFlags = []string{"--uidmap", idMap, "--gidmap", idMap}
 	} else if min(countIDs(info.Host.IDMappings.UIDMap), countIDs(info.Host.IDMappings.GIDMap)) < neededIDs {
 		return nil, noRangeError()
 	}
@@ -110,12 +111,12 @@ func (p *Podman) do(ctx context.Context, c host.Command) (string, error) {
 	return strings.TrimSpace(string(out.Stdout)), cmp.Or(ctx.Err(), err)
 }
 
-// runArgs returns the arguments of podman run that all containers share. They override the user's containers.conf.
-func (p *Podman) runArgs(name string) []string {
-	return append([]string{
-		"run", "--name", name, "--pull", "never", "--user", "0:0", "--workdir", "/", "--entrypoint", "sh",
+// commonFlags returns the flags that all containers share. They override the user's containers.conf.
+func commonFlags(name string) []string {
+	return []string{
+		"--name", name, "--pull", "never", "--user", "0:0", "--workdir", "/", "--entrypoint", "sh",
 		"--pid", "private", "--ipc", "private", "--uts", "private", "--image-volume", "ignore",
-	}, p.userFlags...)
+	}
 }
 
 // remove removes the containers that exist among names. An interrupt does not stop it.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Offers the downloaded packages to apt: sources.sh DIRECTORY HAS_NETWORK
-[ ! -s "$1/Packages" ] || echo "deb [trusted=yes lang=none] file:$1 ./" >/etc/apt/sources.list.d/00-golem-test.list
+[ ! -e "$1/Packages" ] || echo "deb [trusted=yes lang=none] file:$1 ./" >/etc/apt/sources.list.d/00-golem-test.list
 
 # Without a network, every apt-get update would wait for the image's mirrors, and then complain of them.
 if [ "$2" = false ]; then

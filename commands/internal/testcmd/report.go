@@ -41,7 +41,7 @@ type stepReport struct {
 }
 
 // networkErrors matches the messages of libc, Go, apt, git, curl, wget, pip, npm, nginx and Java on a host without a network.
-var networkErrors = pattern.Of(`(?i)network is unreachable|temporary failure (in name resolution|resolving)|(could not|couldn't|unable to) resolve|` +
+var networkErrors = pattern.Of(`(?i)network is unreachable|temporary failure (in name resolution|resolving)|(could not|couldn't) resolve|resolve host address|` +
 	`lookup \S+( on \S+)?: |name or service not known|EAI_AGAIN|ENETUNREACH|host not found in|UnknownHostException|from versions: none`)
 
 // failedConnection matches curl's and git's message for an address, which names no cause.

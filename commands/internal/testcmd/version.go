@@ -3,6 +3,7 @@ package testcmd
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
@@ -41,8 +42,10 @@ func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool) (*
 	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork}, err
 }
 
-// placeholder returns the value of a secret that the test does not have.
-func placeholder(variable string) string { return "golem-test-placeholder-" + variable }
+// placeholder returns the value of a secret that the test does not have. It contains no name, which reports would redact.
+func placeholder(variable string) string {
+	return fmt.Sprintf("placeholder%.12x", sha256.Sum256([]byte(variable)))
+}
 
 // hostName returns the name of the host that the container stands in for.
 func (v *version) hostName() string {
