@@ -98,7 +98,7 @@ func formatValue(v cty.Value) string {
 		return v, nil
 	})
 	if err != nil { // hiding elements gave a list or map mixed element types
-		shown = replaceMarked(v, func(cty.Value) string { return hidden })
+		shown = replaceMarked(v, unknownPlaceholder, func(cty.Value) string { return hidden })
 	}
 	text := string(hclwrite.Format(hclwrite.TokensForValue(shown).Bytes()))
 	switch t := v.Type(); {
@@ -112,26 +112,26 @@ func formatValue(v cty.Value) string {
 	return text
 }
 
-// replaceMarked replaces each marked value in v with text(value), and each unknown one with unknownPlaceholder.
+// replaceMarked replaces each marked value in v with text(value), and each unknown one with the text unknown.
 // Collections become objects and tuples.
-func replaceMarked(v cty.Value, text func(marked cty.Value) string) cty.Value {
+func replaceMarked(v cty.Value, unknown string, text func(marked cty.Value) string) cty.Value {
 	switch t := v.Type(); {
 	case v.IsMarked():
 		return cty.StringVal(text(v))
 	case !v.IsKnown():
-		return cty.StringVal(unknownPlaceholder)
+		return cty.StringVal(unknown)
 	case v.IsNull():
 		return v
 	case t.IsMapType() || t.IsObjectType():
 		object := map[string]cty.Value{}
 		for name, element := range v.AsValueMap() {
-			object[name] = replaceMarked(element, text)
+			object[name] = replaceMarked(element, unknown, text)
 		}
 		return cty.ObjectVal(object)
 	case t.IsListType() || t.IsTupleType() || t.IsSetType():
 		var list []cty.Value
 		for _, element := range v.AsValueSlice() {
-			list = append(list, replaceMarked(element, text))
+			list = append(list, replaceMarked(element, unknown, text))
 		}
 		return cty.TupleVal(list)
 	}

@@ -123,9 +123,13 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {
 		d.Values = map[string]string{}
 		d.Values[kind.valueNames[0]] = text
+		l.addPreviewNote("%s has its default here.", name)
 	}
 	if d.Values == nil {
 		l.readErrors[name] = d.Why + hint
+		if d.Secret && l.opts.Preview != nil {
+			return previewSecretData(kind)
+		}
 		return unknown
 	}
 	return l.datumValue(d, kind)

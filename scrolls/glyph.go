@@ -29,6 +29,7 @@ func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label str
 		l.fail("Missing argument", fmt.Sprintf("A label is the same for all that for_each makes, and would name them all: write %s = … with each.key in it.", kind.LabelAttr), each.NameRange)
 		return nil
 	}
+	unknownBefore := l.unknownForEach
 	instances := l.instances(block)
 	if len(instances) == 0 {
 		l.recordSkipped(block, l.ctx)
@@ -54,6 +55,7 @@ func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label str
 		}
 		all = append(all, g)
 	}
+	l.previewBlock(block, kind, instances, l.unknownForEach > unknownBefore)
 	return all
 }
 

@@ -32,7 +32,7 @@ func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, b
 	if d.id != 0 {
 		l.module.derivedIDs[name] = d.id
 	}
-	if ok && d.id == 0 && d.value.ContainsMarked() {
+	if ok && d.id == 0 && l.mayBeMasked(d.value) {
 		l.module.definitions["local."+name] = &definition{expr: expr, scope: l.module, ctx: l.ctx}
 	}
 	return d.value, ok

@@ -87,11 +87,15 @@ func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
 			return wrong("One of its keys is empty.")
 		}
 		ctx := l.ctx.NewChild()
-		ctx.Variables = map[string]cty.Value{"each": cty.ObjectVal(map[string]cty.Value{"key": k.WithMarks(marks), "value": v.WithMarks(marks)})}
+		ctx.Variables = map[string]cty.Value{"each": eachValue(k.WithMarks(marks), v.WithMarks(marks))}
 		all = append(all, instance{key: k.AsString(), hasKey: true, ctx: ctx})
 	}
 	slices.SortFunc(all, func(a, b instance) int { return strings.Compare(a.key, b.key) })
 	return all
+}
+
+func eachValue(key, value cty.Value) cty.Value {
+	return cty.ObjectVal(map[string]cty.Value{"key": key, "value": value})
 }
 
 // evalWhen evaluates a when argument. It returns true if the value is unknown or invalid.

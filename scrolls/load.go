@@ -43,6 +43,8 @@ type Options struct {
 	// Placeholder, if set, lets a load go on without the secrets. Encrypted files are skipped if Identity is empty, and
 	// Placeholder returns the text for each string variable that then has no value.
 	Placeholder func(variable string) string
+	// Preview, if set, receives the declarations of an Offline load.
+	Preview *Preview
 	// Environ holds NAME=value entries. GOLEM_VAR_x sets the variable x.
 	Environ  []string
 	VarFiles []string

@@ -31,6 +31,11 @@ type definition struct {
 	isMasked, ok bool
 }
 
+// mayBeMasked reports whether a masker may need the definition of a value.
+func (l *loader) mayBeMasked(value cty.Value) bool {
+	return value.ContainsMarked() || (l.opts.Preview != nil && !value.IsWhollyKnown())
+}
+
 // tokenSafeFuncs are the functions that copy a mask.Token from their arguments to their result unchanged.
 var tokenSafeFuncs = []string{"chomp", "concat", "flatten", "indent", "join", "jsonencode", "merge", "trimspace", "yamlencode"}
 
@@ -57,6 +62,9 @@ func (l *loader) publicText(expr hclsyntax.Expression, ctx *hcl.EvalContext) str
 
 // mask evaluates expr with tokens for its sensitive parts. It fails on a sensitive condition or loop collection.
 func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
+	if m.l.opts.Preview != nil {
+		return m.preview(expr), true
+	}
 	actual, diags := expr.Value(m.ctx)
 	if diags.HasErrors() || !actual.IsWhollyKnown() {
 		return cty.NilVal, false
@@ -66,7 +74,7 @@ func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
 	}
 	masked, ok := m.maskParts(expr)
 	if ok && masked.Type() == cty.NilType {
-		masked = withTokens(actual)
+		masked = m.withTokens(actual)
 	}
 	return masked, ok
 }
@@ -83,8 +91,8 @@ func (m masker) maskParts(expr hclsyntax.Expression) (cty.Value, bool) {
 		parts, ok := m.maskToLiterals(e.Parts...)
 		return m.evalUnmarked(&hclsyntax.TemplateExpr{Parts: parts}), ok
 	case *hclsyntax.TemplateJoinExpr:
-		if tuple, ok := m.maskToLiterals(e.Tuple); ok {
-			return m.evalUnmarked(&hclsyntax.TemplateJoinExpr{Tuple: tuple[0]}), true
+		if tuple, ok := m.mask(e.Tuple); ok && tuple.Type().IsTupleType() { // HCL panics on a token in place of the tuple
+			return m.evalUnmarked(&hclsyntax.TemplateJoinExpr{Tuple: &hclsyntax.LiteralValueExpr{Val: tuple}}), true
 		}
 		return cty.NilVal, false
 	case *hclsyntax.TupleConsExpr:
@@ -115,10 +123,11 @@ func (m masker) maskToLiterals(exprs ...hclsyntax.Expression) (all []hclsyntax.E
 	return all, true
 }
 
-// evalUnmarked evaluates expr. It returns cty.NilVal for a sensitive result or an error, which a mask.Token may cause.
+// evalUnmarked evaluates expr. It returns cty.NilVal for a sensitive or unknown result, or for an error, which a
+// mask.Token may cause.
 func (m masker) evalUnmarked(expr hclsyntax.Expression) cty.Value {
 	value, diags := expr.Value(m.ctx)
-	if diags.HasErrors() || value.ContainsMarked() {
+	if diags.HasErrors() || value.ContainsMarked() || !value.IsWhollyKnown() {
 		return cty.NilVal
 	}
 	return value
@@ -148,7 +157,7 @@ func (m masker) maskConditional(e *hclsyntax.ConditionalExpr) (cty.Value, bool) 
 
 func (m masker) maskLoop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 	collection, diags := e.CollExpr.Value(m.ctx)
-	if diags.HasErrors() || collection.IsMarked() {
+	if diags.HasErrors() || !isPublicCollection(collection) {
 		return cty.NilVal, false
 	}
 	if e.KeyExpr != nil {
@@ -159,7 +168,7 @@ func (m masker) maskLoop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 		inner := masker{m.l, m.ctx.NewChild(), map[string]cty.Value{}}
 		inner.ctx.Variables = map[string]cty.Value{e.KeyVar: key, e.ValVar: element}
 		maps.Copy(inner.maskedVars, m.maskedVars)
-		inner.maskedVars[e.KeyVar], inner.maskedVars[e.ValVar] = key, withTokens(element)
+		inner.maskedVars[e.KeyVar], inner.maskedVars[e.ValVar] = key, m.withTokens(element)
 		if e.CondExpr != nil {
 			isTaken := inner.evalUnmarked(e.CondExpr)
 			if isTaken.Type() != cty.Bool {
@@ -176,6 +185,12 @@ func (m masker) maskLoop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 		results = append(results, result)
 	}
 	return cty.TupleVal(results), true
+}
+
+// isPublicCollection reports whether value is a collection that is neither sensitive nor unknown as a whole.
+func isPublicCollection(value cty.Value) bool {
+	isPresent := value.IsKnown() && !value.IsNull()
+	return isPresent && !value.IsMarked() && value.CanIterateElements()
 }
 
 // maskReference masks a variable or local by masking the expression that defines it.
@@ -203,7 +218,7 @@ func (m masker) maskReference(traversal hcl.Traversal) (cty.Value, bool) {
 }
 
 func (m masker) maskCall(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
-	if rendersTemplate(e.Name) && !e.ExpandFinal {
+	if rendersTemplate(e.Name) && !e.ExpandFinal && len(e.Args) == 2 {
 		return m.maskTemplate(e)
 	}
 	if !slices.Contains(tokenSafeFuncs, e.Name) {
@@ -223,7 +238,10 @@ func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 	}
 	source := m.evalUnmarked(text)
 	vars, diags := e.Args[1].Value(m.ctx)
-	if diags.HasErrors() || vars.IsMarked() || source.Type() != cty.String {
+	if diags.HasErrors() || !isPublicCollection(vars) || !isMap(vars.Type()) {
+		return cty.NilVal, true
+	}
+	if source.Type() != cty.String || source.IsNull() {
 		return cty.NilVal, true
 	}
 	masked, ok := m.mask(e.Args[1])
@@ -235,9 +253,12 @@ func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 	return masker{m.l, ctx, masked.AsValueMap()}.mask(expr)
 }
 
-// withTokens replaces each sensitive part of value with a mask.Token.
-func withTokens(value cty.Value) cty.Value {
-	return replaceMarked(value, func(marked cty.Value) string {
+// withTokens replaces each sensitive or unknown part of value with a mask.Token.
+func (m masker) withTokens(value cty.Value) cty.Value {
+	return replaceMarked(value, unknownToken, func(marked cty.Value) string {
+		if m.l.opts.Preview != nil {
+			return sensitiveToken
+		}
 		bare, _ := marked.UnmarkDeep()
 		return mask.Token(bare.GoString())
 	})

@@ -75,7 +75,7 @@ func (l *loader) loadModule(block *hclsyntax.Block, path string) *scope {
 	inputs := l.evalInputs(block, body)
 	l.recordInputPaths(block, s)
 	for name, input := range inputs {
-		if input.value.IsMarked() && input.value.Type() == cty.String {
+		if input.value.Type() == cty.String && l.mayBeMasked(input.value) {
 			s.definitions["var."+name] = &definition{expr: block.Body.Attributes[name].Expr, scope: l.module, ctx: l.ctx}
 		}
 	}

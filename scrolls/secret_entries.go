@@ -9,8 +9,7 @@ import (
 
 // recordSecretEntries records which entries of a map argument are sensitive, unless the whole map is.
 func (g *Glyph) recordSecretEntries(attr string, value cty.Value) {
-	isMap := value.Type().IsMapType() || value.Type().IsObjectType()
-	if !isMap || value.IsMarked() {
+	if !isMap(value.Type()) || value.IsMarked() {
 		return
 	}
 	var names []string

@@ -120,6 +120,7 @@ func (l *loader) readChildren(blocks []*hclsyntax.Block, path string, policy Pol
 			l.recordSkipped(block, l.ctx)
 		}
 		if isOpen {
+			l.addPreviewNote("scroll %q is missing: its when or for_each is unknown.", joinPath(path, label))
 			if l.opts.Read != nil {
 				leaf := &Leaf{Path: joinPath(path, label), Policy: policy, At: block.DefRange()}
 				l.markIncomplete(leaf, min(since, len(l.unknownReasons)-1), true)

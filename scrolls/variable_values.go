@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -122,6 +123,7 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 	mayLackSecrets := l.opts.Offline || l.opts.Placeholder != nil
 	if sealed && mayLackSecrets && l.opts.Identity == "" {
 		l.skippedEncrypted = true
+		l.addPreviewNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
 		return nil
 	}
 	if err != nil {

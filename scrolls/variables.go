@@ -77,6 +77,9 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 	object := map[string]cty.Value{}
 	for _, v := range order {
 		value := l.variableValue(v, values[v.name])
+		if l.opts.Preview != nil && v.call == nil && values[v.name] == nil {
+			value = l.previewVariable(v, value)
+		}
 		if v.secret {
 			value = l.declareSecret(value.Mark(sensitive))
 			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts

@@ -60,6 +60,13 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 
 func TestFailMendApplyHoldsForEveryModule(t *testing.T) {
 	steady.Failures.Only(t, "it applies each module six times")
+	forEachModule(t, func(t *testing.T, m *machine.Machine, name string) {
+		m.FailMendApply(machine.Site+"/modules/"+name+"/main.hcl", samples.BuiltKinds(t))
+	})
+}
+
+// forEachModule runs test for each module, on a host of its own whose scroll uses that module.
+func forEachModule(t *testing.T, test func(t *testing.T, m *machine.Machine, name string)) {
 	t.Parallel()
 	entries, err := os.ReadDir(machine.ModulesDir)
 	harness.NoError(t, err)
@@ -80,7 +87,7 @@ func TestFailMendApplyHoldsForEveryModule(t *testing.T) {
 				m = machine.BootWhole(t)
 			}
 			m.Declare(hurried + use(m, name, name, moduleSetups[name](m)...))
-			m.FailMendApply(machine.Site+"/modules/"+name+"/main.hcl", samples.BuiltKinds(t))
+			test(t, m, name)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package paths
 import (
 	"encoding/base64"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -16,7 +17,7 @@ import (
 )
 
 var FileKind = port.Kind{
-	Sort: port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile,
+	Sort: port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile, Renders: renderFile,
 	Base:   &port.Base{Type: host.File, Make: makeFileNode},
 	Hidden: contentAttrs,
 	// A secret in the source's path or URL is not exposed on the host, because only the content is written to the file.
@@ -184,4 +185,22 @@ func contentOf(w *port.World, g *scrolls.Glyph, now host.Node) (host.Node, error
 		return remoteNode(w, g, now)
 	}
 	return wantedFile(g), nil
+}
+
+// renderFile implements port.Kind.Renders. A placeholder stands for content that is not on this machine, or not valid.
+func renderFile(g *scrolls.Glyph) map[string]host.Node {
+	if !hasContent(g.Attrs) || argumentsOf(g.Attrs).absent {
+		return nil
+	}
+	n := wantedFile(g)
+	if isRemote(g) || n.Hash == "" {
+		n = host.FileNode([]byte(scrolls.Unknown))
+		if slices.ContainsFunc(contentAttrs, g.IsSensitive) {
+			n = host.FileNode([]byte(scrolls.Hidden))
+		}
+	}
+	if mode, ok := place.ModeOf(g.Attrs); ok {
+		n.Mode = mode
+	}
+	return map[string]host.Node{pathOf(g.Attrs): n}
 }

@@ -3,6 +3,7 @@ package port
 import (
 	"reflect"
 
+	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
@@ -41,6 +42,8 @@ type Kind struct {
 	UsesServices bool
 	// Writes lists the files that a non-path glyph writes itself. No other glyph may declare them.
 	Writes func(*scrolls.Glyph) []string
+	// Renders returns the files that golem validate --out writes for a glyph of a scrolls.Preview, by path.
+	Renders func(*scrolls.Glyph) map[string]host.Node
 	// Hidden lists the additional attributes that sensitive = true hides.
 	Hidden []string
 	// Shields, if set, reports whether g keeps a sensitive value of the given argument private on the host, although the

@@ -67,6 +67,19 @@ func pathsOf(g *scrolls.Glyph) []string {
 	return paths
 }
 
+// renderUnits implements port.Kind.Renders.
+func renderUnits(g *scrolls.Glyph) map[string]host.Node {
+	if len(argumentsOf(g.Attrs).command) == 0 {
+		return nil
+	}
+	if token, ok := g.Attrs["settings"].(string); ok { // one line stands for all settings
+		g.Attrs["settings"] = map[string]any{token: token}
+	}
+	units := planOf(g).paths
+	maps.DeleteFunc(units, func(p string, n host.Node) bool { return n.Type != host.File || !isUnitFile(p) })
+	return units
+}
+
 // stampOf returns the file in which systemd records a persistent timer's last run (systemd.timer(5)).
 func stampOf(name string) string { return "/var/lib/systemd/timers/stamp-" + timerOf(name) }
 

@@ -22,7 +22,7 @@ const Sort = "process"
 
 // Kind defines the "process" glyph: a program for which golem generates a systemd service.
 var Kind = port.Kind{
-	Sort: Sort, Keeps: pathsOf,
+	Sort: Sort, Keeps: pathsOf, Renders: renderUnits,
 	Kind: scrolls.Kind{
 		Name: "process", Version: 1, LabelAttr: "name",
 		Doc: "A program that systemd runs: a unit that golem creates, with a timer if there is a `schedule`, and a bundle of " +

@@ -101,6 +101,18 @@ func (l *Loader) LoadOffline(ctx context.Context, m *scrolls.Member) (*scrolls.S
 	return scrolls.Load(path, l.OfflineOptions(ctx, m))
 }
 
+// LoadPreview is like LoadOffline, and also returns the scroll's preview.
+func (l *Loader) LoadPreview(ctx context.Context, m *scrolls.Member) (*scrolls.Scroll, *scrolls.Preview, error) {
+	path, err := l.ScrollPathFor(m)
+	if err != nil {
+		return nil, nil, err
+	}
+	o := l.OfflineOptions(ctx, m)
+	o.Preview = &scrolls.Preview{}
+	scroll, err := scrolls.Load(path, o)
+	return scroll, o.Preview, err
+}
+
 // scrollPath returns the scroll path from the command line, or "." if there is none.
 func (l *Loader) scrollPath() (string, error) {
 	args := l.Paths

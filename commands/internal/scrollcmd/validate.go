@@ -12,6 +12,7 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
+	"golem/commands/internal/preview"
 	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
@@ -19,32 +20,80 @@ import (
 
 // ValidateCommand defines golem validate.
 func ValidateCommand() *command.Spec {
+	var out command.Optional[string]
 	return &command.Spec{
 		Name: "validate", Usage: "check a scroll for mistakes, without planning it", ArgsUsage: "[PATH]",
-		Description: "With an inventory, it checks the scroll of each host, and connects to none.\nExits 1 if it finds a mistake.",
-		Flags:       []cli.Flag{command.JSONFlag()},
-		TakesScroll: true, NoHost: true, Prepare: command.CheckGlobalFlags, Run: validate,
+		Description: "With an inventory, it checks the scroll of each host, and connects to none.\n" +
+			"--out writes files and units to DIR/HOST/PATH, and lists the other glyphs in\nDIR/HOST.txt. Secrets and values that only the host knows are placeholders.\n" +
+			"Exits 1 if it finds a mistake.",
+		Flags:       []cli.Flag{command.JSONFlag(), command.OptionalFlag(&out, "out", "write each host's files into the new or empty `DIR`")},
+		TakesScroll: true, NoHost: true, Prepare: command.CheckGlobalFlags,
+		Run: func(ctx context.Context, env *command.Env) error { return validate(ctx, env, out) },
 	}
 }
 
 type validator struct {
-	env    *command.Env
-	loader *load.Loader
+	env     *command.Env
+	loader  *load.Loader
+	out     *preview.Dir // nil without --out
+	written int          // the number of files in out
 }
 
-// validate checks the scroll for each host of --on or of the inventory, or else for this machine.
-func validate(ctx context.Context, env *command.Env) error {
+func validate(ctx context.Context, env *command.Env, out command.Optional[string]) (err error) {
 	v := &validator{env: env, loader: load.New(env)}
 	v.loader.ValidateOnly = true
+	if !out.IsSet {
+		return v.run(ctx)
+	}
+	if out.Value == "" {
+		return env.Usagef("--out is empty; perhaps a variable in it is not set")
+	}
+	if v.out, err = preview.NewDir(out.Value); err != nil {
+		return err
+	}
+	if err := v.run(ctx); err != nil || env.UI.JSON {
+		return err
+	}
+	return env.UI.Printer().Say("Wrote %s to %s.", plan.Count(v.written, "file", "files"), plan.Printable(out.Value))
+}
+
+// run checks the scroll for each host of --on or of the inventory, or else for this machine.
+func (v *validator) run(ctx context.Context) error {
 	switch hosts, err := v.selectHosts(ctx); {
 	case err != nil:
 		return v.printResult(nil, err)
 	case len(hosts) > 0:
 		return v.validateHosts(ctx, hosts)
-	case runtime.GOOS != "linux": // this machine cannot be the scroll's host
-		return v.printResult(v.loader.LoadOffline(ctx, nil))
+	case v.out == nil && runtime.GOOS == "linux": // this machine may be the scroll's host
+		return v.env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
 	}
-	return env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
+	scroll, err := v.loadOffline(ctx, &fleet.Host{Name: "local"})
+	if err != nil {
+		return v.printResult(nil, err)
+	}
+	if err := v.writeOut(); err != nil {
+		return err
+	}
+	return v.printResult(scroll, nil)
+}
+
+// loadOffline loads a host's scroll without connecting to the host, and collects its files for --out.
+func (v *validator) loadOffline(ctx context.Context, h *fleet.Host) (*scrolls.Scroll, error) {
+	if v.out == nil {
+		return v.loader.LoadOffline(ctx, h.InventoryEntry)
+	}
+	scroll, declared, err := v.loader.LoadPreview(ctx, h.InventoryEntry)
+	if err != nil {
+		return nil, err
+	}
+	return scroll, v.out.Add(h.Name, declared)
+}
+
+func (v *validator) writeOut() (err error) {
+	if v.out != nil {
+		v.written, err = v.out.Write()
+	}
+	return err
 }
 
 // summarizeScroll returns a text like "3 glyphs in 2 leaves" or, if values are missing, "3 glyphs, 1 with <unknown>".
@@ -164,7 +213,7 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 	doc := fleetValidationJSON{validationJSON: validationJSON{FormatVersion: plan.FormatVersion, Valid: true, Diagnostics: []scrolls.Told{}}}
 	for _, h := range hosts {
 		c := hostResult{name: h.Name}
-		if c.scroll, c.err = v.loader.LoadOffline(ctx, h.InventoryEntry); errors.Is(c.err, context.Canceled) {
+		if c.scroll, c.err = v.loadOffline(ctx, h); errors.Is(c.err, context.Canceled) {
 			return c.err
 		}
 		var hostWarnings *scrolls.Diagnostics
@@ -195,6 +244,11 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 			results = append(results, result)
 		}
 		byResult[result] = append(byResult[result], c)
+	}
+	if doc.Valid {
+		if err := v.writeOut(); err != nil {
+			return err
+		}
 	}
 	var err error
 	if v.env.UI.JSON {
