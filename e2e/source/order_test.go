@@ -293,7 +293,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 		{"github.com/urfave/cli/v3", []string{
 			"golem/commands", "golem/commands/internal/command", "golem/commands/internal/help",
 			"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",
-			"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
+			"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd", "golem/commands/internal/testcmd",
 		}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/internal/layout"}},
 		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/internal/syntax", "golem/commands/editors"}},
