@@ -47,6 +47,10 @@ func TestAJobWithoutAnApprovalHasNoKeyAndPlansNothing(t *testing.T) {
 	}
 }
 
+func TestTheJobForPullRequestsWritesTheFilesAndTestsTheScrolls(t *testing.T) {
+	harness.SaysAll(t, fmt.Sprint(readWorkflow(t).Jobs["validate"].Steps), "golem validate --out", "{golem test ")
+}
+
 // teamScroll has each host pull, run a release, and trust the others by ssh.
 const teamScroll = `name = "web"
 
@@ -148,6 +152,9 @@ func (w *team) job(code int, name string) string {
 	temp := w.t.TempDir()
 	env := []string{"HOME=" + temp, "RUNNER_TEMP=" + temp, "GITHUB_PATH=" + temp + "/path", "GITHUB_ENV=" + temp + "/env", "KNOWN_HOSTS=made-up"}
 	for _, step := range readWorkflow(w.t).Jobs[name].Steps {
+		if step.Run == "golem test" { // this machine has no podman; e2e/sandbox runs that command in the example, without a key
+			continue
+		}
 		script = append(script, step.Run)
 		for variable := range step.Env {
 			env = append(env, variable+"=made-up")

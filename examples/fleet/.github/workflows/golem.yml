@@ -24,7 +24,13 @@ jobs:
       - uses: actions/checkout@v4
       - run: sh .github/setup.sh
       - run: golem fmt --check --recursive
-      - run: golem validate
+      - run: golem validate --out "$RUNNER_TEMP/files"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: files
+          path: ${{ runner.temp }}/files
+          include-hidden-files: true
+      - run: golem test
 
   # A plan runs the pull request's commands as root. The environment holds the job until a maintainer approves.
   plan:
