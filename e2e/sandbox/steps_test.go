@@ -83,6 +83,8 @@ podman exec `+name+` sh -ec 'xargs </proc/1/uid_map; golem rollback --auto-appro
 		w.declare(hurried + `apt "git" {}
 git "/srv/app" { source = "https://git.example.invalid/app.git" }`)
 		harness.Says(t, w.test(3), "This step needs a network")
+		w.declare(hurried + `command "install" { run = ["apt-get", "install", "--yes", "sl"] }`)
+		harness.Says(t, w.test(3), "This step needs a network")
 		w.declare(hurried + `apt "ngnix" {}`)
 		harness.SaysAll(t, w.test(3), "the mirror cannot provide ngnix", "know ngnix")
 		if w.testJSON(3, "apply").Steps[3].NeedsNetwork {
@@ -98,6 +100,11 @@ service "once" {
   enabled = true
 }`)
 		harness.SaysAll(t, w.test(3), "at the step restart", "once.service", "File exists")
+	})
+	w.rule(t, "AProcessThatCrashesSoonAfterTheRestartFailsTheTest", func(t *testing.T) {
+		w.declare(`command "once" { run = ["touch", "/run/ready"] }
+process "app" { command = ["sh", "-ec", "sleep 2; test -e /run/ready; exec sleep infinity"] }`)
+		harness.SaysAll(t, w.test(3), "passed  apply", "app.service")
 	})
 	w.rule(t, "FromAppliesTheCommitWithItsInventoryAndRollsBack", func(t *testing.T) {
 		w.declare(hurried + `variable "release" {}
@@ -132,6 +139,12 @@ mount "/srv/data" {
   source = "LABEL=data"
   type   = "ext4"
 }
+command "fill" { run = ["sh", "-ec", "touch /srv/data/ready; ip link show ${host.interface}; ip link show eth0"] }
+command "load" {
+  run          = ["false"]
+  triggered_by = ["sysctl:*"]
+}
+service "cron" { state = "running" }
 process "idle" {
   command    = ["sleep", "infinity"]
   restart_on = ["sysctl:vm.swappiness"]
@@ -140,7 +153,7 @@ check "command" {
   run     = ["false"]
   monitor = true
 }`)
-		harness.SaysAll(t, w.test(0), "sysctl:vm.swappiness", "mount:/srv/data", "a monitor check")
+		harness.SaysAll(t, w.test(0), "sysctl:vm.swappiness", "mount:/srv/data", "command:load", "a monitor check")
 	})
 	w.rule(t, "CaptureAndMountWorkInAUserNamespace", func(t *testing.T) {
 		w.declare(hurried + `command "install" {
@@ -154,13 +167,13 @@ check "command" { run = ["sh", "-ec", "test ! -e /etc/skel/.bashrc; test ! -e /e
 cat /etc/skel/.bashrc /etc/terminfo/README >/dev/null; golem plan /root/m.hcl'`), "+ mount:/srv/tmp")
 	})
 	w.rule(t, "APackageFileGetsItsDependencies", func(*testing.T) {
-		w.MustAsDev(`mkdir -p p/DEBIAN; printf 'Package: own\nVersion: 1\nArchitecture: all\nMaintainer: m\nDescription: d\nDepends: cron\n' >p/DEBIAN/control
+		w.MustAsDev(`mkdir -p p/DEBIAN; printf 'Package: own\nVersion: 1\nArchitecture: all\nMaintainer: m\nDescription: d\nDepends: libglib2.0-0\n' >p/DEBIAN/control
 dpkg-deb --root-owner-group --build p own.deb`)
 		w.declare(hurried + `apt "own" { source = "own.deb" }`)
 		w.test(0)
 	})
 	w.rule(t, "RootsContainerHasAUserNamespaceToo", func(t *testing.T) {
-		w.declare(hurried + `apt "cron" {}
+		w.declare(hurried + `apt "libglib2.0-0" {}
 check "command" { run = ["grep", "2000000000", "/proc/self/uid_map"] }`)
 		harness.Says(t, w.AsRoot("podman import --quiet "+machine.ImageFile+" "+machine.DebianImage+"; "+golemTest), "Passed")
 	})

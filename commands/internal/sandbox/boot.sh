@@ -16,6 +16,12 @@ for unit; do
   printf '[Unit]\nConditionPathExists=!/run/golem-test\n' >"/run/systemd/system/$unit.d/golem-test.conf"
 done
 
+# With cgroups v1, systemd misses the end of a user's manager, and would wait for two minutes.
+if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
+  mkdir -p /run/systemd/system/user@.service.d
+  printf '[Service]\nTimeoutStopSec=5\n' >/run/systemd/system/user@.service.d/golem-test.conf
+fi
+
 # podman mounts these files, and writes them at each start. On a server they are plain files that a scroll can replace.
 resolver=
 [ -n "$address" ] || resolver=$(cat /etc/resolv.conf)
@@ -32,5 +38,7 @@ fi
 
 if [ -n "$address" ] && command -v ip >/dev/null; then
   ip address add "$address/32" dev lo
+  # A firewall's rules may name this interface. It stays down, and its peer is in this container, too.
+  ip link add eth0 type veth peer name eth0-peer || echo "this kernel has no veth, so the container has no eth0"
 fi
 exec /sbin/init

@@ -14,8 +14,11 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// OfflineAddress is the address of a container without a network. It lies on the loopback interface.
-const OfflineAddress = "192.0.2.10"
+// OfflineAddress and OfflineInterface stand in for those of a server, in a container without a network.
+const (
+	OfflineAddress   = "192.0.2.10"
+	OfflineInterface = "eth0"
+)
 
 // capabilities are those that a firewall, the sandboxes of units and golem's records of packages need. They hold only
 // within the user namespace.
@@ -25,7 +28,7 @@ const capabilities = "AUDIT_WRITE,DAC_READ_SEARCH,IPC_LOCK,MKNOD,NET_ADMIN,NET_R
 var UnavailableUnits = strings.Fields(`apparmor.service auditd.service chrony.service containerd.service docker.service docker.socket
 	irqbalance.service ntpsec.service podman.service podman.socket podman-auto-update.service podman-restart.service
 	qemu-guest-agent.service smartmontools.service systemd-modules-load.service systemd-sysctl.service systemd-timesyncd.service
-	systemd-udevd.service fstrim.timer`)
+	systemd-udevd.service fstrim.timer chronyd.service ntp.service ntpd.service smartd.service`)
 
 //go:embed boot.sh
 var bootScript string
@@ -79,10 +82,9 @@ func (c *Container) Boot(ctx context.Context, hostname string) error {
 	if c.hasNetwork {
 		network, address = "private", ""
 	}
-	args := slices.Concat([]string{"create"}, commonFlags(c.Name), c.podman.userFlags, []string{
+	args := slices.Concat([]string{"create"}, commonFlags(c.Name), c.podman.userFlags, anyAddressFlags(), []string{
 		"--tty", "--systemd", "always", "--cap-add", capabilities, "--hostname", hostname, "--no-hosts",
 		"--network", network, "--http-proxy=" + strconv.FormatBool(c.hasNetwork),
-		"--sysctl", "net.ipv4.ip_nonlocal_bind=1", // a server may listen on the real host's address
 		"--volume", c.volume + ":" + packagesDir + ":ro",
 		c.image, "-ec", bootScript, "sh", hostname, address,
 	}, UnavailableUnits)
@@ -96,6 +98,15 @@ func (c *Container) Boot(ctx context.Context, hostname string) error {
 	return nil
 }
 
+// anyAddressFlags let a server in the container listen on the real host's addresses.
+func anyAddressFlags() []string {
+	flags := []string{"--sysctl", "net.ipv4.ip_nonlocal_bind=1"}
+	if _, err := os.Stat("/proc/sys/net/ipv6"); err == nil {
+		flags = append(flags, "--sysctl", "net.ipv6.ip_nonlocal_bind=1")
+	}
+	return flags
+}
+
 func (c *Container) bootHint(err error) string {
 	if c.hasNetwork && (strings.Contains(err.Error(), "slirp4netns") || strings.Contains(err.Error(), "pasta")) {
 		return "--network needs a helper of podman: sudo apt-get install slirp4netns passt"
@@ -106,10 +117,10 @@ func (c *Container) bootHint(err error) string {
 	return "check that podman can run a container here: podman run --rm " + c.image + " true"
 }
 
-// Restart shuts the container down and boots it again. It returns the units that have failed, except for those that
-// also failed in the first boot.
+// Restart shuts the container down, within five minutes, and boots it again. It returns the units that have failed,
+// except for those that also failed in the first boot.
 func (c *Container) Restart(ctx context.Context) (failed []string, err error) {
-	if _, err := c.podman.run(ctx, "stop", "--time", "100", c.Name); err != nil {
+	if _, err := c.podman.run(ctx, "stop", "--time", "300", c.Name); err != nil {
 		return nil, fmt.Errorf("stop the container: %w", err)
 	}
 	if failed, err = c.start(ctx); err != nil {
@@ -145,6 +156,17 @@ func (c *Container) start(ctx context.Context) (failed []string, err error) {
 }
 
 var terminalCodes = pattern.Of(`\x1b\[[0-9;?!]*[a-zA-Z]|\r`)
+
+// MakeDirs creates directories in the container, with their parents.
+func (c *Container) MakeDirs(ctx context.Context, dirs []string) error {
+	if len(dirs) == 0 {
+		return nil
+	}
+	if _, err := c.shell(ctx, `mkdir -p -- "$@"`, dirs...); err != nil {
+		return fmt.Errorf("create directories in the container: %w", err)
+	}
+	return nil
+}
 
 // UnitLog returns the last lines that a unit has logged.
 func (c *Container) UnitLog(ctx context.Context, unit string) (string, error) {

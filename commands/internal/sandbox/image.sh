@@ -10,7 +10,7 @@ chmod 755 /usr/sbin/policy-rc.d
 
 # An image that has systemd needs no mirror, and gets the other packages only if its sources have them.
 apt-get -qq update --error-on=any || test -e /sbin/init
-apt-cache pkgnames | grep -xE 'ca-certificates|dbus|iproute2|libpam-systemd|netbase|openssh-server|procps|tzdata' |
+apt-cache pkgnames | grep -xE 'ca-certificates|cron|dbus|iproute2|libpam-systemd|logrotate|netbase|openssh-server|procps|sudo|tzdata' |
   xargs apt-get -qq install --no-install-recommends systemd-sysv
 
 # These timers would compete with a test for apt's lock.

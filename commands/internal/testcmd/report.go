@@ -42,7 +42,7 @@ type stepReport struct {
 
 // networkErrors matches the messages of libc, Go, apt, git, curl, wget, pip, npm, nginx and Java on a host without a network.
 var networkErrors = pattern.Of(`(?i)network is unreachable|temporary failure (in name resolution|resolving)|(could not|couldn't) resolve|resolve host address|` +
-	`lookup \S+( on \S+)?: |name or service not known|EAI_AGAIN|ENETUNREACH|host not found in|UnknownHostException|from versions: none`)
+	`lookup \S+( on \S+)?: |name or service not known|EAI_AGAIN|ENETUNREACH|host not found in|UnknownHostException|from versions: none|unable to locate package`)
 
 // failedConnection matches curl's and git's message for an address, which names no cause.
 var failedConnection = pattern.Of(`Failed to connect to (\S+) port`)
@@ -99,6 +99,9 @@ func (r *report) add(name string, o outcome, took time.Duration) error {
 	err := out.Printf("%s%s\n%s", out.Bad("failed"), line, strings.TrimLeft(o.Text, "\n"))
 	if o.Err != nil {
 		r.ui.PrintError(o.Err)
+	}
+	if strings.Contains(o.Text, "hint: ") || s.Hint != "" {
+		err = errors.Join(err, out.Say("%s", out.Faint("A command in a hint is meant for the container, not for this machine.")))
 	}
 	if s.NeedsNetwork {
 		err = errors.Join(err, out.Printf("\n"), out.Say("This step needs a network, and the test has none. Add --network, or leave that part out with: when = !host.test"))

@@ -3,11 +3,11 @@ package testcmd
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"golem/commands/internal/sandbox"
 	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
 )
@@ -24,6 +24,7 @@ const (
 	needsMachine   = "the unit cannot run in a container"
 	needsContainer = "a skipped container may be needed"
 	bindsJournal   = "the journal belongs to the container's machine id"
+	needsTrigger   = "a skipped glyph triggers the command"
 	isMonitor      = "a monitor check watches a real host"
 )
 
@@ -39,27 +40,26 @@ var clientKinds = []string{"command", "process", "database", "database_user"}
 // kernelFiles configure the kernel, the disks or the boot. In a container they never take effect, or they stall the boot.
 var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl|modules-load|modprobe)\.d/.*|default/grub(\.d/.*)?)$`)
 
-// localPort matches a port of this host in a URL or an address. publishedPort matches one in a container's ports.
-var (
-	localPort     = pattern.Of(`(?:127\.0\.0\.1|localhost|\[::1\]):(\d+)`)
-	publishedPort = pattern.Of(`(\d+):\d+(?:[^:\d]|$)`)
-)
-
 // A skipper removes glyphs and checks from a scroll, leaf by leaf.
 type skipper struct {
-	skipped    []skipped
-	incomplete map[string]bool // the leaves that lack a container, or need such a leaf
-	deadPorts  map[string]bool // the ports that the skipped containers would publish
+	skipped     []skipped
+	keys        []scrolls.Key   // of the skipped glyphs
+	incomplete  map[string]bool // the leaves that lack a container, or need such a leaf
+	lacksServer bool            // a container was skipped, so any later check of a port may be meant for it
 }
 
 // removeUnsupported removes the glyphs that a container cannot hold, the programs and checks that may depend on a skipped
 // container, and the monitor checks.
 func removeUnsupported(scroll *scrolls.Scroll) []skipped {
-	s := &skipper{incomplete: map[string]bool{}, deadPorts: map[string]bool{}}
+	s := &skipper{incomplete: map[string]bool{}}
 	for _, leaf := range scroll.Leaves {
 		s.incomplete[leaf.Path] = slices.ContainsFunc(leaf.Needs, func(path string) bool { return s.incomplete[path] })
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool {
-			return s.record(g.Key.Typed(), s.whySkipGlyph(leaf, g))
+			isSkipped := s.record(g.Key.Typed(), s.whySkipGlyph(leaf, g))
+			if isSkipped {
+				s.keys = append(s.keys, g.Key)
+			}
+			return isSkipped
 		})
 		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *scrolls.Glyph) bool {
 			return s.record(fmt.Sprintf("check %q", cmp.Or(checks.Description(g), checks.Text(g))), s.whySkipCheck(leaf, g))
@@ -77,13 +77,9 @@ func (s *skipper) record(name, reason string) bool {
 }
 
 func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
-	isContainer := g.Kind == "container" || g.Kind == "compose"
-	if isContainer {
-		for _, port := range portsIn(g, publishedPort()) {
-			s.deadPorts[port] = true
-		}
+	if g.Kind == "container" || g.Kind == "compose" {
+		s.incomplete[leaf.Path], s.lacksServer = true, true
 	}
-	s.incomplete[leaf.Path] = s.incomplete[leaf.Path] || isContainer || s.usesDeadPort(g)
 	switch {
 	case unsupportedKinds[g.Kind] != "":
 		return unsupportedKinds[g.Kind]
@@ -93,6 +89,8 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return bindsJournal
 	case g.Kind == "service" && isUnavailable(g.Key.Parts()[0]):
 		return needsMachine
+	case slices.ContainsFunc(s.keys, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")}.Matches):
+		return needsTrigger
 	case s.incomplete[leaf.Path] && slices.Contains(clientKinds, g.Kind):
 		return needsContainer
 	}
@@ -100,26 +98,16 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 }
 
 func (s *skipper) whySkipCheck(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
+	asksPort := g.Kind == "http" || g.Kind == "tcp"
 	switch {
 	case checks.IsMonitor(g):
 		return isMonitor
 	case isUnavailable(text(g, "unit")):
 		return needsMachine
-	case s.incomplete[leaf.Path] || s.usesDeadPort(g):
+	case s.incomplete[leaf.Path] || (s.lacksServer && asksPort):
 		return needsContainer
 	}
 	return ""
-}
-
-func (s *skipper) usesDeadPort(g *scrolls.Glyph) bool {
-	return len(s.deadPorts) > 0 && slices.ContainsFunc(portsIn(g, localPort()), func(port string) bool { return s.deadPorts[port] })
-}
-
-func portsIn(g *scrolls.Glyph, port *regexp.Regexp) (ports []string) {
-	for _, match := range port.FindAllStringSubmatch(fmt.Sprint(g.Attrs), -1) {
-		ports = append(ports, match[1])
-	}
-	return ports
 }
 
 func isUnavailable(unit string) bool {

@@ -22,6 +22,9 @@ func loadText(t *testing.T, text string) *scrolls.Scroll {
 
 func TestOnlyWhatMayNeedASkippedContainerIsSkippedWithIt(t *testing.T) {
 	scroll := loadText(t, `
+scroll "first" {
+  check "tcp" { address = "127.0.0.1:80" }
+}
 scroll "app" {
   command "before" { run = ["true"] }
   container "app" {
@@ -42,7 +45,6 @@ scroll "other" {
   file "/etc/sysctl.d/50.conf" { content = "" }
   service "chrony" { state = "running" }
   command "other" { run = ["true"] }
-  check "tcp" { address = "127.0.0.1:80" }
 }`)
 	skipped := removeUnsupported(scroll)
 	var left []string
@@ -54,7 +56,7 @@ scroll "other" {
 			left = append(left, text(g, "address"))
 		}
 	}
-	if want := []string{"command:before", "file:/etc/proxy", "command:other", "127.0.0.1:80"}; !slices.Equal(left, want) || len(skipped) != 6 {
+	if want := []string{"127.0.0.1:80", "command:before", "file:/etc/proxy", "command:other"}; !slices.Equal(left, want) || len(skipped) != 6 {
 		t.Errorf("%q are left, want %q; skipped: %q", left, want, skipped)
 	}
 }

@@ -153,6 +153,9 @@ func (t *test) providePackages(ctx context.Context) (outcome, error) {
 			continue
 		}
 		scroll, err := t.session.Load(ctx, v.load)
+		if err == nil {
+			err = t.container.MakeDirs(ctx, v.mountPoints) // a plain directory stands in for each skipped mount
+		}
 		if err != nil {
 			return outcome{}, err
 		}
@@ -241,17 +244,19 @@ func (t *test) check(ctx context.Context) (outcome, error) {
 	if t.revision == 0 {
 		return passed("nothing was applied"), nil
 	}
-	for attempt := 0; ; attempt++ {
-		r := t.session.Run(ctx, nil, "check")
-		if r.Succeeded || r.Err != nil || attempt == len(checkPauses) {
-			return judge(r, "no check fails", "a check fails"), nil
-		}
+	var r fleet.Result
+	// The first pause lets a process crash that does not survive its start. The next plan then shows it.
+	for _, pause := range append([]time.Duration{t.current.staysUp}, checkPauses...) {
 		select {
 		case <-ctx.Done():
 			return outcome{}, ctx.Err()
-		case <-time.After(checkPauses[attempt]):
+		case <-time.After(pause):
+		}
+		if r = t.session.Run(ctx, nil, "check"); r.Succeeded || r.Err != nil {
+			break
 		}
 	}
+	return judge(r, "no check fails", "a check fails"), nil
 }
 
 func (t *test) rollback(ctx context.Context) (outcome, error) {

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
@@ -28,10 +30,33 @@ type version struct {
 	keepsProtect bool
 
 	// The latest load sets these fields.
+	summary
+	skipped []skipped
+}
+
+// A summary has the facts about a loaded scroll that the steps need.
+type summary struct {
 	name, source, dir string
 	ignoredChecks     []string
+	mountPoints       []string
 	isProtected       bool
-	skipped           []skipped
+	staysUp           time.Duration // the longest stays_up of a leaf with a process
+}
+
+func summarize(scroll *scrolls.Scroll) summary {
+	s := summary{name: scroll.Name, source: scroll.Source, dir: scroll.Dir, ignoredChecks: scroll.Policies[""].IgnoredChecks()}
+	for _, leaf := range scroll.Leaves {
+		for _, g := range leaf.Glyphs {
+			s.isProtected = s.isProtected || g.Protect
+			if g.Kind == "mount" && text(g, "ensure") != "absent" {
+				s.mountPoints = append(s.mountPoints, text(g, "path"))
+			}
+			if g.Kind == "process" {
+				s.staysUp = max(s.staysUp, leaf.Policy.UpTime())
+			}
+		}
+	}
+	return s
 }
 
 func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool) (*version, error) {
@@ -74,7 +99,7 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 	o.Read, o.DefaultName, o.Facts = r.ReadData, nil, maps.Clone(r.Facts)
 	o.Facts["test"] = true // also if the scroll has deleted the container's marker
 	if !v.hasNetwork {
-		o.Facts["address"], o.Facts["interface"] = sandbox.OfflineAddress, "lo"
+		o.Facts["address"], o.Facts["interface"] = sandbox.OfflineAddress, sandbox.OfflineInterface
 	}
 	var missing []skipped
 	o.Placeholder = func(variable string) string {
@@ -95,15 +120,13 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 	if err != nil {
 		return nil, err
 	}
-	v.skipped = append(append(missing, modules...), removeUnsupported(scroll)...)
-	v.name, v.source, v.dir, v.ignoredChecks = scroll.Name, scroll.Source, scroll.Dir, scroll.Policies[""].IgnoredChecks()
-	if v.successor != nil { // the host must take both versions for one scroll
-		scroll.Source, scroll.Dir = v.successor.source, v.successor.dir
-	}
-	v.isProtected = false
 	for _, g := range scroll.Glyphs() {
 		g.Protect = g.Protect && v.keepsProtect
-		v.isProtected = v.isProtected || g.Protect
+	}
+	v.summary = summarize(scroll)
+	v.skipped = slices.Concat(missing, modules, removeUnsupported(scroll))
+	if v.successor != nil { // the host must take both versions for one scroll
+		scroll.Source, scroll.Dir = v.successor.source, v.successor.dir
 	}
 	return scroll, nil
 }
