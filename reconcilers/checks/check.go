@@ -404,7 +404,7 @@ func tryUnit(ctx context.Context, w *port.World, id string, duration time.Durati
 		case waited >= duration:
 			return nil
 		}
-		if err := w.Host.Wait(ctx, systemd.LookEvery); err != nil {
+		if err := w.Host.Wait(ctx, min(systemd.LookEvery, duration-waited)); err != nil {
 			return err
 		}
 	}

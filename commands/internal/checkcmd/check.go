@@ -31,7 +31,7 @@ func Command() *command.Spec {
 	var opts options
 	return &command.Spec{
 		Name: "check", Usage: "run the checks of the applied scrolls now", ArgsUsage: "[PATH]",
-		Description: "Tries each check once, and exits 3 if one fails. With PATH, it takes the checks\nof that scroll as it is written now.",
+		Description: "Runs the checks side by side, and exits 3 if one fails. With PATH, it takes the\nchecks of that scroll as it is written now.",
 		Flags:       []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.host, "host", "add the built-in checks of the host")},
 		Prepare: func(env *command.Env) error {
 			env.Spec.TakesScroll = env.Args.Present() // without a path, the checks come from the journal
@@ -143,22 +143,6 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 	return units, cmp.Or(err, policyErr, ownersErr)
 }
 
-// RunChecks runs each check of a scroll once, and checks its containers. It stops early if ctx is cancelled.
-func RunChecks(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, scroll *scrolls.Scroll) (results []Result) {
-	for _, leaf := range scroll.Leaves {
-		w.Timeout = cmp.Or(leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
-		for _, g := range leaf.Checks {
-			if ctx.Err() != nil {
-				return results
-			}
-			r := runCheck(ctx, env, w, g)
-			r.Name, r.Leaf = scroll.Name, leaf.Path
-			results = append(results, r)
-		}
-	}
-	return append(results, checkGlyphs(ctx, env, w, snap, scroll)...)
-}
-
 // checkGlyphs checks the health of a scroll's applied containers and compose projects. Each check has its glyph's key as its name.
 func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, scroll *scrolls.Scroll) (results []Result) {
 	readIgnored := sync.OnceValues(func() ([]string, error) { return IgnoredChecks(env, []*scrolls.Scroll{scroll}) })
@@ -184,19 +168,6 @@ func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *sta
 		results = append(results, r)
 	}
 	return results
-}
-
-func runCheck(ctx context.Context, env *command.Env, w *port.World, g *scrolls.Glyph) Result {
-	r := Result{Check: env.Host.Secrets.Redact(checks.Text(g)), Description: env.Host.Secrets.Redact(checks.Description(g)), Outcome: Passed}
-	if !checks.CanRun(env.Host, g) {
-		r.Outcome = Skipped
-	} else if err := checks.Run(ctx, w, g); err != nil {
-		if failed, ok := errors.AsType[*checks.Error](err); ok {
-			failed.Description = "" // the result has the description already
-		}
-		r.Outcome, r.Cause = Failed, env.Host.Secrets.RedactMessage(err.Error())
-	}
-	return r
 }
 
 // scrollsToCheck returns the scroll named on the command line, or else the applied scrolls with their recorded checks.
