@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -117,7 +118,7 @@ func exists(h *host.Host, p string) (bool, error) {
 func askGuard(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) (bool, error) {
 	c, err := commandOf(ctx, w, g, attr)
 	if err == nil {
-		_, err = w.Host.Do(ctx, c)
+		err = runGuard(ctx, w, c)
 	}
 	var failed *host.CommandError
 	switch {
@@ -129,6 +130,19 @@ func askGuard(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string)
 		return false, nil
 	}
 	return false, &port.AttrError{Attr: attr, Summary: "Guard cannot be asked", Err: fmt.Errorf("ask `%s`: %w", attr, redacted(g, err))}
+}
+
+// runGuard runs a guard's program. A plan changes nothing, so it runs the equal guards of several commands only once.
+func runGuard(ctx context.Context, w *port.World, c host.Command) error {
+	run := sync.OnceValue(func() error {
+		_, err := w.Host.Do(ctx, c)
+		return err
+	})
+	if isPlan := w.Located && !w.Applying; isPlan {
+		key := fmt.Sprintf("guard %q %q %q %v %v %v", c.Argv, c.Env, c.Dir, c.As, c.Timeout, c.Secret)
+		return port.Remember(w, key, func() func() error { return run })()
+	}
+	return run()
 }
 
 // runAndCheck runs a command, and fails if `creates`, `unless` and `onlyif` would then run it again.
