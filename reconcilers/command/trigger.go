@@ -38,15 +38,18 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 
 // caveatOf returns the remark that follows the description of a triggered command, or "".
 func caveatOf(w *port.World, g *scrolls.Glyph) string {
-	isRollback := len(w.TakenBack) > 0
+	isRollback, isConditional := len(w.TakenBack) > 0, len(argumentsOf(g.Attrs).onlyIf) > 0
+	canBeUndone := hasUndo(g) || captures(g) || IsHandler(g)
 	switch {
 	case w.RollsBack && IsHandler(g):
 		return "it loads the restored files"
-	case hasUndo(g) || captures(g) || IsHandler(g):
+	case canBeUndone && isConditional:
+		return "only if needed"
+	case canBeUndone:
 		return ""
 	case !isRollback:
 		return "cannot be undone"
-	case len(argumentsOf(g.Attrs).onlyIf) > 0:
+	case isConditional:
 		return "only if needed; what it did before this rollback stays"
 	}
 	return "what it did before this rollback stays"
