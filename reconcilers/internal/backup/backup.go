@@ -223,5 +223,5 @@ func (b *backup) finish(ctx context.Context) error {
 	if searchErr := <-searched; searchErr != nil {
 		return errors.Join(err, failf("The backup was made, but the search for other data failed: %s.", causeOf(searchErr)))
 	}
-	return errors.Join(err, b.state.save(uncoveredFile, namesOf(uncovered)...))
+	return errors.Join(err, b.state.save(uncoveredFile, namesOf(uncovered)...), b.state.save(examplesFile, examplesOf(uncovered)...))
 }

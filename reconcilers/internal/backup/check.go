@@ -81,7 +81,7 @@ func (p *program) checkNotOverdue(ctx context.Context) error {
 // checkCovered reports the findings of the last backup's search that still hold. A whole new search would fail the run that
 // adds a server, as a worse host.
 func (p *program) checkCovered(ctx context.Context, all items) error {
-	names := p.state.lines(uncoveredFile)
+	names := unquoted(p.state.lines(uncoveredFile))
 	if len(names) == 0 {
 		return nil
 	}
@@ -89,20 +89,17 @@ func (p *program) checkCovered(ctx context.Context, all items) error {
 	if err != nil {
 		return err
 	}
-	s, err := p.newSearch(ctx, all, d, databases.Servers(ctx, p.world))
-	if err != nil {
-		return err
-	}
-	if err := s.repeat(ctx, names); err != nil || len(s.found) == 0 {
+	found, err := p.findAgain(ctx, all, d, names)
+	if err != nil || len(found) == 0 {
 		return err
 	}
 	var examples []string
-	for _, f := range s.found {
+	for _, f := range found {
 		if f.example != "" {
 			examples = append(examples, f.example+p.userOfVolume(ctx, f.name))
 		}
 	}
-	text := "No backup covers " + strings.Join(namesOf(s.found), ", ") + "."
+	text := "No backup covers " + strings.Join(namesOf(found), ", ") + "."
 	if len(examples) > 0 {
 		text += " That is data like " + strings.Join(examples, ", ") + "."
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -95,6 +96,9 @@ func (d *declared) add(ctx context.Context, h *host.Host, resource string, layer
 func trackedFiles(ctx context.Context, h *host.Host, dir string) []string {
 	var out host.Output
 	err := files.With(h, dir+"/.git", func(e files.Entry) (err error) {
+		if !e.Exists() {
+			return fs.ErrNotExist
+		}
 		out, err = h.Do(ctx, host.Command{ // as the owner, who controls the checkout's configuration
 			Argv: []string{"git", "--git-dir=" + e.Path, "--work-tree=" + dir, "ls-files", "-z"}, Env: []string{"HOME=/nonexistent"},
 			As: &host.Credentials{UID: int(e.Stat.Uid), GID: int(e.Stat.Gid)}, Timeout: host.QueryTimeout,

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -37,12 +38,31 @@ func namesOf(all []finding) (names []string) {
 	return names
 }
 
+func examplesOf(all []finding) (paths []string) {
+	for _, f := range all {
+		paths = append(paths, cmp.Or(f.example, host.Quoted(f.name)))
+	}
+	return paths
+}
+
+// unquoted reverses host.Quoted for each line.
+func unquoted(lines []string) (plain []string) {
+	for _, line := range lines {
+		if text, err := strconv.Unquote(line); err == nil {
+			line = text
+		}
+		plain = append(plain, line)
+	}
+	return plain
+}
+
 // A search looks for data on all local file systems. search_rules.go lists the files that are no data.
 type search struct {
 	*program
 	items    items
 	declared *declared
 	servers  []databases.Server
+	only     []string // if set, the search looks at no other files
 
 	skipped restic.Patterns
 	known   map[inode]bool    // the paths that are saved or ignored; a bind mount may show them in a second place
@@ -57,7 +77,7 @@ type inode struct{ device, number uint64 }
 func inodeOf(st *unix.Stat_t) inode { return inode{uint64(st.Dev), st.Ino} }
 
 func (p *program) findUncovered(ctx context.Context, all items, d *declared, servers []databases.Server) ([]finding, error) {
-	s, err := p.newSearch(ctx, all, d, servers)
+	s, err := p.newSearch(ctx, all, d, servers, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -79,15 +99,33 @@ func (p *program) findUncovered(ctx context.Context, all items, d *declared, ser
 	return s.found, nil
 }
 
+// findAgain returns those findings of the last search that still hold. While each place still has the file that the search
+// found there, it asks neither the database servers nor dpkg.
+func (p *program) findAgain(ctx context.Context, all items, d *declared, names []string) ([]finding, error) {
+	repeat := func(servers []databases.Server, only []string) ([]finding, error) {
+		s, err := p.newSearch(ctx, all, d, servers, only)
+		if err != nil {
+			return nil, err
+		}
+		err = s.repeat(ctx, names)
+		return s.found, err
+	}
+	examples := unquoted(p.state.lines(examplesFile))
+	hasDatabase := slices.ContainsFunc(names, func(name string) bool { return !path.IsAbs(name) })
+	if len(examples) == len(names) && !hasDatabase {
+		if found, err := repeat(nil, examples); err != nil || len(found) == len(names) {
+			return found, err
+		}
+	}
+	return repeat(databases.Servers(ctx, p.world), nil)
+}
+
 // repeat searches only the places of some earlier findings.
 func (s *search) repeat(ctx context.Context, names []string) error {
-	for i, name := range names {
-		if plain, err := strconv.Unquote(name); err == nil {
-			names[i] = plain
-		}
-		if database, isDatabase := strings.CutPrefix(names[i], "database:"); isDatabase {
+	for _, name := range names {
+		if database, isDatabase := strings.CutPrefix(name, "database:"); isDatabase {
 			s.addDatabase(database)
-		} else if err := s.walk(ctx, names[i]); err != nil {
+		} else if err := s.walk(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -95,9 +133,9 @@ func (s *search) repeat(ctx context.Context, names []string) error {
 	return nil
 }
 
-func (p *program) newSearch(ctx context.Context, all items, d *declared, servers []databases.Server) (*search, error) {
+func (p *program) newSearch(ctx context.Context, all items, d *declared, servers []databases.Server, only []string) (*search, error) {
 	s := &search{
-		program: p, items: all, declared: d, servers: servers, code: map[string]uint32{},
+		program: p, items: all, declared: d, servers: servers, only: only, code: map[string]uint32{},
 		known: map[inode]bool{}, seed: maphash.MakeSeed(), shipped: map[uint64]bool{},
 	}
 	journal := restic.Literal(strings.TrimSuffix(p.settings.keyFile, state.KeySuffix)) + "*"
@@ -126,6 +164,9 @@ func (p *program) newSearch(ctx context.Context, all items, d *declared, servers
 	}
 	for _, source := range d.sources {
 		s.addScroll(ctx, source)
+	}
+	if only != nil {
+		return s, nil // an earlier search found that no package has these files
 	}
 	return s, s.readPackages()
 }
@@ -204,7 +245,9 @@ func (s *search) walk(ctx context.Context, top string) error {
 		Skips: func(file string) bool {
 			isDone := slices.ContainsFunc(s.found, func(f finding) bool { return changeset.Within(file, f.name) && !isShared(f.name) })
 			isSystems := file != top && (s.mounts.IsForeign(file) || isSystemPath(file))
-			return isDone || isSystems || s.isAccountedFor(file)
+			isOffTheWay := s.only != nil && !slices.ContainsFunc(s.only, func(wanted string) bool { return changeset.Within(wanted, file) })
+			isNoCandidate := isDone || isSystems || isOffTheWay
+			return isNoCandidate || s.isAccountedFor(file)
 		},
 		Visit: func(e files.Entry) error {
 			if s.known[inodeOf(&e.Stat)] || (e.IsDir() && isCacheOrRepository(e)) {

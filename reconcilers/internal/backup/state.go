@@ -40,6 +40,7 @@ const (
 	damagedFile   = "damaged"   // the next backup must read the whole repository
 	stoppedFile   = "stopped"   // the units that must be started again; a job has such a file, too
 	uncoveredFile = "uncovered" // the result of the last search
+	examplesFile  = "examples"  // one file of each place that the last search found
 	baselineFile  = "baseline"  // the counts of each item's last good copy
 	nonemptyFile  = "nonempty"  // the paths and databases that had data; golem 1.2 has no other baseline
 	acceptedFile  = "accepted"  // the items whose losses the next backup accepts
