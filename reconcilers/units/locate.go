@@ -32,7 +32,7 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 		names = append(names, g.Resource)
 		c.revisions[g.Key] = g.Revision
 	}
-	found, err := systemd.FindAll(ctx, w, names...)
+	found, err := systemd.FindAll(ctx, w, slices.Concat(names, ledgerUnits(w))...) // Sweep then needs no query of its own
 	if err != nil {
 		return nil, nil, err
 	}

@@ -2,7 +2,7 @@ package units
 
 import (
 	"context"
-	"sort"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
@@ -20,19 +20,24 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	return append(turns, starts...), err
 }
 
-// sweepLedger plans to stop the units that started only as dependencies and are no longer needed. It forgets the units
-// that somebody else has started or stopped since. In a rollback, it also starts units that golem stopped.
-func sweepLedger(ctx context.Context, w *port.World) ([]*port.Turn, error) {
-	var ids []string
+// ledgerUnits returns the units that golem started or stopped for another unit's sake, sorted by name.
+func ledgerUnits(w *port.World) (ids []string) {
 	for _, line := range w.Ledger {
-		if line != nil && line.Sort == Sort && declaredState(w, line.Resource) == "" {
+		if line != nil && line.Sort == Sort {
 			ids = append(ids, line.Resource)
 		}
 	}
+	slices.Sort(ids)
+	return ids
+}
+
+// sweepLedger plans to stop the units that started only as dependencies and are no longer needed. It forgets the units
+// that somebody else has started or stopped since. In a rollback, it also starts units that golem stopped.
+func sweepLedger(ctx context.Context, w *port.World) ([]*port.Turn, error) {
+	ids := slices.DeleteFunc(ledgerUnits(w), func(id string) bool { return declaredState(w, id) != "" })
 	if len(ids) == 0 || !w.Host.Systemd() {
 		return nil, nil
 	}
-	sort.Strings(ids)
 	found, err := systemd.FindAll(ctx, w, ids...)
 	if err != nil {
 		return nil, err

@@ -76,6 +76,9 @@ func (c *postgresClient) psql(database string) host.Command {
 func (c *postgresClient) query(ctx context.Context, database, sql string, into any) error {
 	cmd := c.psql(database)
 	cmd.Stdin = []byte(sql)
+	if installed := glob(c.w, postgresClients); c.bin == "" && len(installed) == 1 {
+		cmd.Argv[0] = installed[0] // the psql in PATH is a Perl script, which takes longer to choose a version than the query takes
+	}
 	out, err := c.w.Host.Do(ctx, cmd)
 	if err != nil {
 		return c.explain(ctx, err)

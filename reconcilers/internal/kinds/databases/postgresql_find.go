@@ -22,6 +22,7 @@ const (
 	postgresSocket   = "/.s.PGSQL."
 	postgresClusters = "/etc/postgresql/*/*/postgresql.conf"
 	postgresPrograms = "/usr/lib/postgresql/*/bin/postgres"
+	postgresClients  = "/usr/lib/postgresql/*/bin/psql"
 )
 
 // glob lists the host's paths that match a pattern.
