@@ -34,6 +34,9 @@ locals {
   ])
   restart_on = concat(["command:${local.step}-switch"], local.shared_sources)
 
+  # A plan asks equal guards once. So if there is nothing to do, this one answers for all steps.
+  is_done = concat([local.release, "is-done"], local.has_spare ? ["next"] : [])
+
   php_sources = concat(formatlist("%s:/etc/php/**", local.kinds), [for name in var.packages : "apt:${name}" if startswith(name, "php")])
 }
 
@@ -56,9 +59,10 @@ command "migrate" {
   name         = "${local.step}-migrate"
   global       = true
   run          = [local.release, "migrate"]
+  unless       = local.is_done
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
-  triggered_by = local.sources
+  triggered_by = local.migration_sources
 }
 
 command "stage" {
@@ -69,6 +73,7 @@ command "stage" {
   global       = true
   run          = [local.release, "stage"]
   undo         = ["rm", "-f", "${local.dir}/next"]
+  unless       = local.is_done
   onlyif       = [local.release, "needs", "stage"]
   on_change    = "rerun"
   retry        = false
@@ -103,6 +108,7 @@ command "switch" {
   global       = true
   run          = [local.release, "switch"]
   undo         = [local.release, "remove"]
+  unless       = local.is_done
   onlyif       = [local.release, "needs", "switch"]
   on_change    = "rerun"
   retry        = false

@@ -6,6 +6,9 @@ locals {
   writable   = [for path in var.writable : trimsuffix(path, "/")]
   build_env  = nonsensitive(keys(var.build_env))
 
+  # A new version of the module's scripts migrates nothing, so its plan must not announce that.
+  migration_sources = concat([for key in local.sources : key if key != "file:${local.dir}/*"], ["file:${local.dir}/settings", "file:${local.dir}/*env"])
+
   # The commands of each step, as the end of its description.
   commands_of = {
     for step, commands in { build = var.build, migrate = var.migrate } :

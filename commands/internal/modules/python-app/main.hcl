@@ -23,6 +23,9 @@ locals {
   workers = { for name, worker in var.workers : name => worker if data.command.read-only.stdout == "" }
   jobs    = { for name, job in var.jobs : name => job if data.command.read-only.stdout == "" }
 
+  # A plan asks equal guards once. So if there is nothing to do, this one answers for all steps.
+  is_done = [local.release, "is-done"]
+
   # The steps of a release are commands. They run when the code or the module's own files change.
   step     = "python-app-${var.name}"
   code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
@@ -178,9 +181,10 @@ command "migrate" {
   name         = "${local.step}-migrate"
   global       = true
   run          = [local.release, "migrate"]
+  unless       = local.is_done
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
-  triggered_by = local.sources
+  triggered_by = local.migration_sources
 }
 
 command "switch" {
@@ -190,6 +194,7 @@ command "switch" {
   global       = true
   run          = [local.release, "switch"]
   undo         = [local.release, "remove"]
+  unless       = local.is_done
   onlyif       = [local.release, "needs", "switch"]
   on_change    = "rerun"
   retry        = false

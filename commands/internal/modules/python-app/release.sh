@@ -4,6 +4,7 @@
 #   release build | migrate | switch    does this step and those before it, unless they are done
 #   release stage                       does the steps before the switch, and points "next" at the release, for a spare instance
 #   release needs STEP                  exits 0 if migrate, stage or switch has work to do
+#   release is-done [next]              exits 0 if no step has work to do; with "next", that includes stage
 #   release link [next]                 points "current" or "next" at the release, if that is ready
 #   release run PROGRAM [ARGUMENT...]   runs a program as the application
 #   release remove                      deletes all releases
@@ -21,6 +22,7 @@ files=() build_env=() # the settings omit empty lists
 . ./settings
 . ./paths
 source=/srv/$name
+cache=/run/golem-release-$name
 
 # The modules python-app and app share this script.
 is_python() { [[ -v requirements ]]; }
@@ -51,6 +53,26 @@ describe_release() {
   find_copied -type f -exec cksum {} + | LC_ALL=C sort
 }
 
+# describe_metadata opens no file. Its output changes whenever that of describe_release may: no program can set a file's ctime.
+describe_metadata() {
+  local inputs=(release settings env "${files[@]/#/files/}")
+  ((${#build_env[@]} == 0)) || inputs+=(build-env)
+  ! is_python || inputs+=(/usr/bin/python3)
+  stat -Lc '%n %i %s %.9Z' "${inputs[@]}"
+  cd "$source"
+  find_linked -print0 -o -type d -printf '%p %m %G\0' -o -printf '%p %i %s %T@ %C@\0'
+}
+
+# find_digests sets code_digest and env_digest. It reads the code only if the cache is of other metadata, or is missing.
+find_digests() {
+  local metadata cached=
+  metadata=$(describe_metadata | digest)
+  if [ -e "$cache" ] && read -r code_digest env_digest cached <"$cache" && [ "$cached" = "$metadata" ]; then return 0; fi
+  code_digest=$(describe_release | digest)
+  env_digest=$(digest <./env)
+  (umask 077 && echo "$code_digest $env_digest $metadata" >"$cache") 2>/dev/null || true # /run may be full
+}
+
 find_commit() {
   head=
   [ ! -f "$source/.git/HEAD" ] || read -r head <"$source/.git/HEAD"
@@ -61,9 +83,9 @@ find_commit() {
 
 find_release() {
   find_commit
-  id=$commit-$(describe_release | digest)
+  find_digests
+  id=$commit-$code_digest
   release=$dir/releases/$id
-  env_digest=$(digest <./env)
   migration="$id $env_digest" # a new env may name another database, so it counts as a new migration
 }
 
@@ -253,7 +275,10 @@ is_tested() { has_line "$release/tested" "$env_digest"; }
 
 is_ready() { is_built && is_tested && is_migrated; }
 is_staged() { [ next -ef "$release" ] && is_ready; }
-is_switched() { [ current -ef "$release" ] && is_ready && [ "$(tail -n 1 history)" = "$id" ]; }
+is_switched() { [ current -ef "$release" ] && is_ready && [[ -e history && $'\n'$(<history) = *$'\n'"$id" ]]; }
+
+# lists_commit FILE fails for a new commit. Such a commit needs each step, so its code need not be read.
+lists_commit() { find_commit && [[ -e $1 && $(<"$1") = *"$commit"-* ]]; }
 
 link() {
   [ ! "$1" -ef "$release" ] || return 0
@@ -300,9 +325,8 @@ migrate | stage | switch)
   ;;
 "needs migrate" | "needs stage" | "needs switch")
   trap 'exit 0' EXIT # after an error, too: the step then says what is wrong
-  find_commit
   [ "$2" = switch ] && list=history || list=migrated
-  [[ -e $list && $(<"$list") = *"$commit"-* ]] || exit # a new commit needs the step, so the code need not be read
+  lists_commit "$list" || exit
   find_release
   trap - EXIT
   case $2 in
@@ -310,6 +334,11 @@ migrate | stage | switch)
   stage) ! is_staged ;;
   switch) ! is_switched ;;
   esac
+  ;;
+is-done | "is-done next")
+  lists_commit history
+  find_release
+  is_switched && { (($# == 1)) || is_staged; }
   ;;
 link | "link next")
   find_release
@@ -321,7 +350,7 @@ link | "link next")
   ;;
 remove)
   [ ! -L venv ] || rm venv
-  rm -rf next current current.[0-9]* history{,.new} migrated{,.new} releases venvs
+  rm -rf next current current.[0-9]* history{,.new} migrated{,.new} releases venvs "$cache"
   ;;
 *) fail "usage: $name-run PROGRAM [ARGUMENT...]" ;;
 esac
