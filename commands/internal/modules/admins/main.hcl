@@ -17,7 +17,7 @@ file "/etc/sudoers.d/50-admins" {
 }
 
 data "command" "leavers" {
-  run     = concat(["sh", "-c", "for name; do getent passwd $name; done | cut -d: -f1", "sh"], tolist(var.leavers))
+  run     = concat(["sh", "-c", "for name; do ! entry=$(getent passwd $name) || echo $${entry%%:*}; done", "sh"], tolist(var.leavers))
   default = ""
 }
 
@@ -69,7 +69,7 @@ check "command" {
 
 # Without PAM, sshd takes an account that has no password for locked, and refuses its keys, too.
 data "command" "sshd" {
-  run     = ["sh", "-c", "sshd -T 2>/dev/null | grep -x 'usepam no' || true"]
+  run     = ["sh", "-c", "case $(sshd -T 2>/dev/null) in *'usepam no'*) echo usepam no; esac"]
   default = ""
 }
 

@@ -12,6 +12,7 @@ set -eu
 export LC_ALL=C
 rules=/etc/golem-firewall.nft
 loaded=/run/golem-firewall.nft
+list='nft --stateless list table inet golem'
 
 fail() {
 	echo "$*" >&2
@@ -35,6 +36,9 @@ ssh_addresses() {
 
 ssh_ports() { ssh_addresses | grep -vE '^(127\.|\[::1\])' | sed -n 's/.*:\([0-9][0-9]*\).*/\1/p' | sort -u; }
 
+# checksum prints a comment that identifies the table as it is now. It fails without a table.
+checksum() { listing=$($list 2>/dev/null) && echo "# $(printf %s "$listing" | sha256sum)"; }
+
 load() {
 	umask 077
 	exec 9>>"$loaded"
@@ -42,12 +46,13 @@ load() {
 	mkdir -p -m 755 /run/sshd # sshd -T needs it
 	elements=$(ssh_ports | sed 's/.*/add element inet golem ssh { & }/')
 	printf 'include "%s"\n%s\n' "$rules" "$elements" | nft --file -
-	printf '%s\n' "$(cat "$rules")" "$elements" >"$loaded"
+	printf '%s\n' "$(checksum)" "$(cat "$rules")" "$elements" >"$loaded"
 }
 
 # Each version of nft prints rules in its own way. So check loads them into an empty network namespace, and compares two listings.
+# That is not needed while the table has the checksum of its last load.
 check() {
-	list='nft --stateless list table inet golem'
+	if [ -s "$loaded" ] && read -r first <"$loaded" && now=$(checksum) && [ "$now" = "$first" ]; then return 0; fi
 	if [ -s "$loaded" ]; then
 		exec 9<"$loaded"
 		flock --shared 9

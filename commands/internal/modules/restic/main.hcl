@@ -3,7 +3,7 @@ data "secret" "restic-fingerprint" {}
 
 # This text is empty once the host has its data.
 data "command" "restore" {
-  run     = ["sh", "-c", "test -e $0/series || echo this host is new to the repository; cat $0/pending/*/description 2>/dev/null | sort -u", "/var/lib/golem-restic"]
+  run     = ["sh", "-c", "test -e $0/series || echo this host is new to the repository; set -- $0/pending/*/description; ! test -e $1 || sort -u $@", "/var/lib/golem-restic"]
   default = ""
 }
 

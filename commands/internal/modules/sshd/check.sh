@@ -32,15 +32,14 @@ fail() {
 	refuse "$@"
 }
 
-# settings [OPTION...] prints sshd's settings as they are with the $new text in place of the drop-in.
+# settings [OPTION...] prints sshd's settings as they are with the $new text in place of the drop-in, which line $at includes.
 settings() {
-	at=$(grep -n -m1 "$include" "$main" | cut -d: -f1)
 	{
 		head -n $((at - 1)) "$main"
 		printf '%s\n' "$drop_ins"/*.conf "$drop_in" | sort -u | while read -r file; do
 			if [ "$file" = "$drop_in" ]; then printf '%s\n' "$new"; else printf 'Include "%s"\n' "$file"; fi
 		done
-		tail -n "+$at" "$main" | sed "\\|$include|d"
+		sed "1,${at}d; \\|$include|d" "$main"
 	} | sshd -T -f /dev/stdin "$@"
 }
 
@@ -161,19 +160,20 @@ if [ "${1:-}" = --foresee ]; then
 	fi
 else
 	new=$(cat "${1:-$drop_in}")
-	mkdir -p -m 755 /run/sshd # under ssh.socket it is missing until the first login
+	[ -d /run/sshd ] || mkdir -p -m 755 /run/sshd # under ssh.socket it is missing until the first login
 fi
 
 command -v sshd >/dev/null || fail 'sshd is not installed. Declare apt "openssh-server" above this module.'
-grep -q "$include" "$main" || fail "$main does not read drop-ins. Make this its first line: Include $drop_ins/*.conf"
+at=$(grep -n -m1 "$include" "$main") || fail "$main does not read drop-ins. Make this its first line: Include $drop_ins/*.conf"
+at=${at%%:*}
 
 config=$(settings)
 config=$(printf '%s\n' "$config" | sed 's/without-password/prohibit-password/')
 while read -r line; do
 	case $line in '#'* | '') continue ;; esac
-	printf '%s\n' "$config" | grep -qixF "$line" || fail "An earlier line in $main or $drop_ins overrides \"$line\". Remove that line."
+	fail "An earlier line in $main or $drop_ins overrides \"$line\". Remove that line."
 done <<EOF
-$new
+$(printf '%s\n' "$new" | grep -vixF "$config")
 EOF
 port=$(printf '%s\n' "$new" | sed -n 's/^Port //p')
 
