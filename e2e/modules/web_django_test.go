@@ -276,6 +276,7 @@ func bootReleasedShop(t *testing.T) (*djangoShop, []string) {
 	machine.NeedCommit(t, released)
 	inputs := []string{`env = { DATABASE_URL = scroll.database.url, UPLOADS = "media" }`, `before_start = [["python", "manage.py", "migrate"]]`}
 	s.declare("app", inputs...)
+	s.Must("rm", machine.Site+"/modules/python-app/common.hcl")
 	for _, name := range []string{"main.hcl", "variables.hcl", "make-venv.sh"} {
 		text, err := machine.OfHistory("show", released+":commands/internal/modules/python-app/"+name).Output()
 		s.Check(err)
