@@ -7,6 +7,7 @@
 //
 // BENCH=growth measures only many leaves on one file, and many hosts (growth.go), and BENCH=health only the built-in checks.
 // BENCH=daily measures only the real server beside golem 1.1.0, and --on beside ssh (daily.go).
+// BENCH=modules measures only a server of eight modules, beside golem 1.2.0 (modules.go).
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
 // the start, booted.go packages, units and --on. goals.go has the table of single figures.
@@ -110,11 +111,13 @@ func report(golem string) error {
 	}
 	fmt.Printf("Linux %s, %d processors, %s, %s.\n\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
 	only := os.Getenv("BENCH")
-	for _, part := range []struct {
+	type section struct {
 		name  string
 		table func() (string, error)
-	}{
+	}
+	parts := []section{
 		{"server", serverTable},
+		{"modules", modulesTable},
 		{"daily", dailyTable},
 		{"lists", listsTable},
 		{"purge", purgeTable},
@@ -126,8 +129,10 @@ func report(golem string) error {
 		{"load", func() (string, error) { return loadTable(golem) }},
 		{"sandbox", sandboxTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},
-	} {
-		if slices.Contains([]string{"daily", "lists", "purge", "upgrade", "health", "release", "backup", "compose", "load", "sandbox", "growth"}, only) && part.name != only {
+	}
+	isOnePart := slices.ContainsFunc(parts, func(part section) bool { return part.name == only })
+	for _, part := range parts {
+		if isOnePart && part.name != only {
 			continue
 		}
 		text, err := part.table()
