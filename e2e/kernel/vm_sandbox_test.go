@@ -17,9 +17,9 @@ func TestGolemTestWorksWithCgroupsV2(t *testing.T) {
 	v := bootVMWith(t, installsPodman)
 	v.declare(`process "idle" {
   command  = ["sleep", "infinity"]
-  settings = { ProtectSystem = "strict", MemoryMax = "50M" }
+  settings = { ProtectSystem = "strict", MemoryHigh = "50M" }
 }
-check "command" { run = ["grep", "-x", "52428800", "/sys/fs/cgroup/system.slice/idle.service/memory.max"] }`)
+check "command" { run = ["grep", "-x", "52428800", "/sys/fs/cgroup/system.slice/idle.service/memory.high"] }`)
 	out := v.sh(`systemctl unmask systemd-logind; systemctl start systemd-logind user@1000; cp ` + machine.Site + `/main.hcl /home/dev
 runuser -l dev -c 'export XDG_RUNTIME_DIR=/run/user/1000 STORAGE_DRIVER=overlay; podman import -q /srv/debian.tar debian &&
 podman info --format "{{.Host.CgroupsVersion}} {{.Host.CgroupManager}} {{.Host.OCIRuntime.Name}}" && golem test --image localhost/debian'`)

@@ -47,14 +47,14 @@ file "/etc/nginx/conf.d/site.conf" { content = "server { listen 8080; }\n" }`)
 	})
 }
 
-// signalDuringApply starts a test whose apply never ends, and signals golem once that apply runs.
+// signalDuringApply starts a test whose apply never ends, and signals golem twice while that apply runs.
 func (w workstation) signalDuringApply(signal string, code int, meanwhile string) {
 	w.T.Helper()
 	w.write("endless.hcl", hurried+`command "wait" { run = ["sleep", "4711"] }`)
 	w.exits(code, `env --default-signal `+golemTest+` endless.hcl &
 until pgrep -f '^[a-z/]*sleep 4711'; do kill -0 $!; sleep .2; done
 `+meanwhile+`
-kill -`+signal+` $!; wait $!`)
+kill -`+signal+` $!; sleep .05; kill -`+signal+` $! || true; wait $!`)
 }
 
 func TestTheStepsOfATest(t *testing.T) {

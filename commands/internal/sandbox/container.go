@@ -117,16 +117,15 @@ func (c *Container) bootHint(err error) string {
 	return "check that podman can run a container here: podman run --rm " + c.image + " true"
 }
 
-// Restart shuts the container down, within five minutes, and boots it again. It returns the units that have failed,
-// except for those that also failed in the first boot.
-func (c *Container) Restart(ctx context.Context) (failed []string, err error) {
+// Restart shuts the container down, within five minutes, and boots it again.
+func (c *Container) Restart(ctx context.Context) error {
 	if _, err := c.podman.run(ctx, "stop", "--time", "300", c.Name); err != nil {
-		return nil, fmt.Errorf("stop the container: %w", err)
+		return fmt.Errorf("stop the container: %w", err)
 	}
-	if failed, err = c.start(ctx); err != nil {
-		return nil, fmt.Errorf("boot the container again: %w", err)
+	if _, err := c.start(ctx); err != nil {
+		return fmt.Errorf("boot the container again: %w", err)
 	}
-	return slices.DeleteFunc(failed, func(unit string) bool { return slices.Contains(c.failedAtBoot, unit) }), nil
+	return nil
 }
 
 // awaitBootScript waits until systemd has started all units, and prints those that failed.
@@ -166,11 +165,6 @@ func (c *Container) MakeDirs(ctx context.Context, dirs []string) error {
 		return fmt.Errorf("create directories in the container: %w", err)
 	}
 	return nil
-}
-
-// UnitLog returns the last lines that a unit has logged.
-func (c *Container) UnitLog(ctx context.Context, unit string) (string, error) {
-	return c.podman.run(ctx, "exec", c.Name, "journalctl", "--quiet", "--output=cat", "--lines=8", "--unit="+unit)
 }
 
 // shell runs one of this package's scripts in the container.

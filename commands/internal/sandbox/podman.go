@@ -4,6 +4,7 @@
 //   - image.go builds golem's image once from a Debian image, with image.sh.
 //   - container.go boots, restarts and removes the container. boot.sh is its first process, and cgroup.go helps root.
 //   - packages.go downloads packages into a volume, with download.sh, and offers them to apt, with sources.sh.
+//   - units.go finds the units that do not survive the restart.
 //   - lease.go removes the containers of killed tests.
 //
 // The test's container runs in a user namespace. Two helper containers build the image and download packages: they share

@@ -1,13 +1,13 @@
 package testcmd
 
 import (
-	"bytes"
 	"fmt"
 	"path"
 	"path/filepath"
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // outwardModules are golem's modules that talk to other servers. A copy may have any name, so golem knows it by a file
@@ -17,6 +17,9 @@ var outwardModules = []struct{ name, file, onServer, inTest string }{
 	{"certificate", "/etc/certificates/*/manage", "order a certificate", "no certificate is ordered; the self-signed one stays"},
 	{"pull", "/etc/default/golem-pull", "pull your scroll and apply it", "no scroll is pulled"},
 }
+
+// readsHostTest matches host.test, but not in a comment or as the end of a domain.
+var readsHostTest = pattern.Of(`(?m)^[^#\n]*[\s!({]host\.test\b`)
 
 // checkModules names the work that the scroll's copies of outwardModules leave out in a test. In a test with a network,
 // it refuses a copy that does not know host.test.
@@ -28,7 +31,7 @@ func checkModules(scroll *scrolls.Scroll, hasNetwork bool) (all []skipped, err e
 				continue
 			}
 			source, dir := scroll.Files[g.At.Filename], filepath.Dir(g.At.Filename)
-			if source != nil && bytes.Contains(source.Bytes, []byte("host.test")) {
+			if source != nil && readsHostTest().Match(source.Bytes) {
 				all = append(all, skipped{Name: "module " + module.name, Reason: module.inTest})
 			} else if hasNetwork {
 				return nil, port.WithHint(

@@ -8,7 +8,7 @@ import (
 func TestACopyThatDoesNotKnowHostTestIsRefusedOnlyWithANetwork(t *testing.T) {
 	for _, module := range outwardModules {
 		file := `file "` + strings.ReplaceAll(module.file, "*", "shop") + `" `
-		old, updated := loadText(t, file+`{ content = "" }`), loadText(t, file+`{ content = host.test }`)
+		old, updated := loadText(t, file+`{ content = "myhost.test" } # host.test`), loadText(t, file+`{ content = host.test }`)
 		if _, err := checkModules(old, true); err == nil {
 			t.Errorf("an old copy of %s gets a network", module.name)
 		}

@@ -22,11 +22,12 @@ import (
 
 // A test tries one scroll in one container.
 type test struct {
-	env     *command.Env
-	opts    *options
-	current *version
-	commit  fleet.Commit // zero without --from
-	earlier *version     // nil without --from
+	env      *command.Env
+	opts     *options
+	current  *version
+	commit   fleet.Commit // zero without --from
+	untested []skipped    // the other hosts with this scroll
+	earlier  *version     // nil without --from
 
 	container *sandbox.Container
 	session   *fleet.Session
@@ -97,7 +98,7 @@ func (t *test) run(ctx context.Context, podman *sandbox.Podman) (err error) {
 	if err != nil {
 		return err
 	}
-	return t.report.finish(t.current.skipped)
+	return t.report.finish(slices.Concat(t.current.skipped, t.untested))
 }
 
 // runSteps stops at the first step that fails.
@@ -227,26 +228,28 @@ func (t *test) wantEmptyPlan(v *version, otherwise string) func(context.Context)
 
 func (t *test) restart(ctx context.Context) (outcome, error) {
 	t.session.Disconnect()
-	failed, err := t.container.Restart(ctx)
+	if err := t.container.Restart(ctx); err != nil {
+		return outcome{fleet.Result{Err: err}, "the host does not boot"}, nil
+	}
+	failed, err := t.container.BrokenUnits(ctx, t.current.staysUp)
 	for _, unit := range failed {
 		if !checks.IsIgnored(t.current.ignoredChecks, "unit:"+unit) {
 			log, logErr := t.container.UnitLog(ctx, unit)
-			err = errors.Join(err, fmt.Errorf("start %s: the unit has failed\n%s", unit, log), logErr)
+			err = errors.Join(err, fmt.Errorf("start %s: the unit has failed, or keeps crashing\n%s", unit, log), logErr)
 		}
 	}
-	return judge(fleet.Result{Succeeded: err == nil, Err: err}, "no unit has failed", "the host does not boot cleanly"), nil
+	return judge(fleet.Result{Succeeded: err == nil, Err: err}, "no unit has failed", "a unit does not survive the restart"), nil
 }
 
-// checkPauses are the waits between attempts of the checks. A server may answer only some time after systemd has started it.
-var checkPauses = []time.Duration{time.Second / 2, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 30 * time.Second}
+// checkPauses are the waits before the attempts of the checks. A server may answer only some time after systemd has started it.
+var checkPauses = []time.Duration{0, time.Second / 2, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 30 * time.Second}
 
 func (t *test) check(ctx context.Context) (outcome, error) {
 	if t.revision == 0 {
 		return passed("nothing was applied"), nil
 	}
 	var r fleet.Result
-	// The first pause lets a process crash that does not survive its start. The next plan then shows it.
-	for _, pause := range append([]time.Duration{t.current.staysUp}, checkPauses...) {
+	for _, pause := range checkPauses {
 		select {
 		case <-ctx.Done():
 			return outcome{}, ctx.Err()

@@ -11,7 +11,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 
 	"github.com/urfave/cli/v3"
 
@@ -83,6 +86,10 @@ func (opts *options) run(ctx context.Context, env *command.Env) (err error) {
 		env.UI.Warn("warning: ", "with --network, the scroll's own commands and services can reach every server that this machine can. "+
 			"Encrypted variables are not loaded.")
 	}
+	// A second Ctrl-C would kill golem before it has removed the container.
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, syscall.SIGINT, syscall.SIGTERM)
+	defer signal.Stop(interrupts)
 	var reports []*report
 	for _, t := range tests {
 		if err := t.run(ctx, podman); err != nil {
@@ -109,7 +116,8 @@ func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, 
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(tests, func(t *test) bool { return t.current.path == current.path }) {
+		if i := slices.IndexFunc(tests, func(t *test) bool { return t.current.path == current.path }); i >= 0 {
+			tests[i].untested = append(tests[i].untested, skipped{"host " + member.Name, "other hosts of the scroll are tested only with --host"})
 			continue
 		}
 		t := &test{env: env, opts: opts, current: current}

@@ -16,6 +16,7 @@ import (
 	"golem/commands/internal/sandbox"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // A version is a host's scroll in the working directory, or in the commit of --from.
@@ -40,8 +41,10 @@ type summary struct {
 	ignoredChecks     []string
 	mountPoints       []string
 	isProtected       bool
-	staysUp           time.Duration // the longest stays_up of a leaf with a process
+	staysUp           time.Duration // the longest stays_up of a leaf that writes a service
 }
+
+var ownService = pattern.Of(`/systemd/system/.*\.service`)
 
 func summarize(scroll *scrolls.Scroll) summary {
 	s := summary{name: scroll.Name, source: scroll.Source, dir: scroll.Dir, ignoredChecks: scroll.Policies[""].IgnoredChecks()}
@@ -49,9 +52,9 @@ func summarize(scroll *scrolls.Scroll) summary {
 		for _, g := range leaf.Glyphs {
 			s.isProtected = s.isProtected || g.Protect
 			if g.Kind == "mount" && text(g, "ensure") != "absent" {
-				s.mountPoints = append(s.mountPoints, text(g, "path"))
+				s.mountPoints = append(s.mountPoints, g.Key.Parts()[0])
 			}
-			if g.Kind == "process" {
+			if g.Kind == "process" || ownService().MatchString(text(g, "path")) {
 				s.staysUp = max(s.staysUp, leaf.Policy.UpTime())
 			}
 		}
