@@ -22,6 +22,7 @@ linters:
         # What was only read, or was written and checked by other means, is closed on
         # the way out; strings.Builder never fails.
         - (*os.File).Close
+        - (*os.Root).Close
         - (io.Closer).Close
         - (io.ReadCloser).Close
         - (*golem/state.Journal).Close # closed a second time on the way out of an error
