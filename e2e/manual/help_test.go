@@ -53,7 +53,7 @@ func helpExamples(t *testing.T, name string) []string {
 
 // needsSystemd are examples of what only a live host can do.
 func needsSystemd(line string) bool {
-	live := []string{"--confirm-within", "--unconfirmed", "--scan", "--on ", "check --host", "golem try -- ", "golem try --user", "golem try --live", "golem upgrade", "golem restic"}
+	live := []string{"--confirm-within", "--unconfirmed", "--scan", "--on ", "check --host", "golem try -- ", "golem try --user", "golem try --live", "golem upgrade", "golem restic", "golem test"}
 	return slices.ContainsFunc(live, func(flag string) bool { return strings.Contains(line, flag) })
 }
 
