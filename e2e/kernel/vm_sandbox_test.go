@@ -19,7 +19,7 @@ func TestGolemTestWorksWithCgroupsV2(t *testing.T) {
   command  = ["sleep", "infinity"]
   settings = { ProtectSystem = "strict", MemoryHigh = "50M" }
 }
-check "command" { run = ["grep", "-x", "52428800", "/sys/fs/cgroup/system.slice/idle.service/memory.high"] }`)
+check "command" { run = ["sh", "-c", "cd /sys/fs/cgroup; grep -H ^ cgroup.[cps][oru]* /proc/self/cgroup >&2; grep -x 52428800 system.slice/idle.service/memory.high"] }`)
 	out := v.sh(`systemctl unmask systemd-logind; systemctl start systemd-logind user@1000; cp ` + machine.Site + `/main.hcl /home/dev
 runuser -l dev -c 'export XDG_RUNTIME_DIR=/run/user/1000 STORAGE_DRIVER=overlay; podman import -q /srv/debian.tar debian &&
 podman info --format "{{.Host.CgroupsVersion}} {{.Host.CgroupManager}} {{.Host.OCIRuntime.Name}}" && golem test --image localhost/debian'`)

@@ -16,8 +16,17 @@ for unit; do
   printf '[Unit]\nConditionPathExists=!/run/golem-test\n' >"/run/systemd/system/$unit.d/golem-test.conf"
 done
 
-# With cgroups v1, systemd misses the end of a user's manager, and would wait for two minutes.
-if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
+# The kernel passes controllers down only from a group without processes, and podman exec puts one into the top group.
+pass_controllers() {
+  while read -r pid; do echo "$pid" >init.scope/cgroup.procs; done <cgroup.procs
+  sed -E 's/\w+/+&/g' cgroup.controllers >cgroup.subtree_control
+}
+
+if [ "$(cat /proc/self/cgroup)" = 0::/ ]; then
+  mkdir -p /sys/fs/cgroup/init.scope
+  (cd /sys/fs/cgroup && for _ in 1 2 3 4 5; do pass_controllers && exit; done) || echo "the limits of units have no effect"
+else
+  # With cgroups v1, systemd misses the end of a user's manager, and would wait for two minutes.
   mkdir -p /run/systemd/system/user@.service.d
   printf '[Service]\nTimeoutStopSec=5\n' >/run/systemd/system/user@.service.d/golem-test.conf
 fi
