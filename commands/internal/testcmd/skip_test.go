@@ -23,6 +23,7 @@ func loadText(t *testing.T, text string) *scrolls.Scroll {
 func TestOnlyWhatMayNeedASkippedContainerIsSkippedWithIt(t *testing.T) {
 	scroll := loadText(t, `
 scroll "first" {
+  apt "nginx" {}
   check "tcp" { address = "127.0.0.1:80" }
 }
 scroll "app" {
@@ -56,7 +57,7 @@ scroll "other" {
 			left = append(left, text(g, "address"))
 		}
 	}
-	if want := []string{"127.0.0.1:80", "command:before", "file:/etc/proxy", "command:other"}; !slices.Equal(left, want) || len(skipped) != 6 {
+	if want := []string{"apt:nginx", "127.0.0.1:80", "command:before", "file:/etc/proxy", "command:other"}; !slices.Equal(left, want) || len(skipped) != 6 {
 		t.Errorf("%q are left, want %q; skipped: %q", left, want, skipped)
 	}
 }
