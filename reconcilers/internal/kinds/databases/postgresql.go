@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"slices"
 	"strconv"
@@ -72,13 +73,21 @@ func (c *postgresClient) psql(database string) host.Command {
 	return cmd
 }
 
+// withoutWrapper replaces Debian's psql, if only one version is installed. That Perl script takes longer to choose a
+// version than a query takes. Any other psql in PATH stays.
+func (c *postgresClient) withoutWrapper(psql string) string {
+	found, err := exec.LookPath(psql)
+	if installed := glob(c.w, postgresClients); err == nil && found == "/usr/bin/psql" && len(installed) == 1 {
+		return installed[0]
+	}
+	return psql
+}
+
 // query reads the JSON that a statement selects.
 func (c *postgresClient) query(ctx context.Context, database, sql string, into any) error {
 	cmd := c.psql(database)
 	cmd.Stdin = []byte(sql)
-	if installed := glob(c.w, postgresClients); c.bin == "" && len(installed) == 1 {
-		cmd.Argv[0] = installed[0] // the psql in PATH is a Perl script, which takes longer to choose a version than the query takes
-	}
+	cmd.Argv[0] = c.withoutWrapper(cmd.Argv[0])
 	out, err := c.w.Host.Do(ctx, cmd)
 	if err != nil {
 		return c.explain(ctx, err)
