@@ -56,7 +56,7 @@ func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 	})
 	h.commit("500")
 	h.rule("the plan names the steps of a release", func(t *testing.T) {
-		harness.Says(t, h.Plan(), "Triggered\n  build shop: npm ci (a kept build is reused)\n  try the release on port 3001\n  switch to the release\n")
+		harness.Says(t, h.Plan(), "Triggered\n  build shop: npm ci (a kept build is reused)\n  try the release on port 3001 (only if needed)\n  switch to the release (only if needed)\n")
 	})
 	h.rule("a health path that redirects to an error reaches no visitor", func(*testing.T) {
 		h.failsUnseen("/ redirects to /page, which answers with status 500")
