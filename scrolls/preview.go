@@ -9,7 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// A Preview has the declarations of an offline load, as far as they are known and public.
+// A Preview holds a scroll's glyphs and checks for golem validate --out, without secrets and values that need the host.
 type Preview struct {
 	// Glyphs and Checks have a token for each sensitive or unknown part of an argument; see Printed. Their Attrs include
 	// the meta-arguments, but "when" only if it is unknown. Kind.Check may not have seen them.

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// delegateCgroup gives the container's control group to the container's root, before systemd starts. It is needed only
-// if podman runs as root, since not every runtime does so for a user namespace.
+// delegateCgroup gives the container's control group to the container's root, before systemd starts. Only root's podman
+// needs this step: runc leaves the group to the machine's root, whom the user namespace does not map.
 func (c *Container) delegateCgroup(ctx context.Context) error {
 	if _, err := c.podman.run(ctx, "init", c.Name); err != nil {
 		return err

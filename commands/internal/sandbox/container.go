@@ -14,13 +14,13 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// OfflineAddress and OfflineInterface stand in for those of a server, in a container without a network.
+// OfflineAddress and OfflineInterface stand in for a server's address and interface, in a container without a network.
 const (
 	OfflineAddress   = "192.0.2.10"
 	OfflineInterface = "eth0"
 )
 
-// capabilities are those that a firewall, the sandboxes of units and golem's records of packages need. They hold only
+// capabilities are needed by firewalls, by sandboxed units, and to record packages' scripts. They hold only
 // within the user namespace.
 const capabilities = "AUDIT_WRITE,DAC_READ_SEARCH,IPC_LOCK,MKNOD,NET_ADMIN,NET_RAW,SYS_ADMIN,SYS_CHROOT,SYS_NICE,SYS_PTRACE,SYS_RESOURCE"
 
@@ -44,7 +44,7 @@ type Container struct {
 	failedAtBoot  []string // the units that fail without any scroll
 }
 
-// NewContainer reserves a container, and removes those of killed tests.
+// NewContainer reserves a container, and removes the containers of killed tests.
 func (p *Podman) NewContainer(ctx context.Context, hasNetwork bool) (*Container, error) {
 	l, err := p.newLease(ctx)
 	if err != nil {
@@ -128,7 +128,7 @@ func (c *Container) Restart(ctx context.Context) error {
 	return nil
 }
 
-// awaitBootScript waits until systemd has started all units, and prints those that failed.
+// awaitBootScript waits until systemd has started all units, and prints the names of the failed units.
 const awaitBootScript = `state=$(timeout 300 sh -c 'until [ -S /run/systemd/private ]; do sleep .02; done; systemctl is-system-running --wait') || true
 case $state in
 running) ;;
