@@ -41,6 +41,7 @@ const (
 	loadingFile    = "loading"
 	loadedFile     = "loaded"
 	clearedFile    = "cleared" // files.Placement.MakeRoom is done
+	placedFile     = "placed"  // files.Placement.MoveIn is done, so the scratch directories may be gone
 )
 
 func (j *job) mode() string     { return j.text("mode") }
@@ -176,9 +177,16 @@ func (j *job) moveTo(dir string) error {
 // dropDownloads deletes a job's fetched files and dumps.
 func (p *program) dropDownloads(j *job) error {
 	const releasedMarker = "fetched"
-	if err := j.remove(downloadedFile, releasedMarker, clearedFile, "dump", "dump-roles", "tree"); err != nil {
+	if err := j.remove(downloadedFile, releasedMarker, placedFile, clearedFile, "dump", "dump-roles", "tree"); err != nil {
 		return err
 	}
+	if err := p.removeScratchDirs(j); err != nil {
+		return err
+	}
+	return j.remove(targetsFile)
+}
+
+func (p *program) removeScratchDirs(j *job) error {
 	for _, d := range j.downloads() {
 		if !strings.HasSuffix(d.scratch, scratchSuffix) {
 			return failf("%s is damaged. Delete it.", j.pathOf(targetsFile))
@@ -187,7 +195,7 @@ func (p *program) dropDownloads(j *job) error {
 			return err
 		}
 	}
-	return j.remove(targetsFile)
+	return nil
 }
 
 // dropJob deletes a job. It first leaves its directory, so that no half of a job is pending after a crash.

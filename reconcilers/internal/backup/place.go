@@ -14,7 +14,7 @@ import (
 // place moves the job's downloads into place while the item's units are stopped, and then calls finish.
 func (r *restore) place(ctx context.Context, finish func() error) error {
 	j := r.job
-	if len(j.downloads()) > 0 {
+	if len(j.downloads()) > 0 && !j.has(placedFile) {
 		r.out.beginf("Moving the files of %s into place", j.name)
 		err := r.stopServices(ctx)
 		if err == nil {
@@ -24,7 +24,8 @@ func (r *restore) place(ctx context.Context, finish func() error) error {
 			return failf("%s is not restored yet: %s. Run golem apply to go on. To give up, run: golem-restic skip %[1]s", j.name, causeOf(err))
 		}
 	}
-	return errors.Join(r.startUnits(ctx, j.folder), r.recordBaseline(ctx), finish())
+	// The scratch directories go before the job is finished: after a kill, only a pending job runs again.
+	return errors.Join(r.startUnits(ctx, j.folder), r.recordBaseline(ctx), r.removeScratchDirs(j), finish())
 }
 
 func (r *restore) moveFiles() error {
@@ -42,7 +43,10 @@ func (r *restore) moveFiles() error {
 			r.out.sayf("The earlier files are in %s.", r.asideOf(d))
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.job.save(placedFile)
 }
 
 func (r *restore) asideOf(d download) string {
