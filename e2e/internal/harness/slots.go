@@ -36,6 +36,7 @@ func TakeSlot(t testing.TB) {
 		return
 	}
 	limit := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
+	began := time.Now()
 	slot, err := freeSlot(limit)
 	for slot == nil && err == nil && slots.waiting < limit-1 {
 		slots.waiting++
@@ -46,6 +47,7 @@ func TakeSlot(t testing.TB) {
 		slot, err = freeSlot(limit)
 	}
 	NoError(t, err)
+	t.Attr("waited", time.Since(began).String()) // the runner subtracts the wait from the test's time
 	slots.holders = append(slots.holders, name)
 	t.Cleanup(func() {
 		slots.Lock()

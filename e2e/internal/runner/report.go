@@ -22,6 +22,7 @@ const slowest = 10
 // An event is a line of go test -json.
 type event struct {
 	Action, Package, Test, Output string
+	Key, Value                    string // of testing.T.Attr
 	Elapsed                       float64
 }
 
@@ -112,10 +113,11 @@ type testRun struct {
 	output   strings.Builder
 	parallel bool
 	subtests float64 // the seconds of its parallel subtests, which go test leaves out of its own
+	waited   float64 // the seconds that the test and its serial subtests waited for a host
 }
 
 // progress matches the lines with which go test says what the report says itself.
-var progress = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME) |--- (PASS|FAIL|SKIP): )`)
+var progress = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME|ATTR) |--- (PASS|FAIL|SKIP): )`)
 
 func (p *packageRun) take(e event) {
 	p.mu.Lock()
@@ -136,6 +138,10 @@ func (p *packageRun) take(e event) {
 		p.endTest(e, t)
 	case e.Action == "pause":
 		t.parallel = true
+	case e.Action == "attr" && e.Key == "waited":
+		if wait, err := time.ParseDuration(e.Value); err == nil {
+			t.waited += wait.Seconds()
+		}
 	default:
 		t.output.WriteString(e.Output)
 	}
@@ -177,11 +183,13 @@ func (p *packageRun) endTest(e event, t *testRun) {
 	case p.verbose && output != "":
 		fmt.Fprintf(p.out, "--- PASS: %s (%.1fs)\n%s", name, e.Elapsed, output)
 	}
-	seconds := e.Elapsed + t.subtests
+	seconds := e.Elapsed + t.subtests - t.waited
 	if parent := p.parent(e.Test); parent == nil {
 		p.seconds[name] += seconds
 	} else if t.parallel {
 		parent.subtests += seconds
+	} else {
+		parent.waited += t.waited
 	}
 }
 

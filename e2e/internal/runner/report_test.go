@@ -70,6 +70,11 @@ func TestTheReportOfARun(t *testing.T) {
 			has:    []string{"--- FAIL: p TestA", "token too long"},
 		},
 		"a run without a test fails": {stream: events("pass -"), fails: true},
+		"the wait for a host is not a test's time": {
+			stream: events("run TestA", "run TestA/b") + `{"Action":"attr","Package":"p","Test":"TestA/b","Key":"waited","Value":"1m30s"}` + "\n" +
+				events("pass TestA/b 95", "pass TestA 97"),
+			has: []string{"   7.0s  p TestA\n"},
+		},
 		"the ten slowest come in order": {
 			stream: events(eleven...),
 			has:    []string{"Slowest:\n    11.0s  p Test10\n    10.0s  p Test9\n", "2.0s  p Test1\n\n"},
