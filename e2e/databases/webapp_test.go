@@ -26,7 +26,7 @@ cp -r ` + dir + `/app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .;
 		t.Helper()
 		return m.Golem(code, append([]string{"apply", "--auto-approve", dir, "--var", "repository=/srv/repo/shop"}, args...)...).Stdout
 	}
-	planned := m.Golem(0, "plan", dir, "--var", "repository=/srv/repo/shop").Stdout
+	planned := m.Golem(0, "plan", dir, "--verbose", "--var", "repository=/srv/repo/shop").Stdout // the secret is a module's
 	harness.SaysAll(t, planned, "(known during the run)", "owner shop, UTF8; state known during the run, after")
 	apply(0)
 	harness.Says(t, m.Page(8080), "visits: 1")
