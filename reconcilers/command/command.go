@@ -87,9 +87,12 @@ type commands struct{}
 func (commands) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).name }
 
 // Preload rejects all commands if the host is not a running system, but only a directory tree, like an image.
-func (commands) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+func (commands) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, names []string) ([]port.Mistake, error) {
 	if w.Host.Booted {
 		return nil, nil
+	}
+	if len(glyphs) == 0 && len(names) > 0 {
+		return nil, problem.RemovalOnTree(scrolls.Key("command:" + names[0]))
 	}
 	return problem.OfAll(glyphs, "", "Needs a live host", "A command runs on a host that is up, and this is a file tree."), nil
 }

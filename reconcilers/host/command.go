@@ -72,6 +72,11 @@ type Command struct {
 	Cage Cage
 }
 
+// Mentions reports whether one of the command's arguments or variables contains a text.
+func (c Command) Mentions(text string) bool {
+	return slices.ContainsFunc(slices.Concat(c.Argv, c.Env), func(word string) bool { return strings.Contains(word, text) })
+}
+
 // A Cage is a sandbox that keeps a command from changing the host.
 type Cage interface {
 	// Enter modifies cmd to start inside the sandbox. leave is called after the command has ended or failed to start.
@@ -106,6 +111,9 @@ func (h *Host) Run(ctx context.Context, timeout time.Duration, argv ...string) (
 // If the command fails, Do returns a *CommandError together with the output.
 func (h *Host) Do(ctx context.Context, c Command) (Output, error) {
 	if c.Changes {
+		if h.IsConfined && !c.Mentions(h.Root) {
+			return Output{}, fmt.Errorf("run %s: that would change this machine, and not the file tree %s", c.Argv[0], h.Root)
+		}
 		if err := h.MayChange("exec", strings.Join(c.Argv, " ")); err != nil {
 			return Output{}, err
 		}

@@ -40,6 +40,8 @@ type Host struct {
 	// Booted is true if Root is the running system, so that programs act on it. It is false with --root.
 	// Tests set it together with Exec.
 	Booted bool
+	// IsConfined makes Do refuse a program that makes changes and is not passed Root. --root sets it.
+	IsConfined bool
 	// UID and GID are golem's effective ids.
 	UID, GID int
 	// Scratch is golem's directory for temporary files, or "" for the system's. Each run clears a killed run's leftovers.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync"
 
 	"golem/reconcilers/host"
@@ -31,9 +29,8 @@ func checkChangesAreMarked(b *Bench) error {
 // passed DIR. Such a program would change the machine that golem runs on. A kind that rejects --root passes.
 func checkRootSparesTheMachine(b *Bench) error {
 	b.World.Host.Booted = false
-	namesRoot := func(word string) bool { return strings.Contains(word, b.Root) }
 	violations := b.inspectPrograms(func(c host.Command, changed bool) error {
-		if (changed || c.Changes) && !slices.ContainsFunc(slices.Concat(c.Argv, c.Env), namesRoot) {
+		if (changed || c.Changes) && !c.Mentions(b.Root) {
 			return fmt.Errorf("with --root, `%s` changes the machine itself: check Host.Booted, or pass Host.Root to the program", host.CommandText(c.Argv))
 		}
 		return nil

@@ -107,6 +107,7 @@ func (env *Env) OpenHost() (err error) {
 	if env.JournalPath, err = ResolveJournalPath(env.Global.State, root); err != nil {
 		return err
 	}
+	env.Host.IsConfined = !env.Host.Booted
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
 		for _, suffix := range state.Suffixes(env.JournalPath) {

@@ -28,3 +28,8 @@ func OfAll(glyphs []*scrolls.Glyph, attr, summary, detail string) (mistakes []po
 	}
 	return mistakes
 }
+
+// RemovalOnTree refuses to remove a glyph with --root. A tree has such glyphs if it is the disk of a host that once ran.
+func RemovalOnTree(key scrolls.Key) error {
+	return port.WithHint("remove "+string(key)+": that needs a host that runs, and this is a file tree", "golem state forget drops its record")
+}

@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 )
 
 // planRemoval plans a project that the scroll no longer declares.
 func (t *turn) planRemoval() error {
 	if !t.w.Host.Booted {
-		return port.WithHint("remove "+string(t.glyph.Key)+": that needs a host that runs, and this is a file tree", "golem state forget drops its record")
+		return problem.RemovalOnTree(t.glyph.Key)
 	}
 	if err := t.observeRunning(); err != nil && !errors.Is(err, errNoDocker) {
 		return err
