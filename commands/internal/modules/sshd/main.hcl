@@ -1,5 +1,6 @@
+# A unit without a link is not enabled, so most hosts need no query.
 data "command" "socket" {
-  run     = ["systemctl", "show", "--property=UnitFileState", "--value", "ssh.socket"]
+  run     = ["sh", "-c", "set -- /etc/systemd/system/*/ssh.socket; ! test -L \"$1\" || exec systemctl show --property=UnitFileState --value ssh.socket"]
   default = ""
 }
 
