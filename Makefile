@@ -26,6 +26,7 @@ Variables of make:
 
 Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_HOSTS=1             go test also runs the tests of make test-hosts
+  GOLEM_QUICK=1             make test-hosts leaves its long tests to the soak
   GOLEM_SOAK=1              go test also runs the tests of make soak
   GOLEM_RELEASE=PART        go test also runs that part of make release-test
   GOLEM_BINARY=PATH         go test runs this golem in e2e, and builds none

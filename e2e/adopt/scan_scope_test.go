@@ -105,6 +105,7 @@ timeout -s KILL 120 golem adopt --scan --out /root/site --exclude '/etc/**/*.pem
 }
 
 func TestTheScanNamesAHugeDirectory(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	files := 6000
 	if steady.InShard(t, 0) {
@@ -130,6 +131,7 @@ func TestTheScanNamesAHugeDirectory(t *testing.T) {
 }
 
 func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.StartServer("postgresql")
@@ -157,6 +159,7 @@ func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
 }
 
 func TestAScannedPostgreSQLGetsSettingsThatNeedARestart(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.StartServer("postgresql")

@@ -176,6 +176,7 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 
 // The quick part of the test above.
 func TestTheScannedScrollStartsAndReloadsServicesOnAFreshHost(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m, fresh := scanHost(t), scanHost(t)
 	m.Write("/etc/systemd/system/own.service", "[Service]\nUser=own\nExecStart=/opt/own/run /etc/words\n"+

@@ -13,6 +13,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // scriptsTree is the tree of all hosts, with the tools that installer scripts call.
@@ -103,6 +104,7 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 // TestInstallersWorkAndAreUndone pipes each script into golem try at a terminal. The program works, and destroy restores the host
 // but for what its plan names: at once, and again after an unrelated installation.
 func TestInstallersWorkAndAreUndone(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	eachScript(t, "../testdata/installers", 4, func(t *testing.T, h vendorHost, script string) {
 		h.Write("/srv/vendor/install.sh", script)

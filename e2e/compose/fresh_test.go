@@ -36,6 +36,7 @@ func TestDockerComesAndGoesWithTheProjectAndVolumesStayInPlace(t *testing.T) {
 }
 
 func TestTheModuleUsesTheEngineOfAnotherPackage(t *testing.T) {
+	steady.Long(t)
 	h := boot(t)
 	h.AddModules("compose")
 	h.Declare(byModule)

@@ -17,6 +17,7 @@ const (
 
 // TestContainersFromARegistry runs its rules on one host with both engines and a registry.
 func TestContainersFromARegistry(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.BootRegistry(t)
 	m.Write("/etc/containers/registries.conf", fmt.Sprintf("unqualified-search-registries = [%q]\n[[registry]]\nlocation = %[1]q\ninsecure = true\n", machine.Registry))

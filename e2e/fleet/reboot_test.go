@@ -148,6 +148,7 @@ const breaksAtBoot = `file "/etc/nginx/sites-enabled/bad" { content = "nonsense;
 var rollingReboot = []string{"apply", "--auto-approve", "--batch", "1", "--reboot"}
 
 func TestARolloutRebootsOneHostAtATimeAndLosesNoRequest(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	f := bootShop(t, "web1", "web2")
 	f.losesNoRequest(func() {

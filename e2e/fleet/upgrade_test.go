@@ -23,6 +23,7 @@ func withToy(m *machine.Machine, name string) {
 }
 
 func TestAFleetIsUpgradedAndRolledBackByRuns(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	web1, web2 := machine.Boot(t), machine.Boot(t)
 	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": web1, "web2": web2})}, Dir: t.TempDir()}
@@ -137,6 +138,7 @@ func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
 }
 
 func TestARolloutGoesOnPastADeadSourceAndHeedsBars(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	web1, web2 := machine.Boot(t), machine.Boot(t)
 	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": web1, "web2": web2})}, Dir: t.TempDir()}

@@ -5,6 +5,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 const (
@@ -25,6 +26,7 @@ func installToy(m *machine.Machine, name string, files map[string]string) machin
 }
 
 func TestUnitsAroundAnUpgrade(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"1s\"\n}\n")

@@ -8,6 +8,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 const wikiProject = `services:
@@ -22,6 +23,7 @@ const wikiProject = `services:
 `
 
 func TestTheGuideToContainersWorksAsPasted(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.BootRegistry(t)
 	page := openPage(t, "../../docs/containers.md")

@@ -55,6 +55,7 @@ userdel postgres; groupdel ssl-cert; rm -f /run/adduser`, // the lock of adduser
 // TestExamplesOfAServerComeChangeAndGo applies examples as modules of one scroll, in one run. It plans nothing more, changes
 // each without stopping what need not stop, and undoes all.
 func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	t.Run("server", func(t *testing.T) {
 		t.Parallel()

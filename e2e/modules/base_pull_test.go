@@ -58,6 +58,7 @@ func (r pulledRepo) pulls(release, failure string) {
 }
 
 func TestAHostPullsItsScroll(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	var r pulledRepo
 	byAda, byEve := "-S/root/ada", "-S/root/eve"

@@ -11,6 +11,7 @@ import (
 
 // TestACommandsUndoOnAHostThatMovedOn has one host for rules of captured commands whose work others have built on.
 func TestACommandsUndoOnAHostThatMovedOn(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	bootForToys(t, "site").Rules(
 		machine.Rule{Name: "FilesThatToolsWriteAnewKeepWhatIsOthers", Test: testFilesOfACommandsPackageKeepWhatIsOthers},

@@ -10,6 +10,7 @@ import (
 )
 
 func TestPatchingGoesOnAroundOneBadPackage(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write(hostSettings, briefWatch)

@@ -151,6 +151,7 @@ func TestAKilledUndoStillTakesAKernelOutOfTheMenu(t *testing.T) {
 
 // TestAnUpgradeThatDiesWithDpkgSettles ends golem, apt, dpkg and the listener at once, in each script.
 func TestAnUpgradeThatDiesWithDpkgSettles(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := crashHost(t)
 	before := m.Print()

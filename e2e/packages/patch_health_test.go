@@ -6,6 +6,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // This file tests what follows an upgrade: restarts, checks, and the way back of a host that is worse than before.
@@ -50,6 +51,7 @@ check "command" {
 `
 
 func TestTheHealthOfAnUpgradedHost(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ServicesOnReplacedFilesAreRestartedOnceOrNamed", Test: testRestarts},

@@ -12,6 +12,7 @@ import (
 
 // TestFilesThatToolsWriteAnew has one host for rules of files that a tool wrote for golem's package, and later for another.
 func TestFilesThatToolsWriteAnew(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	bootForToys(t, "site").Rules(
 		machine.Rule{Name: "AnIndexKeepsTheBlocksOfOthers", Test: testAnIndexKeepsTheBlocksOfOthers},

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // TestPackagesComeAndGo has one host for rules of what comes and goes with a package.
@@ -24,6 +25,7 @@ func TestPackagesComeAndGo(t *testing.T) {
 
 // TestPackagesThatAskAndFail has one host for rules of packages whose scripts ask, fail, hang or delete.
 func TestPackagesThatAskAndFail(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AptPurgeRule", Test: testAptPurgeRule},
@@ -40,6 +42,7 @@ func TestPackagesThatAskAndFail(t *testing.T) {
 
 // TestPackagesOfARunThatIsTakenBack has one host for rules of how packages go when their run is undone.
 func TestPackagesOfARunThatIsTakenBack(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "APackageOfARunThatIsTakenBackIsAsIfItNeverWas", Test: testAPackageOfARunThatIsTakenBackIsAsIfItNeverWas},

@@ -115,6 +115,7 @@ func settleUpgrade(t *testing.T, tree string, found, upgraded []string, cuts []p
 
 // TestACutInAnUpgradeOrItsWayBackSettles cuts in each script, and between golem's own calls of both ways.
 func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	tree := outdatedTree(t)
 	m := bootOnDisks(t, tree)

@@ -28,6 +28,7 @@ var everydayScripts = map[string]string{
 // a destroy and a rollback must succeed, and restore the host. A command cannot run on the samples that need a tree.
 // GOLEM_SAMPLES=1 tries all other samples, as the shards of a soak do.
 func TestLawGolemsOwnUndoIsNoChangeOfTheHost(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	for i, s := range samples.All(t, samples.NeedsHost, samples.NeedsPodman) {
 		isWhole := steady.InShard(t, i) || os.Getenv("GOLEM_SAMPLES") != ""

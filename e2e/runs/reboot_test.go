@@ -61,6 +61,7 @@ func app(m *machine.Machine) (scroll func(version string) string) {
 }
 
 func TestAHostRebootsOnlyAfterARunThatIsDoneAndIfItWantsTo(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/boot/vmlinuz-1.0", "")
@@ -195,6 +196,7 @@ func TestARebootAfterARunThatChangedNothingUndoesNothing(t *testing.T) {
 }
 
 func TestTheChecksWaitForTheEndOfTheBootAndOtherRunsForThem(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Unit("slow.service", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'until test -e /run/go; do sleep 0.1; done'\n[Install]\nWantedBy=multi-user.target\n")

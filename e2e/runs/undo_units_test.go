@@ -40,6 +40,7 @@ scroll "reader" {
 // rollback. What they start again reads the files that were put back, and runs by the
 // unit files that were put back, though the scroll has the files first.
 func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	slow := "  check \"command\" {\n    run     = [\"sleep\", \"100\"]\n    timeout = \"100s\"\n  }"
 	ways := map[string]func(m *machine.Machine){

@@ -64,6 +64,15 @@ func Repeats(t testing.TB, other string) {
 	}
 }
 
+// Long skips a test for which CI has no time. make test-hosts runs the test unless GOLEM_QUICK is set, and so does every shard
+// of the soak.
+func Long(t testing.TB) {
+	t.Helper()
+	if os.Getenv("GOLEM_QUICK") != "" {
+		Soak.Only(t, "it takes too long for GOLEM_QUICK")
+	}
+}
+
 // usual returns a few of the numbers below cases, which chance picked once.
 func usual(t testing.TB, cases, few int) []int {
 	draw := rand.New(rand.NewPCG(seed, uint64(cases)^nameHash(t)))

@@ -110,6 +110,21 @@ func TestSlowTestsRunOnlyInAJobThatIsAskedFor(t *testing.T) {
 	}
 }
 
+func TestALongTestSkipsOnlyInAQuickRunThatIsNoSoak(t *testing.T) {
+	for _, c := range []struct {
+		job   Job
+		quick string
+		skips bool
+	}{{hosts, "", false}, {hosts, "1", true}, {Soak, "1", false}} {
+		t.Setenv("GOLEM_QUICK", c.quick)
+		test := &skipNoter{TB: t}
+		during(c.job, shard{3, 8}, func() { Long(test) })
+		if test.skipped != c.skips {
+			t.Errorf("%+v: skipped %v", c, test.skipped)
+		}
+	}
+}
+
 func TestAMissingProgramFailsOnlyTheSlowTestsOfCI(t *testing.T) {
 	for _, c := range []struct {
 		job   Job
