@@ -72,6 +72,21 @@ func TestTheArgumentsCreatesUnlessAndOnlyifDecideWhetherACommandRuns(t *testing.
 	}
 }
 
+func TestANewGuardRunsNothingIfThePlanSaidSo(t *testing.T) {
+	h := applytest.NewProgramHost(t)
+	apply := func(asks string, guard ...any) string {
+		x := applytest.Command("x", append([]any{"run", "take /asks"}, guard...)...)
+		earlier := applytest.Command("earlier", "run", "put /asks "+asks)
+		return applytest.PlanText(t, h.MustApply(t, applytest.ScrollOf(applytest.LeafOf("a", earlier, x))).Plan)
+	}
+	apply("no")
+	h.Did(t, "at first", "put /asks no", "take /asks")
+	applytest.Says(t, apply("yes", "onlyif", "has /asks yes"), "its onlyif changes; it is not run again")
+	h.Did(t, "with the new guard", "put /asks yes")
+	applytest.Says(t, apply("yes", "onlyif", "has /asks yes"), "! command:x  repair")
+	h.Did(t, "at the next apply", "take /asks")
+}
+
 func TestACommandIsRolledBackIfItsOnlyifStillSucceedsAfterItRan(t *testing.T) {
 	h := applytest.NewProgramHost(t)
 	s := applytest.ScrollOf(applytest.LeafOf("a", applytest.Command("x", "run", "put /x one", "undo", "take /x", "onlyif", "has /asks yes")))

@@ -120,7 +120,8 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 		return now, nil
 	}
 	trustsRecord := v.NoObserve && v.Old != nil && Kind.CID(v.Old) == Kind.CID(v.Glyph)
-	if trustsRecord || !hasGuards(v.Glyph) {
+	planSaidNoRun := ranThisVersion && v.Planned != nil && !v.Planned.Acts // earlier changes of the run must not reverse that
+	if trustsRecord || planSaidNoRun || !hasGuards(v.Glyph) {
 		return now, nil
 	}
 	said, err := askGuards(ctx, w, v.Glyph)
