@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -28,8 +29,9 @@ func TestAHostComesBackFromARealS3Server(t *testing.T) {
 		m.Until("the S3 server listens", func() bool { return m.Run("bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7070").Code == 0 })
 		return m
 	}
+	paths := strings.Replace(wikiPaths, "ignore = [", `ignore = ["/mnt/store", `, 1) // the S3 server's own files
 	declare := func(m *machine.Machine, key string, inputs ...string) {
-		m.Declare(hurried + wiki + use(m, "backup", "restic", append(inputs, `repository = "s3:http://127.0.0.1:7070/prod"`, withPassword, wikiPaths,
+		m.Declare(hurried + wiki + use(m, "backup", "restic", append(inputs, `repository = "s3:http://127.0.0.1:7070/prod"`, withPassword, paths,
 			`env = { AWS_ACCESS_KEY_ID = "shop", AWS_SECRET_ACCESS_KEY = "`+key+`" }`)...))
 	}
 	old := boot()
