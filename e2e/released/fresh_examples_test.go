@@ -23,7 +23,7 @@ func freshNeeds(name string) []exampleNeeds {
 	}
 	needs := &all[0]
 	if name == "ansible" { // outside a checkout, the backup rightly names the playbook beside the scroll
-		needs.prepare += "\ngit init -q; git add ."
+		needs.prepare += "\napt-get install -y -qq --no-install-recommends git 2>&1; git init -q; git add ."
 	}
 	if needs.boot == nil {
 		return all
