@@ -80,6 +80,10 @@ func (s groupState) gid() int { return passwd.Number(s.Line, passwd.GroupGID) }
 
 func (groups) Name(g *scrolls.Glyph) string { return accountArgumentsOf(g.Attrs).name }
 
+func (groups) WhyNoTree() string {
+	return "A group is made by the host's own tools, and this is a file tree, not a running host."
+}
+
 // Preload finds the glyphs that cannot be applied on this host.
 func (groups) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
 	mistakes, err := checkTools(ctx, w, glyphs, "groupadd", "A group")

@@ -11,6 +11,7 @@ var (
 	_ port.PathUser  = userReconciler{}
 	_ port.Expander  = userReconciler{}
 
+	_ single.TreeRefuser           = users{}
 	_ single.ViewLooker[userState] = users{}
 	_ single.Carrier[userState]    = users{}
 	_ single.Comparer[userState]   = users{}
@@ -26,6 +27,7 @@ var (
 	_ single.Comparer[linger]   = lingers{}
 	_ single.Preparer[linger]   = lingers{}
 
+	_ single.TreeRefuser           = groups{}
 	_ single.Comparer[groupState]  = groups{}
 	_ single.Capturer[groupState]  = groups{}
 	_ single.Replanner[groupState] = groups{}

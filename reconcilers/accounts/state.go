@@ -164,6 +164,10 @@ func (s userState) in(group string) bool {
 
 func (users) Name(g *scrolls.Glyph) string { return accountArgumentsOf(g.Attrs).name }
 
+func (users) WhyNoTree() string {
+	return "A user is made by the host's own tools, and this is a file tree, not a running host."
+}
+
 // Preload finds the glyphs that cannot be applied on this host.
 func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
 	mistakes, err := checkTools(ctx, w, glyphs, "useradd", "A user")
@@ -174,9 +178,6 @@ func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph
 func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, tool, what string) ([]port.Mistake, error) {
 	if len(glyphs) == 0 {
 		return nil, nil
-	}
-	if !w.Host.Booted {
-		return problem.OfAll(glyphs, "", "Needs a live host", what+" is made by the host's own tools, and this is a file tree, not a running host."), nil
 	}
 	if _, err := w.Host.Query(ctx, host.QueryTimeout, tool, "--help"); err != nil {
 		if ctx.Err() != nil {

@@ -6,7 +6,6 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/uses"
@@ -82,19 +81,12 @@ type (
 
 // commands implements single.Resource. Whether a command ran is known only from the journal. The host is inspected only
 // by checks like `creates`, `unless` and `onlyif`.
-type commands struct{}
+type commands struct{ single.NoPreload }
 
 func (commands) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).name }
 
-// Preload rejects all commands if the host is not a running system, but only a directory tree, like an image.
-func (commands) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, names []string) ([]port.Mistake, error) {
-	if w.Host.Booted {
-		return nil, nil
-	}
-	if len(glyphs) == 0 && len(names) > 0 {
-		return nil, problem.RemovalOnTree(scrolls.Key("command:" + names[0]))
-	}
-	return problem.OfAll(glyphs, "", "Needs a live host", "A command runs on a host that is up, and this is a file tree."), nil
+func (commands) WhyNoTree() string {
+	return "A command runs on a host that is up, and this is a file tree."
 }
 
 // Look returns an empty state. A command's state depends on its glyph, so LookFor reads it.

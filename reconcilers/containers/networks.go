@@ -129,11 +129,12 @@ type networks struct{}
 
 func (networks) Name(g *scrolls.Glyph) string { return containers{}.Name(g) }
 
+func (networks) WhyNoTree() string {
+	return "A network needs a host that runs, and this is a file tree."
+}
+
 // Preload inspects the networks in one batch per engine, and reports overlapping subnets.
 func (n networks) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
-	if mistakes := needsHost(w, glyphs); len(mistakes) > 0 {
-		return append(mistakes, sharedSubnets(glyphs)...), nil
-	}
 	for e, names := range byEngine(w, resources) {
 		if slices.ContainsFunc(glyphs, func(g *scrolls.Glyph) bool {
 			_, own := ownSubnet(g)

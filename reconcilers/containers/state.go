@@ -101,11 +101,12 @@ func (containers) Name(g *scrolls.Glyph) string {
 	return engineName(g) + ":" + port.Str(g.Attrs, "name")
 }
 
+func (containers) WhyNoTree() string {
+	return "A container needs a host that runs, and this is a file tree."
+}
+
 // Preload inspects the containers in one batch per engine, and reports ports that are declared twice.
 func (containers) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
-	if mistakes := needsHost(w, glyphs); len(mistakes) > 0 {
-		return mistakes, nil
-	}
 	for e, names := range byEngine(w, resources) {
 		if _, err := e.about(ctx, names...); err != nil && ctx.Err() != nil {
 			return nil, err // other errors are reported when each glyph is planned
@@ -122,20 +123,6 @@ func byEngine(w *port.World, resources []string) map[engine][]string {
 		names[e] = append(names[e], name)
 	}
 	return names
-}
-
-// needsHost returns an error for each glyph if golem manages only a directory tree, where it cannot run podman or docker.
-func needsHost(w *port.World, glyphs []*scrolls.Glyph) []port.Mistake {
-	if w.Host.Booted {
-		return nil
-	}
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-			Summary: "Needs a live host", Detail: fmt.Sprintf("A %s needs a host that runs, and this is a file tree.", g.Kind),
-		}})
-	}
-	return mistakes
 }
 
 // Look returns the state of the named container. If somebody renamed golem's container, Look finds it by its key label.

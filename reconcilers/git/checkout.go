@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -47,15 +46,12 @@ type Checkout struct {
 func (c Checkout) is() bool { return c.Commit != "" }
 
 // checkouts implements single.Resource.
-type checkouts struct{}
+type checkouts struct{ single.NoPreload }
 
 func (checkouts) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).path }
 
-func (checkouts) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	if w.Host.Booted {
-		return nil, nil
-	}
-	return problem.OfAll(glyphs, "", "Needs a live host", "golem runs git on a running system; this is a file tree."), nil
+func (checkouts) WhyNoTree() string {
+	return "golem runs git on a running system; this is a file tree."
 }
 
 func (checkouts) Look(ctx context.Context, w *port.World, path string) (Checkout, error) {

@@ -113,6 +113,10 @@ type process struct{}
 
 func (process) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).name }
 
+func (process) WhyNoTree() string {
+	return "A process needs a host that systemd runs, and this is a file tree."
+}
+
 func (process) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, names []string) ([]port.Mistake, error) {
 	if len(glyphs) > 0 && !w.Host.Systemd() {
 		return problem.OfAll(glyphs, "", "Needs a live host", "A process needs a host that systemd runs, and this is none."), nil

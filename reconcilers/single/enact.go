@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -55,6 +56,9 @@ func (r Reconciler[S]) Undo(ctx context.Context, w *port.World, store port.Store
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err
+	}
+	if _, ok := r.own.(TreeRefuser); ok && !w.Host.Booted {
+		return problem.ErrOnTree
 	}
 	defer w.Forget()
 	w.Forget()

@@ -13,6 +13,13 @@ import (
 //
 //	var _ single.Preparer[State] = names{}
 
+// A TreeRefuser needs a running host. Under --root, golem does not apply, remove or undo such a resource, because the
+// kind's programs would act on the machine itself.
+type TreeRefuser interface {
+	// WhyNoTree returns the sentence with which a plan refuses a glyph under --root.
+	WhyNoTree() string
+}
+
 // A ViewLooker needs the glyph or the record to observe its resource. LookFor is called in place of Look.
 type ViewLooker[S any] interface {
 	LookFor(ctx context.Context, w *port.World, v View[S]) (S, error)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -29,6 +30,12 @@ func (r Reconciler[S]) Locate(
 			continue
 		}
 		first[at] = g
+	}
+	if own, ok := r.own.(TreeRefuser); ok && !w.Host.Booted {
+		if len(glyphs) == 0 && len(gone) > 0 {
+			return nil, nil, problem.RemovalOnTree(gone[0].Key)
+		}
+		return spots, append(twice, problem.OfAll(glyphs, "", "Needs a live host", own.WhyNoTree())...), nil
 	}
 	for _, a := range gone {
 		all[a.Resource] = true

@@ -21,6 +21,7 @@ var (
 	_ port.Halter    = userReconciler{}
 	_ port.Flusher   = userReconciler{}
 
+	_ single.TreeRefuser          = userUnits{}
 	_ single.ViewLooker[userUnit] = userUnits{}
 	_ single.Stabilizer[userUnit] = userUnits{}
 	_ single.Carrier[userUnit]    = userUnits{}

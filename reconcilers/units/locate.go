@@ -72,10 +72,12 @@ func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*systemd.Unit)
 	return found[name].ID
 }
 
+const whyNoTree = "Under --root golem changes a file tree and runs nothing in it. A service needs a live host that systemd runs; " +
+	"to enable a unit in an image, declare the link that enabling makes."
+
 // noSystemd refuses every glyph on a host that systemd does not run.
 func noSystemd(h *host.Host, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
-	why := "Under --root golem changes a file tree and runs nothing in it. A service needs a live host that systemd runs; " +
-		"to enable a unit in an image, declare the link that enabling makes."
+	why := whyNoTree
 	if h.Booted {
 		why = "This host is not run by systemd"
 		if name := h.InitName(); name != "" {

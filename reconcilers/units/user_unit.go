@@ -111,6 +111,8 @@ func (userUnits) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 	return mistakes, err
 }
 
+func (userUnits) WhyNoTree() string { return whyNoTree }
+
 func (userUnits) Look(ctx context.Context, w *port.World, resource string) (userUnit, error) {
 	now := userUnit{Unknown: true}
 	user, name := splitResource(resource)

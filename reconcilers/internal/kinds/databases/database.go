@@ -52,7 +52,7 @@ type databaseBookkeeping struct {
 }
 
 // databases implements single.Resource.
-type databases struct{}
+type databases struct{ single.NoPreload }
 
 type (
 	databaseView   = single.View[Database]
@@ -61,8 +61,8 @@ type (
 
 func (databases) Name(g *scrolls.Glyph) string { return databaseAt(g.Attrs).resource() }
 
-func (databases) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	return needsLiveHost(w, databaseKind, glyphs), nil
+func (databases) WhyNoTree() string {
+	return "A database needs a running server, and this is a file tree."
 }
 
 // Look is never called. LookFor replaces it, because only the glyph identifies the server.

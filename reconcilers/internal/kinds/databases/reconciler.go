@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -126,14 +125,6 @@ func goneWithServer(err error, s *state.Step) error {
 
 // Stays describes any part of s that its undo had to leave, such as a new database that already holds tables.
 func (reconciler[S]) Stays(s *state.Step, _ bool) string { return s.Stays }
-
-// needsLiveHost returns a diagnostic for each glyph if the host is only a directory tree, as with --root.
-func needsLiveHost(w *port.World, kind string, glyphs []*scrolls.Glyph) []port.Mistake {
-	if w.Host.Booted {
-		return nil
-	}
-	return problem.OfAll(glyphs, "", "Needs a live host", "A "+kind+" needs a running server, and this is a file tree.")
-}
 
 // serverFor connects to the server of an address. An unreachable server is not an error: the server is then nil, and the
 // returned place has the cause in its field blocked.

@@ -43,7 +43,7 @@ type userBookkeeping struct {
 }
 
 // users implements single.Resource.
-type users struct{}
+type users struct{ single.NoPreload }
 
 type (
 	userView   = single.View[User]
@@ -52,8 +52,8 @@ type (
 
 func (users) Name(g *scrolls.Glyph) string { return userAt(g.Attrs).resource() }
 
-func (users) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	return needsLiveHost(w, userKind, glyphs), nil
+func (users) WhyNoTree() string {
+	return "A database_user needs a running server, and this is a file tree."
 }
 
 // Look is never called. LookFor replaces it, because only the glyph identifies the server.
