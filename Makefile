@@ -180,9 +180,9 @@ release-test: build ## what takes an idle machine, the net or much time; PARTS n
 # part runs the tests that name a part of e2e/steady, one package at a time, with their logs.
 part = export GOLEM_RELEASE=$(1); .ci/tools && \
 	$(RUNNER) -v -using steady.$(2) -run '$(value RUN)' $(PKG) -- $(QUICK) -p 1 -timeout 3h $(3)
-# suite runs e2e on hosts with another release of Debian.
+# suite runs the tests of booted hosts with another release of Debian.
 suite = export GOLEM_SUITE=$(1) GOLEM_RELEASE=upgrades; .ci/tools && \
-	$(RUNNER) -run '$(value RUN)' ./e2e/... -- $(QUICK) -timeout 3h
+	$(RUNNER) -using 'machine.Need machine.Suite' -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 3h
 
 release-test-site:     ; @$(call part,site,Site)
 release-test-large:    ; @$(call part,large,Large,-parallel 1)
