@@ -69,7 +69,7 @@ scroll "repository" {
     global = true
     run    = ["/proc/self/exe", "restic", "install"]
     unless = ["/proc/self/exe", "restic", "is-installed"]
-    undo   = ["rm", "-rf", local.golem_dir]
+    undo   = ["sh", "-c", "rm -f $0/golem $0/version $0/.golem-* $0/.new-* && if test -d $0; then rmdir --ignore-fail-on-non-empty $0; fi", local.golem_dir]
   }
 
   file "program" {
