@@ -64,6 +64,9 @@ func must[T any](value T, err error) T {
 // that boots a host into the soak.
 var SoakTrees = Soak.Runs()
 
+// PackageTrees is like SoakTrees, for the hundred packages that only the part Packages installs.
+var PackageTrees = Packages.Runs()
+
 // Runs reports whether this run of the tests is the job.
 func (j Job) Runs() bool { return running[j] }
 

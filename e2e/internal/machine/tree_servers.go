@@ -29,7 +29,7 @@ var CommonPackages = strings.Fields(`
 // serverTree is the tree of all hosts, with real servers in its archive, and all that they recommend.
 var serverTree = sync.OnceValues(func() (string, error) {
 	names := []string{"nginx", "redis-server", "make", "restic", "jq"}
-	if steady.Packages.Runs() {
+	if steady.PackageTrees {
 		names = slices.Clone(CommonPackages)
 	}
 	names = append(names, "age")              // for the manual
