@@ -31,6 +31,7 @@ func testPAMAgrees(_ *testing.T, m *machine.Machine) {
 	m.Sh(`printf '@include trial\nauth required pam_permit.so\nauth required pam_permit.so\n' >/etc/pam.d/su`)
 	agrees(m, "/etc/pam.d/trial", []string{"su", "-c", "true"},
 		"AUTH Required pam_permit.so # a comment", "-auth [optional] pam_permit.so [a b]", "auth \\\n# why\n\trequired \\ \n pam_permit.so",
+		"auth required pam_permit.so \\\n\n debug", "auth required pam_permit.so \\\n# debug\nauth required pam_permit.so",
 		"auth [ success = 1 default=ignore ]pam_permit.so", "auth success=ok pam_permit.so", "account substack common-account",
 		"auht required pam_permit.so", "auth requird pam_permit.so", "auth required", "auth pam_permit.so", "auth required # pam_permit.so",
 		"auth [success=ok pam_permit.so", "auth [succes=ok] pam_permit.so", "auth [success=0] pam_permit.so", "auth [success=OK] pam_permit.so",

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/dpkg"
 	"golem/scrolls/pattern"
 )
 
@@ -29,12 +30,22 @@ var (
 )
 
 // pamFault returns the first rule of a file in pam.d that PAM cannot parse.
-func pamFault(_ context.Context, _ *host.Host, text string) (lineFault, error) {
+func pamFault(_ context.Context, h *host.Host, text string) (lineFault, error) {
 	rule := ""
 	for i, line := range strings.Split(text, "\n") {
 		line, _, hasComment := strings.Cut(line, "#")
-		if line = strings.Trim(line, " \t"); line == "" {
+		line = strings.Trim(line, " \t")
+		if strings.Trim(rule+line, " \t") == "" {
 			continue
+		}
+		if line == "" {
+			endsRule, err := emptyLineEndsPAMRule(h)
+			if err != nil {
+				return lineFault{}, err
+			}
+			if !endsRule {
+				continue
+			}
 		}
 		if start, continues := strings.CutSuffix(line, `\`); continues && !hasComment {
 			rule += start + " "
@@ -47,6 +58,14 @@ func pamFault(_ context.Context, _ *host.Host, text string) (lineFault, error) {
 		rule = ""
 	}
 	return lineFault{}, nil
+}
+
+// emptyLineEndsPAMRule reports whether the host's PAM ends a continued rule at an empty line or a comment.
+// The PAM of Debian 12 skips such a line.
+func emptyLineEndsPAMRule(h *host.Host) (bool, error) {
+	installed, err := dpkg.ReadInventory(h)
+	pam := installed["libpam0g"]
+	return pam != nil && dpkg.CompareVersions(pam.Version, "1.6.0") >= 0, err
 }
 
 func pamRuleFault(words []string) lineFault {
