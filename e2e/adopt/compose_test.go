@@ -31,6 +31,7 @@ docker-compose up -d
 `
 
 func TestRunningComposeProjectsAreAdoptedWithoutARestart(t *testing.T) {
+	machine.NeedCompose(t)
 	steady.Long(t)
 	t.Parallel()
 	m := machine.BootDocker(t)

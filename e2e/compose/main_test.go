@@ -29,6 +29,7 @@ type dockerHost struct{ *machine.Machine }
 
 func boot(t *testing.T) dockerHost {
 	t.Helper()
+	machine.NeedCompose(t)
 	t.Parallel()
 	return dockerHost{machine.BootRegistry(t)}
 }

@@ -105,6 +105,7 @@ func testImageReturns(t *testing.T, m *machine.Machine, engine, image string) {
 
 // testPullIsARelease updates a container and a project, each in its own leaf, over ssh.
 func testPullIsARelease(t *testing.T, m *machine.Machine) {
+	machine.NeedCompose(t)
 	steady.Soak.Only(t, "it replaces ten containers")
 	m.Sh(`mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys
 echo StrictHostKeyChecking accept-new >config; systemctl start ssh`)
@@ -141,6 +142,7 @@ echo StrictHostKeyChecking accept-new >config; systemctl start ssh`)
 }
 
 func testStatusOfServices(t *testing.T, m *machine.Machine) {
+	machine.NeedCompose(t)
 	// The program exits once for each file that the test creates, so it is up again when golem looks.
 	m.Write("/srv/faults/run", `trap 'exit 0' TERM; until busybox rm /faults/$1 2>/dev/null; do sleep 0.3; done; echo "$1 lost $WORD"; exit 1`)
 	m.Declare(strings.ReplaceAll(`container "app" {
@@ -185,6 +187,7 @@ func testStatusOfServices(t *testing.T, m *machine.Machine) {
 }
 
 func testNetworkOfProject(t *testing.T, m *machine.Machine) {
+	machine.NeedCompose(t)
 	m.Declare("network \"lan\" { engine = \"docker\" }\n" +
 		project(`{services: {web: {image: "`+machine.StandIn+`", networks: [lan]}}, networks: {lan: {external: true}}}`))
 	m.Apply()

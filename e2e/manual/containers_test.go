@@ -23,6 +23,7 @@ const wikiProject = `services:
 `
 
 func TestTheGuideToContainersWorksAsPasted(t *testing.T) {
+	machine.NeedCompose(t)
 	steady.Long(t)
 	t.Parallel()
 	m := machine.BootRegistry(t)

@@ -27,6 +27,7 @@ EOT
 // bootCompose boots a host where docker runs, and whose archive has what the base modules install.
 func bootCompose(t *testing.T) *machine.Machine {
 	t.Helper()
+	machine.NeedCompose(t)
 	m := machine.BootWhole(t)
 	m.StartDocker()
 	return m

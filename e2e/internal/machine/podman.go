@@ -45,6 +45,17 @@ exit 0
 	},
 }
 
+// HasOldCompose reports whether the hosts have compose 1.25, which the kind compose refuses.
+func HasOldCompose() bool { return Suite == "bullseye" }
+
+// NeedCompose skips a test of the kind compose on such hosts.
+func NeedCompose(t testing.TB) {
+	t.Helper()
+	if HasOldCompose() {
+		t.Skip("golem refuses the compose of Debian 11")
+	}
+}
+
 // podmanPackages are the engines with what a release has apart from them.
 func podmanPackages() []string {
 	engines := []string{"podman", "runc", "iptables", "docker.io", "docker-compose", "docker-registry", "busybox-static"}

@@ -91,6 +91,10 @@ func All(t testing.TB, needs ...sampleNeed) []Sample {
 			t.Fatalf("the kind %s has no sample: add one to e2e/internal/samples/table.go", kind)
 		}
 	}
+	if machine.HasOldCompose() {
+		t.Log("the kind compose is left out: golem refuses the compose of Debian 11")
+		all = slices.DeleteFunc(all, func(s Sample) bool { return s.Kind == "compose" })
+	}
 	if only := strings.Fields(os.Getenv("GOLEM_ONLY_SAMPLES")); len(only) > 0 {
 		all = slices.DeleteFunc(all, func(s Sample) bool { return !slices.Contains(only, s.Name) })
 	}

@@ -17,6 +17,12 @@ import (
 
 var errNoCompose = port.WithHint("docker compose is not installed", `declare apt "docker-compose" above it, or run: golem add compose`)
 
+// errOldCompose refuses a compose like Debian 11's 1.25. That version keeps the quotes around the values in .env, and cannot
+// start the configuration that an undo has saved.
+var errOldCompose = port.WithHint("the installed docker-compose is older than 1.29", "install compose 2, like docker-compose-plugin from Docker's archive")
+
+var oldVersion = pattern.Of(`^1\.(1?\d|2[0-8])\.`)
+
 // pluginDirs are the directories in which packages and docker's manual put the plugin `docker compose`.
 var pluginDirs = []string{"/root/.docker", "/usr/local/lib/docker", "/usr/local/libexec/docker", "/usr/lib/docker", "/usr/libexec/docker"}
 
@@ -38,13 +44,21 @@ func (c client) versions() map[string]bool {
 func (c client) isVersion1(ctx context.Context) (bool, error) {
 	name := c.program()[0]
 	if _, isKnown := c.versions()[name]; !isKnown {
-		out, err := c.w.Host.Query(ctx, host.QueryTimeout, name, "version", "--short")
+		version, err := c.askVersion(ctx)
 		if err != nil {
-			return false, fmt.Errorf("ask for compose's version: %w", err)
+			return false, err
 		}
-		c.versions()[name] = bytes.HasPrefix(out.Stdout, []byte("1."))
+		c.versions()[name] = strings.HasPrefix(version, "1.")
 	}
 	return c.versions()[name], nil
+}
+
+func (c client) askVersion(ctx context.Context) (string, error) {
+	out, err := c.w.Host.Query(ctx, host.QueryTimeout, append(c.program(), "version", "--short")...)
+	if err != nil {
+		return "", fmt.Errorf("ask for compose's version: %w", err)
+	}
+	return string(out.Stdout), nil
 }
 
 // argv returns compose's command line, up to the subcommand.
@@ -108,12 +122,16 @@ func (c client) config(ctx context.Context, in invocation, root string, profiles
 	for _, file := range in.ComposeFiles {
 		staged.ComposeFiles = append(staged.ComposeFiles, root+file)
 	}
-	out, err := c.w.Host.Do(ctx, c.command(staged, append(profileFlags(profiles), "config")...))
+	// An old compose rejects --ansi, so only a failure needs the slow query of the version.
+	out, err := c.w.Host.Do(ctx, c.command(staged, append(profileFlags(profiles), "--ansi=never", "config")...))
 	failed, ran := errors.AsType[*host.CommandError](err)
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, errNoCompose
 	case ran && failed.Code > 0:
+		if version, err := c.askVersion(ctx); err == nil && oldVersion().MatchString(version) {
+			return nil, errOldCompose
+		}
 		return nil, &refusedError{withoutWarnings(strings.ReplaceAll(failed.Message, root, ""))}
 	case err != nil:
 		return nil, err

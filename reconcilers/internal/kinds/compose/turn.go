@@ -189,8 +189,9 @@ func (t *turn) isUnchanged() (bool, error) {
 // installing docker, only the files are planned now, and the services during the apply. Otherwise it returns an error.
 func (t *turn) leaveToRun(cause error) error {
 	unknown := port.Unknown{Subject: "services", Err: cause}
+	lacksCompose := errors.Is(cause, errNoCompose) || errors.Is(cause, errOldCompose)
 	switch {
-	case errors.Is(cause, errNoDocker), errors.Is(cause, errNoCompose), errors.Is(cause, errDockerStopped):
+	case errors.Is(cause, errNoDocker), errors.Is(cause, errDockerStopped), lacksCompose:
 		unknown.From = func(earlier *port.Turn) bool {
 			return earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort || mayWriteAnywhere(earlier)
 		}
