@@ -208,7 +208,12 @@ func testExampleWithoutPodman(t *testing.T, m *machine.Machine) {
 	harness.Says(t, m.Golem(0, append([]string{"plan"}, args...)...).Stdout, "No changes.")
 	said := m.Golem(0, "destroy", "--auto-approve", "--name", "container").Stdout
 	harness.Says(t, said, "left as it is: podman is uninstalled first")
-	m.Has("podman-")
+	if machine.Suite == "bullseye" { // podman 3 writes into /etc/cni, so the package's configuration stays with those files
+		harness.Says(t, machine.KeptData(said), "/etc/cni")
+		harness.Says(t, m.Installed("podman"), "deinstall ok config-files")
+	} else {
+		m.Has("podman-")
+	}
 	if m.Exists("/etc/containers/networks/site.json") {
 		t.Errorf("the network is still there:\n%s", said)
 	}

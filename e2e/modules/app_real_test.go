@@ -48,6 +48,9 @@ func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 	h.rule("the release knows its commit", func(t *testing.T) {
 		head := strings.TrimSpace(h.Must("git", "-C", shopRepository, "rev-parse", "HEAD"))
 		harness.Says(t, h.get("/about"), head)
+		if machine.Suite == "bullseye" {
+			t.Skip("the git of Debian 11 takes no safe.directory from the environment")
+		}
 		harness.Says(t, h.Must("shop-run", "git", "rev-parse", "HEAD"), head)
 	})
 	h.rule("server-sent events pass with TLS", func(*testing.T) {

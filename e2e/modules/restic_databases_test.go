@@ -69,6 +69,7 @@ func wantSameLines(m *machine.Machine, script, want string) {
 }
 
 func TestARebuiltServerHasItsFilesACLsRowsRolesAndCollations(t *testing.T) {
+	machine.NeedCompose(t)
 	t.Parallel()
 	const (
 		listAll = "sh -e " + lostServer + "/list-files.sh; sh -e " + lostServer + "/list-databases.sh"
