@@ -46,6 +46,7 @@ func newGitTree(t *testing.T) gitTree {
 	g.must(err)
 	h, err := host.OpenHost(root)
 	g.must(err)
+	h.Booted = true
 	h.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
 		c.Dir, c.Changes = root+c.Dir, false
 		return new(host.Host).Do(ctx, c)
