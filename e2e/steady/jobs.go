@@ -64,7 +64,8 @@ func must[T any](value T, err error) T {
 // that boots a host into the soak.
 var SoakTrees = Soak.Runs()
 
-// PackageTrees is like SoakTrees, for the hundred packages that only the part Packages installs.
+// PackageTrees reports whether the hosts' apt archive has the hundred packages of make release-test PARTS=packages.
+// Unlike Packages.Runs, using PackageTrees does not put a test into that job.
 var PackageTrees = Packages.Runs()
 
 // Runs reports whether this run of the tests is the job.

@@ -48,7 +48,7 @@ exit 0
 // HasOldCompose reports whether the hosts have compose 1.25, which the kind compose refuses.
 func HasOldCompose() bool { return Suite == "bullseye" }
 
-// NeedCompose skips a test of the kind compose on such hosts.
+// NeedCompose skips a test of the kind compose if the test hosts have compose 1.25.
 func NeedCompose(t testing.TB) {
 	t.Helper()
 	if HasOldCompose() {

@@ -122,7 +122,7 @@ func (c client) config(ctx context.Context, in invocation, root string, profiles
 	for _, file := range in.ComposeFiles {
 		staged.ComposeFiles = append(staged.ComposeFiles, root+file)
 	}
-	// An old compose rejects --ansi, so only a failure needs the slow query of the version.
+	// Compose 1.25 fails on the flag --ansi. So golem runs the slow `compose version` only after this command has failed.
 	out, err := c.w.Host.Do(ctx, c.command(staged, append(profileFlags(profiles), "--ansi=never", "config")...))
 	failed, ran := errors.AsType[*host.CommandError](err)
 	switch {
