@@ -4,7 +4,7 @@ import "fmt"
 
 // backupTable measures golem restic, beside restic by hand.
 func backupTable() (string, error) {
-	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackup", "-benchtime", "1x", "-timeout", "1h")
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackup(BySftp)?$", "-benchtime", "1x", "-timeout", "1h")
 	if err != nil {
 		return "", err
 	}
@@ -24,7 +24,19 @@ func backupTable() (string, error) {
 		}
 		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, hand, golem/hand, row.most, yesNo(golem/hand <= row.most))
 	}
+	return table + fmt.Sprintf("\nAfter a restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
+}
+
+// backupMemoryText measures the memory of golem restic with a million files.
+func backupMemoryText() (string, error) {
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackupMemory$", "-benchtime", "1x", "-timeout", "1h")
+	if err != nil {
+		return "", err
+	}
 	backup, restore := medianOf(said, "BackupMemory", "backup-MiB"), medianOf(said, "BackupMemory", "restore-MiB")
-	table += fmt.Sprintf("\nWith a million files, golem takes %.0f MiB to back up and %.0f to restore. Under 100: %s.\n", backup, restore, yesNo(max(backup, restore) < 100))
-	return table + fmt.Sprintf("After a restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
+	if backup == 0 {
+		return "A backup's memory is not measured: that needs " + needsHost + ".\n", nil
+	}
+	return fmt.Sprintf("With a million files, golem takes %.0f MiB to back up and %.0f to restore. Under 100: %s.\n",
+		backup, restore, yesNo(max(backup, restore) < 100)), nil
 }

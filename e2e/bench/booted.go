@@ -10,16 +10,17 @@ import (
 // needsHost is what the benchmarks of this file need.
 const needsHost = "a test host, which only root can boot"
 
-// bootedGoals has Go's benchmarks measure packages, units and --on, on hosts that they boot.
-func bootedGoals() (all []goal, err error) {
+// bootedTable has Go's benchmarks measure packages, units and --on, on hosts that they boot.
+func bootedTable() (string, error) {
 	said := ""
 	for _, b := range [][3]string{{"packages", "Packages|Units|Watching", "5x"}, {"fleet", "OnManyTrees", "1x"}} {
 		more, err := goTool("test", "golem/e2e/"+b[0], "-vet=off", "-run", "^$", "-bench", "^Benchmark("+b[1]+")$", "-benchtime", b[2])
 		if err != nil {
-			return nil, err
+			return "", err
 		}
 		said += " " + more
 	}
+	var all []goal
 	words := strings.Fields(said)
 	for _, g := range []struct {
 		unit string
@@ -36,11 +37,13 @@ func bootedGoals() (all []goal, err error) {
 		{"connections", goal{what: "`--on`, connections at once at 200 hosts", most: 8, needs: needsHost}},
 	} {
 		if at := slices.Index(words, g.unit); at > 0 {
-			if g.is, err = strconv.ParseFloat(words[at-1], 64); err != nil {
-				return nil, fmt.Errorf("read %s: %w", g.unit, err)
+			figure, err := strconv.ParseFloat(words[at-1], 64)
+			if err != nil {
+				return "", fmt.Errorf("read %s: %w", g.unit, err)
 			}
+			g.is = figure
 		}
 		all = append(all, g.goal)
 	}
-	return all, nil
+	return goalsText(all), nil
 }

@@ -1,13 +1,7 @@
 // Command bench prints tables in Markdown: what golem costs beside the bare system calls of the same work, and beside other
 // tools that are installed. make bench runs it.
 //
-// The real server (server.go) and nginx with Debian's lists are measured in wall time. BENCH=server or BENCH=lists
-// measures nothing else. Files are measured in the
-// processor's time of whole processes. Each figure is the median of a few runs.
-//
-// BENCH=growth measures only many leaves on one file, and many hosts (growth.go), and BENCH=health only the built-in checks.
-// BENCH=daily measures only the real server beside golem 1.1.0, and --on beside ssh (daily.go).
-// BENCH=modules measures only a server of eight modules, beside golem 1.2.0 (modules.go).
+// parts.go lists the tables, of which BENCH selects one. docs/performance.md has the method.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
 // the start, booted.go packages, units and --on. goals.go has the table of single figures.
@@ -24,7 +18,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -44,18 +37,6 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
-}
-
-// sizes are how many files each workload is done with. BENCH is a number of files, or "big" for 100,000 on top.
-func sizes() []int {
-	all := []int{1, 100, 1000, 10_000}
-	if n, err := strconv.Atoi(os.Getenv("BENCH")); err == nil && n > 0 {
-		return []int{n}
-	}
-	if os.Getenv("BENCH") == "big" {
-		all = append(all, 100_000)
-	}
-	return all
 }
 
 // A run is what one process took.
@@ -105,61 +86,16 @@ func report(golem string) error {
 	if err != nil {
 		return err
 	}
+	parts, err := selectParts(golem, os.Getenv("BENCH"))
+	if err != nil {
+		return err
+	}
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		return err
 	}
 	fmt.Printf("Linux %s, %d processors, %s, %s.\n\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
-	only := os.Getenv("BENCH")
-	type section struct {
-		name  string
-		table func() (string, error)
-	}
-	parts := []section{
-		{"server", serverTable},
-		{"modules", modulesTable},
-		{"daily", dailyTable},
-		{"lists", listsTable},
-		{"purge", purgeTable},
-		{"upgrade", upgradeTable},
-		{"health", healthTable},
-		{"release", releaseTable},
-		{"backup", backupTable},
-		{"compose", composeTable},
-		{"load", func() (string, error) { return loadTable(golem) }},
-		{"sandbox", sandboxTable},
-		{"growth", func() (string, error) { return growthTable(golem) }},
-	}
-	isOnePart := slices.ContainsFunc(parts, func(part section) bool { return part.name == only })
-	for _, part := range parts {
-		if isOnePart && part.name != only {
-			continue
-		}
-		text, err := part.table()
-		if err != nil {
-			return err
-		}
-		fmt.Println(text)
-		if only == part.name {
-			return nil
-		}
-	}
-	start, err := startGoals(golem)
-	if err != nil {
-		return err
-	}
-	booted, err := bootedGoals()
-	if err != nil {
-		return err
-	}
-	all := table{tools: installed(golem), sizes: sizes(), took: map[cell]runs{}, grew: map[string][]float64{}}
-	for _, n := range all.sizes {
-		if err := all.measure(n); err != nil {
-			return err
-		}
-	}
-	fmt.Printf("%s\n%s%s", goalsText(slices.Concat(all.goals(), booted, start)), all.text(), all.growthText())
-	return nil
+	return measureParts(os.Stdout, parts)
 }
 
 // processor is the name of the machine's.

@@ -11,37 +11,37 @@ import (
 	"time"
 )
 
-// startGoals compares the time until golem says its first byte to that of a Go program that does nothing else. A third
+// startTable compares the time until golem says its first byte to that of a Go program that does nothing else. A third
 // program only imports what golem imports: golem cannot start sooner than that.
-func startGoals(golem string) ([]goal, error) {
+func startTable(golem string) (string, error) {
 	dir, err := os.MkdirTemp("", "golem-bench-")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer os.RemoveAll(dir)
 	imports, err := goTool("list", "-deps", "-f", `{{if and .Module .Module.Main}}{{join .Imports "\n"}}{{end}}`, "golem")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	libraries := slices.DeleteFunc(strings.Fields(imports), func(name string) bool { return strings.HasPrefix(name, "golem/") })
 	empty, linked := filepath.Join(dir, "empty"), filepath.Join(dir, "libraries")
 	if err := errors.Join(buildEmpty(empty, nil), buildEmpty(linked, libraries)); err != nil {
-		return nil, err
+		return "", err
 	}
 	var took [3]runs
 	for range 201 {
 		for i, argv := range [][]string{{empty}, {golem, "version"}, {linked}} {
 			first, err := firstByte(argv)
 			if err != nil {
-				return nil, err
+				return "", err
 			}
 			took[i] = append(took[i], run{cpu: first})
 		}
 	}
-	return []goal{
+	return goalsText([]goal{
 		{what: "`golem version`, to its first byte / an empty Go program", is: took[1].cpu() / took[0].cpu()},
 		{what: "golem's libraries without golem / an empty Go program", is: took[2].cpu() / took[0].cpu()},
-	}, nil
+	}), nil
 }
 
 // buildEmpty builds a program that imports some packages, and prints an empty line.

@@ -161,3 +161,14 @@ func (t *table) growthText() (text string) {
 	}
 	return fmt.Sprintf("\n| | N | time a glyph / at %d | its rounds | read from the disk |\n|---|---:|---:|---:|---:|\n%s", few, text)
 }
+
+// filesTable measures each workload with each number of files in sizes.
+func filesTable(golem string, sizes []int) (string, error) {
+	all := table{tools: installed(golem), sizes: sizes, took: map[cell]runs{}, grew: map[string][]float64{}}
+	for _, n := range sizes {
+		if err := all.measure(n); err != nil {
+			return "", err
+		}
+	}
+	return goalsText(all.goals()) + "\n" + all.text() + all.growthText(), nil
+}
