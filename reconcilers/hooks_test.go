@@ -184,7 +184,10 @@ func (p *program) hookMistakes(pkg *types.Package) (all []string) {
 		var known []types.Type
 		if state := p.stateOf(t); state != nil {
 			known = append(known, p.contract(singlePath, "Resource", state))
-			hooks = append(p.hooks(singlePath, state), p.contract(portPath, "FileAdopter", nil), p.contract(portPath, "RebootRecoverer", nil))
+			hooks = p.hooks(singlePath, state)
+			for _, forwarded := range []string{"TreeRefuser", "FileAdopter", "RebootRecoverer"} {
+				hooks = append(hooks, p.contract(portPath, forwarded, nil))
+			}
 		} else if reconciler := p.contract(portPath, "Reconciler", nil); implements(t, reconciler) {
 			known = append(known, reconciler)
 		}

@@ -50,6 +50,10 @@ func TakeBack(
 			stuck[s] = fmt.Errorf("undo %s: this golem does not know how to undo a %q", s.Resource, s.Sort)
 			continue
 		}
+		if needsRunningHost(rec) && !w.Host.Booted {
+			do(s, func() error { return port.ErrOnTree })
+			continue
+		}
 		if h, ok := rec.(port.Halter); ok {
 			runs = append(runs, s)
 			do(s, func() error { return h.Halt(ctx, w, s) })
@@ -72,6 +76,11 @@ func TakeBack(
 		addEnclosingDirs(stuck, steps)
 	}
 	return stuck
+}
+
+func needsRunningHost(rec port.Reconciler) bool {
+	own, ok := rec.(port.TreeRefuser)
+	return ok && own.WhyNoTree() != ""
 }
 
 // addEnclosingDirs also marks a new directory's undo as failed, if the directory stayed because the undo of a path inside

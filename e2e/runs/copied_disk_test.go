@@ -29,14 +29,8 @@ func TestTheJournalOfAMountedDiskChangesNothingOnTheMachine(t *testing.T) {
 	harness.SaysAll(t, refusal.Stderr, "mark: that needs a host that runs", "golem state forget")
 	m.Holds("/opt/mark", "")
 
-	m.Declare(`command "long" {
-  run  = ["sh", "-c", "touch /opt/long /run/began; while [ -e /run/began ]; do sleep 0.05; done"]
-  undo = ["rm", "-f", "/opt/long", "/mnt/disk/long"]
-}`)
-	golem := m.Start(append([]string{"golem"}, machine.ApplySite...)...)
-	m.Sh("until [ -e /run/began ]; do sleep 0.05; done")
-	m.Signal(golem, unix.SIGKILL)
-	m.Sh("rm /run/began; " + copyDisk)
+	killAtCommand(m, "")
+	m.Sh(copyDisk)
 	recovery := m.Run("golem", "--root", "/mnt/disk", "recover")
 	harness.Says(t, recovery.Stdout+recovery.Stderr, "undo command:long: that needs a host that runs")
 	m.Holds("/opt/long", "")
@@ -64,6 +58,45 @@ func TestADestroyOnAMountedDiskSparesTheMachineForEveryKind(t *testing.T) {
 			}
 			harness.Says(t, own.Plan("--no-cache"), "No changes.")
 			own.Destroy()
+		})
+	}
+}
+
+// killAtCommand applies glyphs in one leaf with a last command, and kills golem while that command runs.
+func killAtCommand(m *machine.Machine, glyphs string) {
+	m.T.Helper()
+	m.Declare(noWaiting + glyphs + `command "long" {
+  run  = ["sh", "-c", "touch /opt/long /run/began; while [ -e /run/began ]; do sleep 0.05; done"]
+  undo = ["rm", "-f", "/opt/long", "/mnt/disk/long"]
+}`)
+	golem := m.Start(append([]string{"golem"}, machine.ApplySite...)...)
+	m.Sh("until [ -e /run/began ]; do sleep 0.05; done")
+	m.Signal(golem, unix.SIGKILL)
+	m.Must("rm", "/run/began")
+}
+
+func TestARecoveryOnAMountedDiskUndoesNoKindThatNeedsARunningHost(t *testing.T) {
+	steady.Long(t)
+	t.Parallel()
+	m := machine.BootPodman(t)
+	all := samples.All(t, samples.NeedsHost, samples.NeedsPodman)
+	samples.SetUp(m, all...)
+	for _, s := range all {
+		t.Run(s.Name, func(t *testing.T) {
+			own := *m
+			own.T = t
+			own.Sh("rm -rf /var/lib/golem /mnt/disk; mkdir /mnt/disk; cp -a /etc /mnt/disk")
+			own.Declare(s.Glyph(1))
+			needsHost := strings.Contains(own.Run("golem", "--root", "/mnt/disk", "plan", machine.Site).Stderr, "eeds a live")
+			killAtCommand(&own, s.Glyph(1))
+			own.Sh(copyDisk)
+			own.Golem(0, "recover") // like a rescue system, the machine now lacks the sample
+
+			recovery := own.Run("golem", "--root", "/mnt/disk", "recover")
+			isRefused := strings.Count(recovery.Stderr, "that needs a host that runs") > 1 // one refusal is the last command's
+			if isRefused != needsHost {
+				t.Errorf("the undo is refused: %t, want %t\n%s%s", isRefused, needsHost, recovery.Stdout, recovery.Stderr)
+			}
 		})
 	}
 }

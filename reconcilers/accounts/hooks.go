@@ -11,7 +11,7 @@ var (
 	_ port.PathUser  = userReconciler{}
 	_ port.Expander  = userReconciler{}
 
-	_ single.TreeRefuser           = users{}
+	_ port.TreeRefuser             = users{}
 	_ single.ViewLooker[userState] = users{}
 	_ single.Carrier[userState]    = users{}
 	_ single.Comparer[userState]   = users{}
@@ -23,11 +23,12 @@ var (
 
 	_ port.Halter = lingerReconciler{}
 
+	_ port.TreeRefuser          = lingers{}
 	_ single.ViewLooker[linger] = lingers{}
 	_ single.Comparer[linger]   = lingers{}
 	_ single.Preparer[linger]   = lingers{}
 
-	_ single.TreeRefuser           = groups{}
+	_ port.TreeRefuser             = groups{}
 	_ single.Comparer[groupState]  = groups{}
 	_ single.Capturer[groupState]  = groups{}
 	_ single.Replanner[groupState] = groups{}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -98,18 +99,15 @@ type lingers struct{}
 
 func (lingers) Name(g *scrolls.Glyph) string { return lingerArgumentsOf(g.Attrs).name }
 
-func (lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	var mistakes []port.Mistake
-	for _, g := range glyphs {
-		if !w.Host.Systemd() {
-			mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-				Summary: "Needs a live host",
-				Detail: fmt.Sprintf("linger needs a host that systemd runs. In an image, declare an empty file %s/%s instead.",
-					lingerDir, lingerArgumentsOf(g.Attrs).name),
-			}})
-		}
+func (lingers) WhyNoTree() string {
+	return "linger needs a host that systemd runs. In an image, declare an empty file with the user's name in " + lingerDir + " instead."
+}
+
+func (l lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	if w.Host.Systemd() {
+		return nil, nil
 	}
-	return mistakes, nil
+	return problem.OfAll(glyphs, "", "Needs a live host", l.WhyNoTree()), nil
 }
 
 func (lingers) Look(_ context.Context, w *port.World, name string) (linger, error) {

@@ -16,7 +16,7 @@ var (
 	_ port.ByProductTeller = generatedReconciler{}
 	_ single.Ranker        = generators{}
 
-	_ single.TreeRefuser       = commands{}
+	_ port.TreeRefuser         = commands{}
 	_ single.Verifier[State]   = commands{}
 	_ single.ViewLooker[State] = commands{}
 	_ single.Replanner[State]  = commands{}

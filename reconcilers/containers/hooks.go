@@ -18,14 +18,14 @@ var (
 	_ port.ByProductTeller = imageReconciler{}
 	_ port.Lasting         = imageReconciler{}
 
-	_ single.TreeRefuser              = containers{}
+	_ port.TreeRefuser                = containers{}
 	_ single.Verifier[containerState] = containers{}
 	_ single.Comparer[containerState] = containers{}
 	_ single.Preparer[containerState] = containers{}
 	_ single.Stayer[containerState]   = containers{}
 	_ single.Adopter                  = containers{}
 
-	_ single.TreeRefuser            = networks{}
+	_ port.TreeRefuser              = networks{}
 	_ single.Preparer[networkState] = networks{}
 	_ single.Verifier[networkState] = networks{}
 	_ single.Adopter                = networks{}

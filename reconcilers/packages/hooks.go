@@ -4,6 +4,7 @@ import "golem/reconcilers/port"
 
 // The optional interfaces that this package implements.
 var (
+	_ port.TreeRefuser     = Reconciler{}
 	_ port.PackageManager  = Reconciler{}
 	_ port.Expander        = Reconciler{}
 	_ port.AccountMaker    = Reconciler{}

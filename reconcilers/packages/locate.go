@@ -21,15 +21,20 @@ type locator struct {
 	problems []port.Mistake
 }
 
+// WhyNoTree implements port.TreeRefuser.
+func (Reconciler) WhyNoTree() string {
+	return "A package is installed on a running system; this is a file tree (--root)."
+}
+
 // Locate implements port.Reconciler. It resolves each glyph to the package that has or provides its name.
-func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
+func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs)+len(gone) == 0 {
 		return nil, nil, nil
 	}
 	l := &locator{spots: map[*scrolls.Glyph]port.Spot{}}
 	if !w.Host.Booted && len(glyphs) > 0 {
 		for _, g := range glyphs {
-			l.addProblem(g, "name", "Needs a live Debian host", "A package is installed on a running system; this is a file tree (--root).")
+			l.addProblem(g, "name", "Needs a live Debian host", r.WhyNoTree())
 		}
 		return nil, l.problems, nil
 	}

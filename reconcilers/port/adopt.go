@@ -23,12 +23,15 @@ func RefuseFirst(problems []scrolls.Problem) error {
 	return Refusal(problems[0].Detail)
 }
 
-// RefuseTree returns a Refusal if golem works on a directory (--root) instead of a booted system, and nil otherwise.
+// ErrOnTree refuses work under --root that only a running host can do.
+const ErrOnTree = Refusal("that needs a host that runs, and this is a file tree")
+
+// RefuseTree returns ErrOnTree if golem works on a directory (--root) instead of a booted system, and nil otherwise.
 func RefuseTree(w *World) error {
 	if w.Host.Booted {
 		return nil
 	}
-	return Refusal("that needs a host that runs, and this is a file tree")
+	return ErrOnTree
 }
 
 // An AdoptError is a Refusal together with the resource's kind and ID.

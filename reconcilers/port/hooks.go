@@ -111,6 +111,13 @@ type ByProductTeller interface {
 
 // Hooks for rollback and recovery.
 
+// A TreeRefuser needs a running host. Under --root, golem undoes none of its steps, because the kind's programs would
+// query and change the machine itself. Package single also refuses such a kind's glyphs in a plan.
+type TreeRefuser interface {
+	// WhyNoTree returns the sentence with which a plan refuses a glyph under --root, or "" if the kind works on a tree.
+	WhyNoTree() string
+}
+
 // A Halter has resources that run, like services. A rollback calls Halt before it restores the files of older steps,
 // and calls Undo only after all files are restored.
 type Halter interface {

@@ -13,7 +13,7 @@ var (
 	_ port.FoundRedactor = reconciler{}
 	_ port.Teller        = reconciler{}
 
-	_ single.TreeRefuser       = process{}
+	_ port.TreeRefuser         = process{}
 	_ single.Verifier[State]   = process{}
 	_ single.ViewLooker[State] = process{}
 	_ single.Comparer[State]   = process{}

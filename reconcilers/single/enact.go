@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -51,14 +50,19 @@ func each[S any](turns []*port.Turn, do func(Change[S]) error) (failed int, err 
 	return -1, nil
 }
 
+// WhyNoTree implements port.TreeRefuser.
+func (r Reconciler[S]) WhyNoTree() string {
+	if own, ok := r.own.(port.TreeRefuser); ok {
+		return own.WhyNoTree()
+	}
+	return ""
+}
+
 // Undo implements port.Reconciler.
 func (r Reconciler[S]) Undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
 		return err
-	}
-	if _, ok := r.own.(TreeRefuser); ok && !w.Host.Booted {
-		return problem.ErrOnTree
 	}
 	defer w.Forget()
 	w.Forget()

@@ -8,17 +8,10 @@ import (
 )
 
 // This file has the hooks of a Resource: optional interfaces that Reconciler finds by type assertion, in the order in
-// which a run calls them. A Resource may also be a port.FileAdopter or a port.RebootRecoverer.
+// which a run calls them. A Resource may also be a port.TreeRefuser, a port.FileAdopter or a port.RebootRecoverer.
 // A kind asserts each hook that it implements, as port/hooks.go describes:
 //
 //	var _ single.Preparer[State] = names{}
-
-// A TreeRefuser needs a running host. Under --root, golem does not apply, remove or undo such a resource, because the
-// kind's programs would act on the machine itself.
-type TreeRefuser interface {
-	// WhyNoTree returns the sentence with which a plan refuses a glyph under --root.
-	WhyNoTree() string
-}
 
 // A ViewLooker needs the glyph or the record to observe its resource. LookFor is called in place of Look.
 type ViewLooker[S any] interface {
@@ -96,6 +89,7 @@ type Adopter interface {
 
 // Reconciler implements these optional interfaces by forwarding the calls to its Resource.
 var (
+	_ port.TreeRefuser     = Reconciler[any]{}
 	_ port.RebootRecoverer = Reconciler[any]{}
 	_ port.Ranker          = Reconciler[any]{}
 	_ port.Stayer          = Reconciler[any]{}

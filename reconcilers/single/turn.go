@@ -31,11 +31,11 @@ func (r Reconciler[S]) Locate(
 		}
 		first[at] = g
 	}
-	if own, ok := r.own.(TreeRefuser); ok && !w.Host.Booted {
+	if why := r.WhyNoTree(); why != "" && !w.Host.Booted {
 		if len(glyphs) == 0 && len(gone) > 0 {
 			return nil, nil, problem.RemovalOnTree(gone[0].Key)
 		}
-		return spots, append(twice, problem.OfAll(glyphs, "", "Needs a live host", own.WhyNoTree())...), nil
+		return spots, append(twice, problem.OfAll(glyphs, "", "Needs a live host", why)...), nil
 	}
 	for _, a := range gone {
 		all[a.Resource] = true

@@ -7,21 +7,22 @@ import (
 
 // Compile-time checks of the optional interfaces that this package implements.
 var (
-	_ port.Reviewer  = Reconciler{}
-	_ port.UnitNamer = Reconciler{}
-	_ port.Flusher   = Reconciler{}
-	_ port.Firer     = Reconciler{}
-	_ port.LastFirer = Reconciler{}
-	_ port.Halter    = Reconciler{}
-	_ port.Teller    = Reconciler{}
-	_ port.Adopter   = Reconciler{}
+	_ port.TreeRefuser = Reconciler{}
+	_ port.Reviewer    = Reconciler{}
+	_ port.UnitNamer   = Reconciler{}
+	_ port.Flusher     = Reconciler{}
+	_ port.Firer       = Reconciler{}
+	_ port.LastFirer   = Reconciler{}
+	_ port.Halter      = Reconciler{}
+	_ port.Teller      = Reconciler{}
+	_ port.Adopter     = Reconciler{}
 
 	_ port.UnitNamer = userReconciler{}
 	_ port.Firer     = userReconciler{}
 	_ port.Halter    = userReconciler{}
 	_ port.Flusher   = userReconciler{}
 
-	_ single.TreeRefuser          = userUnits{}
+	_ port.TreeRefuser            = userUnits{}
 	_ single.ViewLooker[userUnit] = userUnits{}
 	_ single.Stabilizer[userUnit] = userUnits{}
 	_ single.Carrier[userUnit]    = userUnits{}

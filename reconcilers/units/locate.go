@@ -75,6 +75,11 @@ func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*systemd.Unit)
 const whyNoTree = "Under --root golem changes a file tree and runs nothing in it. A service needs a live host that systemd runs; " +
 	"to enable a unit in an image, declare the link that enabling makes."
 
+// WhyNoTree implements port.TreeRefuser.
+func (Reconciler) WhyNoTree() string {
+	return whyNoTree
+}
+
 // noSystemd refuses every glyph on a host that systemd does not run.
 func noSystemd(h *host.Host, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	why := whyNoTree

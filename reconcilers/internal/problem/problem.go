@@ -2,7 +2,6 @@
 package problem
 
 import (
-	"errors"
 	"fmt"
 
 	"golem/reconcilers/port"
@@ -30,11 +29,8 @@ func OfAll(glyphs []*scrolls.Glyph, attr, summary, detail string) (mistakes []po
 	return mistakes
 }
 
-// ErrOnTree refuses a change under --root that only a running host can make.
-var ErrOnTree = errors.New("that needs a host that runs, and this is a file tree")
-
 // RemovalOnTree refuses to remove a command, container or the like under --root.
 // A tree's journal has those kinds if the tree is the disk of a host that once ran.
 func RemovalOnTree(key scrolls.Key) error {
-	return port.WithHint(fmt.Sprintf("remove %s: %v", key, ErrOnTree), "boot the disk, or drop the glyph's record with golem state forget")
+	return port.WithHint(fmt.Sprintf("remove %s: %v", key, port.ErrOnTree), "boot the disk, or drop the glyph's record with golem state forget")
 }

@@ -4,6 +4,7 @@ import "golem/reconcilers/port"
 
 // The optional interfaces that this package implements, checked at compile time.
 var (
+	_ port.TreeRefuser    = Reconciler{}
 	_ port.PathUser       = Reconciler{}
 	_ port.Adopter        = Reconciler{}
 	_ port.Firer          = Reconciler{}

@@ -22,13 +22,18 @@ func (Reconciler) Sort() string { return Sort }
 // Kinds implements port.Reconciler.
 func (Reconciler) Kinds() []*port.Kind { return []*port.Kind{&Kind} }
 
+// WhyNoTree implements port.TreeRefuser.
+func (Reconciler) WhyNoTree() string {
+	return "A compose project needs a host that runs, and this is a file tree."
+}
+
 // Locate implements port.Reconciler. It refuses a host that is only a directory (--root), and two projects in one
 // directory.
-func (Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
+func (r Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	spots, byDir := map[*scrolls.Glyph]port.Spot{}, map[string]*scrolls.Glyph{}
 	var refused []port.Mistake
 	if !w.Host.Booted {
-		refused = problem.OfAll(glyphs, "", "Needs a live host", "A compose project needs a host that runs, and this is a file tree.")
+		refused = problem.OfAll(glyphs, "", "Needs a live host", r.WhyNoTree())
 	}
 	for _, g := range glyphs {
 		args := argumentsOf(g.Attrs)

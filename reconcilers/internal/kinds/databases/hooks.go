@@ -12,7 +12,7 @@ var (
 
 	_ port.ByProductTeller = asideReconciler{}
 
-	_ single.TreeRefuser          = databases{}
+	_ port.TreeRefuser            = databases{}
 	_ single.ViewLooker[Database] = databases{}
 	_ single.Carrier[Database]    = databases{}
 	_ single.Comparer[Database]   = databases{}
@@ -20,7 +20,7 @@ var (
 	_ single.Preparer[Database]   = databases{}
 	_ single.Adopter              = databases{}
 
-	_ single.TreeRefuser      = users{}
+	_ port.TreeRefuser        = users{}
 	_ single.ViewLooker[User] = users{}
 	_ single.Carrier[User]    = users{}
 	_ single.Comparer[User]   = users{}

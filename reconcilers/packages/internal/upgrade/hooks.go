@@ -4,6 +4,7 @@ import "golem/reconcilers/port"
 
 // The optional interfaces that this package implements.
 var (
-	_ port.Refresher = Reconciler{}
-	_ port.Stayer    = Reconciler{}
+	_ port.TreeRefuser = Reconciler{}
+	_ port.Refresher   = Reconciler{}
+	_ port.Stayer      = Reconciler{}
 )

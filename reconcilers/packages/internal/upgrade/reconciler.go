@@ -137,6 +137,11 @@ type work struct {
 
 const workName = "the upgrade's work"
 
+// WhyNoTree implements port.TreeRefuser.
+func (Reconciler) WhyNoTree() string {
+	return "An upgrade needs a host that runs, and this is a file tree."
+}
+
 // Locate implements port.Reconciler. It plans the whole upgrade or rollback.
 func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs) == 0 {
