@@ -32,6 +32,10 @@ git config --system safe.directory '*' && git config --system url./srv/repo/app.
 	m.Check(err)
 	tried := 0
 	for _, page := range pages {
+		if filepath.Base(page) == "compose.md" && machine.HasOldCompose() {
+			t.Log("the kind compose is left out: golem refuses the compose of Debian 11")
+			continue
+		}
 		text := harness.ReadPage(t, page)
 		if scroll := pageScroll.FindStringSubmatch(text); scroll != nil && !pageFile.MatchString(text) { // those with files are tried on a tree
 			tried++

@@ -31,6 +31,7 @@ sed -i 's/# certificate =/certificate =/' main.hcl`)
 const firstWithModules = "245d7e80"
 
 func TestAHostFromTheFirstModulesIsUpdatedAndRenamedWithItsData(t *testing.T) {
+	machine.NeedCompose(t)
 	machine.NeedReleased(t)
 	m := bootWhole(t)
 	m.Sh("apt-get install -y -qq --no-install-recommends python3 >/dev/null 2>&1") // for the wheel

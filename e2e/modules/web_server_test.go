@@ -32,6 +32,7 @@ with zipfile.ZipFile("/srv/repo/wheels/psycopg2_binary-2-py3-none-any.whl", "a")
 }
 
 func TestTheExampleServerComesUpInOneRunAndSurvivesAReboot(t *testing.T) {
+	machine.NeedCompose(t)
 	m := bootWhole(t)
 	m.Sh("apt-get install -y -qq --no-install-recommends python3 >/dev/null 2>&1") // for the wheel
 	removePostgreSQL(m)
