@@ -180,6 +180,7 @@ func (h vendorHost) uninstall(t *testing.T, script string) {
 // TestTryOnTheSecondDay runs scripts that use golem try and captured commands, and check the results themselves. Each ends with
 // the host as it found it.
 func TestTryOnTheSecondDay(t *testing.T) {
+	steady.Long(t)
 	t.Parallel()
 	eachScript(t, "../testdata/second-day", 2, func(t *testing.T, h vendorHost, script string) {
 		found := h.Print()

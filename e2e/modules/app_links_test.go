@@ -10,7 +10,7 @@ import (
 
 func TestNoLinkPublishesTheFilesOfAnotherApplication(t *testing.T) {
 	t.Parallel()
-	h := &appHost{Machine: machine.BootNode(t), path: "/release"}
+	h := &appHost{Machine: machine.Boot(t), path: "/release"}
 	const other = "/opt/app/wiki/current/code"
 	commit(h.Machine, "/srv/repo/wiki", map[string]string{"text": "a secret"})
 	h.above = use(h.Machine, "wiki", "app", `name = "wiki"`, `repository = "/srv/repo/wiki"`)
