@@ -21,6 +21,8 @@ var usualSizes = []int{1, 100, 1000, 10_000}
 
 func allParts(golem string) []part {
 	return []part{
+		// Linux counts this program's peak memory as each child's, so the files are measured before other parts raise that peak.
+		filesPart(golem, usualSizes),
 		{"server", serverTable},
 		{"modules", modulesTable},
 		{"daily", dailyTable},
@@ -36,7 +38,6 @@ func allParts(golem string) []part {
 		{"growth", func() (string, error) { return growthTable(golem) }},
 		{"start", func() (string, error) { return startTable(golem) }},
 		{"booted", bootedTable},
-		filesPart(golem, usualSizes),
 		{"backup-memory", backupMemoryText},
 	}
 }
