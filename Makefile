@@ -184,19 +184,19 @@ part = export GOLEM_RELEASE=$(1); .ci/tools && \
 suite = export GOLEM_SUITE=$(1) GOLEM_RELEASE=upgrades; .ci/tools && \
 	$(RUNNER) -using 'machine.Need machine.Suite' -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 3h
 
-release-test-site:     ; @$(call part,site,Site)
-release-test-large:    ; @$(call part,large,Large,-parallel 1)
-release-test-upgrades: ; @$(call part,upgrades,Upgrades)
-release-test-programs: ; @$(call part,programs,Programs)
-release-test-packages: ; @$(call part,packages,Packages)
-release-test-failures: ; @$(call part,failures,Failures)
-release-test-servers:  ; @$(call part,servers,Servers)
-release-test-chores:   ; @$(call part,chores,Chores)
-release-test-sandbox:  ; @$(call part,sandbox,Sandbox)
-release-test-qemu:     ; @$(call part,qemu,Qemu)
-release-test-debian11: ; @$(call suite,bullseye)
-release-test-debian13: ; @$(call suite,trixie)
-release-test-debian12to13: ; @$(call part,debian12to13,Debian12To13)
+release-test-site:     build ; @$(call part,site,Site)
+release-test-large:    build ; @$(call part,large,Large,-parallel 1)
+release-test-upgrades: build ; @$(call part,upgrades,Upgrades)
+release-test-programs: build ; @$(call part,programs,Programs)
+release-test-packages: build ; @$(call part,packages,Packages)
+release-test-failures: build ; @$(call part,failures,Failures)
+release-test-servers:  build ; @$(call part,servers,Servers)
+release-test-chores:   build ; @$(call part,chores,Chores)
+release-test-sandbox:  build ; @$(call part,sandbox,Sandbox)
+release-test-qemu:     build ; @$(call part,qemu,Qemu)
+release-test-debian11: build ; @$(call suite,bullseye)
+release-test-debian13: build ; @$(call suite,trixie)
+release-test-debian12to13: build ; @$(call part,debian12to13,Debian12To13)
 
 # UBUNTU is the hosts' suite: a Debian 13 with Ubuntu's ways, or jammy, noble or resolute from the mirror in GOLEM_MIRROR.
 UBUNTU       := ubuntu-like
@@ -210,7 +210,7 @@ ON_UBUNTU += TestTheManualWorksAsPasted TestTheTutorialWorksAsPasted TestThePage
 # This rule begins on a host without unattended-upgrades, which these hosts have.
 NOT_ON_UBUNTU := TestTheHealthOfAnUpgradedHost/TheReportWarnsOfUnattendedUpgrades
 
-release-test-ubuntu:
+release-test-ubuntu: build
 	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
 	$(RUNNER) -run '$(or $(value RUN),$(subst $() ,|,$(ON_UBUNTU)))' $(UBUNTU_ROOMS) -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
