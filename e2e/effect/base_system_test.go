@@ -118,7 +118,7 @@ cp 0.crt /usr/local/share/ca-certificates/`)
 			"/etc/systemd/system.conf.d/a.conf", `"[Manager]\nDefaultTasksMax=90<N>\n"`,
 			"systemctl daemon-reload", "systemctl show | grep DefaultTasksMax=90<N>",
 		},
-		{caFile, `file("/root/<N>.crt")`, "update-ca-certificates", "openssl verify -no-CApath /root/<N>.crt"},
+		{caFile, `file("/root/<N>.crt")`, "update-ca-certificates", "openssl verify -no-CApath -CAfile /etc/ssl/certs/ca-certificates.crt /root/<N>.crt"},
 	} {
 		f.waits(m)
 	}
