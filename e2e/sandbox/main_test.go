@@ -19,9 +19,19 @@ const hurried = "name = \"web\"\npolicy {\n  stays_up = \"0s\"\n  retry { max_at
 
 type workstation struct{ *machine.Workstation }
 
+func hasOldPodman() bool { return machine.Suite == "bullseye" }
+
+func needPodman4(t *testing.T) {
+	t.Helper()
+	if hasOldPodman() {
+		t.Skip("golem test refuses the podman of Debian 11")
+	}
+}
+
 // boot boots a workstation whose image is the small tree of all test hosts.
 func boot(t *testing.T) workstation {
 	t.Helper()
+	needPodman4(t)
 	t.Parallel()
 	w := machine.BootWorkstation(t)
 	w.ImportBaseTree()
@@ -31,6 +41,7 @@ func boot(t *testing.T) workstation {
 // bootWithDebian boots a workstation whose image is like the official one, with all of Debian's archive.
 func bootWithDebian(t *testing.T) workstation {
 	t.Helper()
+	needPodman4(t)
 	t.Parallel()
 	w := machine.BootWorkstation(t)
 	w.ImportDebian()

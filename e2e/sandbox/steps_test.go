@@ -47,6 +47,17 @@ file "/etc/nginx/conf.d/site.conf" { content = "server { listen 8080; }\n" }`)
 	})
 }
 
+func TestAnOldPodmanIsRefusedBeforeAnyContainerExists(t *testing.T) {
+	if !hasOldPodman() {
+		t.Skip("only Debian 11 has podman 3; GOLEM_SUITE=bullseye runs this")
+	}
+	w := workstation{machine.BootWorkstation(t)}
+	w.ImportBaseTree()
+	w.declare(hurried + `file "/etc/motd" { content = "" }`)
+	harness.SaysAll(t, w.test(1), "its version is 3.0.1, and golem test needs 4 or later", "hint: run the test on")
+	w.hasContainers(0)
+}
+
 // signalDuringApply starts a test whose apply never ends, and signals golem twice while that apply runs.
 func (w workstation) signalDuringApply(signal string, code int, meanwhile string) {
 	w.T.Helper()

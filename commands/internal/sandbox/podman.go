@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"os/exec"
 	"os/user"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,7 @@ type podmanInfo struct {
 		Security   struct{ Rootless bool }
 		IDMappings struct{ UIDMap, GIDMap []idRange }
 	}
+	Version struct{ Version string }
 }
 
 type idRange struct{ Size int64 }
@@ -66,6 +68,10 @@ func Open(ctx context.Context, local *host.Host) (*Podman, error) {
 	if err := json.Unmarshal([]byte(out), &info); err != nil {
 		return nil, fmt.Errorf("read the output of podman info: %w", err)
 	}
+	if version := info.Version.Version; isTooOld(version) {
+		return nil, port.WithHint("start podman: its version is "+version+", and golem test needs 4 or later",
+			"run the test on a machine with Debian 12 or later")
+	}
 	if !info.Host.Security.Rootless {
 		idMap := fmt.Sprintf("0:%d:%d", firstMappedID, 1<<16)
 		p.userFlags = []string{"--uidmap", idMap, "--gidmap", idMap}
@@ -73,6 +79,12 @@ func Open(ctx context.Context, local *host.Host) (*Podman, error) {
 		return nil, noRangeError()
 	}
 	return p, nil
+}
+
+// isTooOld reports whether a version of podman lacks flags that golem uses, like rm --time.
+func isTooOld(version string) bool {
+	major, _, _ := strings.Cut(version, ".")
+	return slices.Contains([]string{"1", "2", "3"}, major)
 }
 
 func countIDs(ranges []idRange) (count int64) {
