@@ -36,9 +36,8 @@ func TestTheJournalOfAMountedDiskChangesNothingOnTheMachine(t *testing.T) {
 	m.Holds("/opt/long", "")
 }
 
-func TestADestroyOnAMountedDiskSparesTheMachineForEveryKind(t *testing.T) {
-	steady.Long(t)
-	t.Parallel()
+// eachSampleOnOneHost runs a subtest for the sample of each kind. The subtests share a host with podman.
+func eachSampleOnOneHost(t *testing.T, test func(*testing.T, *machine.Machine, samples.Sample)) {
 	m := machine.BootPodman(t)
 	all := samples.All(t, samples.NeedsHost, samples.NeedsPodman)
 	samples.SetUp(m, all...)
@@ -46,20 +45,28 @@ func TestADestroyOnAMountedDiskSparesTheMachineForEveryKind(t *testing.T) {
 		t.Run(s.Name, func(t *testing.T) {
 			own := *m
 			own.T = t
-			own.Sh("rm -rf /var/lib/golem")
-			own.Declare(noWaiting + samples.Scroll(1, s))
-			own.Apply()
-			own.Sh(copyDisk)
-
-			plan := own.Run("golem", "--root", "/mnt/disk", "plan", machine.Site)
-			destroy := own.Run("golem", "--root", "/mnt/disk", "destroy", "--auto-approve", "--name", "web")
-			if strings.Contains(plan.Stderr, "eeds a live") && destroy.Code != 1 {
-				t.Errorf("a plan refuses the tree, but a destroy exits %d:\n%s%s", destroy.Code, destroy.Stdout, destroy.Stderr)
-			}
-			harness.Says(t, own.Plan("--no-cache"), "No changes.")
-			own.Destroy()
+			test(t, &own, s)
 		})
 	}
+}
+
+func TestADestroyOnAMountedDiskSparesTheMachineForEveryKind(t *testing.T) {
+	steady.Long(t)
+	t.Parallel()
+	eachSampleOnOneHost(t, func(t *testing.T, m *machine.Machine, s samples.Sample) {
+		m.Sh("rm -rf /var/lib/golem")
+		m.Declare(noWaiting + samples.Scroll(1, s))
+		m.Apply()
+		m.Sh(copyDisk)
+
+		plan := m.Run("golem", "--root", "/mnt/disk", "plan", machine.Site)
+		destroy := m.Run("golem", "--root", "/mnt/disk", "destroy", "--auto-approve", "--name", "web")
+		if strings.Contains(plan.Stderr, "eeds a live") && destroy.Code != 1 {
+			t.Errorf("a plan refuses the tree, but a destroy exits %d:\n%s%s", destroy.Code, destroy.Stdout, destroy.Stderr)
+		}
+		harness.Says(t, m.Plan("--no-cache"), "No changes.")
+		m.Destroy()
+	})
 }
 
 // killAtCommand applies glyphs in one leaf with a last command, and kills golem while that command runs.
@@ -78,25 +85,18 @@ func killAtCommand(m *machine.Machine, glyphs string) {
 func TestARecoveryOnAMountedDiskUndoesNoKindThatNeedsARunningHost(t *testing.T) {
 	steady.Long(t)
 	t.Parallel()
-	m := machine.BootPodman(t)
-	all := samples.All(t, samples.NeedsHost, samples.NeedsPodman)
-	samples.SetUp(m, all...)
-	for _, s := range all {
-		t.Run(s.Name, func(t *testing.T) {
-			own := *m
-			own.T = t
-			own.Sh("rm -rf /var/lib/golem /mnt/disk; mkdir /mnt/disk; cp -a /etc /mnt/disk")
-			own.Declare(s.Glyph(1))
-			needsHost := strings.Contains(own.Run("golem", "--root", "/mnt/disk", "plan", machine.Site).Stderr, "eeds a live")
-			killAtCommand(&own, s.Glyph(1))
-			own.Sh(copyDisk)
-			own.Golem(0, "recover") // like a rescue system, the machine now lacks the sample
+	eachSampleOnOneHost(t, func(t *testing.T, m *machine.Machine, s samples.Sample) {
+		m.Sh("rm -rf /var/lib/golem /mnt/disk; mkdir /mnt/disk; cp -a /etc /mnt/disk")
+		m.Declare(s.Glyph(1))
+		needsHost := strings.Contains(m.Run("golem", "--root", "/mnt/disk", "plan", machine.Site).Stderr, "eeds a live")
+		killAtCommand(m, s.Glyph(1))
+		m.Sh(copyDisk)
+		m.Golem(0, "recover") // like a rescue system, the machine now lacks the sample
 
-			recovery := own.Run("golem", "--root", "/mnt/disk", "recover")
-			isRefused := strings.Count(recovery.Stderr, "that needs a host that runs") > 1 // one refusal is the last command's
-			if isRefused != needsHost {
-				t.Errorf("the undo is refused: %t, want %t\n%s%s", isRefused, needsHost, recovery.Stdout, recovery.Stderr)
-			}
-		})
-	}
+		recovery := m.Run("golem", "--root", "/mnt/disk", "recover")
+		isRefused := strings.Count(recovery.Stderr, "that needs a host that runs") > 1 // one refusal is the last command's
+		if isRefused != needsHost {
+			t.Errorf("the undo is refused: %t, want %t\n%s%s", isRefused, needsHost, recovery.Stdout, recovery.Stderr)
+		}
+	})
 }
