@@ -53,7 +53,7 @@ build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of an
 	done
 
 cross: ## check golem's types for macOS and for arm64, where no test runs
-	GOLEM_HOSTS=1 $(GO) test -count=1 $(QUICK) ./e2e/source -run OnOtherSystems
+	GOLEM_HOSTS=1 GOLEM_QUICK= $(GO) test -count=1 $(QUICK) ./e2e/source -run OnOtherSystems
 
 install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions, examples, and the timer, disabled
 	@.ci/package/install bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
