@@ -23,7 +23,7 @@ func RefuseFirst(problems []scrolls.Problem) error {
 	return Refusal(problems[0].Detail)
 }
 
-// ErrOnTree refuses work under --root that only a running host can do.
+// ErrOnTree is the error for a step that needs a running host, when golem works on a directory (--root).
 const ErrOnTree = Refusal("that needs a host that runs, and this is a file tree")
 
 // RefuseTree returns ErrOnTree if golem works on a directory (--root) instead of a booted system, and nil otherwise.
