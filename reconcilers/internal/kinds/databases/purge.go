@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/state"
@@ -128,6 +129,17 @@ func (e *proofError) Hint() string { return e.hint }
 // Retryable returns false: another dump would fail in the same way.
 func (*proofError) Retryable() bool { return false }
 
+// explainRoom turns a lack of room for a part of the purge into a proofError.
+func explainRoom(err error, part string) error {
+	if !room.IsLacking(err) {
+		return err
+	}
+	return &proofError{
+		"it stays, because the journal's file system has no room for " + part,
+		fmt.Sprintf("free three times the size of the database there, and %s more", port.BytesText(2*room.Reserve)),
+	}
+}
+
 // A dumpFile is a dump in golem's scratch directory.
 type dumpFile struct {
 	path string
@@ -148,11 +160,11 @@ func withDump(ctx context.Context, w *port.World, s *server, name string, use fu
 	defer f.Close()
 	sum, progress := sha256.New(), &meter{h: w.Host, what: "dumping " + name}
 	defer progress.end()
-	err = whileRoomLasts(ctx, scratch, "its dump", func(ctx context.Context) error {
+	err = room.Watch(ctx, scratch, func(ctx context.Context) error {
 		return failed(s.dump(ctx, *s.database(name), io.MultiWriter(f, sum, progress)), "dump it")
 	})
 	if err != nil {
-		return err
+		return explainRoom(err, "its dump")
 	}
 	progress.end()
 	node := host.Node{Type: host.File, Mode: 0o600, UID: w.Host.UID, GID: w.Host.GID, Size: progress.done}
@@ -174,17 +186,17 @@ func (d *dumpFile) prove(ctx context.Context, w *port.World, s *server, name str
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	progress := &meter{h: w.Host, what: "proving the dump of " + name, total: d.node.Size}
 	defer progress.end()
-	err = whileRoomLasts(ctx, dir, "the proof of its dump", func(ctx context.Context) (err error) {
+	err = room.Watch(ctx, dir, func(ctx context.Context) (err error) {
 		proved, err = s.prove(ctx, dir, name, io.TeeReader(f, progress))
 		return err
 	})
-	return proved, err
+	return proved, explainRoom(err, "the proof of its dump")
 }
 
 // keep puts the dump into the backups.
 func (d *dumpFile) keep(store port.Store, step *state.Step, at address, reason string) error {
-	if err := checkRoom(filepath.Dir(d.path), d.node.Size, "its backup"); err != nil {
-		return err
+	if err := room.Check(filepath.Dir(d.path), d.node.Size); err != nil {
+		return explainRoom(err, "its backup")
 	}
 	return port.KeeperFor(store, step)(dumpPath(at), d.node, reason, func() (*os.File, error) { return os.Open(d.path) })
 }
