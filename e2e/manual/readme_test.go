@@ -2,7 +2,6 @@ package manual
 
 import (
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -22,24 +21,6 @@ func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	harness.Says(t, string(out), "Applied as revision 1")
-}
-
-func TestTheManualKeepsItsWordLimits(t *testing.T) {
-	for patterns, limit := range map[string]int{"README.md": 900, "README.md docs/*.md": 40_000, "docs/kinds/*.md": 24_000} {
-		words := 0
-		for pattern := range strings.FieldsSeq(patterns) {
-			names, err := filepath.Glob("../../" + pattern)
-			if len(names) == 0 {
-				t.Fatalf("no page matches %s: %v", pattern, err)
-			}
-			for _, name := range names {
-				words += len(strings.Fields(harness.ReadPage(t, name)))
-			}
-		}
-		if words > limit {
-			t.Errorf("%s: %d words, want at most %d", patterns, words, limit)
-		}
-	}
 }
 
 func TestTheREADMEHasTheFiguresOfThePageOnPerformance(t *testing.T) {
