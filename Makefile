@@ -2,7 +2,8 @@
 
 GO      ?= go
 VERSION := $(shell .ci/package/version)
-LDFLAGS := -s -w -X main.version=$(VERSION)
+STRIP   := $(if $(DEBUG),,-s -w)
+LDFLAGS := $(STRIP) -X main.version=$(VERSION)
 HOSTS   ?= linux/amd64 linux/arm64
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -14,7 +15,9 @@ VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 # No C compiler is needed, and a checkout that belongs to somebody else still builds. All targets, and the tests that call go,
 # have the same flags, so they share their compiled packages.
 export CGO_ENABLED ?= 0
-export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
+export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=all=-dwarf=false)
+# The compiler and the linker are faster with fewer garbage collections. Tests must not inherit that setting.
+ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
 .PHONY: help build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
@@ -23,10 +26,10 @@ define VARIABLES
 
 Variables of make:
   PKG=./apply RUN=TestLaw   select packages and tests
+  DEBUG=1                   build with debug information, for a debugger
 
 Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_HOSTS=1             go test also runs the tests of make test-hosts
-  GOLEM_QUICK=1             make test-hosts leaves its long tests to the soak
   GOLEM_SOAK=1              go test also runs the tests of make soak
   GOLEM_RELEASE=PART        go test also runs that part of make release-test
   GOLEM_BINARY=PATH         go test runs this golem in e2e, and builds none
@@ -34,7 +37,6 @@ Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_SEED=NUMBER         repeat a round of make search
   GOLEM_SUITE=trixie        boot hosts with this release instead of bookworm
   GOLEM_MIRROR=URL          build the hosts from this mirror
-  GOLEM_MARIADB=1           add the long tests of databases, and all on MariaDB
 endef
 
 help: export HELP_VARIABLES = $(VARIABLES)
@@ -44,7 +46,8 @@ help: ## list the targets and the common variables
 	@echo "$$HELP_VARIABLES"
 
 build: ## bin/golem
-	$(GO) build -ldflags "$(LDFLAGS)" -o bin/golem .
+	@test -e bin/golem || echo "The first build takes a few minutes. Later ones reuse Go's build cache."
+	$(GO) build $(ROOMY) -ldflags "$(LDFLAGS)" -o bin/golem .
 
 build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of another system or processor
 	@for arch in $(filter-out $(shell $(GO) env GOOS GOARCH | paste -sd/ -),$(HOSTS)); do \
@@ -53,7 +56,7 @@ build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of an
 	done
 
 cross: ## check golem's types for macOS and for arm64, where no test runs
-	GOLEM_HOSTS=1 GOLEM_QUICK= $(GO) test -count=1 $(QUICK) ./e2e/source -run OnOtherSystems
+	GOLEM_HOSTS=1 $(GO) test -count=1 $(QUICK) ./e2e/source -run OnOtherSystems
 
 install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions, examples, and the timer, disabled
 	@.ci/package/install bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
@@ -83,9 +86,8 @@ tools: ## install the programs that the tests on booted hosts need
 	@.ci/tools
 
 # RUNNER is go test with a short report, on one built golem. What vet finds, lint finds, too.
-# The compiler and the linker are faster with fewer garbage collections.
 RUNNER := GOLEM_BINARY="$(CURDIR)/bin/golem" $(GO) run ./e2e/internal/runner
-QUICK  := -vet=off -ldflags="-s -w" -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
+QUICK  := -vet=off -ldflags="$(STRIP)" $(ROOMY)
 # The packages start in this order. The first room makes the Debian tree, and that of servers, while the quick packages compile and run.
 # The other long rooms come before the short ones.
 PKG    := ./e2e/databases ./apply/... ./commands/... ./plan/... ./reconcilers/... ./scrolls/... ./state/... \
@@ -98,6 +100,7 @@ PASSED := bin/passed-tests
 WHOLE   = $(if $(findstring command line,$(origin PKG) $(origin RUN)),,yes)
 
 test: build ## the tests that need only Go; or those of them in PKG that match RUN
+	@test -e $(PASSED) || echo "The first build of the tests takes a few minutes. Later ones reuse Go's build cache."
 	@GOLEM_HOSTS= $(RUNNER) -record $(PASSED) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
 	@echo "make test-hosts runs the rest: booted hosts, fetched files and long tests. It needs root and a Debian mirror."
 
