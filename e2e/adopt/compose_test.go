@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // handMadeProjects starts wiki from two files, with a profile and two secrets, and blog from one file in /etc.
@@ -32,7 +31,6 @@ docker-compose up -d
 
 func TestRunningComposeProjectsAreAdoptedWithoutARestart(t *testing.T) {
 	machine.NeedCompose(t)
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootDocker(t)
 	m.Sh(handMadeProjects)

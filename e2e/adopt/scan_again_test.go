@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 // firstDay has a site, an application with releases, two secrets, and homes behind a link.
@@ -28,7 +27,6 @@ echo 'report tangerine-river walnut-meadow' > /usr/local/bin/report
 `
 
 func TestTheScanOnTheSecondDay(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := scanHost(t)
 	m.Sh(firstDay)

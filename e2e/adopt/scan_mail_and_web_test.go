@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 //go:embed testdata/mail_and_web.sh
@@ -39,7 +38,6 @@ mariadb -Ne 'SELECT CONCAT(@@max_connections, " connections")'; fail2ban-client 
 }
 
 func TestTheScanOfAMailAndWebServer(t *testing.T) {
-	steady.Soak.Only(t, "installs Apache, WordPress, MariaDB, postfix and dovecot on two hosts")
 	t.Parallel()
 	m, fresh := machine.MailAndWebHost(t), machine.MailAndWebHost(t)
 	m.Must(append([]string{"sh", "-ec", mailAndWebByHand, "sh"}, machine.MailAndWebPackages...)...)

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // oddities are the things over which tools that write configuration from a host are known to have stumbled.
@@ -32,7 +31,6 @@ echo 'MaxAuthTries 2' > /etc/ssh/sshd_config.d/hard.conf; chmod 0600 /etc/ssh/ss
 `
 
 func TestTheScanOfAHostWithOddities(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m, fresh := scanHost(t), scanHost(t)
 	docs := machine.Package{

@@ -105,12 +105,8 @@ timeout -s KILL 120 golem adopt --scan --out /root/site --exclude '/etc/**/*.pem
 }
 
 func TestTheScanNamesAHugeDirectory(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
-	files := 6000
-	if steady.InShard(t, 0) {
-		files = 1_000_000
-	}
+	files := steady.Pick(steady.Soak, 6000, 1_000_000)
 	m := scanHost(t)
 	m.Write("/etc/own.conf", "pages = /srv/many\nqueue = /var/many\n")
 	m.Sh("mkdir /srv/many; mount -t tmpfs -o nr_inodes=0,mode=755 tmpfs /srv/many; touch /srv/many/first")
@@ -131,7 +127,6 @@ func TestTheScanNamesAHugeDirectory(t *testing.T) {
 }
 
 func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.StartServer("postgresql")
@@ -159,7 +154,6 @@ func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
 }
 
 func TestAScannedPostgreSQLGetsSettingsThatNeedARestart(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.StartServer("postgresql")

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // byHandServer sets up a server as a colleague would have, with no pause after apt.
@@ -105,7 +104,6 @@ func copySite(from, to *machine.Machine) {
 }
 
 func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
-	steady.Soak.Only(t, "installs nginx and redis on two hosts")
 	t.Parallel()
 	m := machine.ServerHost(t)
 	m.Sh(byHandServer)
@@ -176,7 +174,6 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 
 // The quick part of the test above.
 func TestTheScannedScrollStartsAndReloadsServicesOnAFreshHost(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m, fresh := scanHost(t), scanHost(t)
 	m.Write("/etc/systemd/system/own.service", "[Service]\nUser=own\nExecStart=/opt/own/run /etc/words\n"+

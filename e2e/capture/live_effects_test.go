@@ -6,12 +6,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestLiveEffectsBeyondFiles has one host for what a live command does to running programs and to the kernel.
 func TestLiveEffectsBeyondFiles(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Sh(`ln -sf systemd-logind.service /lib/systemd/system/dbus-org.freedesktop.login1.service; systemctl daemon-reload

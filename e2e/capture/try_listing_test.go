@@ -6,12 +6,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestTheListing has one host for the rules of what golem try shows.
 func TestTheListing(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "WhatACommandDoesToItsPackagesFilesIsShown", Test: bothWays(testWhatACommandDoesToItsPackagesFilesIsShown)},

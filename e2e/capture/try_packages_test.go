@@ -6,12 +6,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestTryWithPackages has one host for the rules of commands that call apt.
 func TestTryWithPackages(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AnInstallationIsShownWorksAndIsUndone", Test: testAnInstallationIsShownWorksAndIsUndone},

@@ -13,7 +13,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // scriptsTree is the tree of all hosts, with the tools that installer scripts call.
@@ -104,7 +103,6 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 // TestInstallersWorkAndAreUndone pipes each script into golem try at a terminal. The program works, and destroy restores the host
 // but for what its plan names: at once, and again after an unrelated installation.
 func TestInstallersWorkAndAreUndone(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	eachScript(t, "../testdata/installers", 4, func(t *testing.T, h vendorHost, script string) {
 		h.Write("/srv/vendor/install.sh", script)
@@ -180,7 +178,6 @@ func (h vendorHost) uninstall(t *testing.T, script string) {
 // TestTryOnTheSecondDay runs scripts that use golem try and captured commands, and check the results themselves. Each ends with
 // the host as it found it.
 func TestTryOnTheSecondDay(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	eachScript(t, "../testdata/second-day", 2, func(t *testing.T, h vendorHost, script string) {
 		found := h.Print()

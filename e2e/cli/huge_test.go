@@ -17,7 +17,6 @@ const mostMemory = 64 << 20
 
 func TestAHugeFileStreams(t *testing.T) {
 	steady.Slow(t, "it takes long")
-	steady.Long(t)
 	t.Parallel()
 	size := steady.Pick(steady.Large, int64(72<<20), 3<<30)
 	b := harness.NewBox(t)

@@ -6,13 +6,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const byModule = hurried + "scroll \"shop\" {\nsource = \"./modules/compose\"\nproject = \"shop\"\ncompose = file(\"shop/compose.yaml\")\n}\n"
 
 func TestDockerComesAndGoesWithTheProjectAndVolumesStayInPlace(t *testing.T) {
-	steady.Repeats(t, "TestContainersFromARegistry") // which installs podman in the same run
 	h := boot(t)
 	h.Sh("systemctl disable --now docker docker.socket 2>&1; rm -r /var/lib/docker")
 	h.MoveToRepo("docker-compose")
@@ -36,7 +34,6 @@ func TestDockerComesAndGoesWithTheProjectAndVolumesStayInPlace(t *testing.T) {
 }
 
 func TestTheModuleUsesTheEngineOfAnotherPackage(t *testing.T) {
-	steady.Long(t)
 	h := boot(t)
 	h.AddModules("compose")
 	h.Declare(byModule)

@@ -22,7 +22,6 @@ var withPassword = fmt.Sprintf("env = { WORD = %q }", password)
 
 // Each rule finds the project as it is first applied here, and leaves it so.
 func TestARunningProject(t *testing.T) {
-	steady.Long(t)
 	h := boot(t)
 	found := h.Print()
 	reset := func() {

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestNoRunCutsAProjectOffFromItsData(t *testing.T) {
@@ -34,7 +33,6 @@ func TestNoRunCutsAProjectOffFromItsData(t *testing.T) {
 }
 
 func TestValuesFromOtherFilesTakeEffect(t *testing.T) {
-	steady.Long(t)
 	h := boot(t)
 	text := "services:\n  web: { extends: { file: base.yml, service: base }, ports: [\"8080:80\"], environment: [HOSTS] }\n"
 	hasEnvSecrets := !strings.HasPrefix(h.Must("docker-compose", "version", "--short"), "1.")

@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const handMade = `services:
@@ -62,7 +61,6 @@ func TestAProjectThatWasStartedByHandIsTakenOverAndKeepsServing(t *testing.T) {
 }
 
 func TestTheReleasedModuleIsUpdatedAndRolledBackWithoutARestart(t *testing.T) {
-	steady.Long(t)
 	h := boot(t)
 	released, err := zip.OpenReader("../testdata/released/30cfcca3/modules.zip")
 	h.Check(err)

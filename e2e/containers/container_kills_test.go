@@ -7,15 +7,13 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // containersSurviveEveryKill kills golem and podman, in a soak, in every way at every call of an apply, of a change that makes a
 // new container and a new network, and of a destroy. Recovery leaves the host as it was or as it is to be, and the next run
-// settles. Every other run has a few kills beside the other rules, and every one over fake engines.
+// settles. Other runs try one kill in each of the three.
 func containersSurviveEveryKill(m *machine.Machine) {
 	m.T.Helper()
-	steady.Soak.Only(m.T, "it takes minutes")
 	scroll := func(subnet, word string) string {
 		return fmt.Sprintf("network \"lan\" {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [\"lan\"]\n  env      = { WORD = %q }\n}\n", subnet, machine.PodImage, word)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const (
@@ -17,7 +16,6 @@ const (
 
 // TestContainersFromARegistry runs its rules on one host with both engines and a registry.
 func TestContainersFromARegistry(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootRegistry(t)
 	m.Write("/etc/containers/registries.conf", fmt.Sprintf("unqualified-search-registries = [%q]\n[[registry]]\nlocation = %[1]q\ninsecure = true\n", machine.Registry))
@@ -106,7 +104,6 @@ func testImageReturns(t *testing.T, m *machine.Machine, engine, image string) {
 // testPullIsARelease updates a container and a project, each in its own leaf, over ssh.
 func testPullIsARelease(t *testing.T, m *machine.Machine) {
 	machine.NeedCompose(t)
-	steady.Soak.Only(t, "it replaces ten containers")
 	m.Sh(`mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys
 echo StrictHostKeyChecking accept-new >config; systemctl start ssh`)
 	const on = "--on=127.0.0.1"

@@ -21,20 +21,14 @@ type dbRule struct {
 	test func(t *testing.T, h dbHost)
 }
 
-// tryOnPostgreSQL tests rules on a host of their own. Only the long run has the long ones.
-func tryOnPostgreSQL(t *testing.T, rules, long []dbRule) {
+// tryOnPostgreSQL tests rules on a host of their own.
+func tryOnPostgreSQL(t *testing.T, rules ...[]dbRule) {
 	t.Parallel()
-	if machine.LongDatabases(t) {
-		rules = slices.Concat(rules, long)
-	}
-	dbHost{machine.BootServers(t), "postgresql"}.try(rules)
+	dbHost{machine.BootServers(t), "postgresql"}.try(slices.Concat(rules...))
 }
 
-// tryOnMariaDB tests rules on a host of their own, in the long run.
+// tryOnMariaDB tests rules on a host of their own.
 func tryOnMariaDB(t *testing.T, rules []dbRule) {
-	if !machine.LongDatabases(t) {
-		t.Skip("it needs MariaDB: GOLEM_MARIADB=1 and one shard of make soak run it")
-	}
 	t.Parallel()
 	dbHost{machine.BootServers(t), "mariadb"}.try(rules)
 }

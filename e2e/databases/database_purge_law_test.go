@@ -91,7 +91,7 @@ func (h dbHost) killDestroy(isReached func() bool, open func()) {
 
 func testAPurgedDatabaseIsThereOrComesBack(t *testing.T, h dbHost) {
 	draws := 2
-	if machine.LongDatabases(t) {
+	if steady.Soak.Runs() {
 		draws = 6
 	}
 	for i := range steady.Tries(draws, 15) {
@@ -134,7 +134,6 @@ func (h dbHost) purgeDrawn(r *rand.Rand, fate string) {
 }
 
 func TestAPurgeOfAGigabyteNeedsLittleMemoryAndShowsProgress(t *testing.T) {
-	steady.OneShard(t, "it writes several gigabytes")
 	for _, engine := range []string{"postgresql", "mariadb"} {
 		t.Run(engine, func(t *testing.T) {
 			dbHost{machine.BootServers(t), engine}.try([]dbRule{{"purge", testAPurgeOfAGigabyte}})

@@ -45,7 +45,7 @@ var grantLevels = []string{"", "read", "write", "all"}
 
 func testAUserCanDoWhatTheLastPlanSaid(t *testing.T, h dbHost) {
 	lives, steps := 1, 4
-	if machine.LongDatabases(t) {
+	if steady.Soak.Runs() {
 		lives, steps = 6, 6
 	}
 	for i := range steady.Tries(lives, 15) {

@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // These rules are about what a user can do. Only the long run has longRightsRules, and MariaDB.
@@ -34,7 +33,6 @@ var (
 )
 
 func TestRightsOnPostgreSQL(t *testing.T) {
-	steady.Long(t)
 	tryOnPostgreSQL(t, rightsRules, slices.Concat(longRightsRules, postgresRightsRules))
 }
 

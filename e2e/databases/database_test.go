@@ -207,11 +207,9 @@ database "d" {
 	h.Golem(3, machine.ApplySite...)
 	harness.Says(t, h.may(name, password, name, "SELECT * FROM orders"), "tea")
 	h.Destroy()
-	if machine.LongDatabases(t) {
-		harness.Says(t, h.rollBack("--to", "1"), "with its data")
-		harness.Says(t, h.may(name, password, name, "SELECT * FROM orders"), "tea")
-		h.Destroy()
-	}
+	harness.Says(t, h.rollBack("--to", "1"), "with its data")
+	harness.Says(t, h.may(name, password, name, "SELECT * FROM orders"), "tea")
+	h.Destroy()
 	h.sameCatalog("after destroy", found)
 }
 

@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestTheWebAppComesUpInOneRunAndKeepsItsRows(t *testing.T) {
-	steady.Repeats(t, "TestPostgreSQL")
 	t.Parallel()
 	m := machine.BootServers(t)
 	dir := m.Example("web-app")
@@ -41,9 +39,6 @@ cp -r ` + dir + `/app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .;
 	harness.Says(t, m.Page(8080), "visits: 2")
 	logsIn()
 
-	if !machine.LongDatabases(t) { // removing the packages and installing them again takes longer than all above
-		return
-	}
 	gone := m.Golem(0, "destroy", "--auto-approve", "--name", "web-app").Stdout
 	harness.SaysAll(t, gone, "it stays, because it holds 1 table", "because it owns the database shop")
 	apply(0)

@@ -6,13 +6,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const sshdConf = "/etc/ssh/sshd_config.d/10-hard.conf"
 
 func TestChangedFiles(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Must("systemctl", "start", "ssh")

@@ -7,13 +7,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestRealProgramsReadWhatGolemEdited: sshd, systemd and nginx read of shared files what was
 // declared, refuse nothing, and the files come back to the byte.
 func TestRealProgramsReadWhatGolemEdited(t *testing.T) {
-	steady.Repeats(t, "TestEveryReaderReadsWhatWasDeclared")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Sh("systemctl start ssh.service; mkdir -p /etc/docker")

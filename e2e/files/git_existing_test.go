@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestCheckoutsOnAHostWithAPast(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "APasswordInTheSourceStaysPrivate", Test: testAPasswordInTheSourceStaysPrivate},

@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestCheckoutsFollowTheRun(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "APlanListsTheCommitsAndLeavesTheCheckout", Test: testAPlanListsTheCommitsAndLeavesTheCheckout},

@@ -48,7 +48,6 @@ func reachable(t testing.TB, hosts map[string]*machine.Machine) (path string) {
 // TestOnManyHosts plans and applies on hosts that ssh reaches: one settles, one fails, one does not answer. Each applies
 // the plan that was shown, and nothing stays there but the journal.
 func TestOnManyHosts(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	hosts := map[string]*machine.Machine{"web1": machine.Boot(t), "web2": machine.Boot(t), "web3": nil}
 	c := harness.Call{Env: []string{reachable(t, hosts)}, Dir: t.TempDir()}

@@ -11,7 +11,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // A rebootingFleet is examples/fleet without its database: haproxy on lb1, and web servers on cables to it. ssh reaches each
@@ -148,7 +147,6 @@ const breaksAtBoot = `file "/etc/nginx/sites-enabled/bad" { content = "nonsense;
 var rollingReboot = []string{"apply", "--auto-approve", "--batch", "1", "--reboot"}
 
 func TestARolloutRebootsOneHostAtATimeAndLosesNoRequest(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	f := bootShop(t, "web1", "web2")
 	f.losesNoRequest(func() {
@@ -165,7 +163,6 @@ func TestARolloutRebootsOneHostAtATimeAndLosesNoRequest(t *testing.T) {
 }
 
 func TestARolloutWithRebootsStopsAtTheFirstBadHost(t *testing.T) {
-	steady.OneShard(t, "it boots four hosts, and waits for checks that fail")
 	t.Parallel()
 	f := bootShop(t, "web1", "web2", "web3")
 	f.losesNoRequest(func() {

@@ -320,7 +320,6 @@ func TestStatusShowsAScrollThatDidNotLoadUnderOn(t *testing.T) {
 }
 
 func TestReleasesOnBootedHosts(t *testing.T) {
-	steady.Soak.Only(t, "it boots two hosts")
 	testReleasesOnBootedHosts(t, "golem")
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 // release commits a version of the leaf "app", applies it to the hosts, and returns the commit.
@@ -226,7 +225,6 @@ func TestRollbackWithTargetUndoesTheNewestReleaseOfThatTarget(t *testing.T) {
 }
 
 func TestRollbackWithTargetFollowsEachCheckoutsOwnCommits(t *testing.T) {
-	steady.Soak.Only(t, "it boots a host")
 	t.Parallel()
 	w := newTeam(t)
 	w.join("web1")

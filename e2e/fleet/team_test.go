@@ -213,7 +213,6 @@ func (w *team) isTrue(code int, wants ...string) {
 }
 
 func TestATeamsWeek(t *testing.T) {
-	steady.OneShard(t, "it boots four hosts")
 	t.Parallel()
 	w := newTeam(t)
 	for _, name := range []string{"web1", "web2", "web3"} {

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // toy returns a package in a version. postinst may be empty.
@@ -23,7 +22,6 @@ func withToy(m *machine.Machine, name string) {
 }
 
 func TestAFleetIsUpgradedAndRolledBackByRuns(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	web1, web2 := machine.Boot(t), machine.Boot(t)
 	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": web1, "web2": web2})}, Dir: t.TempDir()}
@@ -80,7 +78,6 @@ func TestRollbackAllSparesAServerThatMayHaveConvertedItsData(t *testing.T) {
 }
 
 func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
-	steady.OneShard(t, "it reboots three hosts several times")
 	t.Parallel()
 	f := bootShop(t, "web1", "web2", "web3")
 	webs := []*machine.Machine{f.hosts["web1"], f.hosts["web2"], f.hosts["web3"]}
@@ -138,7 +135,6 @@ func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
 }
 
 func TestARolloutGoesOnPastADeadSourceAndHeedsBars(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	web1, web2 := machine.Boot(t), machine.Boot(t)
 	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": web1, "web2": web2})}, Dir: t.TempDir()}

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // busyScript logs in, runs jobs that fail, and wakes the services that exit when they are idle.
@@ -17,7 +16,6 @@ const busyScript = `while sleep 0.7; do
 done`
 
 func TestSmallAppliesOnABusyHostRaiseNoFalseAlarm(t *testing.T) {
-	steady.OneShard(t, "it applies 200 times")
 	t.Parallel()
 	m := machine.BootInUse(t)
 	const unlimited = "[Unit]\nStartLimitIntervalSec=0"

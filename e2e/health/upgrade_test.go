@@ -5,7 +5,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const (
@@ -26,7 +25,6 @@ func installToy(m *machine.Machine, name string, files map[string]string) machin
 }
 
 func TestUnitsAroundAnUpgrade(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"1s\"\n}\n")

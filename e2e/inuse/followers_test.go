@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // unitsAlone turns the look at the whole host off, so that only the kind service can notice a failure and repair it.
@@ -51,7 +50,6 @@ func failsCleanly(t *testing.T, m *machine.Machine, says ...string) string {
 }
 
 func TestUnitsThatFollowADeclaredUnitAreWatchedWithIt(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootInUse(t)
 	for _, unit := range []string{"postgresql", "postgresql@"} { // on a fast machine, the rules would use up their start limits

@@ -70,7 +70,6 @@ func destroying(scroll, rely, remove string) change {
 }
 
 func TestGolemDoesNotBreakAHostInUseSilently(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Need(t)
 	for _, i := range steady.First(t, len(outages), usualOutages) {

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // Each story ends with its undo. The next one begins on the same host.
@@ -40,7 +39,6 @@ func TestEverydayWorkLeavesAHostInUseWorking(t *testing.T) {
 }
 
 func firstScroll(t *testing.T, m *machine.Machine) {
-	steady.Repeats(t, "TestTheTutorialWorksAsPasted")
 	scroll := harness.Snippet(t, harness.ReadPage(t, "../../docs/tutorial.md"), "scroll")
 	page := func() string { return m.Must("curl", "-sS", "http://127.0.0.1:8080/") }
 	m.Write(machine.Site+"/main.hcl", scroll)
@@ -145,7 +143,6 @@ func purgeFromHome(_ *testing.T, m *machine.Machine) {
 }
 
 func upgradeServers(t *testing.T, m *machine.Machine) {
-	steady.Repeats(t, "TestAnUpgradeOnAHostInUse")
 	var later []string
 	for _, name := range []string{"nginx", "postgresql-" + postgresVersion, "postfix", "cron", "openssh-server"} {
 		later = append(later, name+"="+m.RepoRebuild(name, "mkdir -p usr/share/later; touch usr/share/later/"+name))

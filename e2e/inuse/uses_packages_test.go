@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestWhoUsesAPackageAMountOrADatabase(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	program := func(name string) map[string]string {
 		return map[string]string{"/usr/bin/" + name: "#!/bin/sh\nexec sleep infinity\n"}

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func mountOf(target, source, typ, options string) string {
@@ -18,7 +17,6 @@ func tmpfsAt(target, options string) string { return mountOf(target, "tmpfs", "t
 
 // TestMountsOnAHostWithAPast has one host for rules of mounts. Each finds /mnt empty, and the first /etc/fstab.
 func TestMountsOnAHostWithAPast(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	fstab := m.Read("/etc/fstab")

@@ -69,7 +69,7 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 // TestSwapSpaceIsUsedAndTakenOutOfUse has a file system under the host that can hold swap space, which its own cannot.
 func TestSwapSpaceIsUsedAndTakenOutOfUse(t *testing.T) {
 	t.Parallel()
-	steady.Soak.Only(t, "swap space is the whole machine's")
+	steady.Large.Only(t, "it needs a machine of its own, since all hosts share the kernel's swap space")
 	m := machine.Boot(t, "--bind="+t.TempDir()+":/srv/disk", "--system-call-filter=@swap")
 	t.Cleanup(func() { m.Run("swapoff", "/srv/disk/swap") }) // of a test that failed
 	found := m.Print()

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func sysctlOf(name, value string) string {
@@ -16,7 +15,6 @@ func sysctlOf(name, value string) string {
 
 // TestParametersAndLocalesOnAHostWithAPast has one host, whose network parameters are its own.
 func TestParametersAndLocalesOnAHostWithAPast(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ParametersAreSetAtBootInAnOrderThatGivesTheDeclaredValues", Test: testParametersBootInOrder},

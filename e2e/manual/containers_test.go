@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const wikiProject = `services:
@@ -24,7 +23,6 @@ const wikiProject = `services:
 
 func TestTheGuideToContainersWorksAsPasted(t *testing.T) {
 	machine.NeedCompose(t)
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootRegistry(t)
 	page := openPage(t, "../../docs/containers.md")

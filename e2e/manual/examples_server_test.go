@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // A module is an example as a part of a larger scroll.
@@ -55,7 +54,6 @@ userdel postgres; groupdel ssl-cert; rm -f /run/adduser`, // the lock of adduser
 // TestExamplesOfAServerComeChangeAndGo applies examples as modules of one scroll, in one run. It plans nothing more, changes
 // each without stopping what need not stop, and undoes all.
 func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	t.Run("server", func(t *testing.T) {
 		t.Parallel()
@@ -67,9 +65,6 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 			t.Errorf("the parameters are not as they were:\n%s", harness.Difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
 		}
 	})
-	if !steady.InShard(t, 0) {
-		return
-	}
 	t.Run("database", func(t *testing.T) {
 		t.Parallel()
 		tryModules(machine.Boot(t), dearModules)

@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestExampleNginxSiteServesReloadsAndComesBack(t *testing.T) {
-	steady.Repeats(t, "TestTheTutorialWorksAsPasted")
 	t.Parallel()
 	m := machine.Boot(t)
 	scroll := m.Example("nginx-site")

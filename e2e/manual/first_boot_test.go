@@ -5,7 +5,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // logged is a command that waits until golem's log has some words. So nothing here depends on how fast a host boots.
@@ -27,7 +26,6 @@ printf 'HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n
 // TestApplyAtTheFirstBootWaitsForWhatIsNotThereYet boots a host on which another program installs packages, names cannot be
 // looked up yet, and units are starting.
 func TestApplyAtTheFirstBootWaitsForWhatIsNotThereYet(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	const atBoot = "[Install]\nWantedBy=multi-user.target\n"

@@ -8,12 +8,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestThePagesExamplesWorkAsWritten runs the examples of the kinds and of the language on a fresh host.
 func TestThePagesExamplesWorkAsWritten(t *testing.T) {
-	steady.Repeats(t, "TestEveryKindAtOnceComesBack")
 	t.Parallel()
 	m := machine.BootDocker(t)
 	m.Sh(`echo nginx:1.27 >/srv/repo/pod/name

@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
@@ -38,7 +37,6 @@ func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
 }
 
 func TestThePagesOnRebootingAndOnANewGolemWorkAsPasted(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/etc/golem/host/main.hcl", "name = \"host\"\nfile \"/etc/motd\" { content = \"hello\" }\n")

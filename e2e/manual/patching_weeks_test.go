@@ -34,7 +34,6 @@ const (
 )
 
 func TestTwentyWeeksWithOnlyTheTimer(t *testing.T) {
-	steady.OneShard(t, "it upgrades a host twenty times, with many reboots")
 	t.Parallel()
 	h := bootPatchedHost(t)
 	var events []string

@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestTheRecipesForApacheAndUfwWorkAsPasted(t *testing.T) {
-	steady.Soak.Only(t, "it installs Apache and ufw")
 	t.Parallel()
 	m := machine.HostWithArchive(t, []string{"apache2", "ufw"})
 	m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y apache2 ufw; ufw limit 80/tcp comment web")

@@ -7,13 +7,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestRunningPageAndHelpWorkOnALiveHost runs the examples of help and docs/running.md that need
 // systemd, the timer, and the line of cron as cron runs it.
 func TestRunningPageAndHelpWorkOnALiveHost(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	page := harness.ReadPage(t, "../../docs/running.md")

@@ -12,7 +12,6 @@ import (
 )
 
 func TestExpressIsReleasedWithoutALostRequest(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	h := bootExpress(t)
 	h.declare(expressInputs, withSpare)

@@ -27,7 +27,6 @@ func (h *appHost) curl(path string, flags ...string) string {
 }
 
 func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
-	steady.Long(t)
 	h := bootFromNpm(t, "chat")
 	h.path = "/page"
 	h.above = use(h.Machine, "tls", "site", `domains = ["tls.test"]`, `proxy = "http://127.0.0.1:3000"`, withTLS)
@@ -68,7 +67,6 @@ func TestSocketIOIsReleasedWithAnOpenWebSocket(t *testing.T) {
 }
 
 func TestViteIsServedAsASinglePageApplication(t *testing.T) {
-	steady.Long(t)
 	if machine.Suite == "bullseye" {
 		t.Skip("Vite needs a newer Node than Debian 11 has")
 	}

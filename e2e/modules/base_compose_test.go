@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // composeFile has a web server that says a word on a port, and a database with a named and an anonymous volume.
@@ -41,7 +40,6 @@ func database(m *machine.Machine, project string) (id, started string) {
 }
 
 func TestComposeProjectsComeChangeAndGo(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	m := bootCompose(t)
 	m.AddModules("compose")
@@ -132,7 +130,6 @@ func TestAPublishedPortIsClaimed(t *testing.T) {
 }
 
 func TestAComposeProjectThatIsDownFailsTheCheckAndComesBack(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	m := bootCompose(t)
 	m.AddModules("compose")

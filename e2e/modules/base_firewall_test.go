@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // listenOn has systemd accept connections on TCP ports, by IPv4 and IPv6, also after a reboot.
@@ -134,7 +133,6 @@ func TestRulesThatWouldCloseSshAreRefused(t *testing.T) {
 }
 
 func TestTheFirewallCoversThePublishedPortsOfContainers(t *testing.T) {
-	steady.OneShard(t, "it needs docker and podman")
 	t.Parallel()
 	for _, engine := range []string{"docker", "podman"} {
 		t.Run(engine, func(t *testing.T) {

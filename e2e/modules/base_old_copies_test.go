@@ -6,11 +6,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestNewCopiesAndNewNamesOfTheBaseModulesRestartNothing(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	const released = "245d7e80"
 	machine.NeedCommit(t, released)

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // A pulledRepo is the scroll's directory as a git repository, which the host pulls.
@@ -58,7 +57,6 @@ func (r pulledRepo) pulls(release, failure string) {
 }
 
 func TestAHostPullsItsScroll(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	var r pulledRepo
 	byAda, byEve := "-S/root/ada", "-S/root/eve"
@@ -117,7 +115,6 @@ func TestAHostPullsItsScroll(t *testing.T) {
 }
 
 func TestAPullTrustsTheGivenOpenPGPKeyAndNotRootsKeyring(t *testing.T) {
-	steady.OneShard(t, "it needs the tree with gpg")
 	t.Parallel()
 	r := newOpenPGPRepo(t)
 	r.commit("1", "-Sada")

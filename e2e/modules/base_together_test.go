@@ -10,7 +10,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestWrongInputsOfTheBaseModulesGetOneMessage(t *testing.T) {
@@ -117,7 +116,6 @@ func (h *baseHost) uses(names ...string) {
 }
 
 func TestEachBaseModuleGoesWhileTheOthersWork(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	h := bootBaseHost(t)
 	h.has(baseModules...)
@@ -131,7 +129,6 @@ func TestEachBaseModuleGoesWhileTheOthersWork(t *testing.T) {
 }
 
 func TestAHostThatHadTheExamplesKeepsItsDataWithTheModules(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	h := bootBaseHost(t)
 	m := h.m

@@ -5,11 +5,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestUpdatesInstallThemselves(t *testing.T) {
-	steady.OneShard(t, "it installs unattended-upgrades")
 	t.Parallel()
 	m := machine.BootWhole(t)
 	m.AddModules("auto-updates")
@@ -40,7 +38,6 @@ func TestUpdatesInstallThemselves(t *testing.T) {
 }
 
 func TestAnUpdateReachesTheServicesThatRunItsCode(t *testing.T) {
-	steady.OneShard(t, "it installs unattended-upgrades")
 	t.Parallel()
 	m := machine.BootWhole(t)
 	m.AddModules("auto-updates")

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const (
@@ -113,7 +112,6 @@ scroll "wiki" {
 }
 
 func TestADatabasesStepRestoresItAndTheScrollWinsOverTheDump(t *testing.T) {
-	steady.OneShard(t, "it sets two servers up twice")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootDataServer(t, store)
@@ -152,7 +150,6 @@ func TestADatabasesStepRestoresItAndTheScrollWinsOverTheDump(t *testing.T) {
 }
 
 func TestOneDatabaseIsReplacedWhollyOrNotAtAll(t *testing.T) {
-	steady.OneShard(t, "it makes many backups and restores")
 	t.Parallel()
 	const list = "sh -e " + lostServer + "/list-databases.sh"
 	m := bootDataServer(t, t.TempDir())
@@ -192,7 +189,6 @@ func TestOneDatabaseIsReplacedWhollyOrNotAtAll(t *testing.T) {
 }
 
 func TestAKilledLoadGoesOnAndKeepsTheRowsWrittenSince(t *testing.T) {
-	steady.OneShard(t, "it sets two servers up twice")
 	t.Parallel()
 	store, names := t.TempDir(), map[string]string{"postgresql": "shop", "mariadb": "blog"}
 	old := bootDataServer(t, store)

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const damageLargePacks = "for pack in $(find /mnt/store/prod/data -size +1M); do dd if=/dev/zero of=$pack seek=999 count=1 conv=notrunc 2>&1; done"
@@ -18,7 +17,6 @@ func declareWikiIn(m *machine.Machine, repository string, inputs ...string) {
 }
 
 func TestANewScheduleOrRepositoryAppliesAndMakesABackupDue(t *testing.T) {
-	steady.OneShard(t, "it applies four times")
 	t.Parallel()
 	m := bootWiki(t, t.TempDir(), "schedule = null")
 	m.Sh("golem-restic run; touch --date='5 hours ago' /var/lib/golem-restic/succeeded; golem-restic check")
@@ -37,7 +35,6 @@ func TestANewScheduleOrRepositoryAppliesAndMakesABackupDue(t *testing.T) {
 }
 
 func TestARepositoryAmongTheDataNeitherMovesNorHidesData(t *testing.T) {
-	steady.OneShard(t, "it runs restic fifteen times")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	m.Write("/srv/files/page", "saved\n")
@@ -52,7 +49,6 @@ func TestARepositoryAmongTheDataNeitherMovesNorHidesData(t *testing.T) {
 }
 
 func TestBackupsGoOnAfterABrokenUnitOrSnapshotAndARestoreFetchesAllFirst(t *testing.T) {
-	steady.OneShard(t, "it runs restic thirty times")
 	t.Parallel()
 	m := bootWiki(t, t.TempDir())
 	m.Sh("mkdir /srv/photos; head -c 3M /dev/urandom >/srv/photos/large")
@@ -75,7 +71,6 @@ func TestBackupsGoOnAfterABrokenUnitOrSnapshotAndARestoreFetchesAllFirst(t *test
 }
 
 func TestARestoreAfterAnApplyWithAMistypedRepositoryIsNotIgnored(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootWiki(t, store)
@@ -94,7 +89,6 @@ func TestARestoreAfterAnApplyWithAMistypedRepositoryIsNotIgnored(t *testing.T) {
 }
 
 func TestPathsBehindALinkAndBelowAMountComeBack(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	const leaves = `scroll "disk" {
   mount "/data" {
@@ -142,7 +136,6 @@ func leafWithData(name, lines string) string {
 }
 
 func TestAnApplicationWaitsForADamagedDatabaseUntilAnOlderSnapshotFillsIt(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	leaves := leafWithData("rows", `dump cat /root/rows\nload cat >/root/rows\n`) + leafWithData("shop", `unit shop\n`)
 	declare := func(m *machine.Machine, inputs ...string) {

@@ -4,11 +4,9 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	const redis = `scroll "redis" {
   apt "redis-server" {}
@@ -32,7 +30,6 @@ func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
 }
 
 func TestDatasetsOnAHostInUse(t *testing.T) {
-	steady.OneShard(t, "it runs restic twenty times")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	m.Unit("first.service", "[Service]\nExecStart=sleep infinity\n")

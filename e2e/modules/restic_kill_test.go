@@ -24,7 +24,6 @@ func killAtRename(m *machine.Machine, n int, args ...string) (wasKilled bool) {
 }
 
 func TestARestoreThatIsKilledAtAnyStepIsFinishedByTheNextApply(t *testing.T) {
-	steady.Soak.Only(t, "it restores for each step")
 	t.Parallel()
 	old := bootWikiWithDatabase(t)
 	old.Apply()
@@ -66,7 +65,6 @@ func TestARestoreThatIsKilledAtAnyStepIsFinishedByTheNextApply(t *testing.T) {
 }
 
 func TestTheFirstRunOfARebuildThatIsKilledAtAnyStepCanBeRepeated(t *testing.T) {
-	steady.Soak.Only(t, "it restores for each step")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootWiki(t, store)
@@ -93,7 +91,6 @@ func TestTheFirstRunOfARebuildThatIsKilledAtAnyStepCanBeRepeated(t *testing.T) {
 }
 
 func TestABackupThatIsKilledAtAnyStepFailsTheStatusAndTheNextOneGoesOn(t *testing.T) {
-	steady.Soak.Only(t, "it backs up for each step")
 	t.Parallel()
 	m := bootWiki(t, t.TempDir(), "keep_snapshots = 1")
 	m.Write("/etc/golem-restic.d/stopping", "stop wiki\n")

@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // releasedBackups has an archive of /mnt/store for each release, with these entries:
@@ -26,8 +25,6 @@ var makeReleased = flag.String("make-released", "", "write a backup to testdata/
 func TestTheBackupsOfReleasedGolemsAreRestoredWhole(t *testing.T) {
 	if *makeReleased != "" {
 		recordBackup(t, *makeReleased)
-	} else {
-		steady.OneShard(t, "its host is large")
 	}
 	t.Parallel()
 	archives, err := filepath.Glob(releasedBackups + "*.tar.gz")
@@ -49,7 +46,7 @@ func TestTheBackupsOfReleasedGolemsAreRestoredWhole(t *testing.T) {
 }
 
 func TestAHostGoesOnWithItsSeriesAfterAnUpdateOfItsModulesAndItsRollback(t *testing.T) {
-	steady.OneShard(t, "its host is large")
+	machine.NeedReleased(t)
 	t.Parallel()
 	m := bootWikiWithDatabase(t)
 	applyWithRelease(m, "30cfcca3")

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const shareLeaf = `scroll "share" {
@@ -32,7 +31,6 @@ access "/srv/closed/share/team" {
 `
 
 func TestARestoreBringsACLsAndHardLinksByNameAndOpensNoFile(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootWithStore(t, store)
@@ -63,7 +61,6 @@ for user in ada bob nobody; do for file in private open team/new; do ! runuser -
 }
 
 func TestARestoreThatLacksADirectoryFailsAndReplacesNothing(t *testing.T) {
-	steady.OneShard(t, "it damages a repository")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	m.Sh("mkdir -p /srv/d/m; cd /srv/d/m; seq 3 | split -l 1")
@@ -91,7 +88,6 @@ golem-restic restic tag --set whole,epoch-1,serial-2-x,series-$(cat /var/lib/gol
 }
 
 func TestAHostTakesOverOnlyIfTheOldServerMadeNoSnapshotSinceItsChoice(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootWiki(t, store)
@@ -109,7 +105,6 @@ func TestAHostTakesOverOnlyIfTheOldServerMadeNoSnapshotSinceItsChoice(t *testing
 }
 
 func TestThePlanNamesANewerPartialSnapshotAndAnItemCanComeFromIt(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	// No step restores the data of a file without a command "fill".
 	leaves := datasetLeaf("mail") + "scroll \"photos\" {\nfile \"/etc/golem-restic.d/photos\" { content = \"path /srv/photos\" }\n}\n"
@@ -131,7 +126,6 @@ func TestThePlanNamesANewerPartialSnapshotAndAnItemCanComeFromIt(t *testing.T) {
 }
 
 func TestAnOldSnapshotAfterRestoreNoneIsRefusedWithTheWayBack(t *testing.T) {
-	steady.OneShard(t, "it boots two hosts")
 	t.Parallel()
 	store := t.TempDir()
 	old := bootWiki(t, store)

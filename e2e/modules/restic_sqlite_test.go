@@ -3,8 +3,6 @@ package modules
 import (
 	"strings"
 	"testing"
-
-	"golem/e2e/steady"
 )
 
 // busyWriter fills a database with 50 MB, and then updates it 50 times a second. It does not wait for a lock, and ends at
@@ -25,7 +23,6 @@ db = sqlite3.connect(sys.argv[1])
 print(*db.execute("PRAGMA integrity_check").fetchone(), *db.execute("SELECT count(*) FROM rows").fetchone())' `
 
 func TestTwentySnapshotsOfABusySQLiteFileAreSoundAndNoWriteFails(t *testing.T) {
-	steady.OneShard(t, "it makes twenty backups")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	installPython(m)

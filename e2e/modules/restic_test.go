@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestARestoreFillsANewHostBeforeItsServerStartsAndOnlyOnce(t *testing.T) {
@@ -41,7 +40,6 @@ func TestARestoreFillsANewHostBeforeItsServerStartsAndOnlyOnce(t *testing.T) {
 }
 
 func TestNoOtherHostReplacesOrExpiresAGoodSnapshot(t *testing.T) {
-	steady.OneShard(t, "it boots four hosts")
 	t.Parallel()
 	const keepOne = "keep_snapshots = 1"
 	store := t.TempDir()
@@ -102,7 +100,6 @@ func TestNoOtherHostReplacesOrExpiresAGoodSnapshot(t *testing.T) {
 }
 
 func TestABadBackupOrRestoreGivesOneMessageAndReplacesNoData(t *testing.T) {
-	steady.OneShard(t, "it runs restic sixty times")
 	t.Parallel()
 	m := bootWiki(t, t.TempDir())
 	m.Sh("head -c 3M /dev/urandom >/srv/wiki/large; golem-restic run; echo live >/srv/wiki/page")
@@ -167,7 +164,6 @@ func TestABadBackupOrRestoreGivesOneMessageAndReplacesNoData(t *testing.T) {
 }
 
 func TestAComposeProjectsVolumeComesBack(t *testing.T) {
-	steady.OneShard(t, "it needs docker")
 	t.Parallel()
 	const list = `cd /var/lib/docker/volumes/shop_rows/_data; stat -c '%n %u %a' . row; cat row /srv/shop/bound/file`
 	boot := func(word string, inputs ...string) *machine.Machine {

@@ -5,11 +5,9 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 func TestAnItemThatLostAMountOrMostFilesMakesTheSnapshotPartialUntilItIsAccepted(t *testing.T) {
-	steady.OneShard(t, "it runs restic thirty times")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	m.Sh(`mkdir -p /srv/d/photos /srv/d/cache /srv/mail/cache; mount -t tmpfs none /srv/d/photos; cd /srv
@@ -39,7 +37,6 @@ echo x | tee d/readme d/photos/one mail/cache/kept mail/gone.tmp $(seq -f d/cach
 }
 
 func TestStatusNamesDataOnAnyLocalFileSystemUntilItIsCoveredOrIgnored(t *testing.T) {
-	steady.OneShard(t, "the short story of a restore has one such directory")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	const declared = "scroll \"page\" {\nfile \"/srv/www/index.html\" { content = \"declared\" }\n}\n"
@@ -62,7 +59,6 @@ func TestStatusNamesDataOnAnyLocalFileSystemUntilItIsCoveredOrIgnored(t *testing
 }
 
 func TestAFaultOfOneItemGivesOneMessageAndTheOthersAreSaved(t *testing.T) {
-	steady.OneShard(t, "it waits for a dead mount")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir(), "--bind=/dev/fuse")
 	m.Sh("mkdir -p /srv/bad/far /srv/good /mnt/far; echo x >/srv/bad/file")
@@ -90,7 +86,6 @@ echo dump head -c 2M /dev/zero >/etc/golem-restic.d/large`, "true", "The dump of
 }
 
 func TestAFullRepositoryTakesBackupsAgainWithALowerKeepSnapshots(t *testing.T) {
-	steady.OneShard(t, "restic retries its writes")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	const newData = "head -c 3M /dev/urandom >/srv/d/large"
@@ -106,7 +101,6 @@ func TestAFullRepositoryTakesBackupsAgainWithALowerKeepSnapshots(t *testing.T) {
 }
 
 func TestMailThatIsRenamedAllTheTimeIsWholeWithStop(t *testing.T) {
-	steady.OneShard(t, "it makes three backups")
 	t.Parallel()
 	m := bootWithStore(t, t.TempDir())
 	m.Sh("mkdir /srv/mail; cd /srv/mail; seq 1000 | split -l 1 -a 3")
@@ -122,7 +116,6 @@ func TestMailThatIsRenamedAllTheTimeIsWholeWithStop(t *testing.T) {
 }
 
 func TestBackupsGoOnAfterANewPasswordARenamedBlockARemovedPathAndAMovedRepository(t *testing.T) {
-	steady.OneShard(t, "it applies five times")
 	t.Parallel()
 	m := bootWiki(t, t.TempDir())
 	backUpWhole(m)

@@ -6,11 +6,9 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestValidateOutWritesTheFilesOfARealApply(t *testing.T) {
-	steady.Soak.Only(t, "it applies every module")
 	placeholders := strings.NewReplacer(`\(sensitive value\)`, ".*", `\(unknown value\)`, ".*")
 	declaredFile := regexp.MustCompile(`"key": ?"(file|process):([^"]+)"`)
 	forEachModule(t, func(t *testing.T, m *machine.Machine, _ string) {

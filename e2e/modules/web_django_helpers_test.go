@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const (
@@ -39,10 +38,9 @@ type djangoShop struct {
 	newest int
 }
 
-// bootShop is newShop for one shard of the soak.
+// bootShop is newShop for a test, which runs in parallel with others.
 func bootShop(t *testing.T) *djangoShop {
 	t.Helper()
-	steady.OneShard(t, "it makes releases of a Django site")
 	t.Parallel()
 	return newShop(t)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // use returns a scroll block for a module, and copies the module to where golem add puts it.
@@ -19,10 +18,9 @@ func use(m *machine.Machine, label, module string, inputs ...string) string {
 	return fmt.Sprintf("scroll %q {\nsource = \"./modules/%s\"\n%s\n}\n", label, module, strings.Join(inputs, "\n"))
 }
 
-// bootWhole boots a host that can run all modules, and has curl. One shard of the soak runs the test.
+// bootWhole boots a host that can run all modules, and has curl.
 func bootWhole(t *testing.T) *machine.Machine {
 	t.Helper()
-	steady.OneShard(t, "its host is large")
 	t.Parallel()
 	m := machine.BootWhole(t)
 	m.Sh("apt-get install -y -qq --no-install-recommends curl pebble >/dev/null 2>&1")

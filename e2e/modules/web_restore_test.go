@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 const (
@@ -122,7 +121,6 @@ func TestDumpsCanBeTrusted(t *testing.T) {
 }
 
 func TestARestoreThatGoesWrongLosesNothing(t *testing.T) {
-	steady.OneShard(t, "it restores many times")
 	t.Parallel()
 	s := bootDumpedShop(t)
 	const restore = restoreProgram + " shop " + goodDump

@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // removePostgreSQL removes the server that the tree has, so that it comes in the run.
@@ -149,7 +148,6 @@ func TestTwoOfEachLiveSideBySideAndEachGoesAlone(t *testing.T) {
 }
 
 func TestAHostThatHadTheWebExamplesKeepsItsData(t *testing.T) {
-	steady.OneShard(t, "it installs PostgreSQL and nginx")
 	t.Parallel()
 	// change applies an example as it was, lets people use it, and applies it as it is.
 	change := func(m *machine.Machine, example string, work func(), args ...string) {

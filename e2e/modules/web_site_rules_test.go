@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // shortWaits spares a test the seconds in which golem watches nginx.
@@ -35,7 +34,6 @@ func siteRule(t *testing.T, m *machine.Machine, name string, test func(t *testin
 }
 
 func TestSites(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/etc/nginx/conf.d/0-application.conf", echoApplication)

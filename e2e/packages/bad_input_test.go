@@ -7,12 +7,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestARemovalThatFailsStopsOnlyItsLeaf has one host for rules of scripts that fail, and of a journal's disk that is full.
 func TestARemovalThatFailsStopsOnlyItsLeaf(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "APackageWithoutAFileOutlivesItsFailingScript", Test: testAPackageWithoutAFileOutlivesItsFailingScript},

@@ -6,12 +6,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestACommandsUndoOnAHostThatMovedOn has one host for rules of captured commands whose work others have built on.
 func TestACommandsUndoOnAHostThatMovedOn(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	bootForToys(t, "site").Rules(
 		machine.Rule{Name: "FilesThatToolsWriteAnewKeepWhatIsOthers", Test: testFilesOfACommandsPackageKeepWhatIsOthers},
@@ -39,7 +37,6 @@ func testFilesOfACommandsPackageKeepWhatIsOthers(_ *testing.T, m *machine.Machin
 }
 
 func testACommandsCertificateGoesAlone(t *testing.T, m *machine.Machine) {
-	steady.Repeats(t, "TestOneUndoForPackages")
 	m.Write("/root/own.crt", certificate("own"))
 	m.Declare(captured("cp /root/own.crt /usr/local/share/ca-certificates/; update-ca-certificates"))
 	m.Apply()

@@ -7,12 +7,10 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // The host is set up like a cloud image: a signed archive behind a list of mirrors, compressed lists, and a default release.
 func TestOnlyThePlanOfAnInstallationLoadsAllLists(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	key, _ := m.SignedRepo("/srv/signed", machine.Package{Name: "app", Depends: "app-lib"}, machine.Package{Name: "app-lib"})

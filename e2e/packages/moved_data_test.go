@@ -213,7 +213,6 @@ printf '[Service]\nReadWritePaths=/data\n' >redis-server.service.d/data.conf; sy
 
 // Each server is destroyed and rolled back twice: as it is, and with purge = true.
 func TestARealServerComesBackWithItsMovedData(t *testing.T) {
-	steady.Repeats(t, "TestDataIsFoundWhereverItLies")
 	t.Parallel()
 	all := moves()
 	for _, i := range steady.First(t, len(all), 1) {

@@ -7,12 +7,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestOneUndoForPackages has one host for the rules that the undo of a try and of an upgrade share with that of an apt glyph.
 func TestOneUndoForPackages(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	bootForToys(t).Rules(
 		machine.Rule{Name: "TheCABundleIsGeneratedAnewAndNeverMerged", Test: testTheBundleIsGeneratedAnew},

@@ -7,13 +7,11 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // This file tests the limits of golem rollback --upgrade. patch_law_test.go has its law.
 
 func TestTheWayBackOfAnUpgrade(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ItIsRefusedByTheNameOfWhatCameSince", Test: testWayBackRefusals},

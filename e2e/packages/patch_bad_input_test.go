@@ -15,7 +15,6 @@ import (
 
 // TestAnUpgradeIsWholeOrNotAtAll: whatever goes wrong, the host is as before or wholly upgraded.
 func TestAnUpgradeIsWholeOrNotAtAll(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AMirrorIsAwayOrGoesAway", Test: testUpgradeWithoutMirror},

@@ -10,7 +10,6 @@ import (
 )
 
 func TestPatchingGoesOnAroundOneBadPackage(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write(hostSettings, briefWatch)
@@ -104,7 +103,6 @@ func testHalfConfigured(t *testing.T, m *machine.Machine) {
 }
 
 func testBlockedByTimeout(t *testing.T, m *machine.Machine) {
-	steady.Soak.Only(t, "it waits for two timeouts")
 	outdated(m, "slow", "fix")
 	m.Repo(with(release("slow", "2"), func(p *machine.Package) { p.Postinst = "[ -e /run/fast ] || sleep infinity\n" }))
 	m.Write(hostSettings, `policy { timeout = "20s" }`)

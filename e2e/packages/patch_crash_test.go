@@ -151,7 +151,6 @@ func TestAKilledUndoStillTakesAKernelOutOfTheMenu(t *testing.T) {
 
 // TestAnUpgradeThatDiesWithDpkgSettles ends golem, apt, dpkg and the listener at once, in each script.
 func TestAnUpgradeThatDiesWithDpkgSettles(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := crashHost(t)
 	before := m.Print()
@@ -178,7 +177,6 @@ func TestAnUpgradeThatDiesWithDpkgSettles(t *testing.T) {
 }
 
 func TestAnUpgradeThatFailsAfterItsRebootGoesBack(t *testing.T) {
-	steady.Repeats(t, "TestAOneshotThatFailsAfterTheRebootRollsBackTheUpgrade")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Repo(daemon("app", "1", serves("app", "1")))

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // This file tests what follows an upgrade: restarts, checks, and the way back of a host that is worse than before.
@@ -51,7 +50,6 @@ check "command" {
 `
 
 func TestTheHealthOfAnUpgradedHost(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ServicesOnReplacedFilesAreRestartedOnceOrNamed", Test: testRestarts},

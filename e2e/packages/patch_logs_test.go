@@ -7,12 +7,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestTheJournalOwnsItsLogs has one host for the rules of the logs that hold originals.
 func TestTheJournalOwnsItsLogs(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AnUpgradeIsRolledBackFromARestoredBackup", Test: testRollbackFromABackup},

@@ -6,14 +6,12 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // hostSettings is the host's golem.hcl, and briefWatch a policy for it that keeps the rules short.
 const hostSettings, briefWatch = "/etc/golem/golem.hcl", "policy { stays_up = \"1s\" }\n"
 
 func TestWhatRunsOldCodeIsRestartedOrNamed(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write(hostSettings, briefWatch)

@@ -5,12 +5,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestAnUpgradeOnAHostInUse has rules for what people and programs do during an upgrade, and between it and its way back.
 func TestAnUpgradeOnAHostInUse(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ARecoveryLeavesWhatSomebodyHasGoneOnFrom", Test: testRecoveryAfterLaterWork},

@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // This file tests which versions golem upgrade takes, and what its plan says.
@@ -58,7 +57,6 @@ func withFile(t *testing.T, m *machine.Machine, file, text string) {
 }
 
 func TestWhatAnUpgradeTakes(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ThePlanHasBothVersionsAndChangesNothing", Test: testUpgradePlan},

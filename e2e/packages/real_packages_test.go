@@ -25,9 +25,6 @@ func aptBlock(name string, purge bool) string {
 func inCI[T any](all ...T) []T { return steady.Pick(steady.Packages, all[:1], all) }
 
 func TestRealServersGoWithoutATrace(t *testing.T) {
-	if !steady.Packages.Runs() {
-		steady.Repeats(t, "TestTheTutorialWorksAsPasted")
-	}
 	t.Parallel()
 	for _, name := range inCI("nginx", "apache2", "git", "haproxy", "php-fpm") {
 		t.Run(name, func(t *testing.T) {

@@ -5,12 +5,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestARemovalCanBeRolledBack has one host for rules of golem rollback after a destroy.
 func TestARemovalCanBeRolledBack(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "PurgedDataWhosePlaceIsTakenIsNamed", Test: testPurgedDataWhosePlaceIsTakenIsNamed}, // needs revision 1

@@ -12,7 +12,6 @@ import (
 
 // TestAnArchiveAndItsPackagesComeInOneRun plans and applies a repository with packages from it, and takes all back.
 func TestAnArchiveAndItsPackagesComeInOneRun(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	key, fingerprint := m.SignedRepo("/srv/repo/signed", machine.Package{Name: "far", Depends: "farther"}, machine.Package{Name: "farther"})

@@ -7,12 +7,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestFilesThatToolsWriteAnew has one host for rules of files that a tool wrote for golem's package, and later for another.
 func TestFilesThatToolsWriteAnew(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	bootForToys(t, "site").Rules(
 		machine.Rule{Name: "AnIndexKeepsTheBlocksOfOthers", Test: testAnIndexKeepsTheBlocksOfOthers},
@@ -74,7 +72,6 @@ func testPAMStillTakesCorrectPasswords(_ *testing.T, m *machine.Machine) {
 }
 
 func testTheCABundleKeepsTheCertificatesOfOthers(t *testing.T, m *machine.Machine) {
-	steady.Repeats(t, "TestOneUndoForPackages")
 	own, later := twoToys("ca", "certificate")
 	destroyBesideALaterOne(m, own, later, false, "/etc/ssl/certs/ca-certificates.crt")
 }

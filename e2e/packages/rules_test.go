@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestPackagesComeAndGo has one host for rules of what comes and goes with a package.
@@ -25,7 +24,6 @@ func TestPackagesComeAndGo(t *testing.T) {
 
 // TestPackagesThatAskAndFail has one host for rules of packages whose scripts ask, fail, hang or delete.
 func TestPackagesThatAskAndFail(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AptPurgeRule", Test: testAptPurgeRule},
@@ -42,7 +40,6 @@ func TestPackagesThatAskAndFail(t *testing.T) {
 
 // TestPackagesOfARunThatIsTakenBack has one host for rules of how packages go when their run is undone.
 func TestPackagesOfARunThatIsTakenBack(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "APackageOfARunThatIsTakenBackIsAsIfItNeverWas", Test: testAPackageOfARunThatIsTakenBackIsAsIfItNeverWas},

@@ -6,12 +6,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestPackagesMeetOthersWork has one host for rules of packages whose changes meet those of glyphs, services and people.
 func TestPackagesMeetOthersWork(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "APlanSaysThatAUserGoesWithItsPackage", Test: testAPlanSaysThatAUserGoesWithItsPackage},

@@ -30,7 +30,6 @@ func TestPackageScriptsAreUndone(t *testing.T) {
 
 // TestWatchingGoesWrong has one host for rules of listeners that die, and of hosts that allow none.
 func TestWatchingGoesWrong(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "KillsOfGolemAndOfItsListenerAreSettled", Test: testKillsOfGolemAndOfItsListenerAreSettled},

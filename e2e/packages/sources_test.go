@@ -10,7 +10,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // vendorServer serves /srv/repo/vendor. It wants the login ci:pw while /srv/repo/vendor/closed exists.
@@ -57,7 +56,6 @@ func vendorLists(m *machine.Machine) string {
 }
 
 func TestArchivesOnAHostWithAPast(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/root/vendor.pl", vendorServer)

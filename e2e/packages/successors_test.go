@@ -7,12 +7,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestPackagesThatAnUpgradeReplaced has one host for rules of packages that got another name or version outside golem.
 func TestPackagesThatAnUpgradeReplaced(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ASuccessorKeepsTheKeyThatItUses", Test: testASuccessorKeepsTheKeyThatItUses},

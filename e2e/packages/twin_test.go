@@ -28,7 +28,6 @@ func TestAnUndoEndsAtTheTwin(t *testing.T) {
 
 // TestSavedLivesEndAtTheTwin replays the lives for which the twin law failed once. GOLEM_LIVES is a pattern of other files.
 func TestSavedLivesEndAtTheTwin(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	pattern := os.Getenv("GOLEM_LIVES")
 	if pattern == "" {

@@ -5,11 +5,9 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 func TestAServerStaysUntilTheLastScrollLetsGo(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	shareAServer(machine.Boot(t), func(m *machine.Machine) { m.Apply() })
 }

@@ -18,13 +18,11 @@ import (
 // TestACutAtAnyStepLosesNothing boots from each state that the disks have during an apply and a destroy. The journal must be
 // whole, every other time an apply must give the applied host, and destroy must give the original one.
 func TestACutAtAnyStepLosesNothing(t *testing.T) {
-	steady.Soak.Only(t, "it boots hundreds of hosts")
 	t.Parallel()
 	tree := sampleTree(t)
-	for i, s := range samples.All(t) {
-		if !steady.InShard(t, i) { // a sample with all its cuts, since their number differs from run to run
-			continue
-		}
+	all := samples.All(t)
+	for _, i := range steady.First(t, len(all), 1) { // a shard has a sample with all its cuts, since their number differs from run to run
+		s := all[i]
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree)
@@ -41,7 +39,8 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 			}
 			cuts = append(cuts, m.cutsDuring(s.CommandLine(machine.DestroySite...))...)
 			m.Cut()
-			for i, c := range cuts {
+			for _, i := range steady.Outer(t, len(cuts), 4) {
+				c := cuts[i]
 				t.Run(c.name, func(t *testing.T) {
 					m := bootOnDisks(t, tree, c.images...)
 					samples.StartFor(m.Machine, s)

@@ -43,11 +43,11 @@ func TestACutAfterSuccessChangesNothing(t *testing.T) {
 				m.Declare(samples.Scroll(version, s))
 				m.survivesCut(0, s.CommandLine(machine.ApplySite...)...)
 			}
-			if s.Server != "" && (s.Kind == "database_user" || machine.LongDatabases(t)) { // each time boots a host and a server
+			if s.Server != "" {
 				m.catalogSurvivesCut(s.Server)
 			}
 			m.survivesCut(0, s.CommandLine(machine.DestroySite...)...)
-			if s.Server != "" && steady.InShard(t, 0) {
+			if s.Server != "" {
 				m.catalogSurvivesCut(s.Server)
 			}
 		})

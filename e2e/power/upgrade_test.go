@@ -115,7 +115,6 @@ func settleUpgrade(t *testing.T, tree string, found, upgraded []string, cuts []p
 
 // TestACutInAnUpgradeOrItsWayBackSettles cuts in each script, and between golem's own calls of both ways.
 func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	tree := outdatedTree(t)
 	m := bootOnDisks(t, tree)
@@ -135,7 +134,6 @@ func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
 }
 
 func TestACutAtAnyCallOfDpkgInAnUpgradeSettles(t *testing.T) {
-	steady.Soak.Only(t, "it boots hundreds of hosts")
 	t.Parallel()
 	tree := outdatedTree(t)
 	m := bootOnDisks(t, tree)
@@ -143,7 +141,7 @@ func TestACutAtAnyCallOfDpkgInAnUpgradeSettles(t *testing.T) {
 		"pre-invoke=[ ! -e /run/pauses-dpkg ] || { f=/run/$DPKG_HOOK_ACTION; touch $f; while [ -e $f ]; do sleep 0.05; done; }\n")
 	found := m.packagesAndFiles()
 	m.syncDisks()
-	cuts := m.cutsInDpkg(func(n int) bool { return steady.InShard(t, n) })
+	cuts := m.cutsInDpkg(func(n int) bool { return n == 3 || steady.InShard(t, n) })
 	upgraded := m.packagesAndFiles()
 	m.Cut()
 	settleUpgrade(t, tree, found, upgraded, cuts)

@@ -62,9 +62,9 @@ cp -r app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .; git -c user
 }
 
 // TestAnUpgradeAloneChangesNoHostOfAnExample has each released golem apply each of its own examples. Today's golem then
-// changes nothing, and all processes stay. Each shard has its part of the examples of each release.
+// changes nothing, and all processes stay. It draws three examples of each release; with GOLEM_SOAK=1 it takes all.
 func TestAnUpgradeAloneChangesNoHostOfAnExample(t *testing.T) {
-	steady.Soak.Only(t, "it builds every released golem")
+	machine.NeedReleased(t)
 	t.Parallel()
 	machine.Need(t)
 	trees, err := filepath.Glob(releases + "/*/settled.tar.gz")
@@ -77,10 +77,9 @@ func TestAnUpgradeAloneChangesNoHostOfAnExample(t *testing.T) {
 			dir := examplesOf(t, commit)
 			entries, err := os.ReadDir(dir)
 			harness.NoError(t, err)
-			for i, example := range slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() }) {
-				if !steady.InShard(t, i) {
-					continue
-				}
+			entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() })
+			for _, i := range steady.Some(t, len(entries), 3) {
+				example := entries[i]
 				all := needsOfExamples[example.Name()]
 				if all == nil {
 					all = []exampleNeeds{{}}

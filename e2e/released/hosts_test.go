@@ -11,13 +11,12 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestReleasedHostsStay: a released golem, built from this repository's history, puts on a
 // booted host what no file tree can have, in two versions. Today's golem goes on from there:
 // it plans no change, tells all that the release tells of it in JSON, brings a third version,
-// rolls it back, and gives back the whole host. A soak takes only the newest release.
+// rolls it back, and gives back the whole host.
 func TestReleasedHostsStay(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
@@ -35,9 +34,6 @@ func TestReleasedHostsStay(t *testing.T) {
 		})
 	}
 	slices.SortStableFunc(scrolls, func(a, b string) int { return releasedAt(t, a) - releasedAt(t, b) })
-	if !steady.Upgrades.Runs() {
-		scrolls = scrolls[len(scrolls)-1:]
-	}
 	hosts := map[string][]string{} // releases that begin with the same host share one
 	for _, scroll := range scrolls {
 		script, err := os.ReadFile(filepath.Join(filepath.Dir(scroll), "host.sh"))

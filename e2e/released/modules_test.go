@@ -10,7 +10,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // moduleChanges has a change of the example server for each module, and a script that succeeds only while the change is in force.
@@ -35,7 +34,7 @@ var notInExample = []string{"pull", "app", "mariadb", "restic"}
 // A released golem applies its example server, which has all other modules. Today's golem plans no change there, changes each
 // module, goes on to today's modules, and destroys all.
 func TestAHostOfTheReleasedModulesIsChangedAndDestroyed(t *testing.T) {
-	steady.OneShard(t, "it builds a released golem, and installs a whole server")
+	machine.NeedReleased(t)
 	t.Parallel()
 	for _, release := range withUpgradesAndModules {
 		t.Run(release, func(t *testing.T) { changeAndDestroyModulesOf(t, release) })

@@ -19,7 +19,6 @@ import (
 // TestARunIsTheSameFromAnywhere applies the samples of every kind, downloads and a leaf that needs the inventory: in the scroll's
 // directory, by --on, from a saved plan, and by the timer's command. Each way gives the same host. Outside the soak, one sample stands for all.
 func TestARunIsTheSameFromAnywhere(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootPodman(t)
 	all, onHost, inTree := samples.All(t), downloadLeaves(m), ""

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -26,12 +25,11 @@ var everydayScripts = map[string]string{
 
 // TestLawGolemsOwnUndoIsNoChangeOfTheHost applies each sample with a captured command that changes the same thing. Both
 // a destroy and a rollback must succeed, and restore the host. A command cannot run on the samples that need a tree.
-// GOLEM_SAMPLES=1 tries all other samples, as the shards of a soak do.
+// The soak tries all samples, and other runs the everyday ones.
 func TestLawGolemsOwnUndoIsNoChangeOfTheHost(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	for i, s := range samples.All(t, samples.NeedsHost, samples.NeedsPodman) {
-		isWhole := steady.InShard(t, i) || os.Getenv("GOLEM_SAMPLES") != ""
+		isWhole := steady.InShard(t, i)
 		if !isWhole && everydayScripts[s.Name] == "" {
 			continue
 		}

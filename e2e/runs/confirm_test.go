@@ -166,7 +166,6 @@ func TestUnconfirmedRunIsTakenBackAfterAPowerCut(t *testing.T) {
 }
 
 func TestUnconfirmedRunIsTakenBackAtTheNextBoot(t *testing.T) {
-	steady.Repeats(t, "TestUnconfirmedRunIsTakenBackAfterAPowerCut")
 	t.Parallel()
 	m := machine.Boot(t)
 	was := m.Print()

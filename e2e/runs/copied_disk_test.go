@@ -9,7 +9,6 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
-	"golem/e2e/steady"
 )
 
 const copyDisk = `rm -rf /mnt/disk; mkdir /mnt/disk; cp -a --parents /etc /var/lib/golem /mnt/disk
@@ -51,7 +50,6 @@ func eachSampleOnOneHost(t *testing.T, test func(*testing.T, *machine.Machine, s
 }
 
 func TestADestroyOnAMountedDiskSparesTheMachineForEveryKind(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	eachSampleOnOneHost(t, func(t *testing.T, m *machine.Machine, s samples.Sample) {
 		m.Sh("rm -rf /var/lib/golem")
@@ -83,7 +81,6 @@ func killAtCommand(m *machine.Machine, glyphs string) {
 }
 
 func TestARecoveryOnAMountedDiskUndoesNoKindThatNeedsARunningHost(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	eachSampleOnOneHost(t, func(t *testing.T, m *machine.Machine, s samples.Sample) {
 		m.Sh("rm -rf /var/lib/golem /mnt/disk; mkdir /mnt/disk; cp -a /etc /mnt/disk")

@@ -9,7 +9,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // everyKind is a scroll of all kinds, over what lawHost has.
@@ -48,7 +47,6 @@ scroll "two" {
 // TestJSONOfEveryKindFitsItsSchema: plan and report of an install, a repair and a destroy
 // of all kinds, strictly; and the report's changes and units are the plan's.
 func TestJSONOfEveryKindFitsItsSchema(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := lawHost(t)
 	v := harness.NewValidator()

@@ -43,7 +43,6 @@ var (
 // TestPairsOfKindsSettleAndComeBack is the law for one glyph inside another: one run settles, the next plan is empty, destroy does
 // as it plans, and the host is as before.
 func TestPairsOfKindsSettleAndComeBack(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	var all []machine.Rule
 	pairs := 0

@@ -8,7 +8,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 var applyAndReboot = []string{"apply", "--auto-approve", "--reboot", machine.Site}
@@ -61,7 +60,6 @@ func app(m *machine.Machine) (scroll func(version string) string) {
 }
 
 func TestAHostRebootsOnlyAfterARunThatIsDoneAndIfItWantsTo(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Write("/boot/vmlinuz-1.0", "")
@@ -164,7 +162,6 @@ func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 const sickAfterABoot = triesOnce + `check "command" { run = ["test", "-e", "/run/flag"] }` + "\n"
 
 func TestAHostIsNeverRebootedAThirdTime(t *testing.T) {
-	steady.OneShard(t, "it waits twice for a check that fails")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Sh("touch /run/flag /run/reboot-required")
@@ -196,7 +193,6 @@ func TestARebootAfterARunThatChangedNothingUndoesNothing(t *testing.T) {
 }
 
 func TestTheChecksWaitForTheEndOfTheBootAndOtherRunsForThem(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Unit("slow.service", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'until test -e /run/go; do sleep 0.1; done'\n[Install]\nWantedBy=multi-user.target\n")
@@ -221,7 +217,6 @@ exec /bin/systemctl "$@"
 `
 
 func TestARebootThatIsKilledOrRefusedIsGoneOnWith(t *testing.T) {
-	steady.OneShard(t, "systemd restarts the killed unit only after a while")
 	t.Parallel()
 	m := machine.Boot(t)
 	version := app(m)

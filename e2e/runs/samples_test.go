@@ -1,13 +1,11 @@
 package runs
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
-	"golem/e2e/steady"
 )
 
 func TestEveryKindHasASample(t *testing.T) {
@@ -22,9 +20,6 @@ func TestEveryKindHasASample(t *testing.T) {
 // TestSamplesDoWhatTheirTableSays checks the table itself: the paths exist, version 2 is a change, the drift needs a
 // repair, and destroy restores the host.
 func TestSamplesDoWhatTheirTableSays(t *testing.T) {
-	if os.Getenv("GOLEM_SAMPLES") == "" {
-		steady.OneShard(t, "the laws run the samples, and GOLEM_SAMPLES=1 checks their table")
-	}
 	t.Parallel()
 	m := machine.BootPodman(t)
 	samples.SetUp(m, samples.All(t)...)

@@ -9,12 +9,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestGeneratedSecrets has one host for the rules of data "secret".
 func TestGeneratedSecrets(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.BootServers(t).Rules(
 		machine.Rule{Name: "ASecretIsUsedInTheFirstRunAndStays", Test: testASecretIsUsedInTheFirstRunAndStays},

@@ -21,7 +21,6 @@ import (
 // TestASensitiveValueShowsNowhere puts a secret into each text argument of each kind, and reads all that golem prints in
 // runs that work and that fail. If another user could read the secret in a file or an argument list, the plan has warned.
 func TestASensitiveValueShowsNowhere(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	harness.NeedStrace(t)
 	m := machine.BootPodman(t)

@@ -9,12 +9,10 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // TestLoginsAndPasswords has one host for rules of secrets that apt, debconf and services get.
 func TestLoginsAndPasswords(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AnArchivesLoginLiesInAClosedFile", Test: testAnArchivesLoginLiesInAClosedFile},

@@ -40,7 +40,6 @@ scroll "reader" {
 // rollback. What they start again reads the files that were put back, and runs by the
 // unit files that were put back, though the scroll has the files first.
 func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	slow := "  check \"command\" {\n    run     = [\"sleep\", \"100\"]\n    timeout = \"100s\"\n  }"
 	ways := map[string]func(m *machine.Machine){
@@ -141,7 +140,6 @@ func runsOnTheOldFiles(m *machine.Machine, after string) {
 // TestSSHDComesBackOnItsOwnConfiguration: sshd stopped, on a configuration that it cannot
 // start with: the way back puts that right before it starts it.
 func TestSSHDComesBackOnItsOwnConfiguration(t *testing.T) {
-	steady.Repeats(t, "TestEveryWayBackStartsWhatRunsOnTheOldFiles")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Sh("systemctl start ssh.service")

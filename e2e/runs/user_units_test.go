@@ -14,7 +14,6 @@ import (
 // TestUnitsOfUsersKeepTheLaws holds linger and users' units to the laws of all kinds. They need a host with logind, which the
 // other laws' hosts lack. una lingers, and her unit busy runs.
 func TestUnitsOfUsersKeepTheLaws(t *testing.T) {
-	steady.Repeats(t, "TestUnitsOfUsers")
 	t.Parallel()
 	m := machine.BootServers(t)
 	// A shard of the soak applies about a hundred times, and each apply would watch two units for three seconds.

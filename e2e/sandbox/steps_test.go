@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // listHome lists the user's files, except for podman's and golem's own directories.
@@ -69,7 +68,6 @@ kill -`+signal+` $!; sleep .05; kill -`+signal+` $! || true; wait $!`)
 }
 
 func TestTheStepsOfATest(t *testing.T) {
-	steady.Soak.Only(t, "it boots a container for each rule")
 	w := boot(t)
 	w.rule(t, "CtrlCLeavesNoContainerAndAnotherTestRemovesNoLiveOne", func(*testing.T) {
 		w.write("empty.hcl", hurried)

@@ -20,7 +20,6 @@ import (
 // No test runs on these systems. A check of the types finds the calls and fields that they lack, in a tenth of a build's time.
 func TestTheTypesAreRightOnOtherSystems(t *testing.T) {
 	steady.Slow(t, "it fetches a module")
-	steady.Long(t) // make lint runs this test in CI
 	for _, system := range []string{"darwin", "linux"} {
 		t.Run(system+"-arm64", func(t *testing.T) {
 			checked := map[string]*types.Package{"unsafe": types.Unsafe}

@@ -60,10 +60,6 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// SoakTrees reports whether the hosts' Debian trees have what only a soak needs. Unlike Soak.Runs, it does not put each test
-// that boots a host into the soak.
-var SoakTrees = Soak.Runs()
-
 // PackageTrees reports whether the hosts' apt archive has the hundred packages of make release-test PARTS=packages.
 // Unlike Packages.Runs, using PackageTrees does not put a test into that job.
 var PackageTrees = Packages.Runs()

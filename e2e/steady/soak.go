@@ -46,33 +46,6 @@ func InShard(t testing.TB, i int) bool {
 	return Soak.Runs() && (nameHash(t)>>32+uint64(i))%ownShard.of == ownShard.number-1
 }
 
-// OneShard skips a long test except in the one shard of the soak that has it.
-func OneShard(t testing.TB, why string) {
-	t.Helper()
-	Soak.Only(t, why)
-	if !InShard(t, 0) {
-		t.Skipf("%s: another GOLEM_SHARD has it", why)
-	}
-}
-
-// Repeats skips a story whose rule make test-hosts checks in another test. Every shard of the soak runs the story, and so
-// do the jobs on other releases.
-func Repeats(t testing.TB, other string) {
-	t.Helper()
-	if os.Getenv("GOLEM_SUITE") == "" {
-		Soak.Only(t, "it repeats "+other)
-	}
-}
-
-// Long skips a test for which CI has no time. make test-hosts runs the test unless GOLEM_QUICK is set, and so does every shard
-// of the soak.
-func Long(t testing.TB) {
-	t.Helper()
-	if os.Getenv("GOLEM_QUICK") != "" {
-		Soak.Only(t, "it takes too long for GOLEM_QUICK")
-	}
-}
-
 // usual returns a few of the numbers below cases, which chance picked once.
 func usual(t testing.TB, cases, few int) []int {
 	draw := rand.New(rand.NewPCG(seed, uint64(cases)^nameHash(t)))

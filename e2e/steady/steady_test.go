@@ -71,22 +71,6 @@ func TestEveryShardHasAllOfAnOuterLoop(t *testing.T) {
 	})
 }
 
-func TestOneShardRunsALongTest(t *testing.T) {
-	ran := 0
-	for number := range uint64(8) {
-		during(Soak, shard{number + 1, 8}, func() {
-			long := &skipNoter{TB: t}
-			OneShard(long, "it is long")
-			if !long.skipped {
-				ran++
-			}
-		})
-	}
-	if ran != 1 {
-		t.Errorf("%d of 8 shards run it", ran)
-	}
-}
-
 type skipNoter struct {
 	testing.TB
 	skipped, failed bool
@@ -106,21 +90,6 @@ func TestSlowTestsRunOnlyInAJobThatIsAskedFor(t *testing.T) {
 		Slow(slow, "it boots a host")
 		if slow.skipped == runs {
 			t.Errorf("with %s, a slow test skips: %v", variable, slow.skipped)
-		}
-	}
-}
-
-func TestALongTestSkipsOnlyInAQuickRunThatIsNoSoak(t *testing.T) {
-	for _, c := range []struct {
-		job   Job
-		quick string
-		skips bool
-	}{{hosts, "", false}, {hosts, "1", true}, {Soak, "1", false}} {
-		t.Setenv("GOLEM_QUICK", c.quick)
-		test := &skipNoter{TB: t}
-		during(c.job, shard{3, 8}, func() { Long(test) })
-		if test.skipped != c.skips {
-			t.Errorf("%+v: skipped %v", c, test.skipped)
 		}
 	}
 }

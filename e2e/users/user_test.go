@@ -7,7 +7,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // accounts is a scroll with every argument of users and groups, and files that belong to
@@ -438,7 +437,6 @@ file "/srv/hers" {
 }
 
 func TestExampleAccountsSettlesAndComesBack(t *testing.T) {
-	steady.Repeats(t, "TestUserFoundKeepsItsGroups")
 	t.Parallel()
 	m := machine.Boot(t)
 	m.Must("useradd", "--create-home", "--groups", "adm", "ada")

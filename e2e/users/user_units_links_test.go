@@ -8,12 +8,10 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
-	"golem/e2e/steady"
 )
 
 // TestLinksAndLingerOfUsers has one host for the rules of the links of users' units, and of what goes with a linger.
 func TestLinksAndLingerOfUsers(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.Write("/etc/golem/golem.hcl", machine.OneAttempt)

@@ -16,7 +16,6 @@ import (
 
 // TestUnitsOfUsers has one host for the rules of linger, and of services with a user.
 func TestUnitsOfUsers(t *testing.T) {
-	steady.Long(t)
 	t.Parallel()
 	m := machine.BootServers(t)
 	m.Write("/etc/golem/golem.hcl", machine.OneAttempt)

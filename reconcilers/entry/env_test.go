@@ -180,7 +180,6 @@ func systemdValue(text string, i int) (string, int) {
 }
 
 func TestEditsOfRealEnvFilesAreUndoneExactly(t *testing.T) {
-	steady.Long(t)
 	files := realFiles(t, func(path string) bool {
 		base := filepath.Base(path)
 		return strings.Contains(path, "/default/") || base == "environment" || base == "os-release" || strings.HasSuffix(base, ".env") || strings.HasSuffix(base, ".sh") ||

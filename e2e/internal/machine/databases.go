@@ -7,24 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"golem/e2e/steady"
 )
-
-// WithMariaDB reports whether the hosts have MariaDB beside PostgreSQL.
-var WithMariaDB = steady.Soak.Runs() || os.Getenv("GOLEM_MARIADB") != ""
-
-// LongDatabases reports whether a test of databases runs its long version, which one shard of the soak does.
-func LongDatabases(t testing.TB) bool {
-	return steady.InShard(t, 0) || os.Getenv("GOLEM_MARIADB") != ""
-}
 
 // databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.
 func databaseServers() (packages, units []string) {
-	if steady.SoakTrees || os.Getenv("GOLEM_MARIADB") != "" {
-		return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
-	}
-	return []string{"postgresql"}, []string{"postgresql.service"}
+	return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
 }
 
 // applicationPackages are in the archive of the tree with the servers, for the tests of whole applications.

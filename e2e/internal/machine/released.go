@@ -19,12 +19,10 @@ func (m *Machine) CopyIn(from, to string) {
 	m.Write(to, string(data))
 }
 
-// NeedReleased skips a test that runs a released golem, except in the jobs that have the time to build one.
+// NeedReleased skips a test that runs a released golem, except in the part of the release test that builds those.
 func NeedReleased(t testing.TB) {
 	t.Helper()
-	if !steady.Upgrades.Runs() {
-		steady.Soak.Only(t, "it builds a released golem")
-	}
+	steady.Upgrades.Only(t, "it needs a released golem, built from git's history")
 }
 
 // NeedCommit skips a test where git's history lacks a commit, and fails where that counts.

@@ -102,10 +102,15 @@ func (s Saboteur) Walk(act, scroll string) {
 
 var killWays = []string{KilledAtStart, KilledAtEnd, KilledUnder, KilledMidway}
 
-// KillsOfShard yields the calls and ways of the kills in this shard of a soak. The loop stops at a call that the run does not have.
+// KillsOfShard yields the calls and ways of the kills in this shard of a soak, and outside a soak one kill at the first call.
+// The loop stops at a call that the run does not have.
 func KillsOfShard(t testing.TB) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
-		for n := 1; steady.Soak.Runs(); n++ {
+		if !steady.Soak.Runs() {
+			yield(1, killWays[steady.Some(t, len(killWays), 1)[0]])
+			return
+		}
+		for n := 1; ; n++ {
 			for i, how := range killWays {
 				if steady.InShard(t, n+2*i) && !yield(n, how) { // each shard has all ways, at different calls
 					return

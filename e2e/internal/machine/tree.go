@@ -41,9 +41,10 @@ var TreeRecipe = struct {
 	version:  "10",
 	suite:    Suite,
 	Packages: []string{"systemd", "systemd-sysv", "dbus", "apt", "ca-certificates", "procps", "iproute2", "openssh-server", "openssh-client", "nftables", "e2fsprogs"},
-	archive: append([]string{
+	archive: []string{
 		"nginx-light", "cron", "git", "python3", "python3-yaml", "sudo", "unbound", "php-cli", "mariadb-client-core", "samba-common-bin", "libglib2.0-0", "locales",
-	}, soakArchive()...),
+		"postgresql", "docker-compose", "unattended-upgrades", "kmod",
+	},
 	Disabled: []string{"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "getty@tty1.service", "systemd-pstore.service"},
 	generators: []string{
 		"systemd-cryptsetup-generator", "systemd-debug-generator", "systemd-getty-generator", "systemd-gpt-auto-generator",
@@ -59,14 +60,6 @@ var TreeRecipe = struct {
 		"slices.target", "sockets.target", "swap.target", "sysinit.target", "timers.target", "umount.target",
 		"systemd-journald.service", "systemd-journald.socket", "systemd-journald-dev-log.socket", "systemd-tmpfiles-setup.service",
 	},
-}
-
-// soakArchive is what only a soak installs.
-func soakArchive() []string {
-	if !steady.SoakTrees {
-		return nil
-	}
-	return []string{"postgresql", "docker-compose", "unattended-upgrades", "kmod"}
 }
 
 // renamed has what packages of the recipe are called in older releases.

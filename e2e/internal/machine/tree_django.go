@@ -27,7 +27,7 @@ var djangoTree = sync.OnceValues(func() (string, error) {
 	return CachedOver("django", fill, filepath.Base(servers), install)
 })
 
-// BootDjango boots a host that can run a Django site. Only the soak and the benchmarks have its tree.
+// BootDjango boots a host that can run a Django site.
 func BootDjango(t testing.TB) *Machine {
 	t.Helper()
 	Need(t)

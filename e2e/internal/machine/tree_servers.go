@@ -46,7 +46,7 @@ var serverTree = sync.OnceValues(func() (string, error) {
 	return CachedOver("servers", fill, names)
 })
 
-// largeServerTree has the servers in its archive that only the soak installs.
+// largeServerTree has the larger servers in its archive, which few tests install.
 var largeServerTree = sync.OnceValues(func() (string, error) {
 	names := []string{"postgresql", "mariadb-server", "postfix"}
 	fill := func(base, tree string) error {

@@ -19,7 +19,7 @@ var wholeTree = sync.OnceValues(func() (string, error) {
 	return CachedOver("whole", fill, filepath.Base(engines), names)
 })
 
-// BootWhole boots a host that can run all modules. Its tree is large, so only the soak has it.
+// BootWhole boots a host that can run all modules.
 func BootWhole(t testing.TB) *Machine {
 	t.Helper()
 	Need(t)

@@ -52,7 +52,6 @@ func plantedModule(t *testing.T) string {
 
 func TestACaseThatTheSearchFindsIsShrunkSavedAndReplayed(t *testing.T) {
 	steady.Slow(t, "it takes long")
-	steady.Long(t)
 	t.Setenv("GOLEM_SEARCH", "")
 	dir := plantedModule(t)
 	runner := func(passes bool, args ...string) string {

@@ -381,9 +381,6 @@ func serverSamples() []Sample {
 			Remove: psql + `granted -c 'DROP TABLE "MARK"'`,
 		}},
 	}}
-	if !machine.WithMariaDB {
-		return samples
-	}
 	return append(samples, Sample{
 		Name: "mariadb", Kind: "database", Server: "mariadb",
 		Text: `database "<one|two>" {
