@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/port"
 )
 
 // Debian gives a package's own account a number from firstServerID, and a person's from firstOrdinaryID.
@@ -26,22 +27,30 @@ type account struct {
 	group, home, shell, expires string // of a user
 }
 
+// accounts records the owners of saved files by name, and finds or creates them for a restore.
+type accounts struct {
+	host  *host.Host
+	world *port.World
+	state *hostState
+	out   *output
+}
+
 // lookUp returns the lines that the name services have for some names or numbers. A key without an account has no line.
-func (p *program) lookUp(ctx context.Context, database string, keys ...string) ([]string, error) {
+func (a *accounts) lookUp(ctx context.Context, database string, keys ...string) ([]string, error) {
 	const someKeyIsMissing = 2
 	if len(keys) == 0 {
 		return nil, nil
 	}
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
-	out, err := p.host.Query(ctx, host.QueryTimeout, append([]string{"getent", "--", database}, keys...)...)
+	out, err := a.host.Query(ctx, host.QueryTimeout, append([]string{"getent", "--", database}, keys...)...)
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Code == someKeyIsMissing {
 		err = nil
 	}
 	return linesOf(string(out.Stdout)), err
 }
 
-// recordAccounts adds the accounts with some numbers to a manifest.
-func (p *program) recordAccounts(ctx context.Context, m *manifest, ids map[files.ID]bool) error {
+// record adds the accounts with some numbers to a manifest.
+func (a *accounts) record(ctx context.Context, m *manifest, ids map[files.ID]bool) error {
 	var uids, gids, names []string
 	for id := range ids {
 		if id.IsGroup {
@@ -50,12 +59,12 @@ func (p *program) recordAccounts(ctx context.Context, m *manifest, ids map[files
 			uids = append(uids, fmt.Sprint(id.Number))
 		}
 	}
-	users, usersErr := p.lookUp(ctx, "passwd", uids...)
+	users, usersErr := a.lookUp(ctx, "passwd", uids...)
 	for _, line := range users {
 		names, gids = append(names, passwd.Field(line, 0)), append(gids, passwd.Field(line, 3))
 	}
-	groups, groupsErr := p.lookUp(ctx, "group", gids...)
-	shadows, shadowsErr := p.lookUp(ctx, "shadow", names...)
+	groups, groupsErr := a.lookUp(ctx, "group", gids...)
+	shadows, shadowsErr := a.lookUp(ctx, "shadow", names...)
 	groupNames, expiry := map[string]string{}, map[string]string{}
 	for _, line := range groups {
 		m.groups = append(m.groups, account{name: passwd.Field(line, 0), number: passwd.Field(line, 2)})
@@ -72,9 +81,9 @@ func (p *program) recordAccounts(ctx context.Context, m *manifest, ids map[files
 }
 
 // ownerText formats the owner of a savedPath.
-func (p *program) ownerText(e files.Entry, isNumeric bool) string {
+func (a *accounts) ownerText(e files.Entry, isNumeric bool) string {
 	if !isNumeric {
-		user, group := p.host.NSSName("passwd", int(e.Stat.Uid)), p.host.NSSName("group", int(e.Stat.Gid))
+		user, group := a.host.NSSName("passwd", int(e.Stat.Uid)), a.host.NSSName("group", int(e.Stat.Gid))
 		if user != "" && group != "" {
 			return user + ":" + group
 		}
@@ -83,64 +92,64 @@ func (p *program) ownerText(e files.Entry, isNumeric bool) string {
 }
 
 // ownerOf is the inverse of ownerText.
-func (p *program) ownerOf(saved savedPath) (uid, gid int, err error) {
+func (a *accounts) ownerOf(saved savedPath) (uid, gid int, err error) {
 	user, group, _ := strings.Cut(saved.Owner, ":")
-	uid, userErr := p.host.UserID(strings.TrimPrefix(user, "+"))
-	gid, groupErr := p.host.GroupID(strings.TrimPrefix(group, "+"))
+	uid, userErr := a.host.UserID(strings.TrimPrefix(user, "+"))
+	gid, groupErr := a.host.GroupID(strings.TrimPrefix(group, "+"))
 	return uid, gid, errors.Join(userErr, groupErr)
 }
 
-// createAccounts adds the accounts of a manifest that this host lacks. Otherwise, their files would belong to whoever gets
+// createMissing adds the accounts of a manifest that this host lacks. Otherwise, their files would belong to whoever gets
 // their numbers. It returns this host's number for each old one.
-func (p *program) createAccounts(ctx context.Context, m *manifest) (map[files.ID]uint32, error) {
+func (a *accounts) createMissing(ctx context.Context, m *manifest) (map[files.ID]uint32, error) {
 	numbers := map[files.ID]uint32{}
-	for i, a := range slices.Concat(m.groups, m.users) {
-		old, err := strconv.ParseUint(a.number, 10, 32)
+	for i, one := range slices.Concat(m.groups, m.users) {
+		old, err := strconv.ParseUint(one.number, 10, 32)
 		id := files.ID{IsGroup: i < len(m.groups), Number: uint32(old)}
 		if err == nil {
-			numbers[id], err = p.createAccount(ctx, a, id)
+			numbers[id], err = a.create(ctx, one, id)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("create the account %s: %w", a.name, err)
+			return nil, fmt.Errorf("create the account %s: %w", one.name, err)
 		}
 	}
 	return numbers, nil
 }
 
-func (p *program) createAccount(ctx context.Context, a account, old files.ID) (uint32, error) {
-	find, numberOption, argv := p.host.GroupID, "--gid", []string{"groupadd"}
+func (a *accounts) create(ctx context.Context, one account, old files.ID) (uint32, error) {
+	find, numberOption, argv := a.host.GroupID, "--gid", []string{"groupadd"}
 	if !old.IsGroup {
-		find, numberOption = p.host.UserID, "--uid"
-		argv = []string{"useradd", "--gid", cmp.Or(a.group, "nogroup"), "--home-dir", a.home, "--shell", a.shell, "--expiredate", a.expires}
+		find, numberOption = a.host.UserID, "--uid"
+		argv = []string{"useradd", "--gid", cmp.Or(one.group, "nogroup"), "--home-dir", one.home, "--shell", one.shell, "--expiredate", one.expires}
 	}
-	if number, err := find(a.name); err == nil {
+	if number, err := find(one.name); err == nil {
 		return uint32(number), nil
 	}
 	if old.Number < firstOrdinaryID {
 		argv = append(argv, "--system")
-	} else if !old.IsGroup && !exists(a.home) {
+	} else if !old.IsGroup && !exists(one.home) {
 		argv = append(argv, "--create-home")
 	}
-	if !old.IsGroup && p.hasBackup() { // on a host in use, somebody has deleted the account on purpose
+	if !old.IsGroup && a.state.hasBackup() { // on a host in use, somebody has deleted the account on purpose
 		argv = append(argv, "--expiredate", "1")
-		p.out.sayf("The deleted user %s owns restored files, so the account is back, but expired.", a.name)
+		a.out.sayf("The deleted user %s owns restored files, so the account is back, but expired.", one.name)
 	}
-	if !p.hasAccount(old) {
-		argv = append(argv, numberOption, a.number)
+	if !a.hasAccount(old) {
+		argv = append(argv, numberOption, one.number)
 	}
-	if _, err := p.host.Change(ctx, p.world.Timeout, append(argv, "--", a.name)...); err != nil {
+	if _, err := a.host.Change(ctx, a.world.Timeout, append(argv, "--", one.name)...); err != nil {
 		return 0, err
 	}
-	p.host.ForgetNames()
-	p.world.Forget()
-	number, err := find(a.name)
+	a.host.ForgetNames()
+	a.world.Forget()
+	number, err := find(one.name)
 	return uint32(number), err
 }
 
-func (p *program) hasAccount(id files.ID) bool {
+func (a *accounts) hasAccount(id files.ID) bool {
 	database := "passwd"
 	if id.IsGroup {
 		database = "group"
 	}
-	return host.Remember(p.world.Cache, fmt.Sprint("has account ", id), func() bool { return p.host.NSSName(database, int(id.Number)) != "" })
+	return host.Remember(a.world.Cache, fmt.Sprint("has account ", id), func() bool { return a.host.NSSName(database, int(id.Number)) != "" })
 }

@@ -27,13 +27,13 @@ type baseline struct {
 // baselines maps the names of items to their baselines.
 type baselines map[string]baseline
 
-func (p *program) readBaselines() (baselines, error) {
+func (s *hostState) readBaselines() (baselines, error) {
 	all := baselines{}
-	if !p.state.has(baselineFile) {
+	if !s.has(baselineFile) {
 		return all, nil
 	}
-	if err := json.Unmarshal([]byte(p.state.files[baselineFile]), &all); err != nil {
-		return nil, failf("%s is damaged: %s. Make sure that all disks are mounted, and delete it.", p.state.pathOf(baselineFile), causeOf(err))
+	if err := json.Unmarshal([]byte(s.files[baselineFile]), &all); err != nil {
+		return nil, failf("%s is damaged: %s. Make sure that all disks are mounted, and delete it.", s.pathOf(baselineFile), causeOf(err))
 	}
 	return all, nil
 }
@@ -53,21 +53,21 @@ func (all baselines) nonempty() (nonempty []string) {
 
 // compareWithBaselines gives a fault to each item that has lost data. The counts of the good items become their baselines.
 // That happens before restic runs, so that no snapshot has data of which the baselines know nothing.
-func (b *backup) compareWithBaselines(ctx context.Context) error {
+func (s *hostState) compareWithBaselines(ctx context.Context, d *draft, acceptsEmpty bool) error {
 	if ctx.Err() != nil {
 		return ctx.Err() // the counts are incomplete
 	}
 	next := baselines{}
-	for _, c := range b.copies {
-		last, now := b.baselineOf(c), maps.Clone(c.Counts)
+	for _, c := range d.copies {
+		last, now := s.baselineOf(c, d.baselines), maps.Clone(c.Counts)
 		expected := last.Listed
-		if b.declared.glyphOf(last.Keys...) != nil {
+		if d.declared.glyphOf(last.Keys...) != nil {
 			expected = append(slices.Clone(expected), c.name)
 		}
 		for _, name := range expected {
 			now[name] = c.Counts[name]
 		}
-		isAccepted := b.isAccepted(c.name) || (b.acceptsEmpty && series.Emptied(last.Counts, now) != "")
+		isAccepted := s.isAccepted(c.name) || (acceptsEmpty && series.Emptied(last.Counts, now) != "")
 		if !isAccepted {
 			c.reportLosses(last, now)
 		}
@@ -76,17 +76,17 @@ func (b *backup) compareWithBaselines(ctx context.Context) error {
 			next[c.name] = c.baseline()
 		}
 	}
-	return errors.Join(b.state.save(baselineFile, string(host.Encode(next))), b.state.save(nonemptyFile, next.nonempty()...))
+	return errors.Join(s.save(baselineFile, string(host.Encode(next))), s.save(nonemptyFile, next.nonempty()...))
 }
 
 // baselineOf returns an item's baseline. Before the item has one, it uses the record of golem 1.2.
-func (b *backup) baselineOf(c *itemCopy) baseline {
-	if last, isKnown := b.baselines[c.name]; isKnown {
+func (s *hostState) baselineOf(c *itemCopy, all baselines) baseline {
+	if last, isKnown := all[c.name]; isKnown {
 		return last
 	}
 	last := baseline{Counts: series.Counts{}}
 	for _, name := range slices.Concat(c.lines["path"], slices.Collect(maps.Keys(c.Counts)), []string{c.name}) {
-		if slices.Contains(b.state.lines(nonemptyFile), name) {
+		if slices.Contains(s.lines(nonemptyFile), name) {
 			last.Counts[name] = series.Count{Files: 1}
 		}
 	}
@@ -121,45 +121,45 @@ func (c *itemCopy) baseline() baseline {
 
 // recordBaseline counts the restored data, so that the next backup notices its loss. This host may have other mounts than the
 // snapshot's host, and golem 1.2 did not count.
-func (r *restore) recordBaseline(ctx context.Context) error {
-	all, err := r.readBaselines()
+func (s *hostState) recordBaseline(ctx context.Context, scanner *scanner, it *item, dumpBytes int64) error {
+	all, err := s.readBaselines()
 	if err != nil {
 		return err
 	}
-	c := &itemCopy{item: r.item, manifest: manifest{Counts: series.Counts{}}}
-	(&backup{program: r.program, copies: []*itemCopy{c}}).scanItems(ctx)
-	tables, err := r.countTables(ctx, r.item)
+	c := &itemCopy{item: it, manifest: manifest{Counts: series.Counts{}}}
+	scanner.scanItems(ctx, []*itemCopy{c})
+	tables, err := it.countTables(ctx, s.host)
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}
-	c.Counts[c.name] = series.Count{Tables: tables, Bytes: r.job.Counts[c.name].Bytes}
+	c.Counts[c.name] = series.Count{Tables: tables, Bytes: dumpBytes}
 	restored := c.baseline()
 	restored.Uncopied = all[c.name].Uncopied
 	all[c.name] = restored
-	stillAccepted := slices.DeleteFunc(r.state.lines(acceptedFile), func(name string) bool { return name == c.name })
+	stillAccepted := slices.DeleteFunc(s.lines(acceptedFile), func(name string) bool { return name == c.name })
 	return errors.Join(
-		r.state.save(baselineFile, string(host.Encode(all))), r.state.add(nonemptyFile, all.nonempty()...), r.state.save(acceptedFile, stillAccepted...),
+		s.save(baselineFile, string(host.Encode(all))), s.add(nonemptyFile, all.nonempty()...), s.save(acceptedFile, stillAccepted...),
 	)
 }
 
-func (p *program) isAccepted(name string) bool {
-	return slices.Contains(p.state.lines(acceptedFile), name)
+func (s *hostState) isAccepted(name string) bool {
+	return slices.Contains(s.lines(acceptedFile), name)
 }
 
 // accept lets the next backup or restore of the named items succeed although files or tables are missing.
-func (p *program) accept(names []string) error {
-	all, err := p.readBaselines()
+func (s *hostState) accept(names []string) error {
+	all, err := s.readBaselines()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if _, isKnown := all[name]; !isKnown && !isPending(name) {
+		if _, isKnown := all[name]; !isKnown && !s.dirs.isPending(name) {
 			return failf("The last backup has no data %s. It has: %s", name, strings.Join(slices.Sorted(maps.Keys(all)), " "))
 		}
 	}
-	if err := p.state.add(acceptedFile, names...); err != nil {
+	if err := s.add(acceptedFile, names...); err != nil {
 		return err
 	}
-	p.out.sayf("The next backup or restore accepts that data of %s is gone. Older copies then expire as usual.", strings.Join(names, " "))
+	s.out.sayf("The next backup or restore accepts that data of %s is gone. Older copies then expire as usual.", strings.Join(names, " "))
 	return nil
 }

@@ -10,42 +10,58 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
-	"golem/reconcilers/internal/kinds/databases"
 	"golem/scrolls/pattern"
 )
 
+// A checker says whether the host has a fresh, whole backup of all its data.
+type checker struct {
+	host      *host.Host
+	dirs      *dirs
+	out       *output
+	state     *hostState
+	mounts    files.Mounts
+	inventory *inventory
+	searcher  *searcher
+	schedule  string
+}
+
 // check is the test that `golem status` makes. It does not contact the repository.
-func (p *program) check(ctx context.Context) error {
-	if p.state.has(readOnlyFile) && len(pending.Names(p.host)) == 0 {
-		return nil
-	}
-	if err := p.checkMayWrite(); err != nil {
-		return err
-	}
-	switch {
-	case !isBusy() && exists(p.state.pathOf(runningFile)):
-		return failf("The last backup ended early. If it was the timer's, \"journalctl -e -u golem-restic\" says why. Make one: golem-restic run")
-	case p.state.has(failureFile):
-		return failure(cmp.Or(p.state.text(failureFile), "The last backup failed: the disk of "+pending.StateDir+" is full."))
-	case !p.hasBackup():
-		return failf("This host has no backup yet in this repository. Make one: golem-restic run")
-	}
-	if err := p.checkNotOverdue(ctx); err != nil {
-		return err
-	}
-	if p.state.has(leftOutFile) {
-		return failf("%s If that is right, delete %s.", strings.Join(p.state.lines(leftOutFile), " "), p.state.pathOf(leftOutFile))
-	}
-	all, err := readItems()
+func (c *checker) check(ctx context.Context) error {
+	waiting, err := namesIn(c.dirs.pending)
 	if err != nil {
 		return err
 	}
-	if err := p.checkCovered(ctx, all); err != nil {
+	if c.state.has(readOnlyFile) && len(waiting) == 0 {
+		return nil
+	}
+	if err := c.state.checkMayWrite(); err != nil {
+		return err
+	}
+	switch {
+	case !isBusy(c.dirs) && exists(c.state.pathOf(runningFile)):
+		return failf("The last backup ended early. If it was the timer's, \"journalctl -e -u golem-restic\" says why. Make one: golem-restic run")
+	case c.state.has(failureFile):
+		return failure(cmp.Or(c.state.text(failureFile), "The last backup failed: the disk of "+c.dirs.state+" is full."))
+	case !c.state.hasBackup():
+		return failf("This host has no backup yet in this repository. Make one: golem-restic run")
+	}
+	if err := c.checkNotOverdue(ctx); err != nil {
+		return err
+	}
+	if c.state.has(leftOutFile) {
+		return failf("%s If that is right, delete %s.", strings.Join(c.state.lines(leftOutFile), " "), c.state.pathOf(leftOutFile))
+	}
+	all, err := readItems(c.dirs)
+	if err != nil {
+		return err
+	}
+	if err := c.checkCovered(ctx, all); err != nil {
 		return err
 	}
 	for _, it := range all.sorted() {
-		if err := p.checkPathsExist(it); err != nil {
+		if err := c.checkPathsExist(it); err != nil {
 			return err
 		}
 	}
@@ -55,15 +71,15 @@ func (p *program) check(ctx context.Context) error {
 var nextElapse = pattern.Of(`(?m)(?:Next elapse|\(in UTC\)): \w+ (\S+ \S+) UTC$`)
 
 // checkNotOverdue fails if a scheduled backup is two hours late, or a day if one is running. Without a schedule, one is due each day.
-func (p *program) checkNotOverdue(ctx context.Context) error {
+func (c *checker) checkNotOverdue(ctx context.Context) error {
 	const day = 24 * time.Hour
-	last, grace := p.state.times[succeededFile], 2*time.Hour
-	if isBusy() {
+	last, grace := c.state.times[succeededFile], 2*time.Hour
+	if isBusy(c.dirs) {
 		grace = day
 	}
 	due := last.Add(day)
-	if p.settings.schedule != "" && time.Since(last) > grace {
-		out, err := p.host.Query(ctx, host.QueryTimeout, "systemd-analyze", "calendar", fmt.Sprint("--base-time=@", last.Unix()), p.settings.schedule)
+	if c.schedule != "" && time.Since(last) > grace {
+		out, err := c.host.Query(ctx, host.QueryTimeout, "systemd-analyze", "calendar", fmt.Sprint("--base-time=@", last.Unix()), c.schedule)
 		next := nextElapse().FindSubmatch(out.Stdout)
 		if err != nil || next == nil { // without a match, the schedule has no further date
 			return err
@@ -80,23 +96,23 @@ func (p *program) checkNotOverdue(ctx context.Context) error {
 
 // checkCovered reports the findings of the last backup's search that still hold. A whole new search would fail the run that
 // adds a server, as a worse host.
-func (p *program) checkCovered(ctx context.Context, all items) error {
-	names := unquoted(p.state.lines(uncoveredFile))
+func (c *checker) checkCovered(ctx context.Context, all items) error {
+	names := unquoted(c.state.lines(uncoveredFile))
 	if len(names) == 0 {
 		return nil
 	}
-	d, err := p.readDeclared(ctx, all)
+	d, err := readDeclared(ctx, c.host, c.inventory.journal, all)
 	if err != nil {
 		return err
 	}
-	found, err := p.findAgain(ctx, all, d, names)
+	found, err := c.searcher.findAgain(ctx, all, d, names)
 	if err != nil || len(found) == 0 {
 		return err
 	}
 	var examples []string
 	for _, f := range found {
 		if f.example != "" {
-			examples = append(examples, f.example+p.userOfVolume(ctx, f.name))
+			examples = append(examples, f.example+c.userOfVolume(ctx, f.name))
 		}
 	}
 	text := "No backup covers " + strings.Join(namesOf(found), ", ") + "."
@@ -109,12 +125,12 @@ func (p *program) checkCovered(ctx context.Context, all items) error {
 var dockerVolume = pattern.Of(`/docker/volumes/([^/]+)/_data$`)
 
 // userOfVolume names the containers that use a volume, since an anonymous one has only a number. It returns "" if docker names none.
-func (p *program) userOfVolume(ctx context.Context, dir string) string {
+func (c *checker) userOfVolume(ctx context.Context, dir string) string {
 	volume := dockerVolume().FindStringSubmatch(dir)
 	if volume == nil {
 		return ""
 	}
-	out, err := p.host.Query(ctx, host.QueryTimeout, "docker", "ps", "--all", "--filter", "volume="+volume[1], "--format", "{{.Names}}")
+	out, err := c.host.Query(ctx, host.QueryTimeout, "docker", "ps", "--all", "--filter", "volume="+volume[1], "--format", "{{.Names}}")
 	if names := linesOf(string(out.Stdout)); err == nil && len(names) > 0 {
 		return " (of the container " + strings.Join(names, ", ") + ")"
 	}
@@ -123,13 +139,13 @@ func (p *program) userOfVolume(ctx context.Context, dir string) string {
 
 // checkPathsExist finds a mistyped path, once a backup has missed it. A module's dataset has paths that exist only when needed,
 // so one existing path is enough for all items but the input paths.
-func (p *program) checkPathsExist(it *item) error {
-	file, err := os.Stat(pending.ItemsDir + "/" + it.name)
-	if err != nil || file.ModTime().After(p.state.times[succeededFile]) {
+func (c *checker) checkPathsExist(it *item) error {
+	file, err := os.Stat(c.dirs.items + "/" + it.name)
+	if err != nil || file.ModTime().After(c.state.times[succeededFile]) {
 		return err
 	}
 	missing := slices.DeleteFunc(slices.Clone(it.lines["path"]), func(declared string) bool {
-		resolved, _, err := p.mounts.Resolve(declared)
+		resolved, _, err := c.mounts.Resolve(declared)
 		return err != nil || exists(resolved)
 	})
 	switch {
@@ -142,18 +158,14 @@ func (p *program) checkPathsExist(it *item) error {
 	return nil
 }
 
-func (p *program) printUncovered(ctx context.Context) error {
-	all, err := readItems()
+func (c *checker) printUncovered(ctx context.Context) error {
+	all, d, err := c.inventory.read(ctx)
 	if err != nil {
 		return err
 	}
-	d, err := p.readDeclared(ctx, all)
-	if err != nil {
-		return err
-	}
-	found, err := p.findUncovered(ctx, all, d, databases.Servers(ctx, p.world))
+	found, err := c.searcher.findUncovered(ctx, all, d, c.inventory.servers(ctx))
 	for _, name := range namesOf(found) {
-		p.out.sayf("%s", name)
+		c.out.sayf("%s", name)
 	}
 	return err
 }

@@ -24,12 +24,12 @@ type declared struct {
 }
 
 // readDeclared reads the journal. After an error, the result is usable but incomplete.
-func (p *program) readDeclared(ctx context.Context, all items) (*declared, error) {
+func readDeclared(ctx context.Context, h *host.Host, journalFile string, all items) (*declared, error) {
 	d := &declared{glyphs: map[scrolls.Key]*scrolls.Glyph{}, claims: map[string]files.Claim{}}
 	for _, file := range all.values("declared") {
 		d.claims[file] = files.Claim{Content: true}
 	}
-	journal, err := state.Read(strings.TrimSuffix(p.settings.keyFile, state.KeySuffix), state.Options{})
+	journal, err := state.Read(journalFile, state.Options{})
 	if err != nil {
 		return d, err
 	}
@@ -51,7 +51,7 @@ func (p *program) readDeclared(ctx context.Context, all items) (*declared, error
 	}
 	for _, record := range records {
 		for _, layer := range record.Layers {
-			if err := d.add(ctx, p.host, record.Resource, layer); err != nil {
+			if err := d.add(ctx, h, record.Resource, layer); err != nil {
 				return d, err
 			}
 		}
@@ -136,5 +136,3 @@ func (d *declared) lacksStep(it *item) bool {
 	}
 	return true
 }
-
-func (db database) keys() []scrolls.Key { return db.server.Keys(db.name) }

@@ -3,11 +3,14 @@
 //
 // An item is a named piece of data: a file in /etc/golem-restic.d, or a database of the host.
 //
-//   - program.go dispatches the commands. settings.go, items.go and declared.go read their inputs, and state.go their records.
+//   - program.go dispatches the commands, and parts.go builds the types that do their jobs. Those reach restic, the units and
+//     the database servers through the interfaces in snapshots.go, units.go and servers.go, and their own files through dirs.go.
+//   - settings.go, items.go, declared.go and inventory.go read the inputs, and state.go the records. scope.go applies exclusions.
 //   - join.go connects a host to the repository, and chooses the snapshot for a new host.
-//   - backup.go makes a snapshot, with the dumps of dumps.go and the files of scan.go. baseline.go detects lost data, and
-//     maintain.go checks the repository and lets old snapshots expire.
-//   - restore.go runs the jobs of jobs.go: fetch.go and download.go get and verify the data, load.go and place.go put it in place.
+//   - backup.go makes a snapshot: dumps.go dumps, scan.go counts the files, and upload.go saves both. baseline.go detects lost
+//     data, and maintain.go checks the repository and lets old snapshots expire.
+//   - fill.go (for an apply) and replace.go (by hand) run the jobs of jobs.go and queue.go. restore.go names the phases:
+//     fetch.go, fetch_dumps.go and download.go get and verify the data, and load.go and place.go put it in place.
 //   - check.go answers `golem status`, and search.go finds the data that no item has.
 //
 // The decisions are pure functions in package series.

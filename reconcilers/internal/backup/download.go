@@ -46,41 +46,34 @@ func (j *job) scratchDirs() (dirs []string) {
 }
 
 // planDownloads records a download for each path, and for each mount below a path.
-func (r *restore) planDownloads(paths []savedPath) error {
+func (f *fetcher) planDownloads(paths []savedPath) error {
 	var rows []string
 	scratchOf := map[string]string{}
 	for _, saved := range paths {
-		top, _, err := r.mounts.Resolve(saved.Path)
+		top, _, err := f.scope.mounts.Resolve(saved.Path)
 		if err == nil {
-			err = r.createParents(r.job, top)
+			err = f.preparer.createParents(f.job, top)
 		}
 		if err != nil {
 			return err
 		}
-		excluded := restic.Parse(slices.Concat(r.exclusionsFor(r.item, saved.Path, top), r.ownPatterns()))
-		below := slices.DeleteFunc(r.mounts.Paths(), func(at string) bool { return !host.Beneath(at, top) || excluded.Match(at) || r.mounts.IsTransient(at) })
+		excluded := restic.Parse(slices.Concat(f.scope.exclusionsFor(f.item, saved.Path, top), f.scope.ownPatterns()))
+		below := slices.DeleteFunc(f.scope.mounts.Paths(), func(at string) bool {
+			return !host.Beneath(at, top) || excluded.Match(at) || f.scope.mounts.IsTransient(at)
+		})
 		for _, target := range slices.Concat([]string{top}, below) {
-			if err := r.mounts.Probe(target); err != nil {
+			if err := f.scope.mounts.Probe(target); err != nil {
 				return err
 			}
-			scratch := r.beside(target, "."+r.job.name+scratchSuffix)
-			fileSystem := fmt.Sprint(r.mounts.Of(scratch), " ", deviceOf(path.Dir(scratch)))
+			scratch := f.scope.beside(target, "."+f.job.name+scratchSuffix)
+			fileSystem := fmt.Sprint(f.scope.mounts.Of(scratch), " ", deviceOf(path.Dir(scratch)))
 			if scratchOf[fileSystem] == "" {
 				scratchOf[fileSystem] = scratch
 			}
 			rows = append(rows, target+"\t"+scratchOf[fileSystem]+"\t"+saved.Real+strings.TrimPrefix(target, top))
 		}
 	}
-	return r.job.save(targetsFile, rows...)
-}
-
-// beside returns a name for a directory on the file system of target: next to it, or inside a mount point or a subvolume.
-func (r *restore) beside(target, suffix string) string {
-	device := deviceOf(target)
-	if device != 0 && (r.mounts.Has(target) || device != deviceOf(path.Dir(target))) {
-		return target + "/" + suffix
-	}
-	return target + suffix
+	return f.job.save(targetsFile, rows...)
 }
 
 // deviceOf returns the device number of a directory, or 0 if there is no such directory.
@@ -93,20 +86,20 @@ func deviceOf(dir string) uint64 {
 }
 
 // fetchInto runs the downloads of one scratch directory, gives the files their owners, and counts them.
-func (r *restore) fetchInto(ctx context.Context, scratch string, numbers map[files.ID]uint32, size int64) (got series.Count, err error) {
-	if err := files.RemoveAll(r.host, scratch); err != nil {
+func (f *fetcher) fetchInto(ctx context.Context, scratch string, numbers map[files.ID]uint32, size int64) (got series.Count, err error) {
+	if err := files.RemoveAll(f.host, scratch); err != nil {
 		return got, err
 	}
-	dir, err := files.PrivateDir(r.host, scratch)
+	dir, err := files.PrivateDir(f.host, scratch)
 	if err != nil {
 		return got, err
 	}
 	defer dir.Close()
-	if err := r.dropInheritedACL(dir); err != nil {
+	if err := f.dropInheritedACL(dir); err != nil {
 		return got, err
 	}
 	var include []string
-	for _, d := range r.job.downloads() {
+	for _, d := range f.job.downloads() {
 		if d.scratch == scratch {
 			include = append(include, restic.Literal(d.source))
 		} else if len(include) > 0 {
@@ -114,31 +107,31 @@ func (r *restore) fetchInto(ctx context.Context, scratch string, numbers map[fil
 		}
 	}
 	// The owner of the parent could replace the scratch directory by a link, so restic gets the open directory.
-	if err := r.download(ctx, fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), dir.Fd()), include, size); err != nil {
+	if err := f.downloader.download(ctx, f.job.snapshot(), fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), dir.Fd()), include, size); err != nil {
 		return got, err
 	}
-	owners := files.Renumbering{Numbers: numbers, HasAccount: r.hasAccount}
+	owners := files.Renumbering{Numbers: numbers, HasAccount: f.accounts.hasAccount}
 	err = files.Walker{Visit: func(e files.Entry) error {
 		if e.Counts() {
 			got.Files, got.Bytes = got.Files+1, got.Bytes+e.Size()
 		}
-		if r.item.hasNumericOwners() {
+		if f.item.hasNumericOwners() {
 			return ctx.Err()
 		}
 		return errors.Join(ctx.Err(), owners.Apply(e))
 	}}.WalkAt(int(dir.Fd()), scratch+"/tree")
 	if err == nil && owners.Revoked > 0 {
-		err = r.leaveOutf("%d ACL entries of %s lost their rights, since the snapshot does not name their accounts.", owners.Revoked, r.job.name)
+		err = f.state.leaveOutf("%d ACL entries of %s lost their rights, since the snapshot does not name their accounts.", owners.Revoked, f.job.name)
 	}
 	return got, errors.Join(err, syncFileSystem(scratch))
 }
 
 // dropInheritedACL keeps the default ACL of the scratch directory's parent from the restored files. It fails on a file system
 // without ACLs if the data has some: the group of a file would get the rights of its ACL's mask.
-func (r *restore) dropInheritedACL(scratch *os.File) error {
+func (f *fetcher) dropInheritedACL(scratch *os.File) error {
 	err := host.FdXattrs(scratch.Fd()).Remove(host.ACLDefault)
 	switch {
-	case errors.Is(err, unix.ENOTSUP) && r.job.HasACLs:
+	case errors.Is(err, unix.ENOTSUP) && f.job.HasACLs:
 		return fmt.Errorf("its files have ACLs, which the file system of %s does not support", path.Dir(scratch.Name()))
 	case errors.Is(err, unix.ENOTSUP), errors.Is(err, unix.ENODATA):
 		return nil
@@ -146,21 +139,27 @@ func (r *restore) dropInheritedACL(scratch *os.File) error {
 	return err
 }
 
-// download restores parts of the job's snapshot to dir/tree. restic 0.14 reports no progress, so the use of the disk stands in.
-func (r *restore) download(ctx context.Context, dir string, include []string, size int64) error {
+// A downloader runs restic restore, and shows its progress.
+type downloader struct {
+	restic resticClient
+	out    *output
+}
+
+// download restores parts of a snapshot to dir/tree. restic 0.14 reports no progress, so the use of the disk stands in.
+func (d *downloader) download(ctx context.Context, snapshot, dir string, include []string, size int64) error {
 	free := func() int64 {
 		var st unix.Statfs_t
 		_ = unix.Statfs(dir, &st) // after an error, the progress stays at zero
 		return int64(st.Bfree) * int64(st.Bsize)
 	}
 	before, done := free(), make(chan error)
-	go func() { done <- r.restic.Restore(ctx, r.job.snapshot(), dir+"/tree", include) }()
+	go func() { done <- d.restic.Restore(ctx, snapshot, dir+"/tree", include) }()
 	for {
 		select {
 		case err := <-done:
 			return err
 		case <-time.After(time.Second):
-			r.out.advance(max(0, before-free()), size)
+			d.out.advance(max(0, before-free()), size)
 		}
 	}
 }

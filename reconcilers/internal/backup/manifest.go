@@ -14,14 +14,14 @@ import (
 	"golem/reconcilers/internal/backup/series"
 )
 
-// A manifest describes an item's copy in a snapshot. It is a directory in metaDir/items, and later a part of a job.
+// A manifest describes an item's copy in a snapshot. It is a directory in dirs.meta, and later a part of a job.
 // The unexported fields each have a file in golem 1.2's format. The others are in detailsFile, which older snapshots lack.
 type manifest struct {
 	paths         []savedPath
 	links         []files.Link // the links on the way to the paths
 	users, groups []account
 	mounts        []string // all mount points of the host
-	dumps         []string // "dump-roles" and "dump", if the snapshot has stageDir/ITEM.dump-roles and ITEM.dump
+	dumps         []string // "dump-roles" and "dump", if the snapshot has ITEM.dump-roles and ITEM.dump in dirs.stage
 
 	Counts   series.Counts  `json:"counts"`
 	Parents  []savedPath    `json:"parents,omitempty"` // the directories above the paths, outermost first
@@ -54,8 +54,6 @@ type savedDatabase struct {
 	Name       string          `json:"name"`
 	Definition json.RawMessage `json:"definition,omitempty"`
 }
-
-func manifestDir(item string) string { return path.Join(metaDir, "items", item) }
 
 func (m *manifest) write(dir string) error {
 	texts := map[string][]string{detailsFile: {string(host.Encode(m))}, "mounts": m.mounts, "paths": nil, "links": nil, "users": nil, "groups": nil}

@@ -13,21 +13,28 @@ import (
 	"golem/reconcilers/internal/backup/pending"
 )
 
+// A preparer creates the links and directories that lead to a job's data.
+type preparer struct {
+	host     *host.Host
+	mounts   files.Mounts
+	accounts *accounts
+}
+
 // preparePathsInput creates the accounts, links and directories of the input paths. That data is restored before the leaves
 // that declare them, and the plan of those leaves must find them.
-func (p *program) preparePathsInput(ctx context.Context) error {
-	j, err := readJob(pending.Dir, pending.PathsItem)
+func (p *preparer) preparePathsInput(ctx context.Context, d *dirs) error {
+	j, err := readJob(d.pending, pending.PathsItem)
 	if err != nil {
 		return err
 	}
-	if _, err := p.createAccounts(ctx, &j.manifest); err != nil {
+	if _, err := p.accounts.createMissing(ctx, &j.manifest); err != nil {
 		return err
 	}
 	return host.Wrap(p.prepare(j), "prepare", "the input paths")
 }
 
 // prepare creates the missing links and directories of a job's paths.
-func (p *program) prepare(j *job) error {
+func (p *preparer) prepare(j *job) error {
 	for _, link := range j.links {
 		dir, _, err := p.mounts.Resolve(path.Dir(link.Path))
 		file := path.Join(dir, path.Base(link.Path))
@@ -51,12 +58,12 @@ func (p *program) prepare(j *job) error {
 }
 
 // awaitsMount reports whether a path lies below a mount of the old host that this host lacks. golem mounts only on an empty directory.
-func (p *program) awaitsMount(j *job, file string) bool {
+func (p *preparer) awaitsMount(j *job, file string) bool {
 	return slices.ContainsFunc(j.mounts, func(mount string) bool { return mount != "/" && host.Beneath(file, mount) && !p.mounts.Has(mount) })
 }
 
 // createParents creates the missing directories above a path, with the owners and modes that they had.
-func (p *program) createParents(j *job, file string) error {
+func (p *preparer) createParents(j *job, file string) error {
 	for _, dir := range slices.Backward(host.Ancestors(file)) {
 		model := savedPath{Owner: "+0:+0", Mode: host.DefaultDirMode}
 		if at := slices.IndexFunc(j.Parents, func(parent savedPath) bool { return parent.Real == dir }); at >= 0 {
@@ -69,11 +76,11 @@ func (p *program) createParents(j *job, file string) error {
 	return nil
 }
 
-func (p *program) createDir(dir string, model savedPath) error {
+func (p *preparer) createDir(dir string, model savedPath) error {
 	if exists(dir) {
 		return nil
 	}
-	uid, gid, err := p.ownerOf(model)
+	uid, gid, err := p.accounts.ownerOf(model)
 	if err != nil {
 		return err
 	}

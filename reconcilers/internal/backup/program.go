@@ -1,40 +1,33 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
-	"strings"
+	"slices"
 	"syscall"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
-	"golem/reconcilers/internal/backup/restic"
-	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/port"
 )
 
-// A program is one run of `golem restic`.
-type program struct {
+// A system is all that a command reaches outside this package. Tests give it a temporary root, and simulate the rest.
+type system struct {
 	host     *host.Host
 	world    *port.World // without a journal
+	dirs     *dirs
 	out      *output
 	settings settings
-	restic   *restic.Client
-	state    *folder
-	mounts   files.Mounts
-
-	snapshots          series.List // set by readSnapshots
-	hasDamagedSnapshot bool
-	metas              map[string]*folder // the results of fetchMeta
+	inputs   inputs
+	restic   resticClient
+	units    unitManager
+	servers  serverFinder
 }
 
 // Run runs a command like "restore latest paths", whose arguments the caller has counted. Errors are whole sentences with
 // the next step, because `golem status` and the report of an apply quote them.
-func Run(ctx context.Context, h *host.Host, version string, args []string, stdin, stdout, stderr *os.File) (err error) {
+func Run(ctx context.Context, h *host.Host, version string, args []string, stdin, stdout, stderr *os.File) error {
 	if h.UID != 0 || !h.Booted {
 		return failf("Run this as root, and without --root.")
 	}
@@ -44,68 +37,88 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	case "is-installed":
 		return checkInstalled(version)
 	}
-	p := &program{host: h, world: port.NewWorld(h, nil), out: newOutput(stdout, h.Waits), metas: map[string]*folder{}}
-	defer p.world.Close()
-	defer p.out.clear()
-	if p.settings, p.restic, err = readSettings(h); err != nil {
+	dirs := dirsBelow("/")
+	settings, client, err := readSettings(h, dirs.settings)
+	if err != nil {
 		return err
 	}
 	if args[0] == "restic" {
-		return runInteractively(ctx, p.restic.Interactive(args[1:]), stdin, stdout, stderr)
+		return runInteractively(ctx, client.Interactive(args[1:]), stdin, stdout, stderr)
 	}
 	h.Running = "" // that lock belongs to the apply that may have started this program
 	syscall.Umask(0o077)
-	if err := errors.Join(os.Chdir("/"), p.readHost()); err != nil {
+	if err := os.Chdir("/"); err != nil {
 		return err
 	}
-	return p.dispatch(ctx, args[0], args[1:])
+	world, out := port.NewWorld(h, nil), newOutput(stdout, h.Waits)
+	defer world.Close()
+	defer out.clear()
+	return runCommand(ctx, system{
+		host: h, world: world, dirs: dirs, out: out, settings: settings, inputs: inputsFromEnvironment(),
+		restic: client, units: hostUnits{world}, servers: hostServers(world),
+	}, args[0], args[1:])
 }
 
-func (p *program) dispatch(ctx context.Context, command string, args []string) error {
-	switch command {
-	case "list":
-		return p.list(ctx)
-	case "check":
-		return p.check(ctx)
-	case "uncovered":
-		return p.printUncovered(ctx)
-	case "key":
-		return p.printKey(ctx, args)
-	case "open":
-		return p.openRepository(ctx, inputsFromEnvironment())
-	case "has-joined":
-		return p.checkJoined(ctx, inputsFromEnvironment())
-	case "close": // the rest of the state outlasts the module, so that a later apply continues the series
-		return errors.Join(os.RemoveAll(restic.CacheDir), p.state.remove(readOnlyFile, inputsFile))
-	case "start-stopped":
-		return p.startUnits(ctx, p.state, "--no-block")
-	case "unfill":
-		return p.unfill(ctx, args[0])
+// runCommand takes the lock if the command needs it, and passes the command to the part that does its job.
+func runCommand(ctx context.Context, sys system, command string, args []string) error {
+	if command == "unfill" && !hasJobFor(sys.dirs, args[0]) {
+		return nil // without waiting for a running backup
 	}
-	if err := p.lock(ctx); err != nil {
+	if needsLock(command) {
+		if err := lock(ctx, sys.host, sys.dirs, sys.out); err != nil {
+			return err
+		}
+	}
+	p, err := newParts(sys)
+	if err != nil {
 		return err
 	}
 	switch command {
 	case "run":
-		return p.backUp(ctx, len(args) > 0)
+		return p.backup(len(args) > 0).run(ctx)
+	case "start-stopped":
+		return p.stopper(p.state.folder).start(ctx, "--no-block")
 	case "accept":
-		return p.accept(args)
+		return p.state.accept(args)
 	case "expire":
-		return p.expireByHand(ctx)
+		return p.maintenance().expireByHand(ctx)
+
+	case "list":
+		return p.repository.list(ctx, p.out)
+	case "check":
+		return p.checker().check(ctx)
+	case "uncovered":
+		return p.checker().printUncovered(ctx)
+
 	case "restore":
-		return p.restoreByHand(ctx, args[0], args[1:])
+		return p.replacer().restoreByHand(ctx, args[0], args[1:])
+	case "fill":
+		return p.filler().fill(ctx, args[0])
+	case "unfill":
+		return p.jobs.unfill(args[0])
 	case "skip":
-		return p.skip(ctx, args[0])
+		return p.filler().skip(ctx, args[0])
+
+	case "open":
+		return p.joiner().openRepository(ctx, p.inputs)
+	case "join":
+		return p.joiner().join(ctx, p.inputs)
+	case "has-joined":
+		return p.joiner().checkJoined(ctx, p.inputs)
 	case "take-over":
-		return p.takeOverByHand(ctx)
+		return p.joiner().takeOverByHand(ctx)
+	case "close": // the rest of the state outlasts the module, so that a later apply continues the series
+		return errors.Join(os.RemoveAll(p.dirs.cache), p.state.remove(readOnlyFile, inputsFile))
+	case "key":
+		return printKey(ctx, p.out.file, p.state, p.repository, args)
 	case "accept-key":
 		return p.state.remove(fingerprintFile)
-	case "join":
-		return p.join(ctx, inputsFromEnvironment())
-	case "fill":
-		return p.fill(ctx, args[0])
 	}
 	return failf("There is no command %s. See: golem-restic help", command)
+}
+
+func needsLock(command string) bool {
+	return !slices.Contains([]string{"list", "check", "uncovered", "key", "open", "has-joined", "close", "start-stopped"}, command)
 }
 
 // runInteractively passes a signal on to restic, which then removes its lock.
@@ -116,24 +129,4 @@ func runInteractively(ctx context.Context, cmd *exec.Cmd, stdin, stdout, stderr 
 	}
 	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // it fails only if restic has ended
 	return cmd.Wait()
-}
-
-// A failure is an error of one or more whole sentences.
-type failure string
-
-func (f failure) Error() string { return string(f) }
-
-func failf(format string, args ...any) error { return failure(fmt.Sprintf(format, args...)) }
-
-// causeOf returns an error's text as a part of a sentence. Of a failed program, it quotes the line that explains the failure.
-func causeOf(err error) string {
-	text := err.Error()
-	if failed, ok := errors.AsType[*host.CommandError](err); ok && strings.HasPrefix(text, "run ") && failed.Message != "" {
-		text = cmp.Or(host.CauseLine(host.LastLines(failed.Message)), text)
-	}
-	text = strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
-	if strings.Contains(strings.ToLower(text), "no space left") && !strings.Contains(text, "is full") {
-		return "a disk is full (" + text + ")"
-	}
-	return text
 }

@@ -25,29 +25,40 @@ type sqliteFile struct {
 	counted series.Count // the file and its journals, at the time of the scan
 }
 
+// A scanner finds and counts the files of items, and works out which ones restic must leave out.
+type scanner struct {
+	host     *host.Host
+	out      *output
+	scope    *scope
+	accounts *accounts
+
+	exclude []string // patterns for restic
+	omitted []string // paths that restic must not read: dead mounts, and the journals of SQLite files
+}
+
 // scanItems finds the items' paths, counts their files, and records their accounts. All patterns must be known before the
 // first count, because restic applies each to the whole snapshot.
-func (b *backup) scanItems(ctx context.Context) {
-	for _, c := range b.copies {
-		b.findPaths(ctx, c)
+func (s *scanner) scanItems(ctx context.Context, copies []*itemCopy) {
+	for _, c := range copies {
+		s.findPaths(ctx, c)
 	}
-	b.exclude = b.allExclusions()
-	excluded := restic.Parse(b.exclude)
-	for _, c := range b.copies {
+	s.exclude = s.allExclusions(copies)
+	excluded := restic.Parse(s.exclude)
+	for _, c := range copies {
 		if len(c.paths) > 0 {
-			b.out.beginf("Counting the files of %s", c.name)
-			b.scanItem(ctx, c, excluded)
+			s.out.beginf("Counting the files of %s", c.name)
+			s.scanItem(ctx, c, excluded)
 		}
 	}
 }
 
 // allExclusions returns the patterns for the whole snapshot. Inside a path, only the patterns of that path's own item count,
 // and of several items with the same path only their common ones.
-func (b *backup) allExclusions() (all []string) {
+func (s *scanner) allExclusions(copies []*itemCopy) (all []string) {
 	byPath := map[string][]string{}
-	for _, c := range b.copies {
+	for _, c := range copies {
 		for _, saved := range c.paths {
-			own := b.exclusionsFor(c.item, saved.Path, saved.Real)
+			own := s.scope.exclusionsFor(c.item, saved.Path, saved.Real)
 			if others, isShared := byPath[saved.Real]; isShared {
 				own = slices.DeleteFunc(own, func(pattern string) bool { return !slices.Contains(others, pattern) })
 			}
@@ -60,30 +71,30 @@ func (b *backup) allExclusions() (all []string) {
 		}
 		all = append(all, byPath[dir]...)
 	}
-	return append(all, b.ownPatterns()...)
+	return append(all, s.scope.ownPatterns()...)
 }
 
 // findPaths resolves an item's paths. A path that does not exist, or is excluded as a whole, counts as empty.
-func (b *backup) findPaths(ctx context.Context, c *itemCopy) {
-	paths, err := b.pathsOf(ctx, c.item)
+func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
+	paths, err := c.allPaths(ctx, s.host)
 	if err != nil {
 		c.addFaultf("The paths of %s cannot be listed: %s.", c.name, causeOf(err))
 	}
-	for _, pattern := range slices.Concat(c.lines["exclude"], b.settings.exclude) {
+	for _, pattern := range slices.Concat(c.lines["exclude"], s.scope.exclude) {
 		if !restic.IsValid(pattern) {
 			c.addFaultf("%q in exclude is not a pattern.", pattern)
 		}
 	}
 	for _, declared := range paths {
-		resolved, links, err := b.mounts.Resolve(declared)
+		resolved, links, err := s.scope.mounts.Resolve(declared)
 		switch {
 		case err != nil:
 			c.addFaultf("%s is not saved: %s.", declared, causeOf(err))
 		case strings.ContainsFunc(declared+resolved, unicode.IsControl) || !utf8.ValidString(declared+resolved):
 			c.addFaultf("%q leads to a name with a tab, a line break or invalid text: name the directory around it.", declared)
-		case b.settings.directory != "" && changeset.Within(resolved, b.repositoryDir()):
+		case s.scope.directory != "" && changeset.Within(resolved, s.scope.repositoryDir()):
 			c.addFaultf("%s lies in the repository, which no backup includes: give the repository a directory of its own.", declared)
-		case !exists(resolved), restic.Parse(slices.Concat(b.exclusionsFor(c.item, declared, resolved), b.ownPatterns())).Match(resolved):
+		case !exists(resolved), restic.Parse(slices.Concat(s.scope.exclusionsFor(c.item, declared, resolved), s.scope.ownPatterns())).Match(resolved):
 			c.Counts[declared] = series.Count{}
 		default:
 			c.paths, c.links = append(c.paths, savedPath{Path: declared, Real: resolved}), append(c.links, links...)
@@ -91,42 +102,42 @@ func (b *backup) findPaths(ctx context.Context, c *itemCopy) {
 	}
 }
 
-func (b *backup) scanItem(ctx context.Context, c *itemCopy, excluded restic.Patterns) {
+func (s *scanner) scanItem(ctx context.Context, c *itemCopy, excluded restic.Patterns) {
 	ids := map[files.ID]bool{}
 	for i, saved := range c.paths {
-		s := scan{backup: b, copy: c, top: saved, excluded: excluded, ids: ids}
-		err := files.Walker{Skips: s.skips, Unreadable: s.fail, Visit: func(e files.Entry) error {
+		one := scan{mounts: s.scope.mounts, copy: c, top: saved, excluded: excluded, ids: ids}
+		err := files.Walker{Skips: one.skips, Unreadable: one.fail, Visit: func(e files.Entry) error {
 			if e.Path == saved.Real {
-				c.paths[i] = b.describePath(c, saved.Path, e)
+				c.paths[i] = s.describePath(c, saved.Path, e)
 			}
-			s.visit(e)
+			one.visit(e)
 			return ctx.Err()
-		}}.Walk(b.host, saved.Real)
-		if err := cmp.Or(err, s.firstErr, b.recordParents(c, saved.Real, ids)); err != nil {
+		}}.Walk(s.host, saved.Real)
+		if err := cmp.Or(err, one.firstErr, s.recordParents(c, saved.Real, ids)); err != nil {
 			c.addFaultf("Files of %s are missing: %s.", c.name, causeOf(err))
 		}
-		c.Counts[saved.Path] = s.count
+		c.Counts[saved.Path], s.omitted = one.count, append(s.omitted, one.omitted...)
 	}
 	if c.hasNumericOwners() {
 		return
 	}
-	if err := b.recordAccounts(ctx, &c.manifest, ids); err != nil {
+	if err := s.accounts.record(ctx, &c.manifest, ids); err != nil {
 		c.addFaultf("The owners of %s cannot be listed: %s.", c.name, causeOf(err))
 	}
 }
 
-func (b *backup) describePath(c *itemCopy, declared string, e files.Entry) savedPath {
-	return savedPath{declared, e.Path, b.ownerText(e, c.hasNumericOwners()), e.Mode(), e.Stat.Mtim.Sec, e.IsDir()}
+func (s *scanner) describePath(c *itemCopy, declared string, e files.Entry) savedPath {
+	return savedPath{declared, e.Path, s.accounts.ownerText(e, c.hasNumericOwners()), e.Mode(), e.Stat.Mtim.Sec, e.IsDir()}
 }
 
 // recordParents records the directories above a path, since one of them may be all that keeps the files private.
-func (b *backup) recordParents(c *itemCopy, file string, ids map[files.ID]bool) error {
+func (s *scanner) recordParents(c *itemCopy, file string, ids map[files.ID]bool) error {
 	for _, dir := range slices.Backward(host.Ancestors(file)) {
 		if host.Protected[dir] || slices.ContainsFunc(c.Parents, func(known savedPath) bool { return known.Real == dir }) {
 			continue
 		}
-		err := files.With(b.host, dir, func(e files.Entry) error {
-			c.Parents = append(c.Parents, b.describePath(c, dir, e))
+		err := files.With(s.host, dir, func(e files.Entry) error {
+			c.Parents = append(c.Parents, s.describePath(c, dir, e))
 			_, err := e.AddIDs(ids)
 			return err
 		})
@@ -139,13 +150,14 @@ func (b *backup) recordParents(c *itemCopy, file string, ids map[files.ID]bool) 
 
 // A scan visits one path of an item.
 type scan struct {
-	*backup
+	mounts   files.Mounts
 	copy     *itemCopy
 	top      savedPath
 	excluded restic.Patterns
 	ids      map[files.ID]bool
 	count    series.Count
 	firstErr error
+	omitted  []string // dead mounts
 }
 
 func (s *scan) fail(err error) { s.firstErr = cmp.Or(s.firstErr, err) }
@@ -186,10 +198,10 @@ func (s *scan) visit(e files.Entry) {
 }
 
 // copySQLiteFiles replaces each SQLite file and its journals by a consistent copy, in restic's view and in the counts.
-func (b *backup) copySQLiteFiles(ctx context.Context, view *sqlitecopy.View) {
-	for _, c := range b.copies {
+func (s *scanner) copySQLiteFiles(ctx context.Context, view *sqlitecopy.View, copies []*itemCopy) {
+	for _, c := range copies {
 		if len(c.sqliteFiles) > 0 {
-			b.out.beginf("Copying the SQLite files of %s", c.name)
+			s.out.beginf("Copying the SQLite files of %s", c.name)
 		}
 		for _, db := range c.sqliteFiles {
 			size, err := view.Substitute(ctx, db.path)
@@ -200,7 +212,7 @@ func (b *backup) copySQLiteFiles(ctx context.Context, view *sqlitecopy.View) {
 				continue
 			}
 			for _, suffix := range files.JournalSuffixes {
-				b.omitted = append(b.omitted, db.path+suffix)
+				s.omitted = append(s.omitted, db.path+suffix)
 			}
 			count := c.Counts[db.in]
 			count.Files, count.Bytes = max(1, count.Files-db.counted.Files+1), count.Bytes-db.counted.Bytes+size

@@ -17,12 +17,10 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
-	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
-	"golem/state"
 )
 
 // A finding is data that no item has.
@@ -56,12 +54,22 @@ func unquoted(lines []string) (plain []string) {
 	return plain
 }
 
+// A searcher finds the data that no item covers.
+type searcher struct {
+	host        *host.Host
+	state       *hostState
+	scope       *scope
+	findServers serverFinder
+	journal     string
+	ignore      []string // the module's input
+}
+
 // A search looks for data on all local file systems. search_rules.go lists the files that are no data.
 type search struct {
-	*program
+	*searcher
 	items    items
 	declared *declared
-	servers  []databases.Server
+	servers  []server
 	only     []string // if set, the search looks at no other files
 
 	skipped restic.Patterns
@@ -76,18 +84,18 @@ type inode struct{ device, number uint64 }
 
 func inodeOf(st *unix.Stat_t) inode { return inode{uint64(st.Dev), st.Ino} }
 
-func (p *program) findUncovered(ctx context.Context, all items, d *declared, servers []databases.Server) ([]finding, error) {
-	s, err := p.newSearch(ctx, all, d, servers, nil)
+func (r *searcher) findUncovered(ctx context.Context, all items, d *declared, servers []server) ([]finding, error) {
+	s, err := r.newSearch(ctx, all, d, servers, nil)
 	if err != nil {
 		return nil, err
 	}
-	for _, dir := range append(all.values("search"), "/") {
+	for _, dir := range append(all.values("search"), r.scope.dirs.root) {
 		if err := s.walk(ctx, dir); err != nil {
 			return nil, err
 		}
 	}
 	for _, it := range all.sorted() {
-		names, err := p.ask(ctx, it, "list-databases")
+		names, err := it.ask(ctx, r.host, "list-databases")
 		if err != nil {
 			return nil, err
 		}
@@ -101,23 +109,23 @@ func (p *program) findUncovered(ctx context.Context, all items, d *declared, ser
 
 // findAgain returns those findings of the last search that still hold. While each place still has the file that the search
 // found there, it asks neither the database servers nor dpkg.
-func (p *program) findAgain(ctx context.Context, all items, d *declared, names []string) ([]finding, error) {
-	repeat := func(servers []databases.Server, only []string) ([]finding, error) {
-		s, err := p.newSearch(ctx, all, d, servers, only)
+func (r *searcher) findAgain(ctx context.Context, all items, d *declared, names []string) ([]finding, error) {
+	repeat := func(servers []server, only []string) ([]finding, error) {
+		s, err := r.newSearch(ctx, all, d, servers, only)
 		if err != nil {
 			return nil, err
 		}
 		err = s.repeat(ctx, names)
 		return s.found, err
 	}
-	examples := unquoted(p.state.lines(examplesFile))
+	examples := unquoted(r.state.lines(examplesFile))
 	hasDatabase := slices.ContainsFunc(names, func(name string) bool { return !path.IsAbs(name) })
 	if len(examples) == len(names) && !hasDatabase {
 		if found, err := repeat(nil, examples); err != nil || len(found) == len(names) {
 			return found, err
 		}
 	}
-	return repeat(databases.Servers(ctx, p.world), nil)
+	return repeat(r.findServers(ctx), nil)
 }
 
 // repeat searches only the places of some earlier findings.
@@ -133,17 +141,17 @@ func (s *search) repeat(ctx context.Context, names []string) error {
 	return nil
 }
 
-func (p *program) newSearch(ctx context.Context, all items, d *declared, servers []databases.Server, only []string) (*search, error) {
+func (r *searcher) newSearch(ctx context.Context, all items, d *declared, servers []server, only []string) (*search, error) {
 	s := &search{
-		program: p, items: all, declared: d, servers: servers, only: only, code: map[string]uint32{},
+		searcher: r, items: all, declared: d, servers: servers, only: only, code: map[string]uint32{},
 		known: map[inode]bool{}, seed: maphash.MakeSeed(), shipped: map[uint64]bool{},
 	}
-	journal := restic.Literal(strings.TrimSuffix(p.settings.keyFile, state.KeySuffix)) + "*"
-	excluded := slices.DeleteFunc(slices.Clone(p.settings.exclude), func(pattern string) bool { return !restic.IsValid(pattern) })
-	s.skipped = restic.Parse(slices.Concat(excluded, p.ownPatterns(), []string{journal}))
-	known := slices.Concat(p.settings.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(p.host, "/proc/swaps")))
+	journal := restic.Literal(r.journal) + "*"
+	excluded := slices.DeleteFunc(slices.Clone(r.scope.exclude), func(pattern string) bool { return !restic.IsValid(pattern) })
+	s.skipped = restic.Parse(slices.Concat(excluded, r.scope.ownPatterns(), []string{journal}))
+	known := slices.Concat(r.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(r.host, "/proc/swaps")))
 	for _, it := range all.sorted() {
-		paths, err := p.pathsOf(ctx, it)
+		paths, err := it.allPaths(ctx, r.host)
 		if err != nil {
 			return nil, err
 		}
@@ -173,7 +181,7 @@ func (p *program) newSearch(ctx context.Context, all items, d *declared, servers
 
 func (s *search) inodeAt(file string) (inode, bool) {
 	var st unix.Stat_t
-	resolved, _, err := s.mounts.Resolve(file)
+	resolved, _, err := s.scope.mounts.Resolve(file)
 	isThere := err == nil && path.IsAbs(file) && unix.Lstat(resolved, &st) == nil
 	return inodeOf(&st), isThere
 }
@@ -216,9 +224,9 @@ func (s *search) readPackages() error {
 
 // addDatabase adds a finding for a database, unless golem dumps that database, an item covers it, or the user ignores it.
 func (s *search) addDatabase(name string) {
-	isDumped := slices.ContainsFunc(s.servers, func(server databases.Server) bool { return slices.Contains(server.Databases, name) })
+	isDumped := slices.ContainsFunc(s.servers, func(one server) bool { return slices.Contains(one.Databases, name) })
 	key := "database:" + name
-	if !isDumped && !s.hasFound(key) && !slices.Contains(slices.Concat(s.settings.ignore, s.items.values("covers"), s.items.values("ignore")), key) {
+	if !isDumped && !s.hasFound(key) && !slices.Contains(slices.Concat(s.ignore, s.items.values("covers"), s.items.values("ignore")), key) {
 		s.found = append(s.found, finding{name: key})
 	}
 }
@@ -244,7 +252,7 @@ func (s *search) walk(ctx context.Context, top string) error {
 	return files.Walker{
 		Skips: func(file string) bool {
 			isDone := slices.ContainsFunc(s.found, func(f finding) bool { return changeset.Within(file, f.name) && !isShared(f.name) })
-			isSystems := file != top && (s.mounts.IsForeign(file) || isSystemPath(file))
+			isSystems := file != top && (s.scope.mounts.IsForeign(file) || isSystemPath(file))
 			isOffTheWay := s.only != nil && !slices.ContainsFunc(s.only, func(wanted string) bool { return changeset.Within(wanted, file) })
 			isNoCandidate := isDone || isSystems || isOffTheWay
 			return isNoCandidate || s.isAccountedFor(file)

@@ -12,7 +12,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
-	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )
@@ -24,43 +23,43 @@ import (
 var hostingService = pattern.Of(`^(ssh|sshd|cron|atd|user|getty|serial-getty|docker|containerd|podman|golem-.*|systemd-.*)(@.*)?\.service$`)
 
 // stopServices stops the item's units, and then the other services that use its files.
-func (r *restore) stopServices(ctx context.Context) error {
-	if err := r.stopUnits(ctx, r.job.folder, slices.Concat(r.item.lines["unit"], r.item.lines["stop"])); err != nil {
+func (p *placer) stopServices(ctx context.Context) error {
+	if err := p.stopper.stop(ctx, slices.Concat(p.item.lines["unit"], p.item.lines["stop"])); err != nil {
 		return err
 	}
-	others, err := r.servicesUsingTargets(ctx)
+	others, err := p.servicesUsingTargets(ctx)
 	if err != nil {
 		return err
 	}
 	for _, unit := range slices.Compact(slices.Sorted(slices.Values(others))) {
-		r.out.sayf("%s uses these files, so it stops meanwhile.", unit)
+		p.out.sayf("%s uses these files, so it stops meanwhile.", unit)
 	}
-	return r.stopUnits(ctx, r.job.folder, others)
+	return p.stopper.stop(ctx, others)
 }
 
 // servicesUsingTargets returns the services that write to the job's targets, or whose main process lives there or owns one.
 // It warns of any other process that writes there.
-func (r *restore) servicesUsingTargets(ctx context.Context) (services []string, err error) {
-	own, downloads := host.ServiceOf("/proc/self/cgroup"), r.job.downloads()
+func (p *placer) servicesUsingTargets(ctx context.Context) (services []string, err error) {
+	own, downloads := host.ServiceOf("/proc/self/cgroup"), p.job.downloads()
 	leadsToTarget := func(link string) bool {
 		file, err := os.Readlink(link)
 		return err == nil && slices.ContainsFunc(downloads, func(d download) bool { return changeset.Within(file, d.target) })
 	}
-	for _, p := range passwd.Processes(r.host) {
-		writes := slices.ContainsFunc(writtenDescriptors(p.PID), leadsToTarget)
-		canStop := p.Unit != "" && p.Unit != own && !hostingService().MatchString(p.Unit)
+	for _, process := range passwd.Processes(p.host) {
+		writes := slices.ContainsFunc(writtenDescriptors(process.PID), leadsToTarget)
+		canStop := process.Unit != "" && process.Unit != own && !hostingService().MatchString(process.Unit)
 		switch {
 		case writes && canStop:
-			services = append(services, p.Unit)
+			services = append(services, process.Unit)
 		case writes:
-			r.out.sayf("Restart %s (process %d): it has files of %s open, and would go on with the earlier ones.", host.Quoted(p.Name), p.PID, r.job.name)
-		case canStop && (leadsToTarget(fmt.Sprintf("/proc/%d/cwd", p.PID)) || ownsTarget(p, downloads)):
-			unit, err := systemd.Properties(ctx, r.host, p.Unit, "MainPID")
+			p.out.sayf("Restart %s (process %d): it has files of %s open, and would go on with the earlier ones.", host.Quoted(process.Name), process.PID, p.job.name)
+		case canStop && (leadsToTarget(fmt.Sprintf("/proc/%d/cwd", process.PID)) || ownsTarget(process, downloads)):
+			pid, err := p.stopper.units.mainPID(ctx, process.Unit)
 			if err != nil {
 				return nil, err
 			}
-			if unit["MainPID"] == strconv.Itoa(p.PID) {
-				services = append(services, p.Unit)
+			if pid == strconv.Itoa(process.PID) {
+				services = append(services, process.Unit)
 			}
 		}
 	}
@@ -77,10 +76,10 @@ func writtenDescriptors(pid int) []string {
 }
 
 // ownsTarget reports whether a process runs as a server's own account, like redis, that owns a target.
-func ownsTarget(p passwd.Process, downloads []download) bool {
+func ownsTarget(process passwd.Process, downloads []download) bool {
 	return slices.ContainsFunc(downloads, func(d download) bool {
 		var st unix.Stat_t
 		isOfServer := unix.Lstat(d.target, &st) == nil && st.Uid >= firstServerID && st.Uid < firstOrdinaryID
-		return isOfServer && slices.Contains(p.IDs, passwd.ID{Number: int(st.Uid)})
+		return isOfServer && slices.Contains(process.IDs, passwd.ID{Number: int(st.Uid)})
 	})
 }

@@ -5,21 +5,24 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/state"
 )
-
-const settingsDir = "/etc/golem-restic"
 
 // settings are the inputs of the module restic.
 type settings struct {
-	keyFile   string // golem's key for secrets, beside the journal
-	schedule  string
-	directory string // the repository, if it is on this host
-	ignore    []string
-	exclude   []string
-	keep      []string // restic's --keep options
+	repository string // its address
+	keyFile    string // golem's key for secrets, beside the journal
+	schedule   string
+	directory  string // the repository, if it is on this host
+	ignore     []string
+	exclude    []string
+	keep       []string // restic's --keep options
 }
 
-func readSettings(h *host.Host) (settings, *restic.Client, error) {
+// journal returns the path of golem's journal.
+func (s settings) journal() string { return strings.TrimSuffix(s.keyFile, state.KeySuffix) }
+
+func readSettings(h *host.Host, settingsDir string) (settings, *restic.Client, error) {
 	dir, err := readFolder(settingsDir)
 	if err != nil {
 		return settings{}, nil, err
@@ -40,7 +43,7 @@ func readSettings(h *host.Host) (settings, *restic.Client, error) {
 	values := parseAssignments(dir.files["settings"])
 	one := func(name string) string { return strings.Join(values[name], "") }
 	return settings{
-		keyFile: one("key_file"), schedule: one("schedule"), directory: one("directory"),
+		repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: one("directory"),
 		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
 	}, client, nil
 }

@@ -6,24 +6,49 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/port"
 )
 
 const timeLayout = "2006-01-02 15:04 UTC"
 
-func (p *program) readSnapshots(ctx context.Context) (err error) {
-	if p.snapshots, p.hasDamagedSnapshot, err = p.restic.Snapshots(ctx); err != nil {
+// A resticClient runs restic on the repository. Package restic documents the methods.
+type resticClient interface {
+	Init(ctx context.Context) error
+	Snapshots(ctx context.Context) (list series.List, hasDamaged bool, err error)
+	Backup(ctx context.Context, b restic.Backup) (id string, unread []string, err error)
+	MarkPartial(ctx context.Context, s series.Snapshot) error
+	Check(ctx context.Context, part string) error
+	Forget(ctx context.Context, list series.List) error
+	Prune(ctx context.Context, isFull bool) error
+	Restore(ctx context.Context, id, target string, include []string) error
+	Count(ctx context.Context, id string, paths []string) (series.Count, error)
+}
+
+// A repository keeps what one command has read from restic's repository: the list of snapshots, and their manifests.
+type repository struct {
+	restic resticClient
+	host   *host.Host
+	dirs   *dirs
+
+	snapshots          series.List // set by readSnapshots
+	hasDamagedSnapshot bool
+	metas              map[string]*folder // the results of fetchMeta
+}
+
+func (r *repository) readSnapshots(ctx context.Context) (err error) {
+	if r.snapshots, r.hasDamagedSnapshot, err = r.restic.Snapshots(ctx); err != nil {
 		return failf("The repository does not open: %s.", causeOf(err))
 	}
 	return nil
 }
 
 // findSnapshot returns the snapshot for "latest" or an id.
-func (p *program) findSnapshot(wanted string) (series.Snapshot, error) {
-	s, found := p.snapshots.Find(wanted)
+func (r *repository) findSnapshot(wanted string) (series.Snapshot, error) {
+	s, found := r.snapshots.Find(wanted)
 	switch {
-	case wanted == series.Latest && p.hasDamagedSnapshot:
+	case wanted == series.Latest && r.hasDamagedSnapshot:
 		return s, failf("The repository has a damaged snapshot, which may be the latest. Name a snapshot by its id: golem-restic list")
 	case found:
 		return s, nil
@@ -33,25 +58,10 @@ func (p *program) findSnapshot(wanted string) (series.Snapshot, error) {
 	return s, failf("The repository has no snapshot %s. See its snapshots: golem-restic list", wanted)
 }
 
-// checkFollowsNewest fails if the snapshots show that another machine is the server.
-func (p *program) checkFollowsNewest() error {
-	newest := describe(p.snapshots.Newest())
-	switch p.writer().Judge(p.snapshots) {
-	case series.OtherWrote:
-		return failf("Another machine wrote the newest %s. Give each server a repository of its own. "+
-			"If this one replaces the other, and has the right data, run: golem-restic take-over", newest)
-	case series.OldServerWentOn:
-		return failf("The old server has made a newer %s. To load it, run \"golem-restic restore latest\" and apply. "+
-			"To go on without it, run: golem-restic take-over", newest)
-	default:
-		return nil
-	}
-}
-
-func (p *program) list(ctx context.Context) error {
-	err := p.readSnapshots(ctx)
-	for _, s := range p.snapshots {
-		p.out.sayf("%s  %s  %-7s  %-15s  %s", s.ID, s.Time.UTC().Format(timeLayout), s.Kind(), ageOf(s.Time), host.Quoted(s.Host))
+func (r *repository) list(ctx context.Context, out *output) error {
+	err := r.readSnapshots(ctx)
+	for _, s := range r.snapshots {
+		out.sayf("%s  %s  %-7s  %-15s  %s", s.ID, s.Time.UTC().Format(timeLayout), s.Kind(), ageOf(s.Time), host.Quoted(s.Host))
 	}
 	return err
 }

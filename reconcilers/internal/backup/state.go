@@ -1,19 +1,16 @@
 package backup
 
 import (
-	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"os"
+	"path"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"golem/reconcilers/internal/backup/files"
-	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/port"
 )
@@ -46,108 +43,86 @@ const (
 	acceptedFile  = "accepted"  // the items whose losses the next backup accepts
 )
 
-const (
-	stageDir  = pending.StateDir + "/stage" // has the dumps of a running backup
-	metaDir   = stageDir + "/meta"          // has the key for secrets, and each item's manifest
-	copiesDir = pending.StateDir + "/copies"
-	manualDir = pending.StateDir + "/manual" // has the jobs that are not pending yet
-)
-
 // commandTimeout limits a dump, a load, and the wait for the programs of a killed run.
 const commandTimeout = 48 * time.Hour
 
-func (p *program) readHost() (err error) {
-	if p.state, err = readFolder(pending.StateDir); err != nil {
-		return err
-	}
-	p.mounts, err = files.ReadMounts()
-	return err
+// A hostState is what this host knows of its own backups: the files above.
+type hostState struct {
+	*folder
+	host    *host.Host
+	dirs    *dirs
+	out     *output
+	address string // of the repository
 }
 
-// lock waits for a running backup or restore, and for the programs of a killed one. The lock lasts until the host is closed.
-func (p *program) lock(ctx context.Context) error {
-	for _, dir := range []string{pending.Dir, pending.FilledDir, manualDir} {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return err
-		}
-	}
-	dir, err := os.Open(pending.StateDir)
-	if err != nil {
-		return err
-	}
-	p.host.AtClose = append(p.host.AtClose, dir.Close)
-	for attempt := 0; syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil; attempt++ {
-		if attempt == 1 {
-			p.out.beginf("Waiting for a running backup or restore")
-		}
-		if err := p.host.Wait(ctx, 200*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	p.host.Running = "/run/golem-restic.running" // in memory, since a disk may be full
-	if err := p.host.AwaitCommands(ctx, commandTimeout); err != nil {
-		return err
-	}
-	return p.readHost()
-}
-
-// isBusy reports whether a backup or a restore is running.
-func isBusy() bool {
-	dir, err := os.Open(pending.StateDir)
-	if err != nil {
-		return false
-	}
-	defer dir.Close()
-	return errors.Is(syscall.Flock(int(dir.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
-}
-
-func (p *program) isNewHost() bool { return !p.state.has(seriesFile) }
+func (s *hostState) isNewHost() bool { return !s.has(seriesFile) }
 
 // machine identifies this machine. A cloned virtual machine often keeps its machine id, but gets another UUID.
-func (p *program) machine() string {
+func (s *hostState) machine() string {
 	uuid, _ := os.ReadFile("/sys/class/dmi/id/product_uuid") // many machines have none
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(port.ReadSmall(p.host, "/etc/machine-id")+string(uuid))))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(port.ReadSmall(s.host, path.Join(s.dirs.root, "/etc/machine-id"))+string(uuid))))
 }
 
 // repositoryHash has the format of sha256sum(1).
-func (p *program) repositoryHash() string {
-	return fmt.Sprintf("%x  -", sha256.Sum256([]byte(p.restic.Repository+"\n")))
+func (s *hostState) repositoryHash() string {
+	return fmt.Sprintf("%x  -", sha256.Sum256([]byte(s.address+"\n")))
 }
 
-func (p *program) hasBackup() bool { return p.state.text(succeededFile) == p.repositoryHash() }
+func (s *hostState) hasBackup() bool { return s.text(succeededFile) == s.repositoryHash() }
 
-func (p *program) writer() series.Writer {
-	w := series.Writer{Series: p.state.text(seriesFile), Since: p.state.times[writerFile], Marks: p.state.lines(marksFile), Seen: p.state.text(seenFile)}
-	for _, row := range p.state.rows(writerFile, " ", 3) {
+func (s *hostState) writer() series.Writer {
+	w := series.Writer{Series: s.text(seriesFile), Since: s.times[writerFile], Marks: s.lines(marksFile), Seen: s.text(seenFile)}
+	for _, row := range s.rows(writerFile, " ", 3) {
 		w.Epoch, _ = strconv.Atoi(row[1]) // a damaged number gives epoch 0, which takes over from nobody
 		w.Followed = row[2]
 	}
 	return w
 }
 
-func (p *program) takeOver() error {
-	w := p.writer().TakeOver(p.snapshots, time.Now())
-	return p.state.save(writerFile, fmt.Sprintf("%s %d %s", p.machine(), w.Epoch, w.Followed))
+func (s *hostState) takeOver(snapshots series.List) error {
+	w := s.writer().TakeOver(snapshots, time.Now())
+	return s.save(writerFile, fmt.Sprintf("%s %d %s", s.machine(), w.Epoch, w.Followed))
 }
 
 // checkMayWrite fails if this host may make no backup, as far as the host alone knows.
-func (p *program) checkMayWrite() error {
-	waiting, err := namesIn(pending.Dir)
+func (s *hostState) checkMayWrite() error {
+	waiting, err := namesIn(s.dirs.pending)
 	switch {
 	case err != nil:
 		return err
 	case len(waiting) > 0:
 		return failf("This data is not restored yet: %s. Run golem apply. For data that the scroll no longer has, run: golem-restic skip NAME",
 			strings.Join(waiting, " "))
-	case p.state.has(readOnlyFile):
+	case s.has(readOnlyFile):
 		return failf("This host only reads the repository.")
-	case p.isNewHost() || !p.state.has(fingerprintFile):
+	case s.isNewHost() || !s.has(fingerprintFile):
 		return errNotJoined
-	case !strings.HasPrefix(p.state.text(writerFile), p.machine()+" "):
+	case !strings.HasPrefix(s.text(writerFile), s.machine()+" "):
 		return failf("The repository belongs to another machine. Give each server a repository of its own. " +
 			"If this one replaces the other, run: golem-restic take-over")
 	}
 	return nil
+}
+
+// checkFollowsNewest fails if the snapshots show that another machine is the server.
+func (s *hostState) checkFollowsNewest(snapshots series.List) error {
+	newest := describe(snapshots.Newest())
+	switch s.writer().Judge(snapshots) {
+	case series.OtherWrote:
+		return failf("Another machine wrote the newest %s. Give each server a repository of its own. "+
+			"If this one replaces the other, and has the right data, run: golem-restic take-over", newest)
+	case series.OldServerWentOn:
+		return failf("The old server has made a newer %s. To load it, run \"golem-restic restore latest\" and apply. "+
+			"To go on without it, run: golem-restic take-over", newest)
+	default:
+		return nil
+	}
+}
+
+// leaveOutf reports a part of the snapshot that does not come back. `golem status` fails until a person has seen that.
+func (s *hostState) leaveOutf(format string, args ...any) error {
+	s.out.sayf(format, args...)
+	return s.add(leftOutFile, fmt.Sprintf(format, args...))
 }
 
 const errNotJoined = failure("This host has not joined the repository. Run golem apply.")

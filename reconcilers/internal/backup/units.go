@@ -3,118 +3,68 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
-
-	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/systemd"
 )
 
-const containerPrefix = "container:"
+// A unitManager stops and starts the host's units and containers.
+type unitManager interface {
+	// runningOf returns the running units or containers that stop with a name, including the units that require it.
+	// The name compose:PROJECT means the containers of that project.
+	runningOf(ctx context.Context, name string) ([]string, error)
+	// isUnknown reports whether the host surely has no unit of a name.
+	isUnknown(ctx context.Context, name string) bool
+	// stop and start take the results of runningOf. The options are those of systemctl.
+	stop(ctx context.Context, running []string) error
+	start(ctx context.Context, stopped []string, options ...string) error
+	mainPID(ctx context.Context, unit string) (string, error)
+	// forgetFailure resets a unit, if it has failed.
+	forgetFailure(ctx context.Context, unit string) error
+}
 
-// stopUnits stops those of some units that run, and first records them in a folder for startUnits.
-// The name compose:PROJECT means the containers of that project.
-func (p *program) stopUnits(ctx context.Context, record *folder, lines []string) error {
+// A stopper stops units for a while. It first records them in a folder, so that they start again even after a kill.
+type stopper struct {
+	units  unitManager
+	record *folder
+	out    *output
+}
+
+// stop stops those of some units that run. Each line may have several names.
+func (s *stopper) stop(ctx context.Context, lines []string) error {
 	var running []string
 	var err error
 	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		found, findErr := p.runningOf(ctx, name)
+		found, findErr := s.units.runningOf(ctx, name)
 		running, err = append(running, found...), errors.Join(err, findErr)
 	}
 	if len(running) == 0 {
 		return err
 	}
-	if err := record.add(stoppedFile, running...); err != nil {
+	if err := s.record.add(stoppedFile, running...); err != nil {
 		return err
 	}
-	units, containers := splitUnits(running)
-	// The restores of several datasets may each stop one unit, which would then reach systemd's limit on starts.
-	resetErr := p.systemctl(ctx, []string{"reset-failed"}, units)
-	return errors.Join(err, resetErr, p.systemctl(ctx, []string{"stop"}, units), p.docker(ctx, "stop", containers))
-}
-
-// runningOf returns the running units or containers that stop with a name, including the units that require it.
-func (p *program) runningOf(ctx context.Context, name string) ([]string, error) {
-	if project, isProject := strings.CutPrefix(name, "compose:"); isProject {
-		out, err := p.host.Query(ctx, host.QueryTimeout, "docker", "ps", "--filter", "label=com.docker.compose.project="+project,
-			"--filter", "label=com.docker.compose.oneoff=False", "--format", containerPrefix+"{{.ID}}")
-		return linesOf(string(out.Stdout)), err
-	}
-	var running []string
-	for queue := []string{systemd.FullName(name)}; len(queue) > 0; queue = queue[1:] {
-		unit, err := systemd.Find(ctx, p.world, queue[0])
-		if err != nil {
-			return running, err
-		}
-		if slices.Contains(running, unit.ID) || (!unit.Running() && unit.Active != "activating") {
-			continue
-		}
-		followers, err := systemd.StopsWith(ctx, p.world, unit)
-		if err != nil {
-			return running, err
-		}
-		running, queue = append(running, unit.ID), append(queue, followers...)
-	}
-	return running, nil
+	return errors.Join(err, s.units.stop(ctx, running))
 }
 
 // warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.
-func (p *program) warnOfUnknownUnits(ctx context.Context, lines []string) {
+func (s *stopper) warnOfUnknownUnits(ctx context.Context, lines []string) {
 	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		if unit, err := systemd.Find(ctx, p.world, systemd.FullName(name)); err == nil && !unit.Known() && !strings.HasPrefix(name, "compose:") {
-			p.out.sayf("stop names %s, but this host has no such unit.", name)
+		if s.units.isUnknown(ctx, name) {
+			s.out.sayf("stop names %s, but this host has no such unit.", name)
 		}
 	}
 }
 
-// startUnits starts the units that stopUnits has recorded, even after an interrupt. It forgets a unit that does not start,
-// which would otherwise fail all later backups.
-func (p *program) startUnits(ctx context.Context, record *folder, options ...string) error {
-	ctx = context.WithoutCancel(ctx)
-	units, containers := splitUnits(record.lines(stoppedFile))
-	slices.Reverse(containers) // the oldest first, as compose created them
-	err := errors.Join(p.docker(ctx, "start", containers), p.systemctl(ctx, append([]string{"start"}, options...), units), record.remove(stoppedFile))
+// start starts the recorded units, even after an interrupt. It forgets a unit that does not start, which would otherwise
+// fail all later backups.
+func (s *stopper) start(ctx context.Context, options ...string) error {
+	err := errors.Join(s.units.start(context.WithoutCancel(ctx), s.record.lines(stoppedFile), options...), s.record.remove(stoppedFile))
 	if err != nil {
 		return failf("A stopped program did not start again: %s.", causeOf(err))
 	}
 	return nil
 }
 
-func splitUnits(names []string) (units, containers []string) {
-	for _, name := range names {
-		if id, isContainer := strings.CutPrefix(name, containerPrefix); isContainer {
-			containers = append(containers, id)
-		} else {
-			units = append(units, name)
-		}
-	}
-	return units, containers
-}
-
-func (p *program) systemctl(ctx context.Context, command, units []string) error {
-	if len(units) == 0 {
-		return nil
-	}
-	return systemd.Change(ctx, p.world, slices.Concat(command, []string{"--"}, units)...)
-}
-
-func (p *program) docker(ctx context.Context, verb string, containers []string) error {
-	if len(containers) == 0 {
-		return nil
-	}
-	_, err := p.host.Change(ctx, p.world.Timeout, append([]string{"docker", verb}, containers...)...)
-	return err
-}
-
 // forgetFailedNight clears the failure of the timer's unit, which `golem status` would report even after a good backup by hand.
-func (p *program) forgetFailedNight(ctx context.Context) error {
-	const unit = "golem-restic.service"
-	if !p.host.Systemd() {
-		return nil
-	}
-	properties, err := systemd.Properties(ctx, p.host, unit, "ActiveState")
-	if properties["ActiveState"] != "failed" {
-		return err
-	}
-	return systemd.System.ResetFailed(ctx, p.world, unit)
+func (s *stopper) forgetFailedNight(ctx context.Context) error {
+	return s.units.forgetFailure(ctx, "golem-restic.service")
 }

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/backup/series"
+)
+
+// A draft is a snapshot in the making. A fault of one item makes the snapshot partial, and the other items are still saved.
+type draft struct {
+	items     items
+	servers   []server
+	declared  *declared
+	baselines baselines
+
+	snapshot series.Snapshot
+	copies   []*itemCopy
+	faults   []string // of the snapshot as a whole
+}
+
+// An itemCopy is an item's part of a backup.
+type itemCopy struct {
+	*item
+	manifest
+	sqliteFiles []sqliteFile
+	uncopied    map[string]string // the SQLite files that are saved as they are, with the reason
+}
+
+func (c *itemCopy) addFaultf(format string, args ...any) {
+	c.Faults = append(c.Faults, fmt.Sprintf(format, args...))
+}
+
+// An inventory finds the host's items, and what the scrolls declare about them.
+type inventory struct {
+	host    *host.Host
+	dirs    *dirs
+	out     *output
+	state   *hostState
+	servers serverFinder
+	journal string
+	ignore  []string // the module's input
+}
+
+// read returns the items that have a file.
+func (v *inventory) read(ctx context.Context) (items, *declared, error) {
+	all, err := readItems(v.dirs)
+	if err != nil {
+		return nil, nil, err
+	}
+	d, err := readDeclared(ctx, v.host, v.journal, all)
+	return all, d, err
+}
+
+// newDraft returns a draft with an empty copy of each item and database.
+func (v *inventory) newDraft(ctx context.Context, mounts files.Mounts) (d *draft, err error) {
+	d = &draft{}
+	if d.items, err = readItems(v.dirs); err != nil {
+		return nil, err
+	}
+	if d.declared, err = readDeclared(ctx, v.host, v.journal, d.items); err != nil {
+		v.out.sayf("golem's journal cannot be read, so declared files count as data: %s.", causeOf(err))
+	}
+	if d.baselines, err = v.state.readBaselines(); err != nil {
+		return nil, err
+	}
+	d.servers = v.servers(ctx)
+	d.addDatabases(v.ignore, v.state.lines(acceptedFile))
+	for _, it := range d.items.sorted() {
+		m := manifest{Counts: series.Counts{}, mounts: mounts.Paths(), IsUndeclared: d.declared.lacksStep(it)}
+		d.copies = append(d.copies, &itemCopy{item: it, manifest: m, uncopied: map[string]string{}})
+	}
+	return d, nil
+}
+
+// placeFor returns the item that a job restores, or nil if this host has no place for the data yet.
+func (v *inventory) placeFor(ctx context.Context, j *job) (*item, *declared, error) {
+	all, d, err := v.read(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	all.addDatabaseOf(ctx, j, v.servers)
+	return all[j.name], d, nil
+}

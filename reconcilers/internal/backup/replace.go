@@ -1,0 +1,130 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/internal/backup/series"
+)
+
+// A replacer runs `golem restic restore`.
+type replacer struct {
+	dirs       *dirs
+	out        *output
+	state      *hostState
+	repository *repository
+	jobs       *jobQueue
+	keys       *keyKeeper
+	joiner     *joiner
+	newRestore func(context.Context, *job) (*restore, error)
+}
+
+// restoreByHand replaces the data of some items, or lets the next apply replace all data.
+func (p *replacer) restoreByHand(ctx context.Context, wanted string, names []string) error {
+	likely := wanted
+	if wanted == series.Latest {
+		likely = p.state.text(latestFile)
+	}
+	if err := p.repository.readSnapshotsFor(ctx, likely); err != nil {
+		return err
+	}
+	from, err := p.repository.openSnapshot(ctx, wanted)
+	switch {
+	case err != nil:
+		return err
+	case len(names) == 0:
+		return p.replaceAll(ctx, from, wanted)
+	case p.state.isNewHost():
+		return failf("This host has not joined the repository. Run golem apply, or name no data, to replace all of it.")
+	}
+	if err := errors.Join(p.keys.checkSameKey(from), from.checkHas(names), p.jobs.dropAll(p.dirs.manual)); err != nil {
+		return err
+	}
+	return errors.Join(p.replace(ctx, from, names), p.jobs.dropAll(p.dirs.manual))
+}
+
+// replaceAll is for a host that has none of a snapshot's series, or has made no backup since its restore.
+func (p *replacer) replaceAll(ctx context.Context, from *source, wanted string) error {
+	isFreshCopy := p.state.has(restoredFile) && !p.state.hasBackup()
+	if from.Series == p.state.text(seriesFile) && !isFreshCopy {
+		return failf("Name the data to replace. The snapshot has: %s", strings.Join(from.items, " "))
+	}
+	if err := p.joiner.adopt(ctx, from, replaceMode); err != nil {
+		return err
+	}
+	if err := errors.Join(p.state.save(choiceFile, wanted), p.keys.installKey()); err != nil {
+		return err
+	}
+	p.out.sayf("The next golem apply replaces this host's data with %s.", describe(from.Snapshot))
+	return nil
+}
+
+// replace fetches all items before it changes any, so that old rows do not end up beside new uploads. An item is pending only
+// while its files move, so no apply repeats a failed attempt.
+func (p *replacer) replace(ctx context.Context, from *source, names []string) error {
+	var all []*restore
+	for i, name := range names {
+		if slices.Index(names, name) < i {
+			continue
+		}
+		r, err := p.fetchReplacement(ctx, from, name)
+		if err != nil {
+			return err
+		}
+		all = append(all, r)
+	}
+	for _, r := range all {
+		if err := p.replaceOne(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *replacer) fetchReplacement(ctx context.Context, from *source, name string) (*restore, error) {
+	j, err := p.jobs.newJob(from, name, replaceMode)
+	if err != nil {
+		return nil, err
+	}
+	r, err := p.newRestore(ctx, j)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.item == nil && p.dirs.isPending(name): // its leaf has failed, or has not run yet
+		return r, nil
+	case r.item == nil:
+		return nil, j.errNoPlace()
+	}
+	old, err := readJob(p.dirs.pending, name)
+	if err == nil {
+		err = p.jobs.dropDownloads(old) // both jobs use the same scratch directories
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, r.fetch(ctx)
+}
+
+func (p *replacer) replaceOne(ctx context.Context, r *restore) error {
+	j := r.job
+	if r.item == nil {
+		p.out.sayf("The next golem apply restores %s from %s.", j.name, j.text("description"))
+		return p.jobs.makePending(j)
+	}
+	if err := r.loader.load(ctx); err != nil {
+		return err
+	}
+	if err := p.jobs.makePending(j); err != nil {
+		return err
+	}
+	if err := r.placer.place(ctx, func() error { return p.jobs.drop(j) }); err != nil {
+		return err
+	}
+	p.out.sayf("%s is restored from %s.", j.name, j.text("description"))
+	if notice := j.text("notice"); notice != "" {
+		p.out.sayf("Note: %s", notice)
+	}
+	return nil
+}
