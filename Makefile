@@ -20,7 +20,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=a
 ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
+.PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
 
 define VARIABLES
 
@@ -98,6 +98,8 @@ RUN    :=
 # PASSED lists the tests that make test ran without a skip. A whole make test-hosts leaves those out, until a source changes.
 PASSED := bin/passed-tests
 WHOLE   = $(if $(findstring command line,$(origin PKG) $(origin RUN)),,yes)
+# STORIES runs each test in a process of its own. With CI_BEGAN, which .ci/run sets, it keeps CI's clock.
+STORIES := GOLEM_HOSTS=1 $(RUNNER) -stories e2e/times.txt
 
 test: build ## the tests that need only Go; or those of them in PKG that match RUN
 	@test -e $(PASSED) || echo "The first build of the tests takes a few minutes. Later ones reuse Go's build cache."
@@ -105,7 +107,10 @@ test: build ## the tests that need only Go; or those of them in PKG that match R
 	@echo "make test-hosts runs the rest: booted hosts, fetched files and long tests. It needs root and a Debian mirror."
 
 test-hosts: tools build ## the rest: all that make test has not passed on these sources
-	@GOLEM_HOSTS=1 $(RUNNER) $(if $(WHOLE),-except $(PASSED)) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
+	@$(STORIES) $(if $(WHOLE),-except $(PASSED)) -began '$(CI_BEGAN)' -run '$(value RUN)' $(PKG) -- $(QUICK)
+
+times: tools test ## make test and make test-hosts, and write each story's seconds to e2e/times.txt; on an idle machine
+	@$(STORIES) -write-times -except $(PASSED) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
 cover: ## the share of golem's statements that make test runs, in bin/cover.out; fails below 70%
 	@GOLEM_HOSTS= GO="$(GO)" .ci/cover 70 -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m

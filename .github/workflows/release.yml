@@ -7,6 +7,8 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+    with:
+      all-stories: true
   release:
     needs: test
     permissions:

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -51,12 +50,16 @@ func namespaced() (code int, done bool) {
 }
 
 // exitCodeOf runs the process of a room, and reports whether that process could start. Death by a signal is a failure.
+// The room gets SIGQUIT passed on, so that it prints the goroutines of a test that hangs.
 func exitCodeOf(cmd *exec.Cmd) (code int, started bool) {
-	err := cmd.Run()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
+	if err := cmd.Start(); err != nil {
 		return 0, false // no namespaces here: the tests that mount say so
 	}
+	quit := make(chan os.Signal, 1)
+	signal.Notify(quit, syscall.SIGQUIT)
+	defer signal.Stop(quit)
+	go func() { _ = cmd.Process.Signal(<-quit) }() // fails only if the room has ended
+	err := cmd.Wait()
 	if !cmd.ProcessState.Exited() {
 		fmt.Fprintln(os.Stderr, "run the tests:", err)
 		return 1, true

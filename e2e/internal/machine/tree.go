@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -131,9 +132,11 @@ func lockedTree(lock *os.File, tree string, make func(tree string) error) (strin
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_SH); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
+	began, did := time.Now(), "waited for"
 	err := harness.Exclusively(tree+".making", func() error {
 		_, err := os.Stat(tree)
 		if errors.Is(err, os.ErrNotExist) {
+			began, did = time.Now(), "made"
 			return make(tree)
 		}
 		return err
@@ -142,8 +145,18 @@ func lockedTree(lock *os.File, tree string, make func(tree string) error) (strin
 		return "", err
 	}
 	now := time.Now()
+	if took := now.Sub(began); took > time.Second { // the runner subtracts this time from the story's
+		fmt.Printf("%s the tree %s: %s\n", did, treeName(tree), took.Round(time.Second/10))
+	}
 	return tree, os.Chtimes(lock.Name(), now, now) // when it was last used
 }
+
+// treeName returns the name of a cached tree without the hashes of its recipes.
+func treeName(tree string) string {
+	return cmp.Or(strings.Trim(recipeHash.ReplaceAllString(filepath.Base(tree), ""), "-"), "base")
+}
+
+var recipeHash = regexp.MustCompile(`[0-9a-f]{12,}`)
 
 var heldTreeLocks sync.Map // key to file: a lock goes with its last open file
 

@@ -1,8 +1,12 @@
 // Runner runs go test for the Makefile's jobs, and reports each package as it ends.
 //
-//	runner [-v] [-using NAMES] [-run REGEXP] [-for DURATION | -record FILE | -except FILE] PACKAGE... [-- FLAGS OF GO TEST]
+//	runner [-v] [-using NAMES] [-run REGEXP] [-for DURATION | -record FILE] PACKAGE... [-- FLAGS OF GO TEST]
+//	runner -stories FILE [-write-times] [-began TIME] [-except FILE] [-v] [-run REGEXP] PACKAGE... [-- FLAGS OF THE BUILD]
 //
 // With -for, it searches: it runs the tests in rounds, each with a new seed, until the time is over.
+//
+// With -stories, it runs each test function in a process of its own, with a time limit, and a second time if it fails.
+// The file has the times by which it orders the stories. With -began, it keeps CI's clock: see schedule.go.
 package main
 
 import (
@@ -36,6 +40,11 @@ type job struct {
 	verbose  bool
 
 	record, except string // lists of tests that passed, relative to dir
+
+	stories     string // the file of times, relative to dir
+	subtests    string // with stories, the part of -run from its first slash on
+	writesTimes bool
+	began       time.Time
 }
 
 func parseJob(dir string, args []string) (job, error) {
@@ -49,12 +58,21 @@ func parseJob(dir string, args []string) (job, error) {
 	set.DurationVar(&j.duration, "for", 0, "search with new seeds for this `time`")
 	set.StringVar(&j.record, "record", "", "list the tests that pass without a skip in this `file`")
 	set.StringVar(&j.except, "except", "", "leave out the tests that -record listed in this `file`, unless a source has changed")
+	set.StringVar(&j.stories, "stories", "", "run each test by itself, in the order that the times in this `file` give")
+	set.BoolVar(&j.writesTimes, "write-times", false, "write the times of the stories that pass to the file of -stories")
+	began := set.String("began", "", "keep the clock of a run of CI that began at this `time`, in seconds since 1970")
 	set.BoolVar(&j.verbose, "v", false, "print the logs of tests that pass, too")
 	if err := set.Parse(args); err != nil {
 		return j, err
 	}
 	j.patterns, j.using = set.Args(), strings.Fields(*using)
+	if function, subtests, found := strings.Cut(*pattern, "/"); found && j.stories != "" {
+		*pattern, j.subtests = function, "/"+subtests
+	}
 	var err error
+	if j.began, err = parseBegan(*began); err != nil {
+		return j, err
+	}
 	if j.run, err = regexp.Compile(*pattern); err != nil {
 		return j, fmt.Errorf("read -run: %w", err)
 	}
@@ -70,6 +88,8 @@ func run(dir string, args []string, out io.Writer) error {
 	switch {
 	case j.duration > 0:
 		err = j.search(r)
+	case j.stories != "":
+		err = j.runStories(r)
 	case j.record != "":
 		err = j.testAndRecord(r)
 	default:
@@ -81,15 +101,8 @@ func run(dir string, args []string, out io.Writer) error {
 // test runs the job's tests once.
 func (j job) test(r *report) error {
 	pattern, packages := j.run.String(), j.patterns
-	passed, err := j.alreadyPassed()
-	if err != nil {
-		return err
-	}
-	if len(passed) > 0 {
-		r.printf("leaving out %d test functions that have passed on these sources (%s)\n", len(passed), j.except)
-	}
-	if len(j.using) > 0 || len(passed) > 0 {
-		selected, err := j.selectTests(passed)
+	if len(j.using) > 0 {
+		selected, err := j.selectTests(nil)
 		if err != nil {
 			return err
 		}

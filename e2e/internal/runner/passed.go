@@ -52,6 +52,18 @@ func (j job) testAndRecord(r *report) error {
 	return errors.Join(err, os.WriteFile(filepath.Join(j.dir, j.record), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 }
 
+// selectRest returns the job's tests, except those in the list of -except.
+func (j job) selectRest(r *report) ([]selection, error) {
+	listed, err := j.alreadyPassed()
+	if err != nil {
+		return nil, err
+	}
+	if len(listed) > 0 {
+		r.printf("leaving out %d test functions that have passed on these sources (%s)\n", len(listed), j.except)
+	}
+	return j.selectTests(listed)
+}
+
 // alreadyPassed returns the tests in the list of -except, as "PACKAGE TEST". A list that is missing or outdated has none.
 func (j job) alreadyPassed() ([]string, error) {
 	if j.except == "" {

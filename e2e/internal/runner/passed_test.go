@@ -33,9 +33,9 @@ func TestTheSecondJobRunsAllThatTheFirstDidNotPassWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runner := func(flag string) string {
+	runner := func(flags ...string) string {
 		var out strings.Builder
-		if err := run(dir, []string{"-v", flag, "bin/passed", ".", "--", "-vet=off", "-ldflags=-s -w"}, &out); err != nil {
+		if err := run(dir, append(flags, "bin/passed", "-v", ".", "--", "-vet=off", "-ldflags=-s -w"), &out); err != nil {
 			t.Fatalf("%v\n%s", err, out.String())
 		}
 		return out.String()
@@ -46,9 +46,9 @@ func TestTheSecondJobRunsAllThatTheFirstDidNotPassWhole(t *testing.T) {
 	t.Setenv("REST", "")
 	wantText(t, runner("-record"), quick, slow)
 	t.Setenv("REST", "1")
-	wantText(t, runner("-except"), slow, quick)
+	wantText(t, runner("-stories=times", "-except"), slow, quick)
 	write("m_test.go", twoJobs+"// changed\n")
-	wantText(t, runner("-except"), append(quick, slow...), nil)
+	wantText(t, runner("-stories=times", "-except"), append(quick, slow...), nil)
 }
 
 // go test says nothing of a name in -run that matches no test.

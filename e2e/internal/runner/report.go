@@ -36,6 +36,8 @@ type report struct {
 	quiet   bool           // no line for a package that passes
 	counts  map[string]int // by the action that ended a test; subtests count
 	failed  []string
+	flaky   []string            // the stories that passed at their second attempt
+	notRun  []string            // the stories for which CI had no time
 	skipped map[string][]string // tests by reason
 	seconds map[string]float64  // by test function
 
@@ -53,6 +55,16 @@ func (r *report) printf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintf(r.out, format, args...)
+}
+
+// addTests adds the counts and the skipped tests of another report.
+func (r *report) addTests(other *report) {
+	for action, count := range other.counts {
+		r.counts[action] += count
+	}
+	for reason, tests := range other.skipped {
+		r.skipped[reason] = append(r.skipped[reason], tests...)
+	}
 }
 
 // follow runs a command that prints the events of tests, and reports them.
@@ -246,9 +258,9 @@ func (r *report) finish() error {
 	for _, name := range names[:min(slowest, len(names))] {
 		r.printf("  %6.1fs  %s\n", r.seconds[name], name)
 	}
-	if len(r.failed) > 0 {
-		r.printf("\nFailed:\n  %s\n", strings.Join(r.failed, "\n  "))
-	}
+	r.list("Not run, because the time was over", r.notRun)
+	r.list("Flaky: these failed, and then passed alone. Mend the cause", r.flaky)
+	r.list("Failed", r.failed)
 	r.printf("\n%d test functions in %s. With their subtests: %d passed, %d failed, %d skipped.\n",
 		len(names), time.Since(r.began).Round(time.Second), r.counts["pass"], r.counts["fail"], r.counts["skip"])
 	switch {
@@ -258,4 +270,10 @@ func (r *report) finish() error {
 		return errors.New("no test ran")
 	}
 	return nil
+}
+
+func (r *report) list(heading string, tests []string) {
+	if len(tests) > 0 {
+		r.printf("\n%s:\n  %s\n", heading, strings.Join(tests, "\n  "))
+	}
 }

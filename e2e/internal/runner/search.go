@@ -17,8 +17,7 @@ import (
 
 // A searched is the laws of one package during a search.
 type searched struct {
-	selection
-	binary          string
+	testBinary
 	rounds, running int
 	spent           time.Duration
 	err             error // of the round that failed; the package gets no more
@@ -38,20 +37,19 @@ func (j job) search(r *report) error {
 	if err != nil {
 		return err
 	}
-	binaries, err := os.MkdirTemp("", "golem-search-")
+	dir, err := os.MkdirTemp("", "golem-search-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(binaries)
+	defer os.RemoveAll(dir)
+	binaries, err := j.compile(r, selected, dir)
+	if err != nil {
+		return err
+	}
 	s := &search{job: j, report: r}
 	r.quiet = true
-	r.printf("compiling the laws of %d packages\n", len(selected))
-	for i, one := range selected {
-		p := &searched{selection: one, binary: filepath.Join(binaries, strconv.Itoa(i)+".test")}
-		if err := r.follow(j.goCommand(slices.Concat([]string{"test", "-c", "-o", p.binary, p.path}, j.flags)...)); err != nil {
-			return err
-		}
-		s.packages = append(s.packages, p)
+	for _, b := range binaries {
+		s.packages = append(s.packages, &searched{testBinary: b})
 	}
 	r.printf("searching for %s\n", j.duration)
 	s.until(time.Now().Add(j.duration))
@@ -100,7 +98,7 @@ func (s *search) next() *searched {
 func (s *search) round(p *searched) {
 	seed, began := "GOLEM_SEED="+strconv.FormatUint(rand.Uint64(), 10), time.Now()
 	cmd := s.goCommand("tool", "test2json", "-t", "-p", p.path,
-		p.binary, "-test.v=test2json", "-test.timeout=1h", "-test.run="+anyOf(p.tests))
+		p.file, "-test.v=test2json", "-test.timeout=1h", "-test.run="+anyOf(p.tests))
 	cmd.Dir = p.dir
 	cmd.Env = append(cmd.Environ(), "GOLEM_SEARCH=1", seed)
 	err := s.report.follow(cmd)

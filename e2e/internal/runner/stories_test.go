@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golem/e2e/steady"
+)
+
+// plantedStories has a story for each way to end.
+const plantedStories = `package m
+
+import ("fmt"; "os"; "testing"; "time")
+
+func TestGood(t *testing.T)   { fmt.Println("made the tree podman: 1m30s") }
+func TestBroken(t *testing.T) { t.Fatal("the server is down") }
+func TestExits(t *testing.T)  { fmt.Println("last words"); os.Exit(3) }
+func TestSkips(t *testing.T)  { t.Skip("it needs qemu") }
+func TestRules(t *testing.T)  { t.Run("good", func(*testing.T) {}); t.Run("bad", func(t *testing.T) { t.Fail() }) }
+func TestFlaky(t *testing.T) {
+	if os.Mkdir("tried", 0o755) == nil { t.Fatal("bad luck") }
+}
+func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
+`
+
+// A storyModule is a directory with plantedStories.
+type storyModule string
+
+func newStoryModule(t *testing.T) storyModule {
+	t.Helper()
+	m := storyModule(t.TempDir())
+	m.write(t, "go.mod", "module m\n")
+	m.write(t, "m_test.go", plantedStories)
+	return m
+}
+
+func (m storyModule) write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(string(m), name), []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+var quickBuild = []string{"-vet=off", "-ldflags=-s -w"}
+
+// run runs the stories that match a pattern, and returns the report.
+func (m storyModule) run(t *testing.T, fails bool, pattern string, flags ...string) string {
+	t.Helper()
+	var out strings.Builder
+	args := append(append(flags, "-stories=times", "-run="+pattern, ".", "--"), quickBuild...)
+	if err := run(string(m), args, &out); (err != nil) != fails {
+		t.Errorf("the runner ends with %v\n%s", err, out.String())
+	}
+	return out.String()
+}
+
+func TestAStoryThatFailsTwiceFailsTheJob(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).run(t, true, "Good|Broken|Exits"), []string{
+		"the server is down", "last words", "once more, alone: m TestBroken", "Failed:\n  m TestBroken\n  m TestExits\n", "1 passed",
+	}, []string{"Flaky"})
+}
+
+func TestAStoryThatPassesAloneIsCalledFlaky(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).run(t, false, "Flaky|Skips"),
+		[]string{"bad luck", "Mend the cause:\n  m TestFlaky\n", "it needs qemu (1)\n    m TestSkips\n", "0 failed"}, []string{"Failed:"})
+}
+
+func TestAPatternSelectsOneRuleOfAStory(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).run(t, false, "TestRules/good"), []string{"2 passed, 0 failed"}, nil)
+}
+
+func TestTheStoriesForWhichCIHasNoTimeArePrinted(t *testing.T) {
+	t.Parallel()
+	steady.NeedPrograms(t, "git")
+	m := newStoryModule(t)
+	began := "-began=" + strconv.FormatInt(time.Now().Add(-61*time.Minute).Unix(), 10)
+	commit := exec.Command("sh", "-ec", "git init -q; git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m first")
+	commit.Dir = string(m)
+	if out, err := commit.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	// The job fails because no test ran at all.
+	wantText(t, m.run(t, true, "Good|Broken", began), []string{"the time was over:\n  m TestGood\n  m TestBroken\n"}, []string{"Failed:"})
+}
+
+func TestTheTimesOfStoriesThatPassAndOfTreesAreWritten(t *testing.T) {
+	t.Parallel()
+	m := newStoryModule(t)
+	m.write(t, "times", "# by hand\r\n 7 m TestRenamed\r\n\r\n8.5 m TestHangs\r\n")
+	m.run(t, true, "Good|Broken|Skips", "-write-times")
+	text, err := os.ReadFile(filepath.Join(string(m), "times"))
+	if want := timesHeader + "    0.1 m TestGood\n    8.5 m TestHangs\n   90.0 tree podman\n"; err != nil || string(text) != want {
+		t.Errorf("the file has\n%s%v\nwant\n%s", text, err, want)
+	}
+	m.write(t, "times", "soon m TestGood\n")
+	if _, err := readTimes(filepath.Join(string(m), "times")); err == nil || !strings.Contains(err.Error(), `"soon m TestGood"`) {
+		t.Errorf("a wrong line gives %v", err)
+	}
+}
+
+func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
+	t.Parallel()
+	dir := string(newStoryModule(t))
+	j := job{dir: dir, patterns: []string{"."}, run: regexp.MustCompile("Hangs"), flags: quickBuild, stories: "times"}
+	selected, err := j.selectTests(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	run, err := j.newStoryRun(newReport(&out, false), selected, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	context.AfterFunc(steady.UntilExists(t, filepath.Join(dir, "hangs")), func() { cancel(errHangs) })
+	if run.attempt(ctx, story{path: "m", test: "TestHangs"}) {
+		t.Error("the story has passed")
+	}
+	wantText(t, out.String(), []string{"--- HANGS: m TestHangs was ended", "m.TestHangs("}, nil)
+}
