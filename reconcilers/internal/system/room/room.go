@@ -2,6 +2,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,40 +25,67 @@ type Error struct {
 	Dir  string
 	Size int64 // the bytes that the work needs beside the reserve; 0 if they are unknown
 	Free int64
+	// Margin is the room that golem leaves free there; 0 means Reserve.
+	Margin Margin
+}
+
+// A Margin is the free space, in bytes, that some work leaves.
+type Margin int64
+
+// MarginFor returns Reserve, or a fifth of a smaller file system. Data that lives on a small one must still fit there.
+func MarginFor(dir string) Margin {
+	st, err := statfs(dir)
+	if err != nil {
+		return Reserve // Check reports the error
+	}
+	return Margin(min(Reserve, int64(st.Blocks)*int64(st.Bsize)/5))
 }
 
 func (e *Error) Error() string {
+	margin := int64(cmp.Or(e.Margin, Reserve))
 	if e.Size == 0 {
-		return fmt.Sprintf("there is no room in %s: golem leaves the last %s free", e.Dir, port.BytesText(Reserve))
+		return fmt.Sprintf("there is no room in %s: golem leaves the last %s free", e.Dir, port.BytesText(margin))
 	}
-	return fmt.Sprintf("there is no room in %s: it has %s free, and needs %s", e.Dir, port.BytesText(e.Free), port.BytesText(e.Size+Reserve))
+	return fmt.Sprintf("there is no room in %s: it has %s free, and needs %s", e.Dir, port.BytesText(e.Free), port.BytesText(e.Size+margin))
 }
 
 // IsLacking reports whether err has an *Error.
 func IsLacking(err error) bool { return errors.As(err, new(*Error)) }
 
 // Check returns an *Error unless the file system of dir has size bytes free, in addition to the reserve. dir need not exist yet.
-func Check(dir string, size int64) error {
-	var st unix.Statfs_t
-	err := unix.Statfs(dir, &st)
+func Check(dir string, size int64) error { return Margin(Reserve).Check(dir, size) }
+
+func statfs(dir string) (st unix.Statfs_t, err error) {
+	err = unix.Statfs(dir, &st)
 	for above := dir; errors.Is(err, unix.ENOENT) && above != filepath.Dir(above); {
 		above = filepath.Dir(above)
 		err = unix.Statfs(above, &st)
 	}
+	return st, err
+}
+
+// Check is the function Check with another reserve.
+func (m Margin) Check(dir string, size int64) error {
+	st, err := statfs(dir)
 	if err != nil {
 		return fmt.Errorf("look for room in %s: %w", dir, err)
 	}
 	free := int64(st.Bavail) * int64(st.Bsize)
-	if st.Blocks == 0 || free >= size+Reserve { // some file systems report no size
+	if st.Blocks == 0 || free >= size+int64(m) { // some file systems report no size
 		return nil
 	}
-	return &Error{Dir: dir, Size: size, Free: free}
+	return &Error{Dir: dir, Size: size, Free: free, Margin: m}
 }
 
 // Watch runs work, and cancels its context if the file system of dir is down to the reserve. It then returns an *Error.
 // The caller deletes the files that work has written. A command with host.Command.Changes is not cancelled.
 func Watch(ctx context.Context, dir string, work func(context.Context) error) error {
-	return watch(ctx, dir, func() error { return Check(dir, 0) }, work)
+	return Margin(Reserve).Watch(ctx, dir, work)
+}
+
+// Watch is the function Watch with another reserve.
+func (m Margin) Watch(ctx context.Context, dir string, work func(context.Context) error) error {
+	return watch(ctx, dir, func() error { return m.Check(dir, 0) }, work)
 }
 
 func watch(ctx context.Context, dir string, check func() error, work func(context.Context) error) error {
@@ -86,7 +114,11 @@ func watch(ctx context.Context, dir string, check func() error, work func(contex
 		return nil
 	case full != nil:
 		return full
-	case errors.Is(err, unix.ENOSPC) || IsLacking(check()):
+	}
+	if lacking := check(); IsLacking(lacking) {
+		return lacking
+	}
+	if errors.Is(err, unix.ENOSPC) {
 		return &Error{Dir: dir}
 	}
 	return err
