@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
@@ -114,7 +115,7 @@ func (f *fetcher) lacksData(file string) (bool, error) {
 
 // checkComplete compares the fetched files with the snapshot's counts. Files may have changed between the count and restic's
 // reading, and golem 1.2 did not count. So if the numbers differ, the snapshot's own listing decides, unless most
-// files are missing or restic has rewritten the snapshot.
+// files are missing, or restic has rewritten the snapshot and no file had changed during the backup.
 func (f *fetcher) checkComplete(ctx context.Context, paths []savedPath, got, counted series.Count) error {
 	if f.job.Counts != nil && got.Files == counted.Files && got.Bytes == counted.Bytes {
 		return nil
@@ -123,7 +124,7 @@ func (f *fetcher) checkComplete(ctx context.Context, paths []savedPath, got, cou
 	for _, saved := range paths {
 		sources = append(sources, saved.Real)
 	}
-	listed, err := f.downloader.restic.Count(ctx, f.job.snapshot(), sources)
+	listed, changed, err := f.downloader.restic.Count(ctx, f.job.snapshot(), sources)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,9 @@ func (f *fetcher) checkComplete(ctx context.Context, paths []savedPath, got, cou
 		return fmt.Errorf("only %d of %d files came back, with %d of %d bytes", got.Files, listed.Files, got.Bytes, listed.Bytes)
 	}
 	hasShrunk := got.Files < counted.Files || got.Bytes < counted.Bytes
-	isLoss := (hasShrunk && f.job.has(rewrittenFile)) || series.HasLostMost(counted.Files, got.Files)
+	began, err := time.Parse(time.RFC3339Nano, f.job.text(rewrittenFile))
+	wasInUse := err == nil && changed.After(began)
+	isLoss := (hasShrunk && f.job.has(rewrittenFile) && !wasInUse) || series.HasLostMost(counted.Files, got.Files)
 	if isLoss && !f.state.isAccepted(f.job.name) {
 		return fmt.Errorf("the snapshot has only %s of %s. %s", sizeOf(got), sizeOf(counted), f.job.acceptHint())
 	}

@@ -29,7 +29,8 @@ const (
 	refillMode  = "refill"  // after golem undid the item's leaf: only empty paths and databases are filled again
 )
 
-// rewrittenFile marks the job of a snapshot that restic has changed after the backup.
+// rewrittenFile marks the job of a snapshot that restic has written anew. It has the time at which the backup began, unless
+// restic says that it has left data out.
 const rewrittenFile = "rewritten"
 
 // The files of a job that record its progress, in order.

@@ -62,6 +62,8 @@ func (j *joiner) openRepository(ctx context.Context, in inputs) error {
 	switch {
 	case err == nil:
 		return nil
+	case restic.HasWrongPassword(err):
+		return failf("The repository does not open: %s. Check the input password.", causeOf(err))
 	case restic.HasForeignConfig(err):
 		return failf("The repository does not open: %s. Two hosts may have created it at the same time. "+
 			"Give each server a new repository of its own.", causeOf(err))

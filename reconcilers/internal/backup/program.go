@@ -38,7 +38,7 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 		return checkInstalled(version)
 	}
 	dirs := dirsBelow("/")
-	settings, client, err := readSettings(h, dirs.settings)
+	settings, client, err := readSettings(h, dirs)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -37,8 +38,10 @@ func (q *jobQueue) newJob(from *source, name, mode string) (*job, error) {
 	if j.Counts != nil {
 		texts["size"] = sizeOf(j.Counts.Total())
 	}
-	if from.IsRewritten {
+	if from.IsAbridged {
 		texts[rewrittenFile] = ""
+	} else if from.IsRewritten {
+		texts[rewrittenFile] = from.meta.times[keyFile].Format(time.RFC3339Nano) // a backup writes that file first
 	}
 	if j.IsUndeclared {
 		texts[pending.Undeclared] = ""

@@ -37,12 +37,15 @@ func (r *restore) fetch(ctx context.Context) error {
 	if _, isSentence := errors.AsType[failure](err); isSentence || ctx.Err() != nil {
 		return errors.Join(err, cleanupErr)
 	}
-	if _, isRestics := errors.AsType[*restic.Error](err); isRestics && !restic.MayBeFull(err) {
+	if suggestsDamage(err) {
 		cleanupErr = errors.Join(cleanupErr, r.state.save(damagedFile)) // new snapshots would share a damaged file's blocks
 	}
 	next := ""
+	if restic.MayBeFull(err) {
+		next = " Free some room there."
+	}
 	if path.Dir(r.job.path) == r.dirs.pending {
-		next = " Apply again. To take another snapshot for it, first run: golem-restic restore ID " + r.job.name
+		next += " Apply again. To take another snapshot for it, first run: golem-restic restore ID " + r.job.name
 	}
 	return errors.Join(failf("Nothing of %s was restored: %s.%s", r.job.name, causeOf(err), next), cleanupErr)
 }

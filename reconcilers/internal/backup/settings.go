@@ -22,15 +22,15 @@ type settings struct {
 // journal returns the path of golem's journal.
 func (s settings) journal() string { return strings.TrimSuffix(s.keyFile, state.KeySuffix) }
 
-func readSettings(h *host.Host, settingsDir string) (settings, *restic.Client, error) {
-	dir, err := readFolder(settingsDir)
+func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
+	dir, err := readFolder(d.settings)
 	if err != nil {
 		return settings{}, nil, err
 	}
 	if !dir.has("settings") {
 		return settings{}, nil, failf("This host has no backup. Apply a scroll with the module restic and its password: golem explain backup")
 	}
-	client := &restic.Client{Host: h, Repository: dir.text("repository"), PasswordFile: dir.pathOf("password")}
+	client := &restic.Client{Host: h, Repository: dir.text("repository"), PasswordFile: dir.pathOf("password"), CacheDir: d.cache}
 	for name, words := range parseAssignments(dir.files["env"]) {
 		client.Env = append(client.Env, name+"="+strings.Join(words, ""))
 	}
@@ -42,8 +42,9 @@ func readSettings(h *host.Host, settingsDir string) (settings, *restic.Client, e
 	}
 	values := parseAssignments(dir.files["settings"])
 	one := func(name string) string { return strings.Join(values[name], "") }
+	client.Directory = one("directory")
 	return settings{
-		repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: one("directory"),
+		repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
 		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
 	}, client, nil
 }

@@ -23,7 +23,7 @@ type resticClient interface {
 	Forget(ctx context.Context, list series.List) error
 	Prune(ctx context.Context, isFull bool) error
 	Restore(ctx context.Context, id, target string, include []string) error
-	Count(ctx context.Context, id string, paths []string) (series.Count, error)
+	Count(ctx context.Context, id string, paths []string) (total series.Count, changed time.Time, err error)
 }
 
 // A repository keeps what one command has read from restic's repository: the list of snapshots, and their manifests.
@@ -39,9 +39,16 @@ type repository struct {
 
 func (r *repository) readSnapshots(ctx context.Context) (err error) {
 	if r.snapshots, r.hasDamagedSnapshot, err = r.restic.Snapshots(ctx); err != nil {
-		return failf("The repository does not open: %s.", causeOf(err))
+		return failf("The repository does not open: %s.%s", causeOf(err), passwordHint(err))
 	}
 	return nil
+}
+
+func passwordHint(err error) string {
+	if !restic.HasWrongPassword(err) {
+		return ""
+	}
+	return " Correct the input password, and apply."
 }
 
 // findSnapshot returns the snapshot for "latest" or an id.
@@ -61,7 +68,11 @@ func (r *repository) findSnapshot(wanted string) (series.Snapshot, error) {
 func (r *repository) list(ctx context.Context, out *output) error {
 	err := r.readSnapshots(ctx)
 	for _, s := range r.snapshots {
-		out.sayf("%s  %s  %-7s  %-15s  %s", s.ID, s.Time.UTC().Format(timeLayout), s.Kind(), ageOf(s.Time), host.Quoted(s.Host))
+		line := fmt.Sprintf("%s  %s  %-7s  %-15s  %s", s.ID, s.Time.UTC().Format(timeLayout), s.Kind(), ageOf(s.Time), host.Quoted(s.Host))
+		if s.IsKept {
+			line += "  " + series.KeepTag
+		}
+		out.sayf("%s", line)
 	}
 	return err
 }

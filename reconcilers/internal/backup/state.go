@@ -27,7 +27,7 @@ const (
 	writerFile      = "writer"      // MACHINE EPOCH FOLLOWED-SERIES, if the host may write
 	marksFile       = "marks"       // series.Writer.Marks
 	readOnlyFile    = "read-only"   // while it exists, other modules start no workers and order no certificate
-	leftOutFile     = "left-out"    // the parts of a snapshot that were not restored
+	leftOutFile     = "left-out"    // the losses that a person must see, like the parts of a snapshot that were not restored
 
 	runningFile   = "running"   // a backup has begun, and has not ended
 	succeededFile = "succeeded" // has the time of the last whole snapshot, and a hash of its repository's address

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -64,8 +63,7 @@ func (u *uploader) runRestic(ctx context.Context, d *draft) error {
 		Progress: func(done int64) { u.out.advance(done, totals.Total().Bytes) },
 	})
 	if restic.MayBeFull(err) {
-		return errors.Join(u.state.save(fullFile), failf("The repository takes no more data: %s. Give it more room, or lower keep_snapshots "+
-			"or add to exclude, and apply. Then run: golem-restic expire; golem-restic run", causeOf(err)))
+		return u.state.explainFullDisk(err)
 	}
 	if len(unread) > 0 {
 		d.faults = append(d.faults, "Files are missing: "+unread[0]+".")

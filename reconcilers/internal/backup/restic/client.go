@@ -1,7 +1,7 @@
 // Package restic runs Debian's restic, from version 0.11 on, and parses its answers.
 //
-// client.go builds the command line, commands.go has a method for each of restic's commands, errors.go reduces restic's
-// output to one cause, and patterns.go matches paths as restic does.
+// client.go builds the command line, commands.go and backup.go have a method for each of restic's commands, watch.go ends a
+// hopeless transfer, errors.go reduces restic's output to one cause, and patterns.go matches paths as restic does.
 package restic
 
 import (
@@ -15,10 +15,11 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
 	"golem/scrolls/pattern"
 )
 
-// CacheDir is restic's cache.
+// CacheDir is restic's cache on a host.
 const CacheDir = "/var/cache/golem-restic"
 
 const (
@@ -30,6 +31,8 @@ const (
 type Client struct {
 	Host         *host.Host
 	Repository   string
+	Directory    string // the repository, if it is on this host
+	CacheDir     string // also has the packs that restic is about to upload, which would not fit into a small /tmp
 	PasswordFile string
 	Env          []string
 	// KeyFile and KnownHostsFile are for sftp, and may be empty.
@@ -63,7 +66,7 @@ func (c *Client) argv(args []string) []string {
 func (c *Client) environment() []string {
 	own := []string{
 		"RESTIC_PASSWORD=", "RESTIC_PASSWORD_COMMAND=", "RESTIC_REPOSITORY_FILE=",
-		"RESTIC_PASSWORD_FILE=" + c.PasswordFile, "RESTIC_CACHE_DIR=" + CacheDir,
+		"RESTIC_PASSWORD_FILE=" + c.PasswordFile, "RESTIC_CACHE_DIR=" + c.CacheDir,
 	}
 	return slices.Concat(own, c.Env, []string{"RESTIC_REPOSITORY=" + c.Repository})
 }
@@ -78,15 +81,17 @@ func (c *Client) Interactive(args []string) *exec.Cmd {
 
 // A call is one run of restic.
 type call struct {
-	args    []string
-	sink    io.Writer // receives the standard output, if set
-	isQuick bool      // the call transfers no data
+	args     []string
+	sink     io.Writer // receives the standard output, if set
+	isQuick  bool      // the call transfers no data
+	addsData bool      // the repository grows
 }
 
 // run returns an *Error if restic fails. If the repository is locked, it removes the stale locks, and tries again.
 func (c *Client) run(ctx context.Context, one call) (host.Output, error) {
-	out, err := c.runOnce(ctx, one)
-	if ctx.Err() != nil && !slices.Contains(one.args, "--no-lock") { // the killed restic has left its lock
+	out, err := c.runWatched(ctx, one)
+	isKilled := ctx.Err() != nil || room.IsLacking(err)
+	if isKilled && !slices.Contains(one.args, "--no-lock") { // the killed restic has left its lock
 		_, unlockErr := c.runOnce(context.WithoutCancel(ctx), call{args: []string{"unlock"}, isQuick: true})
 		return out, errors.Join(err, unlockErr)
 	}
@@ -96,7 +101,7 @@ func (c *Client) run(ctx context.Context, one call) (host.Output, error) {
 	if _, err := c.runOnce(ctx, call{args: []string{"unlock"}}); err != nil {
 		return out, err
 	}
-	return c.runOnce(ctx, one)
+	return c.runWatched(ctx, one)
 }
 
 func (c *Client) runOnce(ctx context.Context, one call) (host.Output, error) {
@@ -107,11 +112,17 @@ func (c *Client) runOnce(ctx context.Context, one call) (host.Output, error) {
 	if one.isQuick {
 		command.Timeout = listTimeout
 	}
+	if temp := c.CacheDir + "/tmp"; os.MkdirAll(temp, 0o700) == nil { // a restore must work on a disk that takes no directory
+		command.Env = append([]string{"TMPDIR=" + temp}, command.Env...)
+	}
 	out, err := c.Host.Do(ctx, command)
 	if errors.Is(err, exec.ErrWaitDelay) {
 		return out, nil // restic succeeded, but a shared ssh connection still has its output open
 	}
 	if failed, ok := errors.AsType[*host.CommandError](err); ok {
+		if isTimeout := failed.Code < 0 && strings.HasPrefix(failed.Err.Error(), "still running"); isTimeout && one.isQuick {
+			return out, &Error{Code: failed.Code, Lines: append(messagesIn(string(out.Stderr)), noAnswer)}
+		}
 		return out, &Error{Code: failed.Code, Lines: append(messagesIn(string(out.Stderr)), failed.Err.Error())}
 	}
 	return out, err

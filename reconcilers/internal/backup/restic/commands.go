@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"golem/reconcilers/host"
@@ -32,7 +28,7 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 		return nil, false, err
 	}
 	var all []struct {
-		ShortID  string `json:"short_id"`
+		ID       string
 		Time     time.Time
 		Hostname string
 		Original string
@@ -43,60 +39,11 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 	}
 	for _, one := range all {
 		if s, ok := series.FromTags(one.Tags); ok {
-			s.ID, s.Time, s.Host, s.IsRewritten = one.ShortID, one.Time, one.Hostname, one.Original != ""
+			s.ID, s.Time, s.Host, s.IsRewritten = fmt.Sprintf("%.8s", one.ID), one.Time, one.Hostname, one.Original != ""
 			list = append(list, s)
 		}
 	}
 	return series.Sorted(list), containsAny(string(out.Stderr), "ignoring", "could not load"), nil
-}
-
-// A Backup is the input of Client.Backup.
-type Backup struct {
-	Sources, Tags []string
-	Exclude       []string
-	ExcludeFile   string // has patterns from Literal, which may be too many for a command line
-	Parent        string // "" for none; restic's own search for the parent fails if any snapshot's file is damaged
-	Progress      func(bytesDone int64)
-}
-
-// Backup writes a snapshot. It returns the snapshot's short id, and a message for each file that restic could not read.
-func (c *Client) Backup(ctx context.Context, b Backup) (id string, unread []string, err error) {
-	const someFilesUnread = 3
-	parent := "--force"
-	if b.Parent != "" {
-		parent = "--parent=" + b.Parent
-	}
-	type event struct {
-		BytesDone  int64  `json:"bytes_done"`
-		SnapshotID string `json:"snapshot_id"`
-	}
-	sink := &jsonLines[event]{take: func(e event) {
-		if e.SnapshotID != "" {
-			id = fmt.Sprintf("%.8s", e.SnapshotID)
-		} else if e.BytesDone > 0 {
-			b.Progress(e.BytesDone)
-		}
-	}}
-	args := []string{"backup", "--json", parent, "--exclude-file=" + b.ExcludeFile}
-	out, err := c.run(ctx, call{args: slices.Concat(args, options("tag", b.Tags), options("exclude", b.Exclude), b.Sources), sink: sink})
-	if failed, ok := errors.AsType[*Error](err); ok && failed.Code == someFilesUnread {
-		return id, slices.DeleteFunc(messagesIn(string(out.Stderr)), isHarmless), nil
-	}
-	return id, nil, err
-}
-
-// isHarmless reports whether a message is only restic's summary, or is about a file that its program deleted during the backup.
-func isHarmless(message string) bool {
-	if file, isUnexplained := strings.CutSuffix(message, ": cannot be read"); isUnexplained {
-		_, err := os.Lstat(file)
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	return containsAny(message, "no such file or directory", "at least one source", "failed to read all source", "retrying after")
-}
-
-// MarkPartial replaces the tag "whole" of a snapshot, which changes its id.
-func (c *Client) MarkPartial(ctx context.Context, s series.Snapshot) error {
-	return c.quietly(ctx, "tag", "--tag", s.SerialTag(), "--remove", series.WholeTag, "--add", series.PartialTag)
 }
 
 // Check verifies the repository, and reads a part of its data, like "3/7".
@@ -140,20 +87,24 @@ func (c *Client) Restore(ctx context.Context, id, target string, include []strin
 	return c.quietly(ctx, args...)
 }
 
-// Count adds up the files that a snapshot has at or below some paths.
-func (c *Client) Count(ctx context.Context, id string, paths []string) (total series.Count, err error) {
+// Count adds up the files that a snapshot has at or below some paths. It also returns the time of the last change there.
+func (c *Client) Count(ctx context.Context, id string, paths []string) (total series.Count, changed time.Time, err error) {
 	type node struct {
 		Path, Type string
 		Size       int64
+		Mtime      time.Time
 	}
 	sink := &jsonLines[node]{take: func(n node) {
 		isInside := slices.ContainsFunc(paths, func(p string) bool { return n.Path == p || host.Beneath(n.Path, p) })
+		if isInside && n.Mtime.After(changed) {
+			changed = n.Mtime
+		}
 		if isInside && n.Type != "dir" && n.Type != "socket" {
 			total.Files, total.Bytes = total.Files+1, total.Bytes+n.Size
 		}
 	}}
 	_, err = c.run(ctx, call{args: append([]string{"--no-lock", "ls", "--json", "--recursive", id}, paths...), sink: sink})
-	return total, err
+	return total, changed, err
 }
 
 func options(name string, values []string) (args []string) {

@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
+	"golem/scrolls/pattern"
 )
 
 // An Error is a failed run of restic.
@@ -20,6 +22,9 @@ type Error struct {
 func (e *Error) Error() string {
 	if at := slices.IndexFunc(e.Lines, saysFull); at >= 0 {
 		return "a disk is full (" + host.ShortenLine(e.Lines[at]) + ")"
+	}
+	if slices.Contains(e.Lines, noAnswer) && len(e.Lines) > 1 {
+		return noAnswer + " (" + host.ShortenLine(e.Lines[0]) + ")"
 	}
 	return host.ShortenLine(e.Lines[0])
 }
@@ -70,16 +75,64 @@ func says(err error, texts ...string) bool {
 	return ok && slices.ContainsFunc(failed.Lines, func(line string) bool { return containsAny(line, texts...) })
 }
 
+// restic has these exit codes from 0.17 on. Earlier versions exit 1, so the messages count, too.
+const (
+	codeNoRepository  = 10
+	codeLocked        = 11
+	codeWrongPassword = 12
+)
+
+func hasCode(err error, code int) bool {
+	failed, ok := errors.AsType[*Error](err)
+	return ok && failed.Code == code
+}
+
 // IsLocked reports whether another restic holds the repository's lock.
-func IsLocked(err error) bool { return says(err, "repository is already locked") }
+func IsLocked(err error) bool {
+	return hasCode(err, codeLocked) || says(err, "repository is already locked")
+}
+
+// HasWrongPassword reports whether the password opens no key of the repository.
+func HasWrongPassword(err error) bool {
+	return hasCode(err, codeWrongPassword) || says(err, "wrong password or no key found")
+}
+
+// missingConfig matches the storages' words for a missing file or bucket. S3 also says "does not exist" of an unknown key id.
+var missingConfig = pattern.Of(`(?i)unable to open config file: .*(no such file|(file|specified (key|bucket|blob|container)|>) does not exist)`)
 
 // IsMissing reports whether the repository does not exist.
-func IsMissing(err error) bool { return says(err, "does not exist", "no such file") }
+func IsMissing(err error) bool {
+	failed, ok := errors.AsType[*Error](err)
+	return ok && (failed.Code == codeNoRepository || slices.ContainsFunc(failed.Lines, missingConfig().MatchString))
+}
 
 // HasForeignConfig reports whether the password opens a key that does not fit the repository's configuration.
 func HasForeignConfig(err error) bool { return says(err, "ciphertext verification failed") }
 
-// MayBeFull reports whether restic lacked space. An sftp server answers only "Failure" to a write on a full disk.
+// IsUnreachable reports whether restic lacked a connection or a permission. Such an error says nothing about the data.
+func IsUnreachable(err error) bool {
+	return says(err, noAnswer, "connection refused", "connection reset", "connection lost", "connection closed", "broken pipe", "i/o timeout", "timed out",
+		"no route to host", "is unreachable", "no such host", "dial tcp", "access denied", "permission denied", "unexpected http response",
+		"service unavailable", "ssh command exited")
+}
+
+// IsDamaged reports whether restic has read the repository, and found it damaged.
+func IsDamaged(err error) bool {
+	hasVerdict := says(err, "repository contains errors", "loadindex returned errors", "ciphertext verification failed", "invalid data returned")
+	return hasVerdict && !IsUnreachable(err) && !MayBeFull(err)
+}
+
+// IsRefusedBySFTP reports whether an sftp server has answered "Failure", as it does to a write on a full disk.
+func IsRefusedBySFTP(err error) bool { return says(err, "ssh_fx_failure") }
+
+// MayBeFull reports whether some disk may have lacked space.
 func MayBeFull(err error) bool {
-	return err != nil && (saysFull(err.Error()) || says(err, "ssh_fx_failure"))
+	return err != nil && (room.IsLacking(err) || saysFull(err.Error()) || IsRefusedBySFTP(err))
+}
+
+// IsRepositoryFull reports whether a backup surely lacked space in the repository, and not in restic's cache or temporary files.
+func IsRepositoryFull(err error) bool {
+	isOfRepository := func(line string) bool { return saysFull(line) && !containsAny(line, CacheDir, "restic-temp-pack") }
+	failed, ok := errors.AsType[*Error](err)
+	return room.IsLacking(err) || (ok && slices.ContainsFunc(failed.Lines, isOfRepository))
 }

@@ -1,8 +1,15 @@
 package restic
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"testing"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/series"
 )
 
 func TestPatternsMatchAsResticsDo(t *testing.T) {
@@ -31,5 +38,92 @@ func TestAnErrorIsOnePlainLineWithEitherRestic(t *testing.T) {
 		if got := (&Error{Lines: messagesIn(stderr)}).Error(); got != want {
 			t.Errorf("%q gives %q", stderr, got)
 		}
+	}
+}
+
+func failure(code int, stderr string) error { return &Error{Code: code, Lines: messagesIn(stderr)} }
+
+func TestOnlyAMissingFileOrBucketMeansThatTheRepositoryIsGone(t *testing.T) {
+	const start = "Fatal: unable to open config file: "
+	for err, want := range map[error]bool{
+		failure(1, start+"Stat: stat /mnt/prod/config: no such file or directory\nIs there a repository at the following location?"): true,
+		failure(1, start+"Lstat: file does not exist"):                                              true,
+		failure(1, start+"Stat: The specified bucket does not exist."):                              true,
+		failure(1, start+"<config/> does not exist"):                                                true,
+		failure(10, "Fatal: any words"):                                                             true,
+		failure(1, start+"Stat: The AWS Access Key Id you provided does not exist in our records."): false,
+		failure(1, "subprocess ssh: Warning: Identity file /a not accessible: No such file or directory\nFatal: unable to open repository"): false,
+	} {
+		if IsMissing(err) != want {
+			t.Errorf("%v: missing is %t", err, !want)
+		}
+	}
+	if !IsLocked(failure(11, "any words")) || !HasWrongPassword(failure(12, "any words")) || IsLocked(failure(1, "any words")) {
+		t.Error("an exit code of restic is misread")
+	}
+}
+
+func TestACheckThatLosesItsConnectionFindsNoDamage(t *testing.T) {
+	const verdict = "\nFatal: repository contains errors"
+	if err := failure(1, "pack 1a2b failed to download: dial tcp 127.0.0.1:7070: connect: connection refused"+verdict); IsDamaged(err) || !IsUnreachable(err) {
+		t.Errorf("%v counts as damage", err)
+	}
+	if err := failure(1, "Pack ID does not match, want 1a2b, got 3c4d"+verdict); !IsDamaged(err) {
+		t.Errorf("%v counts as no damage", err)
+	}
+}
+
+func TestAFullDiskForResticsOwnFilesIsNoFullRepository(t *testing.T) {
+	for file, want := range map[string]bool{"/mnt/prod/data/1a/1a2b-tmp-1": true, CacheDir + "/1a2b/index/3c": false, "/tmp/restic-temp-pack-1": false} {
+		if err := failure(1, "Fatal: unable to save snapshot: write "+file+": no space left on device"); IsRepositoryFull(err) != want || !MayBeFull(err) {
+			t.Errorf("%v: the repository is full: %t", err, !want)
+		}
+	}
+}
+
+// clientWith returns a client whose restic is a function. No time passes between its probes.
+func clientWith(t *testing.T, restic func(context.Context, host.Command) (host.Output, error)) *Client {
+	skip := func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
+	return &Client{Host: &host.Host{Exec: restic, Sleep: skip}, Repository: "rest:http://store.example/", CacheDir: t.TempDir()}
+}
+
+func TestATransferEndsOnlyIfTheServerStaysSilent(t *testing.T) {
+	timeout := &host.CommandError{Code: -1, Err: errors.New("still running after 2m0s")}
+	for answers, want := range map[string]string{"-+----": noAnswer, "---+---+": "<nil>"} {
+		probes, finished := 0, make(chan struct{})
+		c := clientWith(t, func(ctx context.Context, c host.Command) (host.Output, error) {
+			if !slices.Contains(c.Argv, "config") {
+				select {
+				case <-ctx.Done():
+					return host.Output{}, ctx.Err()
+				case <-finished:
+					return host.Output{}, nil
+				}
+			}
+			probes++
+			if probes == len(answers)+1 {
+				close(finished)
+			}
+			if probes <= len(answers) && answers[probes-1] == '-' {
+				return host.Output{}, timeout
+			}
+			return host.Output{}, nil
+		})
+		if err := c.Check(t.Context(), "1/7"); fmt.Sprint(err) != want {
+			t.Errorf("with the answers %s, the check ends with %v", answers, err)
+		}
+	}
+}
+
+func TestASnapshotThatResticTagLeftWholeIsReported(t *testing.T) {
+	whole := series.Snapshot{Series: "a", Epoch: 1, Serial: 2, Mark: "m", IsWhole: true}
+	c := clientWith(t, func(context.Context, host.Command) (host.Output, error) {
+		return host.Output{Stdout: host.Encode([]any{map[string]any{"id": "1a2b3c4d5e6f", "tags": whole.Tags()}})}, nil
+	})
+	if err := c.MarkPartial(t.Context(), whole); err == nil {
+		t.Error("the snapshot counts as partial")
+	}
+	if list, _, err := c.Snapshots(t.Context()); err != nil || list.Newest().ID != "1a2b3c4d" {
+		t.Errorf("without short_id, the list is %v: %v", list, err)
 	}
 }

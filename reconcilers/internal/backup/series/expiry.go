@@ -53,6 +53,7 @@ func ParseRules(options []string) (Rules, error) {
 
 // Expiring returns the snapshots that a host may delete. The newest whole snapshot has a good copy of every item, so only
 // older ones expire. Whole and partial snapshots are counted apart: a partial one never displaces a whole one.
+// A snapshot with KeepTag never expires.
 func (r Rules) Expiring(l List, w Writer, now time.Time) List {
 	if len(r.counts)+len(r.within) == 0 || w.Judge(l) != MayWrite {
 		return nil
@@ -66,7 +67,7 @@ func (r Rules) Expiring(l List, w Writer, now time.Time) List {
 		r.surplus(own.Where(func(s Snapshot) bool { return s.IsWhole }), now),
 		r.surplus(own.Where(func(s Snapshot) bool { return !s.IsWhole }), now),
 	)
-	return Sorted(surplus).Where(func(s Snapshot) bool { return compare(s, latest) < 0 })
+	return Sorted(surplus).Where(func(s Snapshot) bool { return compare(s, latest) < 0 && !s.IsKept })
 }
 
 // surplus returns the snapshots that no rule keeps.

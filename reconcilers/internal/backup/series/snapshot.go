@@ -27,18 +27,23 @@ const (
 	PartialTag = "partial"
 )
 
+// KeepTag is the tag by which a person keeps a snapshot from expiring.
+const KeepTag = "keep"
+
 // A Snapshot is one backup. restic's tags store the fields from Series on.
 type Snapshot struct {
 	ID   string // restic's short id
 	Time time.Time
 	Host string
-	// IsRewritten is true if restic has changed the snapshot since, as its commands repair, rewrite and tag do.
+	// IsRewritten is true if restic has written the snapshot anew, as its commands repair, rewrite, tag and copy do.
 	IsRewritten bool
 
 	Series        string
 	Epoch, Serial int
 	Mark          string // random; the writer records it beforehand, and so recognizes its snapshots even after a kill
 	IsWhole       bool
+	IsKept        bool // it has KeepTag
+	IsAbridged    bool // it has the tag of restic's repair or rewrite, which leave data out
 }
 
 // Kind returns WholeTag or PartialTag.
@@ -68,6 +73,7 @@ func FromTags(tags []string) (Snapshot, bool) {
 	serial, serialErr := strconv.Atoi(number)
 	epoch, epochErr := strconv.Atoi(values["epoch"])
 	s := Snapshot{Series: values["series"], Epoch: epoch, Serial: serial, Mark: mark, IsWhole: slices.Contains(tags, WholeTag)}
+	s.IsKept, s.IsAbridged = slices.Contains(tags, KeepTag), slices.Contains(tags, "repaired") || slices.Contains(tags, "rewrite")
 	hasNumbers := serialErr == nil && epochErr == nil
 	return s, hasNumbers && s.Series != "" && slices.Contains(tags, s.Kind())
 }
