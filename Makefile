@@ -25,7 +25,7 @@ ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 define VARIABLES
 
 Variables of make:
-  PKG=./apply RUN=TestLaw   select packages and tests
+  PKG=./plan/... RUN=Saved  select packages and tests
   DEBUG=1                   build with debug information, for a debugger
 
 Environment variables of the tests (go doc ./e2e/steady has more):
@@ -116,7 +116,7 @@ cover: ## the share of golem's statements that make test runs, in bin/cover.out;
 	@GOLEM_HOSTS= GO="$(GO)" .ci/cover 70 -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
 
 # RACY are the engine, the fleet and the watcher. The fleet's goroutines run in the binary, which e2e/fleet starts.
-RACY := ./apply ./commands/internal/fleet ./e2e/fleet ./reconcilers/internal/undo/watch
+RACY := ./apply/... ./commands/internal/fleet ./e2e/fleet ./reconcilers/internal/undo/watch
 
 race: export CGO_ENABLED := 1
 race: ## the tests of make test in RACY, under the race detector; needs a C compiler

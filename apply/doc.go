@@ -49,6 +49,6 @@
 //
 // # Tests
 //
-// The TestLaw… tests generate random scrolls and hosts, and compare each host with its original state. crash_test.go
-// kills a run at every call, and law_failures_test.go makes every call fail. They use reconcilers/suite/applytest.
+// The laws in internal/enginetest generate random scrolls and hosts, and compare each host with its original state.
+// There, crash_test.go kills a run at every call, and law_failures_test.go makes every call fail.
 package apply

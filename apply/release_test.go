@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "golem/e2e/steady" // fixes the seed
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"

@@ -43,6 +43,6 @@
 //   - All errors of a phase are reported together, each with its position in the scroll.
 //   - No text and no JSON shows a sensitive value.
 //
-// The tests here use plain values or a file tree in memory (tree_test.go). The property tests in golem/apply plan and
+// The tests in internal/enginetest use a file tree in memory (tree_test.go). The property tests of golem/apply plan and
 // run random scrolls, and the scripts in golem/e2e compare the printed text.
 package plan

@@ -1,4 +1,4 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"go/ast"

@@ -1,9 +1,10 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"encoding/json"
 	"testing"
 
+	"golem/reconcilers"
 	"golem/state"
 )
 
@@ -18,7 +19,7 @@ func TestFoundTextDescribesAResourceAsItWasBeforeGolemChangedIt(t *testing.T) {
 		{"unit", `{"active":"active","sub":"running","file":"enabled"}`, "running, enabled"},
 		{"unit", `{"active":"inactive","sub":"dead","file":"masked"}`, "stopped, masked"},
 	} {
-		if got := FoundText(&state.Record{Sort: c.sort, Found: json.RawMessage(c.found)}); got != c.want {
+		if got := reconcilers.FoundText(&state.Record{Sort: c.sort, Found: json.RawMessage(c.found)}); got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.sort, c.found, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"bytes"
@@ -18,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"golem/reconcilers"
 )
 
 const portPath, singlePath = "golem/reconcilers/port", "golem/reconcilers/single"
@@ -312,7 +314,7 @@ func TestTheStateOfEveryResourceHasJSONTags(t *testing.T) {
 			}
 		}
 	}
-	if len(seen) < len(list) {
+	if len(seen) < len(reconcilers.Reconcilers) {
 		t.Fatalf("only %d stored types were found", len(seen))
 	}
 }

@@ -1,4 +1,4 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"os"
@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"golem/reconcilers"
 )
 
 // TestEveryKindHasAConformanceTest: a kind whose own package does not hand it to the suite is not
@@ -30,7 +32,7 @@ func TestEveryKindHasAConformanceTest(t *testing.T) {
 			held[sample[1]] = true
 		}
 	}
-	for _, kind := range All {
+	for _, kind := range reconcilers.All {
 		if !held[kind.Name] {
 			t.Errorf("no conformance_test.go has a sample of the kind %q for suite.Run", kind.Name)
 		}

@@ -1,8 +1,9 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"testing"
 
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -26,7 +27,7 @@ func TestOnlyChangesThatRestrictAnAccountCountAsRevokedLogins(t *testing.T) {
 		next := &scrolls.Glyph{Attrs: scrolls.Attrs{"authorized_keys": []any{"a"}}}
 		next.Attrs[c.name] = c.value
 		s := &state.Step{Sort: port.UserSort, Glyphs: []state.StepGlyph{{Op: state.Replace, Key: "user:bob", Old: old, New: next, Changed: true}}}
-		if got := ClosedLogins(s); (len(got) > 0) != c.closes {
+		if got := reconcilers.ClosedLogins(s); (len(got) > 0) != c.closes {
 			t.Errorf("%s = %v: got %v", c.name, c.value, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"io/fs"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"golem/reconcilers"
 	"golem/scrolls"
 )
 
@@ -27,7 +28,7 @@ func folderOf(k scrolls.Kind) string {
 }
 
 func TestTheSourceFolderOfAKindIsFoundEvenIfItsCheckFieldIsNil(t *testing.T) {
-	k := KindOf("hostname").Kind
+	k := reconcilers.KindOf("hostname").Kind
 	k.Check = nil
 	if got := folderOf(k); got != "hostname" {
 		t.Errorf("the folder is %q", got)
@@ -47,11 +48,13 @@ func TestTheReadmeHasEveryKindAndEveryFolder(t *testing.T) {
 		}
 	}
 	kinds, folders := map[string]string{}, map[string]bool{}
-	for _, k := range All {
+	for _, k := range reconcilers.All {
 		kinds[k.Name] = folderOf(k.Kind)
 	}
 	err = filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
-		if dir := filepath.Dir(path); filepath.Ext(path) == ".go" && dir != "." && !strings.Contains(dir, "testdata") {
+		dir := filepath.Dir(path)
+		needsNoRow := dir == "." || strings.Contains(dir, "testdata") || filepath.Base(dir) == "enginetest"
+		if filepath.Ext(path) == ".go" && !needsNoRow {
 			folders[dir] = true
 		}
 		return err

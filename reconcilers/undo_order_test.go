@@ -1,20 +1,21 @@
-package reconcilers
+package reconcilers_test
 
 import (
 	"slices"
 	"testing"
 
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
 func TestACommandIsUndoneAfterItsTriggerFilesAndBeforeItsDependencies(t *testing.T) {
-	derives := func(undo ...any) Undo {
-		return Undo{Sort: "command", Glyphs: []*scrolls.Glyph{{Kind: "command", Key: "command:d", Attrs: scrolls.Attrs{
+	derives := func(undo ...any) reconcilers.Undo {
+		return reconcilers.Undo{Sort: "command", Glyphs: []*scrolls.Glyph{{Kind: "command", Key: "command:d", Attrs: scrolls.Attrs{
 			"undo": undo, "triggered_by": []any{"file:/certs/*"},
 		}}}}
 	}
-	undos := map[string]Undo{
+	undos := map[string]reconcilers.Undo{
 		"derives": derives("update", "--fresh"), "names": derives("/certs/a", "drop"), "none": derives(),
 		"a": {port.PathSort, "/certs/a", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/a"}}},
 		"b": {port.PathSort, "/certs/b", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/b"}}},
@@ -30,7 +31,7 @@ func TestACommandIsUndoneAfterItsTriggerFilesAndBeforeItsDependencies(t *testing
 		{[]string{"none", "a"}, []string{"none", "a"}},
 		{[]string{"a", "derives"}, []string{"a", "derives"}},
 	} {
-		if got := SortUndos(c.all, func(name string) Undo { return undos[name] }); !slices.Equal(got, c.want) {
+		if got := reconcilers.SortUndos(c.all, func(name string) reconcilers.Undo { return undos[name] }); !slices.Equal(got, c.want) {
 			t.Errorf("%q is sorted as %q, not %q", c.all, got, c.want)
 		}
 	}

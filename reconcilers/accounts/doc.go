@@ -29,6 +29,6 @@
 //
 // # Tests
 //
-// law_test.go applies, undoes and interrupts random scrolls with fake tools. e2e/users/user_test.go uses the tools of a
+// internal/enginetest/law_test.go applies, undoes and interrupts random scrolls with fake tools. e2e/users/user_test.go uses the tools of a
 // real host.
 package accounts

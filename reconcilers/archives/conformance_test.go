@@ -20,7 +20,7 @@ func TestConformance(t *testing.T) {
 		Reconciler: archives.Reconciler{},
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"archive": sampleArchive},
 		Host: func(b *suite.Bench) func() string {
-			for _, data := range archives.SuiteArchives {
+			for _, data := range suiteArchives {
 				_, err := b.Store.Put(data)
 				b.Must(err)
 			}
@@ -32,7 +32,7 @@ func TestConformance(t *testing.T) {
 }
 
 func sampleArchive(t *rapid.T) scrolls.Attrs {
-	data := rapid.SampledFrom(archives.SuiteArchives).Draw(t, "archive")
+	data := rapid.SampledFrom(suiteArchives).Draw(t, "archive")
 	a := scrolls.Attrs{
 		"path":   rapid.SampledFrom([]string{"/d", "/d", "/new/place"}).Draw(t, "path"),
 		"source": map[string]any{"path": "it.tar", "sha256": host.FileNode(data).Hash, "size": json.Number(fmt.Sprint(len(data)))},

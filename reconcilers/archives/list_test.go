@@ -1,4 +1,4 @@
-package archives
+package archives_test
 
 import (
 	"archive/tar"
@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 
+	"golem/reconcilers/archives"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -127,15 +128,15 @@ func squeezed(data []byte, how string) []byte {
 }
 
 // entriesIn checks an archive as a glyph with these arguments would have it.
-func entriesIn(data []byte, a scrolls.Attrs, bounds Bounds) (*List, error) {
+func entriesIn(data []byte, a scrolls.Attrs, bounds archives.Bounds) (*archives.List, error) {
 	if a["path"] == nil {
 		a["path"] = "/opt/app"
 	}
-	return Archive{ReaderAt: bytes.NewReader(data), Size: int64(len(data)), From: "it.tar"}.List(context.Background(), a, bounds)
+	return archives.Archive{ReaderAt: bytes.NewReader(data), Size: int64(len(data)), From: "it.tar"}.List(context.Background(), a, bounds)
 }
 
 // shape is a list in one line.
-func shape(l *List) string {
+func shape(l *archives.List) string {
 	var parts []string
 	for _, e := range l.Entries {
 		switch e.Type {
@@ -164,7 +165,7 @@ func TestEveryFormatIsDetectedByItsContent(t *testing.T) {
 		"tar": tarball(plainMembers...), "gz": squeezed(tarball(plainMembers...), "gz"), "zst": squeezed(tarball(plainMembers...), "zst"),
 		"xz": squeezed(tarball(plainMembers...), "xz"), "zip": zipOf(plainMembers...),
 	} {
-		list, err := entriesIn(data, scrolls.Attrs{}, DefaultBounds)
+		list, err := entriesIn(data, scrolls.Attrs{}, archives.DefaultBounds)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -199,7 +200,7 @@ func TestStripIncludeAndExcludeSelectTheEntriesToUnpack(t *testing.T) {
 		"/0755 README=0:0644 app-1/0750 app-1/link>lib/a.so app-1/up>bin/../lib": {"exclude": list("app-1/bin", "**/*.so", "app-1/lib/")},
 		"/0755 app-1/0750 app-1/lib/0755 app-1/lib/a.so=2:0644":                  {"include": list("**/*.so")},
 	} {
-		got, err := entriesIn(tarball(plainMembers...), a, DefaultBounds)
+		got, err := entriesIn(tarball(plainMembers...), a, archives.DefaultBounds)
 		if err != nil {
 			t.Errorf("%v: %v", a, err)
 			continue
@@ -211,14 +212,14 @@ func TestStripIncludeAndExcludeSelectTheEntriesToUnpack(t *testing.T) {
 			t.Errorf("%v:\nhave %s\nwant %s", a, shape(got), want)
 		}
 	}
-	if _, err := entriesIn(tarball(plainMembers...), scrolls.Attrs{"strip": json.Number("7")}, DefaultBounds); err == nil || !strings.Contains(err.Error(), "nothing of it") {
+	if _, err := entriesIn(tarball(plainMembers...), scrolls.Attrs{"strip": json.Number("7")}, archives.DefaultBounds); err == nil || !strings.Contains(err.Error(), "nothing of it") {
 		t.Errorf("an archive of which nothing is left: %v", err)
 	}
 }
 
 func TestAHardLinkIsUnpackedAsASeparateFile(t *testing.T) {
 	data := tarball(member{name: "a/one", content: "12345", mode: 0o600}, member{name: "two", typ: tar.TypeLink, target: "a/one"}, member{name: "three", typ: tar.TypeLink, target: "./two"})
-	list, err := entriesIn(data, scrolls.Attrs{"exclude": []any{"a"}}, DefaultBounds)
+	list, err := entriesIn(data, scrolls.Attrs{"exclude": []any{"a"}}, archives.DefaultBounds)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +229,7 @@ func TestAHardLinkIsUnpackedAsASeparateFile(t *testing.T) {
 }
 
 func TestATarVolumeLabelIsSkipped(t *testing.T) {
-	list, err := entriesIn(tarball(member{name: "backup", typ: GnuLabel}, member{name: "one", content: "1", typ: tar.TypeCont}), scrolls.Attrs{}, DefaultBounds)
+	list, err := entriesIn(tarball(member{name: "backup", typ: archives.GnuLabel}, member{name: "one", content: "1", typ: tar.TypeCont}), scrolls.Attrs{}, archives.DefaultBounds)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,25 +287,25 @@ func TestAnArchiveWithAnUnsafeEntryIsRefused(t *testing.T) {
 			packs["zip"] = zipOf(append([]member{ok}, c.members...)...)
 		}
 		for form, data := range packs {
-			_, err := entriesIn(data, scrolls.Attrs{}, DefaultBounds)
-			var hostile *HostileError
+			_, err := entriesIn(data, scrolls.Attrs{}, archives.DefaultBounds)
+			var hostile *archives.HostileError
 			if !errors.As(err, &hostile) || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s as %s: %v, not %s", what, form, err, c.says)
 			}
 		}
 	}
-	if _, err := entriesIn(zipOf(ok, member{name: `a\..\b`}), scrolls.Attrs{}, DefaultBounds); err == nil || !strings.Contains(err.Error(), "backslashes") {
+	if _, err := entriesIn(zipOf(ok, member{name: `a\..\b`}), scrolls.Attrs{}, archives.DefaultBounds); err == nil || !strings.Contains(err.Error(), "backslashes") {
 		t.Errorf("a zip with backslashes: %v", err)
 	}
 }
 
 func TestExcludedEntriesMayHaveUnsupportedTypes(t *testing.T) {
 	data := tarball(member{name: "dev/null", typ: tar.TypeChar}, member{name: "su", mode: 0o4755}, member{name: "f"})
-	list, err := entriesIn(data, scrolls.Attrs{"exclude": []any{"dev", "su"}}, DefaultBounds)
+	list, err := entriesIn(data, scrolls.Attrs{"exclude": []any{"dev", "su"}}, archives.DefaultBounds)
 	if err != nil || shape(list) != "/0755 f=0:0644" {
 		t.Errorf("%v, %v", list, err)
 	}
-	if _, err := entriesIn(tarball(member{name: "../x"}, member{name: "f"}), scrolls.Attrs{"exclude": []any{"**"}, "include": []any{"f"}}, DefaultBounds); err == nil {
+	if _, err := entriesIn(tarball(member{name: "../x"}, member{name: "f"}), scrolls.Attrs{"exclude": []any{"**"}, "include": []any{"f"}}, archives.DefaultBounds); err == nil {
 		t.Error("a name that leads out is refused whatever is left out")
 	}
 }
@@ -312,7 +313,7 @@ func TestExcludedEntriesMayHaveUnsupportedTypes(t *testing.T) {
 // TestDecompressionBombsAreRefused: what unpacks to more than its size accounts for is refused, and no
 // more of it is read than the bound.
 func TestDecompressionBombsAreRefused(t *testing.T) {
-	small := Bounds{Entries: 50, Floor: 1 << 20, Ratio: 10}
+	small := archives.Bounds{Entries: 50, Floor: 1 << 20, Ratio: 10}
 	zeros := strings.Repeat("\x00", 2<<20)
 	var many []member
 	for i := range 60 {
@@ -331,7 +332,7 @@ func TestDecompressionBombsAreRefused(t *testing.T) {
 		"entries": tarball(many...), "directories": tarball(deep), "hard links": tarball(links...), "entries of a zip": zipOf(many...),
 	} {
 		_, err := entriesIn(data, scrolls.Attrs{}, small)
-		var hostile *HostileError
+		var hostile *archives.HostileError
 		if !errors.As(err, &hostile) || !strings.Contains(err.Error(), "more than") {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -371,7 +372,7 @@ func TestReadingAnArchiveCanBeStopped(t *testing.T) {
 	} {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		w, err := Archive{ReaderAt: bytes.NewReader(data), Size: int64(len(data)), From: "it"}.Open(ctx, 1<<30)
+		w, err := archives.Archive{ReaderAt: bytes.NewReader(data), Size: int64(len(data)), From: "it"}.Open(ctx, 1<<30)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -393,7 +394,7 @@ func TestAHugeSparseFileIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Write(make([]byte, 4096))
-	if _, err := entriesIn(b.Bytes(), scrolls.Attrs{}, DefaultBounds); err == nil || !strings.Contains(err.Error(), "ends too early") {
+	if _, err := entriesIn(b.Bytes(), scrolls.Attrs{}, archives.DefaultBounds); err == nil || !strings.Contains(err.Error(), "ends too early") {
 		t.Errorf("a giant without its bytes: %v", err)
 	}
 }
@@ -422,7 +423,7 @@ func TestBrokenArchivesAreErrors(t *testing.T) {
 		"cut": {whole[:len(whole)/2], "ends too early"}, "torn": {torn, "checksum"}, "no members": {tarball(), "nothing of it"},
 		"zip cut": {zipOf(member{name: "f", content: "x"})[:30], "unpack it"}, "xz window": {huge, "of memory"}, "encrypted": {encrypted, "encrypted"},
 	} {
-		if _, err := entriesIn(c.data, scrolls.Attrs{}, DefaultBounds); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, err := entriesIn(c.data, scrolls.Attrs{}, archives.DefaultBounds); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v, not %q", what, err, c.says)
 		}
 	}
@@ -444,24 +445,24 @@ func TestATarWithoutAnEndMarkerCountsAsTruncated(t *testing.T) {
 		const end = 1024
 		open := whole[:len(whole)-end]
 		for _, marked := range [][]byte{whole, whole[:len(whole)-end/2], append(bytes.Clone(whole), make([]byte, 8192)...)} {
-			if _, err := entriesIn(marked, scrolls.Attrs{}, DefaultBounds); err != nil {
+			if _, err := entriesIn(marked, scrolls.Attrs{}, archives.DefaultBounds); err != nil {
 				t.Errorf("%s, whole: %v", what, err)
 			}
 		}
-		if _, err := entriesIn(open, scrolls.Attrs{}, DefaultBounds); !errors.Is(err, ErrUnmarked) {
+		if _, err := entriesIn(open, scrolls.Attrs{}, archives.DefaultBounds); !errors.Is(err, archives.ErrUnmarked) {
 			t.Errorf("%s, without its end: %v", what, err)
 		}
-		if _, err := entriesIn(open, scrolls.Attrs{"sha256": host.FileNode(open).Hash}, DefaultBounds); err != nil {
+		if _, err := entriesIn(open, scrolls.Attrs{"sha256": host.FileNode(open).Hash}, archives.DefaultBounds); err != nil {
 			t.Errorf("%s, without its end and with a checksum: %v", what, err)
 		}
-		if _, err := entriesIn(squeezed(open, "gz"), scrolls.Attrs{}, DefaultBounds); err != nil {
+		if _, err := entriesIn(squeezed(open, "gz"), scrolls.Attrs{}, archives.DefaultBounds); err != nil {
 			t.Errorf("%s, without its end in a gzip that has one: %v", what, err)
 		}
 	}
 }
 
-// SuiteArchives are the archives of the conformance suite.
-var SuiteArchives = [][]byte{
+// suiteArchives are the archives of the conformance suite.
+var suiteArchives = [][]byte{
 	tarball(member{name: "it", content: "new\n", mode: 0o600}, member{name: "dir/", mode: 0o700}, member{name: "dir/sub/x", content: "x"},
 		member{name: "ln", typ: tar.TypeSymlink, target: "dir/sub"}),
 	squeezed(tarball(member{name: "dir/", mode: 0o750}, member{name: "dir/it", content: strings.Repeat("large ", 20000)},

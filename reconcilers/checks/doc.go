@@ -9,5 +9,5 @@
 // run even if golem died, and after a reboot. reboot.go and inhibitors.go support --reboot.
 //
 // Every attempt of a check has a timeout, and no message shows the password in a URL. The main tests of the rollback are
-// apply/confirm_test.go and e2e/runs/confirm_test.go.
+// apply/internal/enginetest/confirm_test.go and e2e/runs/confirm_test.go.
 package checks

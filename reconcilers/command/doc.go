@@ -29,5 +29,5 @@
 //
 // # Tests
 //
-// law_test.go applies, undoes and interrupts random commands. e2e/capture/command_test.go tests them through the binary.
+// internal/enginetest/law_test.go applies, undoes and interrupts random commands. e2e/capture/command_test.go tests them through the binary.
 package command

@@ -1,4 +1,4 @@
-package packages
+package packages_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
@@ -18,7 +19,7 @@ import (
 func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		ToolState:  []string{"/var/lib/dpkg", "/var/lib/apt"},
-		Reconciler: Reconciler{},
+		Reconciler: packages.Reconciler{},
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"apt": samplePackage},
 		Host:       bootApt,
 		InMemory:   true,

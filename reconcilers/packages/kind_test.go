@@ -1,8 +1,9 @@
-package packages
+package packages_test
 
 import (
 	"testing"
 
+	"golem/reconcilers/packages"
 	"golem/scrolls"
 )
 
@@ -13,7 +14,7 @@ func TestInvalidPackageNamesAreRejected(t *testing.T) {
 		"nginx=1.2": "Version in the name", "nginx/stable": "Release in the name", "nginx:": "Not an architecture", "nginx:amd64:x": "Not an architecture",
 		"nginx:any": "Not an architecture of its own",
 	} {
-		problems := Kind.Check(scrolls.Attrs{"name": name})
+		problems := packages.Kind.Check(scrolls.Attrs{"name": name})
 		got := ""
 		if len(problems) > 0 {
 			got = problems[0].Summary

@@ -35,5 +35,5 @@
 //
 // # Tests
 //
-// law_compose_test.go and law_test.go have the property tests of whole turns.
+// In internal/enginetest, law_compose_test.go and law_test.go have the property tests of whole turns.
 package paths

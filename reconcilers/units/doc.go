@@ -27,5 +27,5 @@
 //   - Removing a glyph from the scroll starts nothing. Only a rollback starts a unit again.
 //   - A unit stops before systemd rereads its files, and starts after that.
 //
-// crash_test.go undoes a step from every point at which golem can crash, and law_test.go applies random scrolls.
+// crash_test.go undoes a step from every point at which golem can crash, and internal/enginetest/law_test.go applies random scrolls.
 package units

@@ -96,13 +96,13 @@ func (c *planCache) update(ctx context.Context, scroll *scrolls.Scroll, report *
 	case c.entry != nil:
 		c.store(scroll, report.Plan)
 	case !c.canReplan || c.env.Job != nil:
-	case report.Plan.Traced() && hasOnlyTracedBlocks(scroll) && len(scroll.Glyphs()) >= minGlyphsToReplan:
+	case report.Plan.Traced() && hasOnlyTracedBlocks(scroll) && len(scroll.Glyphs()) >= MinGlyphsToReplan:
 		c.replan(ctx)
 	}
 }
 
-// minGlyphsToReplan is the smallest scroll for which planning again after an apply, to fill the cache, pays off.
-var minGlyphsToReplan = 100
+// MinGlyphsToReplan is the smallest scroll for which planning again after an apply, to fill the cache, pays off. Tests lower it.
+var MinGlyphsToReplan = 100
 
 // replan computes the plan that the next run would make, and caches it if it is empty (ADR 0061). It reopens the host
 // and reloads the scroll, so that the trace covers every input.

@@ -17,17 +17,17 @@ const pruneInterval = 24 * time.Hour
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {
-		err = pruneIfDue(journal, *settings.Retention, command.Now())
+		err = PruneIfDue(journal, *settings.Retention, command.Now())
 	}
 	if err != nil {
 		env.UI.PrintError(fmt.Errorf("drop old history: %w", err))
 	}
 }
 
-// pruneIfDue prunes old history at most once a day, and not while a run is unfinished. Automatic pruning starts by
+// PruneIfDue prunes old history at most once a day, and not while a run is unfinished. Automatic pruning starts by
 // itself only for a new journal, meaning one with exactly one revision. An older journal keeps its history until the
 // user has run golem state prune once.
-func pruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) error {
+func PruneIfDue(journal *state.Journal, r scrolls.Retention, now time.Time) error {
 	last, err := state.PrunedAtRow.Text(journal)
 	if err != nil {
 		return err

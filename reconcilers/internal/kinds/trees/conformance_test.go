@@ -37,8 +37,8 @@ func sampleContents(t *rapid.T) scrolls.Attrs {
 	return contentsOf(a)
 }
 
-// NetRaw is the capability cap_net_raw=p, as the kernel stores it.
-const NetRaw = "\x00\x00\x00\x02\x00\x20\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
+// netRaw is the capability cap_net_raw=p, as the kernel stores it.
+const netRaw = "\x00\x00\x00\x02\x00\x20\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 
 // drawContents makes a directory with a path of each type, and a file outside it that two of them lead to.
 func drawContents(b *suite.Bench) func() string {
@@ -53,7 +53,7 @@ func drawContents(b *suite.Bench) func() string {
 		if os.Geteuid() == 0 {
 			b.Must(os.Chown(b.Root+name, rapid.SampledFrom([]int{0, 1001, 4711}).Draw(b.T, "owner"), 7))
 			if rapid.Bool().Draw(b.T, "capability") {
-				b.Must(unix.Setxattr(b.Root+name, capabilityAttr, []byte(NetRaw), 0))
+				b.Must(unix.Setxattr(b.Root+name, capabilityAttr, []byte(netRaw), 0))
 			}
 		}
 		if rapid.Bool().Draw(b.T, "ACL") {

@@ -6,5 +6,5 @@
 // messages (text.go). Older records lack this information, so their answers are less precise.
 //
 // The package only reads, and only through the World and its Host. catalog.go caches the lists of dpkg and ucf until
-// they change. The tests are packaged_test.go and law_twin_test.go in package paths.
+// they change. The tests are packaged_test.go and law_twin_test.go in paths/internal/enginetest.
 package original

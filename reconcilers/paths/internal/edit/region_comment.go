@@ -15,9 +15,9 @@ var commentNames = map[string]string{
 	".emacs": ";", ".gvimrc": `"`, ".exrc": `"`, "named.conf": "//",
 }
 
-// commentTypes maps file extensions to their comment syntax, or to "" for formats without comments. All other files use
+// CommentTypes maps file extensions to their comment syntax, or to "" for formats without comments. All other files use
 // "#", like nearly everything in /etc.
-var commentTypes = map[string]string{
+var CommentTypes = map[string]string{
 	"json": "", "csv": "", "tsv": "",
 	"jsonc": "//", "json5": "//", "js": "//", "mjs": "//", "cjs": "//", "ts": "//", "jsx": "//", "tsx": "//",
 	"c": "//", "h": "//", "cc": "//", "cpp": "//", "hpp": "//", "cs": "//", "go": "//", "rs": "//", "java": "//",
@@ -38,7 +38,7 @@ func commentStyle(p string) string {
 	if style, ok := commentNames[name]; ok {
 		return style
 	}
-	if style, ok := commentTypes[strings.TrimPrefix(path.Ext(name), ".")]; ok {
+	if style, ok := CommentTypes[strings.TrimPrefix(path.Ext(name), ".")]; ok {
 		return style
 	}
 	return "#"

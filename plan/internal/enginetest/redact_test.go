@@ -1,0 +1,101 @@
+package enginetest
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"golem/plan"
+	"golem/state"
+)
+
+const (
+	password       = "hunter2-secret"
+	secretContent  = `content = sensitive("` + password + `")`
+	secretLine     = `line = sensitive("` + password + `")`
+	quotesPassword = "it is " + password
+)
+
+// hides fails if a text has the password, or lacks the words around it.
+func hides(t *testing.T, what, text string) {
+	t.Helper()
+	if strings.Contains(text, "hunter2") || !strings.Contains(text, "it is ") {
+		t.Errorf("%s is\n%s", what, text)
+	}
+}
+
+func TestASecretStaysHiddenAfterItLeftTheScroll(t *testing.T) {
+	h := newTree(t)
+	h.apply(block("file", "/x", secretContent))
+	p := h.plan(file("/y", quotesPassword))
+	hides(t, "the plan", printed(t, plan.Style{Verbose: true}, p.Text))
+	hides(t, "a message", p.Redact(quotesPassword))
+	p.Lack(map[string]error{"a": errors.New(quotesPassword)})
+	hides(t, "the reason of an unplanned leaf", p.Unplanned[0].Reason)
+}
+
+func TestNoViewOfTheJournalShowsASecret(t *testing.T) {
+	h := newTree(t)
+	scroll := block("file", "/x", secretContent) + file("/y", quotesPassword)
+	h.apply(file("/y", "1"))
+	h.apply(scroll)
+	h.write("/x", "edited "+password)
+	h.apply(scroll)
+
+	export, err := plan.MakeExport(h.read())
+	h.must(err)
+	var text strings.Builder
+	h.must(plan.WriteJSON(&text, export))
+	hides(t, "the export", text.String())
+	if len(export.Kept) != 1 || !export.Kept[0].Sensitive || export.Kept[0].Size != 0 || export.Kept[0].SHA256 != "" {
+		t.Errorf("the backup of a secret file is %+v", export.Kept)
+	}
+
+	key, err := plan.ShowKey(h.snapshot(), "file:/y")
+	h.must(err)
+	hides(t, "a key", printed(t, plan.Style{}, key.Text))
+
+	old := h.revision(1, scroll) // an older golem journaled failures as they were
+	old.Leaves = []state.LeafOutcome{{Outcome: "rolled_back", Failures: []string{quotesPassword}}}
+	hides(t, "a failure in the list", plan.Revisions([]*state.Revision{old}, nil)[0].Leaves[0].Failures[0])
+	hides(t, "a revision", printed(t, plan.Style{}, plan.ShowRevision(old, nil, nil).Text))
+}
+
+func TestSensitiveDataIsHiddenInThePlanAndInMessages(t *testing.T) {
+	h := newTree(t)
+	h.write("/d", password)
+	p := h.plan("data \"file\" \"d\" {\npath = \"/d\"\nsensitive = true\n}\n" + file("/y", "it is public"))
+	hides(t, "a message", p.Redact(quotesPassword))
+	var text strings.Builder
+	h.must(errors.Join(p.JSON(&text), p.Text(plan.NewPrinter(&text, plan.Style{}))))
+	hides(t, "the plan", text.String())
+}
+
+func TestAPlanWarnsOfASecretThatEveryUserCanRead(t *testing.T) {
+	line := block("line", "l", `path = "/x"`, `match = "^pw"`, secretLine)
+	closed, open := block("file", "/x", secretContent, `mode = "0600"`), block("file", "/x", secretContent, `mode = "0644"`)
+	run := block("command", "c", `run = ["put", "/c", sensitive("`+password+`")]`)
+	for _, c := range []struct{ rule, was, is, want string }{
+		{"an open file", "", open, "content"},
+		{"a closed file", "", closed, ""},
+		{"a file that is opened later", closed, open, "content"},
+		{"a file that does not change", open, open, ""},
+		{"an open file without a secret", "", file("/x", "1", `mode = "0644"`), ""},
+		{"an open file in a closed directory", "", block("directory", "/d", `mode = "0700"`) + strings.Replace(open, "/x", "/d/x", 1), ""},
+		{"a line in an open file", "", file("/x", "1\n", `mode = "0644"`) + line, "line"},
+		{"a line whose file is opened", file("/x", "1\n", `mode = "0600"`) + line, file("/x", "1\n", `mode = "0644"`) + line, "line"},
+		{"the arguments of a command", "", run, "run"},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			h := newBootedTree(t)
+			h.apply(c.was)
+			p := h.plan(c.is)
+			var arguments []string
+			for _, w := range p.Warnings {
+				arguments = append(arguments, w.Argument)
+				says(t, printed(t, plan.Style{}, p.Text), "Warnings "+w.Key+` "`+w.Argument+`" is sensitive, but every user`)
+			}
+			equal(t, "the arguments with a warning", strings.Join(arguments, " "), c.want)
+		})
+	}
+}
