@@ -27,7 +27,7 @@ const (
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
 	Debian12To13 Job = "debian12to13" // hosts that are upgraded to the next release
 	Failures     Job = "failures"     // every module and twenty servers after a failed run and after a destroy
-	Large        Job = "large"        // gigabytes and thousands of runs, on an idle machine
+	Large        Job = "large"        // gigabytes, thousands of runs and swap space, on an idle machine
 )
 
 // hosts is make test-hosts, which every other job implies. It leaves out the tests that passed make test without a skip.
