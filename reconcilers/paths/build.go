@@ -200,7 +200,7 @@ func (t *turn) putAll(content []byte) error {
 		r.puts = append(r.puts, put)
 	}
 	r.all = host.FileNode(slices.Clip(content))
-	return nil
+	return t.checkRanges(content)
 }
 
 // toPut returns the glyph with which to reapply an edit. The edit keeps its previous formatting, like its quotes, unless

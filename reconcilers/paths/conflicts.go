@@ -25,7 +25,7 @@ func conflicts(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []po
 		}
 		o := on[spot.Resource]
 		if o == nil {
-			o = &fileEdits{puts: map[string]int{}, takes: map[string]int{}, marks: map[string]int{}}
+			o = &fileEdits{puts: map[string][]int{}, takes: map[string][]int{}, marks: map[string][]int{}}
 			on[spot.Resource] = o
 		}
 		if other, p := o.with(g); other != nil {
@@ -37,14 +37,14 @@ func conflicts(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []po
 }
 
 // A fileEdits indexes the lines that the edits of one file add and remove. Each map leads from a line's text to the
-// position, in the glyphs slice, of the first glyph with that line. This avoids comparing all pairs of edits, of which
+// positions, in the glyphs slice, of the glyphs with that line. This avoids comparing all pairs of edits, of which
 // a file may have thousands.
 type fileEdits struct {
 	glyphs  []*scrolls.Glyph
-	puts    map[string]int // added lines
-	takes   map[string]int
+	puts    map[string][]int // added lines
+	takes   map[string][]int
 	matches []removal
-	marks   map[string]int // the marker lines of regions
+	marks   map[string][]int // the marker lines of regions
 }
 
 // A removal is a glyph that removes every line that matches.
@@ -56,7 +56,8 @@ type removal struct {
 var (
 	conflictOverLine = scrolls.Problem{
 		Summary: "Two glyphs at odds",
-		Detail:  "Both are about one file on this host: one puts a line there that the other takes out. Remove one of the two.",
+		Detail: "Both are about one file on this host: one puts a line there that the other takes out. Remove one of the two, " +
+			"or confine each to its own section with after and before.",
 	}
 	conflictOverMarkers = scrolls.Problem{
 		Summary: "Two blocks with the same markers",
@@ -67,24 +68,25 @@ var (
 // with returns the first glyph that g conflicts with; nil for none.
 func (o *fileEdits) with(g *scrolls.Glyph) (*scrolls.Glyph, scrolls.Problem) {
 	line, block := len(o.glyphs), len(o.glyphs)
-	first := func(in map[string]int, text string, at *int) {
-		if i, ok := in[text]; ok {
-			*at = min(*at, i)
+	first := func(in map[string][]int, text string, at *int) {
+		i := slices.IndexFunc(in[text], func(other int) bool { return !haveOwnRanges(o.glyphs[other], g) })
+		if i >= 0 {
+			*at = min(*at, in[text][i])
 		}
 	}
 	for _, text := range addedLines(g) {
 		first(o.takes, text, &line)
 		for _, d := range o.matches {
-			if d.at < line && d.re.MatchString(text) {
+			if d.at < line && d.re.MatchString(text) && !haveOwnRanges(o.glyphs[d.at], g) {
 				line = d.at
 			}
 		}
 	}
 	text, re := removedLines(g)
 	if re != nil {
-		for put, at := range o.puts {
-			if at < line && re.MatchString(put) {
-				line = at
+		for put := range o.puts {
+			if re.MatchString(put) {
+				first(o.puts, put, &line)
 			}
 		}
 	} else if text != "" {
@@ -106,11 +108,7 @@ func (o *fileEdits) with(g *scrolls.Glyph) (*scrolls.Glyph, scrolls.Problem) {
 func (o *fileEdits) add(g *scrolls.Glyph) {
 	at := len(o.glyphs)
 	o.glyphs = append(o.glyphs, g)
-	index := func(in map[string]int, text string) {
-		if _, ok := in[text]; !ok {
-			in[text] = at
-		}
-	}
+	index := func(in map[string][]int, text string) { in[text] = append(in[text], at) }
 	for _, text := range addedLines(g) {
 		index(o.puts, text)
 	}

@@ -12,6 +12,12 @@ import (
 // of "after" and the next match of "before". Identical lines elsewhere are ignored.
 func (p placement) isBetween() bool { return p.hasBefore && p.hasAfter }
 
+// RangeStart returns a line's "after" pattern, and reports whether the line is confined to a range that begins there.
+func RangeStart(a scrolls.Attrs) (pattern string, isConfined bool) {
+	p := placementOf(a)
+	return p.after, p.isBetween()
+}
+
 // soleAnchor returns the name and value of the "before" or "after" argument if exactly one is set, and else empty strings.
 func (p placement) soleAnchor() (attr, pattern string) {
 	switch {
