@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
@@ -59,7 +60,7 @@ func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, nam
 	case !w.Applying:
 		return w.Host.PlaceholderID(n.sort, name), nil
 	}
-	return freeID(w, all, n.file, g)
+	return n.freeID(w, all, g)
 }
 
 // homeOwners returns the uids and gids of the directories in /home and next to the glyph's home, except that home itself.
@@ -87,15 +88,39 @@ func homeOwners(w *port.World, g *scrolls.Glyph) (map[int]bool, error) {
 	return owners, nil
 }
 
-// freeID returns a number that no user, group or home has. Like useradd, it picks the number after the highest in the
-// given file, or the highest free number for a system account.
-func freeID(w *port.World, all passwd.Lines, of string, g *scrolls.Glyph) (int, error) {
+// limits returns the lowest and the highest number that login.defs(5) allows for a glyph's new account.
+func (n numbering) limits(w *port.World, g *scrolls.Glyph) (low, high int) {
 	number := func(name string, otherwise int) int {
-		if n, err := strconv.Atoi(setting(w, "/etc/login.defs", name, "")); err == nil {
-			return n
+		if value, err := strconv.Atoi(setting(w, "/etc/login.defs", name, "")); err == nil {
+			return value
 		}
 		return otherwise
 	}
+	id := strings.ToUpper(n.attr) // UID or GID
+	if accountArgumentsOf(g.Attrs).system {
+		return number("SYS_"+id+"_MIN", 101), number("SYS_"+id+"_MAX", 999)
+	}
+	return number(id+"_MIN", 1000), number(id+"_MAX", 60000)
+}
+
+// ownGroupID returns the gid for the group of a new user. That is the user's uid, unless another group has that number, or
+// golem chose the uid and login.defs does not allow it as a gid.
+func ownGroupID(w *port.World, all passwd.Lines, g *scrolls.Glyph, name string, uid int) (int, error) {
+	low, high := gids.limits(w, g)
+	_, isDeclared := numberAttr(g.Attrs, uids.attr)
+	isAllowed := isDeclared || (uid >= low && uid <= high)
+	if !isAllowed || all.NameOf(gids.file, uid) != "" {
+		return gids.freeID(w, all, g)
+	}
+	if other := w.Host.NSSName(gids.database, uid); other != "" && other != name {
+		return gids.freeID(w, all, g)
+	}
+	return uid, nil
+}
+
+// freeID returns a number that no user, group or home has, neither here nor in a network service like LDAP. Like useradd and
+// groupadd, it picks the number after the highest in the account's file, or the highest free number for a system account.
+func (n numbering) freeID(w *port.World, all passwd.Lines, g *scrolls.Glyph) (int, error) {
 	taken, err := homeOwners(w, g)
 	if err != nil {
 		return 0, err
@@ -105,24 +130,26 @@ func freeID(w *port.World, all passwd.Lines, of string, g *scrolls.Glyph) (int, 
 			taken[passwd.Number(line, passwd.PasswdUID)] = true
 		}
 	}
-	low, high := number("UID_MIN", 1000), number("UID_MAX", 60000)
+	isFree := func(id int) bool {
+		return !taken[id] && w.Host.NSSName(uids.database, id) == "" && w.Host.NSSName(gids.database, id) == ""
+	}
+	low, high := n.limits(w, g)
 	if accountArgumentsOf(g.Attrs).system {
-		low, high = number("SYS_UID_MIN", 101), number("SYS_UID_MAX", 999)
 		for id := high; id >= low; id-- {
-			if !taken[id] && w.Host.NSSName("passwd", id) == "" {
+			if isFree(id) {
 				return id, nil
 			}
 		}
 		return 0, fmt.Errorf("find a free number: all from %d to %d are taken", low, high)
 	}
 	next := low
-	for _, line := range all[of] {
+	for _, line := range all[n.file] {
 		if id := passwd.Number(line, passwd.PasswdUID); id >= next && id < high {
 			next = id + 1
 		}
 	}
 	for range high - low + 1 {
-		if !taken[next] && w.Host.NSSName("passwd", next) == "" {
+		if isFree(next) {
 			return next, nil
 		}
 		if next++; next > high {

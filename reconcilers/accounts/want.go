@@ -186,11 +186,8 @@ func (t *turn) primaryGroup(all passwd.Lines, uid, lastGID int) (gid int, group 
 	if lastGID >= 0 && all.NameOf(passwd.GroupFile, lastGID) == "" {
 		gid = lastGID
 	} else if uid >= 0 {
-		gid = uid
-		if all.NameOf(passwd.GroupFile, uid) != "" {
-			if gid, err = freeID(t.w, all, passwd.GroupFile, t.v.Glyph); err != nil {
-				return 0, "", err
-			}
+		if gid, err = ownGroupID(t.w, all, t.v.Glyph, name, uid); err != nil {
+			return 0, "", err
 		}
 	}
 	t.to.OwnGroup = fmt.Sprintf("%s:x:%d:", name, gid)
