@@ -58,6 +58,8 @@ type report struct {
 	Units []string `json:"units,omitempty"`
 	// HookPeriods are the times in which apt's hooks ran.
 	HookPeriods []period `json:"hook_periods,omitempty"`
+	// TooLong is true if the real report did not fit into one message. No list is set then.
+	TooLong bool `json:"too_long,omitempty"`
 }
 
 // A cage is the sandbox in which one command runs, with its own mount and PID namespaces. It implements host.Cage.
@@ -205,6 +207,9 @@ func upperDir(scratch string, i int) string { return filepath.Join(scratch, fmt.
 // maxMessage is the size limit of a message between golem and the init process.
 const maxMessage = 128 << 10
 
+// maxErrorText is the size limit of the error in such a message.
+const maxErrorText = 1000
+
 // errEnded reports that the sandbox's init process has exited.
 var errEnded = errors.New("the process inside has ended")
 
@@ -232,14 +237,17 @@ func receive(sock int) (r report, fds []int, err error) {
 	if err == nil {
 		err = json.Unmarshal(buf[:n], &r)
 	}
+	if r.TooLong {
+		err = longReportError{}
+	}
 	return r, fds, err
 }
 
 // send writes one report to the socket, with the given file descriptors.
 func send(sock int, r report, fds ...int) error {
-	for len(host.Encode(r)) > maxMessage { // truncate the lists, keeping their beginning
-		r.Ended, r.Units, r.Closed = r.Ended[:len(r.Ended)/2], r.Units[:len(r.Units)/2], r.Closed[:len(r.Closed)/2]
-		r.Err = r.Err[:min(len(r.Err), 1000)]
+	r.Err = r.Err[:min(len(r.Err), maxErrorText)]
+	if len(host.Encode(r)) > maxMessage {
+		r = report{TooLong: true} // with only a part of the lists, golem would apply only a part of what the command did
 	}
 	var rights []byte
 	if len(fds) > 0 {
@@ -247,6 +255,19 @@ func send(sock int, r report, fds ...int) error {
 	}
 	return unix.Sendmsg(sock, host.Encode(r), rights, nil, 0)
 }
+
+// A longReportError reports that the init process had more to say than fits into a message.
+type longReportError struct{}
+
+func (longReportError) Error() string {
+	return fmt.Sprintf("record the command: its systemctl calls, processes and mounts take more than %d KiB; nothing was changed", maxMessage>>10)
+}
+
+// Retryable returns false: the command would make the same calls again.
+func (longReportError) Retryable() bool { return false }
+
+// Hint names the two ways around the limit.
+func (longReportError) Hint() string { return "divide it into several commands, or " + liveHint }
 
 // An UnavailableError reports that the sandbox for a captured command cannot be set up on this host.
 type UnavailableError struct{ Why string }

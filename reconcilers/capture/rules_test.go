@@ -54,6 +54,8 @@ func misbehave(do, a, b string) {
 		if c, err = net.Dial("unix", a); err == nil {
 			err = c.Close()
 		}
+	case "start": // as the systemctl shim notes a call
+		err = logCall("start", strings.Repeat("x", 200)+".service")
 	case "immutable":
 		err = setFlag(a, 0x10)
 	case "nocow": // an empty file or a directory keeps no copies (btrfs)
