@@ -28,14 +28,33 @@ const (
 	isMonitor      = "a monitor check watches a real host"
 )
 
-// unsupportedKinds has the reason for each kind that a container cannot hold.
-var unsupportedKinds = map[string]string{
-	"sysctl": needsKernel, "kernel_module": needsKernel, "mount": needsKernel, "swap": needsKernel, "fstab": needsKernel,
-	"container": needsEngine, "network": needsEngine, "compose": needsEngine,
+// A treatment says how a test handles the glyphs of one kind. The zero value applies them as on a real host.
+type treatment struct {
+	skipReason string // set if a container cannot hold the kind
+	isServer   bool   // it runs containers, on which later glyphs and checks may depend
+	isClient   bool   // it runs a program that may talk to a container
 }
 
-// clientKinds run a program that may talk to a container.
-var clientKinds = []string{"command", "process", "database", "database_user"}
+// treatments has every kind. A test fails for a new kind until somebody has decided whether a container can hold it.
+var treatments = map[string]treatment{
+	"access": {}, "apt": {}, "archive": {}, "dataset": {}, "debconf": {}, "directory": {}, "entry": {}, "file": {}, "git": {}, "group": {},
+	"hostname": {}, "line": {}, "link": {}, "locale": {}, "region": {}, "repository": {}, "service": {}, "user": {},
+
+	"command":       {isClient: true},
+	"database":      {isClient: true},
+	"database_user": {isClient: true},
+	"process":       {isClient: true},
+
+	"compose":   {skipReason: needsEngine, isServer: true},
+	"container": {skipReason: needsEngine, isServer: true},
+	"network":   {skipReason: needsEngine},
+
+	"fstab":         {skipReason: needsKernel},
+	"kernel_module": {skipReason: needsKernel},
+	"mount":         {skipReason: needsKernel},
+	"swap":          {skipReason: needsKernel},
+	"sysctl":        {skipReason: needsKernel},
+}
 
 // kernelFiles configure the kernel, the disks or the boot. In a container they never take effect, or they stall the boot.
 var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl|modules-load|modprobe)\.d/.*|default/grub(\.d/.*)?)$`)
@@ -77,12 +96,13 @@ func (s *skipper) record(name, reason string) bool {
 }
 
 func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
-	if g.Kind == "container" || g.Kind == "compose" {
+	kind := treatments[g.Kind]
+	if kind.isServer {
 		s.incomplete[leaf.Path], s.lacksServer = true, true
 	}
 	switch {
-	case unsupportedKinds[g.Kind] != "":
-		return unsupportedKinds[g.Kind]
+	case kind.skipReason != "":
+		return kind.skipReason
 	case kernelFiles().MatchString(text(g, "path")):
 		return needsKernel
 	case text(g, "path") == "/etc/machine-id":
@@ -91,7 +111,7 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return needsMachine
 	case slices.ContainsFunc(s.keys, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")}.Matches):
 		return needsTrigger
-	case s.incomplete[leaf.Path] && slices.Contains(clientKinds, g.Kind):
+	case s.incomplete[leaf.Path] && kind.isClient:
 		return needsContainer
 	}
 	return ""

@@ -1,7 +1,6 @@
 package testcmd
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -63,9 +62,17 @@ scroll "other" {
 }
 
 func TestTheSkippedKindsExist(t *testing.T) {
-	for _, name := range slices.AppendSeq(slices.Clone(clientKinds), maps.Keys(unsupportedKinds)) {
-		if !slices.ContainsFunc(reconcilers.Kinds(), func(k scrolls.Kind) bool { return k.Name == name }) {
+	for name := range treatments {
+		if reconcilers.KindOf(name) == nil {
 			t.Errorf("there is no kind %s", name)
+		}
+	}
+}
+
+func TestEachKindHasADecisionWhetherAContainerHoldsIt(t *testing.T) {
+	for _, kind := range reconcilers.Kinds() {
+		if _, isDecided := treatments[kind.Name]; !isDecided {
+			t.Errorf("golem test does not know whether a container can hold the kind %s: add it to treatments in skip.go", kind.Name)
 		}
 	}
 }
