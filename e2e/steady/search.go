@@ -35,9 +35,7 @@ func init() {
 	set("rapid.seed", strconv.FormatUint(seed+1, 10)) // rapid takes 0 for no seed
 	// Saved cases are committed, so only a search saves one. Any other failure repeats by itself.
 	set("rapid.nofailfile", strconv.FormatBool(!Search.Runs()))
-	if Soak.Runs() || Search.Runs() {
-		debug.SetGCPercent(400) // a law's cases are small, and take a sixth longer without it
-	}
+	debug.SetGCPercent(400) // a law's cases are small, and take a sixth longer without it
 }
 
 func set(name, value string) {
@@ -53,7 +51,26 @@ func Rand(t testing.TB, n uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, n^nameHash(t)))
 }
 
-// Tries returns how many cases such a law draws: few, and more in each round of a search.
+// drawsAll is false only in a plain make test.
+var drawsAll = must(drawsAllIn(os.Getenv("GOLEM_LAWS"), running))
+
+func drawsAllIn(laws string, jobs map[Job]bool) (bool, error) {
+	if laws != "" && laws != "full" {
+		return false, fmt.Errorf("read GOLEM_LAWS: %q is not \"full\"", laws)
+	}
+	return laws == "full" || jobs[hosts], nil // every other job implies hosts
+}
+
+// Draws returns how many of its cases an expensive law draws. make test takes a third, rounded up. CI takes all, by
+// GOLEM_LAWS=full, and so does every other job.
+func Draws(all int) int {
+	if drawsAll {
+		return all
+	}
+	return (all + 2) / 3
+}
+
+// Tries returns how many cases a law without rapid draws: few, and more in each round of a search.
 func Tries(few, more int) int { return Pick(Search, few, more) }
 
 // Cases sets how many cases rapid draws from here on: few, more in each round of a search, or what -rapid.checks asks

@@ -350,7 +350,7 @@ func failLaw(t *rapid.T, seen map[string]int) {
 	}()
 	hitAnUndo := slices.ContainsFunc(c.troubles, func(tr *trouble) bool { return tr.backHits > 0 })
 	showsMore := hitAnUndo || slices.ContainsFunc(toMeet, news)
-	if seen["whole"] >= steady.Tries(3, 100) && !showsMore {
+	if seen["whole"] >= steady.Tries(steady.Draws(3), 100) && !showsMore {
 		return // these hosts are drawn only for what none has shown yet
 	}
 	saw["whole"] = 1

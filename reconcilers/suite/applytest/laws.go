@@ -15,8 +15,8 @@ func HowMuch(little, much int) int { return steady.Pick(steady.Soak, little, muc
 // searchHosts is the number of hosts that a property test tries in each round of "make search".
 const searchHosts = 25
 
-// TryLaw runs a property test on its saved cases and on the given number of random hosts. "make search" and
-// -rapid.checks override that number.
+// TryLaw runs a property test on its saved cases and on the given number of random hosts. A plain "make test" takes
+// fewer (steady.Draws); "make search" and -rapid.checks override the number.
 func TryLaw(t *testing.T, hosts int, law func(t *rapid.T)) {
 	t.Helper()
 	TryLawUntil(t, hosts, func() bool { return true }, law)
@@ -31,7 +31,7 @@ func TryLawUntil(t *testing.T, hosts int, enough func() bool, law func(t *rapid.
 		rapid.Check(t, law)
 		return
 	}
-	saved, hosts := steady.SavedCases(t), steady.Tries(hosts, searchHosts)
+	saved, hosts := steady.SavedCases(t), steady.Tries(steady.Draws(hosts), searchHosts)
 	tried, failed := 0, false
 	rapid.Check(t, func(t *rapid.T) {
 		isSaved := saved > 0
