@@ -17,7 +17,7 @@ VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=all=-dwarf=false)
 # The compiler and the linker are faster with fewer garbage collections. Tests must not inherit that setting.
-ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
+ROOMY := -toolexec="env GOGC=800 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
 .PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
@@ -30,6 +30,7 @@ Variables of make:
 
 Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_HOSTS=1             go test also runs the tests of make test-hosts
+  GOLEM_LAWS=full           make test draws all cases of the expensive laws, as CI does
   GOLEM_SOAK=1              go test also runs the tests of make soak
   GOLEM_RELEASE=PART        go test also runs that part of make release-test
   GOLEM_BINARY=PATH         go test runs this golem in e2e, and builds none
@@ -87,7 +88,9 @@ tools: ## install the programs that the tests on booted hosts need
 
 # RUNNER is go test with a short report, on one built golem. What vet finds, lint finds, too.
 RUNNER := GOLEM_BINARY="$(CURDIR)/bin/golem" $(GO) run ./e2e/internal/runner
-QUICK  := -vet=off -ldflags="$(STRIP)" $(ROOMY)
+# Packages that hold only tests compile a fifth faster without inlining.
+PLAIN  := $(if $(DEBUG),,$(foreach tests,golem/e2e/... golem/.../enginetest,-gcflags="$(tests)=-dwarf=false -l"))
+QUICK  := -vet=off -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 # The packages start in this order. The first room makes the Debian tree, and that of servers, while the quick packages compile and run.
 # The other long rooms come before the short ones.
 PKG    := ./e2e/databases ./apply/... ./commands/... ./plan/... ./reconcilers/... ./scrolls/... ./state/... \
@@ -121,7 +124,7 @@ RACY := ./apply/... ./commands/internal/fleet ./e2e/fleet ./reconcilers/internal
 race: export CGO_ENABLED := 1
 race: ## the tests of make test in RACY, under the race detector; needs a C compiler
 	$(GO) build -race -ldflags "$(LDFLAGS)" -o bin/golem-race .
-	@GOLEM_HOSTS= GOLEM_BINARY="$(CURDIR)/bin/golem-race" $(GO) run ./e2e/internal/runner -run '$(value RUN)' $(RACY) -- $(QUICK) -race -timeout 1h
+	@GOLEM_HOSTS= GOLEM_LAWS=full GOLEM_BINARY="$(CURDIR)/bin/golem-race" $(GO) run ./e2e/internal/runner -run '$(value RUN)' $(RACY) -- $(QUICK) -race -timeout 1h
 
 e2e: tools ## only what runs the built binary
 	GOLEM_HOSTS=1 $(GO) test -timeout 60m -v ./e2e/...

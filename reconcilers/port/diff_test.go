@@ -1,4 +1,4 @@
-package port
+package port_test
 
 import (
 	"strings"
@@ -7,6 +7,8 @@ import (
 	"pgregory.net/rapid"
 
 	_ "golem/e2e/steady" // the same cases at every run
+
+	"golem/reconcilers/port"
 )
 
 // TestApplyingAUnifiedDiffYieldsTheNewContent holds the shortened diff to the one of the whole contents.
@@ -15,8 +17,8 @@ func TestApplyingAUnifiedDiffYieldsTheNewContent(t *testing.T) {
 		lines := rapid.SliceOf(rapid.SampledFrom([]string{"a\n", "b\n", "c\n", "\n", "end"}))
 		old := strings.Join(lines.Draw(t, "old"), "")
 		next := strings.Join(lines.Draw(t, "next"), "")
-		context := rapid.IntRange(0, DiffContext).Draw(t, "context")
-		got := UnifiedWith(context, []byte(old), []byte(next))
+		context := rapid.IntRange(0, port.DiffContext).Draw(t, "context")
+		got := port.UnifiedWith(context, []byte(old), []byte(next))
 		if old == next {
 			if got != "" {
 				t.Fatalf("equal contents differ: %q", got)
@@ -85,7 +87,7 @@ func patch(t *rapid.T, old, diff string) string {
 
 func TestBytesTextFormatsSizesInDecimalUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 bytes", 1: "1 byte", 38: "38 bytes", 999: "999 bytes", 1000: "1 kB", 1234: "1.2 kB", 999_950: "1 MB", 300e6: "300 MB"} {
-		if got := BytesText(n); got != want {
+		if got := port.BytesText(n); got != want {
 			t.Errorf("%d is spelled %q, not %q", n, got, want)
 		}
 	}

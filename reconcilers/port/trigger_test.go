@@ -1,8 +1,9 @@
-package port
+package port_test
 
 import (
 	"testing"
 
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -31,7 +32,7 @@ func TestATriggerMatchesShortAndUnescapedKeys(t *testing.T) {
 		{"apt:libc6", "apt:libc6:i386", false},
 		{"command:a", "command:a.service", false},
 	} {
-		if got := (Trigger{On: []string{c.on}}).Matches(c.key); got != c.want {
+		if got := (port.Trigger{On: []string{c.on}}).Matches(c.key); got != c.want {
 			t.Errorf("%q matches %s: %v, want %v", c.on, c.key, got, c.want)
 		}
 	}

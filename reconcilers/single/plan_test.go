@@ -1,4 +1,4 @@
-package single
+package single_test
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/reconcilers/port"
+	"golem/reconcilers/single"
 )
 
 // busySettings cannot be removed while busy is true, and have an unknown text.
@@ -15,14 +16,14 @@ type busySettings struct {
 	unknown *port.Unknown
 }
 
-func (s busySettings) Want(ctx context.Context, w *port.World, v View[value]) (Target[value], error) {
+func (s busySettings) Want(ctx context.Context, w *port.World, v single.View[value]) (single.Target[value], error) {
 	target, err := s.settings.Want(ctx, w, v)
 	target.Unknown = s.unknown
 	return target, err
 }
 
-func (s busySettings) Undeclare(context.Context, *port.World, View[value]) (Target[value], error) {
-	return Target[value]{Effect: port.EffectDelete, Forget: *s.busy}, nil
+func (s busySettings) Undeclare(context.Context, *port.World, single.View[value]) (single.Target[value], error) {
+	return single.Target[value]{Effect: port.EffectDelete, Forget: *s.busy}, nil
 }
 
 func TestAnApplyDoesNotRemoveAResourceThatThePlanKept(t *testing.T) {

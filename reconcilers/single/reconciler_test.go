@@ -1,4 +1,4 @@
-package single
+package single_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/single"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -37,19 +38,19 @@ func (s settings) Look(_ context.Context, _ *port.World, name string) (value, er
 	return s[name], nil
 }
 
-func (settings) Want(_ context.Context, _ *port.World, v View[value]) (Target[value], error) {
-	target := Target[value]{To: v.Now, Effect: port.EffectWrite}
+func (settings) Want(_ context.Context, _ *port.World, v single.View[value]) (single.Target[value], error) {
+	target := single.Target[value]{To: v.Now, Effect: port.EffectWrite}
 	if target.To.Text = port.Str(v.Glyph.Attrs, "text"); target.To.Text == "needs a program" {
 		target.Missing = errMissing
 	}
 	return target, nil
 }
 
-func (settings) Undeclare(_ context.Context, _ *port.World, v View[value]) (Target[value], error) {
-	return Target[value]{To: v.Found, Effect: port.EffectRestore}, nil
+func (settings) Undeclare(_ context.Context, _ *port.World, v single.View[value]) (single.Target[value], error) {
+	return single.Target[value]{To: v.Found, Effect: port.EffectRestore}, nil
 }
 
-func (s settings) Enact(_ context.Context, _ *port.World, _ port.Store, c Change[value]) error {
+func (s settings) Enact(_ context.Context, _ *port.World, _ port.Store, c single.Change[value]) error {
 	if c.To.Text == "refused" {
 		return errors.New("the host refuses")
 	}
@@ -73,19 +74,19 @@ func setting(name, text string) *scrolls.Glyph {
 // A driver plays the engine for the setting "it".
 type driver struct {
 	*testing.T
-	Reconciler[value]
+	single.Reconciler[value]
 	w      *port.World
 	record *state.Record
 }
 
-func drive(t *testing.T, own Resource[value]) *driver {
+func drive(t *testing.T, own single.Resource[value]) *driver {
 	h, err := host.OpenHost(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := port.NewWorld(h, nil)
 	t.Cleanup(func() { w.Close(); h.Close() })
-	return &driver{T: t, Reconciler: New(kind, own), w: w}
+	return &driver{T: t, Reconciler: single.New(kind, own), w: w}
 }
 
 func (d *driver) must(err error) {
@@ -256,45 +257,47 @@ type hooked struct {
 }
 
 var (
-	_ ViewLooker[value]       = hooked{}
-	_ Carrier[value]          = hooked{}
-	_ Comparer[value]         = hooked{}
-	_ Stabilizer[value]       = hooked{}
-	_ PresenceReporter[value] = hooked{}
-	_ Replanner[value]        = hooked{}
-	_ Preparer[value]         = hooked{}
-	_ Capturer[value]         = hooked{}
-	_ Ranker                  = hooked{}
-	_ Stayer[value]           = hooked{}
-	_ Adopter                 = hooked{}
-	_ port.FileAdopter        = hooked{}
+	_ single.ViewLooker[value]       = hooked{}
+	_ single.Carrier[value]          = hooked{}
+	_ single.Comparer[value]         = hooked{}
+	_ single.Stabilizer[value]       = hooked{}
+	_ single.PresenceReporter[value] = hooked{}
+	_ single.Replanner[value]        = hooked{}
+	_ single.Preparer[value]         = hooked{}
+	_ single.Capturer[value]         = hooked{}
+	_ single.Ranker                  = hooked{}
+	_ single.Stayer[value]           = hooked{}
+	_ single.Adopter                 = hooked{}
+	_ port.FileAdopter               = hooked{}
 )
 
 func (h hooked) called(name string) error { *h.calls = append(*h.calls, name); return nil }
 
-func (h hooked) LookFor(_ context.Context, _ *port.World, v View[value]) (value, error) {
+func (h hooked) LookFor(_ context.Context, _ *port.World, v single.View[value]) (value, error) {
 	return h.settings[v.Resource], h.called("LookFor")
 }
 
-func (hooked) Carry(now, left value) value { now.Note = left.Note; return now }
-func (hooked) Compared(v value) any        { return []any{strings.ToLower(v.Text), v.Clock} }
-func (hooked) Resting(v value) value       { v.Clock = 0; return v }
-func (hooked) There(View[value]) bool      { return false }
-func (hooked) Rank() int                   { return port.RankUser }
+func (hooked) Carry(now, left value) value   { now.Note = left.Note; return now }
+func (hooked) Compared(v value) any          { return []any{strings.ToLower(v.Text), v.Clock} }
+func (hooked) Resting(v value) value         { v.Clock = 0; return v }
+func (hooked) There(single.View[value]) bool { return false }
+func (hooked) Rank() int                     { return port.RankUser }
 
-func (h hooked) Settle(_ *port.World, _ View[value], target Target[value], _ *Target[value]) (Target[value], error) {
+func (h hooked) Settle(_ *port.World, _ single.View[value], target single.Target[value], _ *single.Target[value]) (single.Target[value], error) {
 	target.To.Note += "+"
 	target.Postpone = target.To.Text == "later"
 	return target, h.called("Settle")
 }
 
-func (h hooked) Prepare(*port.World, *port.Turn, Change[value]) error { return h.called("Prepare") }
+func (h hooked) Prepare(*port.World, *port.Turn, single.Change[value]) error {
+	return h.called("Prepare")
+}
 
-func (h hooked) Capture(context.Context, *port.World, port.Store, Change[value]) error {
+func (h hooked) Capture(context.Context, *port.World, port.Store, single.Change[value]) error {
 	return h.called("Capture")
 }
 
-func (hooked) Stays(c Change[value], _ bool) string { return "a trace of " + c.From.Text }
+func (hooked) Stays(c single.Change[value], _ bool) string { return "a trace of " + c.From.Text }
 
 func (h hooked) Adopt(_ context.Context, _ *port.World, id string) (scrolls.Attrs, error) {
 	return setting(id, h.settings[id].Text).Attrs, nil
