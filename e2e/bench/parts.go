@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,11 +43,16 @@ func allParts(golem string) []part {
 	}
 }
 
+// newcomerPart runs only if BENCH selects it, since it compiles and tests two commits from nothing.
+func newcomerPart(golem string) part {
+	return part{"newcomer", func() (string, error) { return newcomerTable(filepath.Dir(golem)) }}
+}
+
 func filesPart(golem string, sizes []int) part {
 	return part{"files", func() (string, error) { return filesTable(golem, sizes) }}
 }
 
-// selectParts returns the parts for a value of BENCH: all for "", or else one part.
+// selectParts returns the parts for a value of BENCH: the usual ones for "", or else one part.
 // A number stands for that many files, and "big" for the usual sizes and 100,000.
 func selectParts(golem, selection string) ([]part, error) {
 	if n, err := strconv.Atoi(selection); err == nil && n > 0 {
@@ -59,7 +65,7 @@ func selectParts(golem, selection string) ([]part, error) {
 		return []part{filesPart(golem, slices.Concat(usualSizes, []int{many}))}, nil
 	}
 	var names []string
-	for _, p := range allParts(golem) {
+	for _, p := range append(allParts(golem), newcomerPart(golem)) {
 		if p.name == selection {
 			return []part{p}, nil
 		}
