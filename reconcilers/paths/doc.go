@@ -9,7 +9,7 @@
 // # Files
 //
 //   - file.go, directory.go and link.go define the kinds, and args.go reads their arguments. locate.go resolves each
-//     glyph's real path, and conflicts.go finds glyphs that contradict each other.
+//     glyph's real path, and conflicts.go and ranges.go find glyphs that contradict each other.
 //   - turn.go plans one leaf's change to one path. It reads the path and undoes golem's edits in memory (observe.go),
 //     rejects unsafe changes (refuse.go), and applies the declared layers (build.go).
 //   - packaged.go updates the original when its package changes, and moved.go moves the record when its file moves.
