@@ -37,8 +37,13 @@ ln -s /nowhere dangling; chown -hR wiki: . '/etc/wiki key'; find . '/etc/wiki ke
 )
 
 // bootWithStore boots a host with a machine id of its own, on which a directory of the test is /mnt/store.
+// In a test, that directory has the repository of inDirectory already, with a cheap key. A benchmark measures a real key.
 func bootWithStore(tb testing.TB, store string, args ...string) *machine.Machine {
 	tb.Helper()
+	machine.Need(tb)
+	if _, isTest := tb.(*testing.T); isTest {
+		createCheapRepository(tb, store+"/prod")
+	}
 	m := machine.ServerHost(tb, append(args, "--bind="+store+":/mnt/store")...)
 	m.NewMachineID()
 	return m
