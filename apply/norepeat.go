@@ -27,8 +27,9 @@ type Bar struct {
 	Reason   string    `json:"reason"`
 	Until    time.Time `json:"until,omitzero"` // zero if the block does not expire
 
-	hint   string
-	undone []*state.Revision // the revisions that were rolled back
+	isForRestore bool // a restore by hand is the cause, and no rollback
+	hint         string
+	undone       []*state.Revision // the revisions that were rolled back
 	// refusal is the error that fails an unattended run that repeats the change. If it is nil, the Bar takes effect
 	// only with Options.NoRepeat, and skips the repeating leaves instead of failing the run.
 	refusal error
@@ -70,6 +71,9 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 		return nil, err
 	}
 	blocks, err = findRepeatBlocks(pl.Journal, pl.Lineage, all, pl.Now())
+	if pl.NoRepeat {
+		blocks = append(blocks, blockHeldMigrations(pl.Lineage, all, reconcilers.HeldMigrations(pl.Host))...)
+	}
 	return slices.DeleteFunc(blocks, func(b Bar) bool { return b.refusal == nil && !pl.NoRepeat }), err
 }
 
@@ -214,7 +218,7 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 	}
 	world.Close()
 	pl.plan.Unplanned, pl.report.Unplanned = first.Unplanned, first.Unplanned
-	pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of an earlier rollback.")
+	pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of "+causeOfBlocks(pl.excluded)+".")
 	return nil
 }
 

@@ -25,7 +25,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"internal/kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
 	{"git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},
 	{"internal/kinds/databases/load.go internal/kinds/databases/mariadb_load.go", "os.Remove host.ReplaceFile", "a restore's own progress and unfinished dumps"},
-	{"internal/backup/files/place.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
+	{"internal/backup/files/place.go internal/backup/files/aside.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
 	{"internal/backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},
 	{"packages/rescue.go", "os.Rename", "a step's own copy of a package"},
 	{"packages/internal/upgrade/originals.go", "os.Rename", "golem's logs"},

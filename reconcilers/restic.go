@@ -22,3 +22,9 @@ func PendingSnapshot(h *host.Host) string {
 	}
 	return pending.Snapshot(h, names[0])
 }
+
+// A HeldMigration is an application's migration that a restore by hand has made due, and that has not run since.
+type HeldMigration = backup.HeldMigration
+
+// HeldMigrations lists the held migrations of a host.
+func HeldMigrations(h *host.Host) []HeldMigration { return backup.HeldMigrations(h) }

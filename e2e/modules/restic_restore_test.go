@@ -97,8 +97,8 @@ func TestAHostTakesOverOnlyIfTheOldServerMadeNoSnapshotSinceItsChoice(t *testing
 	fetchKey(m)
 
 	old.Sh("echo last >/srv/wiki/page; golem-restic run")
-	harness.SaysAll(t, oneLine(m.ApplyFails(3)), "The old server has made a newer snapshot", "golem-restic restore latest")
-	m.Must("golem-restic", "restore", "latest")
+	harness.SaysAll(t, oneLine(m.ApplyFails(3)), "The old server has made a newer snapshot", "golem-restic restore latest --all")
+	m.Must("golem-restic", "restore", "latest", "--all")
 	m.Apply()
 	m.Holds("/srv/wiki/page", "last\n")
 	backUpWhole(m)
@@ -140,8 +140,8 @@ func TestAnOldSnapshotAfterRestoreNoneIsRefusedWithTheWayBack(t *testing.T) {
 	m.Apply()
 	m.Must("golem-restic", "run")
 	declareWiki(m, `restore = "`+id+`"`, "take_over = true")
-	harness.Says(t, oneLine(m.ApplyFails(3)), "run: golem-restic restore "+id)
-	m.Must("golem-restic", "restore", id)
+	harness.Says(t, oneLine(m.ApplyFails(3)), "run: golem-restic restore "+id+" --all")
+	m.Must("golem-restic", "restore", id, "--all")
 	m.Apply()
 	wantOutput(m, listWiki, old.Sh(listWiki))
 }

@@ -69,7 +69,10 @@ func TestAFaultOfOneItemGivesOneMessageAndTheOthersAreSaved(t *testing.T) {
 	for _, fault := range []struct{ cause, mend, want string }{
 		{deadMount + "/srv/bad/far", "umount -cl /srv/bad/far", "the mount /srv/bad/far does not answer"},
 		{"mv /srv/bad /tmp; ln -s /etc /srv/bad; chown -h nobody /srv/bad", "rm /srv/bad; mv /tmp/bad /srv", "the link /srv/bad is not root's"},
-		{`printf 'SQLite format 3\0%0999d' 1 >"/srv/bad/$(printf 'a\nb').db"`, "rm /srv/bad/*.db", `SQLite cannot copy "/srv/bad/a\nb.db"`},
+		{
+			`db="/srv/bad/$(printf 'a\nb').db"; cp /var/lib/golem/planroom.db "$db"; golem-restic run >/dev/null; printf 'SQLite format 3\0%0999d' 1 >"$db"`,
+			"rm /srv/bad/*.db", `SQLite cannot copy "/srv/bad/a\nb.db"`,
+		},
 		{
 			`cd /var/lib; cp -a golem-restic /tmp; mount -t tmpfs -o size=1M none golem-restic; cp -a /tmp/golem-restic .
 echo dump head -c 2M /dev/zero >/etc/golem-restic.d/large`, "true", "The dump of large failed: a disk is full",

@@ -161,7 +161,7 @@ var examples = []struct {
 	{"golem restic list", []string{"golem restic list"}},
 	{"golem restic check", []string{"golem restic check"}},
 	{"golem restic uncovered", []string{"golem restic uncovered"}},
-	{"golem restic restore", []string{"golem restic restore latest postgresql-shop app-shop"}},
+	{"golem restic restore", []string{"golem restic restore latest postgresql-shop app-shop", "golem restic restore latest --all"}},
 	{"golem restic skip", []string{"golem restic skip postgresql-old"}},
 	{"golem restic accept", []string{"golem restic accept mail && golem restic run"}},
 	{"golem restic expire", []string{"golem restic expire"}},

@@ -35,8 +35,6 @@ func Command() *command.Spec {
 	plain.Description = "Each ARGUMENT goes to restic. Its own help is: golem restic restic help"
 	key := subcommand("key", "[SNAPSHOT]", "print the key for secrets", 0, 1)
 	key.RunRemote = command.LocalOnly
-	restore := subcommand("restore", "SNAPSHOT NAME...", "replace data, and keep the present data aside", 1, many)
-	restore.SingleHost = true
 	return &command.Spec{
 		Name: "restic", Usage: "back up this host's data, and restore it",
 		Description: "Needs the module restic, which also installs this command as golem-restic.\n" +
@@ -46,7 +44,7 @@ func Command() *command.Spec {
 			readOnly(subcommand("list", "", "list the snapshots, oldest first", 0, 0)),
 			readOnly(subcommand("check", "", "fail without a fresh, whole backup", 0, 1)), // the module passes a hash of its inputs
 			readOnly(subcommand("uncovered", "", "list the data that no backup covers", 0, 0)),
-			restore,
+			restoreCommand(),
 			subcommand("skip", "NAME", "give up the restore of some data", 1, 1),
 			subcommand("accept", "NAME...", "let the next backup or restore accept a loss", 1, many),
 			subcommand("expire", "", "make room in a full repository, by keep_snapshots", 0, 0),
@@ -58,6 +56,28 @@ func Command() *command.Spec {
 			forModules("join", 0), forModules("has-joined", 0), forModules("start-stopped", 0), forModules("fill", 1), forModules("unfill", 1),
 		},
 	}
+}
+
+func restoreCommand() *command.Spec {
+	var all bool
+	spec := subcommand("restore", "SNAPSHOT NAME...", "replace data, and keep the present data aside", 1, many)
+	spec.SingleHost = true
+	spec.Description = "Without a NAME, it lists the names that the snapshot has."
+	spec.Flags = []cli.Flag{command.BoolFlag(&all, "all", "replace all data that the snapshot has")}
+	checkCount := spec.CheckArgs
+	spec.CheckArgs = func(env *command.Env) error {
+		if all && env.Args.Len() > 1 {
+			return env.Usagef("write either names or --all")
+		}
+		return checkCount(env)
+	}
+	spec.Run = func(ctx context.Context, env *command.Env) error {
+		if all {
+			return runProgram(ctx, env, env.Args.First(), "--all")
+		}
+		return runProgram(ctx, env, env.Args.Slice()...)
+	}
+	return spec
 }
 
 func subcommand(name, arguments, usage string, least, most int) *command.Spec {

@@ -22,6 +22,7 @@ type backup struct {
 	uploader    *uploader
 	maintenance *maintenance
 	searcher    *searcher
+	users       fileUsers
 
 	draft *draft // set by begin
 }
@@ -60,6 +61,7 @@ func (b *backup) write(ctx context.Context) error {
 			b.dumper.dumpItem(ctx, c)
 		}
 		b.scanner.scanItems(ctx, d.copies)
+		b.users.warnOfRunningDatabases(ctx, d, b.out)
 		err = ctx.Err()
 	}
 	if err == nil {

@@ -22,6 +22,9 @@ type baseline struct {
 	Listed []string `json:"listed,omitempty"`
 	// Uncopied are the SQLite files that a person lets the backup save as they are.
 	Uncopied []string `json:"uncopied,omitempty"`
+	// Sound are the SQLite files that SQLite has copied. ListsSound is false in the baselines of golem 1.3, which lack that list.
+	Sound      []string `json:"sound,omitempty"`
+	ListsSound bool     `json:"lists_sound,omitempty"`
 }
 
 // baselines maps the names of items to their baselines.
@@ -69,7 +72,7 @@ func (s *hostState) compareWithBaselines(ctx context.Context, d *draft, acceptsE
 		}
 		isAccepted := s.isAccepted(c.name) || (acceptsEmpty && series.Emptied(last.Counts, now) != "")
 		if !isAccepted {
-			c.reportLosses(last, now)
+			c.reportLosses(last, now, s.out)
 		}
 		next[c.name] = last
 		if len(c.Faults) == 0 {
@@ -84,7 +87,7 @@ func (s *hostState) baselineOf(c *itemCopy, all baselines) baseline {
 	if last, isKnown := all[c.name]; isKnown {
 		return last
 	}
-	last := baseline{Counts: series.Counts{}}
+	last := baseline{Counts: series.Counts{}, ListsSound: true}
 	for _, name := range slices.Concat(c.lines["path"], slices.Collect(maps.Keys(c.Counts)), []string{c.name}) {
 		if slices.Contains(s.lines(nonemptyFile), name) {
 			last.Counts[name] = series.Count{Files: 1}
@@ -93,12 +96,17 @@ func (s *hostState) baselineOf(c *itemCopy, all baselines) baseline {
 	return last
 }
 
-func (c *itemCopy) reportLosses(last baseline, now series.Counts) {
+func (c *itemCopy) reportLosses(last baseline, now series.Counts, out *output) {
 	if loss := series.Loss(c.name, last.Counts, now); loss != "" && len(c.Faults) == 0 {
 		c.addFaultf("%s. If that is right, run \"golem-restic accept %s\".", loss, c.name)
 	}
 	for _, file := range slices.Sorted(maps.Keys(c.uncopied)) {
-		if !slices.Contains(last.Uncopied, file) {
+		wasNeverSound := slices.Contains(c.malformed, file) && last.ListsSound && !slices.Contains(last.Sound, file)
+		switch {
+		case slices.Contains(last.Uncopied, file):
+		case wasNeverSound: // anybody who may upload a file can make such a one
+			out.sayf("Note: %s begins like a SQLite database, but was never a sound one, so it is saved as it is: %s.", file, c.uncopied[file])
+		default:
 			c.addFaultf("SQLite cannot copy %s: %s. The file is saved as it is. Repair it, stop its program with stop, or run \"golem-restic accept %s\".",
 				file, c.uncopied[file], c.name)
 			return
@@ -107,7 +115,12 @@ func (c *itemCopy) reportLosses(last baseline, now series.Counts) {
 }
 
 func (c *itemCopy) baseline() baseline {
-	next := baseline{Counts: c.Counts, Uncopied: slices.Sorted(maps.Keys(c.uncopied))}
+	next := baseline{Counts: c.Counts, Uncopied: slices.Sorted(maps.Keys(c.uncopied)), ListsSound: true}
+	for _, db := range c.sqliteFiles {
+		if file := host.Quoted(db.path); c.uncopied[file] == "" {
+			next.Sound = append(next.Sound, file)
+		}
+	}
 	if c.database != nil {
 		next.Keys = c.database.keys()
 	}
@@ -134,7 +147,8 @@ func (s *hostState) recordBaseline(ctx context.Context, scanner *scanner, it *it
 	}
 	c.Counts[c.name] = series.Count{Tables: tables, Bytes: dumpBytes}
 	restored := c.baseline()
-	restored.Uncopied = all[c.name].Uncopied
+	last := s.baselineOf(c, all) // only a backup tries the SQLite files
+	restored.Uncopied, restored.Sound, restored.ListsSound = last.Uncopied, last.Sound, last.ListsSound
 	all[c.name] = restored
 	stillAccepted := slices.DeleteFunc(s.lines(acceptedFile), func(name string) bool { return name == c.name })
 	return errors.Join(

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type checker struct {
 	mounts    files.Mounts
 	inventory *inventory
 	searcher  *searcher
+	users     fileUsers
 	schedule  string
 }
 
@@ -118,6 +120,15 @@ func (c *checker) checkCovered(ctx context.Context, all items) error {
 	text := "No backup covers " + strings.Join(namesOf(found), ", ") + "."
 	if len(examples) > 0 {
 		text += " That is data like " + strings.Join(examples, ", ") + "."
+	}
+	for _, dir := range slices.DeleteFunc(found, func(f finding) bool { return !path.IsAbs(f.name) || isShared(f.name) }) {
+		services, _, err := c.users.find(ctx, []string{dir.name}, nil)
+		if err != nil {
+			return err
+		}
+		if len(services) > 0 {
+			text += fmt.Sprintf(" A server runs on %s, so that needs a dataset with %s.", host.Quoted(dir.name), stopArgument(services))
+		}
 	}
 	return failf("%s Add each to a dataset, or to the input paths or ignore, and run: golem-restic run", text)
 }

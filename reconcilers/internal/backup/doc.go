@@ -11,6 +11,7 @@
 //     data, and maintain.go checks the repository and lets old snapshots expire.
 //   - fill.go (for an apply) and replace.go (by hand) run the jobs of jobs.go and queue.go. restore.go names the phases:
 //     fetch.go, fetch_dumps.go and download.go get and verify the data, and load.go and place.go put it in place.
+//     migrations.go makes the applications migrate the restored data.
 //   - check.go answers `golem status`, and search.go finds the data that no item has.
 //
 // The decisions are pure functions in package series.

@@ -16,6 +16,7 @@ import (
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/system/room"
 )
 
 // A download is the part of a saved path that goes to one file system. restic writes it to a scratch directory there, so
@@ -46,9 +47,9 @@ func (j *job) scratchDirs() (dirs []string) {
 }
 
 // planDownloads records a download for each path, and for each mount below a path.
-func (f *fetcher) planDownloads(paths []savedPath) error {
+func (f *fetcher) planDownloads(paths []savedPath, excluded exclusions) error {
 	var rows []string
-	scratchOf := map[string]string{}
+	scratchOf, own := map[string]string{}, restic.Parse(f.scope.ownPatterns())
 	for _, saved := range paths {
 		top, _, err := f.scope.mounts.Resolve(saved.Path)
 		if err == nil {
@@ -57,9 +58,9 @@ func (f *fetcher) planDownloads(paths []savedPath) error {
 		if err != nil {
 			return err
 		}
-		excluded := restic.Parse(slices.Concat(f.scope.exclusionsFor(f.item, saved.Path, top), f.scope.ownPatterns()))
 		below := slices.DeleteFunc(f.scope.mounts.Paths(), func(at string) bool {
-			return !host.Beneath(at, top) || excluded.Match(at) || f.scope.mounts.IsTransient(at)
+			isLeftOut := excluded.hasTree(at) || own.Match(at)
+			return !host.Beneath(at, top) || isLeftOut || f.scope.mounts.IsTransient(at)
 		})
 		for _, target := range slices.Concat([]string{top}, below) {
 			if err := f.scope.mounts.Probe(target); err != nil {
@@ -107,7 +108,8 @@ func (f *fetcher) fetchInto(ctx context.Context, scratch string, numbers map[fil
 		}
 	}
 	// The owner of the parent could replace the scratch directory by a link, so restic gets the open directory.
-	if err := f.downloader.download(ctx, f.job.snapshot(), fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), dir.Fd()), include, size); err != nil {
+	opened := fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), dir.Fd())
+	if err := f.downloader.download(ctx, f.job.snapshot(), opened, path.Dir(scratch), include, size); err != nil {
 		return got, err
 	}
 	owners := files.Renumbering{Numbers: numbers, HasAccount: f.accounts.hasAccount}
@@ -139,21 +141,26 @@ func (f *fetcher) dropInheritedACL(scratch *os.File) error {
 	return err
 }
 
+func checkRoom(dir string, size int64) error { return room.MarginFor(dir).Check(dir, size) }
+
 // A downloader runs restic restore, and shows its progress.
 type downloader struct {
 	restic resticClient
 	out    *output
 }
 
-// download restores parts of a snapshot to dir/tree. restic 0.14 reports no progress, so the use of the disk stands in.
-func (d *downloader) download(ctx context.Context, snapshot, dir string, include []string, size int64) error {
+// download restores parts of a snapshot to dir/tree, while the disk has room. Messages name that disk by the directory disk.
+// restic 0.14 reports no progress, so the use of the disk stands in.
+func (d *downloader) download(ctx context.Context, snapshot, dir, disk string, include []string, size int64) error {
 	free := func() int64 {
 		var st unix.Statfs_t
 		_ = unix.Statfs(dir, &st) // after an error, the progress stays at zero
 		return int64(st.Bfree) * int64(st.Bsize)
 	}
 	before, done := free(), make(chan error)
-	go func() { done <- d.restic.Restore(ctx, snapshot, dir+"/tree", include) }()
+	go func() {
+		done <- room.MarginFor(disk).Watch(ctx, disk, func(ctx context.Context) error { return d.restic.Restore(ctx, snapshot, dir+"/tree", include) })
+	}()
 	for {
 		select {
 		case err := <-done:

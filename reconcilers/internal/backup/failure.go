@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
 )
 
 // A failure is an error of one or more whole sentences.
@@ -23,7 +24,8 @@ func causeOf(err error) string {
 		text = cmp.Or(host.CauseLine(host.LastLines(failed.Message)), text)
 	}
 	text = strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
-	if strings.Contains(strings.ToLower(text), "no space left") && !strings.Contains(text, "is full") {
+	lacksRoom := room.IsLacking(err) || strings.Contains(strings.ToLower(text), "no space left")
+	if lacksRoom && !strings.Contains(text, "is full") {
 		return "a disk is full (" + text + ")"
 	}
 	return text

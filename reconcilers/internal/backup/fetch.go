@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -46,12 +47,22 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	if err != nil || len(paths) == 0 {
 		return err
 	}
-	if err := f.planDownloads(paths); err != nil {
+	excluded, err := f.scope.exclusionsOf(f.item, f.job.paths)
+	if err != nil {
+		return err
+	}
+	if err := f.planDownloads(paths, excluded); err != nil {
 		return err
 	}
 	counts := series.Counts{}
+	var allocated int64
 	for _, saved := range paths {
-		counts[saved.Path] = f.job.Counts[saved.Path]
+		counts[saved.Path], allocated = f.job.Counts[saved.Path], allocated+f.job.Allocated[saved.Path]
+	}
+	if dirs := f.job.scratchDirs(); len(dirs) == 1 { // the share of each of several file systems is unknown
+		if err := checkRoom(path.Dir(dirs[0]), allocated); err != nil {
+			return err
+		}
 	}
 	f.out.beginf("Fetching the files of %s", f.job.name)
 	got := series.Counts{}
@@ -60,7 +71,25 @@ func (f *fetcher) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	return f.checkComplete(ctx, paths, got.Total(), counts.Total())
+	if err := f.checkComplete(ctx, paths, got.Total(), counts.Total()); err != nil {
+		return err
+	}
+	return f.dropExcluded(excluded)
+}
+
+// dropExcluded deletes the fetched files that the item excludes. The snapshot's counts include them, so this comes last.
+func (f *fetcher) dropExcluded(excluded exclusions) error {
+	if len(excluded.patterns) == 0 {
+		return nil
+	}
+	for _, d := range f.job.downloads() {
+		top := d.fetched(d.source)
+		isExcluded := func(file string) bool { return excluded.hasTree(d.target + strings.TrimPrefix(file, top)) }
+		if err := errors.Join(files.Prune(f.host, top, isExcluded), syncFileSystem(d.scratch)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // choosePaths returns the saved paths that the job restores. A path inside another one comes back with that one.

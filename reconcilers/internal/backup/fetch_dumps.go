@@ -34,8 +34,11 @@ func (l *loader) fetch(ctx context.Context) error {
 	for _, part := range j.dumps {
 		include = append(include, l.dirs.stagedDump(j.name, part))
 	}
+	if err := checkRoom(l.dirs.state, j.Counts[j.name].Bytes); err != nil {
+		return err
+	}
 	l.out.beginf("Fetching the dump of %s", j.name)
-	if err := l.downloader.download(ctx, j.snapshot(), j.path, include, j.Counts[j.name].Bytes); err != nil {
+	if err := l.downloader.download(ctx, j.snapshot(), j.path, l.dirs.state, include, j.Counts[j.name].Bytes); err != nil {
 		return err
 	}
 	for _, part := range j.dumps {

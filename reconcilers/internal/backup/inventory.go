@@ -25,8 +25,10 @@ type draft struct {
 type itemCopy struct {
 	*item
 	manifest
-	sqliteFiles []sqliteFile
-	uncopied    map[string]string // the SQLite files that are saved as they are, with the reason
+	sqliteFiles  []sqliteFile
+	uncopied     map[string]string // the SQLite files that are saved as they are, with the reason
+	malformed    []string          // those of them that SQLite rejects, and that have no journal
+	databaseDirs []string          // the directories that have the files of a database server
 }
 
 func (c *itemCopy) addFaultf(format string, args ...any) {
@@ -68,8 +70,12 @@ func (v *inventory) newDraft(ctx context.Context, mounts files.Mounts) (d *draft
 	}
 	d.servers = v.servers(ctx)
 	d.addDatabases(v.ignore, v.state.lines(acceptedFile))
+	migrations, err := lastMigrations(v.dirs)
+	if err != nil {
+		v.out.sayf("The applications' migrations cannot be read, so a restore makes all of them due: %s.", causeOf(err))
+	}
 	for _, it := range d.items.sorted() {
-		m := manifest{Counts: series.Counts{}, mounts: mounts.Paths(), IsUndeclared: d.declared.lacksStep(it)}
+		m := manifest{Counts: series.Counts{}, mounts: mounts.Paths(), IsUndeclared: d.declared.lacksStep(it), Migrations: migrations}
 		d.copies = append(d.copies, &itemCopy{item: it, manifest: m, uncopied: map[string]string{}})
 	}
 	return d, nil

@@ -61,8 +61,10 @@ func (j *job) errNoPlace() error {
 		return failf("%s is not restored: this host lacks its server. %s, and apply again. To go on without that data, run: golem-restic skip %[1]s",
 			j.name, next)
 	}
-	return failf("No scroll declares the data %s.", j.name)
+	return errUndeclared(j.name)
 }
+
+func errUndeclared(item string) error { return failf("No scroll declares the data %s.", item) }
 
 func (j *job) acceptHint() string {
 	return fmt.Sprintf("To take the rest all the same, first run \"golem-restic accept %s\"", j.name)

@@ -168,7 +168,7 @@ func (j *joiner) checkChoiceIsMoot(ctx context.Context, in inputs) error {
 		return nil
 	}
 	return failf("Nothing was restored: this host was set up without the repository's data. "+
-		"To keep the host's data, apply without restore. To replace it, run: golem-restic restore %s", in.restore)
+		"To keep the host's data, apply without restore. To replace it, run: golem-restic restore %s --all", in.restore)
 }
 
 const errNoRole = failure("A restored host needs a role. If it replaces the old server, apply with take_over = true. " +
@@ -187,7 +187,7 @@ func (j *joiner) chooseSnapshot(ctx context.Context, in inputs, waiting []string
 		for _, name := range from.items {
 			if j.dirs.hasItemFile(name) {
 				return "", failf("Nothing was restored: this host already has the data %s. "+
-					"To keep that data, apply with restore = \"none\". To replace it, run: golem-restic restore %s", name, in.restore)
+					"To keep that data, apply with restore = \"none\". To replace it, run: golem-restic restore %s --all", name, in.restore)
 			}
 		}
 		err = j.adopt(ctx, from, mergeMode)

@@ -27,6 +27,12 @@ type manifest struct {
 	Parents  []savedPath    `json:"parents,omitempty"` // the directories above the paths, outermost first
 	HasACLs  bool           `json:"has_acls,omitempty"`
 	Database *savedDatabase `json:"database,omitempty"`
+	// Allocated has, for each path, the least room that its files need.
+	Allocated map[string]int64 `json:"allocated,omitempty"`
+	// HasDatabaseFiles is true if the files include a SQLite file, or the directory of a database server.
+	HasDatabaseFiles bool `json:"has_database_files,omitempty"`
+	// Migrations has the last migration of each application before the backup, by the application's directory.
+	Migrations map[string]string `json:"migrations,omitempty"`
 	// IsUndeclared is true if no step of a scroll restores the item; see pending.Undeclared.
 	IsUndeclared bool `json:"undeclared,omitempty"`
 	// Faults say why the copy is not good.
@@ -53,6 +59,13 @@ type savedDatabase struct {
 	Engine     string          `json:"engine"`
 	Name       string          `json:"name"`
 	Definition json.RawMessage `json:"definition,omitempty"`
+}
+
+func (m *manifest) recordAllocated(file string, size int64) {
+	if m.Allocated == nil {
+		m.Allocated = map[string]int64{}
+	}
+	m.Allocated[file] = size
 }
 
 func (m *manifest) write(dir string) error {

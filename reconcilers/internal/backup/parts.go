@@ -42,7 +42,7 @@ func (p *parts) backup(acceptsEmpty bool) *backup {
 	return &backup{
 		dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
 		inventory: p.inventory(), scanner: scanner, stopper: p.stopper(p.state.folder), maintenance: p.maintenance(), searcher: p.searcher(),
-		dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out},
+		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out},
 		uploader: &uploader{
 			host: p.host, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, scanner: scanner, acceptsEmpty: acceptsEmpty,
 		},
@@ -61,18 +61,22 @@ func (p *parts) stopper(record *folder) *stopper {
 	return &stopper{units: p.units, record: record, out: p.out}
 }
 
+func (p *parts) users() fileUsers { return fileUsers{host: p.rooted, units: p.units} }
+
 func (p *parts) maintenance() *maintenance {
 	return &maintenance{state: p.state, repository: p.repository, out: p.out, keep: p.settings.keep}
 }
 
 func (p *parts) searcher() *searcher {
-	return &searcher{host: p.host, state: p.state, scope: p.scope, findServers: p.servers, journal: p.settings.journal(), ignore: p.settings.ignore}
+	return &searcher{
+		host: p.host, rooted: p.rooted, state: p.state, scope: p.scope, findServers: p.servers, journal: p.settings.journal(), ignore: p.settings.ignore,
+	}
 }
 
 func (p *parts) checker() *checker {
 	return &checker{
 		host: p.host, dirs: p.dirs, out: p.out, state: p.state, mounts: p.scope.mounts,
-		inventory: p.inventory(), searcher: p.searcher(), schedule: p.settings.schedule,
+		inventory: p.inventory(), searcher: p.searcher(), users: p.users(), schedule: p.settings.schedule,
 	}
 }
 
@@ -112,7 +116,7 @@ func (p *parts) restore(ctx context.Context, j *job) (*restore, error) {
 		loader: &loader{job: j, item: it, declared: declared, host: p.host, dirs: p.dirs, out: p.out, state: p.state, jobs: p.jobs, downloader: downloader},
 		placer: &placer{
 			job: j, item: it, declared: declared, host: p.host, out: p.out, state: p.state, scope: p.scope,
-			jobs: p.jobs, scanner: p.scanner(), stopper: p.stopper(j.folder),
+			jobs: p.jobs, scanner: p.scanner(), users: p.users(), stopper: p.stopper(j.folder),
 		},
 	}, nil
 }

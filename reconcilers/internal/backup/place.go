@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
@@ -23,7 +22,12 @@ type placer struct {
 	scope   *scope
 	jobs    *jobQueue
 	scanner *scanner
+	users   fileUsers
 	stopper *stopper // records in the job's folder
+
+	// stopAndMove sets these two.
+	excluded exclusions
+	kept     restic.Patterns // the present files that no restore replaces
 }
 
 // place moves the job's downloads into place while the item's units are stopped, and then calls finish.
@@ -31,16 +35,34 @@ func (p *placer) place(ctx context.Context, finish func() error) error {
 	j := p.job
 	if len(j.downloads()) > 0 && !j.has(placedFile) {
 		p.out.beginf("Moving the files of %s into place", j.name)
-		err := p.stopServices(ctx)
-		if err == nil {
-			err = p.moveFiles()
-		}
-		if err != nil {
+		if err := p.stopAndMove(ctx); err != nil {
 			return failf("%s is not restored yet: %s. Run golem apply to go on. To give up, run: golem-restic skip %[1]s", j.name, causeOf(err))
 		}
 	}
 	// The scratch directories go before the job is finished: after a kill, only a pending job runs again.
-	return errors.Join(p.stopper.start(ctx), p.state.recordBaseline(ctx, p.scanner, p.item, j.Counts[j.name].Bytes), p.jobs.removeScratchDirs(j), finish())
+	return errors.Join(
+		p.stopper.start(ctx), p.handOverAsides(), p.state.recordBaseline(ctx, p.scanner, p.item, j.Counts[j.name].Bytes),
+		p.jobs.removeScratchDirs(j), finish(),
+	)
+}
+
+func (p *placer) stopAndMove(ctx context.Context) (err error) {
+	if p.excluded, err = p.scope.exclusionsOf(p.item, p.job.paths); err != nil {
+		return err
+	}
+	// Old ssh keys could lock the admins out.
+	p.kept = restic.Parse(append(p.scope.ownPatterns(), "lost+found", "/root/.ssh/authorized_keys", "/home/*/.ssh/authorized_keys"))
+	if err := p.stopServices(ctx); err != nil {
+		return err
+	}
+	return p.moveFiles()
+}
+
+func (p *placer) handOverAsides() (err error) {
+	for _, d := range p.job.downloads() {
+		err = errors.Join(err, files.HandOver(p.host, p.asideOf(d)))
+	}
+	return err
 }
 
 func (p *placer) moveFiles() error {
@@ -71,14 +93,10 @@ func (p *placer) asideOf(d download) string {
 // eachPlacement runs one phase for all downloads, durably. It skips a download that is in place already, and a mount that the
 // snapshot has nothing for.
 func (p *placer) eachPlacement(phase func(files.Placement) error) error {
-	spared, err := p.sparedPatterns()
-	if err != nil {
-		return err
-	}
 	for _, d := range p.job.downloads() {
 		one := files.Placement{
 			Host: p.host, Aside: p.asideOf(d), Replaces: p.job.mode() == replaceMode,
-			ClaimOn: func(file string) files.Claim { return p.claimOn(d, file, spared) }, Spares: spared.Match,
+			ClaimOn: func(file string) files.Claim { return p.claimOn(d, file) }, Spares: p.spares,
 		}
 		err := p.withFetched(d, d.source, func(restored files.Entry) error {
 			return files.With(p.host, d.target, func(target files.Entry) error {
@@ -96,7 +114,7 @@ func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 // withFetched calls use for a path of the snapshot, if the scratch directory has that path.
 func (p *placer) withFetched(d download, source string, use func(files.Entry) error) error {
 	return files.With(p.host, d.scratch, func(scratch files.Entry) error {
-		if !scratch.IsDir() || scratch.Stat.Uid != 0 {
+		if !scratch.IsDir() || int(scratch.Stat.Uid) != p.host.UID {
 			return errors.Join(fmt.Errorf("somebody has moved %s", d.scratch), p.job.remove(downloadedFile))
 		}
 		if !exists(d.fetched(source)) {
@@ -106,27 +124,20 @@ func (p *placer) withFetched(d download, source string, use func(files.Entry) er
 	})
 }
 
-// sparedPatterns match the present files that a restore leaves in place. Old ssh keys could lock the admins out.
-func (p *placer) sparedPatterns() (restic.Patterns, error) {
-	var patterns []string
-	for _, saved := range p.job.paths {
-		resolved, _, err := p.scope.mounts.Resolve(saved.Path)
-		if err != nil {
-			return nil, err
-		}
-		patterns = append(patterns, p.scope.exclusionsFor(p.item, saved.Path, resolved)...)
-	}
-	return restic.Parse(slices.Concat(patterns, p.scope.ownPatterns(), []string{"lost+found", "/root/.ssh/authorized_keys", "/home/*/.ssh/authorized_keys"})), nil
-}
+// spares reports whether a restore leaves a present path in place.
+func (p *placer) spares(file string) bool { return p.excluded.hasTree(file) || p.kept.Match(file) }
 
 // claimOn returns the properties of a present path that win over the snapshot's. A mount below the target has its own download.
-func (p *placer) claimOn(d download, file string, spared restic.Patterns) files.Claim {
+func (p *placer) claimOn(d download, file string) files.Claim {
 	if file != d.target && p.scope.mounts.Has(file) {
 		return files.Claim{Content: true}
 	}
 	claim := p.declared.claims[file]
-	if p.job.has(clearedFile) && spared.Match(file) && deviceOf(file) == 0 {
+	if p.job.has(clearedFile) && p.spares(file) && deviceOf(file) == 0 {
 		claim.Content = true
+	}
+	if p.excluded.patterns.Match(file) { // a directory on the way to another path of the item
+		claim.Owner, claim.Group, claim.Mode = true, true, true
 	}
 	return claim
 }

@@ -15,6 +15,7 @@ import (
 // A system is all that a command reaches outside this package. Tests give it a temporary root, and simulate the rest.
 type system struct {
 	host     *host.Host
+	rooted   *host.Host  // has the root of dirs, where it reads the packages and processes; on a real host, it is host
 	world    *port.World // without a journal
 	dirs     *dirs
 	out      *output
@@ -54,7 +55,7 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	defer world.Close()
 	defer out.clear()
 	return runCommand(ctx, system{
-		host: h, world: world, dirs: dirs, out: out, settings: settings, inputs: inputsFromEnvironment(),
+		host: h, rooted: h, world: world, dirs: dirs, out: out, settings: settings, inputs: inputsFromEnvironment(),
 		restic: client, units: hostUnits{world}, servers: hostServers(world),
 	}, args[0], args[1:])
 }

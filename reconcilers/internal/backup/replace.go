@@ -21,7 +21,10 @@ type replacer struct {
 	newRestore func(context.Context, *job) (*restore, error)
 }
 
-// restoreByHand replaces the data of some items, or lets the next apply replace all data.
+// allItems stands in place of the names.
+const allItems = "--all"
+
+// restoreByHand replaces the data of some items or of all. Without names, it lists the items.
 func (p *replacer) restoreByHand(ctx context.Context, wanted string, names []string) error {
 	likely := wanted
 	if wanted == series.Latest {
@@ -31,26 +34,31 @@ func (p *replacer) restoreByHand(ctx context.Context, wanted string, names []str
 		return err
 	}
 	from, err := p.repository.openSnapshot(ctx, wanted)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	isFreshCopy := p.state.has(restoredFile) && !p.state.hasBackup()
+	mustAdopt := isFreshCopy || from.Series != p.state.text(seriesFile)
+	wantsAll := slices.Contains(names, allItems) || (len(names) == 0 && mustAdopt && p.state.has(readOnlyFile))
+	switch {
+	case wantsAll && mustAdopt:
+		return p.replaceByNextApply(ctx, from, wanted)
+	case wantsAll:
+		names = from.items
 	case len(names) == 0:
-		return p.replaceAll(ctx, from, wanted)
+		return failf("Name the data to replace, or write --all. The snapshot has: %s", strings.Join(from.items, " "))
 	case p.state.isNewHost():
-		return failf("This host has not joined the repository. Run golem apply, or name no data, to replace all of it.")
+		return failf("This host has not joined the repository. Run golem apply. To replace all its data, run: golem-restic restore %s --all", wanted)
 	}
 	if err := errors.Join(p.keys.checkSameKey(from), from.checkHas(names), p.jobs.dropAll(p.dirs.manual)); err != nil {
 		return err
 	}
-	return errors.Join(p.replace(ctx, from, names), p.jobs.dropAll(p.dirs.manual))
+	return errors.Join(p.replace(ctx, from, names, wantsAll), p.jobs.dropAll(p.dirs.manual))
 }
 
-// replaceAll is for a host that has none of a snapshot's series, or has made no backup since its restore.
-func (p *replacer) replaceAll(ctx context.Context, from *source, wanted string) error {
-	isFreshCopy := p.state.has(restoredFile) && !p.state.hasBackup()
-	if from.Series == p.state.text(seriesFile) && !isFreshCopy {
-		return failf("Name the data to replace. The snapshot has: %s", strings.Join(from.items, " "))
-	}
+// replaceByNextApply is for a host that has none of a snapshot's series, or has made no backup since its restore. The snapshot
+// may bring another key for secrets, which only an apply passes on to the servers.
+func (p *replacer) replaceByNextApply(ctx context.Context, from *source, wanted string) error {
 	if err := p.joiner.adopt(ctx, from, replaceMode); err != nil {
 		return err
 	}
@@ -58,23 +66,45 @@ func (p *replacer) replaceAll(ctx context.Context, from *source, wanted string) 
 		return err
 	}
 	p.out.sayf("The next golem apply replaces this host's data with %s.", describe(from.Snapshot))
-	return nil
+	jobs, err := readJobs(p.dirs.pending)
+	if err != nil {
+		return err
+	}
+	news, err := p.state.makeMigrationsDue(jobs) // now, so that the plan of that apply has the migrations
+	p.say(news)
+	return err
+}
+
+func (p *replacer) say(news string) {
+	if news != "" {
+		p.out.sayf("%s", news)
+	}
 }
 
 // replace fetches all items before it changes any, so that old rows do not end up beside new uploads. An item is pending only
 // while its files move, so no apply repeats a failed attempt.
-func (p *replacer) replace(ctx context.Context, from *source, names []string) error {
+func (p *replacer) replace(ctx context.Context, from *source, names []string, skipsUndeclared bool) error {
 	var all []*restore
+	var jobs []*job
 	for i, name := range names {
 		if slices.Index(names, name) < i {
 			continue
 		}
 		r, err := p.fetchReplacement(ctx, from, name)
+		if skipsUndeclared && errors.Is(err, errUndeclared(name)) {
+			p.out.sayf("%s stays in the snapshot, since no scroll declares it any more.", name)
+			continue
+		}
 		if err != nil {
 			return err
 		}
-		all = append(all, r)
+		all, jobs = append(all, r), append(jobs, r.job)
 	}
+	news, err := p.state.makeMigrationsDue(jobs)
+	if err != nil {
+		return err
+	}
+	defer p.say(news) // also after a failure: some data may be back
 	for _, r := range all {
 		if err := p.replaceOne(ctx, r); err != nil {
 			return err

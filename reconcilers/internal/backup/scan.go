@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -54,7 +53,7 @@ func (s *scanner) scanItems(ctx context.Context, copies []*itemCopy) {
 
 // allExclusions returns the patterns for the whole snapshot. Inside a path, only the patterns of that path's own item count,
 // and of several items with the same path only their common ones.
-func (s *scanner) allExclusions(copies []*itemCopy) (all []string) {
+func (s *scanner) allExclusions(copies []*itemCopy) []string {
 	byPath := map[string][]string{}
 	for _, c := range copies {
 		for _, saved := range c.paths {
@@ -65,13 +64,7 @@ func (s *scanner) allExclusions(copies []*itemCopy) (all []string) {
 			byPath[saved.Real] = own
 		}
 	}
-	for _, dir := range slices.Sorted(maps.Keys(byPath)) {
-		if len(all) > 0 {
-			all = append(all, "!"+restic.Literal(dir))
-		}
-		all = append(all, byPath[dir]...)
-	}
-	return append(all, s.scope.ownPatterns()...)
+	return append(joinPatterns(byPath), s.scope.ownPatterns()...)
 }
 
 // findPaths resolves an item's paths. A path that does not exist, or is excluded as a whole, counts as empty.
@@ -117,6 +110,7 @@ func (s *scanner) scanItem(ctx context.Context, c *itemCopy, excluded restic.Pat
 			c.addFaultf("Files of %s are missing: %s.", c.name, causeOf(err))
 		}
 		c.Counts[saved.Path], s.omitted = one.count, append(s.omitted, one.omitted...)
+		c.recordAllocated(saved.Path, one.allocated)
 	}
 	if c.hasNumericOwners() {
 		return
@@ -150,14 +144,15 @@ func (s *scanner) recordParents(c *itemCopy, file string, ids map[files.ID]bool)
 
 // A scan visits one path of an item.
 type scan struct {
-	mounts   files.Mounts
-	copy     *itemCopy
-	top      savedPath
-	excluded restic.Patterns
-	ids      map[files.ID]bool
-	count    series.Count
-	firstErr error
-	omitted  []string // dead mounts
+	mounts    files.Mounts
+	copy      *itemCopy
+	top       savedPath
+	excluded  restic.Patterns
+	ids       map[files.ID]bool
+	count     series.Count
+	allocated int64 // the bytes that the files take on the disk
+	firstErr  error
+	omitted   []string // dead mounts
 }
 
 func (s *scan) fail(err error) { s.firstErr = cmp.Or(s.firstErr, err) }
@@ -178,9 +173,11 @@ func (s *scan) visit(e files.Entry) {
 	hasACL, err := e.AddIDs(s.ids)
 	s.fail(err)
 	s.copy.HasACLs = s.copy.HasACLs || hasACL
+	s.copy.noteDatabaseDir(e)
 	if !e.Counts() {
 		return
 	}
+	s.allocated += e.Allocated()
 	s.count.Files, s.count.Bytes = s.count.Files+1, s.count.Bytes+e.Size()
 	if mount := s.mounts.Of(e.Path); mount != "/" && !slices.Contains(s.count.Mounts, mount) && !s.mounts.IsTransient(mount) {
 		s.count.Mounts = append(s.count.Mounts, mount)
@@ -188,6 +185,7 @@ func (s *scan) visit(e files.Entry) {
 	if !sqlitecopy.IsDatabase(e) {
 		return
 	}
+	s.copy.HasDatabaseFiles = true
 	counted := series.Count{Files: 1, Bytes: e.Size()}
 	for _, suffix := range files.JournalSuffixes {
 		if journal, err := os.Lstat(e.Path + suffix); err == nil && e.Path != s.top.Real && !s.excluded.Match(e.Path+suffix) {
@@ -208,6 +206,9 @@ func (s *scanner) copySQLiteFiles(ctx context.Context, view *sqlitecopy.View, co
 			if err != nil {
 				if exists(db.path) { // its program may have deleted the file since the scan
 					c.uncopied[host.Quoted(db.path)] = causeOf(err)
+				}
+				if sqlitecopy.IsMalformed(err) && db.counted.Files == 1 { // a journal shows that a program uses the file
+					c.malformed = append(c.malformed, host.Quoted(db.path))
 				}
 				continue
 			}

@@ -1,12 +1,15 @@
 package backup
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/undo/changeset"
 )
 
 // A scope decides which files below an item's paths belong to that item.
@@ -60,6 +63,50 @@ func (s *scope) exclusionsFor(it *item, declared, resolved string) (patterns []s
 		}
 	}
 	return patterns
+}
+
+// exclusions are the files that an item leaves out of its paths.
+type exclusions struct {
+	patterns restic.Patterns
+	tops     []string // the item's paths, without links
+}
+
+// exclusionsOf returns the exclusions that a restore obeys. They are those of the item as it is now, whatever the snapshot has:
+// another item may have saved the same files.
+func (s *scope) exclusionsOf(it *item, saved []savedPath) (exclusions, error) {
+	paths := slices.Clone(it.lines["path"])
+	for _, one := range saved {
+		if !changeset.Within(one.Path, it.lines["path"]...) {
+			paths = append(paths, one.Path) // a command has listed it
+		}
+	}
+	byTop := map[string][]string{}
+	for _, declared := range paths {
+		top, _, err := s.mounts.Resolve(declared)
+		if err != nil {
+			return exclusions{}, err
+		}
+		byTop[top] = append(byTop[top], s.exclusionsFor(it, declared, top)...)
+	}
+	all := exclusions{patterns: restic.Parse(joinPatterns(byTop))}
+	all.tops = slices.DeleteFunc(slices.Collect(maps.Keys(byTop)), all.patterns.Match)
+	return all, nil
+}
+
+// joinPatterns makes one list of the patterns of several paths. Inside a path, only its own patterns count.
+func joinPatterns(byPath map[string][]string) (all []string) {
+	for _, dir := range slices.Sorted(maps.Keys(byPath)) {
+		if len(all) > 0 {
+			all = append(all, "!"+restic.Literal(dir))
+		}
+		all = append(all, byPath[dir]...)
+	}
+	return all
+}
+
+// hasTree reports whether a path is excluded with everything below it. An excluded directory may hold another path of the item.
+func (e exclusions) hasTree(file string) bool {
+	return e.patterns.Match(file) && !slices.ContainsFunc(e.tops, func(top string) bool { return host.Beneath(top, file) })
 }
 
 // beside returns a name for a directory on the file system of target: next to it, or inside a mount point or a subvolume.

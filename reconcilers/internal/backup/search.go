@@ -57,6 +57,7 @@ func unquoted(lines []string) (plain []string) {
 // A searcher finds the data that no item covers.
 type searcher struct {
 	host        *host.Host
+	rooted      *host.Host // has the packages
 	state       *hostState
 	scope       *scope
 	findServers serverFinder
@@ -208,12 +209,12 @@ func (s *search) addScroll(ctx context.Context, dir string) {
 }
 
 func (s *search) readPackages() error {
-	infos, err := dpkg.InfoFiles(s.host)
+	infos, err := dpkg.InfoFiles(s.rooted)
 	for _, info := range infos {
 		if info.Kind != "list" {
 			continue
 		}
-		paths, listErr := dpkg.Info{info.Owner}.Paths(s.host)
+		paths, listErr := dpkg.Info{info.Owner}.Paths(s.rooted)
 		err = errors.Join(err, listErr)
 		for _, file := range paths {
 			s.shipped[maphash.String(s.seed, file)] = true

@@ -27,43 +27,56 @@ func (p *placer) stopServices(ctx context.Context) error {
 	if err := p.stopper.stop(ctx, slices.Concat(p.item.lines["unit"], p.item.lines["stop"])); err != nil {
 		return err
 	}
-	others, err := p.servicesUsingTargets(ctx)
+	var targets []string
+	for _, d := range p.job.downloads() {
+		targets = append(targets, d.target)
+	}
+	others, writers, err := p.users.find(ctx, targets, p.excluded.hasTree)
 	if err != nil {
 		return err
 	}
-	for _, unit := range slices.Compact(slices.Sorted(slices.Values(others))) {
+	for _, process := range writers {
+		p.out.sayf("Restart %s (process %d): it has files of %s open, and would go on with the earlier ones.", host.Quoted(process.Name), process.PID, p.job.name)
+	}
+	for _, unit := range others {
 		p.out.sayf("%s uses these files, so it stops meanwhile.", unit)
 	}
 	return p.stopper.stop(ctx, others)
 }
 
-// servicesUsingTargets returns the services that write to the job's targets, or whose main process lives there or owns one.
-// It warns of any other process that writes there.
-func (p *placer) servicesUsingTargets(ctx context.Context) (services []string, err error) {
-	own, downloads := host.ServiceOf("/proc/self/cgroup"), p.job.downloads()
-	leadsToTarget := func(link string) bool {
+// fileUsers finds the programs that use some directories.
+type fileUsers struct {
+	host  *host.Host
+	units unitManager
+}
+
+// find returns the services that write below some paths, or whose main process lives there or owns one. It also returns the
+// processes that write there, and that golem cannot stop. ignores may be nil.
+func (u fileUsers) find(ctx context.Context, tops []string, ignores func(path string) bool) (services []string, writers []passwd.Process, err error) {
+	own := host.ServiceOf("/proc/self/cgroup")
+	leadsInside := func(link string) bool {
 		file, err := os.Readlink(link)
-		return err == nil && slices.ContainsFunc(downloads, func(d download) bool { return changeset.Within(file, d.target) })
+		return err == nil && changeset.Within(file, tops...) && (ignores == nil || !ignores(file))
 	}
-	for _, process := range passwd.Processes(p.host) {
-		writes := slices.ContainsFunc(writtenDescriptors(process.PID), leadsToTarget)
+	for _, process := range passwd.Processes(u.host) {
+		writes := slices.ContainsFunc(writtenDescriptors(process.PID), leadsInside)
 		canStop := process.Unit != "" && process.Unit != own && !hostingService().MatchString(process.Unit)
 		switch {
 		case writes && canStop:
 			services = append(services, process.Unit)
 		case writes:
-			p.out.sayf("Restart %s (process %d): it has files of %s open, and would go on with the earlier ones.", host.Quoted(process.Name), process.PID, p.job.name)
-		case canStop && (leadsToTarget(fmt.Sprintf("/proc/%d/cwd", process.PID)) || ownsTarget(process, downloads)):
-			pid, err := p.stopper.units.mainPID(ctx, process.Unit)
+			writers = append(writers, process)
+		case canStop && (leadsInside(fmt.Sprintf("/proc/%d/cwd", process.PID)) || ownsAny(process, tops)):
+			pid, err := u.units.mainPID(ctx, process.Unit)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			if pid == strconv.Itoa(process.PID) {
 				services = append(services, process.Unit)
 			}
 		}
 	}
-	return services, nil
+	return slices.Compact(slices.Sorted(slices.Values(services))), writers, nil
 }
 
 // writtenDescriptors lists the links in /proc for the files that a process has open for writing.
@@ -75,11 +88,11 @@ func writtenDescriptors(pid int) []string {
 	})
 }
 
-// ownsTarget reports whether a process runs as a server's own account, like redis, that owns a target.
-func ownsTarget(process passwd.Process, downloads []download) bool {
-	return slices.ContainsFunc(downloads, func(d download) bool {
+// ownsAny reports whether a process runs as a server's own account, like redis, that owns one of some paths.
+func ownsAny(process passwd.Process, tops []string) bool {
+	return slices.ContainsFunc(tops, func(top string) bool {
 		var st unix.Stat_t
-		isOfServer := unix.Lstat(d.target, &st) == nil && st.Uid >= firstServerID && st.Uid < firstOrdinaryID
+		isOfServer := unix.Lstat(top, &st) == nil && st.Uid >= firstServerID && st.Uid < firstOrdinaryID
 		return isOfServer && slices.Contains(process.IDs, passwd.ID{Number: int(st.Uid)})
 	})
 }

@@ -27,6 +27,7 @@ const (
 	writerFile      = "writer"      // MACHINE EPOCH FOLLOWED-SERIES, if the host may write
 	marksFile       = "marks"       // series.Writer.Marks
 	readOnlyFile    = "read-only"   // while it exists, other modules start no workers and order no certificate
+	heldFile        = "held"        // the applications whose migration a restore by hand has made due
 	leftOutFile     = "left-out"    // the losses that a person must see, like the parts of a snapshot that were not restored
 
 	runningFile   = "running"   // a backup has begun, and has not ended
@@ -112,7 +113,7 @@ func (s *hostState) checkFollowsNewest(snapshots series.List) error {
 		return failf("Another machine wrote the newest %s. Give each server a repository of its own. "+
 			"If this one replaces the other, and has the right data, run: golem-restic take-over", newest)
 	case series.OldServerWentOn:
-		return failf("The old server has made a newer %s. To load it, run \"golem-restic restore latest\" and apply. "+
+		return failf("The old server has made a newer %s. To load it, run \"golem-restic restore latest --all\" and apply. "+
 			"To go on without it, run: golem-restic take-over", newest)
 	default:
 		return nil

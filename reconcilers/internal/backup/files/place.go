@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,7 @@ type Placement struct {
 	Host     *host.Host
 	Restored Entry
 	Target   Entry
-	// Aside is the path for the present files. It is created when needed, and only root can enter it.
+	// Aside is the path for the present files. It is created when needed, and only root can enter it until HandOver.
 	Aside string
 	// Replaces moves all present files aside, and not only those that the snapshot has, too.
 	Replaces bool
@@ -35,6 +36,7 @@ type Placement struct {
 }
 
 // MakeRoom moves aside the present files that must not stay beside the restored ones.
+// With Replaces, Aside gets each directory, too: a database refuses its files without the empty ones.
 func (p Placement) MakeRoom() error {
 	if p.Restored.IsDir() {
 		return p.makeRoomIn(p.Restored, p.Target)
@@ -69,6 +71,11 @@ func (p Placement) makeRoomIn(restored, present Entry) error {
 		}
 		defer other.Close()
 		inSnapshot = func(file string) (Entry, error) { return At(int(other.Fd()), file) }
+	}
+	if p.Replaces && present.Path != p.Target.Path {
+		if err := p.mirrorDir(dir); err != nil {
+			return err
+		}
 	}
 	return eachName(dir, func(name string) error { return p.makeRoomAt(int(dir.Fd()), path.Join(present.Path, name), inSnapshot) })
 }
@@ -127,6 +134,9 @@ func (p Placement) moveIn(restored Entry, dir int, file string) error {
 		if err := p.moveAside(present); err != nil {
 			return err
 		}
+	}
+	if err := p.Host.MayChange("rename", file); err != nil {
+		return err
 	}
 	return host.Wrap(unix.Renameat(restored.Dir, restored.Name, dir, present.Name), "restore", file)
 }
@@ -188,36 +198,10 @@ func (p Placement) moveAside(e Entry) error {
 	if err != nil {
 		return err
 	}
+	if err := p.Host.MayChange("rename", e.Path); err != nil {
+		return err
+	}
 	return host.Wrap(unix.Renameat(e.Dir, e.Name, free.Dir, free.Name), "move aside", e.Path)
-}
-
-// openAside opens a directory for present files. It creates a missing one like the directory that the files come from.
-func (p Placement) openAside(dir string) (*os.File, error) {
-	if dir == p.Aside {
-		return PrivateDir(p.Host, dir)
-	}
-	opened, err := OpenDir(p.Host, dir)
-	if !errors.Is(err, fs.ErrNotExist) || !host.Beneath(dir, p.Aside) {
-		return opened, err
-	}
-	parent, err := p.openAside(path.Dir(dir))
-	if err != nil {
-		return nil, err
-	}
-	defer parent.Close()
-	model, err := OpenDir(p.Host, p.Target.Path+strings.TrimPrefix(dir, p.Aside))
-	if err != nil {
-		return nil, err
-	}
-	defer model.Close()
-	opened, err = PrivateDir(p.Host, dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := CopyMetadata(model, opened, Claim{}); err != nil {
-		return nil, errors.Join(err, opened.Close())
-	}
-	return opened, nil
 }
 
 // OpenDir opens a directory whose path has no links.
@@ -249,6 +233,20 @@ func PrivateDir(h *host.Host, dir string) (*os.File, error) {
 		return nil, errors.Join(fmt.Errorf("use %s: it does not belong to root", dir), opened.Close())
 	}
 	return opened, nil
+}
+
+// Prune deletes the entries at or below top that match, in a tree that golem created. Their directories keep their times.
+func Prune(h *host.Host, top string, matches func(path string) bool) error {
+	return Walker{Visit: func(e Entry) error {
+		if !matches(e.Path) {
+			return nil
+		}
+		dir, err := At(e.Dir, ".")
+		if err == nil {
+			err = host.Wrap(os.RemoveAll(host.ProcPath(e.Dir, e.Name)), "remove", e.Path)
+		}
+		return cmp.Or(err, dir.SetTimes(dir), fs.SkipDir)
+	}}.Walk(h, top)
 }
 
 // RemoveAll deletes a tree that golem created. A missing tree is no error.

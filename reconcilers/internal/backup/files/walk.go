@@ -3,7 +3,7 @@
 //
 //   - walk.go visits a tree, and mounts.go resolves a path without hanging on a dead network mount.
 //   - owners.go gives restored files the numbers that their owners have on this host.
-//   - place.go moves a restored tree into place, and present files aside.
+//   - place.go moves a restored tree into place, and present files aside. aside.go makes the directories for those.
 package files
 
 import (
@@ -64,6 +64,12 @@ func (e Entry) Size() int64 {
 		return 0
 	}
 	return e.Stat.Size
+}
+
+// Allocated returns the least room that a copy of the file needs: without its holes, and shared among its hard links.
+func (e Entry) Allocated() int64 {
+	const blockSize = 512
+	return min(e.Size(), int64(e.Stat.Blocks)*blockSize) / max(1, int64(e.Stat.Nlink))
 }
 
 // Mode returns the permissions, with setuid, setgid and the sticky bit.

@@ -19,6 +19,8 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/internal/system/room"
+	"golem/scrolls/pattern"
 )
 
 const (
@@ -76,7 +78,7 @@ func (v *View) Substitute(ctx context.Context, database string) (size int64, err
 		return 0, err
 	}
 	defer copied.Close()
-	err = v.runChild(ctx, copyVerb, database, copied)
+	err = v.copyWhileRoomLasts(ctx, database, copied)
 	if err == nil {
 		err = v.checkAndMount(ctx, copied, database)
 	}
@@ -86,6 +88,23 @@ func (v *View) Substitute(ctx context.Context, database string) (size int64, err
 	v.sizes[database], err = copied.Seek(0, io.SeekEnd)
 	return v.sizes[database], err
 }
+
+func (v *View) copyWhileRoomLasts(ctx context.Context, database string, to *os.File) error {
+	original, err := os.Lstat(database)
+	if err != nil {
+		return err
+	}
+	margin := room.MarginFor(v.dir)
+	if err := margin.Check(v.dir, original.Size()); err != nil {
+		return err
+	}
+	return margin.Watch(ctx, v.dir, func(ctx context.Context) error { return v.runChild(ctx, copyVerb, database, to) })
+}
+
+var malformed = pattern.Of(`malformed|not a database|unsupported file format|^it is damaged`)
+
+// IsMalformed reports whether Substitute has failed for the file's content, and not for a lock, a permission or a full disk.
+func IsMalformed(err error) bool { return malformed().MatchString(err.Error()) }
 
 func (v *View) enter() error {
 	if v.entered {

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/internal/undo/changeset"
+)
+
+// The files of a running database are no backup of it: they change during the copy, or lag behind its memory.
+
+var (
+	// databaseFiles are the names by which PostgreSQL, MariaDB, MongoDB and Redis mark their directories.
+	databaseFiles = []string{"PG_VERSION", "ibdata1", "WiredTiger", "dump.rdb", "appendonly.aof", "appendonlydir"}
+	// databaseHomes may still be empty, since these servers keep their data in memory.
+	databaseHomes = []string{"/var/lib/redis", "/var/lib/valkey"}
+	// runningMarks exist in such a directory while its server runs, also in a container.
+	runningMarks = []string{"postmaster.pid", "ibtmp1"}
+)
+
+// noteDatabaseDir records the directory of a database server, if an entry shows one.
+func (c *itemCopy) noteDatabaseDir(e files.Entry) {
+	dir := e.Path
+	if slices.Contains(databaseFiles, e.Name) {
+		dir = path.Dir(e.Path)
+	} else if !slices.Contains(databaseHomes, e.Path) {
+		return
+	}
+	if !changeset.Within(dir, c.databaseDirs...) { // PostgreSQL has PG_VERSION in subdirectories, too
+		c.databaseDirs = append(slices.DeleteFunc(c.databaseDirs, func(other string) bool { return host.Beneath(other, dir) }), dir)
+	}
+	c.HasDatabaseFiles = true
+}
+
+// warnOfRunningDatabases names the databases of a scanned draft that run while their files are copied.
+func (u fileUsers) warnOfRunningDatabases(ctx context.Context, d *draft, out *output) {
+	var stopped []string
+	for name := range strings.FieldsSeq(strings.Join(d.items.values("stop"), " ")) {
+		stopped = append(stopped, systemd.FullName(name))
+	}
+	for _, c := range d.copies {
+		for _, dir := range c.databaseDirs {
+			if advice := u.adviceFor(ctx, c.item, dir, stopped); advice != "" && !c.has("stop") {
+				out.sayf("Warning: a database runs while its files in %s are copied, so the copy may be old or broken. %s", host.Quoted(dir), advice)
+			}
+		}
+	}
+}
+
+// adviceFor returns the argument that would stop the server of a database's directory, or "" if none runs during the backup.
+// If systemd or docker does not answer, the server counts as running.
+func (u fileUsers) adviceFor(ctx context.Context, it *item, dir string, stopped []string) string {
+	if project := it.command("unit"); strings.HasPrefix(project, "compose:") {
+		if running, err := u.units.runningOf(ctx, project); err == nil && len(running) == 0 {
+			return ""
+		}
+		return "Write stop_for_backup = true in the project " + strings.TrimPrefix(project, "compose:") + "."
+	}
+	services, writers, err := u.find(ctx, []string{dir}, nil)
+	isMarked := slices.ContainsFunc(runningMarks, func(name string) bool { return exists(dir + "/" + name) })
+	runs := err != nil || isMarked || len(services)+len(writers) > 0
+	switch {
+	case !runs, slices.ContainsFunc(services, func(unit string) bool { return slices.Contains(stopped, unit) }):
+		return ""
+	case it.name == pending.PathsItem:
+		return "Give that directory a dataset with " + stopArgument(services) + "."
+	}
+	return "Write " + stopArgument(services) + " in the dataset " + it.name + "."
+}
+
+// stopArgument returns a dataset's argument for some services, or for one that the user must name.
+func stopArgument(services []string) string {
+	var names []string
+	for _, unit := range services {
+		names = append(names, strconv.Quote(strings.TrimSuffix(unit, ".service")))
+	}
+	return "stop = [" + cmp.Or(strings.Join(names, ", "), `"UNIT"`) + "]"
+}
