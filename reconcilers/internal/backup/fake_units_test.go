@@ -1,0 +1,50 @@
+package backup
+
+import (
+	"context"
+	"maps"
+	"slices"
+)
+
+// fakeUnits simulates systemd and docker.
+type fakeUnits struct {
+	rig       *rig
+	isRunning map[string]bool // has each unit of the host
+}
+
+func (u *fakeUnits) running() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.isRunning)), func(name string) bool { return !u.isRunning[name] })
+}
+
+func (u *fakeUnits) runningOf(_ context.Context, name string) ([]string, error) {
+	if !u.isRunning[name] {
+		return nil, nil
+	}
+	return []string{name}, nil
+}
+
+func (u *fakeUnits) isUnknown(_ context.Context, name string) bool {
+	_, isKnown := u.isRunning[name]
+	return !isKnown
+}
+
+func (u *fakeUnits) set(ctx context.Context, names []string, isRunning bool) error {
+	return u.rig.call(ctx, func() error {
+		for _, name := range names {
+			u.isRunning[name] = isRunning
+		}
+		return nil
+	})
+}
+
+func (u *fakeUnits) stop(ctx context.Context, running []string) error {
+	return u.set(ctx, running, false)
+}
+
+func (u *fakeUnits) start(ctx context.Context, stopped []string, _ ...string) error {
+	return u.set(ctx, stopped, true)
+}
+
+func (u *fakeUnits) mainPID(context.Context, string) (string, error) { return "0", nil }
+
+func (u *fakeUnits) forgetFailure(context.Context, string) error { return nil }

@@ -1,0 +1,141 @@
+package backup
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/backup/series"
+)
+
+func TestRestoreWithoutNamesOnlyListsExceptOnAReadOnlyCopy(t *testing.T) {
+	r := newShop(t)
+	r.run("run")
+	const list = "or write --all. The snapshot has: postgresql-shop shop"
+	r.refuses(list, "restore", "latest")
+
+	for _, isCopy := range []bool{false, true} {
+		r.rebuild(inputs{restore: series.Latest, takeOver: !isCopy, readOnly: isCopy})
+		r.setUpShop()
+		r.apply()
+		r.write("/srv/shop/page", "live")
+		if !isCopy {
+			r.refuses(list, "restore", "latest")
+			r.apply()
+			r.holds("/srv/shop/page", "live")
+			r.says(r.run("restore", "latest", "--all"), "The next golem apply replaces")
+		} else {
+			r.says(r.run("restore", "latest"), "The next golem apply replaces")
+		}
+		r.apply()
+		r.holds("/srv/shop/page", "saved")
+	}
+}
+
+func TestRestoreAllReplacesEachDeclaredItemOfAHostInUseAtOnce(t *testing.T) {
+	r := newShop(t)
+	r.declare("old", "path ROOT/srv/old")
+	r.write("/srv/old/file", "old")
+	r.run("run")
+	saved := r.tree("/srv/shop")
+	r.must(errors.Join(os.Remove(r.root+pending.ItemsDir+"/old"), os.RemoveAll(r.root+"/srv")))
+	r.server.rows["shop"] = "live"
+	r.says(r.run("restore", "latest", "--all"), "old stays in the snapshot")
+	r.wantShop(saved, "saved")
+	r.says(r.run("run"), "Backup 2 is whole")
+}
+
+func TestARestoreThatCannotFitIsRefusedBeforeItFetches(t *testing.T) {
+	for item, field := range map[string]string{"shop": `"allocated":{"ROOT/srv/shop":1000000000000000000}`, "postgresql-shop": `"counts":{"postgresql-shop":{"bytes":1000000000000000000}}`} {
+		r := newShop(t)
+		r.run("run")
+		nodes, details := r.restic.whole()[0].nodes, dirsBelow(r.root).manifestOf(item)+"/"+detailsFile
+		n := nodes[details]
+		n.content = strings.TrimSuffix(n.content, "}\n") + "," + strings.ReplaceAll(field, "ROOT", r.root) + "}"
+		nodes[details] = n
+		r.restic.fails = map[string]error{"Restore": errors.New("restic has run")}
+		r.says(r.refuses("Nothing of "+item+" was restored: a disk is full (there is no room in /", "restore", "latest", item), "Free some room")
+		r.wantNoScratchData()
+	}
+}
+
+func TestACopyOfASnapshotRestoresAndOneThatHasLostDataDoesNot(t *testing.T) {
+	r := newRig(t)
+	r.declare("cache", "path ROOT/srv/cache")
+	r.write("/srv/cache/rows", "many rows")
+	r.restic.beforeReading = func() { // its server saves between the count and restic's reading
+		r.write("/srv/cache/rows", "few rows")
+		r.must(os.Chtimes(r.root+"/srv/cache/rows", time.Time{}, time.Now().Add(time.Second)))
+	}
+	r.run("run")
+	r.restic.whole()[0].IsRewritten = true
+	r.run("restore", "latest", "cache")
+	r.restic.whole()[0].IsAbridged = true
+	r.refuses("the snapshot has only 1 file, 8 bytes of 1 file, 9 bytes", "restore", "latest", "cache")
+
+	r.restic.beforeReading = nil
+	r.write("/srv/cache/more", "more")
+	r.must(os.Chtimes(r.root+"/srv/cache/rows", time.Time{}, time.Now().Add(-time.Hour)))
+	r.run("run")
+	rewritten := r.restic.whole()[1]
+	rewritten.IsRewritten = true
+	delete(rewritten.nodes, r.root+"/srv/cache/more")
+	r.refuses("the snapshot has only 1 file", "restore", "latest", "cache")
+	r.run("accept", "cache")
+	r.run("restore", "latest", "cache")
+}
+
+func TestAnItemsOwnCommandsDumpAndLoadAndTheEarlierDataIsKept(t *testing.T) {
+	r := newRig(t)
+	r.declare("rows", "dump cat ROOT/run/rows", "load cat >ROOT/run/rows", "list-tables cat ROOT/run/rows")
+	r.write("/run/rows", "saved")
+	r.run("run")
+	r.write("/run/rows", "live")
+	r.says(r.run("restore", "latest", "rows"), "A dump of the earlier data is in /var/backups/golem-restic/rows")
+	r.holds("/run/rows", "saved")
+	r.holds(r.glob("/var/backups/golem-restic/*")[0], "live")
+}
+
+func TestAnUndoneLeafIsFilledAgainOnlyWhereItsDataIsGone(t *testing.T) {
+	r := newShop(t)
+	r.run("run")
+	r.rebuild(inputs{restore: series.Latest, takeOver: true})
+	r.setUpShop()
+	r.refuses("This data is not restored yet: postgresql-shop shop", "run")
+	r.apply()
+	r.write("/srv/shop/page", "live")
+	r.run("unfill", "shop")
+	r.run("unfill", "postgresql-shop")
+	r.server.rows["shop"] = ""
+	r.apply()
+	r.holds("/srv/shop/page", "live")
+	if r.server.rows["shop"] != "saved" {
+		t.Errorf("the database has %q", r.server.rows["shop"])
+	}
+}
+
+func TestANewHostMustChooseAndTakesOverOnlyFromAServerThatRests(t *testing.T) {
+	r := newShop(t)
+	r.run("run")
+	r.loseHost()
+	r.refuses(`apply with restore = "latest"`, "join")
+	r.refuses("has not joined", "run")
+	r.inputs.restore = series.Latest
+	r.refuses("needs a role", "join")
+
+	r.rebuild(inputs{restore: series.Latest, takeOver: true})
+	r.run("has-joined")
+	r.run("skip", "shop")
+	r.run("skip", "postgresql-shop")
+	later := *r.restic.whole()[0]
+	later.ID, later.Serial, later.Mark = "1a2b3c4d", 2, "later"
+	r.restic.snapshots = append(r.restic.snapshots, &later)
+	r.refuses(`run "golem-restic restore latest --all" and apply`, "has-joined")
+	r.refuses("The old server has made a newer snapshot", "run")
+	r.run("take-over")
+	r.says(r.run("run"), "Backup 3 is whole")
+	r.says(r.run("key"), "key of "+r.inputs.fingerprint)
+}
