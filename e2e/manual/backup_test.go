@@ -105,6 +105,12 @@ func TestThePageOnBackupsBringsALostServerBackAsPasted(t *testing.T) {
 	m.Sh("rm /var/lib/shop-uploads/photo.jpg")
 	paste(m, page.snippet("one file"))
 	wantSite("prod")
+	m.SQL("postgresql", "shop", "DELETE FROM orders")
+	paste(m, page.snippet("one table"))
+	wantSite("prod")
+	paste(m, page.snippet("keep"))
+	harness.Says(t, m.Must("golem-restic", "list"), "  keep\n")
+	harness.Says(t, typeIn(page.snippet("copy")+"restic --repo ~/offsite snapshots"), "3 snapshots")
 	m.Sh("rm /var/lib/shop-uploads/photo.jpg")
 	m.SQL("postgresql", "shop", "DELETE FROM orders")
 	paste(m, page.snippet("replace"))
@@ -122,6 +128,9 @@ func TestThePageOnBackupsBringsALostServerBackAsPasted(t *testing.T) {
 
 	staging := rentHost(t, desk, "trixie", "192.0.2.11", "")
 	typeIn(page.snippet("staging") + "golem --on staging status")
+	wantSite("staging")
+	staging.SQL("postgresql", "shop", "DELETE FROM orders")
+	typeIn(page.snippet("refresh"))
 	wantSite("staging")
 	staging.Is("shop-mail.service inactive", "shop-report.timer inactive", "golem-restic.timer inactive")
 }
