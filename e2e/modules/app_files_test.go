@@ -93,14 +93,21 @@ func TestABadConfigurationFileReachesNoVisitor(t *testing.T) {
 }
 
 func TestApplicationsOfTheThirdModulesAreUpdatedWithTheirData(t *testing.T) {
-	const release = "30cfcca3"
+	updateApplicationsOf(t, "30cfcca3")
+}
+
+func TestApplicationsOfTheFourthModulesAreUpdatedWithTheirData(t *testing.T) {
+	updateApplicationsOf(t, "59baf30f")
+}
+
+func updateApplicationsOf(t *testing.T, release string) {
 	steady.Programs.Only(t, "it needs a released golem")
 	machine.NeedCommit(t, release)
 	t.Parallel()
 	h := bootExpress(t)
 	const migrate = `migrate = [["sh", "-c", "echo once >>~/migrations"]]`
 	h.above = use(h.Machine, "wiki", "python-app", `name = "wiki"`, fromGit, "requirements = null", migrate, `policy { stays_up = "3s" }`,
-		`command = ["python", "-m", "http.server", "8000"]`, "port = 8000", `health = "/public"`)
+		`command = ["python", "-m", "http.server", "8000"]`, "port = 8000", `health = "/public"`, `env = { KEY = sensitive("it's secret") }`)
 	h.declare(expressInputs, withSpare, migrate, `shared = ["storage"]`, `uploads = "/media/"`)
 	copies, err := zip.OpenReader("../testdata/released/" + release + "/modules.zip")
 	h.Check(err)
@@ -118,13 +125,22 @@ func TestApplicationsOfTheThirdModulesAreUpdatedWithTheirData(t *testing.T) {
 		harness.Says(t, h.Must("shop-run", "cat", "storage/a"), "picture")
 		h.Holds("/var/lib/shop/migrations", "once\n")
 		h.Holds("/var/lib/wiki/migrations", "once\n")
+		harness.Says(t, h.Sh("cat /proc/$(systemctl show -P MainPID wiki)/environ"), "KEY=it's secret")
 	}
 
 	h.Must("env", "-C", machine.Site, "golem", "add", "--update", "app")
 	h.Golem(0, "validate", machine.Site) // the old site takes the new application
 	h.Must("env", "-C", machine.Site, "golem", "add", "--update")
+	units, releases := []string{"shop", "shop-spare", "wiki"}, h.Sh("ls /opt/*/*/releases")
+	starts := countStarts(h.Machine, units)
 	keepsData(machine.ApplySite...)
 	h.Settled()
+	for unit, n := range countStarts(h.Machine, units) {
+		if n > starts[unit]+1 {
+			t.Errorf("the update started %s %d times", unit, n-starts[unit])
+		}
+	}
+	wantOutput(h.Machine, "ls /opt/*/*/releases", releases)
 	harness.Says(t, h.Read("/proc/"+strings.TrimSpace(h.Sh("systemctl show -P MainPID shop"))+"/environ"), "GOLEM_COMMIT=")
 	keepsData("rollback", "--auto-approve", "--name", "web")
 }

@@ -58,6 +58,14 @@ rm -r library; composer -nq update --no-install; cp public/index.php public/view
 		h.guideInputs = ""
 		h.failsUnseen("/ redirects to /a.php/b, which answers with status 500")
 	})
+	h.rule("a value of php_pool reaches PHP whole, and a constant stays one", func(t *testing.T) {
+		h.guideInputs = `php_pool = { "php_value[session.save_path]" = "2;/var/lib/a=\"b\"\\$${c}", "php_value[error_reporting]" = "E_ERROR | E_WARNING" }
+files = { "public/a.php" = "<?php echo ini_get('session.save_path'), ' ', ini_get('error_reporting');" }`
+		h.declareFromGuide(t, "PHP")
+		h.guideInputs = ""
+		h.Apply()
+		harness.Says(t, h.get("/a.php"), `2;/var/lib/a="b"\${c} 3`)
+	})
 	h.rule("extra may set the buffers", func(t *testing.T) {
 		h.declareFromGuide(t, "PHP", `extra = "fastcgi_buffers 16 4k;"`)
 		h.Apply()

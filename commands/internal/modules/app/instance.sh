@@ -23,10 +23,13 @@ await() {
     kill -0 "${MAINPID:-none}" 2>/dev/null || exit # the server's own last words explain why it ended
     sleep 0.05
   done
-  touch "$RUNTIME_DIRECTORY/ready"
+  touch "$(ready_file "$1")"
 }
 
-ready_file() { echo "${RUNTIME_DIRECTORY%-*}-$1/ready"; }
+ready_file() {
+  local dir=${0%/*}
+  echo "/run/app-${dir##*/}-$1/ready"
+}
 
 # await_idle PORT SECONDS fails if the port still has a connection after that time.
 await_idle() {
@@ -39,7 +42,7 @@ await_idle() {
 }
 
 drain() {
-  rm "$RUNTIME_DIRECTORY/ready" 2>/dev/null || return 0 # "recall" has waited already
+  rm "$(ready_file "$1")" 2>/dev/null || return 0 # "recall" has waited already
   # nginx may have chosen this instance just now. It does not choose the spare while the main one is ready.
   [ -e "$(ready_file "$2")" ] || sleep 0.1
   await_idle "$1" "${3:-5}" || true

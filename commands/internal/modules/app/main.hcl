@@ -12,7 +12,6 @@ locals {
   uploads  = "${local.data}-uploads"
   current  = "${local.dir}/current"
   release  = "${local.dir}/release"
-  start    = "${local.dir}/start"
   instance = "${local.dir}/instance"
   probe    = "${local.dir}/probe"
   url      = var.port == null ? null : "http://127.0.0.1:${var.port}"
@@ -75,8 +74,11 @@ locals {
       "php_value[post_max_size]"       = "1G" # the site's max_body_size is the limit
       "php_value[upload_max_filesize]" = "1G"
     },
-    var.php_pool,
+    { for key, value in var.php_pool : key => can(regex(local.needs_quotes, value)) ? "\"${replace(value, "/[\"$\\\\]/", "\\$0")}\"" : value },
   )
+
+  # PHP ends a bare value at ; and refuses one with =. Others stay bare, because quotes would turn E_ALL & ~E_NOTICE into text.
+  needs_quotes = "^(?:[^\"'].*)?[;=]"
 }
 
 claims = concat(["app:${var.name}"], [for port in [var.port, var.spare_port] : "tcp:${port}" if port != null])
@@ -219,7 +221,7 @@ file "settings" {
   })
 }
 
-# Both sh and systemd read this file.
+# The text is part of a release's name. sh reads it, and after a rollback to an older module, systemd does.
 file "env" {
   path = "${local.dir}/env"
   mode = "0600"

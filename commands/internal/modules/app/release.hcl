@@ -1,14 +1,5 @@
 # The steps of a release, in their order, and the services that run it.
 locals {
-  # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
-  link    = "-+${local.release} link"
-  job     = { NoNewPrivileges = "yes", EnvironmentFile = "${local.current}/env" }
-  service = merge(local.job, { RestartSec = "2", StartLimitIntervalSec = "0", TimeoutStopSec = local.stop_seconds })
-  before_start = [
-    for words in var.before_start :
-    join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
-  ]
-
   # With a spare, the start of an instance waits for its first good answer, and its stop waits for its requests.
   drain_seconds = min(5, floor(local.stop_seconds / 3))
   ports         = local.has_spare ? [var.port, var.spare_port] : []
@@ -25,6 +16,27 @@ locals {
       TimeoutStopSec = local.stop_seconds - local.drain_seconds - 0.5
     }
   ]
+
+  # ProtectSystem makes these directories read-only, so a target of shared there needs an exception.
+  data_paths = {
+    ReadWritePaths = [for target in values(local.shared) : jsonencode("-${replace(target, "%", "%%")}") if can(regex("^/(etc|usr)/", target))]
+  }
+  own_settings = {
+    app = merge(
+      local.service,
+      local.data_paths,
+      { ExecStartPre = concat([local.link], local.before_start) },
+      try(local.instances[0], {}),
+      local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
+      var.php ? { KillSignal = "SIGQUIT" } : {},
+    )
+    spare = merge(local.service, local.data_paths, try(local.instances[1], {}), {
+      StandardInput = "file:${local.dir}/next/env"
+      ExecStartPre  = concat(["${local.link} next", "${local.instance} free ${coalesce(var.spare_port, 0)}"], local.before_start)
+    })
+    worker = merge(local.service, local.data_paths, { ExecStartPre = local.link, KillMode = "mixed" })
+    job    = merge(local.job, local.data_paths)
+  }
 
   # The glyphs that may manage a target of shared. These are patterns, because a key that no glyph has gets a warning.
   shared_sources = flatten([
@@ -84,7 +96,7 @@ command "stage" {
 process "spare" {
   when       = local.has_spare
   name       = "${var.name}-spare"
-  command    = concat([local.start, "env", "PORT=${var.spare_port}"], var.command)
+  command    = concat(local.start, ["env", "PORT=${var.spare_port}"], var.command)
   dir        = "${local.dir}/next/code"
   user       = var.name
   after      = var.after
@@ -94,11 +106,8 @@ process "spare" {
   # golem starts a changed unit ahead of all plain restarts. So this unit changes with the units below, and stays the first.
   env = { GOLEM_UNITS = substr(sha1(jsonencode([var.port, var.workers])), 0, 8) }
 
-  settings = merge(local.service, local.instances[1], {
-    SyslogIdentifier = "${var.name}-spare"
-    EnvironmentFile  = "${local.dir}/next/env"
-    ExecStartPre     = concat(["${local.link} next", "${local.instance} free ${var.spare_port}"], local.before_start)
-  })
+  limits   = local.limits
+  settings = merge({ SyslogIdentifier = "${var.name}-spare" }, local.settings_of.spare)
 }
 
 command "switch" {
@@ -148,42 +157,39 @@ command "socket" {
 process "app" {
   when       = local.has_command || var.php
   name       = var.name
-  command    = concat([local.start], var.php ? ["${local.dir}/pool", "serve", local.php_socket] : var.command)
+  command    = concat(local.start, var.php ? ["${local.dir}/pool", "serve", local.php_socket] : var.command)
   dir        = "${local.current}/code"
   user       = var.name
   after      = var.after
   restart    = "always"
   restart_on = concat(local.restart_on, var.php ? local.php_sources : [])
-  settings = merge(
-    local.service,
-    { SyslogIdentifier = var.name, ExecStartPre = concat([local.link], local.before_start) },
-    try(local.instances[0], {}),
-    local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
-    var.php ? { KillSignal = "SIGQUIT" } : {},
-  )
+  limits     = local.limits
+  settings   = merge({ SyslogIdentifier = var.name }, local.settings_of.app)
 }
 
 process "workers" {
   for_each   = local.workers
   name       = "${var.name}-${each.key}"
-  command    = concat([local.start], each.value)
+  command    = concat(local.start, each.value)
   dir        = "${local.current}/code"
   user       = var.name
   after      = var.after
   restart    = "always"
   restart_on = local.restart_on
-  settings   = merge(local.service, { SyslogIdentifier = "${var.name}-${each.key}", ExecStartPre = local.link, KillMode = "mixed" })
+  limits     = local.limits
+  settings   = merge({ SyslogIdentifier = "${var.name}-${each.key}" }, local.settings_of.worker)
 }
 
 process "jobs" {
   for_each = local.jobs
   name     = "${var.name}-${each.key}"
   schedule = each.value.schedule
-  command  = concat([local.start], each.value.command)
+  command  = concat(local.start, each.value.command)
   dir      = "${local.current}/code"
   user     = var.name
   after    = var.after
-  settings = merge(local.job, { SyslogIdentifier = "${var.name}-${each.key}" })
+  limits   = local.limits
+  settings = merge({ SyslogIdentifier = "${var.name}-${each.key}" }, local.settings_of.job)
 }
 
 check "unit" {

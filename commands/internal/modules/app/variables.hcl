@@ -388,3 +388,23 @@ variable "after" {
   type        = list(string)
   default     = null
 }
+
+variable "settings" {
+  description = "Settings for each of the application's units, as process takes them. They override the module's, and null removes one."
+  type        = any
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = can(keys(var.settings))
+    error_message = "Write a map, like { LimitNOFILE = 65536 }."
+  }
+  validation {
+    condition     = !anytrue([for name in try(keys(var.settings), []) : can(regex("^(Environment|ExecSearchPath$)", name))])
+    error_message = "Write variables in env. In settings, they would also reach the steps that run as root."
+  }
+  validation {
+    condition     = !anytrue([for name in try(keys(var.settings), []) : can(regex("^(ExecStart|Restart|StandardInput|User|WorkingDirectory)$", name))])
+    error_message = "The module needs its own ExecStart, Restart, StandardInput, User and WorkingDirectory. Remove that setting."
+  }
+}

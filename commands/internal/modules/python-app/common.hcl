@@ -20,3 +20,44 @@ locals {
     for name, words in { files = local.file_paths, writable = local.writable, build_env = local.build_env } : name => words if length(words) > 0
   }
 }
+
+# The settings of the application's units.
+locals {
+  start = ["${local.dir}/start", "--env-from-stdin"]
+  before_start = [
+    for words in var.before_start :
+    join(" ", [for word in concat(local.start, words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
+  ]
+
+  # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
+  link = "-+${local.release} link"
+
+  protections = {
+    NoNewPrivileges       = "yes"
+    CapabilityBoundingSet = try(coalesce(var.settings.AmbientCapabilities), "")
+    ProtectSystem         = "full"
+    ProtectControlGroups  = "yes"
+    ProtectKernelLogs     = "yes"
+    ProtectKernelModules  = "yes"
+    ProtectKernelTunables = "yes"
+  }
+
+  # systemd opens the file as root, and the script "start" reads it as the application.
+  job     = merge(local.protections, { StandardInput = "file:${local.current}/env" })
+  service = merge(local.job, { RestartSec = "2", StartLimitIntervalSec = "0", TimeoutStopSec = local.stop_seconds })
+
+  # A process takes these three settings as its limits.
+  limit_names = { MemoryMax = "memory", CPUQuota = "cpu", TasksMax = "tasks" }
+  set_limits  = { for name, value in var.settings : local.limit_names[name] => value if can(local.limit_names[name]) && value != null }
+  limits      = length(local.set_limits) > 0 ? local.set_limits : null
+
+  # The input settings adds to these lists, and replaces each other setting of the module.
+  lists = ["ExecStartPre", "ExecStartPost", "ExecStop", "ReadWritePaths", "RuntimeDirectory", "Wants"]
+  settings_of = {
+    for unit, own in local.own_settings : unit => {
+      for name, value in merge(own, var.settings, {
+        for name in local.lists : name => compact(flatten([try(own[name], []), try(var.settings[name], [])]))
+      }) : name => value if value != null && !can(local.limit_names[name]) && try(length(tolist(value)) > 0, true)
+    }
+  }
+}

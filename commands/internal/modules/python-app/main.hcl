@@ -12,7 +12,6 @@ locals {
   uploads = "${local.data}-uploads"
   current = "${local.dir}/current"
   release = "${local.dir}/release"
-  start   = "${local.dir}/start"
   url     = var.port == null ? null : "http://127.0.0.1:${var.port}"
 
   static = merge(
@@ -48,13 +47,15 @@ locals {
     var.env,
   )
 
-  # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
-  link    = "-+${local.release} link"
-  service = { NoNewPrivileges = "yes", RestartSec = "2", StartLimitIntervalSec = "0", TimeoutStopSec = local.stop_seconds }
-  before_start = [
-    for words in var.before_start :
-    join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
-  ]
+  own_settings = {
+    app = merge(
+      local.service,
+      { ExecStartPre = concat([local.link], local.before_start) },
+      local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
+    )
+    worker = merge(local.service, { ExecStartPre = local.link, KillMode = "mixed" })
+    job    = local.job
+  }
 }
 
 claims = ["python-app:${var.name}", var.port == null ? null : "tcp:${var.port}"]
@@ -230,43 +231,39 @@ command "socket" {
 
 process "app" {
   name       = var.name
-  command    = concat([local.start], var.command)
+  command    = concat(local.start, var.command)
   dir        = "${local.current}/code"
   user       = var.name
   after      = var.after
   restart    = "always"
   restart_on = ["command:${local.step}-switch"]
-  env        = local.env
-  settings = merge(
-    local.service,
-    { SyslogIdentifier = var.name, ExecStartPre = concat([local.link], local.before_start) },
-    local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
-  )
+  limits     = local.limits
+  settings   = merge({ SyslogIdentifier = var.name }, local.settings_of.app)
 }
 
 process "workers" {
   for_each   = local.workers
   name       = "${var.name}-${each.key}"
-  command    = concat([local.start], each.value)
+  command    = concat(local.start, each.value)
   dir        = "${local.current}/code"
   user       = var.name
   after      = var.after
   restart    = "always"
   restart_on = ["command:${local.step}-switch"]
-  env        = local.env
-  settings   = merge(local.service, { SyslogIdentifier = "${var.name}-${each.key}", ExecStartPre = local.link, KillMode = "mixed" })
+  limits     = local.limits
+  settings   = merge({ SyslogIdentifier = "${var.name}-${each.key}" }, local.settings_of.worker)
 }
 
 process "jobs" {
   for_each = local.jobs
   name     = "${var.name}-${each.key}"
   schedule = each.value.schedule
-  command  = concat([local.start], each.value.command)
+  command  = concat(local.start, each.value.command)
   dir      = "${local.current}/code"
   user     = var.name
   after    = var.after
-  env      = local.env
-  settings = { NoNewPrivileges = "yes", SyslogIdentifier = "${var.name}-${each.key}" }
+  limits   = local.limits
+  settings = merge({ SyslogIdentifier = "${var.name}-${each.key}" }, local.settings_of.job)
 }
 
 check "unit" {

@@ -35,19 +35,22 @@ trap 'rm -rf "$venv"' EXIT
 # A package's setup.py may write anywhere. The links, which only the sandbox has, let "../lib" mean the same as in /srv/NAME.
 pip() { "${0%/*}/sandbox" "$venv" sh -c 'ln -s /srv/* .. 2>/dev/null; exec "$@"' sh "$venv/bin/pip" "$@"; }
 
+# Without -I, Python would import the application's modules from the working directory, as root.
+create() { /usr/bin/python3 -I -m venv --clear "$@" "$venv"; }
+
 old=${0%/*}/venv # of the module of golem 1.0.0
 can_copy_old() { [[ ! -L $old && -x $old/bin/python ]] && grep -qsxF "$made_from" "$old/made-from" && ! grep -qE "$names_files" "$requirements"; }
 
 set --
 if [ "$system" = true ]; then set -- --system-site-packages; fi
 if [ "$requirements" = /dev/null ]; then
-  /usr/bin/python3 -m venv --clear --without-pip "$@" "$venv"
+  create --without-pip "$@"
 elif can_copy_old; then
   mkdir "$venv"
   find "$old" -mindepth 1 -maxdepth 1 ! -name made-from -exec cp -a -t "$venv" {} +
   grep -rlIZF "$old" "$venv/bin" | xargs -0r sed -i "s|$old|$venv|g"
 else
-  /usr/bin/python3 -m venv --clear "$@" "$venv"
+  create "$@"
   pip install --quiet --no-input --no-cache-dir --disable-pip-version-check --requirement "$requirements"
   rm -f "$venv/made-from" # a package's link of that name would lead the write below out of the environment
 fi

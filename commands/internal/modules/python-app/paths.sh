@@ -11,10 +11,17 @@ place_files() {
     is_in_code "$(dirname -- "$path")" || fail "the path $path in files leaves the release: a directory above it is a link, or is shared"
     [ "$(stat -c %a "$dir/files/$path")" = 644 ] && mode=u=rwx,go=rx || mode=u=rwx,g=rx
     [ -x "$release/code/$path" ] || mode+=,a-x
-    rm -f "$release/code/$path" || fail "files names $path, which is a directory of the code"
-    install -DT -m "$mode" -g "$(id -g "$name")" "$dir/files/$path" "$release/code/$path"
+    install -T -m "$mode" -g "$(id -g "$name")" "$dir/files/$path" "$release/file.new"
+    move_into_code "$release/file.new" "$path" || fail "files names $path, which is a directory of the code, or leaves it"
   done
 }
+
+# move_into_code FILE PATH follows no link that the application plants meanwhile, in a directory that its build left writable.
+move_into_code() (
+  local parent
+  parent=$(dirname "$release/code/$2")
+  mkdir -p "$parent" && cd -P "$parent" && [[ $PWD/ = "$(realpath "$release/code")"/* ]] && mv -fT "$1" "./${2##*/}"
+)
 
 # is_writable PATH reports whether the application will own a resolved path.
 is_writable() {

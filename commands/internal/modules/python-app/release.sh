@@ -207,9 +207,34 @@ keep_current_static() {
   [ ! -e current/public ] || ln -sfT "$(realpath current/public)" "$release/previous" || true # the disk may be full
 }
 
+# names_foreign_path VALUE reports whether a word of the value is a path that another user than root owns, or can create.
+names_foreign_path() {
+  local words path
+  IFS=$':=, \t\n' read -rd '' -a words <<<"$1" || true # it fails at the end of the text
+  for path in "${words[@]#-?}"; do
+    while [[ $path = /* ]]; do
+      [[ ! -e $path || (-O $path && ! -k $path) ]] || return 0
+      path=${path%/*}
+    done
+  done
+  return 1
+}
+
+# pip runs as root, so it gets no variable that could make it load the application's files, like a PATH or an LD_PRELOAD.
+export_build_env() {
+  local exports variable
+  exports=$(print_build_env)
+  for variable in "${build_env[@]}"; do
+    (eval "$exports" && names_foreign_path "${!variable-}") || continue
+    echo "pip runs as root, and does not get $variable of build_env: it names a path that another user can write" >&2
+    local "$variable" # so its new value ends with this function
+  done
+  eval "$exports"
+}
+
 make_venv() (
   cd "$1"
-  eval "$(print_build_env)"
+  export_build_env
   "$dir/make-venv" "$2" "${requirements[0]}" "$system_site_packages" "${@:3}"
 )
 
@@ -273,14 +298,24 @@ forget_later_migrations() { truncate --size "$(sed "/^$migration\$/q" migrated |
 # A new env can break the application as new code can, so a release is tested with each env.
 is_tested() { has_line "$release/tested" "$env_digest"; }
 
+# The units read their release's copy of "env", so a new env reaches none of them before it is tested.
+has_env() { [[ -e $release/env && $(<"$release/env") = "$(<./env)" ]]; }
+
+copy_env() {
+  install -m 600 env "$release/env.$$"
+  sync "$release/env.$$"
+  mv -T "$release/env.$$" "$release/env"
+}
+
 is_ready() { is_built && is_tested && is_migrated; }
 is_staged() { [ next -ef "$release" ] && is_ready; }
-is_switched() { [ current -ef "$release" ] && is_ready && [[ -e history && $'\n'$(<history) = *$'\n'"$id" ]]; }
+is_switched() { [ current -ef "$release" ] && is_ready && has_env && [[ -e history && $'\n'$(<history) = *$'\n'"$id" ]]; }
 
 # lists_commit FILE fails for a new commit. Such a commit needs each step, so its code need not be read.
 lists_commit() { find_commit && [[ -e $1 && $(<"$1") = *"$commit"-* ]]; }
 
 link() {
+  has_env || copy_env
   [ ! "$1" -ef "$release" ] || return 0
   [ "$1" = next ] || keep_current_static
   ln -sfn "releases/$id" "current.$$"

@@ -120,10 +120,15 @@ variable "before_start" {
 }
 
 variable "env" {
-  description = "Environment variables. Sensitive ones go to a file that only root can read."
+  description = "Environment variables, kept in a file that only root can read."
   type        = map(string)
   default     = {}
   nullable    = false
+
+  validation {
+    condition     = alltrue([for name in keys(var.env) : can(regex("^[A-Za-z_]\\w*$", name))])
+    error_message = "A variable's name has letters, digits and _, and does not begin with a digit."
+  }
 }
 
 variable "build_env" {
@@ -282,4 +287,24 @@ variable "after" {
   description = "Units that start before the application at boot, like postgresql."
   type        = list(string)
   default     = null
+}
+
+variable "settings" {
+  description = "Settings for each of the application's units, as process takes them. They override the module's, and null removes one."
+  type        = any
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = can(keys(var.settings))
+    error_message = "Write a map, like { LimitNOFILE = 65536 }."
+  }
+  validation {
+    condition     = !anytrue([for name in try(keys(var.settings), []) : can(regex("^(Environment|ExecSearchPath$)", name))])
+    error_message = "Write variables in env. In settings, they would also reach the steps that run as root."
+  }
+  validation {
+    condition     = !anytrue([for name in try(keys(var.settings), []) : can(regex("^(ExecStart|Restart|StandardInput|User|WorkingDirectory)$", name))])
+    error_message = "The module needs its own ExecStart, Restart, StandardInput, User and WorkingDirectory. Remove that setting."
+  }
 }
