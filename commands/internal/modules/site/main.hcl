@@ -35,6 +35,16 @@ locals {
   has_new_nginx = try(tonumber(host.os.version_id) >= { debian = 13, ubuntu = 25 }[host.os.id], false)
   http2         = contains(local.outer_names, "http2") ? "" : local.has_new_nginx ? "directive" : "parameter"
 
+  static = merge(try(var.app.static, {}), var.static)
+
+  hsts_seconds = try(tobool(var.hsts) ? 365 * 24 * 3600 : null, var.hsts)
+  hsts         = local.hsts_seconds == null ? [] : ["add_header Strict-Transport-Security \"max-age=${local.hsts_seconds}\" always;"]
+
+  # nginx ignores a server's add_header in a location that has its own. So the location of the uploads repeats them.
+  upload_headers = distinct(concat(["add_header X-Content-Type-Options nosniff always;"], local.hsts, [
+    for directive in local.extra_answer_headers : directive if !can(regex("(?i)^add_header\\W+x-content-type-options", directive))
+  ]))
+
   settings = {
     domains       = var.domains
     root          = local.root
@@ -51,7 +61,7 @@ locals {
     addresses     = var.ipv6 ? ["", "[::]:"] : [""]
     max_body_size = var.max_body_size
     extra         = trimspace(var.extra)
-    static        = merge(try(var.app.static, {}), var.static)
+    static        = local.static
     fallback      = local.fallback
     previous      = try(var.app.previous, null)
     writable      = [for path in try(var.app.writable, []) : replace(path, "/[^\\w/-]/", ".+")] # as regular expressions
@@ -60,6 +70,14 @@ locals {
     streams       = !local.extra_sets_buffering
     gzip          = { for name, value in local.gzip : name => value if !contains(local.outer_names, name) }
     http2         = local.http2
+    hides_version = !local.extra_sets_tokens
+    ciphers       = "ECDHE+AESGCM:ECDHE+CHACHA20" # for TLS 1.2; TLS 1.3 has no weak ones
+    sets_ciphers  = !local.extra_sets_ciphers
+    hsts          = local.hsts
+
+    # The modules app and python-app keep uploads in such a directory.
+    uploads        = [for path, directory in local.static : path if can(regex("^/var/lib/[^/]+-uploads/?$", directory))]
+    upload_headers = local.upload_headers
 
     # nginx ignores a server's proxy_set_header in a location that has its own. So the location repeats those of extra.
     headers = concat(

@@ -128,6 +128,22 @@ variable "certificate" {
   }
 }
 
+variable "hsts" {
+  description = "Whether browsers must use HTTPS for a year after each visit, or for how many seconds. No rollback reaches a browser, but 0 does."
+  type        = any
+  default     = false
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^(true|false|[0-9]{1,9})$", var.hsts))
+    error_message = "Write true, for a year, or whole seconds, like 86400."
+  }
+  validation {
+    condition     = try(tostring(var.hsts) == "false", true) || var.certificate != null
+    error_message = "hsts needs a certificate."
+  }
+}
+
 variable "port" {
   description = "The port for HTTP. ACME needs 80."
   type        = number
