@@ -53,3 +53,27 @@ func TestAMendedModuleReachesItsCopies(t *testing.T) {
 	b.Write(origin, "<<<<<<<")
 	harness.SaysAll(t, in.Must(t, 1, "add", "--update").Stderr, "read .golem-origin", "hint: restore that file")
 }
+
+func TestAddNamesTheSecurityFaultsOfOldCopies(t *testing.T) {
+	t.Parallel()
+	b := harness.NewBox(t)
+	in := harness.Call{Dir: b.Dir}
+	released, err := zip.OpenReader("../testdata/released/59baf30f/modules.zip")
+	b.Must(err)
+	defer released.Close()
+	b.Must(os.CopyFS(filepath.Join(b.Dir, "modules"), released))
+	const ofApp = "modules/app has a security fault: root runs programs from the application's PATH"
+	listed := in.Must(t, 0, "add").Stdout
+	harness.SaysAll(t, listed, ofApp, "modules/python-app has a security fault: root runs", "root imports Python modules",
+		"modules/site has a security fault: an uploaded")
+	if strings.Contains(listed, "modules/firewall has") {
+		t.Errorf("a module without a fault is named:\n%s", listed)
+	}
+	harness.Says(t, in.Must(t, 0, "add", "--json").Stdout, `"security_faults"`)
+	harness.Says(t, in.Must(t, 1, "add", "app").Stderr, ofApp)
+
+	in.Must(t, 0, "add", "--update")
+	if listed := in.Must(t, 0, "add").Stdout; strings.Contains(listed, "security fault") {
+		t.Errorf("an updated copy still has a fault:\n%s", listed)
+	}
+}

@@ -76,7 +76,8 @@ func (opts *addOptions) run(env *command.Env, release string) error {
 // A listedModule is one row of the module list. Copy is empty if ./modules has no copy of the module.
 type listedModule struct {
 	modules.Module
-	Copy modules.Age `json:"copy,omitempty"`
+	Copy           modules.Age `json:"copy,omitempty"`
+	SecurityFaults []string    `json:"security_faults,omitempty"` // of the copy
 }
 
 func inspectCopies(all []modules.Module, release string) []listedModule {
@@ -86,7 +87,7 @@ func inspectCopies(all []modules.Module, release string) []listedModule {
 		if c, err := modules.ReadCopy(all, filepath.Join("modules", m.Name), release); err != nil {
 			listed[i].Copy = "unreadable" // golem add --update prints the error
 		} else if c != nil {
-			listed[i].Copy = c.Age
+			listed[i].Copy, listed[i].SecurityFaults = c.Age, c.SecurityFaults()
 		}
 	}
 	return listed
@@ -104,7 +105,17 @@ func listModules(out *plan.Printer, all []listedModule) error {
 	if err := out.Table([]string{"module", "does"}, rows, ""); err != nil {
 		return err
 	}
-	return out.Printf("\ngolem add NAME copies one to modules/NAME, and prints a block that uses it.\n%s", update)
+	err := out.Printf("\ngolem add NAME copies one to modules/NAME, and prints a block that uses it.\n%s", update)
+	for _, m := range all {
+		if len(m.SecurityFaults) > 0 {
+			err = errors.Join(err, out.Printf("\n"), out.Say("%s", securityNote(filepath.Join("modules", m.Name), m.SecurityFaults)))
+		}
+	}
+	return err
+}
+
+func securityNote(dir string, faults []string) string {
+	return fmt.Sprintf("%s has a security fault: %s.", dir, strings.Join(faults, "; and "))
 }
 
 // copyModule writes the module's missing files to scrollDir/modules/NAME, and prints a summary on stderr.
@@ -115,6 +126,9 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 	case err != nil:
 		return fmt.Errorf("add %s: %w", m.Name, err)
 	case found != nil && found.Age == modules.Old:
+		if faults := found.SecurityFaults(); len(faults) > 0 {
+			env.UI.Warn("", securityNote(dir, faults))
+		}
 		return port.WithHint(fmt.Sprintf("add %s: %s is an old copy, and differs from golem's module; nothing was written", m.Name, dir),
 			host.CommandText([]string{"golem", "add", "--update", m.Name, scrollDir})+" updates it, and keeps your edits")
 	case found != nil && found.Age == modules.Newer:
