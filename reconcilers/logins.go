@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/reconcilers/accounts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -22,6 +23,19 @@ func ClosedLogins(s *state.Step) (keys []scrolls.Key) {
 		}
 	}
 	return keys
+}
+
+// HealthCheckOf returns the check of an applied glyph and a description, which may be "". The check is nil if the glyph
+// has none. Of all users, only leavers have one.
+func HealthCheckOf(w *port.World, a state.Applied) (check port.HealthChecker, description string) {
+	check, _ = Reconcilers[a.Sort].(port.HealthChecker)
+	switch {
+	case a.Sort != port.UserSort:
+		return check, ""
+	case accounts.HasLeaverKeys(w, a.Resource):
+		return check, "no account accepts a key of " + a.Resource
+	}
+	return nil, ""
 }
 
 func addsLine(part state.StepGlyph) bool {

@@ -44,7 +44,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/sockets",
 	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/system/sysctl", "golem/reconcilers/internal/verify/faults",
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",
-	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/room",
+	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/sshd", "golem/reconcilers/internal/system/room",
 	"golem/reconcilers/internal/system/passwd", "golem/reconcilers/internal/system/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/verify/configtest", "golem/reconcilers/internal/system/dpkg",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",

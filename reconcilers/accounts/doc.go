@@ -14,7 +14,8 @@
 //   - enact.go applies the change, with the host's tools (useradd, usermod, …) where they give the exact result.
 //     merge.go corrects the remaining lines, and write.go writes them under the tools' own lock.
 //
-// group.go implements groups. linger.go and linger_units.go implement linger.
+// group.go implements groups. linger.go and linger_units.go implement linger. leaver.go watches the keys of a user whose
+// account has been closed.
 //
 // # Invariants
 //

@@ -11,6 +11,8 @@ var (
 	_ port.PathUser  = userReconciler{}
 	_ port.Expander  = userReconciler{}
 
+	_ port.HealthChecker = userReconciler{}
+
 	_ port.TreeRefuser             = users{}
 	_ single.ViewLooker[userState] = users{}
 	_ single.Carrier[userState]    = users{}

@@ -122,6 +122,8 @@ type bookkeeping struct {
 	FoundKeys *keysFound `json:"found_keys,omitempty"`
 	// FoundSkeleton lists the paths of /etc/skel that were already in the home before the user was created.
 	FoundSkeleton []string `json:"before,omitempty"`
+	// Leaver is set while the user's glyph closes the account, if the user had SSH keys.
+	Leaver *leaverKeys `json:"leaver,omitempty"`
 }
 
 // clone returns a copy that planning can modify.

@@ -16,7 +16,7 @@ import (
 )
 
 // Undeclare plans the undo of a user that was removed from the scroll.
-func (u users) Undeclare(_ context.Context, w *port.World, v userView) (userTarget, error) {
+func (u users) Undeclare(ctx context.Context, w *port.World, v userView) (userTarget, error) {
 	switch {
 	case wasRemoved(v):
 		return bringUserBack(w, v)
@@ -46,6 +46,9 @@ func (u users) Undeclare(_ context.Context, w *port.World, v userView) (userTarg
 		g.Reason = "the user was there before golem and stays: " + said
 	default:
 		g.Reason = said + "; " + origin
+	}
+	if err == nil {
+		err = warnOfLeaver(ctx, w, v, &g)
 	}
 	return g, err
 }

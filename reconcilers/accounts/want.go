@@ -36,7 +36,15 @@ func (t *turn) say(format string, args ...any) {
 }
 
 // Want plans the state of a declared user.
-func (u users) Want(_ context.Context, w *port.World, v userView) (userTarget, error) {
+func (u users) Want(ctx context.Context, w *port.World, v userView) (userTarget, error) {
+	g, err := u.want(w, v)
+	if err == nil {
+		err = warnOfLeaver(ctx, w, v, &g)
+	}
+	return g, err
+}
+
+func (u users) want(w *port.World, v userView) (userTarget, error) {
 	switch closed, err := closedBefore(w, v); {
 	case err != nil:
 		return userTarget{}, err
@@ -73,6 +81,7 @@ func (t *turn) declared() (userTarget, error) {
 			return userTarget{}, err
 		}
 	}
+	t.rememberLeaverKeys()
 	t.to.said = t.said
 	g := userTarget{To: t.to, Effect: port.EffectWrite, Reason: strings.Join(t.said, ", "), Warnings: t.warnOfForcedChange()}
 	if len(t.said) == 0 {

@@ -143,15 +143,15 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 	return units, cmp.Or(err, policyErr, ownersErr)
 }
 
-// checkGlyphs checks the health of a scroll's applied containers and compose projects. Each check has its glyph's key as its name.
+// checkGlyphs checks the health of a scroll's applied containers, compose projects and leavers. Each check is named by its key.
 func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, scroll *scrolls.Scroll) (results []Result) {
 	readIgnored := sync.OnceValues(func() ([]string, error) { return IgnoredChecks(env, []*scrolls.Scroll{scroll}) })
 	for _, a := range snap.Applied {
-		checker, hasCheck := reconcilers.Reconcilers[a.Sort].(port.HealthChecker)
-		if !hasCheck || a.Lineage != scroll.Name || ctx.Err() != nil {
+		checker, description := reconcilers.HealthCheckOf(w, a)
+		if checker == nil || a.Lineage != scroll.Name || ctx.Err() != nil {
 			continue
 		}
-		r := Result{Name: scroll.Name, Leaf: a.Leaf, Check: string(a.Key), Outcome: Passed}
+		r := Result{Name: scroll.Name, Leaf: a.Leaf, Check: string(a.Key), Description: description, Outcome: Passed}
 		ignored, err := readIgnored()
 		switch {
 		case err != nil:
