@@ -56,3 +56,14 @@ func Suffixes(journal string) []string {
 	}
 	return all
 }
+
+// EarlierCopies returns the files beside a journal that hold an earlier state of it: its copy from before a migration,
+// and the write-ahead log of a journal that was lost.
+func EarlierCopies(journal string) (files []string) {
+	for _, suffix := range Suffixes(journal) {
+		if strings.HasPrefix(suffix, ".backup-v") || strings.HasPrefix(suffix, ".old-") {
+			files = append(files, journal+suffix)
+		}
+	}
+	return files
+}

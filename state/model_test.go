@@ -248,7 +248,13 @@ func (m *model) Prune(t *rapid.T) {
 		t.Skip("a run goes on")
 	}
 	before := rapid.SampledFrom([]time.Time{later(), m.since}).Draw(t, "before")
-	if _, err := m.j.Prune(before, 1); err != nil {
+	var err error
+	if rapid.Bool().Draw(t, "secrets") {
+		_, err = m.j.PruneSecrets(before, func(*scrolls.Glyph) []string { return nil })
+	} else {
+		_, err = m.j.Prune(before, 1)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	m.since = time.Now()

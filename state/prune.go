@@ -29,6 +29,7 @@ type pruner struct {
 	backupsToDrop   map[int64]bool  // by backup id
 	stepsToKeep     map[int64]bool  // the steps of kept runs, and those that the applied set or a pending undo needs
 	revisionNumbers map[int64]int64 // of the deleted revisions, by run id
+	secrets         *secretPurge    // nil unless old secrets go, too
 	result          Pruned
 }
 
@@ -73,7 +74,12 @@ func (j *Journal) prune(p *pruner) (*Pruned, error) {
 	if err := p.selectRuns(); err != nil {
 		return nil, err
 	}
-	if len(p.runsToDrop) == 0 && len(p.backupsToDrop) == 0 {
+	if p.secrets != nil {
+		if err := p.secrets.selectSteps(p.c, p.runsToDrop); err != nil {
+			return nil, err
+		}
+	}
+	if len(p.runsToDrop) == 0 && len(p.backupsToDrop) == 0 && !p.secrets.hasWork() {
 		return &p.result, j.removeOrphanBlobs(&p.result) // an interrupted prune may have left blob files
 	}
 	f, err := j.pruneCopy(p)

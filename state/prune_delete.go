@@ -14,6 +14,11 @@ func (p *pruner) drop() error {
 	if err := p.dropHistory(); err != nil {
 		return err
 	}
+	if p.secrets != nil {
+		if err := p.secrets.rewrite(p.c); err != nil {
+			return err
+		}
+	}
 	if err := p.dropUnreferenced(); err != nil {
 		return err
 	}
@@ -75,6 +80,12 @@ const (
 	stepsToStripSQL  = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT step FROM owed))"
 	stepsToDeleteSQL = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT id FROM stays))"
 	notInStepsSQL    = "NOT IN (SELECT id FROM steps)"
+
+	// These three delete the undo data of the steps whose ids are appended.
+	stripStepsSQL      = "UPDATE steps SET before = NULL, after = NULL, inverse = NULL, expect = NULL, ledger = NULL WHERE id IN "
+	stripOldGlyphsSQL  = "UPDATE step_glyphs SET old = NULL WHERE step IN "
+	stripAmendmentsSQL = `UPDATE step_ends SET amend = CASE WHEN json_extract(amend, '$.changed') IS NULL THEN NULL
+		ELSE json_object('changed', json_extract(amend, '$.changed')) END WHERE amend IS NOT NULL AND step IN `
 )
 
 var dropStatements = []struct{ counts, sql string }{
@@ -84,10 +95,9 @@ var dropStatements = []struct{ counts, sql string }{
 	{"", "DELETE FROM step_ends WHERE step IN " + stepsToDeleteSQL},
 	{"steps", "DELETE FROM steps WHERE id IN " + stepsToDeleteSQL},
 	{"", "DELETE FROM moves WHERE step " + notInStepsSQL},
-	{"", "UPDATE steps SET before = NULL, after = NULL, inverse = NULL, expect = NULL, ledger = NULL WHERE id IN " + stepsToStripSQL},
-	{"", "UPDATE step_glyphs SET old = NULL WHERE step IN " + stepsToStripSQL},
-	{"", `UPDATE step_ends SET amend = CASE WHEN json_extract(amend, '$.changed') IS NULL THEN NULL
-		ELSE json_object('changed', json_extract(amend, '$.changed')) END WHERE amend IS NOT NULL AND step IN ` + stepsToStripSQL},
+	{"", stripStepsSQL + stepsToStripSQL},
+	{"", stripOldGlyphsSQL + stepsToStripSQL},
+	{"", stripAmendmentsSQL + stepsToStripSQL},
 	{"", "DELETE FROM run_ends WHERE run IN (SELECT id FROM gone) AND run NOT IN (SELECT run FROM steps)"},
 	{"", "DELETE FROM runs WHERE id IN (SELECT id FROM gone) AND id NOT IN (SELECT run FROM steps)"},
 	{"backups", "DELETE FROM kept WHERE id IN (SELECT id FROM unkept)"},

@@ -5,6 +5,9 @@ import "database/sql"
 // selectRuns selects the runs to delete, and the steps to keep.
 func (p *pruner) selectRuns() error {
 	stay, err := p.runsToKeep()
+	if err == nil && p.secrets != nil {
+		err = p.secrets.dropRevisions(p.c, stay)
+	}
 	if err != nil {
 		return err
 	}

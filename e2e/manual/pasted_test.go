@@ -180,6 +180,8 @@ func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 
 	m.Golem(0, "rollback", "--auto-approve", "--name", "host") // without a key, as the page says
 	harness.Says(t, m.Read("/etc/app/token"), "change me")
+	harness.Says(t, paste(m, p.snippet("purge")), "A rollback of host no longer reaches")
+	m.Sh("! grep -rq hunter2000 /var/lib/golem")
 	m.Golem(0, "destroy", "--auto-approve", "--name", "host")
 
 	const env = `name = "env"

@@ -113,7 +113,7 @@ var examples = []struct {
 	{"golem state key", []string{"golem --on old state key export | golem --on new state key import -"}},
 	{"golem state key export", []string{"golem --on web1 state key export | age -R recipients.txt -o key.age"}},
 	{"golem state key import", []string{"golem --on web1 state key import golem.backup"}},
-	{"golem state prune", []string{"golem state prune --keep 90d"}},
+	{"golem state prune", []string{"golem state prune --keep 90d", "golem state prune --secrets"}},
 	{"golem backups", []string{
 		"golem backups list",
 		"golem backups show --diff 1",

@@ -121,7 +121,7 @@ func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) err
 	}
 	text := fmt.Sprintf("Deleted %s.", plan.Count(result.Backups, "backup", "backups"))
 	if result.InHistory > 0 {
-		text += fmt.Sprintf(" The history still has the content of %d, for a rollback. golem state prune drops that once there is a newer revision.", result.InHistory)
+		text += fmt.Sprintf(" The history still has the content of %d, for a rollback. golem state prune --secrets --keep 0s drops that, and ends all rollbacks.", result.InHistory)
 	}
 	return env.UI.PrintResult("deleted", result, display.SentencePrinter(text))
 }

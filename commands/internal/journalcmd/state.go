@@ -10,7 +10,6 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
-	"golem/commands/internal/runcmd"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,10 +17,9 @@ import (
 )
 
 type stateOptions struct {
-	found       bool                     // state forget --found
-	keep        command.Optional[string] // state prune --keep
-	force       bool                     // state rebind --force
-	autoApprove bool                     // state key import --auto-approve
+	found       bool // state forget --found
+	force       bool // state rebind --force
+	autoApprove bool // state key import --auto-approve
 }
 
 // StateCommand defines golem state and its subcommands. None of them changes anything that a scroll manages.
@@ -90,14 +88,7 @@ func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 			Description: "The host stays as it is. What golem did after the backup was made is not in it.\n- is standard input.",
 		},
 		opts.keyCommand(),
-		{
-			Name: "prune", Usage: "drop old history that nothing needs any more", CheckArgs: command.NoArgs, Run: opts.pruneHistory,
-			Flags: []cli.Flag{
-				command.OptionalFlag(&opts.keep, "keep", "keep what is younger than `TIME`, like 720h or 30d"),
-				command.JSONFlag(),
-			},
-			Description: "Never drops what an undo needs: what golem manages, and its originals.",
-		},
+		pruneCommand(),
 	}
 }
 
@@ -220,33 +211,6 @@ func exportJournal(env *command.Env, r *state.Reader) error {
 		return err
 	}
 	return plan.WriteJSON(env.UI.Stdout, e)
-}
-
-func (opts *stateOptions) pruneHistory(ctx context.Context, env *command.Env) error {
-	if !opts.keep.IsSet {
-		return env.Usagef("--keep says how much history to keep, like 90d")
-	}
-	keep, ok := scrolls.ParseAge(opts.keep.Value)
-	if !ok {
-		return env.Usagef("--keep %q is no time, like 90d or 720h", opts.keep.Value)
-	}
-	journal, err := checkAndOpenJournal(ctx, env, func(snap *state.Snapshot) error {
-		if snap.Journal == "" {
-			return noJournalError("prune the journal", env.JournalPath)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	pruned, err := apply.Prune(journal, command.Now().Add(-keep), 1)
-	if err == nil { // MarkPruned also turns on automatic pruning by golem.hcl's retention block
-		err = runcmd.MarkPruned(journal, command.Now())
-	}
-	if err = errors.Join(err, journal.Close()); err != nil {
-		return err
-	}
-	return env.UI.PrintResult("pruned", pruned, func(out *plan.Printer) error { return out.Say("%s", pruned.Sentence()) })
 }
 
 // checkAndOpenJournal calls check on a read-only snapshot, and opens the journal for writing if that succeeds. A
