@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -29,6 +28,7 @@ func (m *Machine) Paths() []string {
 	}
 	walking.Lock()
 	defer walking.Unlock()
+	m.Check(loadHashes(m.Tree))
 	m.Check(w.below("/", changed))
 	return w.lines
 }
@@ -184,33 +184,4 @@ func (w *walk) line(name string) error {
 	}
 	w.lines = append(w.lines, line)
 	return nil
-}
-
-// A version is what changes when a file's bytes do. Two machines share the inodes of
-// the tree they lie over.
-type version struct {
-	ino         uint64
-	size        int64
-	mtim, ctime unix.Timespec
-}
-
-func versionOf(st *unix.Stat_t) version { return version{st.Ino, st.Size, st.Mtim, st.Ctim} }
-
-// settled says that a file's next change will show in its version: one that changed just now could change again within
-// the clock's resolution.
-func settled(st *unix.Stat_t) bool { return time.Since(time.Unix(st.Ctim.Unix())) > time.Second }
-
-var knownHashes sync.Map // version to hash
-
-// knownHash hashes a file that it has not hashed before.
-func knownHash(name string, st *unix.Stat_t) (string, error) {
-	key := versionOf(st)
-	if sum, ok := knownHashes.Load(key); ok {
-		return sum.(string), nil
-	}
-	sum, err := harness.HashOf(name, st)
-	if err == nil && settled(st) {
-		knownHashes.Store(key, sum)
-	}
-	return sum, err
 }

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -99,12 +100,25 @@ func installPodman(tree, mirror string) error {
 	return in("systemctl", "enable", "writable-cgroups.service")
 }
 
-// podBinary is the program in the tests' image.
+// podBinary is the program in the tests' image. It is built once for each version of its source.
 var podBinary = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(harness.Tools, "pod")
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", bin, "../testdata/pod")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	return bin, harness.Quiet(cmd)
+	const source = "../testdata/pod/main.go"
+	text, err := os.ReadFile(source)
+	if err != nil {
+		return "", err
+	}
+	cache, err := harness.CacheDir()
+	if err != nil {
+		return "", err
+	}
+	return CachedTree(cache, fmt.Sprintf("pod-%x", sha256.Sum256(text)), func(bin string) error {
+		cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", bin+".building", source)
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if err := harness.Quiet(cmd); err != nil {
+			return err
+		}
+		return os.Rename(bin+".building", bin)
+	})
 })
 
 // PodImage is the image that a host with podman has.
