@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,8 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	}
 	a.passed = err == nil && len(a.report.failed) == 0
 	a.log = log.String()
-	a.seconds = a.report.seconds[s.name()] - a.noteTrees(output)
+	// A test that did not end has no seconds in the report.
+	a.seconds = max(0, cmp.Or(a.report.seconds[s.name()], took.Seconds())-a.noteTrees(output))
 	return a
 }
 
