@@ -141,8 +141,11 @@ func (f *rebootingFleet) addToWeb(blocks string) {
 	f.write(f.dir+"/web/more.hcl", "scroll \"more\" {\n"+blocks+"\n}\n")
 }
 
-// breaksAtBoot keeps nginx from starting. Nothing reloads it.
-const breaksAtBoot = `file "/etc/nginx/sites-enabled/bad" { content = "nonsense;\n" }`
+// This drop-in keeps nginx from starting. Nothing restarts nginx before a reboot, and the test of its configuration still passes.
+const (
+	breaksAtBoot     = "/etc/systemd/system/nginx.service.d/bad.conf"
+	breaksAtBootText = "[Service]\nExecStartPre=/usr/sbin/nginx -t -g 'nonsense;'\n"
+)
 
 var rollingReboot = []string{"apply", "--auto-approve", "--batch", "1", "--reboot"}
 
@@ -168,7 +171,7 @@ func TestARolloutWithRebootsStopsAtTheFirstBadHost(t *testing.T) {
 	f.losesNoRequest(func() {
 		t.Log("a version that fails only after a boot")
 		f.wantReboot("web1", "web2", "web3")
-		f.addToWeb(breaksAtBoot)
+		f.addToWeb(fmt.Sprintf("file %q { content = %q }", breaksAtBoot, breaksAtBootText))
 		a := f.on(3, "@web", append(rollingReboot, "--rollback-all")...)
 		harness.SaysAll(t, a.Stdout, "Skipped, because web1 failed: web2, web3.", "web1 web@3 rolled back 0", "unit:nginx.service: it failed", `unknown directive "nonsense"`)
 		saysNot(t, a.Stdout, "drained")

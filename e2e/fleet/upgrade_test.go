@@ -111,7 +111,7 @@ func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
 
 		t.Log("a version that fails only after a boot")
 		bad := toy("app", "4", wantsReboot)
-		bad.Files["/etc/nginx/sites-enabled/bad"] = "nonsense;\n"
+		bad.Files[breaksAtBoot] = breaksAtBootText
 		release(bad)
 		a := f.on(3, "@web", rolling...)
 		harness.SaysAll(t, a.Stdout, "Skipped, because web1 failed: web2, web3.", "A check failed after the reboot, so golem rolled back")
