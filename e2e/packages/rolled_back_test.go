@@ -74,11 +74,7 @@ func testAPackageOfARunThatIsTakenBackIsAsIfItNeverWas(t *testing.T, m *machine.
 	m.Same("applied and destroyed", found)
 
 	// Several in one transaction. cron's scripts make a group, and its service files in /run; nginx's make a first page.
-	several := []string{`apt "app" {}`, `apt "cron" {}`}
-	if steady.Soak.Runs() {
-		several = append(several, `apt "nginx-light" {}`)
-	}
-	unmade(m, 1, several...)
+	unmade(m, 1, `apt "app" {}`, `apt "cron" {}`, `apt "nginx-light" {}`)
 }
 
 // A package whose purge is not wanted is removed, and its configuration is left whole, so that it can come again. What the

@@ -6,7 +6,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
-	"golem/e2e/steady"
 )
 
 // reader is a leaf of a file and programs that read it as they start: a process of golem's
@@ -82,10 +81,7 @@ func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
 		},
 	}
 	const fromBefore = "a rollback to before the service"
-	left := []string{"a failed leaf", "a recovery"}
-	if steady.Soak.Runs() { // this is a recovery and a return in one
-		left = append(left, "a return after a kill")
-	}
+	left := []string{"a failed leaf", "a recovery", "a return after a kill"}
 	for _, names := range [][]string{left, {"a rollback", "a return"}, {fromBefore}} { // each on a host of its own
 		t.Run(names[0], func(t *testing.T) {
 			t.Parallel()
