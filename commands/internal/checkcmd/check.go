@@ -57,6 +57,8 @@ type Result struct {
 	Cause   string `json:"cause,omitempty"`
 	// Description, if set, is shown in place of Check.
 	Description string `json:"description,omitempty"`
+
+	isInBackup bool // the check is skipped, because it failed while a backup had stopped services
 }
 
 func (opts *options) run(ctx context.Context, env *command.Env) error {
@@ -136,9 +138,11 @@ func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *sta
 		return units, cmp.Or(err, policyErr)
 	}
 	owners, ownersErr := reconcilers.UnitOwners(ctx, env.Host, snap.Applied)
+	inBackup, _ := reconcilers.StoppedByBackup(env.Host) // a unit that fails as it stops will start again, too
 	for _, f := range failed {
-		name := strings.TrimPrefix(f.Check, "unit:")
-		units = append(units, FailedUnit{Name: name, Cause: f.Cause, Scroll: owners[name]})
+		if name := strings.TrimPrefix(f.Check, "unit:"); !slices.Contains(inBackup, name) {
+			units = append(units, FailedUnit{Name: name, Cause: f.Cause, Scroll: owners[name]})
+		}
 	}
 	return units, cmp.Or(err, policyErr, ownersErr)
 }
@@ -240,7 +244,9 @@ func printResults(out *plan.Printer, results []Result) error {
 		all := count[Passed] + count[Failed] + count[Skipped]
 		verdict = out.Bad("Failed") + fmt.Sprintf(": %d of %s.", count[Failed], plan.Count(all, "check", "checks"))
 	}
-	if count[Skipped] > 0 {
+	if slices.ContainsFunc(results, func(r Result) bool { return r.isInBackup }) {
+		verdict += fmt.Sprintf(" Skipped during a backup: %d.", count[Skipped])
+	} else if count[Skipped] > 0 {
 		verdict += fmt.Sprintf(" Skipped on this file tree: %d.", count[Skipped])
 	}
 	return errors.Join(err, out.Printf("\n%s\n", verdict))

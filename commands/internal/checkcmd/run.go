@@ -34,6 +34,8 @@ func RunChecks(ctx context.Context, env *command.Env, w *port.World, snap *state
 			all = append(all, &attempt{leaf: leaf.Path, check: g, timeout: w.Timeout})
 		}
 	}
+	stop := &backupStop{}
+	stop.look(env)
 	var group sync.WaitGroup
 	slots := make(chan struct{}, maxParallelChecks)
 	for _, a := range all {
@@ -52,7 +54,12 @@ func RunChecks(ctx context.Context, env *command.Env, w *port.World, snap *state
 		if ctx.Err() != nil {
 			return nil
 		}
-		results = append(results, a.result(env, scroll))
+		r := a.result(env, scroll)
+		if r.Outcome == Failed {
+			stop.look(env) // the stop may have begun during the checks
+			stop.excuse(&r, a.check, snap)
+		}
+		results = append(results, r)
 	}
 	return append(results, checkGlyphs(ctx, env, w, snap, scroll)...)
 }

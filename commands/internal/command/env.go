@@ -79,6 +79,23 @@ func (env *Env) WithHost(do func() error) (err error) {
 		return err
 	}
 	defer func() { err = cmp.Or(err, env.Host.Close()) }()
+	env.configureHost()
+	return do()
+}
+
+// ReopenHost replaces Host by a new one, which has cached nothing. Call it inside WithHost, after a long wait.
+func (env *Env) ReopenHost() error {
+	old := env.Host
+	if err := env.OpenHost(); err != nil {
+		env.Host = old
+		return err
+	}
+	env.Host.PullsImages = old.PullsImages
+	env.configureHost()
+	return old.Close()
+}
+
+func (env *Env) configureHost() {
 	env.UI.Secrets = &env.Host.Secrets
 	env.Host.Shows.All, env.Host.Shows.Protected = env.UI.Verbose, env.parsed.Bool("show-sensitive")
 	if env.Job != nil {
@@ -87,7 +104,6 @@ func (env *Env) WithHost(do func() error) (err error) {
 			env.Host.Terminal = env.UI.Stdin
 		}
 	}
-	return do()
 }
 
 // OpenHost sets Host and JournalPath according to --root and --state. Commands use WithHost instead.

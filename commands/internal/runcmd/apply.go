@@ -3,10 +3,11 @@
 // Each of them first builds a goal: a scroll, nothing (destroy), an earlier revision (rollback), or upgraded packages.
 // golem plan hands the goal to a planner, which writes nothing. The others hand it to a runner. One apply goes:
 //
-//	runner.supervise       runner.go   honours a pause; afterwards records the result and calls on_failure
-//	  runner.apply         apply.go    answers from the plan cache, or loads the scroll
-//	    runner.execute     runner.go   locks the journal, calls apply.Run, prints the report
-//	      approval.approve approve.go  called back by apply.Run: shows the plan and asks
+//	runner.supervise           runner.go     honours a pause; afterwards records the result and calls on_failure
+//	  runner.runBetweenBackups interlock.go  keeps backups off; after a wait for one, it begins again
+//	    runner.apply           apply.go      answers from the plan cache, or loads the scroll
+//	      runner.execute       runner.go     locks the journal, calls apply.Run, prints the report
+//	        approval.approve   approve.go    called back by apply.Run: shows the plan and asks
 //
 // The options of the commands that change the host are in apply.go, and those shared with plan in planner.go.
 package runcmd

@@ -87,7 +87,7 @@ func AutoRollbackCommand() *command.Spec {
 		Name: "return", Hidden: true, Usage: "roll back an unconfirmed run; systemd runs this when the time is over",
 		RunRemote: command.LocalOnly,
 		Run: func(ctx context.Context, env *command.Env) error {
-			journal, err := apply.Wait(ctx, env.Host, func() (*state.Journal, error) { return env.OpenJournalWithin(ctx, time.Hour) })
+			journal, err := openJournalForRollback(ctx, env)
 			if err != nil {
 				return err
 			}

@@ -86,17 +86,21 @@ func resume(_ context.Context, env *command.Env) error {
 	})
 }
 
-// effectivePause returns the host's pause, or nil if there is none or this run is a rollback. The destroy with which
-// --on undoes a host's first apply also counts as a rollback.
+// isRollback is also true for the destroy with which --on undoes a host's first apply.
+func (opts *plannerOptions) isRollback(env *command.Env) bool {
+	return opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "")
+}
+
+// effectivePause returns the host's pause, or nil if there is none or this run is a rollback.
 func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
-	if opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "") {
+	if opts.isRollback(env) {
 		return nil
 	}
 	return env.CurrentPause()
 }
 
 // runUnlessPaused returns a PausedError if the host is paused and golem is unattended; it then does not even recover an
-// interrupted run. Otherwise it calls the given function.
+// interrupted run. Otherwise it passes the given function to runBetweenBackups.
 func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
 	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
 		err = command.PausedError{Pause: p}
@@ -104,7 +108,7 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 			r.env.UI.PrintError(fmt.Errorf("find the changes that were rolled back here: %w", blocksErr))
 		}
 	} else {
-		err = run(ctx)
+		err = r.runBetweenBackups(ctx, run)
 	}
 	paused, isPaused := errors.AsType[command.PausedError](err)
 	if isPaused && r.env.Job != nil {

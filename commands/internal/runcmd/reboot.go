@@ -17,6 +17,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/state"
@@ -202,6 +203,9 @@ func BeginRebootCommand() *command.Spec {
 			if env.Job == nil {
 				return env.Usagef("only golem --on starts this")
 			}
+			if err := interruptBackup(ctx, env, max(env.Global.LockTimeout.Value, shortLockWait)); err != nil {
+				return err
+			}
 			return beginReboot(ctx, env)
 		},
 	}
@@ -243,6 +247,9 @@ func FinishRebootCommand() *command.Spec {
 			if err := errors.Join(checks.CanReboot(env.Host), checks.AwaitBoot(ctx, env.Host)); err != nil {
 				return err
 			}
+			if err := interruptBackup(ctx, env, time.Hour); err != nil { // the timer makes up for a missed backup at boot
+				return err
+			}
 			var result *apply.Reboot
 			err := withRebooter(ctx, env, time.Hour, func(r *apply.Rebooter) (err error) {
 				if result, err = r.Finish(ctx); err == nil {
@@ -259,6 +266,9 @@ func FinishRebootCommand() *command.Spec {
 			}
 			if len(result.Failures) > 0 {
 				runFailureHook(ctx, env, nil, errors.New(result.Text()))
+			}
+			if err := reconcilers.ResumeBackup(ctx, env.Host); err != nil {
+				env.UI.PrintError(fmt.Errorf("repeat the backup that the reboot has ended: %w", err)) // exit 0, or systemd would restart the unit
 			}
 			return nil
 		},

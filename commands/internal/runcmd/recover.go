@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"context"
+	"errors"
 
 	"github.com/urfave/cli/v3"
 
@@ -34,6 +35,9 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 		if err != nil {
 			return err
 		}
+		if err := interruptBackup(ctx, env, env.Global.LockTimeout.Value); err != nil {
+			return errors.Join(err, journal.Close())
+		}
 		return rollBackPending(ctx, env, journal, false)
 	}
 	var snap *state.Snapshot
@@ -53,6 +57,11 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	defer journal.Close()
+	if snap.Unsettled() || snap.Pending != nil {
+		if err := interruptBackup(ctx, env, env.Global.LockTimeout.Value); err != nil {
+			return err
+		}
+	}
 	o, done := quietOptions(env, journal, "recover")
 	r, err := apply.Recover(ctx, o)
 	done()

@@ -12,6 +12,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/secrets"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/state"
@@ -23,6 +24,9 @@ type runner struct {
 	opts    *runOptions
 	planner *planner
 	cache   *planCache
+
+	interlock reconcilers.Interlock
+	isHeldOff bool // a backup or restore is at work, so the run must not change the host; see interlock.go
 
 	goal            goal          // zero until execute is called
 	isPlainRollback bool          // a rollback for which the user gave no --to
@@ -86,8 +90,15 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 		return a.approve(ctx, journal, p)
 	}
 	stopWatching := events.WatchInterrupt(ctx)
-	r.report, err = reboot.runApply(ctx, o) // apply.Run, plus the bookkeeping of --reboot
+	if r.isHeldOff {
+		r.report, err = r.applyHeldOff(ctx, reboot, o)
+	} else {
+		r.report, err = reboot.runApply(ctx, o) // apply.Run, plus the bookkeeping of --reboot
+	}
 	stopWatching()
+	if r.isHeldOff && r.mustWait(err) {
+		return errHeldOff
+	}
 	if r.report.Ran() && !g.destroy {
 		r.outdated = a.whyOutdated()
 	}
@@ -123,7 +134,7 @@ func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Ru
 		Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Back: g.rollbackTo, Destroy: g.destroy,
 		NoObserve: r.opts.noObserve, Choice: r.opts.choice(), Unattended: r.opts.autoApprove, Confirm: confirm,
 		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.ApprovedPlan != nil,
-		Tell: events.ShowEvent, Watch: events.SetActivity, Loaded: paceGCForScroll,
+		Tell: r.announceAtEachLeaf(events.ShowEvent), Watch: events.SetActivity, Loaded: paceGCForScroll,
 	}
 	if r.env.Job != nil {
 		o.Blocked = r.env.Job.Blocked

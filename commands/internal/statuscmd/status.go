@@ -147,7 +147,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	for _, scroll := range applied {
 		plan.LearnSecrets(&c.env.Host.Secrets, scroll, nil, nil)
 	}
-	c.Busy, c.world = c.snap.Busy, port.NewWorld(c.env.Host, c.journal)
+	c.Busy, c.world = cmp.Or(c.snap.Busy, reconcilers.RunningRestore(c.env.Host)), port.NewWorld(c.env.Host, c.journal)
 	defer c.world.Close()
 	c.world.SetRecords(c.snap.Records)
 	if c.LastUpgrade, err = c.lastRun(port.UpgradeLineage); err != nil {
@@ -163,6 +163,9 @@ func (c *collector) collect(ctx context.Context) (err error) {
 		if err := c.addScroll(ctx, scroll); err != nil {
 			return err
 		}
+	}
+	if _, stopped := reconcilers.StoppedByBackup(c.env.Host); stopped != "" && c.Busy == nil {
+		c.AddProblem(status.Note, "", "a backup is running, and has stopped "+stopped, "")
 	}
 	if c.env.Host.Booted {
 		c.addUnknown("failed units", c.addFailedUnits(ctx, applied))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/system/images"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -124,6 +125,7 @@ func (c client) observe(ctx context.Context) (project, error) {
 	p := project{Services: map[string]service{}}
 	out, err := c.query(ctx, "ps", "--all", "--quiet", "--no-trunc", "--filter=label="+labelProject+"="+c.name, "--filter=label="+labelOneOff+"=False")
 	var all []*inspection
+	inBackup := stopped.Read(c.w.Host)
 	if ids := strings.Fields(out); err == nil && len(ids) > 0 {
 		if out, err = c.query(ctx, append([]string{"container", "inspect"}, ids...)...); err == nil {
 			err = json.Unmarshal([]byte(out), &all)
@@ -132,7 +134,11 @@ func (c client) observe(ctx context.Context) (project, error) {
 	if err != nil {
 		return p, fmt.Errorf("list the containers of %s: %w", c.name, err)
 	}
-	for _, in := range slices.Backward(all) { // docker lists the newest first, and its labels name the newest files
+	inBackup = append(inBackup, stopped.Read(c.w.Host)...) // a stop may have begun or ended during the query
+	for _, in := range slices.Backward(all) {              // docker lists the newest first, and its labels name the newest files
+		if inBackup.HasContainer(in.ID) { // the backup will start it again
+			in.State.Running, in.State.Status, in.State.ExitCode, in.State.Health.Status = true, "running", 0, ""
+		}
 		name, found := in.Config.Labels[labelService], c.containerOf(in)
 		s := p.Services[name]
 		s.Image, s.Containers = in.Config.Image, append(s.Containers, found)

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/port"
 )
 
@@ -178,10 +180,12 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
 		began := time.Now()
+		inBackup := stopped.Read(h)
 		out, err := m.query(ctx, h, args...)
 		if err != nil {
 			return nil, fmt.Errorf("ask %s about %s: %w", m, port.SomeNames(slices.Clone(some)), err)
 		}
+		inBackup = append(inBackup, stopped.Read(h)...) // a stop may have begun or ended during the query
 		blocks := strings.Split(strings.TrimSpace(string(out.Stdout)), "\n\n")
 		if len(blocks) != len(some) {
 			return nil, fmt.Errorf("ask %s about %d units: it answered about %d", m, len(some), len(blocks))
@@ -194,10 +198,25 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 			if u.Running() && u.Restarts == 0 {
 				actionLogOf(h).seenSteady.Store(m.Label(u.ID), began)
 			}
+			if m == System && slices.Contains(inBackup, u.ID) {
+				u.showAsRunning()
+			}
 			all = append(all, u)
 		}
 	}
 	return all, nil
+}
+
+// showAsRunning gives a unit that a backup has stopped the state that it will have after the backup.
+func (u *Unit) showAsRunning() {
+	if u.Running() {
+		return
+	}
+	subStates := map[string]string{"service": "running", "socket": "running", "timer": "waiting", "path": "running", "mount": "mounted"}
+	u.Active, u.Sub, u.Result, u.Job = "active", cmp.Or(subStates[u.Suffix()], "active"), "success", ""
+	if u.Type == "oneshot" {
+		u.Sub = "exited"
+	}
 }
 
 // IsKnownSteady reports whether a query since a service's latest start has already shown that the service runs and
