@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
+
+	"golem/reconcilers/internal/backup/interlock"
 )
 
 // A backup makes one snapshot: it runs the other parts in order.
@@ -15,11 +18,13 @@ type backup struct {
 	repository *repository
 	jobs       *jobQueue
 
+	lock        *interlock.Lock
 	inventory   *inventory
 	dumper      *dumper
 	scanner     *scanner
 	stopper     *stopper
 	uploader    *uploader
+	passes      *twoPasses
 	maintenance *maintenance
 	searcher    *searcher
 	users       fileUsers
@@ -27,15 +32,21 @@ type backup struct {
 	draft *draft // set by begin
 }
 
-// run makes a snapshot, and records the outcome for checker.check.
+// run makes a snapshot, and records the outcome for checker.check. It returns interlock.ErrGaveWay if it must begin again.
 func (b *backup) run(ctx context.Context) error {
 	startErr := b.stopper.start(ctx) // after a killed backup
 	if err := b.state.checkMayWrite(); err != nil {
 		return errors.Join(failf("No backup was made. %s", err), startErr)
 	}
 	err := b.write(ctx)
-	startErr = errors.Join(startErr, b.stopper.start(ctx))
+	startErr = errors.Join(startErr, b.passes.startErr)
 	err = errors.Join(err, b.dirs.clearStage()) // before the next writes, since the disk may be full
+	if errors.Is(err, interlock.ErrGaveWay) {
+		if startErr != nil {
+			b.out.sayf("%s", startErr)
+		}
+		return err // runningFile stays
+	}
 	if err == nil {
 		err = b.finish(ctx)
 	}
@@ -55,28 +66,51 @@ func (b *backup) run(ctx context.Context) error {
 // write writes the snapshot. It fails unless the snapshot is whole.
 func (b *backup) write(ctx context.Context) error {
 	err := b.begin(ctx)
-	d := b.draft
 	if err == nil {
-		for _, c := range d.copies { // before the files, so that no row names an upload that is missing
-			b.dumper.dumpItem(ctx, c)
-		}
-		b.scanner.scanItems(ctx, d.copies)
-		b.users.warnOfRunningDatabases(ctx, d, b.out)
-		err = ctx.Err()
+		err = b.dump(ctx) // before the files, so that no row names an upload that is missing
 	}
 	if err == nil {
-		b.stopper.warnOfUnknownUnits(ctx, d.items.values("stop"))
-		if err := b.stopper.stop(ctx, d.items.values("stop")); err != nil {
-			d.faults = append(d.faults, "A program did not stop: "+causeOf(err)+".")
-		}
-		err = b.uploader.upload(ctx, d)
+		err = b.save(ctx)
 	}
-	if _, isSentence := errors.AsType[failure](err); isSentence {
+	switch _, isSentence := errors.AsType[failure](err); {
+	case errors.Is(err, interlock.ErrGaveWay):
+		return err
+	case isSentence:
 		return failf("No backup was made. %s", err)
-	} else if err != nil {
+	case err != nil:
 		return failf("No backup was made: %s.", causeOf(err))
 	}
-	return b.uploader.checkWhole(ctx, d)
+	err = b.uploader.checkWhole(ctx, b.draft)
+	if b.passes.first.id != "" {
+		b.maintenance.forgetFirstPasses(ctx)
+	}
+	return err
+}
+
+// dump writes the dumps while no run changes the host: a migration would wait for them, and the application for the migration.
+func (b *backup) dump(ctx context.Context) error {
+	if !slices.ContainsFunc(b.draft.copies, func(c *itemCopy) bool { return c.database != nil || c.has("dump") }) {
+		return nil
+	}
+	return b.lock.Phase(ctx, func(ctx context.Context) error {
+		for _, c := range b.draft.copies {
+			if b.dumper.dumpItem(ctx, c); ctx.Err() != nil {
+				return ctx.Err()
+			}
+		}
+		return nil
+	})
+}
+
+// save uploads the dumps and the files.
+func (b *backup) save(ctx context.Context) (err error) {
+	if len(b.draft.stoppedCopies()) > 0 {
+		b.draft, err = b.passes.save(ctx, b.draft)
+		return err
+	}
+	b.scanner.scanItems(ctx, b.draft.copies)
+	b.users.warnOfRunningDatabases(ctx, b.draft, b.out)
+	return b.uploader.upload(ctx, b.draft)
 }
 
 // begin checks that this host may write, and finds the items.
@@ -90,8 +124,8 @@ func (b *backup) begin(ctx context.Context) (err error) {
 	if b.draft, err = b.inventory.newDraft(ctx, b.scanner.scope.mounts); err != nil {
 		return err
 	}
-	b.draft.snapshot = b.state.writer().Next(b.repository.snapshots, randomID())
-	if err := errors.Join(os.MkdirAll(b.dirs.meta, 0o700), os.Mkdir(b.dirs.copies, 0o700), os.Chmod(b.dirs.copies, 0o711)); err != nil {
+	b.draft.snapshot, b.draft.parent = b.state.writer().Next(b.repository.snapshots, randomID()), b.repository.snapshots.Newest().ID
+	if err := os.MkdirAll(b.dirs.meta, 0o700); err != nil {
 		return err
 	}
 	for _, name := range []string{keyFile, fingerprintFile} {

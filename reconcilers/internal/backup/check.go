@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/scrolls/pattern"
 )
@@ -38,11 +39,16 @@ func (c *checker) check(ctx context.Context) error {
 	if c.state.has(readOnlyFile) && len(waiting) == 0 {
 		return nil
 	}
-	if err := c.state.checkMayWrite(); err != nil {
+	now := interlock.Look(c.dirs.state)
+	if err := c.state.checkMayWrite(); err != nil && !now.IsRestoring { // a restore by hand has a pending job for a while
 		return err
 	}
+	// A run must not count as harmful because a backup has ended beside it, or has been ended by the run's reboot.
+	isInRun := !now.RunBegan.IsZero()
 	switch {
-	case !isBusy(c.dirs) && exists(c.state.pathOf(runningFile)):
+	case isInRun && c.hasOutcomeSince(now.RunBegan):
+		return nil
+	case !isInRun && !now.IsBusy && exists(c.state.pathOf(runningFile)):
 		return failf("The last backup ended early. If it was the timer's, \"journalctl -e -u golem-restic\" says why. Make one: golem-restic run")
 	case c.state.has(failureFile):
 		return failure(cmp.Or(c.state.text(failureFile), "The last backup failed: the disk of "+c.dirs.state+" is full."))
@@ -70,13 +76,18 @@ func (c *checker) check(ctx context.Context) error {
 	return nil
 }
 
+// hasOutcomeSince reports whether a backup has recorded its outcome since a time.
+func (c *checker) hasOutcomeSince(since time.Time) bool {
+	return slices.ContainsFunc([]string{failureFile, succeededFile, uncoveredFile}, func(file string) bool { return c.state.times[file].After(since) })
+}
+
 var nextElapse = pattern.Of(`(?m)(?:Next elapse|\(in UTC\)): \w+ (\S+ \S+) UTC$`)
 
 // checkNotOverdue fails if a scheduled backup is two hours late, or a day if one is running. Without a schedule, one is due each day.
 func (c *checker) checkNotOverdue(ctx context.Context) error {
 	const day = 24 * time.Hour
 	last, grace := c.state.times[succeededFile], 2*time.Hour
-	if isBusy(c.dirs) {
+	if interlock.Look(c.dirs.state).IsBusy {
 		grace = day
 	}
 	due := last.Add(day)

@@ -9,6 +9,8 @@
 //   - join.go connects a host to the repository, and chooses the snapshot for a new host.
 //   - backup.go makes a snapshot: dumps.go dumps, scan.go counts the files, and upload.go saves both. baseline.go detects lost
 //     data, and maintain.go checks the repository and lets old snapshots expire.
+//   - With stop, passes.go uploads twice, and first_pass.go finds the files that changed between the passes. units.go stops
+//     and starts the services. lock.go and package interlock make the commands take turns with each other, and with runs.
 //   - fill.go (for an apply) and replace.go (by hand) run the jobs of jobs.go and queue.go. restore.go names the phases:
 //     fetch.go, fetch_dumps.go and download.go get and verify the data, and load.go and place.go put it in place.
 //     migrations.go makes the applications migrate the restored data.

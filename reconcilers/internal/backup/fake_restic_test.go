@@ -53,6 +53,8 @@ type fakeRestic struct {
 	rig       *rig
 	exists    bool
 	snapshots []*fakeSnapshot
+	// firstPasses are kept apart, as they have none of golem's tags.
+	firstPasses series.List
 	// fails has the error of a method, by its name.
 	fails map[string]error
 	// beforeReading, if set, runs when a backup has counted the files.
@@ -103,12 +105,16 @@ func (f *fakeRestic) Snapshots(ctx context.Context) (list series.List, hasDamage
 
 func (f *fakeRestic) Backup(ctx context.Context, b restic.Backup) (id string, unread []string, err error) {
 	err = f.call(ctx, "Backup", func() error {
+		id = fmt.Sprintf("%.4x", sha256.Sum256([]byte(randomID())))
+		if b.IsFirstPass {
+			f.firstPasses = append(f.firstPasses, series.Snapshot{ID: id})
+			return nil
+		}
 		if f.beforeReading != nil {
 			f.beforeReading()
 		}
 		s := &fakeSnapshot{nodes: map[string]node{}, running: f.rig.units.running()}
 		s.Snapshot, _ = series.FromTags(b.Tags)
-		id = fmt.Sprintf("%.4x", sha256.Sum256([]byte(randomID())))
 		s.ID, s.Time, s.Host = id, time.Now(), "host"
 		f.snapshots = append(f.snapshots, s)
 		return s.read(b.Sources, restic.Parse(b.Exclude))
@@ -140,6 +146,11 @@ func (s *fakeSnapshot) read(sources []string, excluded restic.Patterns) (err err
 	return err
 }
 
+func (f *fakeRestic) FirstPasses(ctx context.Context) (list series.List, err error) {
+	err = f.call(ctx, "FirstPasses", func() error { list = slices.Clone(f.firstPasses); return nil })
+	return list, err
+}
+
 func (f *fakeRestic) MarkPartial(ctx context.Context, s series.Snapshot) error {
 	return f.call(ctx, "MarkPartial", func() error { f.find(s.ID).IsWhole = false; return nil })
 }
@@ -153,6 +164,7 @@ func (f *fakeRestic) Forget(ctx context.Context, list series.List) error {
 	return f.call(ctx, "Forget", func() error {
 		for _, gone := range list {
 			f.snapshots = slices.DeleteFunc(f.snapshots, func(s *fakeSnapshot) bool { return s.ID == gone.ID })
+			f.firstPasses = f.firstPasses.Where(func(s series.Snapshot) bool { return s.ID != gone.ID })
 		}
 		return nil
 	})

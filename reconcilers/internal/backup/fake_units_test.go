@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 )
 
 // fakeUnits simulates systemd and docker.
@@ -37,8 +38,12 @@ func (u *fakeUnits) set(ctx context.Context, names []string, isRunning bool) err
 	})
 }
 
-func (u *fakeUnits) stop(ctx context.Context, running []string) error {
-	return u.set(ctx, running, false)
+func (u *fakeUnits) stop(ctx context.Context, running []string) (killed []string, _ error) {
+	return nil, u.set(ctx, running, false)
+}
+
+func (u *fakeUnits) ranSince(_ context.Context, names []string, _ time.Time) ([]string, error) {
+	return slices.DeleteFunc(u.running(), func(name string) bool { return !slices.Contains(names, name) }), nil
 }
 
 func (u *fakeUnits) start(ctx context.Context, stopped []string, _ ...string) error {

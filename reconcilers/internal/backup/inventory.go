@@ -17,6 +17,7 @@ type draft struct {
 	baselines baselines
 
 	snapshot series.Snapshot
+	parent   string // the snapshot whose unchanged files restic does not read again; "" for none
 	copies   []*itemCopy
 	faults   []string // of the snapshot as a whole
 }

@@ -4,42 +4,41 @@ import (
 	"context"
 	"errors"
 	"os"
-	"syscall"
-	"time"
 
-	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/interlock"
 )
 
-// lock waits for a running backup or restore, and for the programs of a killed one. The lock lasts until the host is closed.
-func lock(ctx context.Context, h *host.Host, d *dirs, out *output) error {
-	for _, dir := range []string{d.pending, d.filled, d.manual} {
+// withLock calls work once no other backup or restore runs, and no program of a killed one. If work gives way to a run of
+// golem, withLock unlocks, waits for that run, and calls work again. The lock lasts until the host is closed.
+func withLock(ctx context.Context, sys system, isRestore bool, work func(*interlock.Lock) error) error {
+	for _, dir := range []string{sys.dirs.pending, sys.dirs.filled, sys.dirs.manual} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
-	dir, err := os.Open(d.state)
+	lock, err := interlock.Open(sys.host, sys.dirs.state, func(text string) { sys.out.beginf("%s", text) })
 	if err != nil {
 		return err
 	}
-	h.AtClose = append(h.AtClose, dir.Close)
-	for attempt := 0; syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil; attempt++ {
-		if attempt == 1 {
-			out.beginf("Waiting for a running backup or restore")
+	sys.host.AtClose = append(sys.host.AtClose, lock.Close)
+	for {
+		if err := lock.Acquire(ctx, isRestore); err != nil {
+			return err
 		}
-		if err := h.Wait(ctx, 200*time.Millisecond); err != nil {
+		sys.host.Running = sys.dirs.run + "/golem-restic.running"
+		if err := sys.host.AwaitCommands(ctx, commandTimeout); err != nil {
+			return err
+		}
+		if isRestore {
+			err = lock.Restore(ctx, func() error { return work(lock) })
+		} else {
+			err = work(lock)
+		}
+		if !errors.Is(err, interlock.ErrGaveWay) {
+			return err
+		}
+		if err := lock.StepAside(ctx); err != nil {
 			return err
 		}
 	}
-	h.Running = d.run + "/golem-restic.running"
-	return h.AwaitCommands(ctx, commandTimeout)
-}
-
-// isBusy reports whether a backup or a restore is running.
-func isBusy(d *dirs) bool {
-	dir, err := os.Open(d.state)
-	if err != nil {
-		return false
-	}
-	defer dir.Close()
-	return errors.Is(syscall.Flock(int(dir.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
 }

@@ -112,6 +112,9 @@ func (m *maintenance) expire(ctx context.Context, isFull bool) (int, error) {
 	if m.state.has(damagedFile) {
 		return 0, failf("the repository may be damaged: see golem-restic restic check --read-data")
 	}
+	if isFull {
+		m.forgetFirstPasses(ctx)
+	}
 	expiring := rules.Expiring(m.repository.snapshots, m.state.writer(), time.Now())
 	if len(expiring) > 0 {
 		m.out.beginf("Deleting %s", port.Counted(len(expiring), "old snapshot"))
@@ -123,6 +126,21 @@ func (m *maintenance) expire(ctx context.Context, isFull bool) (int, error) {
 		return 0, nil
 	}
 	return len(expiring), m.repository.restic.Prune(ctx, isFull)
+}
+
+// forgetFirstPasses deletes the snapshots of first passes, unless the repository may be append-only. Their data goes with the
+// next expiry. A failure costs only room, and the next backup tries again.
+func (m *maintenance) forgetFirstPasses(ctx context.Context) {
+	if len(m.keep) == 0 {
+		return
+	}
+	all, err := m.repository.restic.FirstPasses(ctx)
+	if len(all) > 0 {
+		err = m.repository.restic.Forget(ctx, all)
+	}
+	if err != nil {
+		m.out.sayf("The snapshot of the first pass stays for now: %s.", causeOf(err))
+	}
 }
 
 // expireByHand makes room in a repository that takes no further backup.

@@ -69,7 +69,6 @@ func lastMigrations(d *dirs) (map[string]string, error) {
 	return last, err
 }
 
-
 // mayUse reports whether a job may restore the application's database. Only a secret URL knows which database that is.
 func (a application) mayUse(j *job, all map[application][]string) bool {
 	for owner := range all {

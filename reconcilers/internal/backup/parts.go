@@ -39,14 +39,19 @@ func newParts(sys system) (*parts, error) {
 
 func (p *parts) backup(acceptsEmpty bool) *backup {
 	scanner := p.scanner()
-	return &backup{
-		dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
+	b := &backup{
+		lock: p.lock, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
 		inventory: p.inventory(), scanner: scanner, stopper: p.stopper(p.state.folder), maintenance: p.maintenance(), searcher: p.searcher(),
 		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out},
 		uploader: &uploader{
 			host: p.host, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, scanner: scanner, acceptsEmpty: acceptsEmpty,
 		},
 	}
+	b.passes = &twoPasses{
+		out: p.out, lock: p.lock, scanner: scanner, stopper: b.stopper, uploader: b.uploader, users: b.users,
+		first: p.firstPass, limit: p.settings.stopLimit,
+	}
+	return b
 }
 
 func (p *parts) inventory() *inventory {

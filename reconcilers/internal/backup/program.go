@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/port"
 )
 
@@ -24,6 +25,10 @@ type system struct {
 	restic   resticClient
 	units    unitManager
 	servers  serverFinder
+
+	// runCommand sets these for a command that needs the lock. They last while the command gives way to a run.
+	lock      *interlock.Lock
+	firstPass *firstPass
 }
 
 // Run runs a command like "restore latest paths", whose arguments the caller has counted. Errors are whole sentences with
@@ -54,22 +59,34 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	world, out := port.NewWorld(h, nil), newOutput(stdout, h.Waits)
 	defer world.Close()
 	defer out.clear()
+	defer func() {
+		if err := client.Close(ctx); err != nil {
+			out.sayf("restic's lock stays until the next backup: %s.", causeOf(err))
+		}
+	}()
 	return runCommand(ctx, system{
 		host: h, rooted: h, world: world, dirs: dirs, out: out, settings: settings, inputs: inputsFromEnvironment(),
-		restic: client, units: hostUnits{world}, servers: hostServers(world),
+		restic: client, units: newHostUnits(world, settings.journal()), servers: hostServers(world),
 	}, args[0], args[1:])
 }
 
-// runCommand takes the lock if the command needs it, and passes the command to the part that does its job.
+// runCommand takes the lock if the command needs it, and runs the command.
 func runCommand(ctx context.Context, sys system, command string, args []string) error {
 	if command == "unfill" && !hasJobFor(sys.dirs, args[0]) {
 		return nil // without waiting for a running backup
 	}
-	if needsLock(command) {
-		if err := lock(ctx, sys.host, sys.dirs, sys.out); err != nil {
-			return err
-		}
+	if !needsLock(command) {
+		return dispatch(ctx, sys, command, args)
 	}
+	sys.firstPass = &firstPass{root: sys.dirs.root}
+	return withLock(ctx, sys, command == "restore", func(lock *interlock.Lock) error {
+		sys.lock = lock
+		return dispatch(ctx, sys, command, args)
+	})
+}
+
+// dispatch passes a command to the part that does its job.
+func dispatch(ctx context.Context, sys system, command string, args []string) error {
 	p, err := newParts(sys)
 	if err != nil {
 		return err
@@ -78,6 +95,9 @@ func runCommand(ctx context.Context, sys system, command string, args []string) 
 	case "run":
 		return p.backup(len(args) > 0).run(ctx)
 	case "start-stopped":
+		if interlock.Look(p.dirs.state).IsInPhase { // another backup has stopped the units, and starts them itself
+			return nil
+		}
 		return p.stopper(p.state.folder).start(ctx, "--no-block")
 	case "accept":
 		return p.state.accept(args)

@@ -35,13 +35,22 @@ type scanner struct {
 	omitted []string // paths that restic must not read: dead mounts, and the journals of SQLite files
 }
 
-// scanItems finds the items' paths, counts their files, and records their accounts. All patterns must be known before the
-// first count, because restic applies each to the whole snapshot.
+// scanItems finds the items' paths, counts their files, and records their accounts.
 func (s *scanner) scanItems(ctx context.Context, copies []*itemCopy) {
+	s.findAllPaths(ctx, copies)
+	s.countFiles(ctx, copies)
+}
+
+// findAllPaths begins a scan. All patterns must be known before the first count, because restic applies each to the whole snapshot.
+func (s *scanner) findAllPaths(ctx context.Context, copies []*itemCopy) {
 	for _, c := range copies {
 		s.findPaths(ctx, c)
 	}
-	s.exclude = s.allExclusions(copies)
+	s.exclude, s.omitted = s.allExclusions(copies), nil
+}
+
+// countFiles counts the files of some of the items that findAllPaths got, and records their accounts.
+func (s *scanner) countFiles(ctx context.Context, copies []*itemCopy) {
 	excluded := restic.Parse(s.exclude)
 	for _, c := range copies {
 		if len(c.paths) > 0 {

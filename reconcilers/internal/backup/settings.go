@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
@@ -16,7 +18,8 @@ type settings struct {
 	directory  string // the repository, if it is on this host
 	ignore     []string
 	exclude    []string
-	keep       []string // restic's --keep options
+	keep       []string      // restic's --keep options
+	stopLimit  time.Duration // 0 for none, as in the copies of golem 1.3
 }
 
 // journal returns the path of golem's journal.
@@ -43,8 +46,12 @@ func readSettings(h *host.Host, d *dirs) (settings, *restic.Client, error) {
 	values := parseAssignments(dir.files["settings"])
 	one := func(name string) string { return strings.Join(values[name], "") }
 	client.Directory = one("directory")
+	stopLimit, err := time.ParseDuration(cmp.Or(one("stop_limit"), "0"))
+	if err != nil {
+		return settings{}, nil, failf("stop_limit in %s is no duration. Run golem apply.", dir.pathOf("settings"))
+	}
 	return settings{
-		repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
+		stopLimit: stopLimit, repository: client.Repository, keyFile: one("key_file"), schedule: one("schedule"), directory: client.Directory,
 		ignore: values["ignore"], exclude: values["exclude"], keep: values["keep"],
 	}, client, nil
 }

@@ -18,6 +18,7 @@ type resticClient interface {
 	Init(ctx context.Context) error
 	Snapshots(ctx context.Context) (list series.List, hasDamaged bool, err error)
 	Backup(ctx context.Context, b restic.Backup) (id string, unread []string, err error)
+	FirstPasses(ctx context.Context) (series.List, error)
 	MarkPartial(ctx context.Context, s series.Snapshot) error
 	Check(ctx context.Context, part string) error
 	Forget(ctx context.Context, list series.List) error
@@ -41,6 +42,7 @@ func (r *repository) readSnapshots(ctx context.Context) (err error) {
 	if r.snapshots, r.hasDamagedSnapshot, err = r.restic.Snapshots(ctx); err != nil {
 		return failf("The repository does not open: %s.%s", causeOf(err), passwordHint(err))
 	}
+	r.snapshots = r.snapshots.Corrected()
 	return nil
 }
 

@@ -3,19 +3,26 @@ package backup
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"time"
+
+	"golem/reconcilers/internal/backup/interlock"
+	"golem/reconcilers/internal/backup/stopped"
 )
 
 // A unitManager stops and starts the host's units and containers.
 type unitManager interface {
-	// runningOf returns the running units or containers that stop with a name, including the units that require it.
-	// The name compose:PROJECT means the containers of that project.
+	// runningOf returns the running units or containers that stop with a name. That includes the units that require it, and
+	// their sockets, timers and paths. The name compose:PROJECT means the containers of that project.
 	runningOf(ctx context.Context, name string) ([]string, error)
 	// isUnknown reports whether the host surely has no unit of a name.
 	isUnknown(ctx context.Context, name string) bool
-	// stop and start take the results of runningOf. The options are those of systemctl.
-	stop(ctx context.Context, running []string) error
+	// stop and start take the results of runningOf. stop returns the ones that it had to kill. The options are those of systemctl.
+	stop(ctx context.Context, running []string) (killed []string, err error)
 	start(ctx context.Context, stopped []string, options ...string) error
+	// ranSince takes names and results of runningOf, and returns the units and containers that have run since a time.
+	ranSince(ctx context.Context, names []string, since time.Time) ([]string, error)
 	mainPID(ctx context.Context, unit string) (string, error)
 	// forgetFailure resets a unit, if it has failed.
 	forgetFailure(ctx context.Context, unit string) error
@@ -30,19 +37,38 @@ type stopper struct {
 
 // stop stops those of some units that run. Each line may have several names.
 func (s *stopper) stop(ctx context.Context, lines []string) error {
-	var running []string
-	var err error
+	running, err := s.find(ctx, lines)
+	return errors.Join(err, s.stopFound(ctx, running))
+}
+
+// find returns the units and containers that stop would stop. After an error, the list is usable but incomplete.
+func (s *stopper) find(ctx context.Context, lines []string) (running []string, err error) {
 	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
 		found, findErr := s.units.runningOf(ctx, name)
+		found = slices.DeleteFunc(found, func(unit string) bool { return slices.Contains(running, unit) })
 		running, err = append(running, found...), errors.Join(err, findErr)
 	}
+	return running, err
+}
+
+// stopFound stops the result of find, and names each unit or container that had to be killed.
+func (s *stopper) stopFound(ctx context.Context, running []string) error {
 	if len(running) == 0 {
-		return err
+		return nil
 	}
 	if err := s.record.add(stoppedFile, running...); err != nil {
 		return err
 	}
-	return errors.Join(err, s.units.stop(ctx, running))
+	s.out.beginf("Stopping %s", stopped.List(running))
+	killed, err := s.units.stop(ctx, running)
+	for _, name := range killed {
+		setting := "stop_grace_period"
+		if slices.Contains(running, name) {
+			setting = "TimeoutStopSec"
+		}
+		s.out.sayf("%s did not stop in time, and was killed. Its files are as after a crash. Give it a longer %s.", name, setting)
+	}
+	return err
 }
 
 // warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.
@@ -66,5 +92,5 @@ func (s *stopper) start(ctx context.Context, options ...string) error {
 
 // forgetFailedNight clears the failure of the timer's unit, which `golem status` would report even after a good backup by hand.
 func (s *stopper) forgetFailedNight(ctx context.Context) error {
-	return s.units.forgetFailure(ctx, "golem-restic.service")
+	return s.units.forgetFailure(ctx, interlock.TimerService)
 }

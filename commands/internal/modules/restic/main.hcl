@@ -33,12 +33,13 @@ locals {
 
   keep = try({ last = var.keep_snapshots + 0 }, merge(var.keep_snapshots, {}))
   settings = {
-    key_file  = [host.key_file]
-    schedule  = compact([var.schedule])
-    directory = local.backend == "local" ? [trimprefix(local.repository, "local:")] : []
-    ignore    = [for name in var.ignore : trimsuffix(name, "/")]
-    exclude   = var.exclude
-    keep      = [for rule, amount in local.keep : "--keep-${rule}=${amount}"]
+    key_file   = [host.key_file]
+    schedule   = compact([var.schedule])
+    stop_limit = compact([var.stop_limit])
+    directory  = local.backend == "local" ? [trimprefix(local.repository, "local:")] : []
+    ignore     = [for name in var.ignore : trimsuffix(name, "/")]
+    exclude    = var.exclude
+    keep       = [for rule, amount in local.keep : "--keep-${rule}=${amount}"]
   }
 
   # The first run of a rebuild only fetches the key for secrets. The plan of the second shows the data.

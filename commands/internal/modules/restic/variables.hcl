@@ -104,6 +104,17 @@ variable "schedule" {
   default     = "*-*-* 04:00"
 }
 
+variable "stop_limit" {
+  description = "How long a backup may keep the services of stop and stop_for_backup stopped; null for no limit."
+  type        = string
+  default     = "10m"
+
+  validation {
+    condition     = var.stop_limit == null || (can(regex("^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$", var.stop_limit)) && can(regex("[1-9]", var.stop_limit)))
+    error_message = "Write a duration like \"90s\", \"10m\" or \"1h30m\", or null for no limit."
+  }
+}
+
 variable "keep_snapshots" {
   description = "How many of the newest snapshots stay, or restic's rules: last, hourly, daily, weekly, monthly, yearly and within. null keeps all."
   type        = any

@@ -2,6 +2,7 @@ package restic
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,30 @@ type Backup struct {
 	ExcludeFile   string // has patterns from Literal, which may be too many for a command line
 	Parent        string // "" for none; restic's own search for the parent fails if any snapshot's file is damaged
 	Progress      func(bytesDone int64)
+	// IsFirstPass marks a snapshot that only shortens the next one. It has none of golem's tags, so no golem lists it.
+	IsFirstPass bool
+}
+
+const (
+	firstPassTag = "first-pass"
+	// firstPassTime keeps restic's own "latest" from choosing a first pass.
+	firstPassTime = "2000-01-01 00:00:00"
+)
+
+// FirstPasses lists the snapshots that were written with IsFirstPass. Each has only its ID.
+func (c *Client) FirstPasses(ctx context.Context) (list series.List, err error) {
+	out, err := c.run(ctx, call{args: []string{"--no-lock", "snapshots", "--json", "--tag", firstPassTag}, isQuick: true})
+	if err != nil {
+		return nil, err
+	}
+	var all []struct{ ID string }
+	if err := json.Unmarshal(out.Stdout, &all); err != nil {
+		return nil, fmt.Errorf("read restic's list of snapshots: %w", err)
+	}
+	for _, one := range all {
+		list = append(list, series.Snapshot{ID: fmt.Sprintf("%.8s", one.ID)})
+	}
+	return list, nil
 }
 
 // Backup writes a snapshot. It returns the snapshot's short id, and a message for each file that restic could not read.
@@ -40,6 +65,9 @@ func (c *Client) Backup(ctx context.Context, b Backup) (id string, unread []stri
 		}
 	}}
 	args := []string{"backup", "--json", parent, "--exclude-file=" + b.ExcludeFile}
+	if b.IsFirstPass {
+		args = append(args, "--tag="+firstPassTag, "--time="+firstPassTime)
+	}
 	out, err := c.run(ctx, call{args: slices.Concat(args, options("tag", b.Tags), options("exclude", b.Exclude), b.Sources), sink: sink, addsData: true})
 	if failed, ok := errors.AsType[*Error](err); ok && failed.Code == someFilesUnread {
 		return id, slices.DeleteFunc(messagesIn(string(out.Stderr)), isHarmless), nil

@@ -37,6 +37,18 @@ type Client struct {
 	Env          []string
 	// KeyFile and KnownHostsFile are for sftp, and may be empty.
 	KeyFile, KnownHostsFile string
+
+	hasLeftLock bool // a restic was killed
+}
+
+// Close removes the lock that a killed restic has left. That waits until now, because the repository may not answer, and
+// stopped services must start first.
+func (c *Client) Close(ctx context.Context) error {
+	if !c.hasLeftLock {
+		return nil
+	}
+	_, err := c.runOnce(context.WithoutCancel(ctx), call{args: []string{"unlock"}, isQuick: true})
+	return err
 }
 
 var sftpLogin = pattern.Of(`^sftp:(?:(//[^/]+)|([^:]+))`)
@@ -91,9 +103,9 @@ type call struct {
 func (c *Client) run(ctx context.Context, one call) (host.Output, error) {
 	out, err := c.runWatched(ctx, one)
 	isKilled := ctx.Err() != nil || room.IsLacking(err)
-	if isKilled && !slices.Contains(one.args, "--no-lock") { // the killed restic has left its lock
-		_, unlockErr := c.runOnce(context.WithoutCancel(ctx), call{args: []string{"unlock"}, isQuick: true})
-		return out, errors.Join(err, unlockErr)
+	if isKilled {
+		c.hasLeftLock = c.hasLeftLock || !slices.Contains(one.args, "--no-lock")
+		return out, err
 	}
 	if !IsLocked(err) {
 		return out, err

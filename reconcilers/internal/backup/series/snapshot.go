@@ -88,6 +88,17 @@ type List []Snapshot
 // Sorted returns the snapshots as a List.
 func Sorted(all []Snapshot) List { return slices.SortedFunc(slices.Values(all), compare) }
 
+// Corrected returns the list with each whole snapshot as partial that also has a partial copy. restic changes a tag by writing
+// a copy, and an append-only repository keeps the original.
+func (l List) Corrected() List {
+	corrected := slices.Clone(l)
+	for i, s := range l {
+		isPartialCopy := func(other Snapshot) bool { return !other.IsWhole && compare(other, s) == 0 && other.Series == s.Series }
+		corrected[i].IsWhole = s.IsWhole && !slices.ContainsFunc(l, isPartialCopy)
+	}
+	return corrected
+}
+
 // Newest returns the last snapshot, or the zero value for an empty list.
 func (l List) Newest() Snapshot {
 	if len(l) == 0 {
