@@ -27,6 +27,30 @@ func backupTable() (string, error) {
 	return table + fmt.Sprintf("\nAfter a restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
 }
 
+// backupStopTable measures how long a first backup stops a service, and the time of one without stop.
+func backupStopTable() (string, error) {
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackupStop$", "-benchtime", "1x", "-timeout", "1h")
+	if err != nil {
+		return "", err
+	}
+	table := "| a first backup of 1 GB and a database | golem, ms | beside | ms | ratio | goal | reached |\n|---|---:|---|---:|---:|---:|---|\n"
+	for _, row := range []struct {
+		title, work, beside, other string
+		most                       float64
+	}{
+		{"a service is stopped", "stop", "1.3.0 (59baf30f)", "released", 0.2},
+		{"without `stop`", "plain", "pg_dump and restic", "hand", 1.2},
+	} {
+		golem, other := medianOf(said, "BackupStop", row.work+"-golem-ms"), medianOf(said, "BackupStop", row.work+"-"+row.other+"-ms")
+		if other == 0 {
+			return "A backup's stop is not measured: that needs git's history, and " + needsHost + ".\n", nil
+		}
+		ratio := golem / other
+		table += fmt.Sprintf("| %s | %.0f | %s | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, row.beside, other, ratio, row.most, yesNo(ratio <= row.most))
+	}
+	return table, nil
+}
+
 // backupMemoryText measures the memory of golem restic with a million files.
 func backupMemoryText() (string, error) {
 	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBackupMemory$", "-benchtime", "1x", "-timeout", "1h")

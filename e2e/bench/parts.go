@@ -33,6 +33,7 @@ func allParts(golem string) []part {
 		{"health", healthTable},
 		{"release", releaseTable},
 		{"backup", backupTable},
+		{"backup-stop", backupStopTable},
 		{"compose", composeTable},
 		{"load", func() (string, error) { return loadTable(golem) }},
 		{"sandbox", sandboxTable},
