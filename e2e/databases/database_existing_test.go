@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -83,7 +82,7 @@ func testAPoolerIsNoCluster(t *testing.T, h dbHost) {
 func testAServerIsFoundWhereverItListens(t *testing.T, h dbHost) {
 	unit := machine.ServerUnit(h.engine)
 	h.Sh("systemctl start postgresql; systemctl stop " + unit)
-	h.refuses("database \"shop\" {\n}\n", fmt.Sprintf("declare service %q", strings.TrimSuffix(unit, ".service")))
+	h.refuses("database \"shop\" {\n}\n", `declare service "postgresql" {`) // that glyph also starts a stopped cluster
 
 	const conf = "$(echo /etc/postgresql/*/main/conf.d)/other.conf"
 	h.Sh("install -d -o postgres /srv/sockets; echo \"unix_socket_directories = '/srv/sockets'\" >" + conf + "; systemctl start " + unit)
