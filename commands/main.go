@@ -22,6 +22,7 @@
 //	testcmd     test, with the containers of package sandbox
 //	adoptcmd    adopt
 //	resticcmd   restic
+//	modulecmd   for-module, which only the modules call
 //	secrets     secret
 //
 // They build on command (global flags, host, journal, exit codes), ui (printing and prompts), load (scrolls and the

@@ -11,6 +11,7 @@ import (
 	"golem/commands/internal/checkcmd"
 	"golem/commands/internal/command"
 	"golem/commands/internal/journalcmd"
+	"golem/commands/internal/modulecmd"
 	"golem/commands/internal/remote"
 	"golem/commands/internal/resticcmd"
 	"golem/commands/internal/runcmd"
@@ -54,6 +55,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"backups", func() *command.Spec { return journalcmd.BackupsCommand("backups") }},
 		{"kept", func() *command.Spec { return journalcmd.BackupsCommand("kept") }},
 		{"restic", resticcmd.Command},
+		{"for-module", modulecmd.Command},
 		{"output", scrollcmd.OutputCommand},
 		{"secret", secrets.Command},
 		{"validate", scrollcmd.ValidateCommand},

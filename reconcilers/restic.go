@@ -6,12 +6,28 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup"
+	"golem/reconcilers/internal/backup/dumplog"
 	"golem/reconcilers/internal/backup/pending"
 )
 
 // Restic runs a command of `golem restic`, like "run". The caller has checked the number of its arguments.
 func Restic(ctx context.Context, h *host.Host, version string, args []string, stdin, stdout, stderr *os.File) error {
 	return backup.Run(ctx, h, version, args, stdin, stdout, stderr)
+}
+
+// A BackupNote is a fact about a host's backup that is no failure, with the command to run next, if there is one.
+type BackupNote struct{ Text, Next string }
+
+// BackupNotes describes the last verification of a booted host's backup. Only root can read that.
+func BackupNotes(h *host.Host) (all []BackupNote, err error) {
+	if _, err := os.Stat(pending.Program); err != nil || h.UID != 0 {
+		return nil, nil // the log outlasts the module
+	}
+	notes, err := dumplog.Store(pending.StateDir).Notes()
+	for _, note := range notes {
+		all = append(all, BackupNote(note))
+	}
+	return all, err
 }
 
 // PendingSnapshot describes the snapshot whose data waits for its restore on a host, or returns "".

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
 )
 
 func TestMariaDBIsDumpedAndRestored(t *testing.T) {
-	m := bootLanguages(t)
+	t.Parallel()
+	m := machine.BootServers(t)
 	const dumps, restore = "/var/backups/mariadb/my-shop", "golem-mariadb-restore my-shop "
 	declare := func(settings string) {
 		m.Declare(noWaits + use(m, "database", "mariadb", `name = "my-shop"`, "dumps_kept = 1", "settings = { "+settings+" }"))
@@ -45,9 +47,7 @@ CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO
 		{"a dump that ends between statements", "zcat dump.gz | sed '/^UNLOCK/q' >bad", "not a whole dump"},
 		{"a dump that does not load", "zcat dump.gz | sed 's/^UNLOCK/NONSENSE/' >bad", "NONSENSE"},
 		{"a dump that chooses its database", "mariadb-dump --databases my-shop >bad", "without --databases"},
-		{"a view whose definer can read only one table", `mariadb my-shop -e 'CREATE USER narrow@localhost; GRANT SELECT ON orders TO narrow@localhost'
-zcat dump.gz | sed '/50013 DEFINER/s/my-shop/narrow/' >bad`, "Nothing was restored"},
-		{"a full disk", "cp dump.gz bad; mount -t tmpfs -o size=4k tmpfs " + dumps + "; echo >" + dumps + "/filler", "No space left"},
+		{"a full disk", "cp dump.gz bad; mount -t tmpfs -o size=4k tmpfs " + dumps + "; echo >" + dumps + "/filler", "there is no room"},
 	} {
 		siteRule(t, m, c.rule+" changes nothing", func(t *testing.T) {
 			harness.Says(t, m.Sh("cd /root; "+c.script+"; ! "+restore+"bad 2>&1"), c.said)
@@ -80,6 +80,11 @@ zcat dump.gz | sed '/50013 DEFINER/s/my-shop/narrow/' >bad`, "Nothing was restor
 			wantContents(dumped)
 		})
 	}
+	siteRule(t, m, "a view keeps a definer who has rights only on its table", func(t *testing.T) {
+		m.Sh(`cd /root; mariadb my-shop -e 'CREATE USER narrow@localhost; GRANT SELECT ON orders TO narrow@localhost; GRANT EXECUTE ON FUNCTION one TO narrow@localhost'
+zcat dump.gz | sed '/50013 DEFINER/s/my-shop/narrow/' >narrow; ` + restore + "narrow")
+		harness.SaysAll(t, sql("SELECT text FROM texts; SHOW CREATE VIEW texts"), "FIRST", "DEFINER=`narrow`@`localhost`")
+	})
 	siteRule(t, m, "an unknown setting is refused without a restart", func(t *testing.T) {
 		pid := m.PID("mariadb")
 		declare("max_nonsense = 1")

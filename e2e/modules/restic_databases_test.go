@@ -38,6 +38,7 @@ const (
 // bootDataServer boots a host that has the scripts of the manual's server.
 func bootDataServer(t *testing.T, store string) *machine.Machine {
 	t.Helper()
+	createCheapRepository(t, store+"/prod")
 	m := machine.BootWithData(t, "--bind="+store+":/mnt/store")
 	m.CopyTree("../testdata/lost-server", lostServer)
 	return m

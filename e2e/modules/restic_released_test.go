@@ -41,6 +41,7 @@ func TestTheBackupsOfReleasedGolemsAreRestoredWhole(t *testing.T) {
 			wantOutput(m, listSecrets, m.Read("/mnt/store/secrets"))
 			wantOutput(m, `psql -XAtc 'TABLE orders' "postgresql://shop:$(golem secret shop-database)@127.0.0.1/shop"`, "a row\n")
 			harness.Says(t, m.SQL("postgresql", "shop", "SET ROLE reader; TABLE orders"), "a row")
+			harness.SaysAll(t, m.Must("golem-restic", "verify"), "postgresql-shop restores whole: 1 table, 1 row.", "is verified")
 		})
 	}
 }

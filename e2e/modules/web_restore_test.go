@@ -7,6 +7,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 const (
@@ -161,17 +162,30 @@ func TestARestoreThatGoesWrongLosesNothing(t *testing.T) {
 		takesEarlierData(s)
 	})
 	s.rule("AKillAtEachStepLeavesOneWholeDatabase", func(s dumpedShop) {
-		// The restore asks the server through runuser. This one kills the restore at its Nth call.
-		s.Write("/root/bin/runuser", "#!/bin/sh\necho >>/root/calls\n[ $(wc -l </root/calls) -lt $N ] || { kill -KILL $RESTORE; exit 1; }\nexec /sbin/runuser \"$@\"\n")
-		s.Sh("chmod 755 /root/bin/runuser")
+		// These wrappers of the server's programs have root kill the restore at its Nth call.
+		s.Write("/run/killer", `#!/bin/sh
+if test "$PGAPPNAME" = golem && echo >>/run/calls && test $(wc -l </run/calls) = $(cat /run/fatal); then
+  echo $PPID >/run/victims
+  while test -e /proc/$PPID; do sleep 0.1; done
+  exit 1
+fi
+exec "$0.real" "$@"
+`)
+		s.Sh(`mkfifo -m 666 /run/victims; install -m 666 /dev/null /run/calls; cd /usr/lib/postgresql/*/bin
+for program in psql pg_dump pg_restore; do mv $program $program.real; install /run/killer $program; done
+systemd-run sh -c 'while xargs kill -9 </run/victims; do :; done'`)
 		switched := 0
-		for n := 1; n < 20; n++ {
-			if s.Run("sh", "-c", fmt.Sprintf(": >/root/calls; export N=%d RESTORE=$$ PATH=/root/bin:$PATH; exec %s", n, restore)).Code == 0 {
-				break
-			}
-			if s.sql(shopContents) != asMigrated {
+		for n := 1; s.Run("sh", "-c", fmt.Sprintf(": >/run/calls; echo %d >/run/fatal; exec %s", n, restore)).Code != 0; n += steady.Every(2) {
+			switch {
+			case n > 50:
+				s.T.Fatal("the restore fails without a kill")
+			case s.sql(shopContents) == asMigrated:
+			case s.databases("^shop_before_") != "":
 				switched++
 				takesEarlierData(s)
+			default: // the earlier data is in its file
+				s.Sh("echo 0 >/run/fatal; " + restoreProgram + " shop $(ls " + shopDumps + "/before-* | tail -n 1)")
+				s.has(asMigrated)
 			}
 		}
 		s.has(asDumped)

@@ -23,7 +23,7 @@ import (
 var order = []string{
 	"golem", "golem/commands",
 	"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",
-	"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
+	"golem/commands/internal/modulecmd", "golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
 	"golem/commands/internal/testcmd", "golem/commands/internal/sandbox",
 	"golem/commands/internal/remote", "golem/commands/internal/load", "golem/commands/internal/secrets",
 	"golem/commands/internal/command", "golem/commands/internal/ui",
@@ -34,6 +34,7 @@ var order = []string{
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/internal/verify/health", "golem/reconcilers/internal/verify/effect", "golem/reconcilers/facts",
 	"golem/reconcilers/internal/backup",
+	"golem/reconcilers/internal/backup/localdumps", "golem/reconcilers/internal/backup/dumplog", "golem/reconcilers/internal/selfcopy",
 	"a kind",
 	"golem/reconcilers/packages/internal/upgrade", "golem/reconcilers/packages/internal/scripts", "golem/reconcilers/packages/internal/apt",
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",

@@ -44,9 +44,10 @@ func Command() *command.Spec {
 			readOnly(subcommand("list", "", "list the snapshots, oldest first", 0, 0)),
 			readOnly(subcommand("check", "", "fail without a fresh, whole backup", 0, 1)), // the module passes a hash of its inputs
 			readOnly(subcommand("uncovered", "", "list the data that no backup covers", 0, 0)),
+			subcommand("verify", "[SNAPSHOT]", "load each dump into a temporary server", 0, 1),
 			restoreCommand(),
 			subcommand("skip", "NAME", "give up the restore of some data", 1, 1),
-			subcommand("accept", "NAME...", "let the next backup or restore accept a loss", 1, many),
+			subcommand("accept", "NAME...", "accept a loss, or a fault of a dump or a restore", 1, many),
 			subcommand("expire", "", "make room in a full repository, by keep_snapshots", 0, 0),
 			subcommand("take-over", "", "make this machine the one that writes backups", 0, 0),
 			key,
@@ -54,6 +55,7 @@ func Command() *command.Spec {
 			plain,
 			forModules("install", 0), forModules("is-installed", 0), forModules("open", 0), forModules("close", 0),
 			forModules("join", 0), forModules("has-joined", 0), forModules("start-stopped", 0), forModules("fill", 1), forModules("unfill", 1),
+			forModules("verify-if-due", 0),
 		},
 	}
 }

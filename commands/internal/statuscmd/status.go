@@ -171,6 +171,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 		c.addUnknown("failed units", c.addFailedUnits(ctx, applied))
 		c.addUnknown("changes that are not in effect", c.addNotInEffect(ctx, applied))
 		c.addUnknown("waiting upgrades", c.addUpgrades(ctx))
+		c.addUnknown("the verifications of the backup", c.addBackupNotes())
 		why, err := apply.RebootReasons(c.env.Host)
 		c.Reboot = append(c.Reboot, why...)
 		c.addUnknown("new kernels", err)
@@ -184,6 +185,15 @@ func (c *collector) addUnknown(subject string, err error) {
 	if err != nil {
 		c.AddProblem(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
 	}
+}
+
+// addBackupNotes adds the last verification of the backup. The module's check reports one that has failed.
+func (c *collector) addBackupNotes() error {
+	notes, err := reconcilers.BackupNotes(c.env.Host)
+	for _, note := range notes {
+		c.AddProblem(status.Note, "", note.Text, note.Next)
+	}
+	return err
 }
 
 // lastRun returns the named scroll's most recent run, or nil if the scroll never ran.

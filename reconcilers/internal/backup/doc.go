@@ -14,6 +14,7 @@
 //   - fill.go (for an apply) and replace.go (by hand) run the jobs of jobs.go and queue.go. restore.go names the phases:
 //     fetch.go, fetch_dumps.go and download.go get and verify the data, and load.go and place.go put it in place.
 //     migrations.go makes the applications migrate the restored data.
+//   - verify.go loads a snapshot's dumps into temporary servers. dump_faults.go reports and accepts the faults in package dumplog.
 //   - check.go answers `golem status`, and search.go finds the data that no item has.
 //
 // The decisions are pure functions in package series.

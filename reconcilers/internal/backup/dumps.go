@@ -5,9 +5,14 @@ import (
 	"errors"
 	"os"
 	"path"
+	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/dumplog"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/system/room"
+	"golem/scrolls/pattern"
 )
 
 // A dumper writes the dumps of a backup to the stage.
@@ -15,6 +20,7 @@ type dumper struct {
 	host *host.Host
 	dirs *dirs
 	out  *output
+	log  dumplog.Store
 }
 
 // dumpItem writes an item's dumps to the stage, and counts its tables.
@@ -44,20 +50,18 @@ func (d *dumper) writeDumps(ctx context.Context, c *itemCopy) (size int64, err e
 		if c.Database.Definition, err = db.server.Definition(ctx, db.name); err != nil {
 			return 0, err
 		}
-		if _, err := writeFile(d.dirs.manifestOf(c.name)+"/"+rolesFile, func(f *os.File) error { return db.server.DumpRoles(ctx, f) }); err != nil {
+		if _, err := writeFile(ctx, d.dirs.manifestOf(c.name)+"/"+rolesFile, db.server.DumpRoles); err != nil {
 			return 0, err
 		}
 	}
 	for _, part := range dumpParts {
-		switch {
-		case c.has(part):
-			size, err = writeFile(d.dirs.stagedDump(c.name, part), func(f *os.File) error { return c.call(ctx, d.host, part, f) })
-		case part == "dump":
-			size, err = writeFile(d.dirs.stagedDump(c.name, part), func(f *os.File) error { return db.server.Dump(ctx, db.name, f) })
-		default:
+		write := func(ctx context.Context, f *os.File) error { return c.call(ctx, d.host, part, f) }
+		if part == "dump" && db != nil && (!c.has(part) || releasedDump().MatchString(c.command(part))) {
+			write = func(ctx context.Context, f *os.File) error { return d.dumpDatabase(ctx, c, f) }
+		} else if !c.has(part) {
 			continue
 		}
-		if err != nil {
+		if size, err = writeFile(ctx, d.dirs.stagedDump(c.name, part), write); err != nil {
 			return 0, err
 		}
 		c.dumps = append(c.dumps, part)
@@ -65,16 +69,48 @@ func (d *dumper) writeDumps(ctx context.Context, c *itemCopy) (size int64, err e
 	return size, nil
 }
 
-// writeFile creates a file, and returns its size. After an error it removes the file, which may have filled the disk.
-func writeFile(file string, write func(*os.File) error) (int64, error) {
-	if err := os.MkdirAll(path.Dir(file), 0o700); err != nil {
+// releasedDump matches the unedited lines "dump" of golem 1.2's modules. golem's dumper writes the same formats.
+var releasedDump = pattern.Of(`^(runuser -u postgres -- env -i PATH=/usr/bin:/bin pg_dump --format=custom --compress=0 --dbname=|` +
+	`mariadb-dump --single-transaction --routines --events --hex-blob --comments --max-allowed-packet=1G )[\w-]+$`)
+
+// dumpDatabase gives the item a fault if a table changed under each attempt, unless a person has accepted that table.
+func (d *dumper) dumpDatabase(ctx context.Context, c *itemCopy, to *os.File) error {
+	log, err := d.log.Read()
+	if err != nil {
+		d.out.sayf("Warning: no table counts as accepted: %s.", causeOf(err))
+	}
+	accepted := log.Item(c.name).AcceptedTables
+	dumped, err := c.database.server.Dump(ctx, databases.Dump{Name: c.database.name, Accepted: accepted}, to)
+	if err != nil {
+		return err
+	}
+	fault, warnings := dumped.Describe(c.name, accepted)
+	for _, warning := range warnings {
+		d.out.sayf("Warning: %s", warning)
+	}
+	if fault != "" {
+		c.addFaultf("%s Back up at a quieter time. If no restore needs those rows, run \"golem-restic accept %s\".", fault, c.name)
+	}
+	changed := slices.DeleteFunc(dumped.Changed, func(table string) bool { return slices.Contains(accepted, table) })
+	if !slices.Equal(changed, log.Item(c.name).Changed) {
+		if err := d.log.Update(func(log *dumplog.Log) { log.Item(c.name).Changed = changed }); err != nil {
+			c.addFaultf("The changed tables of %s cannot be recorded: %s.", c.name, causeOf(err))
+		}
+	}
+	return nil
+}
+
+// writeFile creates a file, and returns its size. It cancels write before the disk is full. After an error it removes the file.
+func writeFile(ctx context.Context, file string, write func(context.Context, *os.File) error) (int64, error) {
+	dir := path.Dir(file)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return 0, err
 	}
 	f, err := os.Create(file)
 	if err != nil {
 		return 0, err
 	}
-	err = write(f)
+	err = room.MarginFor(dir).Watch(ctx, dir, func(ctx context.Context) error { return write(ctx, f) })
 	info, statErr := f.Stat()
 	if err := errors.Join(err, statErr, f.Close()); err != nil {
 		return 0, errors.Join(err, os.Remove(file))

@@ -16,6 +16,9 @@ type fakeServer struct {
 	rig   *rig
 	rows  map[string]string // by database
 	aside []string          // the rows that loads have replaced
+	// changing are the tables that change under each dump, and missing the objects that no load brings back.
+	changing []string
+	missing  []databases.Missing
 }
 
 func (s *fakeServer) find(context.Context) []server {
@@ -32,21 +35,31 @@ func (s *fakeServer) Tables(_ context.Context, name string) (int, error) {
 
 func (s *fakeServer) Definition(context.Context, string) (json.RawMessage, error) { return nil, nil }
 
-func (s *fakeServer) Dump(ctx context.Context, name string, to *os.File) error {
-	return s.rig.call(ctx, func() error {
-		_, err := to.WriteString(s.rows[name])
+func (s *fakeServer) Dump(ctx context.Context, request databases.Dump, to *os.File) (databases.Dumped, error) {
+	return databases.Dumped{Changed: slices.Clone(s.changing)}, s.rig.call(ctx, func() error {
+		_, err := to.WriteString(s.rows[request.Name])
 		return err
 	})
 }
 
 func (s *fakeServer) DumpRoles(context.Context, *os.File) error { return nil }
 
-func (s *fakeServer) Load(ctx context.Context, request databases.Load) (aside string, err error) {
-	return "", s.rig.call(ctx, func() error {
+func (s *fakeServer) Load(ctx context.Context, request databases.Load) (databases.Loaded, error) {
+	return databases.Loaded{Missing: s.missing}, s.rig.call(ctx, func() error {
 		dump, err := os.ReadFile(request.Dump)
 		if err == nil {
 			s.aside, s.rows[request.Name] = append(s.aside, s.rows[request.Name]), string(dump)
 		}
 		return err
 	})
+}
+
+// Verify counts each byte of the dump as a row.
+func (s *fakeServer) Verify(ctx context.Context, request databases.Load, _ string) (verified databases.Verified, err error) {
+	err = s.rig.call(ctx, func() error {
+		dump, err := os.ReadFile(request.Dump)
+		verified = databases.Verified{Tables: min(1, len(dump)), Rows: int64(len(dump)), Missing: s.missing}
+		return err
+	})
+	return verified, err
 }

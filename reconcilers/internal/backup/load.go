@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/dumplog"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/system/room"
 )
 
 // A loader fetches and loads the dump of one job.
@@ -24,6 +26,7 @@ type loader struct {
 	state      *hostState
 	jobs       *jobQueue
 	downloader *downloader
+	log        dumplog.Store
 }
 
 // load loads the job's dump, if it has fetched one, and counts the tables.
@@ -70,11 +73,29 @@ func (l *loader) loadDump(ctx context.Context, isRepeated bool) error {
 	if g := l.declared.glyphOf(db.keys()...); g != nil {
 		load.Declared = g.Attrs
 	}
-	aside, err := db.server.Load(ctx, load)
-	if aside != "" {
-		l.out.sayf("%s", aside)
+	loaded, err := db.server.Load(ctx, load)
+	if err != nil {
+		return err
 	}
-	return err
+	return l.report(loaded)
+}
+
+// report prints the outcome of a database's load, and logs it for `golem status`.
+func (l *loader) report(loaded databases.Loaded) error {
+	db, sentences := l.item.database, loaded.Notes
+	if earlier := loaded.DescribeEarlierData(db.name); earlier != "" {
+		sentences = append([]string{earlier}, sentences...)
+	}
+	if len(loaded.Missing) > 0 {
+		sentences = append(sentences, dumplog.DescribeNotRestored(l.job.name, loaded.Missing))
+	}
+	if loaded.StoppedPgCron {
+		sentences = append(sentences, databases.PgCronNote)
+	}
+	for _, sentence := range sentences {
+		l.out.sayf("%s", sentence)
+	}
+	return l.log.Update(func(log *dumplog.Log) { log.Item(l.job.name).SetLoaded(loaded, db.server.DataDir) })
 }
 
 // dumpAside saves the present data before an item's own command loads over it. A failing dump does not stop the restore,
@@ -84,11 +105,13 @@ func (l *loader) dumpAside(ctx context.Context) error {
 	if l.job.mode() == mergeMode || !l.item.has("dump") {
 		return nil
 	}
-	_, err := writeFile(file, func(f *os.File) error { return errors.Join(l.item.call(ctx, l.host, "dump", f), f.Sync()) })
+	_, err := writeFile(ctx, file, func(ctx context.Context, f *os.File) error {
+		return errors.Join(l.item.call(ctx, l.host, "dump", f), f.Sync())
+	})
 	switch {
 	case err == nil:
 		l.out.sayf("A dump of the earlier data is in %s.", file)
-	case restic.MayBeFull(err), ctx.Err() != nil:
+	case room.IsLacking(err), restic.MayBeFull(err), ctx.Err() != nil:
 		return err
 	default:
 		l.out.sayf("The earlier data of %s cannot be dumped: %s.", l.job.name, causeOf(err))

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 
+	"golem/reconcilers/internal/backup/dumplog"
 	"golem/reconcilers/internal/backup/files"
 )
 
@@ -15,6 +16,7 @@ type parts struct {
 	accounts   *accounts
 	jobs       *jobQueue
 	keys       *keyKeeper
+	dumpLog    dumplog.Store
 }
 
 // newParts reads the host's state and mounts. A command that needs the lock takes it first.
@@ -27,7 +29,7 @@ func newParts(sys system) (*parts, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &parts{system: sys}
+	p := &parts{system: sys, dumpLog: dumplog.Store(sys.dirs.state)}
 	p.state = &hostState{folder: records, host: p.host, dirs: p.dirs, out: p.out, address: p.settings.repository}
 	p.scope = &scope{mounts: mounts, dirs: p.dirs, directory: p.settings.directory, exclude: p.settings.exclude}
 	p.repository = &repository{restic: p.restic, host: p.host, dirs: p.dirs, metas: map[string]*folder{}}
@@ -42,7 +44,7 @@ func (p *parts) backup(acceptsEmpty bool) *backup {
 	b := &backup{
 		lock: p.lock, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
 		inventory: p.inventory(), scanner: scanner, stopper: p.stopper(p.state.folder), maintenance: p.maintenance(), searcher: p.searcher(),
-		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out},
+		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out, log: p.dumpLog},
 		uploader: &uploader{
 			host: p.host, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, scanner: scanner, acceptsEmpty: acceptsEmpty,
 		},
@@ -52,6 +54,13 @@ func (p *parts) backup(acceptsEmpty bool) *backup {
 		first: p.firstPass, limit: p.settings.stopLimit,
 	}
 	return b
+}
+
+func (p *parts) verifier() *verifier {
+	return &verifier{
+		host: p.host, dirs: p.dirs, out: p.out, state: p.state, log: p.dumpLog, repository: p.repository, servers: p.servers,
+		downloader: &downloader{restic: p.restic, out: p.out},
+	}
 }
 
 func (p *parts) inventory() *inventory {
@@ -118,7 +127,7 @@ func (p *parts) restore(ctx context.Context, j *job) (*restore, error) {
 			job: j, item: it, declared: declared, host: p.host, out: p.out, state: p.state, scope: p.scope,
 			accounts: p.accounts, preparer: p.preparer(), downloader: downloader,
 		},
-		loader: &loader{job: j, item: it, declared: declared, host: p.host, dirs: p.dirs, out: p.out, state: p.state, jobs: p.jobs, downloader: downloader},
+		loader: &loader{job: j, item: it, declared: declared, host: p.host, dirs: p.dirs, out: p.out, state: p.state, jobs: p.jobs, downloader: downloader, log: p.dumpLog},
 		placer: &placer{
 			job: j, item: it, declared: declared, host: p.host, out: p.out, state: p.state, scope: p.scope,
 			jobs: p.jobs, scanner: p.scanner(), users: p.users(), stopper: p.stopper(j.folder),

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/interlock"
+	"golem/reconcilers/internal/selfcopy"
 	"golem/reconcilers/port"
 )
 
@@ -39,9 +40,9 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	}
 	switch args[0] { // these run before the module has written its settings
 	case "install":
-		return install(version)
+		return selfcopy.For("restic", version).Install()
 	case "is-installed":
-		return checkInstalled(version)
+		return selfcopy.For("restic", version).Check()
 	}
 	dirs := dirsBelow("/")
 	settings, client, err := readSettings(h, dirs)
@@ -93,21 +94,25 @@ func dispatch(ctx context.Context, sys system, command string, args []string) er
 	}
 	switch command {
 	case "run":
-		return p.backup(len(args) > 0).run(ctx)
+		return errors.Join(clearKilledVerification(p.dumpLog), p.backup(len(args) > 0).run(ctx))
 	case "start-stopped":
 		if interlock.Look(p.dirs.state).IsInPhase { // another backup has stopped the units, and starts them itself
 			return nil
 		}
-		return p.stopper(p.state.folder).start(ctx, "--no-block")
+		return errors.Join(p.stopper(p.state.folder).start(ctx, "--no-block"), clearKilledVerification(p.dumpLog))
 	case "accept":
-		return p.state.accept(args)
+		return accept(p.state, p.dumpLog, args)
 	case "expire":
 		return p.maintenance().expireByHand(ctx)
+	case "verify":
+		return p.verifier().verify(ctx, args)
+	case "verify-if-due":
+		return p.verifier().verifyIfDue(ctx)
 
 	case "list":
 		return p.repository.list(ctx, p.out)
 	case "check":
-		return p.checker().check(ctx)
+		return errors.Join(p.checker().check(ctx), checkDumps(p.dumpLog))
 	case "uncovered":
 		return p.checker().printUncovered(ctx)
 
@@ -139,7 +144,7 @@ func dispatch(ctx context.Context, sys system, command string, args []string) er
 }
 
 func needsLock(command string) bool {
-	return !slices.Contains([]string{"list", "check", "uncovered", "key", "open", "has-joined", "close", "start-stopped"}, command)
+	return !slices.Contains([]string{"list", "check", "uncovered", "key", "open", "has-joined", "close", "start-stopped", "verify", "verify-if-due"}, command)
 }
 
 // runInteractively passes a signal on to restic, which then removes its lock.

@@ -18,9 +18,10 @@ type serverClient interface {
 	Keys(name string) []scrolls.Key
 	Tables(ctx context.Context, name string) (int, error)
 	Definition(ctx context.Context, name string) (json.RawMessage, error)
-	Dump(ctx context.Context, name string, to *os.File) error
+	Dump(ctx context.Context, request databases.Dump, to *os.File) (databases.Dumped, error)
 	DumpRoles(ctx context.Context, to *os.File) error
-	Load(ctx context.Context, request databases.Load) (aside string, err error)
+	Load(ctx context.Context, request databases.Load) (databases.Loaded, error)
+	Verify(ctx context.Context, request databases.Load, dir string) (databases.Verified, error)
 }
 
 // A server is a database server of the host. Its fields are those of databases.Server.

@@ -41,6 +41,7 @@ const (
 	examplesFile  = "examples"  // one file of each place that the last search found
 	baselineFile  = "baseline"  // the counts of each item's last good copy
 	nonemptyFile  = "nonempty"  // the paths and databases that had data; golem 1.2 has no other baseline
+	verifiedFile  = "verified"  // has the time of the last weekly verification
 	acceptedFile  = "accepted"  // the items whose losses the next backup accepts
 )
 

@@ -40,6 +40,17 @@ database_user "owner" {
   grants   = { (var.name) = "all" }
 }
 
+# The scripts need a golem that lasts. /proc/self/exe is the golem that applies this scroll.
+command "golem" {
+  description = "keep golem on the host, for the dumps of ${var.name}"
+
+  name   = "golem-for-mariadb-${var.name}"
+  global = true
+  run    = ["/proc/self/exe", "for-module", "install", "mariadb-${var.name}"]
+  unless = ["/proc/self/exe", "for-module", "is-installed", "mariadb-${var.name}"]
+  undo   = ["sh", "-c", "rm -f $0/golem $0/version $0/.golem-* $0/.new-* && if test -d $0; then rmdir --ignore-fail-on-non-empty $0; fi", "/usr/local/lib/golem-mariadb-${var.name}"]
+}
+
 file "/usr/local/sbin/golem-mariadb-restore" {
   source = "restore.sh"
   mode   = "0755"
@@ -69,7 +80,7 @@ dataset "database" {
 process "dump" {
   when     = var.dump_schedule != null
   name     = "dump-${var.name}"
-  command  = ["./dump.sh", var.name, local.dumps, var.dumps_kept]
+  command  = concat(["./dump.sh", var.name, local.dumps, tostring(var.dumps_kept)], var.changing_tables)
   bundle   = { "dump.sh" = file("dump.sh") }
   user     = "root" # sets HOME, for a login in /root/.my.cnf
   after    = ["mariadb"]

@@ -96,3 +96,10 @@ variable "dumps_kept" {
     error_message = "Keep at least one dump. For none, write dump_schedule = null."
   }
 }
+
+variable "changing_tables" {
+  description = "Tables that the application truncates or replaces all the time, like \"public.cache\". A dump only warns if it may lack their rows."
+  type        = list(string)
+  default     = []
+  nullable    = false
+}

@@ -176,6 +176,9 @@ scroll "schedule" {
     user     = "root" # sets HOME, for ssh and for a login in /root/.my.cnf
     schedule = var.schedule
     after    = ["network-online.target", "remote-fs.target", "postgresql", "mariadb", "docker"]
-    settings = { Wants = "network-online.target", Nice = "10", ExecStopPost = "${local.program} start-stopped" }
+    settings = merge(
+      { Wants = "network-online.target", Nice = "10", ExecStopPost = "${local.program} start-stopped" },
+      var.verify ? { ExecStartPost = "-${local.program} verify-if-due", OOMPolicy = "continue" } : {},
+    )
   }
 }

@@ -115,6 +115,13 @@ variable "stop_limit" {
   }
 }
 
+variable "verify" {
+  description = "Whether the timer loads each dump into a temporary server, after its first backup and then weekly."
+  type        = bool
+  default     = true
+  nullable    = false
+}
+
 variable "keep_snapshots" {
   description = "How many of the newest snapshots stay, or restic's rules: last, hourly, daily, weekly, monthly, yearly and within. null keeps all."
   type        = any

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"path"
 	"slices"
@@ -29,32 +28,53 @@ type Server struct {
 	// Err is set if the server does not answer. All methods that need the server then return it.
 	Err error
 
+	w      *port.World
 	client backupClient
 	ports  []int // the values of the argument port that lead to the server
 }
 
-// A backupClient is a client that also saves and loads the dumps of `golem restic`.
+// A backupClient is a client that also saves, loads and verifies the dumps of `golem restic` and of the modules.
 type backupClient interface {
 	client
+	dumpClient
 	loadClient
-	// backUp writes a dump that loads into a database of any name.
-	backUp(ctx context.Context, database string, to io.Writer) error
-	backUpRoles(ctx context.Context, to io.Writer) error
+	rowCounter
 }
 
 // Servers returns the host's installed PostgreSQL clusters and MariaDB servers, without those in containers.
 func Servers(ctx context.Context, w *port.World) []Server {
-	var all []Server
-	for _, found := range [][]Server{postgresServers(ctx, w), mariaServers(ctx, w)} {
-		for _, s := range found {
-			if s.Err == nil {
-				s.Err = s.readCatalog(ctx)
-			}
-			s.Err, s.ports = inOneLine(s.Err), []int{s.Port}
-			if len(found) == 1 && s.Port != defaultPorts[s.Engine] {
-				s.Port, s.ports = 0, append(s.ports, 0)
-			}
-			all = append(all, s)
+	return slices.Concat(serversOf(ctx, w, postgresql), serversOf(ctx, w, mariadb))
+}
+
+// DefaultServer returns the host's only server of an engine, or else the server on the default port.
+func DefaultServer(ctx context.Context, w *port.World, engine string) Server {
+	if engines[engine] == nil {
+		return Server{Err: fmt.Errorf("there is no engine %s", engine)}
+	}
+	found := Server{Engine: engine, Err: fmt.Errorf("%s is not running on port %d", engineNames[engine], defaultPorts[engine])}
+	for _, s := range serversOf(ctx, w, engine) {
+		isDefault := s.Port == defaultPorts[engine] || slices.Contains(s.ports[1:], 0)
+		if isDefault && found.Err != nil { // a stopped cluster may have the port of a running one
+			found = s
+		}
+	}
+	return found
+}
+
+func serversOf(ctx context.Context, w *port.World, engine string) []Server {
+	find := postgresServers
+	if engine == mariadb {
+		find = mariaServers
+	}
+	all := find(ctx, w)
+	for i := range all {
+		s := &all[i]
+		if s.Err == nil {
+			s.Err = s.readCatalog(ctx)
+		}
+		s.w, s.Err, s.ports = w, inOneLine(s.Err), []int{s.Port}
+		if len(all) == 1 && s.Port != defaultPorts[engine] {
+			s.Port, s.ports = 0, append(s.ports, 0)
 		}
 	}
 	return all
@@ -68,6 +88,11 @@ var builtInDatabases = map[string][]string{
 // temporaryDatabase matches the databases of a purge or a restore, and the directories like lost+found that MariaDB lists.
 var temporaryDatabase = pattern.Of(`^(` + asidePrefix + `|` + scratchPrefix + `|#mysql50#)|_before_[0-9]{8}_[0-9]{6}_[0-9]{3}$`)
 
+// isOmitted reports whether a database is a built-in or a temporary one, which no backup has.
+func isOmitted(engine string, db *databaseEntry) bool {
+	return slices.Contains(builtInDatabases[engine], db.Name) || temporaryDatabase().MatchString(db.Name) || db.Limit == halfDropped
+}
+
 func (s *Server) readCatalog(ctx context.Context) error {
 	read, err := s.client.catalog(ctx)
 	if err != nil {
@@ -75,12 +100,12 @@ func (s *Server) readCatalog(ctx context.Context) error {
 	}
 	s.Port, s.DataDir = read.Port, path.Clean(read.DataDir)
 	for _, db := range read.Databases {
-		isOmitted := slices.Contains(builtInDatabases[s.Engine], db.Name) || temporaryDatabase().MatchString(db.Name) || db.Limit == halfDropped
+		isLeftOut := isOmitted(s.Engine, db)
 		if c, isPostgres := s.client.(*postgresClient); isPostgres && db.Name == "postgres" && c.adminDatabase == db.Name {
 			tables, err := s.Tables(ctx, db.Name)
-			isOmitted = tables == 0 && err == nil // the dump reports the error
+			isLeftOut = tables == 0 && err == nil // the dump reports the error
 		}
-		if !isOmitted {
+		if !isLeftOut {
 			s.Databases = append(s.Databases, db.Name)
 		}
 	}
@@ -135,14 +160,6 @@ func (s Server) contents(ctx context.Context, name string) (*contents, error) {
 		}
 	}
 	return inside, err
-}
-
-// Dump writes a database in pg_dump's custom format, or as the SQL of mariadb-dump. Applications can write meanwhile.
-func (s Server) Dump(ctx context.Context, name string, to *os.File) error {
-	if s.Err != nil {
-		return s.Err
-	}
-	return inOneLine(failed(s.client.backUp(ctx, name, to), "dump the database %s", name))
 }
 
 // DumpRoles writes the server's users and roles as SQL, with their passwords, settings and grants.

@@ -5,7 +5,9 @@
 //   - purge.go verifies ("proves") a dump in a temporary server (sandbox.go). aside.go drops the renamed database at the
 //     end of the run.
 //   - undrop.go undoes a drop in a failed leaf; restore.go loads the dump in a rollback.
-//   - backup.go and load.go dump and restore databases for `golem restic`. fill.go runs a pending restore in a step.
+//   - backup.go lists the servers for `golem restic` and the modules. dump.go repeats a dump until no table changes under it.
+//     load.go loads a scratch database, load_swap.go puts it in place, and verify.go tries both in a temporary server.
+//     fill.go runs a pending restore in a step.
 //   - locate.go recognizes a server whose port has changed.
 //   - refuse.go detects, while planning, the changes that a server would reject.
 //   - server.go has the interface to a server, and reads its catalog once for all glyphs.

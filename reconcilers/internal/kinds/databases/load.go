@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -36,6 +36,9 @@ type Load struct {
 	Replace bool
 	// Resume is true if an earlier attempt failed or was killed.
 	Resume bool
+	// Standalone is for a file that a person names, which may come from another server. The database must exist, and keeps its
+	// owner, its encoding and who may connect. No progress is saved, and the caller locks the DumpsDir.
+	Standalone bool
 }
 
 // ProgressSuffix ends the name of the file that Load.Resume reads. Without that file, the dump is loaded again, and rows
@@ -47,11 +50,13 @@ type loadClient interface {
 	// loadRoles creates the missing roles. Without Replace, it also completes the settings and grants of existing roles.
 	loadRoles(ctx context.Context, l *loading, sql string) error
 	dropScratch(ctx context.Context, name string) error
-	// fillScratch creates the scratch database from the dump.
+	// fillScratch creates the scratch database from the dump. It adds the objects that did not load to the progress.
 	fillScratch(ctx context.Context, l *loading) error
 	// swap moves the present data to the database l.aside(), and the scratch database to its place. It can be repeated as
 	// long as the scratch database exists. After an error, unchanged reports whether the present data is certainly in place.
 	swap(ctx context.Context, l *loading) (unchanged bool, err error)
+	// loadPostponed tries the postponed objects in the swapped database, and returns those that are still missing.
+	loadPostponed(ctx context.Context, l *loading) ([]Missing, error)
 	// saveAside dumps the earlier data, and returns the file's path.
 	saveAside(ctx context.Context, l *loading) (string, error)
 }
@@ -60,17 +65,22 @@ type loadClient interface {
 type loading struct {
 	Load
 	loadProgress
-	before  *catalog  // the server at the start of this attempt
-	inside  *contents // of the present database, at that time
-	scratch string
-	dir     string // for the dump of the earlier data
+	before   *catalog  // the server at the start of this attempt
+	inside   *contents // of the present database, at that time
+	scratch  string
+	dir      string // for the dump of the earlier data
+	definers definerChange
 }
 
 // A loadProgress is saved when the scratch database is complete.
 type loadProgress struct {
-	Hash    string `json:"hash"` // of the dump
-	Time    string `json:"time"`
-	HadData bool   `json:"had_data"`
+	Hash    string    `json:"hash"` // of the dump
+	Time    string    `json:"time"`
+	HadData bool      `json:"had_data"`
+	Missing []Missing `json:"missing,omitempty"`
+	// Postponed and Extensions did not load in the scratch database, and are tried again after the swap.
+	Postponed  []tocFailure `json:"postponed,omitempty"`
+	Extensions []string     `json:"extensions,omitempty"`
 }
 
 // aside returns the name of the database that has the earlier data until that is dumped.
@@ -84,59 +94,26 @@ func (l *loading) savedPath(extension string) string {
 	return filepath.Join(l.dir, "before-restore-"+l.Time+extension)
 }
 
-// Load restores a database that is missing or has no tables, or any database with Replace. It returns a sentence that says
-// where the earlier data is, or "" if there was none.
-func (s Server) Load(ctx context.Context, request Load) (aside string, err error) {
-	if s.Err != nil {
-		return "", s.Err
+// describeDump names the dump in a message. Only a standalone dump has a path that the user knows.
+func (l *loading) describeDump() string {
+	if l.Standalone {
+		return l.Dump
 	}
-	server, name, _ := strings.Cut(ItemName(s.Engine, s.Port, request.Name), "-")
-	l := &loading{Load: request, scratch: scratchPrefix + port.HashText(request.Name)[:16], dir: filepath.Join("/var/backups", server, name)}
-	if err = s.putInPlace(ctx, l); err == nil {
-		aside, err = s.finish(ctx, l)
-	}
-	return aside, inOneLine(failed(err, "restore the database %s", l.Name))
-}
-
-// putInPlace loads the scratch database and swaps it in. It skips the parts that an earlier attempt has finished.
-func (s Server) putInPlace(ctx context.Context, l *loading) (err error) {
-	if l.before, err = s.client.catalog(ctx); err != nil {
-		return err
-	}
-	if why := (&server{catalog: l.before}).refusesChanges(s.Engine); why != nil {
-		return why
-	}
-	if l.inside, err = s.contents(ctx, l.Name); err != nil {
-		return err
-	}
-	isLoaded, err := l.readProgress()
-	switch {
-	case err != nil:
-		return err
-	case isLoaded && l.before.database(l.scratch) == nil:
-		return nil
-	case l.inside.Tables > 0 && !l.Replace && !l.Resume:
-		return fmt.Errorf("it has %s already", port.Counted(l.inside.Tables, "table"))
-	case !isLoaded:
-		if err := s.prepareScratch(ctx, l); err != nil {
-			return s.giveUp(ctx, l, err)
-		}
-	}
-	unchanged, err := s.client.swap(ctx, l)
-	if err != nil && unchanged {
-		return s.giveUp(ctx, l, err)
-	}
-	return err
+	return "the file"
 }
 
 // readProgress reports whether this attempt continues one that loaded the same dump to its end. Otherwise it starts anew.
 func (l *loading) readProgress() (bool, error) {
+	l.HadData = l.inside.Tables+l.inside.Others > 0
+	l.Time = strings.Replace(time.Now().UTC().Format("20060102_150405.000"), ".", "_", 1)
+	if l.Standalone {
+		return false, nil
+	}
 	sum := sha256.New()
-	if err := l.withDump(func(dump *os.File) error { _, err := io.Copy(sum, dump); return err }); err != nil {
+	if err := withFile(l.Dump, func(dump *os.File) error { _, err := io.Copy(sum, dump); return err }); err != nil {
 		return false, err
 	}
-	l.Hash, l.HadData = fmt.Sprintf("%x", sum.Sum(nil)), l.inside.Tables+l.inside.Others > 0
-	l.Time = strings.Replace(time.Now().UTC().Format("20060102_150405.000"), ".", "_", 1)
+	l.Hash = fmt.Sprintf("%x", sum.Sum(nil))
 	text, err := os.ReadFile(l.Dump + ProgressSuffix)
 	if err != nil || !l.Resume {
 		return false, unlessMissing(err)
@@ -153,17 +130,100 @@ func (l *loading) readProgress() (bool, error) {
 	return true, nil
 }
 
-func (l *loading) withDump(use func(*os.File) error) error {
-	dump, err := os.Open(l.Dump)
+func (l *loading) saveProgress() error {
+	if l.Standalone {
+		return nil
+	}
+	return writeWhole(l.Dump+ProgressSuffix, func(f *os.File) error { return json.NewEncoder(f).Encode(l.loadProgress) })
+}
+
+func (l *loading) removeProgress() error {
+	if l.Standalone {
+		return nil
+	}
+	return errors.Join(unlessMissing(os.Remove(l.Dump+ProgressSuffix)), host.SyncDir(filepath.Dir(l.Dump)))
+}
+
+// Load restores a database that is missing or has no tables, or any database with Replace. It calls Stage and Swap.
+func (s Server) Load(ctx context.Context, request Load) (Loaded, error) {
+	if s.Err != nil {
+		return Loaded{}, s.Err
+	}
+	if !request.Standalone { // a module's restore uses the same scratch database
+		lock, err := Lock(ctx, s.w.Host, s.DumpsDir(request.Name))
+		if unlessMissing(err) != nil {
+			return Loaded{}, err
+		}
+		defer lock.Close()
+	}
+	var loaded Loaded
+	staged, err := s.Stage(ctx, request)
+	if err == nil {
+		loaded, err = staged.Swap(ctx)
+	}
+	return loaded, failed(err, "restore the database %s", request.Name)
+}
+
+// A Staged is a dump that is loaded into its scratch database.
+type Staged struct {
+	server    Server
+	load      *loading
+	isSwapped bool // by an earlier attempt
+}
+
+// Stage loads the scratch database, and leaves the present one as it is. It stops before the server's disk is full. After
+// an error, no scratch database stays. With Resume, Stage skips the parts that an earlier attempt has finished.
+func (s Server) Stage(ctx context.Context, request Load) (*Staged, error) {
+	if s.Err != nil {
+		return nil, s.Err
+	}
+	l := &loading{Load: request, scratch: scratchPrefix + port.HashText(request.Name)[:16], dir: s.DumpsDir(request.Name)}
+	staged := &Staged{server: s, load: l}
+	if err := staged.stage(ctx); err != nil {
+		return nil, inOneLine(err)
+	}
+	return staged, nil
+}
+
+func (st *Staged) stage(ctx context.Context) (err error) {
+	s, l := st.server, st.load
+	if l.before, err = s.client.catalog(ctx); err != nil {
+		return err
+	}
+	if why := (&server{catalog: l.before}).refusesChanges(s.Engine); why != nil {
+		return why
+	}
+	if l.Standalone && l.before.database(l.Name) == nil {
+		return fmt.Errorf("there is no database %s. golem apply creates it", l.Name)
+	}
+	if l.inside, err = s.contents(ctx, l.Name); err != nil {
+		return err
+	}
+	isLoaded, err := l.readProgress()
+	st.isSwapped = isLoaded && l.before.database(l.scratch) == nil
+	switch {
+	case err != nil || isLoaded:
+		return err
+	case l.inside.Tables > 0 && !l.Replace && !l.Resume:
+		return fmt.Errorf("it has %s already", port.Counted(l.inside.Tables, "table"))
+	}
+	if err := st.fill(ctx); err != nil {
+		return st.giveUp(ctx, err)
+	}
+	return nil
+}
+
+func (st *Staged) fill(ctx context.Context) error {
+	s, l := st.server, st.load
+	if err := st.discard(ctx); err != nil {
+		return err
+	}
+	dump, err := os.Stat(l.Dump)
 	if err != nil {
 		return err
 	}
-	defer dump.Close()
-	return use(dump)
-}
-
-func (s Server) prepareScratch(ctx context.Context, l *loading) error {
-	if err := s.discardScratch(ctx, l); err != nil {
+	// Binary data is twice as long in a dump. Most databases need far more, which only the load itself can tell.
+	if err := room.Check(s.DataDir, dump.Size()/2); err != nil {
 		return err
 	}
 	if l.Roles != "" {
@@ -178,111 +238,35 @@ func (s Server) prepareScratch(ctx context.Context, l *loading) error {
 			return failed(err, "load the roles")
 		}
 	}
-	if err := s.client.fillScratch(ctx, l); err != nil {
+	if err := s.watchRoom(ctx, func(ctx context.Context) error { return s.client.fillScratch(ctx, l) }); err != nil {
 		return err
 	}
-	return writeWhole(l.Dump+ProgressSuffix, func(f *os.File) error { return json.NewEncoder(f).Encode(l.loadProgress) })
+	return l.saveProgress()
 }
 
-// discardScratch deletes the progress first: without a scratch database, it would mean that the swap is done.
-func (s Server) discardScratch(ctx context.Context, l *loading) error {
-	if err := errors.Join(unlessMissing(os.Remove(l.Dump+ProgressSuffix)), host.SyncDir(filepath.Dir(l.Dump))); err != nil {
+// watchRoom is room.Watch for the server's data directory, and for PostgreSQL's log and tablespaces, which may lie elsewhere.
+func (s Server) watchRoom(ctx context.Context, work func(context.Context) error) error {
+	for _, link := range append(glob(s.w, s.DataDir+"/pg_wal"), glob(s.w, s.DataDir+"/pg_tblspc/*")...) {
+		if dir, err := filepath.EvalSymlinks(link); err == nil && !host.Beneath(dir, s.DataDir) {
+			inner := work
+			work = func(ctx context.Context) error { return room.Watch(ctx, dir, inner) }
+		}
+	}
+	return room.Watch(ctx, s.DataDir, work)
+}
+
+// discard deletes the progress first: without a scratch database, it would mean that the swap is done.
+func (st *Staged) discard(ctx context.Context) error {
+	if err := st.load.removeProgress(); err != nil {
 		return err
 	}
-	return s.client.dropScratch(ctx, l.scratch)
+	return st.server.client.dropScratch(ctx, st.load.scratch)
 }
 
 // giveUp drops the scratch database after a failure, and returns the cause.
-func (s Server) giveUp(ctx context.Context, l *loading, cause error) error {
-	if s.discardScratch(context.WithoutCancel(ctx), l) != nil {
-		return fmt.Errorf("%w; the next attempt drops the database %s", cause, l.scratch)
+func (st *Staged) giveUp(ctx context.Context, cause error) error {
+	if st.discard(context.WithoutCancel(ctx)) != nil {
+		return fmt.Errorf("%w; the next attempt drops the database %s", cause, st.load.scratch)
 	}
 	return cause
-}
-
-// finish completes golem's grants, moves the earlier data from the server to a file, and returns the sentence for Load.
-func (s Server) finish(ctx context.Context, l *loading) (string, error) {
-	if err := s.client.cover(ctx, l.Name); err != nil {
-		return "", failed(err, "apply the grants")
-	}
-	now, err := s.client.catalog(ctx)
-	if err != nil {
-		return "", err
-	}
-	var facts, created []string
-	where := ""
-	if now.database(l.aside()) != nil {
-		where = s.retireAside(ctx, l)
-	} else if l.HadData {
-		where = l.dir // an earlier attempt has saved it
-	}
-	if where != "" {
-		facts = append(facts, fmt.Sprintf("earlier data of %s is in %s", host.Quoted(l.Name), where))
-	}
-	for _, u := range now.Users {
-		if l.Replace && u.Login && l.before.user(address{Name: u.Name, Host: u.Host}) == nil {
-			created = append(created, u.Name)
-		}
-	}
-	if len(created) > 0 { // somebody may have dropped them on purpose
-		facts = append(facts, "restore brought back "+port.NounNames("user", union(created)))
-	}
-	if len(facts) == 0 {
-		return "", nil
-	}
-	return "The " + strings.Join(facts, ", and the ") + ".", nil
-}
-
-// retireAside dumps and drops the database with the earlier data, and says where that data is; "" if there is none.
-// An error only leaves that database on the server: damage to it may be the reason for the restore.
-func (s Server) retireAside(ctx context.Context, l *loading) (where string) {
-	inside, err := s.client.contents(ctx, l.aside())
-	if err == nil && (l.HadData || inside.Tables+inside.Others > 0) {
-		where, err = s.client.saveAside(ctx, l)
-	}
-	if err == nil {
-		err = s.client.dropScratch(ctx, l.aside())
-	}
-	if err != nil {
-		return fmt.Sprintf("the database %s, which no backup has (%v)", host.Quoted(l.aside()), inOneLine(err))
-	}
-	return where
-}
-
-// save writes a file in l.dir, unless an earlier attempt did. A new directory belongs to owner, or to root if that is nil.
-func (l *loading) save(file string, owner *host.Credentials, write func(*os.File) error) (string, error) {
-	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-		return file, err
-	}
-	if err := errors.Join(ensureDir(filepath.Dir(l.dir), 0o755, nil), ensureDir(l.dir, 0o700, owner)); err != nil {
-		return "", err
-	}
-	return file, writeWhole(file, write)
-}
-
-func ensureDir(dir string, mode fs.FileMode, owner *host.Credentials) error {
-	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	err := errors.Join(os.MkdirAll(dir, mode), os.Chmod(dir, mode), host.SyncDir(filepath.Dir(dir)))
-	if err == nil && owner != nil {
-		err = os.Lchown(dir, owner.UID, owner.GID)
-	}
-	return err
-}
-
-// writeWhole creates a private file, which gets its name only when it is complete and on the disk.
-func writeWhole(name string, write func(*os.File) error) error {
-	err := host.ReplaceFile(name, "unfinished-", func(f *os.File) error { return errors.Join(write(f), f.Sync()) })
-	if err != nil {
-		return err
-	}
-	return host.SyncDir(filepath.Dir(name))
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

@@ -38,6 +38,14 @@ type mariaClient struct {
 	// asRoot overrides the user in the option files, which may be a backup or application account.
 	asRoot bool
 	login  mariaLogin
+	box    *sandbox // set for a temporary server
+}
+
+func (c *mariaClient) do(ctx context.Context, cmd host.Command) (host.Output, error) {
+	if c.box != nil {
+		return c.box.run(ctx, cmd)
+	}
+	return c.w.Host.Do(ctx, cmd)
 }
 
 // root returns a client that logs in to the same server as root.
@@ -152,7 +160,7 @@ const mariaSession = "SET SESSION sql_mode = 'NO_AUTO_CREATE_USER', lock_wait_ti
 func (c *mariaClient) query(ctx context.Context, sql string) ([]byte, error) {
 	cmd := c.session()
 	cmd.Stdin = []byte(mariaSession + sql)
-	out, err := c.w.Host.Do(ctx, cmd)
+	out, err := c.do(ctx, cmd)
 	return out.Stdout, explainMaria(err)
 }
 
@@ -160,7 +168,7 @@ func (c *mariaClient) query(ctx context.Context, sql string) ([]byte, error) {
 func (c *mariaClient) change(ctx context.Context, statements ...string) error {
 	cmd := c.session()
 	cmd.Stdin, cmd.Changes = []byte(mariaSession+strings.Join(statements, ";\n")+";\n"), true
-	_, err := c.w.Host.Do(ctx, cmd)
+	_, err := c.do(ctx, cmd)
 	return explainMaria(err)
 }
 

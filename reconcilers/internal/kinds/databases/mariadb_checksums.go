@@ -38,8 +38,8 @@ SELECT JSON_OBJECT('object', CONCAT(LOWER(type), ' ', name), 'definer', definer)
 SELECT JSON_OBJECT('object', CONCAT('event ', name), 'definer', definer) FROM mysql.event WHERE db = %[1]s`
 
 // inventory returns the tables of a database, and the checksums of its other objects.
-func (c *mariaClient) inventory(ctx context.Context, database string, run runner) ([]*mariaTable, checksums, error) {
-	out, err := c.queryBy(ctx, run, fmt.Sprintf(mariaInventory, quoteMariaText(database)))
+func (c *mariaClient) inventory(ctx context.Context, database string) ([]*mariaTable, checksums, error) {
+	out, err := c.queryRows(ctx, fmt.Sprintf(mariaInventory, quoteMariaText(database)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -66,12 +66,24 @@ func (c *mariaClient) inventory(ctx context.Context, database string, run runner
 	return tables, others, nil
 }
 
-// queryBy runs an SQL query through the given runner, which may lead to the live server or to a temporary server.
-func (c *mariaClient) queryBy(ctx context.Context, run runner, sql string) ([]byte, error) {
+// queryRows runs a query whose result no setting of the server may limit or change.
+func (c *mariaClient) queryRows(ctx context.Context, sql string) ([]byte, error) {
 	cmd := c.session()
 	cmd.Stdin = []byte(mariaSession + mariaChecksumSession + ";\n" + sql)
-	out, err := run(ctx, cmd)
+	out, err := c.do(ctx, cmd)
 	return out.Stdout, explainMaria(err)
+}
+
+// queryGroups runs a query that selects JSON pairs, and groups the second values by the first.
+func (c *mariaClient) queryGroups(ctx context.Context, sql string) (map[string][]string, error) {
+	out, err := c.queryRows(ctx, sql)
+	groups := map[string][]string{}
+	for rows := json.NewDecoder(bytes.NewReader(out)); err == nil && rows.More(); {
+		var row [2]string
+		err = failed(rows.Decode(&row), "read the answer of mariadb")
+		groups[row[0]] = append(groups[row[0]], row[1])
+	}
+	return groups, err
 }
 
 func (t *mariaTable) key() string { return "table " + t.Name }
@@ -114,11 +126,7 @@ func (t *mariaTable) checksum() string {
 }
 
 func (c *mariaClient) checksums(ctx context.Context, database string) (checksums, error) {
-	return c.checksumsBy(ctx, c.w.Host.Do, database)
-}
-
-func (c *mariaClient) checksumsBy(ctx context.Context, run runner, database string) (checksums, error) {
-	tables, sums, err := c.inventory(ctx, database, run)
+	tables, sums, err := c.inventory(ctx, database)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +134,7 @@ func (c *mariaClient) checksumsBy(ctx context.Context, run runner, database stri
 	for _, t := range tables {
 		statements.WriteString(t.checksum() + ";\n")
 	}
-	out, err := c.queryBy(ctx, run, statements.String())
+	out, err := c.queryRows(ctx, statements.String())
 	if err != nil {
 		return nil, err
 	}

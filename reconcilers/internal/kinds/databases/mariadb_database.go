@@ -50,7 +50,7 @@ func (c *mariaClient) dropDatabase(ctx context.Context, name string, proved chec
 		return c.change(ctx, drop)
 	}
 	const changed = "a client changed it after the dump"
-	tables, others, err := c.inventory(ctx, name, c.w.Host.Do)
+	tables, others, err := c.inventory(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
-	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -48,7 +46,7 @@ func (c *mariaClient) dump(ctx context.Context, db databaseEntry, to io.Writer) 
 	}
 	cmd := c.command("mariadb-dump", append(args, "--databases", "--", db.Name)...)
 	cmd.Sink, cmd.Awaited = to, true
-	if _, err := c.w.Host.Do(ctx, cmd); err != nil {
+	if _, err := c.do(ctx, cmd); err != nil {
 		return explainMaria(err)
 	}
 	_, err = fmt.Fprintf(to, "%s%sALTER DATABASE %s COMMENT %s;\n", mariaDumpSession, withdraw, name, quoteMariaText(db.Comment))
@@ -93,7 +91,7 @@ func (c *mariaClient) runLoader(ctx context.Context, cmd host.Command, size int6
 		return err
 	}
 	if size < limit {
-		_, err := c.w.Host.Do(ctx, cmd)
+		_, err := c.do(ctx, cmd)
 		return explainMaria(err)
 	}
 	if err := c.change(ctx, "SET GLOBAL max_allowed_packet = 1024 * 1024 * 1024"); err != nil {
@@ -101,63 +99,11 @@ func (c *mariaClient) runLoader(ctx context.Context, cmd host.Command, size int6
 	}
 	lower := fmt.Sprintf("SET GLOBAL max_allowed_packet = %d", limit)
 	cmd.Source = io.MultiReader(strings.NewReader(lower+";\n"), cmd.Source)
-	if _, err := c.w.Host.Do(ctx, cmd); err != nil {
+	if _, err := c.do(ctx, cmd); err != nil {
 		if lowerErr := c.change(ctx, lower); troubleOf(lowerErr) == nil { // a server that is down resets the limit when it starts
 			return errors.Join(explainMaria(err), lowerErr)
 		}
 		return explainMaria(err)
 	}
 	return nil
-}
-
-// mariaProofFacts selects the paths and options that make a temporary server load a dump as the live server would.
-const mariaProofFacts = `SELECT JSON_OBJECT('basedir', @@basedir, 'datadir', @@datadir, 'socket', @@socket, 'options', JSON_ARRAY(
-  CONCAT('--lower-case-table-names=', @@lower_case_table_names), CONCAT('--secure-timestamp=', @@secure_timestamp),
-  CONCAT('--innodb-page-size=', @@innodb_page_size), CONCAT('--innodb-strict-mode=', @@GLOBAL.innodb_strict_mode),
-  CONCAT('--innodb-default-row-format=', @@innodb_default_row_format), CONCAT('--max-heap-table-size=', @@GLOBAL.max_heap_table_size),
-  CONCAT('--explicit-defaults-for-timestamp=', @@GLOBAL.explicit_defaults_for_timestamp)))`
-
-// mariaProofOptions disable the temporary server's network and events, and minimize its disk writes.
-var mariaProofOptions = []string{
-	"--datadir=" + sandboxData, "--skip-networking", "--event-scheduler=OFF", "--skip-symbolic-links", "--max-allowed-packet=1G",
-	"--innodb-log-file-size=32M", "--innodb-buffer-pool-size=128M", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0",
-	"--loose-innodb-flush-method=nosync", "--loose-debug-no-sync", "--skip-sync-frm",
-}
-
-func (c *mariaClient) prove(ctx context.Context, dir, database string, dump io.Reader) (proved checksums, err error) {
-	var facts struct {
-		BaseDir, DataDir, Socket string
-		Options                  []string
-	}
-	if err := c.queryJSON(ctx, mariaProofFacts, &facts); err != nil {
-		return nil, err
-	}
-	box, err := newSandbox(c.w.Host, dir, facts.DataDir, c.w.Timeout)
-	if err != nil {
-		return nil, err
-	}
-	box.hidden = append(box.hidden, path.Dir(facts.Socket))
-	options := slices.Concat([]string{"--no-defaults", "--basedir=" + facts.BaseDir}, facts.Options, mariaProofOptions)
-	_, err = box.run(ctx, host.Command{ClipOutput: true, Argv: slices.Concat(
-		[]string{path.Join(facts.BaseDir, "bin/mariadb-install-db")}, options,
-		[]string{"--auth-root-authentication-method=normal", "--skip-test-db", "--force"},
-	)})
-	if err != nil {
-		return nil, failed(err, "create a temporary server")
-	}
-	program := path.Join(facts.BaseDir, "sbin/mariadbd")
-	if len(glob(c.w, program)) == 0 {
-		program = path.Join(facts.BaseDir, "bin/mariadbd")
-	}
-	const socket = "mariadb.sock"
-	temporary := &mariaClient{w: c.w, path: path.Join(sandboxRoot, socket), asRoot: true}
-	server := host.Command{Argv: slices.Concat([]string{program}, options, []string{"--socket=" + temporary.path})}
-	err = box.serve(ctx, server, socket, temporary.session(), func() error {
-		_, err := box.run(ctx, temporary.loader(dump))
-		if err == nil {
-			proved, err = temporary.checksumsBy(ctx, box.run, database)
-		}
-		return loadError(err, explainMaria(err))
-	})
-	return proved, err
 }

@@ -3,7 +3,6 @@ package databases
 import (
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,25 +20,6 @@ import (
 // objectsExtension ends the name of the file that has the earlier objects, until the earlier tables are dumped, too.
 const objectsExtension = ".objects.sql"
 
-func (c *mariaClient) runDump(ctx context.Context, to io.Writer, args ...string) error {
-	cmd := c.command("mariadb-dump", append([]string{"--single-transaction", "--hex-blob", "--max-allowed-packet=1G"}, args...)...)
-	cmd.Sink, cmd.Timeout = to, restoreTimeout
-	_, err := c.w.Host.Do(ctx, cmd)
-	return explainMaria(err)
-}
-
-func (c *mariaClient) backUp(ctx context.Context, database string, to io.Writer) error {
-	var facts struct{ History int }
-	if err := c.queryJSON(ctx, fmt.Sprintf(mariaDumpFacts, quoteMariaText(database)), &facts); err != nil {
-		return err
-	}
-	args := []string{"--routines", "--events"}
-	if facts.History > 0 {
-		args = append(args, "--dump-history")
-	}
-	return c.runDump(ctx, to, append(args, "--", database)...)
-}
-
 // endConnections returns a statement that disconnects a database's other clients. Error 1094 means that one has just left.
 func endConnections(database string) string {
 	return "EXECUTE IMMEDIATE " + quoteMariaText(`BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1094 DO 0;
@@ -49,14 +29,6 @@ DO KILL one.ID; END FOR; END`)
 
 func (c *mariaClient) dropScratch(ctx context.Context, name string) error {
 	return c.change(ctx, endConnections(name), "DROP DATABASE IF EXISTS "+quoteMariaName(name))
-}
-
-func (l *loading) splitDump(tables io.Writer) (outline *mariaOutline, err error) {
-	err = l.withDump(func(dump *os.File) error {
-		outline, err = splitMariaDump(dump, tables)
-		return err
-	})
-	return outline, err
 }
 
 // options returns the clauses of CREATE DATABASE and ALTER DATABASE.
@@ -90,9 +62,14 @@ func (c *mariaClient) fillScratch(ctx context.Context, l *loading) error {
 	if err != nil {
 		return err
 	}
-	outline, err := l.splitDump(io.Discard)
+	outline, err := splitMariaFile(l.Dump, io.Discard)
 	if err != nil {
-		return err
+		return failed(err, "read %s", l.describeDump())
+	}
+	if l.Standalone {
+		if l.definers, err = c.findDefiners(ctx, l.Name, outline.objects.String()); err != nil {
+			return err
+		}
 	}
 	name := quoteMariaName(l.Name)
 	statements := []string{"CREATE DATABASE " + l.scratch + wanted.options(), "CREATE DATABASE IF NOT EXISTS " + name + wanted.options()}
@@ -107,10 +84,11 @@ func (c *mariaClient) fillScratch(ctx context.Context, l *loading) error {
 	tables, feed := io.Pipe()
 	defer tables.CloseWithError(nil)
 	go func() {
-		_, err := l.splitDump(feed)
+		_, err := splitMariaFile(l.Dump, feed)
 		feed.CloseWithError(err)
 	}()
-	cmd := c.loader(io.MultiReader(strings.NewReader(mariaDumpSession+"USE "+l.scratch+";\n"), tables))
+	// No CHECK may refuse a row that the database once took.
+	cmd := c.loader(io.MultiReader(strings.NewReader(mariaDumpSession+"SET check_constraint_checks = 0;\nUSE "+l.scratch+";\n"), tables))
 	cmd.Timeout, cmd.Changes = restoreTimeout, false // an interrupt need not wait for the scratch database
 	return c.runLoader(ctx, cmd, outline.size)
 }
@@ -128,14 +106,7 @@ SELECT JSON_ARRAY('grant', CONCAT_WS(', ', QUOTE(Host), QUOTE(Db), QUOTE(User), 
 
 // partsOf returns the names that mariaParts selects, by their type.
 func (c *mariaClient) partsOf(ctx context.Context, database string) (map[string][]string, error) {
-	out, err := c.queryBy(ctx, c.w.Host.Do, fmt.Sprintf(mariaParts, quoteMariaText(database)))
-	parts := map[string][]string{}
-	for rows := json.NewDecoder(bytes.NewReader(out)); err == nil && rows.More(); {
-		var row [2]string
-		err = failed(rows.Decode(&row), "read the answer of mariadb")
-		parts[row[0]] = append(parts[row[0]], row[1])
-	}
-	return parts, err
+	return c.queryGroups(ctx, fmt.Sprintf(mariaParts, quoteMariaText(database)))
 }
 
 // An exchange replaces the tables and objects of a database.
@@ -177,7 +148,7 @@ func (c *mariaClient) runExchange(ctx context.Context, e exchange) error {
 	cmd := c.loader(nil)
 	cmd.Stdin = []byte(mariaDumpSession + strings.Join(statements, ";\n") + ";\n" + alter + e.objects + mariaDumpSession + alter)
 	cmd.StdinIsFile, cmd.Timeout = true, restoreTimeout
-	_, err = c.w.Host.Do(ctx, cmd)
+	_, err = c.do(ctx, cmd)
 	return explainMaria(err)
 }
 
@@ -193,7 +164,7 @@ func (c *mariaClient) saveObjects(ctx context.Context, l *loading, present map[s
 	if len(slices.Concat(present["VIEW"], present["TRIGGER"], present["FUNCTION"], present["PROCEDURE"], present["EVENT"])) == 0 {
 		return nil
 	}
-	_, err := l.save(l.savedPath(objectsExtension), nil, func(f *os.File) error {
+	_, err := l.save(ctx, l.savedPath(objectsExtension), nil, func(ctx context.Context, f *os.File) error {
 		args := []string{"--no-data", "--routines", "--events"}
 		for _, view := range present["broken view"] {
 			args = append(args, "--ignore-table="+l.Name+"."+view)
@@ -214,13 +185,13 @@ func (c *mariaClient) saveObjects(ctx context.Context, l *loading, present map[s
 func (c *mariaClient) swap(ctx context.Context, l *loading) (unchanged bool, err error) {
 	ctx = context.WithoutCancel(ctx)
 	was, wanted, definitionErr := l.definitions()
-	outline, dumpErr := l.splitDump(io.Discard)
+	outline, dumpErr := splitMariaFile(l.Dump, io.Discard)
 	present, presentErr := c.partsOf(ctx, l.Name)
 	waiting, scratchErr := c.contents(ctx, l.scratch)
 	if err := cmp.Or(definitionErr, dumpErr, presentErr, scratchErr); err != nil {
 		return false, err
 	}
-	forth := exchange{database: l.Name, objects: outline.objects.String(), definition: wanted, grants: present["grant"]}
+	forth := exchange{database: l.Name, objects: l.definers.replaceIn(outline.objects.String()), definition: wanted, grants: present["grant"]}
 	hasMoved := outline.hasTables && waiting.Tables == 0 // in an earlier attempt
 	if !hasMoved {
 		forth.from, forth.to = l.scratch, l.aside()
@@ -280,12 +251,16 @@ func (c *mariaClient) saveAside(ctx context.Context, l *loading) (string, error)
 
 // saveDump writes a compressed dump of a database to a file, followed by the SQL in objects.
 func (c *mariaClient) saveDump(ctx context.Context, l *loading, database, file string, objects []byte) (string, error) {
-	return l.save(file, nil, func(f *os.File) error {
-		packed := gzip.NewWriter(f)
-		if err := c.backUp(ctx, database, packed); err != nil {
+	return l.save(ctx, file, nil, func(ctx context.Context, f *os.File) error {
+		return gzipped(f, func(plain io.Writer) error {
+			if err := c.backUp(ctx, database, nil, plain); err != nil {
+				return err
+			}
+			_, err := plain.Write(objects)
 			return err
-		}
-		_, err := packed.Write(objects)
-		return errors.Join(err, packed.Close())
+		})
 	})
 }
+
+// loadPostponed has nothing to do: MariaDB's load postpones no object.
+func (*mariaClient) loadPostponed(context.Context, *loading) ([]Missing, error) { return nil, nil }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path"
@@ -36,7 +37,15 @@ type postgresClient struct {
 	as   *host.Credentials
 	// adminDatabase is where golem connects for statements about the whole server.
 	adminDatabase string
-	bin           string // the directory of the server's programs, once runProgram has asked for it
+	bin           string   // the directory of the server's programs, once program has asked for it
+	box           *sandbox // set for a temporary server
+}
+
+func (c *postgresClient) do(ctx context.Context, cmd host.Command) (host.Output, error) {
+	if c.box != nil {
+		return c.box.run(ctx, cmd)
+	}
+	return c.w.Host.Do(ctx, cmd)
 }
 
 func (postgresEngine) sameSetting(declared, is string) bool {
@@ -73,6 +82,29 @@ func (c *postgresClient) psql(database string) host.Command {
 	return cmd
 }
 
+// program returns the command for one of the server's own programs, which may take as long as a dump.
+func (c *postgresClient) program(ctx context.Context, database, name string, args ...string) (host.Command, error) {
+	if c.bin == "" {
+		if err := c.query(ctx, c.adminDatabase, "SELECT to_json("+postgresBinDir+")", &c.bin); err != nil {
+			return host.Command{}, err
+		}
+	}
+	cmd := c.command(database, append([]string{path.Join(c.bin, name)}, args...)...)
+	cmd.Timeout = restoreTimeout
+	return cmd, nil
+}
+
+// runProgram runs the command that program returns. from and to may be nil.
+func (c *postgresClient) runProgram(ctx context.Context, database string, from io.Reader, to io.Writer, name string, args ...string) error {
+	cmd, err := c.program(ctx, database, name, args...)
+	if err != nil {
+		return err
+	}
+	cmd.Source, cmd.Sink = from, to
+	_, err = c.do(ctx, cmd)
+	return c.explain(ctx, err)
+}
+
 // withoutWrapper replaces Debian's psql, if only one version is installed. That Perl script takes longer to choose a
 // version than a query takes. Any other psql in PATH stays.
 func (c *postgresClient) withoutWrapper(psql string) string {
@@ -88,7 +120,7 @@ func (c *postgresClient) query(ctx context.Context, database, sql string, into a
 	cmd := c.psql(database)
 	cmd.Stdin = []byte(sql)
 	cmd.Argv[0] = c.withoutWrapper(cmd.Argv[0])
-	out, err := c.w.Host.Do(ctx, cmd)
+	out, err := c.do(ctx, cmd)
 	if err != nil {
 		return c.explain(ctx, err)
 	}
@@ -99,7 +131,7 @@ func (c *postgresClient) query(ctx context.Context, database, sql string, into a
 func (c *postgresClient) change(ctx context.Context, database string, statements ...string) error {
 	cmd := c.psql(database)
 	cmd.Stdin, cmd.Changes = []byte(strings.Join(statements, ";\n")+";\n"), true
-	_, err := c.w.Host.Do(ctx, cmd)
+	_, err := c.do(ctx, cmd)
 	return c.explain(ctx, err)
 }
 

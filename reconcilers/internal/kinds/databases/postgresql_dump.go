@@ -9,7 +9,6 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -45,7 +44,7 @@ func (c *postgresClient) dump(ctx context.Context, db databaseEntry, to io.Write
 	closed := &closingWriter{to: to, db: db}
 	cmd := c.command(db.Name, path.Join(facts.Bin, "pg_dump"), "--create")
 	cmd.Sink, cmd.Awaited = closed, true
-	if _, err := c.w.Host.Do(ctx, cmd); err != nil {
+	if _, err := c.do(ctx, cmd); err != nil {
 		return c.explain(ctx, err)
 	}
 	if err := closed.flush(); err != nil {
@@ -126,22 +125,17 @@ func (c *postgresClient) restore(ctx context.Context, from io.Reader, _ int64) e
 	if err := c.query(ctx, c.adminDatabase, "SELECT to_json("+postgresBinDir+")", &bin); err != nil {
 		return err
 	}
-	_, err := c.w.Host.Do(ctx, c.loader(bin, from))
+	_, err := c.do(ctx, c.loader(bin, from))
 	return c.explain(ctx, err)
 }
 
+// checksums runs the checksum query, which returns JSON pairs of an object and a text. It joins the texts of each object.
 func (c *postgresClient) checksums(ctx context.Context, database string) (checksums, error) {
-	sums, err := c.checksumsBy(ctx, c.w.Host.Do, database)
-	return sums, c.explain(ctx, err)
-}
-
-// checksumsBy runs the checksum query, which returns JSON pairs of an object and a text. It joins the texts of each object.
-func (c *postgresClient) checksumsBy(ctx context.Context, run runner, database string) (checksums, error) {
 	cmd := c.psql(database)
 	cmd.Stdin, cmd.Awaited = []byte(postgresChecksums), true // crash recovery must wait for this query, whose connection blocks a rename
-	out, err := run(ctx, cmd)
+	out, err := c.do(ctx, cmd)
 	if err != nil {
-		return nil, err
+		return nil, c.explain(ctx, err)
 	}
 	sums := checksums{}
 	for rows := json.NewDecoder(bytes.NewReader(out.Stdout)); rows.More(); {
@@ -152,66 +146,4 @@ func (c *postgresClient) checksumsBy(ctx context.Context, run runner, database s
 		sums[pair[0]] += pair[1]
 	}
 	return sums, nil
-}
-
-// postgresProofFacts selects the settings, roles and tablespaces that make a temporary server load a dump as the live
-// server would.
-const postgresProofFacts = `SELECT json_build_object(
-  'bin', ` + postgresBinDir + `, 'admin', current_user, 'datadir', current_setting('data_directory'),
-  'settings', json_build_array(
-    'lc_monetary=' || current_setting('lc_monetary'),
-    'max_locks_per_transaction=' || current_setting('max_locks_per_transaction'),
-    'shared_preload_libraries=' || (
-      SELECT coalesce(string_agg(extname, ','), '') FROM pg_extension
-      WHERE extname = ANY (regexp_split_to_array(current_setting('shared_preload_libraries'), '[\s,"/]+')))),
-  'setup', (SELECT string_agg(statement || E';\n', '' ORDER BY step) FROM (
-    SELECT 1, concat('CREATE ROLE ', quote_ident(rolname), CASE WHEN rolsuper THEN ' SUPERUSER' END,
-      CASE WHEN rolbypassrls THEN ' BYPASSRLS' END)
-    FROM pg_roles WHERE rolname !~ '^pg_' AND rolname <> current_user
-    UNION SELECT 2, format('GRANT %s TO %s', roleid::regrole, member::regrole) FROM pg_auth_members WHERE member >= 16384
-    UNION SELECT 3, format('SET allow_in_place_tablespaces = on; CREATE TABLESPACE %I LOCATION %L', spcname, '')
-    FROM pg_tablespace WHERE oid >= 16384) setup(step, statement)))`
-
-// postgresProofSettings disable the temporary server's network and background workers, and minimize its disk writes.
-var postgresProofSettings = []string{
-	"listen_addresses=", "unix_socket_directories=" + sandboxRoot, "max_worker_processes=0", "max_logical_replication_workers=0",
-	"autovacuum=off", "wal_level=minimal", "max_wal_senders=0", "max_wal_size=128MB", "fsync=off", "full_page_writes=off",
-	"shared_buffers=32MB", "dynamic_shared_memory_type=mmap", "log_min_messages=fatal", "log_min_error_statement=panic",
-}
-
-func (c *postgresClient) prove(ctx context.Context, dir, database string, dump io.Reader) (proved checksums, err error) {
-	var facts struct {
-		Bin, Admin, DataDir, Setup string
-		Settings                   []string
-	}
-	if err := c.query(ctx, database, postgresProofFacts, &facts); err != nil {
-		return nil, err
-	}
-	box, err := newSandbox(c.w.Host, dir, facts.DataDir, c.w.Timeout)
-	if err != nil {
-		return nil, err
-	}
-	box.hidden, box.env = append(box.hidden, c.dir), []string{"PGUSER=" + facts.Admin}
-	temporary := &postgresClient{w: c.w, port: defaultPorts[postgresql], dir: sandboxRoot, as: box.as, adminDatabase: "postgres"}
-	_, err = box.run(ctx, host.Command{Argv: []string{
-		path.Join(facts.Bin, "initdb"), "--pgdata=" + sandboxData, "--username=" + facts.Admin, "--auth=trust",
-		"--encoding=UTF8", "--locale=C", "--no-sync",
-	}})
-	if err != nil {
-		return nil, failed(err, "create a temporary server")
-	}
-	server := host.Command{Argv: []string{
-		path.Join(facts.Bin, "postgres"), "-D", sandboxData, "-p", strconv.Itoa(temporary.port),
-	}}
-	for _, setting := range slices.Concat(facts.Settings, postgresProofSettings) {
-		server.Argv = append(server.Argv, "-c", setting)
-	}
-	err = box.serve(ctx, server, path.Base(temporary.socket()), temporary.psql(temporary.adminDatabase), func() error {
-		_, err := box.run(ctx, temporary.loader(facts.Bin, io.MultiReader(strings.NewReader(facts.Setup), dump)))
-		if err == nil {
-			proved, err = temporary.checksumsBy(ctx, box.run, database)
-		}
-		return loadError(err, temporary.explain(ctx, err))
-	})
-	return proved, err
 }

@@ -5,35 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path"
 	"slices"
 	"strings"
-
-	"golem/scrolls/pattern"
+	"time"
 )
 
-// runProgram runs one of the server's own programs, which may take as long as a dump. from and to may be nil.
-func (c *postgresClient) runProgram(ctx context.Context, database string, from io.Reader, to io.Writer, program string, args ...string) error {
-	if c.bin == "" {
-		if err := c.query(ctx, c.adminDatabase, "SELECT to_json("+postgresBinDir+")", &c.bin); err != nil {
-			return err
-		}
-	}
-	cmd := c.command(database, append([]string{path.Join(c.bin, program)}, args...)...)
-	cmd.Source, cmd.Sink, cmd.Timeout = from, to, restoreTimeout
-	_, err := c.w.Host.Do(ctx, cmd)
-	return c.explain(ctx, err)
-}
-
-// backUp does not compress, so that restic stores unchanged rows only once.
-func (c *postgresClient) backUp(ctx context.Context, database string, to io.Writer) error {
-	return c.runProgram(ctx, database, nil, to, "pg_dump", "--format=custom", "--compress=0")
-}
-
 func (c *postgresClient) saveAside(ctx context.Context, l *loading) (string, error) {
-	return l.save(l.savedPath(".dump"), c.as, func(f *os.File) error {
+	return l.save(ctx, l.savedPath(".dump"), c.as, func(ctx context.Context, f *os.File) error {
 		if c.as != nil {
 			if err := f.Chown(c.as.UID, c.as.GID); err != nil {
 				return err
@@ -47,84 +26,10 @@ func (c *postgresClient) dropScratch(ctx context.Context, name string) error {
 	return c.change(ctx, c.adminDatabase, "DROP DATABASE IF EXISTS "+quoteName(name)+" WITH (FORCE)")
 }
 
-// databaseProperties are the statements of a dump about the database itself, rewritten for the scratch database.
-type databaseProperties struct {
-	create, owner    string
-	grants, settings []string // grants also has the comment
-	roles            []string // that the statements name
-}
-
-var (
-	// databaseStatement's groups are the text before the database's name, the role of a setting, and the text after the name.
-	databaseStatement = pattern.Of(`(?s)^((?:CREATE|ALTER|COMMENT ON|ALTER ROLE (` + sqlName + `) IN|(?:GRANT|REVOKE) [A-Z, ]+ ON) DATABASE )` + sqlName + `(.*)$`)
-	namedRole         = pattern.Of(`^ (OWNER TO|TO|FROM) (` + sqlName + `)`)
-	createsEncoding   = pattern.Of(` ENCODING = '([^']*)'`)
-	createsLocale     = pattern.Of(` (?:LOCALE|LC_COLLATE|LC_CTYPE) = '([^']*)'`)
-)
-
-func propertiesOf(script, scratch string) databaseProperties {
-	var p databaseProperties
-	for _, statement := range statementsOf(script) {
-		found := databaseStatement().FindStringSubmatch(statement)
-		if found == nil {
-			continue
-		}
-		statement = found[1] + scratch + found[3]
-		role := found[2]
-		if named := namedRole().FindStringSubmatch(found[3]); named != nil {
-			role = named[2]
-		}
-		if role != "" && role != "PUBLIC" {
-			p.roles = append(p.roles, unquoteName(role))
-		}
-		switch {
-		case strings.HasPrefix(statement, "CREATE"):
-			p.create = statement
-		case strings.HasPrefix(found[3], " OWNER TO "):
-			p.owner = unquoteName(role)
-		case strings.HasPrefix(statement, "ALTER"):
-			p.settings = append(p.settings, statement)
-		default:
-			p.grants = append(p.grants, statement)
-		}
-	}
-	return p
-}
-
 // restoreOptions returns the options of pg_restore. A server without tablespaces stores all tables in the default one.
 func (c *postgresClient) restoreOptions(ctx context.Context) (options []string, err error) {
 	err = c.query(ctx, c.adminDatabase, `SELECT CASE count(*) WHEN 0 THEN '["--no-tablespaces"]' ELSE '[]' END FROM pg_tablespace WHERE oid >= 16384`, &options)
 	return options, err
-}
-
-// properties returns the dump's properties, with the changes that a scroll may have made to the present database.
-func (c *postgresClient) properties(ctx context.Context, l *loading, options ...string) (databaseProperties, error) {
-	var dumped, current strings.Builder
-	err := l.withDump(func(dump *os.File) error { // no dump has objects in pg_toast
-		return c.runProgram(ctx, c.adminDatabase, dump, &dumped, "pg_restore", append(options, "--create", "--schema-only", "--schema=pg_toast", "--file=-")...)
-	})
-	p, now := propertiesOf(dumped.String(), l.scratch), l.before.database(l.Name)
-	if err != nil || now == nil {
-		return p, err
-	}
-	if err := c.runProgram(ctx, l.Name, nil, &current, "pg_dump", "--create", "--schema-only", "--exclude-schema=*"); err != nil {
-		return p, err
-	}
-	present, declared := propertiesOf(current.String(), l.scratch), databaseArgumentsOf(l.Declared)
-	differs := func(want string, found []string) bool {
-		return want != "" && (found == nil || !postgresEngine{}.sameSetting(want, found[1]))
-	}
-	if differs(declared.encoding, createsEncoding().FindStringSubmatch(p.create)) || differs(declared.collation, createsLocale().FindStringSubmatch(p.create)) {
-		p.create = present.create
-	}
-	if declared.owner != "" || now.Owner != l.before.Admin {
-		p.owner = now.Owner
-	}
-	p.grants = append(p.grants, present.grants...)
-	if !l.HadData {
-		p.settings = append(p.settings, present.settings...)
-	}
-	return p, nil
 }
 
 func (c *postgresClient) fillScratch(ctx context.Context, l *loading) error {
@@ -141,25 +46,91 @@ func (c *postgresClient) fillScratch(ctx context.Context, l *loading) error {
 			return cmp.Or(err, fmt.Errorf("it needs a locale that PostgreSQL lacks: declare locale %q {} before the server, or restart the server if the host has it", locale[1]))
 		}
 	}
-	if err := c.change(ctx, c.adminDatabase, createRoles(union(p.roles))+p.create+" CONNECTION LIMIT 0 OWNER "+quoteName(p.owner)); err != nil {
+	create := createRoles(union(p.roles)) + p.create + " CONNECTION LIMIT 0 OWNER " + quoteName(p.owner)
+	if err := c.loadScratch(ctx, l, create, options); err != nil {
 		return err
 	}
-	err = l.withDump(func(dump *os.File) error {
-		return c.runProgram(ctx, l.scratch, dump, nil, "pg_restore", append(options, "--exit-on-error", "--dbname="+l.scratch)...)
-	})
-	if err != nil {
-		return err
+	if p.hasOtherOwner {
+		if err := c.refuseForeignTables(ctx, l, p.owner); err != nil {
+			return err
+		}
 	}
 	extensions := databaseArgumentsOf(l.Declared).extensions
 	if !l.HadData || l.Declared == nil {
 		extensions = without(l.inside.Extensions, []string{"plpgsql"})
 	}
 	for _, name := range extensions {
-		if err := c.setExtension(ctx, l.scratch, name, true); err != nil {
+		if err := c.setExtension(ctx, l.scratch, name, true); errors.As(err, new(*statementError)) {
+			l.Extensions = append(l.Extensions, name)
+		} else if err != nil {
 			return failed(err, "create the extension %s", name)
 		}
 	}
-	return c.runProgram(ctx, l.scratch, nil, nil, "psql", "--no-psqlrc", "--command=ANALYZE")
+	return nil
+}
+
+// loadScratch runs the statements in create, and loads the dump. If the server refuses a part of the dump, it starts anew
+// with a tolerantLoad.
+func (c *postgresClient) loadScratch(ctx context.Context, l *loading, create string, options []string) error {
+	cmd, err := c.program(ctx, l.scratch, "pg_restore", append(options, "--exit-on-error", "--dbname="+l.scratch)...)
+	if err := cmp.Or(err, c.change(ctx, c.adminDatabase, create)); err != nil {
+		return err
+	}
+	err = withFile(l.Dump, func(dump *os.File) error {
+		cmd.Source = dump
+		_, err := c.do(ctx, cmd)
+		return err
+	})
+	if err == nil {
+		if _, err := c.runScript(ctx, l.scratch, "ANALYZE"); !errors.As(err, new(*statementError)) {
+			return err
+		}
+	} else if !strings.Contains(stderrOf(err), "ERROR:") {
+		return c.explain(ctx, err)
+	}
+	if err := cmp.Or(c.dropScratch(ctx, l.scratch), c.change(ctx, c.adminDatabase, create)); err != nil {
+		return err
+	}
+	l.Missing, l.Postponed, err = tolerantLoad{client: c, dump: l.Dump, database: l.scratch, options: options}.fill(ctx)
+	return err
+}
+
+func (c *postgresClient) loadPostponed(ctx context.Context, l *loading) (missing []Missing, err error) {
+	if len(l.Postponed) > 0 {
+		options, err := c.restoreOptions(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if missing, err = (tolerantLoad{client: c, dump: l.Dump, database: l.Name, options: options}).retry(ctx, l.Postponed); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range l.Extensions {
+		if err := c.setExtension(ctx, l.Name, name, true); errors.As(err, new(*statementError)) {
+			missing = append(missing, Missing{"the extension " + name, err.Error()})
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return missing, nil
+}
+
+// postgresLacksPgCron selects whether the server should run pg_cron in a database, and does not.
+const postgresLacksPgCron = `SELECT to_json(coalesce(current_setting('cron.database_name', true) = %s, false)
+  AND current_setting('shared_preload_libraries') ~ 'pg_cron' AND current_setting('max_worker_processes') <> '0'
+  AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type ~ 'pg_cron'))`
+
+// hasStoppedPgCron waits a few seconds, because the server starts pg_cron again from its version 1.5 on.
+func (c *postgresClient) hasStoppedPgCron(ctx context.Context, database string) (isStopped bool, err error) {
+	for range 3 {
+		if err := c.query(ctx, c.adminDatabase, fmt.Sprintf(postgresLacksPgCron, quoteText(database)), &isStopped); err != nil || !isStopped {
+			return false, err
+		}
+		if err := c.w.Host.Wait(ctx, time.Second); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // postgresSwap is the body of a DO block that disconnects the clients of two databases, and runs renames. A client may

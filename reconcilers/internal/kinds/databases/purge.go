@@ -190,6 +190,12 @@ func (d *dumpFile) prove(ctx context.Context, w *port.World, s *server, name str
 		proved, err = s.prove(ctx, dir, name, io.TeeReader(f, progress))
 		return err
 	})
+	if refused, ok := errors.AsType[isolationError](err); ok {
+		return nil, &proofError{
+			fmt.Sprintf("it stays, because golem cannot isolate a server to prove its dump: %v", refused.cause),
+			"run golem as root with CAP_SYS_ADMIN, " + byHand,
+		}
+	}
 	return proved, explainRoom(err, "the proof of its dump")
 }
 

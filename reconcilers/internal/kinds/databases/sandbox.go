@@ -26,6 +26,8 @@ type sandbox struct {
 	timeout time.Duration // of one command
 	// env is added to the environment of each command.
 	env []string
+	// passwd, if set, is the file that replaces /etc/passwd. Commands then cannot gain privileges either.
+	passwd string
 }
 
 // The paths at which sandboxed commands see the scratch directory and the temporary server's data directory.
@@ -41,14 +43,11 @@ const (
 	serverLife = 30 * 24 * time.Hour
 )
 
-// A runner runs a command on the host or in a sandbox.
-type runner func(context.Context, host.Command) (host.Output, error)
-
 // newSandbox returns a sandbox in the empty directory dir. Its commands run as the owner of the live server's data
 // directory, and dir is chowned to that user.
 func newSandbox(h *host.Host, dir, dataDir string, timeout time.Duration) (*sandbox, error) {
 	if h.UID != 0 {
-		return nil, noSandbox(errors.New("golem does not run as root"))
+		return nil, isolationError{errors.New("golem does not run as root")}
 	}
 	info, err := os.Stat(dataDir)
 	if err != nil {
@@ -60,12 +59,26 @@ func newSandbox(h *host.Host, dir, dataDir string, timeout time.Duration) (*sand
 	return box, os.Chown(dir, box.as.UID, box.as.GID)
 }
 
-func noSandbox(cause error) error {
-	return &proofError{
-		fmt.Sprintf("it stays, because golem cannot isolate a server to prove its dump: %v", cause),
-		"run golem as root with CAP_SYS_ADMIN, " + byHand,
-	}
+// unownedID is the user and the group of a sandbox that owns nothing. Debian reserves this number, and gives it to no account.
+// Services that run as nobody could read the files of a sandbox that runs as nobody.
+const unownedID = 65529
+
+// newUnownedSandbox creates the directory dir, and returns a sandbox in it whose commands run under an account that exists
+// only there. It writes that account to a file beside dir.
+func newUnownedSandbox(h *host.Host, dir string, timeout time.Duration) (*sandbox, error) {
+	box := &sandbox{h: h, dir: dir, hidden: []string{"/tmp", "/var/tmp", "/dev/shm"}, timeout: timeout, passwd: dir + ".passwd"}
+	box.as = &host.Credentials{UID: unownedID, GID: unownedID}
+	err := writeWhole(box.passwd, func(f *os.File) error {
+		_, err := fmt.Fprintf(f, "golem-verify:x:%d:%[1]d::%s:/usr/sbin/nologin\n", unownedID, sandboxRoot)
+		return errors.Join(err, f.Chmod(0o644))
+	})
+	return box, errors.Join(err, ensureDir(dir, 0o700, box.as))
 }
+
+// An isolationError means that the system gives golem no sandbox.
+type isolationError struct{ cause error }
+
+func (e isolationError) Error() string { return "golem cannot isolate a server: " + e.cause.Error() }
 
 // run runs a command in the sandbox. It changes nothing on the host, so an interrupt ends it and no recovery waits for it.
 func (b *sandbox) run(ctx context.Context, cmd host.Command) (out host.Output, err error) {
@@ -111,13 +124,17 @@ func (b *sandbox) serve(ctx context.Context, server host.Command, socket string,
 	return use()
 }
 
+var errTemporaryStopped = errors.New("the temporary server has stopped")
+
 // loadError returns the error for a dump that the temporary server rejects. It takes the client program's error twice: as
 // it occurred, and as golem parsed it.
 func loadError(raw, explained error) error {
 	if raw == nil || errors.Is(raw, context.Canceled) {
 		return raw
 	}
-	if troubleOf(explained) != nil { // a serverError's text would describe the live server
+	if troubleOf(raw) != nil { // a serverError's text would describe the live server
+		explained = errTemporaryStopped
+	} else if troubleOf(explained) != nil {
 		explained = raw
 	}
 	return notProved("it stays, because its dump does not load: " + explained.Error())

@@ -17,7 +17,7 @@ import (
 func (b *sandbox) isolated(ctx context.Context, cmd host.Command) (out host.Output, err error) {
 	onOwnThread(func() {
 		if err = b.isolateThread(); err != nil {
-			err = noSandbox(err)
+			err = isolationError{err}
 			return
 		}
 		cmd.Cage = b
@@ -59,7 +59,13 @@ func (b *sandbox) isolateThread() error {
 			return fmt.Errorf("hide %s: %w", dir, err)
 		}
 	}
-	return nil
+	if b.passwd == "" {
+		return nil
+	}
+	if err := unix.Mount(b.passwd, "/etc/passwd", "", unix.MS_BIND, ""); err != nil {
+		return fmt.Errorf("mount %s: %w", b.passwd, err)
+	}
+	return failed(unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "forbid new privileges")
 }
 
 // Enter implements host.Cage. The command is the first process of its namespace, so its children end with it.

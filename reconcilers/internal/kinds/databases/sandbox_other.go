@@ -11,5 +11,5 @@ import (
 
 // isolated fails: only Linux has namespaces.
 func (*sandbox) isolated(context.Context, host.Command) (host.Output, error) {
-	return host.Output{}, noSandbox(errors.ErrUnsupported)
+	return host.Output{}, isolationError{errors.ErrUnsupported}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -306,6 +307,14 @@ func (s *server) refusesChanges(engine string) *serverError {
 		replica, fmt.Sprintf("%s on port %d is a replica or read-only", engineNames[engine], s.Port),
 		"declare databases and their users on the primary server",
 	}
+}
+
+// stderrOf returns the standard error of the failed program in err, or "".
+func stderrOf(err error) string {
+	if ran, ok := errors.AsType[*host.CommandError](err); ok {
+		return ran.Message
+	}
+	return ""
 }
 
 // A statementError is the server's error message for a statement. It never quotes the statement, which may hold a hash.

@@ -1,4 +1,4 @@
-// Package room keeps golem from filling a disk. A database server may share the file system, and stops if it is full.
+// Package room keeps golem from filling a disk or the memory. A database server may share them, and stops if they are full.
 package room
 
 import (
@@ -20,10 +20,10 @@ const Reserve = 100_000_000
 
 const checkEvery = 50 * time.Millisecond
 
-// An Error means that a file system lacks room.
+// An Error means that a file system lacks room, or that the host lacks memory.
 type Error struct {
-	Dir  string
-	Size int64 // the bytes that the work needs beside the reserve; 0 if they are unknown
+	Dir  string // "" for the memory
+	Size int64  // the bytes that the work needs beside the reserve; 0 if they are unknown
 	Free int64
 	// Margin is the room that golem leaves free there; 0 means Reserve.
 	Margin Margin
@@ -43,10 +43,16 @@ func MarginFor(dir string) Margin {
 
 func (e *Error) Error() string {
 	margin := int64(cmp.Or(e.Margin, Reserve))
-	if e.Size == 0 {
+	free, needed := port.BytesText(e.Free), port.BytesText(e.Size+margin)
+	switch {
+	case e.Dir == "" && e.Size == 0:
+		return "the host ran out of memory"
+	case e.Dir == "":
+		return fmt.Sprintf("the host has %s of memory available, and needs %s", free, needed)
+	case e.Size == 0:
 		return fmt.Sprintf("there is no room in %s: golem leaves the last %s free", e.Dir, port.BytesText(margin))
 	}
-	return fmt.Sprintf("there is no room in %s: it has %s free, and needs %s", e.Dir, port.BytesText(e.Free), port.BytesText(e.Size+margin))
+	return fmt.Sprintf("there is no room in %s: it has %s free, and needs %s", e.Dir, free, needed)
 }
 
 // IsLacking reports whether err has an *Error.
@@ -114,11 +120,13 @@ func watch(ctx context.Context, dir string, check func() error, work func(contex
 		return nil
 	case full != nil:
 		return full
+	case IsLacking(err): // of another directory, or with a size
+		return err
 	}
 	if lacking := check(); IsLacking(lacking) {
 		return lacking
 	}
-	if errors.Is(err, unix.ENOSPC) {
+	if errors.Is(err, unix.ENOSPC) && dir != "" {
 		return &Error{Dir: dir}
 	}
 	return err

@@ -1,0 +1,65 @@
+package databases
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"golem/scrolls/pattern"
+)
+
+// A view, trigger, routine or event runs with the rights of its definer. A dump from another host or database names
+// definers that have no rights here.
+
+// A definerChange gives the objects of some accounts to another one. Accounts are quoted as in a dump. The zero value changes nothing.
+type definerChange struct {
+	from []string
+	to   string
+}
+
+// definerClause's groups are the start of a statement of mariadb-dump up to its definer, and the definer.
+var definerClause = pattern.Of("(?m)^((?:/\\*!|CREATE ).*?DEFINER=)(`[^`]*`@`[^`]*`)")
+
+// mariaDefiners selects the accounts that may have rights on a database, and the user of the database's name.
+const mariaDefiners = "SELECT JSON_ARRAY(role, CONCAT('`', User, '`@`', Host, '`')) FROM (\n" +
+	`SELECT 'known' role, User, Host FROM mysql.user WHERE Select_priv = 'Y'
+UNION SELECT 'known', User, Host FROM mysql.db WHERE %s LIKE Db
+UNION SELECT 'known', User, Host FROM mysql.tables_priv WHERE Db = %[1]s
+UNION SELECT 'known', User, Host FROM mysql.roles_mapping
+UNION SELECT 'owner', User, Host FROM mysql.db WHERE User = %[1]s AND %[1]s LIKE Db) accounts`
+
+// findDefiners returns the change that lets the objects of a dump work in a database.
+func (c *mariaClient) findDefiners(ctx context.Context, database, objects string) (change definerChange, err error) {
+	accounts, err := c.queryGroups(ctx, fmt.Sprintf(mariaDefiners, quoteMariaText(database)))
+	if err != nil {
+		return change, err
+	}
+	for _, found := range definerClause().FindAllStringSubmatch(objects, -1) {
+		change.from = append(change.from, found[2])
+	}
+	change.from = without(union(change.from), accounts["known"])
+	switch {
+	case len(change.from) == 0:
+	case len(accounts["owner"]) == 0:
+		return change, fmt.Errorf("the dump needs the user %s, who has no rights on %s", change.from[0], database)
+	default:
+		change.to = accounts["owner"][0]
+	}
+	return change, nil
+}
+
+func (d definerChange) replaceIn(objects string) string {
+	return definerClause().ReplaceAllStringFunc(objects, func(clause string) string {
+		if found := definerClause().FindStringSubmatch(clause); slices.Contains(d.from, found[2]) {
+			return found[1] + d.to
+		}
+		return clause
+	})
+}
+
+func (d definerChange) describe(database string) (sentences []string) {
+	for _, definer := range d.from {
+		sentences = append(sentences, printable(fmt.Sprintf("%s has no rights on %s, so %s becomes the definer of its objects.", definer, database, d.to)))
+	}
+	return sentences
+}
