@@ -29,7 +29,7 @@ var pastTheHost = map[string]string{
 	"packages/internal/apt/excerpt.go":    "an excerpt of the lists is only needed for a change",
 	"packages/internal/apt/upgrade.go":    "apt's preferences are only needed for an upgrade",
 	"internal/backup/restic/client.go":    "only golem restic runs restic; a dataset just checks its patterns",
-	"internal/backup/restic/commands.go":  "only golem restic makes a backup",
+	"internal/backup/restic/backup.go":    "only golem restic makes a backup",
 	"internal/system/linux/overlay.go":    "a host stays in its user namespace",
 	"port/store.go":                       "it stores a source file for a change",
 	"units/schedule.go":                   "it reads what another program wrote for golem",
