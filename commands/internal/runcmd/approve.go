@@ -23,6 +23,7 @@ type approval struct {
 	events          *display.Run
 	reboot          *reboot
 	confirmErr      error  // why --confirm-within cannot work on this host; getConsent returns it
+	isApproved      bool   // false if --no-repeat has left nothing to approve
 	plannedKey      string // the key for secrets when the plan was approved
 	plannedSnapshot string // the snapshot that waited for its restore at the same time
 }
@@ -50,7 +51,7 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 	}
 	// Journal the secrets and the host's inventory name before making changes, so that a crash cannot lose them.
 	err := secrets.Record(journal, a.goal.desiredScroll())
-	a.plannedKey, a.plannedSnapshot = keyInFile(a.env), reconcilers.PendingSnapshot(a.env.Host)
+	a.isApproved, a.plannedKey, a.plannedSnapshot = true, keyInFile(a.env), reconcilers.PendingSnapshot(a.env.Host)
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
 		err = recordEntry(a.env, journal, a.goal.lineage, entry)
 	}

@@ -64,6 +64,9 @@ func keyInFile(env *command.Env) string {
 
 // whyOutdated says why a finished run must be followed by another: it has replaced the key, or queued a restore. Otherwise it returns "".
 func (a *approval) whyOutdated() string {
+	if !a.isApproved {
+		return ""
+	}
 	ready := ""
 	if snapshot := reconcilers.PendingSnapshot(a.env.Host); snapshot != "" && a.plannedSnapshot == "" {
 		ready = "Ready to restore " + plan.Printable(snapshot) + ".\n"
