@@ -225,6 +225,10 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		to.AddNote(unsureText(g, now.Unsure))
 		to.Missing = missing(ctx, w, g, now.Unsure)
 	}
+	isRepair := now.Ran == id && now.Asks != "" && hasGuards(g)
+	if isRepair && len(w.TakenBack) > 0 && len(args.triggeredBy) > 0 { // the guards have seen the version that goes
+		to.AddNote("apply asks again")
+	}
 	if captures(g) {
 		return captured(w, v, to)
 	}
