@@ -100,6 +100,9 @@ func (s *hostState) makeMigrationsDue(jobs []*job) (news string, err error) {
 		if err := s.holdMigration(a, list[:kept]); err != nil {
 			return "", err
 		}
+		if err := a.makeSwitchDue(); err != nil {
+			return "", err
+		}
 		names = append(names, a.name())
 	}
 	if len(names) == 0 {
@@ -107,6 +110,23 @@ func (s *hostState) makeMigrationsDue(jobs []*job) (news string, err error) {
 	}
 	slices.Sort(names)
 	return "The next golem apply migrates the restored data of " + port.AndList(names) + ". To go back to an earlier release, run golem rollback first.", nil
+}
+
+// makeSwitchDue has the release tested on the migrated data, and its units restarted, as after any migration.
+func (a application) makeSwitchDue() error {
+	if err := os.Remove(a.dir + "/current/tested"); err != nil && !host.NoDir(err) {
+		return err
+	}
+	if !exists(a.dir + "/next") {
+		return nil
+	}
+	// The step of a spare instance runs that test. The switch is then due only if the history does not end with its release.
+	history, err := os.ReadFile(a.dir + "/history")
+	if err != nil {
+		return err
+	}
+	const mark = "restored\n"
+	return writeDurably(a.dir+"/history", strings.TrimSuffix(string(history), mark)+mark)
 }
 
 // holdMigration shortens an application's list, and records the list's new time in heldFile.

@@ -29,6 +29,9 @@ func TestARestoreOfADatabaseMakesThePresentAndAllLaterMigrationsDue(t *testing.T
 		r.write(dir+"/settings", settings)
 		r.write(dir+"/migrated", "one\ntwo\n")
 	}
+	r.write(shop+"/current/tested", "an env\n")
+	r.write(shop+"/next", "")
+	r.write(shop+"/history", "four\n")
 	r.declare("app-shop", "path ROOT/srv/uploads")
 	r.write("/srv/uploads/photo", "a photo")
 	r.run("run")
@@ -40,6 +43,8 @@ func TestARestoreOfADatabaseMakesThePresentAndAllLaterMigrationsDue(t *testing.T
 	r.says(r.run("restore", "latest", "postgresql-shop"), "The next golem apply migrates the restored data of blog and shop.")
 	r.holds(shop+"/migrated", "one\ntwo\n")
 	r.holds(blog+"/migrated", "one\n")
+	r.holds(shop+"/history", "four\nrestored\n")
+	r.same("the release's test", r.tree(shop+"/current/tested"), tree{})
 	r.holds(page+"/migrated", "one\ntwo\n")
 	if got := r.held(); !slices.Equal(got, []scrolls.Key{"command:app-shop-migrate", "command:python-app-blog-migrate"}) {
 		t.Errorf("the held migrations are %v", got)
