@@ -1,9 +1,17 @@
 # This secret shows whether a run was planned with the key that the data was written with.
 data "secret" "restic-fingerprint" {}
 
-# This text is empty once the host has its data.
+# This text says which data the host waits for. Once the host has its data, it begins with "keeps".
 data "command" "restore" {
-  run     = ["sh", "-c", "test -e $0/series || echo this host is new to the repository; set -- $0/pending/*/description; ! test -e $1 || sort -u $@", "/var/lib/golem-restic"]
+  run = ["sh", "-c", <<-END
+    test -e $0/series || echo this host is new to the repository
+    set -- $0/pending/*/description
+    if test -e $1; then sort -u $@
+    elif test -e $0/restored && ! test -e $0/succeeded; then echo keeps the data of snapshot $(cut -d' ' -f5 $0/restored)
+    elif test -e $0/series; then echo keeps its data
+    fi
+  END
+  , "/var/lib/golem-restic"]
   default = ""
 }
 
@@ -42,19 +50,24 @@ locals {
     keep       = [for rule, amount in local.keep : "--keep-${rule}=${amount}"]
   }
 
+  # restore counts once on each host. Whoever gives it again must learn that nothing is restored.
+  has_data  = data.command.restore.stdout == "" || startswith(data.command.restore.stdout, "keeps")
+  is_moot   = startswith(data.command.restore.stdout, "keeps") && !contains(["", "none"], local.restore)
+  moot_text = "restore nothing: this host ${trimspace(data.command.restore.stdout)}. To replace it, run: golem restic restore ${local.restore} --all"
+
   # The first run of a rebuild only fetches the key for secrets. The plan of the second shows the data.
   fetches_key = startswith(data.command.restore.stdout, "this host is new") && !contains(["", "none"], local.restore)
 
   # The modules with data always wait for this one. While other data may still come, so does each leaf that runs a program.
   is_filling = startswith(data.command.restore.stdout, "snapshot")
-  may_fill   = data.command.restore.stdout != "" && (local.restore != "" || length(local.paths) > 0)
+  may_fill   = !local.has_data && (local.restore != "" || length(local.paths) > 0)
   needed_by  = concat(["file:/etc/golem-restic.d/*", "compose:*", "database:*"], local.is_filling || local.may_fill ? ["command:*", "container:*", "process:*", "service:*"] : [])
 }
 
 claims = ["restic"]
 
 scroll "repository" {
-  needs = data.command.restore.stdout == "" ? [] : ["mount:*"] # the repository or the data may have a disk of its own
+  needs = local.has_data ? [] : ["mount:*"] # the repository or the data may have a disk of its own
 
   apt "tools" {
     for_each = toset(concat(["restic"], lookup({ local = [], sftp = ["openssh-client"] }, local.backend, ["ca-certificates"])))
@@ -129,7 +142,7 @@ scroll "restore" {
   policy { on_exhaust = "keep" } # the next apply goes on with a restore
 
   command "join" {
-    description = local.fetches_key ? "fetch the key for secrets and the accounts of the snapshot \"${local.restore}\"" : "join the backup's repository"
+    description = local.fetches_key ? "fetch the key for secrets and the accounts of the snapshot \"${local.restore}\"" : local.is_moot ? local.moot_text : "join the backup's repository"
 
     name      = "restic-join"
     global    = true
