@@ -18,7 +18,10 @@ func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
 	old := bootWithStore(t, store)
 	declareWithBackup(old, redis, `paths = ["/home"]`)
 	old.Apply()
-	old.Sh("useradd -m ada; useradd -m bob; echo saved >/home/ada/page; redis-cli set key saved; redis-cli save; golem-restic run")
+	old.Sh("useradd -m ada; useradd -m bob; echo saved >/home/ada/page; redis-cli set key saved; redis-cli save")
+	harness.Says(t, old.Sh("mv /etc/golem-restic.d/redis /run/item; golem-restic run; ! golem-restic check 2>&1; mv /run/item /etc/golem-restic.d/redis"),
+		`A server runs on /var/lib/redis, so that needs a dataset with stop = ["redis-server"].`)
+	harness.Says(t, old.Must("golem-restic", "run"), `Write stop = ["redis-server"] in the dataset redis.`)
 	harness.Says(t, old.Sh("userdel -r bob 2>&1; golem-restic restore latest paths"), "bob owns restored files")
 	wantOutput(old, "getent shadow bob | cut -d: -f8", "1\n") // a deleted user gets no login
 
