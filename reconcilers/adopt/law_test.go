@@ -140,14 +140,16 @@ func adoptLaw(h *applytest.TempHost, t *rapid.T, ids map[string][]string) map[st
 // TestLawAdoptedResourcesPlanNoChange: of every kind of path and edit, on random hosts.
 func TestLawAdoptedResourcesPlanNoChange(t *testing.T) {
 	all := map[string]int{}
+	kinds := []string{"file", "directory", "link", "line", "region", "entry"}
 	t.Cleanup(func() {
-		for _, kind := range []string{"file", "directory", "link", "line", "region", "entry"} {
+		for _, kind := range kinds {
 			if all[kind] == 0 && !t.Failed() {
 				t.Errorf("nothing of the kind %s was adopted", kind)
 			}
 		}
 	})
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	hasEachKind := func() bool { return !slices.ContainsFunc(kinds, func(kind string) bool { return all[kind] == 0 }) }
+	applytest.TryLawUntil(t, 4, hasEachKind, func(t *rapid.T) {
 		h := applytest.DrawHost(t)
 		defer h.Remove()
 		for kind, n := range adoptLaw(h, t, adoptable(h, t)) {
