@@ -17,7 +17,7 @@ VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=all=-dwarf=false)
 # The compiler and the linker are faster with fewer garbage collections. Tests must not inherit that setting.
-ROOMY := -toolexec="env GOGC=800 GOMEMLIMIT=2GiB"
+ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
 .PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
