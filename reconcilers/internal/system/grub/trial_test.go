@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/plan"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/internal/system/grub"
@@ -142,6 +143,7 @@ func TestATrialBootThatGRUBSkippedCausesNoRollbackAndIsNotRetried(t *testing.T) 
 }
 
 func TestTheNextApplyCancelsAKernelTestBootThatNeverHappened(t *testing.T) {
+	steady.NeedRoot(t, "remove the unit of a reboot")
 	h := kernelHost(t)
 	h.upgradeAndReboot()
 	h.MustApply(t, applytest.Once(applytest.FileGlyph("/etc/motd", "a later run\n")))
