@@ -97,12 +97,17 @@ func TestADatabaseWithPgCronIsVerifiedAndRestored(t *testing.T) {
 	version, _, _ := strings.Cut(strings.TrimPrefix(machine.ServerUnit("postgresql"), "postgresql@"), "-")
 	m := machine.HostWithArchive(t, []string{"postgresql", "postgresql-" + version + "-cron", "restic"}, "--bind="+t.TempDir()+":/mnt/store")
 	m.Sh("apt-get install -y -qq --no-install-recommends postgresql postgresql-" + version + "-cron >/dev/null 2>&1")
-	declareWithBackup(m, use(m, "orders", "postgresql", `name = "shop"`, `start_settings = { shared_preload_libraries = "pg_cron", "cron.database_name" = "shop" }`))
-	m.Apply()
+	apply := func(extensions string) {
+		declareWithBackup(m, use(m, "orders", "postgresql", `name = "shop"`, "extensions = "+extensions,
+			`start_settings = { shared_preload_libraries = "pg_cron", "cron.database_name" = "shop" }`))
+		m.Apply()
+	}
+	apply("null")
 	m.SQL("postgresql", "shop", createOrders)
 	m.Must("golem-restic", "run")
 	withoutCron := strings.Fields(m.Must("golem-restic", "list"))[0]
-	m.SQL("postgresql", "shop", "CREATE EXTENSION pg_cron; GRANT USAGE ON SCHEMA cron TO shop; SELECT cron.schedule('tidy', '0 0 1 1 *', 'SELECT 1')")
+	apply(`["pg_cron"]`)
+	m.SQL("postgresql", "shop", "GRANT USAGE ON SCHEMA cron TO shop; SELECT cron.schedule('tidy', '0 0 1 1 *', 'SELECT 1')")
 	saved := m.Sh(dumpAsText("shop"))
 	m.Must("golem-restic", "run")
 	harness.Says(t, m.Must("golem-restic", "verify"), "restores whole: 1 table, 101 rows")
@@ -132,7 +137,7 @@ func TestNoDumpOrLoadFillsTheDiskOfTheLiveServer(t *testing.T) {
 	m := bootDatabases(t)
 	const disk = "/var/lib/postgresql"
 	m.Sh(`systemctl stop postgresql@*; cp -a ` + disk + ` /root/data; mount -t tmpfs -o size=600M,mode=755 none ` + disk + `; cp -a /root/data/. ` + disk + `
-mkdir ` + disk + `/restic; cp -a /var/lib/golem-restic/. ` + disk + `/restic; systemctl restart postgresql`)
+systemctl restart postgresql`)
 	// The table needs 130 MB, and its dump 1 MB.
 	m.SQL("postgresql", "shop", `SET ROLE shop; CREATE TABLE log (at timestamp);
 CREATE UNLOGGED TABLE sparse (text text) WITH (fillfactor = 10); INSERT INTO sparse SELECT n FROM generate_series(1, 350000) n`)
@@ -152,12 +157,12 @@ CREATE UNLOGGED TABLE sparse (text text) WITH (fillfactor = 10); INSERT INTO spa
 		})
 	}
 	siteRule(t, m, "a dump and a verification stop at the reserve", func(t *testing.T) {
-		m.Sh("mount --bind " + disk + "/restic /var/lib/golem-restic")
+		m.Sh("cp -a /var/lib/golem-restic " + disk + "/restic; mount --bind " + disk + "/restic /var/lib/golem-restic")
 		defer m.Must("umount", "/var/lib/golem-restic")
 		// The table needs 4 MB, and its dump 300 MB.
 		m.SQL("postgresql", "shop", "CREATE TABLE packed AS SELECT repeat('x', 1000000) FROM generate_series(1, 300)")
 		leaveFree(m, disk, "130")
-		resticRefuses(m, "The dump of postgresql-shop failed: there is no room", "run")
+		resticRefuses(m, "there is no room in /var/lib/golem-restic/stage", "run")
 		leaveFree(m, disk, "250")
 		harness.Says(t, m.Must("golem-restic", "verify"), "was not verified: there is no room")
 		wantNoScratch(m)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"golem/reconcilers/host"
@@ -92,7 +93,7 @@ type verifyRun struct {
 func (v *verifier) run(ctx context.Context, wanted string) (*verifyRun, error) {
 	lock, err := v.lock(ctx)
 	if err != nil {
-		return nil, failf("Nothing was verified: %s.", causeOf(err))
+		return v.cannotBegin(err)
 	}
 	defer lock.Close()
 	snapshot, dumps, err := v.findDumps(ctx, wanted)
@@ -101,7 +102,7 @@ func (v *verifier) run(ctx context.Context, wanted string) (*verifyRun, error) {
 	}
 	run := &verifyRun{Verification: dumplog.Verification{Snapshot: snapshot.ID, Time: time.Now()}, results: map[string]dumplog.Result{}}
 	if err := v.log.Update(func(log *dumplog.Log) { log.Verification = &run.Verification }); err != nil {
-		return nil, failf("Nothing was verified: %s.", causeOf(err))
+		return v.cannotBegin(err)
 	}
 	servers := v.servers(ctx)
 	for _, dump := range dumps {
@@ -127,6 +128,16 @@ func (v *verifier) run(ctx context.Context, wanted string) (*verifyRun, error) {
 	})
 }
 
+// cannotBegin only names a disk that is too full even for the lock or the log. Any other cause is an error.
+func (v *verifier) cannotBegin(cause error) (*verifyRun, error) {
+	sentence := fmt.Sprintf("Nothing was verified: %s.", causeOf(cause))
+	if !errors.Is(cause, syscall.ENOSPC) {
+		return nil, failure(sentence)
+	}
+	v.out.sayf("%s", sentence)
+	return &verifyRun{Verification: dumplog.Verification{Untried: []string{sentence}}}, nil
+}
+
 // An obstacle is a reason, other than the dump itself, for which golem cannot try a dump.
 type obstacle struct{ error }
 
@@ -135,13 +146,15 @@ type unreadError struct{ error }
 
 // add records the outcome for an item. It returns the sentence to print at once, if that outcome is no failure.
 func (r *verifyRun) add(item string, verified databases.Verified, err error) string {
-	if room.IsLacking(err) || databases.IsUntried(err) || errors.As(err, new(obstacle)) {
-		sentence := fmt.Sprintf("The dump of %s was not verified: %s.", item, causeOf(err))
+	const untried = "The dump of %s was not verified: %s."
+	if lack, isLacking := errors.AsType[*room.Error](err); isLacking {
+		sentence := fmt.Sprintf(untried, item, lack)
 		r.Untried = append(r.Untried, sentence)
-		if room.IsLacking(err) {
-			return sentence
-		}
-		r.obstacles = append(r.obstacles, sentence)
+		return sentence
+	}
+	if databases.IsUntried(err) || errors.As(err, new(obstacle)) {
+		sentence := fmt.Sprintf(untried, item, causeOf(err))
+		r.Untried, r.obstacles = append(r.Untried, sentence), append(r.obstacles, sentence)
 		return ""
 	}
 	result := dumplog.Result{Snapshot: r.Snapshot, Missing: verified.Missing}
