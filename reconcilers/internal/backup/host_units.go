@@ -64,17 +64,18 @@ func (u hostUnits) runningOf(ctx context.Context, name string) (running []string
 		}
 		isNamed := len(seen) == 1
 		seen = append(seen, unit.ID)
-		isUp := unit.Running() || unit.Active == "activating"
-		if isUp {
-			running = append(running, unit.ID)
-		} else if !isNamed && len(unit.TriggeredBy) == 0 {
+		queue = append(queue, unit.TriggeredBy...) // a socket, timer or path would start even an idle service
+		if !unit.Running() && unit.Active != "activating" {
+			if isNamed { // a cluster of PostgreSQL may run without postgresql.service
+				queue = append(queue, unit.Parts...)
+			}
 			continue
 		}
 		followers, err := systemd.StopsWith(ctx, u.world, unit)
 		if err != nil {
 			return running, err
 		}
-		queue = slices.Concat(queue, unit.TriggeredBy, followers) // a socket, timer or path would start even an idle service
+		running, queue = append(running, unit.ID), append(queue, followers...)
 	}
 	return running, nil
 }

@@ -184,7 +184,8 @@ func Look(stateDir string) (status Status) {
 	status.IsInPhase, status.IsRestoring = s.isRaised(phaseSignal), s.isRaised(restoreSignal)
 	for _, run := range s.raisedBy(runSignal) {
 		if slices.Contains(proc.Ancestors(s.pid), run) {
-			status.RunBegan = proc.Start(run)
+			const inaccuracy = 40 * time.Millisecond // of proc.Start; an outcome from just before the run must count
+			status.RunBegan = proc.Start(run).Add(inaccuracy)
 		}
 	}
 	return status
