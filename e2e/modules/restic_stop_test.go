@@ -143,7 +143,8 @@ services:
     healthcheck: { test: [CMD, /pod, ask, "127.0.0.1:80"], interval: 2s, retries: 30 }
 volumes: { rows: {} }
 `, machine.PodImage))
-	declareWithBackup(m.Machine, "scroll \"shop\" {\ncompose \"shop\" {\nsource = \"shop\"\nstop_for_backup = true\n}\n}\n")
+	m.Declare(hurried + "scroll \"shop\" {\ncompose \"shop\" {\nsource = \"shop\"\nstop_for_backup = true\n}\n}\n" +
+		use(m.Machine, "backup", "restic", inDirectory, withPassword, `ignore = ["/srv/repo", "/var/lib/postgresql"]`))
 	m.Apply()
 	m.Must("golem-restic", "run")
 

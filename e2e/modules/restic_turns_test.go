@@ -204,27 +204,27 @@ func snapshotList(m *machine.Machine) []string {
 	return strings.Split(strings.TrimSpace(m.Must("golem-restic", "list")), "\n")
 }
 
-// withStep is motd, and then a command in the same leaf.
-func withStep(text string, argv ...string) string {
-	return strings.TrimSuffix(motd(text), "}\n") + fmt.Sprintf("command \"step\" {\nrun = [\"%s\"]\ntriggered_by = [\"file:/etc/motd\"]\n}\n}\n", strings.Join(argv, `", "`))
+// stepLeaf is a leaf with a command that first passes the gate "run".
+func stepLeaf(command string) string {
+	return fmt.Sprintf("scroll \"step\" {\ncommand \"step\" {\nrun = [\"sh\", \"-c\", \"gate run && %s\"]\nundo = [\"true\"]\n}\n}\n", command)
 }
 
 func TestABackupOrRestoreThatARunStartsWaitsNeitherForItNorForAWaitingBackup(t *testing.T) {
 	t.Parallel()
-	m := bootMailHost(t, motd("first"))
+	m := bootMailHost(t, "")
 	m.Unit("before-release.service", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'systemctl start golem-restic'\n")
 	backUpWhole(m.Machine)
 	for _, step := range []struct {
-		argv    []string
+		command string
 		backups int // those of the step and of the timer
 	}{
-		{[]string{"golem-restic", "run"}, 2},
-		{[]string{"golem-restic", "restore", "latest", "mail"}, 1},
-		{[]string{"systemctl", "start", "before-release"}, 1}, // this joins the timer's job
-		{[]string{"systemd-run", "--wait", "golem-restic", "run"}, 2},
+		{backUpMail, 2},
+		{restoreMail, 1},
+		{"systemctl start before-release", 1}, // this joins the timer's job
+		{"systemd-run --wait " + backUpMail, 2},
 	} {
 		before, waited := len(snapshotList(m.Machine)), strings.Count(m.Must("journalctl", "-u", "golem-restic"), waitsForRun)
-		m.declare(withStep(strings.Join(step.argv, " "), step.argv...))
+		m.declare(stepLeaf(step.command))
 		run := m.beginAt("run", applySite)
 		m.Must("systemctl", "start", "--no-block", "golem-restic")
 		m.AwaitLog("golem-restic", waitsForRun, waited+1)
@@ -232,7 +232,7 @@ func TestABackupOrRestoreThatARunStartsWaitsNeitherForItNorForAWaitingBackup(t *
 		run.ends(0)
 		m.Until("the timer's backup has ended", func() bool { return m.Active("golem-restic.service") == "inactive" })
 		if made := len(snapshotList(m.Machine)) - before; made != step.backups {
-			t.Errorf("%v: %d backups, want %d", step.argv, made, step.backups)
+			t.Errorf("%s: %d backups, want %d", step.command, made, step.backups)
 		}
 	}
 	m.isSound()
