@@ -31,6 +31,8 @@ var pastTheHost = map[string]string{
 	"internal/backup/restic/client.go":    "only golem restic runs restic; a dataset just checks its patterns",
 	"internal/backup/restic/backup.go":    "only golem restic makes a backup",
 	"internal/system/linux/overlay.go":    "a host stays in its user namespace",
+	"internal/backup/stopped/stopped.go":  "it gives the trace up if a backup has stopped a unit",
+	"internal/system/proc/proc.go":        "it only says whether that backup still runs",
 	"port/store.go":                       "it stores a source file for a change",
 	"units/schedule.go":                   "it reads what another program wrote for golem",
 }
