@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -78,6 +80,7 @@ func TestPortsAreParsedAndConflictsDetected(t *testing.T) {
 
 // A host without an engine is told what it lacks, unless the run brings it.
 func TestAMissingEngineIsAnErrorUnlessTheRunInstallsIt(t *testing.T) {
+	installed.Use([]port.Reconciler{packages.Reconciler{}}) // as package reconcilers does
 	h, err := host.OpenHost(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
