@@ -145,9 +145,9 @@ func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	_, isProtected := d.Values[Protected]
 	switch {
 	case d.Secret:
-		value = l.declareSecret(value.Mark(sensitive))
+		value = l.secrets.declare(value.Mark(sensitive))
 	case (isProtected || len(d.Glyph.Withheld) > 0) && d.Glyph.Attrs["sensitive"] != false:
-		d.Secret, value = true, l.declareSecret(value.Mark(withheldMark{}))
+		d.Secret, value = true, l.secrets.declare(value.Mark(withheldMark{}))
 	}
 	if kind.sensitive {
 		value = value.Mark(secretOrigin{d})

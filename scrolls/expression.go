@@ -34,7 +34,7 @@ func (l *loader) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Valu
 		return value, false
 	}
 	l.recordOfflineExpr(expr, value)
-	l.collectSecrets(expr, ctx, value)
+	l.secrets.collect(l.module, expr, ctx, value)
 	return value, true
 }
 

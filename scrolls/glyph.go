@@ -90,7 +90,7 @@ func (l *loader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string,
 	slices.Sort(g.Withheld)
 	slices.Sort(g.Secret)
 	g.Secret = slices.Compact(g.Secret)
-	g.SecretParts = l.secretParts(g)
+	l.secrets.annotate(g)
 	if len(g.unknownAttrs) > 0 {
 		l.qualifyNames(g, kind)
 		g.Key = keyIfKnown(g, kind)
@@ -134,7 +134,7 @@ func (l *loader) impliedGlyph(g *Glyph, b Brought) *Glyph {
 		Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
 	}
 	if len(g.Secret) > 0 && !b.Public { // any attribute may derive from g's sensitive values
-		with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
+		with.Secret, with.SecretParts, with.SecretPieces = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts, g.SecretPieces
 	}
 	return with
 }

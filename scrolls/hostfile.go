@@ -55,9 +55,8 @@ func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
 func loadHostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
 	l := &loader{
 		opts: Options{HostPolicy: path}, result: &Scroll{Files: map[string]*hcl.File{}},
-		facts: toCty(facts), limits: defaultLimits, parsed: &ParseCache{},
+		facts: toCty(facts), limits: defaultLimits, parsed: &ParseCache{}, secrets: newSecretTracker(),
 	}
-	l.scannedRefs, l.isPublicText = map[scopedReference]bool{}, map[string]bool{}
 	l.module = l.newScope(nil, "", "", "", nil)
 	l.ctx = l.module.ctx
 	policy, settings, err := l.readHostFile()

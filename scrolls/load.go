@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/scrolls/internal/mask"
 	"golem/scrolls/internal/syntax"
 )
 
@@ -112,13 +111,7 @@ type loader struct {
 	offlineExprs     map[hcl.Range]bool
 	neededHostFile   bool
 	skippedEncrypted bool
-	// secrets are the sensitive values that expressions have used. scannedRefs are the references already searched for
-	// them.
-	secrets     mask.Index
-	scannedRefs map[scopedReference]bool
-	// isPublicText is true for a string that was seen unmarked in a sensitive expression, and so is no secret. It is
-	// false for a string that the scroll explicitly declares sensitive. See collectSecrets.
-	isPublicText map[string]bool
+	secrets          *secretTracker
 	// skipped is the set of entries in Scroll.Skipped.
 	skipped   map[Skipped]bool
 	adoptions []adoption
@@ -223,7 +216,7 @@ func newLoader(o Options) *loader {
 		facts:  hostValue(o), bodies: map[string]*hclsyntax.Body{}, children: map[string][]childScroll{}, parents: map[string]string{},
 		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
 		claims: map[string][]claim{}, claimsByPath: map[string][]string{}, formerPaths: map[string][]string{},
-		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},
+		limits: cmp.Or(o.limits, defaultLimits), secrets: newSecretTracker(), skipped: map[Skipped]bool{},
 		traced: map[contextRoot]map[string]cty.Value{}, warnings: map[PlacedProblem]bool{}, templateFailures: map[string]*templateFailure{},
 	}
 	if o.Member != nil {

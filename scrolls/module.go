@@ -289,7 +289,7 @@ func (l *loader) evalOutput(block *hclsyntax.Block) cty.Value {
 		return cty.DynamicVal
 	}
 	if secret {
-		value = l.declareSecret(value.Mark(sensitive))
+		value = l.secrets.declare(value.Mark(sensitive))
 	}
 	if caller := l.module.parent; caller != nil {
 		l.recordPassedPaths(attr.Expr, cty.NilVal, caller, secret)

@@ -2,7 +2,6 @@ package scrolls
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,9 +35,8 @@ func (g *Glyph) SecretTexts() []string {
 
 // appendTexts appends each string and number in value. For a string it also appends each line, and the escaped forms.
 func appendTexts(all []string, value any) []string {
-	switch v := value.(type) {
-	case string:
-		for _, text := range append(strings.Split(v, "\n"), v) {
+	walkTexts(value, func(whole string) {
+		for _, text := range append(strings.Split(whole, "\n"), whole) {
 			if text = strings.TrimSpace(text); text == "" {
 				continue
 			}
@@ -47,16 +45,17 @@ func appendTexts(all []string, value any) []string {
 				all = append(all, quoted[1:len(quoted)-1])
 			}
 		}
-	case json.Number:
-		all = append(all, v.String())
-	case []any:
-		for _, one := range v {
-			all = appendTexts(all, one)
-		}
-	case map[string]any:
-		for _, one := range v {
-			all = appendTexts(all, one)
-		}
+	})
+	return all
+}
+
+// PrivateKeyLines returns the lines of a text that hold a part of a private key, without their line breaks.
+func PrivateKeyLines(text string) []string {
+	var all []string
+	for _, key := range mask.PrivateKeys(text) {
+		from := strings.LastIndexByte(text[:key.From], '\n') + 1
+		rest, _, _ := strings.Cut(text[key.To:], "\n")
+		all = append(all, strings.Split(text[from:key.To+len(rest)], "\n")...)
 	}
 	return all
 }

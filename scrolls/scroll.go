@@ -46,9 +46,13 @@ type Glyph struct {
 	// Secret names the attributes whose values must not be shown, sorted.
 	Secret []string `json:"Secret"`
 	// SecretParts are the sensitive values within the Secret attributes, sorted, like the password in a URL. They
-	// include the generated secrets that the attributes were computed from. The journal stores them to redact runs
-	// without a scroll. They do not affect the content id.
+	// are in plain form, even if the attribute has them escaped or encoded, and include the generated secrets that the
+	// attributes were computed from. The journal stores them to redact runs without a scroll. They do not affect the
+	// content id.
 	SecretParts []string `json:"SecretParts,omitempty"`
+	// SecretPieces are the lines and the other values inside those sensitive values, sorted, like the host name in a
+	// sensitive JSON text. Messages hide them, and diffs of other files do not. They are stored like SecretParts.
+	SecretPieces []string `json:"SecretPieces,omitempty"`
 	// SecretEntries lists the sensitive keys, sorted, of each map attribute in Secret. The map's other entries are
 	// public. A map that is not listed is sensitive as a whole.
 	SecretEntries map[string][]string `json:"SecretEntries,omitempty"`

@@ -48,6 +48,7 @@ func (g *Glyph) mergeSecrets(twin *Glyph) {
 	g.Masked = maps.Clone(g.Masked)
 	maps.DeleteFunc(g.Masked, func(attr, text string) bool { return twin.Attrs[attr] != nil && twin.Masked[attr] != text })
 	g.Secret, g.SecretParts, g.SecretEntries = union(g.Secret, twin.Secret), union(g.SecretParts, twin.SecretParts), nil
+	g.SecretPieces = union(g.SecretPieces, twin.SecretPieces)
 	if len(entries) > 0 {
 		g.SecretEntries = entries
 	}

@@ -18,16 +18,23 @@ const (
 // begins or ends with it.
 var plainWord = pattern.Of(`^[A-Za-z][a-z]{2,8}$`)
 
-// Secrets redacts the texts that golem prints (ADR 0042). It hides the sensitive values that were added to it, and the
-// password of every URL. The zero value is ready to use, and it is safe for concurrent use.
+// Secrets redacts the texts that golem prints (ADR 0042). It hides the sensitive values that were added to it, the
+// password of every URL, and every private key. The zero value is ready to use, and it is safe for concurrent use.
 //
 // Redact messages before wrapping or encoding them. Do not pass keys, field names or constant strings through it.
 type Secrets struct {
 	mu      sync.RWMutex
-	values  mask.Set // the sensitive values themselves
-	context mask.Set // the lines of the arguments that contain those values; other glyphs may have the same lines
-	glyphs  map[Key][]*Glyph
+	values  mask.Set   // the sensitive values themselves
+	context mask.Set   // the lines of the arguments that contain those values; other glyphs may have the same lines
+	texts   mask.Index // the texts that AddText has already split
+	byKey   map[Key]*glyphSecrets
 	scroll  *Scroll // set by AllowPathsOf; may be nil
+}
+
+// glyphSecrets are the secrets of one key's glyphs, however short. They are hidden in texts about that key.
+type glyphSecrets struct {
+	glyphs              []*Glyph
+	inDiffs, inMessages mask.Set
 }
 
 // AllowPathsOf stops RedactMessage from hiding a path that scroll manages merely because it is part of a sensitive
@@ -50,28 +57,57 @@ func (s *Secrets) Add(g *Glyph) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slices.Contains(s.glyphs[g.Key], g) {
+	if s.byKey == nil {
+		s.byKey = map[Key]*glyphSecrets{}
+	}
+	if s.byKey[g.Key] == nil {
+		s.byKey[g.Key] = &glyphSecrets{}
+	}
+	own := s.byKey[g.Key]
+	if slices.Contains(own.glyphs, g) {
 		return
 	}
-	if s.glyphs == nil {
-		s.glyphs = map[Key][]*Glyph{}
+	own.glyphs = append(own.glyphs, g)
+	texts := g.SecretTexts()
+	for _, text := range slices.Concat(texts, g.SecretParts) {
+		own.inDiffs.AddLiteral(text)
 	}
-	s.glyphs[g.Key] = append(s.glyphs[g.Key], g)
 	for _, value := range g.secretValues() {
+		own.inMessages.AddLiteral(value)
 		if len(value) >= minSecretLen {
 			s.values.Add(value)
 		} else if len(value) >= minPINLen && strings.ContainsAny(value, "0123456789") {
 			s.context.Add(value)
 		}
 	}
-	s.addContext(g.SecretTexts())
+	for _, piece := range g.SecretPieces {
+		s.context.AddWhole(piece)
+	}
+	s.addContext(texts)
 }
 
-// AddText registers a text that messages must not quote, whole or line by line.
+// AddText registers a text that messages must not quote: whole, line by line, or by its values.
 func (s *Secrets) AddText(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !s.texts.Add(text) {
+		return
+	}
 	s.addContext(appendTexts(nil, text))
+	contents := mask.ContentsOf(text)
+	for _, piece := range slices.Concat(contents.Credentials, contents.Others) {
+		s.context.AddWhole(piece)
+	}
+}
+
+// AddCredentials registers the passwords and tokens in a text with lines like NAME=value, so that messages do not quote
+// them. Its other values, like the version of an image, stay readable.
+func (s *Secrets) AddCredentials(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, credential := range mask.ContentsOf(text).Credentials {
+		s.context.AddWhole(credential)
+	}
 }
 
 func (s *Secrets) addContext(texts []string) {
@@ -93,7 +129,7 @@ func (s *Secrets) addContext(texts []string) {
 func (s *Secrets) Redact(text string, about ...Key) string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.replace(text, s.values.Find(text), about, func(g *Glyph) []string { return append(g.SecretTexts(), g.SecretParts...) })
+	return s.replace(text, s.values.Find(text), about, func(own *glyphSecrets) *mask.Set { return &own.inDiffs })
 }
 
 // RedactMessage is Redact for an error or an event. Programs quote and truncate their input, so it also hides parts of
@@ -104,26 +140,25 @@ func (s *Secrets) RedactMessage(text string, about ...Key) string {
 	clippedLines := slices.DeleteFunc(s.context.FindClipped(text), func(at mask.Span) bool { return plainWord().MatchString(text[at.From:at.To]) })
 	lines := slices.DeleteFunc(append(s.context.Find(text), clippedLines...), func(at mask.Span) bool { return s.isDeclaredPath(text[at.From:at.To]) })
 	found := slices.Concat(s.values.Find(text), s.values.FindClipped(text), lines)
-	return s.replace(text, found, about, (*Glyph).secretValues)
+	return s.replace(text, found, about, func(own *glyphSecrets) *mask.Set { return &own.inMessages })
 }
 
-// replace hides the spans in found, URL passwords, and texts(g) for each glyph named in about, but not their keys.
-func (s *Secrets) replace(text string, found []mask.Span, about []Key, texts func(*Glyph) []string) string {
-	if text == "" || len(found)+len(s.glyphs) == 0 {
-		return mask.URLs(text)
-	}
-	var own mask.Set
+// replace hides the spans in found, URL passwords and private keys. For each key in about it also hides the secrets
+// that choose returns, but not the key itself.
+func (s *Secrets) replace(text string, found []mask.Span, about []Key, choose func(*glyphSecrets) *mask.Set) string {
+	found = append(found, mask.PrivateKeys(text)...)
 	var keys []string
 	for _, key := range about {
 		keys = append(keys, string(key))
-		for _, g := range s.glyphs[key] {
-			for _, secret := range texts(g) {
-				own.AddLiteral(secret)
-			}
+		if own := s.byKey[key]; own != nil {
+			found = append(found, choose(own).Find(text)...)
 		}
+	}
+	if len(found) == 0 {
+		return mask.URLs(text)
 	}
 	// Use a temporary marker: Hidden contains a space, which would stop mask.URLs from matching the rest of a password.
 	const mark = "\uE000hidden\uE000"
-	text = mask.Replace(text, append(found, own.Find(text)...), mark, append(keys, Hidden)...)
+	text = mask.Replace(text, found, mark, append(keys, Hidden)...)
 	return strings.ReplaceAll(mask.URLs(text), mark, Hidden)
 }

@@ -27,6 +27,8 @@ type storedGlyph struct {
 	// Older versions of golem ignore Shares, and see only the merged glyph.
 	Shares []storedShare `json:"shares,omitempty"`
 	Uses   []OutputUse   `json:"uses,omitempty"`
+
+	SecretPieces []string `json:"secret_pieces,omitempty"`
 }
 
 type storedShare struct {
@@ -99,6 +101,9 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 			return nil, fmt.Errorf("encode glyph %s: %w", g.Key, err)
 		}
 	}
+	if len(g.SecretPieces) > 0 {
+		b = quickjson.AppendTexts(append(b, `,"secret_pieces":`...), g.SecretPieces)
+	}
 	return append(b, '}'), nil
 }
 
@@ -127,6 +132,7 @@ func (g *Glyph) AsStored() *Glyph {
 	return &Glyph{
 		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
 		SecretParts: g.SecretParts, SecretEntries: g.SecretEntries, Masked: g.Masked, Withheld: g.Withheld, Shares: g.Shares, Uses: g.Uses,
+		SecretPieces: g.SecretPieces,
 	}
 }
 
@@ -156,5 +162,6 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 	return &Glyph{
 		Kind: s.Kind, Key: s.Key, Version: s.Version, Attrs: s.Attrs, Secret: s.Secret, Protect: s.Protect, OnUndeclare: s.OnUndeclare, Adopt: s.Adopt,
 		SecretParts: s.SecretParts, SecretEntries: s.SecretEntries, Masked: s.Masked, Withheld: s.Withheld, Shares: shares, Uses: s.Uses,
+		SecretPieces: s.SecretPieces,
 	}, nil
 }

@@ -21,13 +21,14 @@ func TestAStoredGlyphMatchesTheStandardJSONEncoding(t *testing.T) {
 			Kind: "file", Key: MakeKey("file", text.Draw(t, "key")), Version: rapid.IntRange(0, 2).Draw(t, "version"),
 			Attrs: rapid.MapOf(text, value).Draw(t, "attrs"), Secret: rapid.SampledFrom([][]string{nil, {"a"}, {"a", "b"}}).Draw(t, "secret"),
 			Protect: rapid.Bool().Draw(t, "protect"), Adopt: rapid.Bool().Draw(t, "adopt"), OnUndeclare: text.Draw(t, "on_undeclare"), Leaf: "not stored",
-			SecretParts: rapid.SampledFrom([][]string{nil, {"<a\""}}).Draw(t, "parts"),
-			Uses:        rapid.SampledFrom([][]OutputUse{nil, {{"a", `m["<"]`, "01"}}}).Draw(t, "uses"),
+			SecretParts:  rapid.SampledFrom([][]string{nil, {"<a\""}}).Draw(t, "parts"),
+			SecretPieces: rapid.SampledFrom([][]string{nil, {"a\nb"}}).Draw(t, "pieces"),
+			Uses:         rapid.SampledFrom([][]OutputUse{nil, {{"a", `m["<"]`, "01"}}}).Draw(t, "uses"),
 		}
 		var want bytes.Buffer
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
-		if err := enc.Encode(storedGlyph{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt, g.SecretParts, g.SecretEntries, g.Masked, g.Withheld, nil, g.Uses}); err != nil {
+		if err := enc.Encode(storedGlyph{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt, g.SecretParts, g.SecretEntries, g.Masked, g.Withheld, nil, g.Uses, g.SecretPieces}); err != nil {
 			t.Fatal(err)
 		}
 		data, err := g.MarshalStored()

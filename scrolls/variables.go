@@ -81,11 +81,13 @@ func (l *loader) assignVariables(order []*variable, values map[string]*variableI
 			value = l.previewVariable(v, value)
 		}
 		if v.secret {
-			value = l.declareSecret(value.Mark(sensitive))
+			value = l.secrets.declare(value.Mark(sensitive))
 			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
 			if l.opts.NoteSensitive != nil {
 				l.opts.NoteSensitive(v.name)
 			}
+		} else if v.call == nil { // an inventory may have marked the value
+			l.secrets.declare(value)
 		}
 		object[v.name] = value
 		if input := values[v.name]; input != nil && input.traced != cty.NilVal {

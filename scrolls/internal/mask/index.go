@@ -13,6 +13,7 @@ type Index struct {
 	all        map[string]bool
 	lengths    map[string][]int // lengths of the strings, by prefix
 	firstBytes [256]bool        // first bytes of all strings
+	hasShort   bool             // some string is shorter than prefixLen
 }
 
 // Add adds a string, and reports whether it is new. It ignores the empty string.
@@ -24,6 +25,7 @@ func (x *Index) Add(s string) bool {
 		x.all, x.lengths = map[string]bool{}, map[string][]int{}
 	}
 	x.all[s], x.firstBytes[s[0]] = true, true
+	x.hasShort = x.hasShort || len(s) < prefixLen
 	if head := s[:min(len(s), prefixLen)]; !slices.Contains(x.lengths[head], len(s)) {
 		x.lengths[head] = append(x.lengths[head], len(s))
 	}
@@ -33,11 +35,15 @@ func (x *Index) Add(s string) bool {
 // Find returns every occurrence of the strings in a text, including those that overlap.
 func (x *Index) Find(text string) []Span {
 	var found []Span
+	shortest := prefixLen
+	if x.hasShort {
+		shortest = 1
+	}
 	for at := 0; x.all != nil && at < len(text); at++ {
 		if !x.firstBytes[text[at]] {
 			continue
 		}
-		for end := at + 1; end <= min(len(text), at+prefixLen); end++ {
+		for end := at + shortest; end <= min(len(text), at+prefixLen); end++ {
 			for _, n := range x.lengths[text[at:end]] {
 				if at+n <= len(text) && x.all[text[at:at+n]] {
 					found = append(found, Span{at, at + n})

@@ -1,47 +1,57 @@
 // Package mask finds secrets in texts and replaces them. It handles only strings: scrolls.Secrets decides which values
 // are secret.
 //
-// mask.go has the Set, encodings.go the ways in which programs quote and encode a value, and url.go the passwords of
-// URLs.
+// mask.go has the Set, which finds secrets in output. encodings.go has the ways in which programs quote and encode a
+// value, and clipped.go finds values that they cut short. finder.go and decode.go find secrets in a glyph's arguments,
+// and contents.go the values inside a secret. url.go and private_key.go recognize secrets that nobody has marked.
 package mask
 
 import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"golem/scrolls/pattern"
 )
 
 const (
 	longSecretLen = 8  // a secret at least this long is also found inside a longer word
 	fragmentSize  = 10 // a substring of this length reveals too much of a secret
-	minClippedLen = 3  // shortest prefix or suffix of a secret that is hidden next to an ellipsis
 )
 
 // A Set is a set of secrets. Its zero value is empty.
 type Set struct {
 	values, literal, normalized, fragments Index
+	ends                                   endIndex // has the same secrets as literal
 }
 
 // AddLiteral adds a secret that is only found as it is written.
-func (s *Set) AddLiteral(text string) { s.literal.Add(text) }
+func (s *Set) AddLiteral(text string) {
+	for _, chunk := range chunks(text) {
+		if s.literal.Add(chunk) {
+			s.ends.add(chunk)
+		}
+	}
+}
 
-// Add adds a secret that is also found when quoted or escaped. A long one is even found line-wrapped or in another
+// AddWhole adds a secret that is also found when quoted or escaped. A long one is even found line-wrapped or in another
 // letter case.
-func (s *Set) Add(value string) {
+func (s *Set) AddWhole(value string) {
 	if !s.values.Add(value) {
 		return
 	}
 	for _, form := range encodedForms(value) {
-		s.literal.Add(form)
+		s.AddLiteral(form)
 	}
 	for _, decode := range []bool{false, true} { // the secret may itself look like an escape
 		if letters, _ := normalize(value, decode); len(letters) >= longSecretLen {
 			s.normalized.Add(letters)
 		}
 	}
-	if strings.Contains(value, " ") || strings.Contains(value, "://") || value[0] == '/' {
+}
+
+// Add is like AddWhole, and also lets FindClipped find every long substring of the secret.
+func (s *Set) Add(value string) {
+	s.AddWhole(value)
+	if strings.Contains(value, " ") || strings.Contains(value, "://") || strings.HasPrefix(value, "/") {
 		return // index no fragments: sentences, URLs and paths share long substrings with harmless text
 	}
 	for at := 0; at+fragmentSize <= len(value); at++ {
@@ -64,35 +74,6 @@ func (s *Set) Find(text string) []Span {
 	return found
 }
 
-// unitProgress matches systemd's "Starting x.service - Description...", where the dots do not mean truncation.
-var unitProgress = pattern.Of(`(?m)^\s*(Starting|Stopping|Reloading) \S+\.service\b.*\.\.\.$`)
-
-// FindClipped returns the spans of truncated secrets: long substrings anywhere, and short ones next to an ellipsis.
-func (s *Set) FindClipped(text string) []Span {
-	found := s.fragments.Find(text)
-	dots := occurrences(text, "...")
-	if len(dots) > 0 {
-		for _, line := range unitProgress().FindAllStringIndex(text, -1) {
-			dots = slices.DeleteFunc(dots, func(at Span) bool { return at.To == line[1] })
-		}
-	}
-	for _, gap := range slices.Concat(occurrences(text, "…"), dots) {
-		before, after := strings.TrimRight(text[:gap.From], " \n"), strings.TrimLeft(text[gap.To:], " \n")
-		resumes := len(text) - len(after)
-		for secret := range s.literal.all {
-			for n := minClippedLen; n < min(len(secret), len(text)); n++ {
-				if strings.HasSuffix(before, secret[:n]) {
-					found = append(found, Span{len(before) - n, len(before)})
-				}
-				if strings.HasPrefix(after, secret[len(secret)-n:]) {
-					found = append(found, Span{resumes, resumes + n})
-				}
-			}
-		}
-	}
-	return found
-}
-
 // Replace replaces the spans with placeholder, except those inside an existing placeholder or a public string.
 func Replace(text string, spans []Span, placeholder string, public ...string) string {
 	if len(spans) == 0 {
@@ -102,11 +83,15 @@ func Replace(text string, spans []Span, placeholder string, public ...string) st
 	for _, s := range public {
 		kept = append(kept, occurrences(text, s)...)
 	}
-	slices.SortFunc(spans, func(a, b Span) int { return a.From - b.From })
+	slices.SortFunc(spans, byStart)
+	slices.SortFunc(kept, byStart)
 	var b strings.Builder
-	done := 0
+	done, keptUntil := 0, 0
 	for _, at := range spans {
-		if slices.ContainsFunc(kept, func(k Span) bool { return k.From <= at.From && at.To <= k.To }) {
+		for ; len(kept) > 0 && kept[0].From <= at.From; kept = kept[1:] {
+			keptUntil = max(keptUntil, kept[0].To)
+		}
+		if at.To <= keptUntil {
 			continue
 		}
 		at = expandToRunes(text, at)
@@ -118,11 +103,14 @@ func Replace(text string, spans []Span, placeholder string, public ...string) st
 	return b.String() + text[done:]
 }
 
+func byStart(a, b Span) int { return a.From - b.From }
+
+// expandToRunes widens a span that begins or ends within a character of UTF-8.
 func expandToRunes(text string, at Span) Span {
-	for at.From > 0 && !utf8.RuneStart(text[at.From]) {
+	for limit := max(0, at.From-utf8.UTFMax); at.From > limit && !utf8.RuneStart(text[at.From]); {
 		at.From--
 	}
-	for at.To < len(text) && !utf8.RuneStart(text[at.To]) {
+	for limit := min(len(text), at.To+utf8.UTFMax); at.To < limit && !utf8.RuneStart(text[at.To]); {
 		at.To++
 	}
 	return at
