@@ -83,5 +83,5 @@ func readsFile(function string) bool {
 func (l *loader) isConstantRelativePath(expr hcl.Expression) bool {
 	name, diags := expr.Value(&hcl.EvalContext{Variables: map[string]cty.Value{"path": l.module.ctx.Variables["path"]}})
 	isText := !diags.HasErrors() && name.Type() == cty.String && !name.IsNull()
-	return isText && !strings.HasPrefix(name.AsString(), "/")
+	return isText && !strings.HasPrefix(name.AsString(), "/") && !l.isBeyondPreview(name.AsString())
 }

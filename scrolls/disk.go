@@ -70,9 +70,11 @@ const (
 // errOffline is returned for a file on the remote host under Options.Offline.
 var errOffline = errors.New("only the host has it")
 
-// isRemotePath reports whether a path in the scroll refers to a file on a remote host.
+// isRemotePath reports whether a path in the scroll refers to a file on a remote host. A preview treats the files
+// that it must not publish in the same way.
 func (l *loader) isRemotePath(name string) bool {
-	return (l.opts.HostDisk != nil || l.opts.Offline) && filepath.IsAbs(name)
+	hasRemoteHost := l.opts.HostDisk != nil || l.opts.Offline
+	return (hasRemoteHost && filepath.IsAbs(name)) || l.isBeyondPreview(name)
 }
 
 // queryDisk runs a DiskQuery for a path in the scroll, on the machine that has the file.

@@ -2,10 +2,8 @@
 package preview
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -19,6 +17,9 @@ import (
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
+
+// maxSearched is the size of the largest source file that is searched for secrets. A larger one is only described.
+const maxSearched = 64 << 20
 
 // A Dir collects the files of a directory, and then writes them all.
 type Dir struct {
@@ -66,8 +67,10 @@ func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 			files = kind.Renders(g)
 		}
 		for _, file := range slices.Sorted(maps.Keys(files)) {
-			node := files[file]
-			node.Data = []byte(p.Printed(string(node.Data)))
+			node, err := masked(p, files[file])
+			if err != nil {
+				return fmt.Errorf("read the source of %s: %w", plan.Printable(p.Printed(file)), err)
+			}
 			if err := d.addFile(name, p.Printed(file), node); err != nil {
 				return err
 			}
@@ -79,6 +82,18 @@ func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 	}
 	d.files[name+".txt"] = host.FileNode([]byte(p.Printed(new(scrolls.Secrets).Redact(list.String()))))
 	return nil
+}
+
+// masked returns a file with placeholders for its sensitive and unknown parts, its private keys, and its URLs' passwords.
+func masked(p *scrolls.Preview, node host.Node) (_ host.Node, err error) {
+	if node.Local != "" && node.Size > maxSearched {
+		node.Local, node.Data = "", fmt.Appendf(nil, "(%s with the SHA-256 %s)\n", port.BytesText(node.Size), node.Hash)
+	}
+	if node.Local != "" {
+		node.Data, err = os.ReadFile(node.Local)
+	}
+	node.Data = []byte(new(scrolls.Secrets).Redact(p.Printed(string(node.Data))))
+	return node, err
 }
 
 func hide(g *scrolls.Glyph, attrs []string) {
@@ -132,15 +147,6 @@ func (d *Dir) Write() (int, error) {
 }
 
 func writeFile(root *os.Root, name string, node host.Node) error {
-	content := io.Reader(bytes.NewReader(node.Data))
-	if node.Local != "" {
-		source, err := os.Open(node.Local)
-		if err != nil {
-			return err
-		}
-		defer source.Close()
-		content = source
-	}
 	mode := fs.FileMode(0o644)
 	if node.Mode != host.Any { // a private file stays private, and its user can always read it
 		mode = fs.FileMode((node.Mode & 0o755) | 0o600)
@@ -152,6 +158,6 @@ func writeFile(root *os.Root, name string, node host.Node) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, content)
+	_, err = f.Write(node.Data)
 	return errors.Join(err, f.Close())
 }

@@ -1,0 +1,46 @@
+package scrolls
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// isBeyondPreview reports whether a preview must leave out a file, because ".." or a link leads out of the directories
+// of the scroll, its modules and its inventory. A workflow publishes the preview, also for a stranger's pull request.
+func (l *loader) isBeyondPreview(name string) bool {
+	if l.opts.Preview == nil || filepath.IsAbs(name) {
+		return false
+	}
+	file, err := filepath.EvalSymlinks(l.absPath(name))
+	if err != nil {
+		return false // reading the file reports the error
+	}
+	var dirs []string
+	for module := l.module; module != nil; module = module.parent {
+		dirs = append(dirs, module.dir)
+	}
+	if inv := l.opts.Inventory; inv != nil {
+		dirs = append(dirs, filepath.Dir(inv.Path))
+	}
+	if slices.ContainsFunc(dirs, func(dir string) bool { return isInSourceTree(file, dir) }) {
+		return false
+	}
+	if note := "A file outside the scroll's directory is an unknown value here."; !slices.Contains(l.opts.Preview.Notes, note) {
+		l.addPreviewNote("%s", note)
+	}
+	return true
+}
+
+// isInSourceTree reports whether a real path is in a directory, and not in .git, which may hold a workflow's token.
+func isInSourceTree(file, dir string) bool {
+	dir, err := Abs(dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return false
+	}
+	below, err := filepath.Rel(dir, file)
+	return err == nil && filepath.IsLocal(below) && !slices.Contains(strings.Split(filepath.ToSlash(below), "/"), ".git")
+}
