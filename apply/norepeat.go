@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ type Bar struct {
 	Until    time.Time `json:"until,omitzero"` // zero if the block does not expire
 
 	isForRestore bool // a restore by hand is the cause, and no rollback
+	awaitsReview bool // the Bar is about no repeat, but comes from leavesToReview
 	hint         string
 	undone       []*state.Revision // the revisions that were rolled back
 	// refusal is the error that fails an unattended run that repeats the change. If it is nil, the Bar takes effect
@@ -78,6 +80,7 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 }
 
 // preventRepeats refuses the run, or removes leaves from its plan, if it would repeat a change that was rolled back.
+// It also removes the leaves that await a review.
 func (pl *planner) preventRepeats(ctx context.Context) error {
 	blocks, err := pl.repeatBlocks()
 	if err != nil {
@@ -93,6 +96,7 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 			blocked[c.Leaf] = Bar{Reason: reason, hint: "revert or correct the change, or apply it with --again"}
 		}
 	}
+	maps.Copy(blocked, pl.leavesToReview())
 	if len(blocked) == 0 {
 		return nil
 	}
@@ -175,7 +179,7 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 		}
 		at := slices.IndexFunc(needs, func(need string) bool { return blocked[need] != nil })
 		if at >= 0 && blocked[leaf.Path] == nil {
-			blocked[leaf.Path] = Bar{Reason: "it needs " + needs[at] + ", which is left out"}
+			blocked[leaf.Path] = Bar{Reason: "it needs " + needs[at] + ", which is left out", awaitsReview: awaitsReview(blocked[needs[at]])}
 		}
 	}
 	var out, rest []string
@@ -192,7 +196,8 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 			return ctx.Err()
 		}
 		for _, leaf := range rest {
-			pl.excluded[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), firstLineOf(err))}
+			reason := fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), firstLineOf(err))
+			pl.excluded[leaf] = Bar{Reason: reason, awaitsReview: awaitsReview(blocked[out[0]])}
 		}
 	}
 	pl.plan = &plan.Plan{Head: pl.plan.Head}
@@ -218,7 +223,10 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 	}
 	world.Close()
 	pl.plan.Unplanned, pl.report.Unplanned = first.Unplanned, first.Unplanned
-	pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of "+causeOfBlocks(pl.excluded)+".")
+	repeats := slices.DeleteFunc(slices.Clone(leaves), func(leaf string) bool { return awaitsReview(pl.excluded[leaf]) })
+	if len(repeats) > 0 {
+		pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
+	}
 	return nil
 }
 
@@ -235,7 +243,7 @@ func leavesWithWork(p *plan.Plan) (paths []string) {
 
 // isBlocked reports whether --no-repeat excluded the leaf.
 func (l *LeafReport) isBlocked() bool {
-	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar))
+	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar)) && !awaitsReview(l.Failures[0].err)
 }
 
 // A failureLog holds the facts about a lineage's failed runs that their revisions lack.

@@ -33,7 +33,7 @@ type planResult struct {
 	world      *port.World      // the view of the host in which the plan is executed
 	due        []state.Due      // the journal's due triggers and checks
 	excluded   map[string]error // the leaves that were left out of the plan, with the reasons
-	allBlocked bool             // the plan is empty only because --no-repeat left out every change
+	allBlocked bool             // the plan is empty only because a Bar left out every change
 }
 
 func newPlanner(o Options, events *emitter, store *store, report *Report, saved savedDiff) *planner {

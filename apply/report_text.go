@@ -187,6 +187,9 @@ func (l *LeafReport) summary() string {
 		if l.isBlocked() {
 			text = "left out by --no-repeat"
 		}
+		if len(l.Failures) > 0 && awaitsReview(l.Failures[0].err) {
+			text = "left out until a person approves its plan"
+		}
 		if len(l.UnmetNeeds) > 0 {
 			text = "left as it is, because " + end + "; the next run applies it"
 		}

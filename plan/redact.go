@@ -116,8 +116,19 @@ func (pl *planner) redact() {
 	if pl.hostIsSecret() {
 		p.Host = scrolls.Hidden
 	}
+	isSecretFile := map[string]bool{}
 	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
+			for _, file := range t.SecretFiles {
+				isSecretFile[file] = true
+			}
+		}
+	}
+	for _, leaf := range p.leavesAndCleanup() {
+		for _, t := range leaf.Turns {
+			if t.Sort == port.PathSort && isSecretFile[t.Resource] {
+				dropDiffs(t)
+			}
 			pl.maskDiffs(t)
 			p.RedactTurn(t)
 		}
@@ -132,6 +143,15 @@ func (pl *planner) redact() {
 		d.Why = p.Redact(d.Why)
 		for name, value := range d.Values {
 			d.Values[name] = p.secrets.Redact(value)
+		}
+	}
+}
+
+// dropDiffs hides the content of a file that another glyph reads its secrets from, like a compose project's env_file.
+func dropDiffs(t *port.Turn) {
+	for i := range t.Changes {
+		if c := &t.Changes[i]; c.Diff != "" {
+			c.Secret, c.Diff = true, ""
 		}
 	}
 }

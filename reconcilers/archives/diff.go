@@ -75,8 +75,6 @@ func (t *turn) diffOf(p *plannedPath, src *source, listedBytes int) (string, err
 		return "", nil
 	case t.w.HasPathRecord(p.abs): // another glyph wrote this file, and its content may be sensitive
 		return listing.NotShown("another glyph managed it"), nil
-	case !t.w.Host.Shows.Protected && !t.isWorldReadable(p):
-		return listing.NotShown(listing.Protected), nil
 	case tooLarge != "":
 		return listing.NotShown(tooLarge), nil
 	}
@@ -95,24 +93,18 @@ func (t *turn) diffOf(p *plannedPath, src *source, listedBytes int) (string, err
 	if err != nil {
 		return "", err
 	}
-	return listing.Diff(before, after), nil
+	return listing.Diff(listing.IsProtected(t.w, p.abs, t.nodesDownTo(p)...), port.DiffContext, before, after), nil
 }
 
-// isWorldReadable reports whether every user may read a file: in the source, and on the host before and after the change.
-func (t *turn) isWorldReadable(p *plannedPath) bool {
-	if !p.to.WorldReadable() || (p.now.Type == host.File && !p.now.WorldReadable()) {
-		return false
-	}
-	const othersMayEnter = 0o001
+// nodesDownTo returns a file and the archive's directories above it, each as it is now and as the archive has it.
+func (t *turn) nodesDownTo(p *plannedPath) []host.Node {
+	nodes := []host.Node{p.now, p.to}
 	for dir := p.abs; dir != t.Resource; {
 		dir = path.Dir(dir)
 		parent := t.paths[below(t.Resource, dir)]
-		wasClosed := parent.now.Type == host.Dir && parent.now.Mode&othersMayEnter == 0
-		if wasClosed || parent.want.Mode&othersMayEnter == 0 {
-			return false
-		}
+		nodes = append(nodes, parent.now, host.Node{Type: host.Dir, Mode: parent.want.Mode})
 	}
-	return t.w.OpenToAll(path.Dir(p.abs))
+	return nodes
 }
 
 // readAll returns the verified content of a small file in the archive.

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/listing"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -135,33 +136,17 @@ func (l *lister) diffOf(p *changeset.Path) (string, error) {
 		return "", nil
 	}
 	if l.isSensitive(string(p.Path)) {
-		return port.ListingIndent + " not shown: it holds a sensitive value\n", nil
-	}
-	if !l.mayShow(p) {
-		return port.ListingIndent + " not shown: not everybody may read it (see --show-sensitive)\n", nil
+		return listing.NotShown("it holds a sensitive value"), nil
 	}
 	before, after, err := l.sides(p)
-	if err != nil {
+	isProtected := l.isProtected(p)
+	if err != nil && !isProtected { // without a protected file's content, only the number of its lines is missing
 		return "", err
 	}
-	if isBinary(before) || isBinary(after) {
-		return port.ListingIndent + " binary content differs\n", nil
-	}
-	return indented(port.UnifiedWith(0, before, after)), nil
+	return listing.Diff(isProtected, 0, before, after), nil
 }
 
 func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }
-
-// indented indents a diff for display beneath its file's line, and drops the hunk headers.
-func indented(diff string) string {
-	var b strings.Builder
-	for line := range strings.Lines(diff) {
-		if !strings.HasPrefix(line, "@@ ") {
-			b.WriteString(line[:1] + port.ListingIndent + line[1:])
-		}
-	}
-	return b.String()
-}
 
 // withoutComments removes blank lines and prose comments from a new file's diff, if the plan would otherwise truncate
 // it. Such lines make up most of a package's configuration, and would hide the command's settings.
@@ -216,14 +201,17 @@ func (l *lister) addSmallTexts() {
 	for i := range l.entries {
 		e := &l.entries[i]
 		isWanted := isSettings(e.at) || (others > 0 && !l.isLate[e.at])
-		if e.small == nil || !isWanted || !l.mayShow(e.small) {
+		if e.small == nil || !isWanted {
+			continue
+		}
+		if l.isSensitive(string(e.small.Path)) || l.isProtected(e.small) {
 			continue
 		}
 		_, text, err := l.sides(e.small)
 		if err != nil || isBinary(text) || !utf8.Valid(text) {
 			continue // list only the size; after a live command, a service may have removed the file
 		}
-		e.diff = indented(port.UnifiedWith(0, nil, text))
+		e.diff = listing.Diff(false, 0, nil, text)
 		if !isSettings(e.at) {
 			others--
 		}
@@ -258,28 +246,19 @@ func read(r io.ReadCloser, err error) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// mayShow reports whether the listing may show a file's content.
-func (l *lister) mayShow(p *changeset.Path) bool {
-	return !l.isSensitive(string(p.Path)) && (l.h.Shows.Protected || l.everybodyReads(p))
-}
-
 // isSensitive reports whether a glyph has put a sensitive value into a file.
 func (l *lister) isSensitive(at string) bool {
 	rec := l.w.Record(port.PathSort, at)
 	return rec != nil && slices.ContainsFunc(rec.Layers, func(layer state.Layer) bool { return port.Secret(layer.Glyph) })
 }
 
-// everybodyReads reports whether a file is world-readable, through all its parents, both before and after the command.
-func (l *lister) everybodyReads(p *changeset.Path) bool {
-	const others, enter = 0o004, 0o001
-	if (!p.Made() && p.Before.Mode&others == 0) || p.After.Mode&others == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(host.Ancestors(string(p.Path)), func(dir string) bool {
-		if up := l.own[dir]; up != nil {
-			return up.After.Mode&enter == 0 || (!up.Made() && up.Before.Mode&enter == 0)
+// isProtected reports whether other users may not read a file, before or after the command.
+func (l *lister) isProtected(p *changeset.Path) bool {
+	nodes := []host.Node{p.Before, p.After}
+	for _, dir := range host.Ancestors(string(p.Path)) {
+		if changed := l.own[dir]; changed != nil {
+			nodes = append(nodes, changed.Before, changed.After)
 		}
-		n, err := l.w.Lstat(dir)
-		return err != nil || n.Mode&enter == 0
-	})
+	}
+	return listing.IsProtected(l.w, string(p.Path), nodes...)
 }

@@ -377,7 +377,7 @@ func (t *turn) diffEdit(c *port.Change, kind *port.Kind, g *scrolls.Glyph) {
 		next = put.Content
 	}
 	if diff := t.editDiff(t.now.Data, next); diff != "" {
-		c.Diff = diff
+		c.Diff = t.visible(diff)
 	}
 }
 

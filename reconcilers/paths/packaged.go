@@ -219,7 +219,7 @@ func (t *turn) describeUpdated(c *port.Change) {
 		c.SetCause(why)
 		c.Effect, c.Verb = port.EffectRestore, ""
 		if !c.Secret && !t.NoDiff {
-			c.Diff = t.editDiff(t.now.Data, t.want.Data)
+			c.Diff = t.visible(t.editDiff(t.now.Data, t.want.Data))
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"path"
 	"strings"
 
 	"golem/reconcilers/entry"
@@ -23,9 +22,11 @@ func (t *turn) targetText(n host.Node, g *scrolls.Glyph) string {
 	return host.Quoted(string(n.Target))
 }
 
-// hide redacts the diff, size, hash and link target of a change if they could reveal a secret.
+// hide redacts the diff, size, hash and link target of a change if they could reveal a secret. Otherwise it hides only
+// the lines of the diff that a plan must not show.
 func (t *turn) hide(c *port.Change, g *scrolls.Glyph) {
 	if !t.secretNear(g) {
+		c.Diff = t.visible(c.Diff)
 		return
 	}
 	c.Secret = true
@@ -163,17 +164,6 @@ func (t *turn) withLoadedContent(n host.Node) host.Node {
 
 // editDiff returns the diff that an edit makes.
 func (t *turn) editDiff(old, next []byte) string { return port.UnifiedWith(t.diffContext(), old, next) }
-
-// diffContext returns the number of context lines in an edit's diff. It returns 0 for a file that is not world-readable
-// and may contain text that golem did not write, because the plan's readers may have no access to that file.
-func (t *turn) diffContext() int {
-	isDeclaredWhole := t.base != nil && t.now.SameContent(t.left())
-	mayHide := !isDeclaredWhole && t.now.Type == host.File && !t.w.Host.Shows.Protected
-	if mayHide && (!t.now.WorldReadable() || !t.w.OpenToAll(path.Dir(t.Resource))) {
-		return 0
-	}
-	return port.DiffContext
-}
 
 // shows reports whether the path is a file that already contains the edit.
 func (t *turn) shows(kind *port.Kind, g *scrolls.Glyph) bool {

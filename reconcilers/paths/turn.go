@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/access"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/kinds/trees"
+	"golem/reconcilers/internal/system/listing"
 	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
@@ -52,10 +53,11 @@ type turn struct {
 	unedited host.Node // the desired state without the edits
 	want     host.Node // the desired state
 
-	diffs map[scrolls.Key]string // the diffs of edits, for the plan
-	was   index                  // finds an edit by key, among those applied before this change
-	is    index                  // finds an edit by key, among those applied after this change
-	lines edit.LineIndex         // finds lines in the file's current content
+	diffs  map[scrolls.Key]string // the diffs of edits, for the plan
+	was    index                  // finds an edit by key, among those applied before this change
+	is     index                  // finds an edit by key, among those applied after this change
+	lines  edit.LineIndex         // finds lines in the file's current content
+	filter *listing.Filter        // caches the result of lineFilter
 	// secrets caches whether any edit of the file is sensitive. It is nil until holdsSecret is called.
 	secrets *bool
 	// steady is the set of edits that are neither removed nor reordered. It is computed on first use.

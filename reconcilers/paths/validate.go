@@ -42,6 +42,9 @@ func (t *turn) tests() []swap.Test {
 	for _, layer := range t.edits {
 		add(layer.Key, layer.Glyph)
 	}
+	if len(tests) > 0 { // a command that rejects the file may quote any of its lines
+		t.w.Host.Secrets.AddText(t.lineFilter().HiddenLines(t.want.Data))
+	}
 	return tests
 }
 

@@ -107,6 +107,10 @@ type Turn struct {
 
 	// Warnings are shown in the plan if the host or the journal changes. A warning with Standing set is always shown.
 	Warnings []Warning
+	// NeedsReview, if set, is the reason why an unattended run must leave out this change's leaf.
+	NeedsReview string
+	// SecretFiles lists files whose values no diff may show, even the diff of another glyph that manages them.
+	SecretFiles []string
 	// Marked means that the journal does not know the resource, but a marker on the host shows that golem made or changed it.
 	Marked bool
 

@@ -256,7 +256,7 @@ func (process) Want(ctx context.Context, w *port.World, v single.View[State]) (s
 		}
 	}
 	if (v.Old != nil || g.Marked) && !v.NoDiff {
-		g.Diff = t.diff()
+		g.Diff = t.diff(w)
 	}
 	if Kind.Same(v.OnlyLayer(), v.Glyph) {
 		g.Cause, g.Reason = t.drift(), t.drift()+t.does()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/listing"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -89,12 +90,14 @@ func (t *turn) drift() string {
 }
 
 // diff returns a unified diff of the process's unit files.
-func (t *turn) diff() string {
+func (t *turn) diff(w *port.World) string {
 	var b strings.Builder
 	hasText := func(n host.Node) bool { return n.Type == host.File && n.Data != nil }
 	for _, s := range t.replacements {
 		if hasText(s.From) && hasText(s.To) && isUnitFile(s.Path) {
-			b.WriteString(port.Unified(s.From.Data, s.To.Data))
+			filter := listing.NewFilter(listing.IsProtected(w, s.Path, s.From, s.To), s.From.Data, s.To.Data)
+			filter.Allow(s.To.Data)
+			b.WriteString(filter.Apply(port.Unified(s.From.Data, s.To.Data)))
 		}
 	}
 	return b.String()

@@ -60,6 +60,8 @@ func (t *turn) declare(c port.Change) {
 	switch {
 	case isRelease: // a new image, or a change of another glyph's file
 		c.Op, c.FollowsSource = state.Replace, true
+	case !t.Acts && t.isDeclaredAsBefore() && t.NeedsReview != "": // the journal must remember the reviewed file
+		c.Op, c.Effect, c.FollowsSource = state.Replace, port.EffectRecord, true
 	case !t.Judge(&Kind, old, t.glyph, t.Acts, &c, c.Reason):
 		t.Step = nil
 		return
@@ -99,6 +101,9 @@ func (t *turn) observation() observation {
 	}
 	for _, f := range t.Files {
 		parts = append(parts, f.Path, f.Before.Print())
+	}
+	for _, f := range t.foreign {
+		parts = append(parts, f.path, f.hash)
 	}
 	return observation(hashOf(parts...))
 }

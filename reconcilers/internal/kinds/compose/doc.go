@@ -9,6 +9,7 @@
 //   - reconciler.go implements port.Reconciler. turn.go plans a declared project, and removal.go a removed one.
 //   - docker.go lists the containers. found.go describes containers that golem did not create.
 //   - source.go, layout.go and env.go compute the project's files, and files.go compares them with the host.
+//   - loaded.go lists the files that compose loads. undeclared.go and writers.go find those that another user controls.
 //   - stage.go shows the future files to compose, which program.go runs. model.go parses the answer.
 //   - services.go chooses each service's action, images.go its image, and inputs.go finds other glyphs' changes.
 //   - guards.go and ports.go refuse harmful changes. describe.go and listing.go write the plan's text.

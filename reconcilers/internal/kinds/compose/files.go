@@ -60,6 +60,7 @@ func (t *turn) planWrite(p string, old *managedFile, now, want host.Node) error 
 	if keys := t.w.Claims(p); len(keys) > 0 && want.Type != host.Dir {
 		return port.WithHint(fmt.Sprintf("%s declares %s, too", keys[0], host.Quoted(p)), "keep one of the two; variables for .env belong in `env`")
 	}
+	want = t.keepClosed(p, old, now, want)
 	f := managedFile{Path: host.Bytes(p), Written: want, Original: host.Stored(now)}
 	if old != nil {
 		f.Original = old.Original
@@ -115,11 +116,15 @@ func (t *turn) hasDrifted(f managedFile, now host.Node) bool {
 	return !matches(now, f.Written) && (now.Type == host.Absent || !t.isShared(string(f.Path), f.Written))
 }
 
-// withMetadataOf returns a new version of a file, with the present owner and attributes: containers often need an owner of their own.
+// withMetadataOf returns a new version of a file, with the present owner and attributes: containers often need
+// an owner of their own. An owner that want names takes precedence.
 func withMetadataOf(now, want host.Node) host.Node {
 	mode := host.DefaultFileMode
 	if now.Type == host.File && want.Type == host.File {
-		mode, want.UID, want.GID, want.Xattrs = now.Mode, now.UID, now.GID, now.Xattrs
+		mode, want.Xattrs = now.Mode, now.Xattrs
+		if want.UID == host.Any {
+			want.UID, want.GID = now.UID, now.GID
+		}
 	}
 	if want.Mode == host.Any {
 		want.Mode = mode

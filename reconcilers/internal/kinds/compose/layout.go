@@ -30,6 +30,7 @@ type layout struct {
 	logsFile   string               // the generated compose file that limits log sizes; "" for none
 	env        string               // the text of .env
 	profiles   []string
+	undeclared map[string]string // see project.Undeclared
 }
 
 // planLayout computes the files in the project's directory, and plans their changes.
@@ -39,8 +40,8 @@ func (t *turn) planLayout() (l layout, err error) {
 		if l.nodes, err = t.sourceNodes(); err != nil {
 			return l, &port.AttrError{Attr: "source", Summary: "Source cannot be used", Err: err}
 		}
-	} else {
-		t.addContent(l.nodes)
+	} else if err := t.addContent(l.nodes); err != nil {
+		return l, err
 	}
 	if err := t.followHostsEnv(l.nodes); err != nil {
 		return l, err
@@ -60,29 +61,42 @@ func (t *turn) planLayout() (l layout, err error) {
 	for _, name := range names {
 		l.ComposeFiles = append(l.ComposeFiles, absolute(l.Dir, name))
 	}
+	loaded, err := t.findLoadedFiles(l.invocation, env)
+	if err == nil {
+		err = t.hideSecretFiles(loaded)
+	}
+	if err == nil {
+		l.undeclared, err = t.hashUndeclared(loaded, func(p string) bool { return l.nodes[p].Type != "" })
+	}
+	if err != nil {
+		return l, err
+	}
 	l.env = string(base)
 	if added := envLines(t.args.env) + envLines(t.commandLineDefaults(&l, names, env)); added != "" {
 		l.env = withAddedLines(l.env, added)
-		l.nodes[path.Join(t.dir, envName)] = textNode(l.env, privateMode)
+		envFile := path.Join(t.dir, envName)
+		if l.nodes[envFile], err = t.privateNode(envFile, l.env, slices.Contains(t.glyph.Secret, "env")); err != nil {
+			return l, err
+		}
 	}
 	l.profiles = envList(l.env, "COMPOSE_PROFILES", ',')
 	return l, t.planFiles(l.nodes)
 }
 
 // addContent adds the file for `content`. It takes the place of the project's present compose file, if there is one.
-func (t *turn) addContent(nodes map[string]host.Node) {
+func (t *turn) addContent(nodes map[string]host.Node) (err error) {
 	var inUse []string
 	for _, file := range t.From.ComposeFiles {
 		if path.Dir(file) == t.args.dir {
 			inUse = append(inUse, path.Base(file))
 		}
 	}
-	name := slices.Concat(t.args.files, inUse, []string{contentName})[0]
-	mode := host.Any
+	file := path.Join(t.dir, slices.Concat(t.args.files, inUse, []string{contentName})[0])
+	nodes[file] = textNode(t.args.content, host.Any)
 	if slices.Contains(t.glyph.Secret, "content") {
-		mode = privateMode
+		nodes[file], err = t.privateNode(file, t.args.content, true)
 	}
-	nodes[path.Join(t.dir, name)] = textNode(t.args.content, mode)
+	return err
 }
 
 // composeFileNames returns the project's compose files: those in `files` or COMPOSE_FILE, or else the declared main file

@@ -1,12 +1,13 @@
 package compose
 
 import (
-	"path"
+	"fmt"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/listing"
+	"golem/reconcilers/port"
 )
 
 // listedFiles returns the changes of the project's own files and links, without golem's files elsewhere on the host.
@@ -34,7 +35,7 @@ func (t *turn) listing() (string, error) {
 	var b strings.Builder
 	for _, f := range t.listedFiles() {
 		p := string(f.Path)
-		b.WriteString(listing.Line(t.shortPath(p), f.Before, f.After))
+		b.WriteString(t.headingOf(f))
 		if f.After.Type != host.File || f.Before.Hash == f.After.Hash {
 			continue
 		}
@@ -50,9 +51,19 @@ func (t *turn) listing() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		b.WriteString(listing.Diff(before, after))
+		b.WriteString(listing.Diff(t.isProtected(f), port.DiffContext, before, after))
 	}
 	return b.String(), nil
+}
+
+// headingOf returns the line that names a changed file, and its new owner if golem takes it from another user.
+func (t *turn) headingOf(f fileChange) string {
+	line := listing.Line(t.shortPath(string(f.Path)), f.Before, f.After)
+	replacesFile := f.Before.Type == host.File && f.After.Type == host.File
+	if !replacesFile || f.Before.UID == f.After.UID {
+		return line
+	}
+	return fmt.Sprintf("%s  owner %s → %s\n", strings.TrimSuffix(line, "\n"), t.w.Host.UserName(f.Before.UID), t.w.Host.UserName(f.After.UID))
 }
 
 // whyNotShown returns the reason why a file gets no diff; "" if it gets one. size is that of the listing so far.
@@ -62,21 +73,21 @@ func (t *turn) whyNotShown(f fileChange, size int) string {
 		secret = slices.Concat(secret, old.Glyph.Secret)
 	}
 	switch {
-	case p == path.Join(t.dir, envName), slices.Contains(secret, "content"), slices.Contains(secret, "source"):
+	case slices.Contains(t.SecretFiles, p), slices.Contains(secret, "content"), slices.Contains(secret, "source"):
 		return "it is sensitive"
 	case t.w.HasPathRecord(p):
 		return "another glyph managed it"
-	case !t.w.Host.Shows.Protected && !t.isWorldReadable(f):
-		return listing.Protected
 	}
 	return listing.WhyTooLarge(f.Before, f.After, size)
 }
 
-func (t *turn) isWorldReadable(f fileChange) bool {
-	const othersMayEnter = 0o001
-	isInClosedDir := slices.ContainsFunc(t.To.Files, func(dir managedFile) bool {
-		return dir.Written.Type == host.Dir && dir.Written.Mode&othersMayEnter == 0 && host.Beneath(string(f.Path), string(dir.Path))
-	})
-	isReadable := f.After.WorldReadable() && (f.Before.Type != host.File || f.Before.WorldReadable())
-	return isReadable && !isInClosedDir && t.w.OpenToAll(path.Dir(string(f.Path)))
+// isProtected reports whether other users may not read a file, before or after the change.
+func (t *turn) isProtected(f fileChange) bool {
+	nodes := []host.Node{f.Before, f.After}
+	for _, dir := range t.To.Files {
+		if host.Beneath(string(f.Path), string(dir.Path)) {
+			nodes = append(nodes, dir.Written)
+		}
+	}
+	return listing.IsProtected(t.w, string(f.Path), nodes...)
 }

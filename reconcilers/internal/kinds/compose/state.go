@@ -26,9 +26,12 @@ type project struct {
 	// HasSkippedFiles is true if golem did not write some file of the source, because a container may have written that path.
 	HasSkippedFiles bool `json:"skipped_files,omitempty"`
 	// Inputs has a content hash for each path that the project reads and that another glyph manages.
-	Inputs   map[string]string `json:"inputs,omitempty"`
-	Held     images.History    `json:"held,omitempty"`
-	Resolved resolvedConfig    `json:"resolved,omitzero"`
+	Inputs map[string]string `json:"inputs,omitempty"`
+	// Undeclared has a hash of each file that compose loads and that no glyph declares. It is nil in the records of
+	// golem 1.3 and earlier.
+	Undeclared map[string]string `json:"undeclared,omitzero"`
+	Held       images.History    `json:"held,omitempty"`
+	Resolved   resolvedConfig    `json:"resolved,omitzero"`
 }
 
 // An invocation holds the options that select a project's files on compose's command line.

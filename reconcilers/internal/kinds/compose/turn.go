@@ -32,6 +32,8 @@ type turn struct {
 	model   *model               // the output of `compose config`, before golem adds log limits
 	orphans []string             // running services that their own compose files no longer define
 	causes  causes
+	foreign []foreignFile
+	writers writerSearch
 
 	// earlierTurns is the number of the run's changes before this turn.
 	earlierTurns int
@@ -45,7 +47,7 @@ type turn struct {
 
 func newTurn(ctx context.Context, w *port.World, r port.Request) (_ *turn, err error) {
 	t := &turn{Turn: &port.Turn{Request: r, SawBeyond: true}, client: client{w, r.Resource}, ctx: ctx, seen: map[string]host.Node{}}
-	t.Work, t.Actions = t, map[string]*action{}
+	t.Work, t.Actions, t.writers = t, map[string]*action{}, writerSearch{w: w}
 	if len(r.Set) > 0 {
 		t.glyph = r.Set[0]
 	} else {
@@ -69,6 +71,13 @@ func (t *turn) plan() error {
 		return &port.AttrError{Attr: "dir", Summary: "Path cannot be used", Err: err}
 	}
 	t.dir, t.earlierTurns = at.Real, len(t.w.Earlier)
+	present, err := t.presentFiles(t.left.invocation)
+	if err == nil {
+		err = t.hideSecretFiles(present)
+	}
+	if err != nil {
+		return err
+	}
 	if len(t.Set) == 0 {
 		err = t.planRemoval()
 	} else if err = t.planDeclared(); err != nil {
@@ -139,6 +148,9 @@ func (t *turn) planProject() (*model, error) {
 		return nil, err
 	}
 	t.To = m.describe(t.w, l.invocation)
+	if err := t.reviewUndeclared(l); err != nil {
+		return nil, err
+	}
 	if t.To.Resolved, err = m.resolved(); err != nil {
 		return nil, err
 	}
@@ -177,6 +189,9 @@ func (t *turn) isUnchanged() (bool, error) {
 	if len(t.causes.restartKeys) > 0 || t.Restores {
 		return false, nil
 	}
+	if hasFile, err := t.hasFileToReview(); hasFile || err != nil {
+		return false, err
+	}
 	inputs, err := t.inputsOf(t.left)
 	if err != nil || !maps.Equal(inputs, t.left.Inputs) {
 		return false, err
@@ -207,6 +222,9 @@ func (t *turn) leaveToRun(cause error) error {
 	l, err := t.planLayout()
 	t.Files = slices.DeleteFunc(t.Files, func(f fileChange) bool { return !changeset.Within(string(f.Path), t.dir) })
 	t.To.invocation = l.invocation
+	if err == nil {
+		err = t.reviewUndeclared(l)
+	}
 	if errors.Is(cause, errNoDocker) { // so no container exists
 		for name, s := range t.outline(l.invocation).Services {
 			if len(s.Profiles) == 0 || slices.ContainsFunc(s.Profiles, func(p string) bool { return slices.Contains(l.profiles, p) }) {

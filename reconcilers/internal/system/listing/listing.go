@@ -1,4 +1,5 @@
-// Package listing formats the changed files of a copied directory for a plan; see port.Change.IsListing.
+// Package listing decides which lines of a file a plan shows, and formats lists of changed files with their diffs; see
+// port.Change.IsListing.
 package listing
 
 import (
@@ -16,9 +17,6 @@ const (
 	// maxSize bounds the memory for one glyph's diffs. Further files are listed by name only.
 	maxSize = 4 << 20
 )
-
-// Protected is the reason why a file that is not world-readable gets no diff.
-const Protected = "not everybody may read it (see --show-sensitive)"
 
 // Line returns the plan's heading for a changed path, like "+ app.ini" or "~ run.sh  0644 → 0755".
 func Line(name string, before, after host.Node) string {
@@ -53,18 +51,32 @@ func WhyTooLarge(before, after host.Node, size int) string {
 	return ""
 }
 
-// Diff returns the indented diff of a file's content, which the plan prints below the file's name.
-func Diff(before, after []byte) string {
+// Diff returns the indented diff of a file's content, which the plan prints below the file's name. context is the number
+// of unchanged lines around a change. A listing allows no line of a protected file, and only counts them.
+func Diff(isProtected bool, context int, before, after []byte) string {
 	if bytes.IndexByte(before, 0) >= 0 || bytes.IndexByte(after, 0) >= 0 {
 		return port.ListingIndent + " binary content differs\n"
 	}
+	diff := port.UnifiedWith(context, before, after)
+	if isProtected {
+		return NotShown("not everybody may read it (see --show-sensitive)") + countLines(diff)
+	}
 	var b strings.Builder
-	for line := range strings.Lines(port.Unified(before, after)) {
+	for line := range strings.Lines(NewFilter(isProtected, before, after).Apply(diff)) {
 		if !strings.HasPrefix(line, "@@ ") {
 			b.WriteString(line[:1] + port.ListingIndent + line[1:])
-		} else if b.Len() > 0 {
+		} else if b.Len() > 0 && context > 0 {
 			b.WriteString(port.ListingIndent + " …\n")
 		}
 	}
 	return b.String()
+}
+
+// countLines returns an indented line with the numbers of lines that a unified diff removes and adds.
+func countLines(diff string) string {
+	removed, added := strings.Count(diff, "\n-"), strings.Count(diff, "\n+")
+	if removed+added == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s %s removed, %d added\n", port.ListingIndent, port.Counted(removed, "line"), added)
 }
