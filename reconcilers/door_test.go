@@ -27,7 +27,6 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"internal/kinds/databases/load.go internal/kinds/databases/mariadb_load.go", "os.Remove", "a restore's own progress and saved objects"},
 	{"internal/kinds/databases/load_files.go", "os.Remove host.ReplaceFile", "a restore's unfinished dumps"},
 	{"internal/kinds/databases/postgresql_tolerant.go", "os.Remove", "a load's list for pg_restore"},
-	{"internal/kinds/databases/dump.go", "Truncate", "the dump of an attempt that did not count"},
 	{"internal/selfcopy", "os.Remove os.Rename host.ReplaceFile", "golem's own copies"},
 	{"internal/backup/files/place.go internal/backup/files/aside.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
 	{"internal/backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},
