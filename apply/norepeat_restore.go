@@ -24,7 +24,7 @@ func blockHeldMigrations(lineage string, all []*state.Revision, held []reconcile
 		blocks = append(blocks, Bar{
 			Lineage: lineage, isForRestore: true,
 			Reason:          fmt.Sprintf("somebody restored data at %s, so --no-repeat does not migrate %s", formatTime(m.Since), m.Application),
-			hint:            "to go back to the earlier release, run golem rollback; to migrate the data, apply with --again",
+			hint:            "to return to the earlier release, run golem rollback; to migrate the data, apply with --again",
 			repeatingLeaves: func(pl *planner) ([]string, error) { return leavesThatMigrate(pl.plan, m), nil },
 		})
 	}

@@ -73,7 +73,7 @@ func (v *inventory) newDraft(ctx context.Context, mounts files.Mounts) (d *draft
 	d.addDatabases(v.ignore, v.state.lines(acceptedFile))
 	migrations, err := lastMigrations(v.dirs)
 	if err != nil {
-		v.out.sayf("The applications' migrations cannot be read, so a restore makes all of them due: %s.", causeOf(err))
+		v.out.sayf("The applications' migrations cannot be read, so all of them run again after a restore: %s.", causeOf(err))
 	}
 	for _, it := range d.items.sorted() {
 		m := manifest{Counts: series.Counts{}, mounts: mounts.Paths(), IsUndeclared: d.declared.lacksStep(it), Migrations: migrations}

@@ -109,7 +109,7 @@ func (s *hostState) makeMigrationsDue(jobs []*job) (news string, err error) {
 		return "", nil
 	}
 	slices.Sort(names)
-	return "The next golem apply migrates the restored data of " + port.AndList(names) + ". To go back to an earlier release, run golem rollback first.", nil
+	return "The next golem apply migrates the restored data of " + port.AndList(names) + ". To return to an earlier release, run golem rollback first.", nil
 }
 
 // makeSwitchDue has the release tested on the migrated data, and its units restarted, as after any migration.
