@@ -163,6 +163,7 @@ var examples = []struct {
 	{"golem restic uncovered", []string{"golem restic uncovered"}},
 	{"golem restic restore", []string{"golem restic restore latest postgresql-shop app-shop", "golem restic restore latest --all"}},
 	{"golem restic skip", []string{"golem restic skip postgresql-old"}},
+	{"golem restic verify", []string{"golem restic verify", "golem restic verify 4f2a9c1e"}},
 	{"golem restic accept", []string{"golem restic accept mail && golem restic run"}},
 	{"golem restic expire", []string{"golem restic expire"}},
 	{"golem restic take-over", []string{"golem restic take-over && golem restic run"}},

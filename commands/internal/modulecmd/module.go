@@ -23,6 +23,10 @@ func Command() *command.Spec {
 
 // run prints an error as one plain line, since the user has typed the name of a module's script.
 func run(ctx context.Context, env *command.Env) error {
+	if env.Args.First() == "--help" {
+		fmt.Fprintln(env.UI.Stdout, "Only the steps and scripts of golem's modules call this command. Each module's README.md describes its scripts.")
+		return nil
+	}
 	err := reconcilers.ForModule(ctx, env.Host, env.Version, env.Args.Slice(), env.UI.Stdout)
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
