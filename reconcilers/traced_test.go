@@ -33,6 +33,8 @@ var pastTheHost = map[string]string{
 	"internal/system/linux/overlay.go":    "a host stays in its user namespace",
 	"internal/backup/stopped/stopped.go":  "it gives the trace up if a backup has stopped a unit",
 	"internal/system/proc/proc.go":        "it only says whether that backup still runs",
+	"paths/visible.go":                    "it decides which lines of a change a plan shows",
+	"internal/system/room/memory.go":      "only golem restic verify watches the memory",
 	"port/store.go":                       "it stores a source file for a change",
 	"units/schedule.go":                   "it reads what another program wrote for golem",
 }
