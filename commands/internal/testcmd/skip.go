@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	"golem/commands/internal/sandbox"
 	"golem/reconcilers/checks"
@@ -36,25 +37,27 @@ type treatment struct {
 }
 
 // treatments has every kind. A test fails for a new kind until somebody has decided whether a container can hold it.
-var treatments = map[string]treatment{
-	"access": {}, "apt": {}, "archive": {}, "dataset": {}, "debconf": {}, "directory": {}, "entry": {}, "file": {}, "git": {}, "group": {},
-	"hostname": {}, "line": {}, "link": {}, "locale": {}, "region": {}, "repository": {}, "service": {}, "user": {},
+var treatments = sync.OnceValue(func() map[string]treatment {
+	return map[string]treatment{
+		"access": {}, "apt": {}, "archive": {}, "dataset": {}, "debconf": {}, "directory": {}, "entry": {}, "file": {}, "git": {}, "group": {},
+		"hostname": {}, "line": {}, "link": {}, "locale": {}, "region": {}, "repository": {}, "service": {}, "user": {},
 
-	"command":       {isClient: true},
-	"database":      {isClient: true},
-	"database_user": {isClient: true},
-	"process":       {isClient: true},
+		"command":       {isClient: true},
+		"database":      {isClient: true},
+		"database_user": {isClient: true},
+		"process":       {isClient: true},
 
-	"compose":   {skipReason: needsEngine, isServer: true},
-	"container": {skipReason: needsEngine, isServer: true},
-	"network":   {skipReason: needsEngine},
+		"compose":   {skipReason: needsEngine, isServer: true},
+		"container": {skipReason: needsEngine, isServer: true},
+		"network":   {skipReason: needsEngine},
 
-	"fstab":         {skipReason: needsKernel},
-	"kernel_module": {skipReason: needsKernel},
-	"mount":         {skipReason: needsKernel},
-	"swap":          {skipReason: needsKernel},
-	"sysctl":        {skipReason: needsKernel},
-}
+		"fstab":         {skipReason: needsKernel},
+		"kernel_module": {skipReason: needsKernel},
+		"mount":         {skipReason: needsKernel},
+		"swap":          {skipReason: needsKernel},
+		"sysctl":        {skipReason: needsKernel},
+	}
+})
 
 // kernelFiles configure the kernel, the disks or the boot. In a container they never take effect, or they stall the boot.
 var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl|modules-load|modprobe)\.d/.*|default/grub(\.d/.*)?)$`)
@@ -96,7 +99,7 @@ func (s *skipper) record(name, reason string) bool {
 }
 
 func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
-	kind := treatments[g.Kind]
+	kind := treatments()[g.Kind]
 	if kind.isServer {
 		s.incomplete[leaf.Path], s.lacksServer = true, true
 	}

@@ -62,7 +62,7 @@ scroll "other" {
 }
 
 func TestTheSkippedKindsExist(t *testing.T) {
-	for name := range treatments {
+	for name := range treatments() {
 		if reconcilers.KindOf(name) == nil {
 			t.Errorf("there is no kind %s", name)
 		}
@@ -71,7 +71,7 @@ func TestTheSkippedKindsExist(t *testing.T) {
 
 func TestEachKindHasADecisionWhetherAContainerHoldsIt(t *testing.T) {
 	for _, kind := range reconcilers.Kinds() {
-		if _, isDecided := treatments[kind.Name]; !isDecided {
+		if _, isDecided := treatments()[kind.Name]; !isDecided {
 			t.Errorf("golem test does not know whether a container can hold the kind %s: add it to treatments in skip.go", kind.Name)
 		}
 	}

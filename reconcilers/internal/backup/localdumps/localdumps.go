@@ -32,14 +32,16 @@ func failf(format string, args ...any) error { return failure(fmt.Sprintf(format
 
 func causeOf(err error) string { return strings.TrimSuffix(err.Error(), ".") }
 
-var extensions = map[string]string{"postgresql": ".dump", "mariadb": ".sql.gz"}
+func extensionOf(engine string) string {
+	return map[string]string{"postgresql": ".dump", "mariadb": ".sql.gz"}[engine]
+}
 
 // Dump runs "dump.sh DATABASE DIRECTORY KEEP [TABLE...]". Each TABLE may change during the dump.
 func Dump(ctx context.Context, h *host.Host, engine string, args []string, out io.Writer) error {
 	if len(args) < 3 {
 		return failf("usage: dump.sh DATABASE DIRECTORY KEEP [TABLE...]")
 	}
-	request, dir := databases.Dump{Name: args[0], Compress: true, Accepted: args[3:]}, dumpsDir{path: args[1], extension: extensions[engine]}
+	request, dir := databases.Dump{Name: args[0], Compress: true, Accepted: args[3:]}, dumpsDir{path: args[1], extension: extensionOf(engine)}
 	keep, err := strconv.Atoi(args[2])
 	if err != nil || keep < 1 {
 		return failf("KEEP is the number of dumps to keep, from 1, and not %q.", args[2])

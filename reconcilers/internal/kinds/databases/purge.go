@@ -98,7 +98,7 @@ func checkUnchanged(ctx context.Context, w *port.World, store port.Store, c sing
 	}
 	for _, object := range union(live.objects(), proved.objects()) {
 		if live[object] != proved[object] {
-			return &proofError{fmt.Sprintf("it stays, because the %s differs in its loaded dump", object), differsHint[db.At.Engine]}
+			return &proofError{fmt.Sprintf("it stays, because the %s differs in its loaded dump", object), differsHint(db.At.Engine)}
 		}
 	}
 	return nil
@@ -114,9 +114,11 @@ type proofError struct{ text, hint string }
 
 const byHand = "or save and drop the database yourself"
 
-var differsHint = map[string]string{
-	postgresql: "stop the programs that write to it, and refresh its materialized views; " + byHand,
-	mariadb:    "stop the programs and events that write to it, and make FLOAT columns DOUBLE, since a dump rounds them; " + byHand,
+func differsHint(engine string) string {
+	return map[string]string{
+		postgresql: "stop the programs that write to it, and refresh its materialized views; " + byHand,
+		mariadb:    "stop the programs and events that write to it, and make FLOAT columns DOUBLE, since a dump rounds them; " + byHand,
+	}[engine]
 }
 
 func notProved(text string) *proofError { return &proofError{text, "correct that, " + byHand} }

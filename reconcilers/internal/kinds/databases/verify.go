@@ -29,8 +29,10 @@ func (e untriedError) Unwrap() error { return e.error }
 // IsUntried reports whether Verify failed before it tried the dump.
 func IsUntried(err error) bool { return errors.As(err, new(untriedError)) }
 
-// temporaryMemory is the memory, in bytes, that a temporary server needs with its clients.
-var temporaryMemory = map[string]int64{postgresql: 150_000_000, mariadb: 250_000_000}
+// temporaryMemory returns the memory, in bytes, that a temporary server needs with its clients.
+func temporaryMemory(engine string) int64 {
+	return map[string]int64{postgresql: 150_000_000, mariadb: 250_000_000}[engine]
+}
 
 // failedAllocation matches the messages of both servers for memory that the system did not give.
 var failedAllocation = pattern.Of(`(?i)out of memory|cannot allocate memory`)
@@ -41,7 +43,7 @@ var failedAllocation = pattern.Of(`(?i)out of memory|cannot allocate memory`)
 func (s Server) Verify(ctx context.Context, request Load, dir string) (verified Verified, err error) {
 	isTried := false
 	kills := room.CountOOMKills()
-	err = room.WatchMemory(ctx, temporaryMemory[s.Engine], func(ctx context.Context) error {
+	err = room.WatchMemory(ctx, temporaryMemory(s.Engine), func(ctx context.Context) error {
 		return room.Watch(ctx, dir, func(ctx context.Context) error {
 			return s.withTemporary(ctx, &request, dir, func(temporary Server) (err error) {
 				isTried = true
