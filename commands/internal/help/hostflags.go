@@ -11,19 +11,21 @@ import (
 var hostFlags = []string{"on", "inventory", "sudo", "parallel"}
 
 // supportedHostFlags lists the hostFlags that each command uses. A command without an entry uses all of them.
-var supportedHostFlags = map[string][]string{
-	"golem add": nil, "golem fmt": nil, "golem explain": nil, "golem schema": nil, "golem report": nil, "golem completion": nil, "golem version": nil,
-	"golem lsp":      {"inventory"},
-	"golem test":     {"inventory"},
-	"golem validate": {"on", "inventory"},
-	"golem new":      {"on", "inventory", "sudo"},
-	"golem try":      {"on", "inventory", "sudo"},
-	"golem console":  {"on", "inventory", "sudo"},
+func supportedHostFlags() map[string][]string {
+	return map[string][]string{
+		"golem add": nil, "golem fmt": nil, "golem explain": nil, "golem schema": nil, "golem report": nil, "golem completion": nil, "golem version": nil,
+		"golem lsp":      {"inventory"},
+		"golem test":     {"inventory"},
+		"golem validate": {"on", "inventory"},
+		"golem new":      {"on", "inventory", "sudo"},
+		"golem try":      {"on", "inventory", "sudo"},
+		"golem console":  {"on", "inventory", "sudo"},
+	}
 }
 
 // relevantFlags filters out the hostFlags that a command ignores. Pass the command's full name, like "golem fmt".
 func relevantFlags(command string, flags []cli.Flag) []cli.Flag {
-	own, limited := supportedHostFlags[command]
+	own, limited := supportedHostFlags()[command]
 	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool {
 		return limited && slices.Contains(hostFlags, f.Names()[0]) && !slices.Contains(own, f.Names()[0])
 	})

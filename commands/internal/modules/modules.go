@@ -27,19 +27,21 @@ var linkedFiles = map[string][]string{
 }
 
 // searchTermsByModule maps a module's name to the space-separated terms that users may type instead.
-var searchTermsByModule = map[string]string{
-	"app": "php php-fpm wordpress laravel symfony node nodejs npm express next nextjs javascript typescript deno bun " +
-		"ruby rails puma go golang rust java dotnet elixir binary static hugo",
-	"mariadb":    "mysql",
-	"python-app": "python django flask fastapi gunicorn",
-	"restic":     "backup backups borg",
-	"site":       "nginx",
+func searchTermsByModule() map[string]string {
+	return map[string]string{
+		"app": "php php-fpm wordpress laravel symfony node nodejs npm express next nextjs javascript typescript deno bun " +
+			"ruby rails puma go golang rust java dotnet elixir binary static hugo",
+		"mariadb":    "mysql",
+		"python-app": "python django flask fastapi gunicorn",
+		"restic":     "backup backups borg",
+		"site":       "nginx",
+	}
 }
 
 // ForKeyword returns the name of the module for a language or program, like "php" or "node-app"; "" if there is none.
 func ForKeyword(word string) string {
 	word = strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(word), "-app"), ".js")
-	for name, words := range searchTermsByModule {
+	for name, words := range searchTermsByModule() {
 		if slices.Contains(strings.Fields(words), word) {
 			return name
 		}
