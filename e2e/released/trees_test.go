@@ -92,12 +92,17 @@ func (r releasedAnswer) compare(t *testing.T, output string) {
 	command := "golem " + strings.Join(r.Args, " ")
 	switch {
 	case slices.Contains(r.Args, "--json") || slices.Contains(r.Args, "export"):
-		if lost := lostFields("", documents(t, command, r.Output), documents(t, command, output)); len(lost) > 0 {
+		if lost := lostFields("", documents(t, command, hideProtectedLine(r.Output)), documents(t, command, output)); len(lost) > 0 {
 			t.Errorf("%s: it is not what it was when it was released:\n%s", command, strings.Join(lost[:min(len(lost), 20)], "\n"))
 		}
 	case r.Args[0] == "kept" && output != r.Output:
 		t.Errorf("%s: it is %q, and was %q when it was released", command, output, r.Output)
 	}
+}
+
+// hideProtectedLine corrects a released answer. The original /etc/issue has the mode 0640, so no diff may show its line.
+func hideProtectedLine(answer string) string {
+	return strings.ReplaceAll(answer, `found, without an end\n\\ No newline at end of file\n`, `(1 line is hidden; --show-sensitive shows it)\n`)
 }
 
 // documents are the JSON documents of an output.
