@@ -146,7 +146,7 @@ func lockedTree(lock *os.File, tree string, make func(tree string) error) (strin
 	}
 	now := time.Now()
 	if took := now.Sub(began); took > time.Second { // the runner subtracts this time from the story's
-		fmt.Printf("%s the tree %s: %s\n", did, treeName(tree), took.Round(time.Second/10))
+		fmt.Fprintf(os.Stderr, "%s the tree %s: %s\n", did, treeName(tree), took.Round(time.Second/10))
 	}
 	return tree, os.Chtimes(lock.Name(), now, now) // when it was last used
 }
