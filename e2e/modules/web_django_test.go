@@ -136,7 +136,7 @@ func TestABadReleaseLeavesTheOldOneServing(t *testing.T) {
 	s.rule("a worker that fails takes the release and a new env back", func(t *testing.T) {
 		failAt("worker")
 		s.declare("app", shopReleaseInputs, shopWorker, machine.OneAttempt, `env = { DATABASE_URL = scroll.database.url, NEW = "1" }`)
-		s.visit(func() { isGoneAgain(t, "failed process:shop-mail") })
+		s.visit(func() { isGoneAgain(t, "start shop-mail.service: it ends again and again") })
 		s.declare("app", shopReleaseInputs, shopEnv, shopWorker, `revision = "`+strings.TrimSpace(s.Read("/srv/shop/.git/HEAD"))+`"`)
 		s.Apply()
 		s.Settled()
