@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"hash/fnv"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -41,17 +42,13 @@ func (s story) group() int {
 	return int(hash.Sum32() % rotation)
 }
 
-// inTurn returns the stories in the order in which a commit runs them: first the stories without a recorded time, which are
-// new, then the commit's own group, then the other groups. Within a group, the longest story comes first.
+// inTurn returns the stories in the order in which a commit runs them: first its own group, and then the others. Within a
+// group the longest story comes first, and a story without a recorded time counts as the longest.
 func inTurn(stories []story, commit int) []story {
-	rank := func(s story) int {
-		if s.recorded == 0 {
-			return -1
-		}
-		return (s.group() + rotation - commit%rotation) % rotation
-	}
+	rank := func(s story) int { return (s.group() + rotation - commit%rotation) % rotation }
+	length := func(s story) time.Duration { return cmp.Or(s.recorded, math.MaxInt64) }
 	return slices.SortedStableFunc(slices.Values(stories), func(a, b story) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.recorded, a.recorded))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(length(b), length(a)))
 	})
 }
 

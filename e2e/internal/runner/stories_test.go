@@ -64,7 +64,7 @@ func (m storyModule) run(t *testing.T, fails bool, pattern string, flags ...stri
 func TestAStoryThatFailsTwiceFailsTheJob(t *testing.T) {
 	t.Parallel()
 	wantText(t, newStoryModule(t).run(t, true, "Good|Broken|Exits"), []string{
-		"the server is down", "last words", "once more, alone: m TestBroken", "Failed:\n  m TestBroken\n  m TestExits\n", "1 passed",
+		"the server is down", "last words", "once more, alone: m TestBroken", "Failed:\n", "\n  m TestBroken\n", "\n  m TestExits\n", "1 passed",
 	}, []string{"Flaky"})
 }
 
@@ -90,7 +90,7 @@ func TestTheStoriesForWhichCIHasNoTimeArePrinted(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	// The job fails because no test ran at all.
-	wantText(t, m.run(t, true, "Good|Broken", began), []string{"the time was over:\n  m TestGood\n  m TestBroken\n"}, []string{"Failed:"})
+	wantText(t, m.run(t, true, "Good|Broken", began), []string{"the time was over:\n", "\n  m TestGood\n", "\n  m TestBroken\n"}, []string{"Failed:"})
 }
 
 func TestTheTimesOfStoriesThatPassAndOfTreesAreWritten(t *testing.T) {
