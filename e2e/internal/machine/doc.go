@@ -42,4 +42,5 @@
 //	ubuntu_*.sh                  Ubuntu's ways, for tree_ubuntu.go
 //	podman.go, databases.go      hosts with containers and database servers
 //	inuse*                       a host in use, with several file systems, real servers, and a probe of its own
+//	past*, proxy.go              a host for modules that was set up by hand, and a client that asks it from outside
 package machine

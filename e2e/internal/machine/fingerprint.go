@@ -41,6 +41,7 @@ var moving = []struct {
 	{"/sys/**", nowhere, "the kernel's"},
 	{"/dev/**", nowhere, "made at boot"},
 	{"/srv/repo/**", nowhere, "the archive: not of the host, and tests change it"},
+	{"/data/srv/repo/**", nowhere, "the archive of a host with a past"},
 	{"/root/site", nowhere, "the test's scroll"},
 	{"/root/site/**", nowhere, "the test's scroll"},
 	{"/srv/disk/swap", presence, "mkswap gives each swap space another UUID"},

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -20,20 +21,32 @@ func (m *Machine) LoopbackServer(handler http.HandlerFunc) *httptest.Server {
 // ServerAt is like LoopbackServer, for any address of the machine.
 func (m *Machine) ServerAt(address string, handler http.HandlerFunc) *httptest.Server {
 	m.T.Helper()
-	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.Leader))
-	m.Check(err)
-	defer network.Close()
 	server := &httptest.Server{Config: &http.Server{Handler: handler}}
-	// The thread has to come back: if it ended, so would the machines that it has started (Pdeathsig).
-	runtime.LockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	m.Check(err)
-	defer own.Close()
-	m.Check(unix.Setns(int(network.Fd()), unix.CLONE_NEWNET))
-	server.Listener, err = net.Listen("tcp4", address)
-	m.Check(unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
-	runtime.UnlockOSThread()
-	m.Check(err)
+	m.Check(m.inNetwork(func() (err error) {
+		server.Listener, err = net.Listen("tcp4", address)
+		return err
+	}))
 	m.T.Cleanup(server.Close)
 	return server
+}
+
+// inNetwork calls a function whose new sockets belong to the machine's network.
+func (m *Machine) inNetwork(open func() error) error {
+	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.Leader))
+	if err != nil {
+		return err
+	}
+	defer network.Close()
+	// The thread has to come back: if it ended, so would the machines that it has started (Pdeathsig).
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	if err := unix.Setns(int(network.Fd()), unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	return errors.Join(open(), unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
 }
