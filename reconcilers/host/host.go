@@ -48,6 +48,8 @@ type Host struct {
 	Scratch string
 	// Running is the path of a lock file that is held while a command changes the host; "" for none.
 	Running string
+	// Checkpoints is the directory that lists the checkpoints, as a path inside Root; "" for none.
+	Checkpoints string
 	// OwnFiles lists the paths that golem itself uses, like its journal. No glyph may manage them.
 	OwnFiles []string
 	// Own is the old name of OwnFiles. NewWorld adds its paths to OwnFiles.
@@ -77,6 +79,8 @@ type Host struct {
 	SkipsCommits bool
 	// PullsImages makes the plan download the newest images of declared tags, for `apply --pull`.
 	PullsImages bool
+	// SkipsCheckpoints makes a run ignore the argument `checkpoint`, for `apply --no-checkpoint`.
+	SkipsCheckpoints bool
 
 	// Terminal is the user's terminal, for running a command interactively in a copy of the host. It may be nil.
 	Terminal *os.File

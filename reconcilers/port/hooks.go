@@ -94,6 +94,15 @@ type TriggerStepper interface {
 	TriggerTurn(ctx context.Context, w *World, g *scrolls.Glyph, resource string) (*Turn, error)
 }
 
+// Hooks for checkpoints.
+
+// A Checkpointer has glyphs with the argument `checkpoint`.
+type Checkpointer interface {
+	// DataOf returns the data of t's declared glyph, which has that argument, and reports whether t may migrate it. The set
+	// has no items if only the run can tell where they are. An *AttrError means that the argument names unknown data.
+	DataOf(ctx context.Context, w *World, t *Turn) (set DataSet, mayMigrate bool, err error)
+}
+
 // Hooks for the cleanup of by-products at the end of a run.
 
 // A Ranker orders its removals in the cleanup at the end of a run. For example, a user is removed before its group.

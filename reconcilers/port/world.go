@@ -1,6 +1,7 @@
 package port
 
 import (
+	"context"
 	"io"
 	"path"
 	"time"
@@ -76,6 +77,10 @@ type World struct {
 	AfterArrivals bool
 	// AfterPrograms is true if the plan so far runs programs, which may release a network port. It is set for a plan only.
 	AfterPrograms bool
+
+	// Checkpoint, if set, copies a glyph's data before a program migrates it, once in a run. It is set for an apply only, and
+	// not in a rollback or an undo.
+	Checkpoint func(context.Context, DataSet) error
 
 	// Timeout bounds one external command.
 	Timeout time.Duration

@@ -15,10 +15,23 @@ const StandIn = Registry + "/app:1"
 
 // standInProgram logs its start to /data, if that exists. It then serves the files /version and /conf/*, and the variable WORD,
 // as they were at its start. With the version "broken" or the word "crash", it exits.
+//
+// The version "schema-N" first migrates /data/schema to N, which takes MIGRATION_SECONDS, and refuses newer or half-migrated data.
+// "schema-N-halfway" exits in the middle of its migration, and "schema-N-broken" after it.
 const standInProgram = `#!/bin/sh
 trap 'exit 0' TERM
 [ ! -d /data ] || echo started >>/data/starts
 page=$(cat /version /conf/* 2>/dev/null; echo "$WORD")
+case $page in schema-*)
+  want=${page#schema-}; want=${want%%[!0-9]*}; have=$(cat /data/schema 2>/dev/null || echo 0)
+  [ "${have%-half}" -le "$want" ] || { echo "cannot start: the data has the newer schema $have" >&2; exit 1; }
+  if [ "$have" != "$want" ]; then
+    echo "$want-half" >/data/schema
+    sleep "${MIGRATION_SECONDS:-0}" & wait
+    case $page in *halfway*) echo "the migration failed" >&2; exit 1 ;; esac
+    echo "$want" >/data/schema
+  fi ;;
+esac
 case $page in *broken* | *crash*) echo "cannot start: bad input" >&2; exit 1 ;; esac
 mkdir -p /www
 echo $page >/www/index.html
