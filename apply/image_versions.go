@@ -58,7 +58,8 @@ func (ids imageIDs) returnIn(before, after imageIDs) bool {
 	return false
 }
 
-// pulledVersion returns a text that identifies the new images of an unchanged glyph, or "" if the step brought none.
+// pulledVersion returns a text that identifies the new images or undeclared files of an unchanged glyph, or "" if the step
+// brought none.
 func pulledVersion(s *state.Step, g state.StepGlyph) (string, error) {
 	isReplaced := s.Status == state.Done && g.Op == state.Replace && g.Old != nil
 	if !isReplaced || s.After == nil {
@@ -66,8 +67,27 @@ func pulledVersion(s *state.Step, g state.StepGlyph) (string, error) {
 	}
 	was, wasErr := storedImages(s.Sort, s.Inverse)
 	is, isErr := storedImages(s.Sort, s.After.After)
-	if err := cmp.Or(wasErr, isErr); err != nil || maps.Equal(was, is) || reconcilers.CID(g.Old) != reconcilers.CID(g.New) {
+	if err := cmp.Or(wasErr, isErr); err != nil || reconcilers.CID(g.Old) != reconcilers.CID(g.New) {
 		return "", err
 	}
-	return fmt.Sprint(is), nil
+	if !maps.Equal(was, is) {
+		return fmt.Sprint(is), nil
+	}
+	return editedFiles(s)
+}
+
+// editedFiles returns a text that identifies the undeclared files of a compose project, like its .env, if the step applied an
+// edit of them.
+func editedFiles(s *state.Step) (string, error) {
+	if s.Sort != "compose" || s.Before == nil {
+		return "", nil
+	}
+	var was, is struct {
+		Copies map[string]struct{ Hash string }
+	}
+	err := cmp.Or(json.Unmarshal(s.Before.After, &was), json.Unmarshal(s.After.After, &is))
+	if err != nil || was.Copies == nil || maps.Equal(was.Copies, is.Copies) {
+		return "", err
+	}
+	return fmt.Sprintf("%.16s", port.HashText(fmt.Sprint(is.Copies))), nil
 }

@@ -43,6 +43,7 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 	if begun != nil && !begun.firstFailure.IsZero() {
 		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.pausedAt)) // exclude the time spent in other leaves
 	}
+	hasImages := false
 	for len(rest) > 0 {
 		if rest[0].Step == nil {
 			rest = rest[1:]
@@ -50,6 +51,15 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 		}
 		batch := x.nextBatch(rest)
 		rest = rest[len(batch):]
+		if !hasImages && reconcilers.NeedsImagesAhead(batch[0]) {
+			if err := x.ensureBegun(); err != nil {
+				return err
+			}
+			if err := x.pullAhead(ctx, leaf.Path, batch[0]); err != nil {
+				return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+			}
+			hasImages = true
+		}
 		if err := x.fireBeforeBatch(ctx, leaf.Path, batch, &done); err != nil {
 			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 		}
@@ -83,6 +93,29 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
 	return x.commitLeaf(leaf, done, last)
+}
+
+// pullAhead pulls the images of the compose projects that follow the current turn in its leaf.
+func (x *executor) pullAhead(ctx context.Context, leaf string, current *port.Turn) error {
+	var turns []*port.Turn
+	for _, part := range x.plan.Leaves {
+		if part.Path == leaf {
+			turns = append(turns, part.Turns...)
+		}
+	}
+	at := slices.IndexFunc(turns, func(t *port.Turn) bool { return t.Sort == current.Sort && t.Resource == current.Resource })
+	for _, later := range turns[at+1:] {
+		if later.Sort != current.Sort {
+			continue
+		}
+		key := keyOfTurn(later)
+		end := x.events.beginActivity(Activity{Leaf: leaf, Key: key})
+		err := x.retry(ctx, leaf, key, func() error { return reconcilers.PullAhead(ctx, x.world, current, later) })
+		if end(); err != nil {
+			return &stepError{key, err}
+		}
+	}
+	return nil
 }
 
 // verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes to disk. It appends the steps of triggers

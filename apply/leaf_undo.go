@@ -101,10 +101,17 @@ func journalFailedCleanup(tx *state.Tx, steps []*state.Step) error {
 }
 
 // keepFailedLeaf ends a failed leaf without undoing its earlier batches. It undoes the failed batch, and then reapplies
-// that batch's turns up to, but excluding, the failed turn. Due triggers and checks are left for the next run.
+// that batch's turns up to, but excluding, the failed turn. A compose project keeps its new containers. Due triggers and
+// checks are left for the next run.
 func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.events.leafFailed(x.report, leaf.Path, failure)
 	x.report.markFailedGlyph(leaf.Path, failure)
+	if len(failed) == 1 && reconcilers.IsKeepable(failure) {
+		x.world.SetRecord(failed[0], failed[0].After)
+		x.shared.recordStep(x.plan, failed[0])
+		x.report.markIrreversible(leaf.Path, failed[0])
+		done, failed = append(done, failed[0]), nil
+	}
 	undone, err := x.undoPartOfLeaf(ctx, leaf.Path, failed, 0, failure)
 	if err != nil {
 		return errors.Join(failure, err)

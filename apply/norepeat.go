@@ -291,6 +291,8 @@ type failedAttempt struct {
 	Leaves   []string  `json:"leaves"`
 	Sum      string    `json:"sum"` // from hashLeaves
 	Cause    string    `json:"cause"`
+	// Stays lists the glyphs that the undo applied again. Later plans lack their changes.
+	Stays []scrolls.Key `json:"stays,omitempty"`
 }
 
 // leavesIn returns the attempt's leaf paths as s names them now. A scroll that is not subdivided has one leaf named
@@ -321,7 +323,7 @@ func blockFailedLeaves(lineage string, all []*state.Revision, attempts []failedA
 			hint:   "correct the scroll; or mend the host, and apply it with --again",
 			repeatingLeaves: func(pl *planner) ([]string, error) {
 				leaves := a.leavesIn(pl.Scroll)
-				if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves); err != nil || sum != a.Sum {
+				if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves, a.Stays); err != nil || sum != a.Sum || hasNewVersion(pl.plan, a.Stays) {
 					return nil, err
 				}
 				return slices.DeleteFunc(leavesWithWork(pl.plan), func(leaf string) bool { return !slices.Contains(leaves, leaf) }), nil
@@ -331,9 +333,19 @@ func blockFailedLeaves(lineage string, all []*state.Revision, attempts []failedA
 	return blocks
 }
 
+// hasNewVersion reports whether a plan gives any of some glyphs a version that its declaration does not name, like a new image.
+func hasNewVersion(p *plan.Plan, keys []scrolls.Key) bool {
+	for c := range p.EachChange {
+		if c.FollowsSource && slices.Contains(keys, c.Key) {
+			return true
+		}
+	}
+	return false
+}
+
 // hashLeaves identifies an attempt. It hashes the declarations of the leaves and of the leaves that they need, and the
-// versions and commits that the plan chose for them.
-func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string) (string, error) {
+// versions and commits that the plan chose for them, except for the glyphs that stay applied.
+func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string, stays []scrolls.Key) (string, error) {
 	sum, counted := sha256.New(), slices.Clone(leaves)
 	for _, leaf := range slices.Backward(scroll.Leaves) {
 		if !slices.Contains(counted, leaf.Path) {
@@ -354,7 +366,8 @@ func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string) (string, 
 		}
 	}
 	for c := range p.EachChange {
-		if kind := reconcilers.KindOf(c.Kind); kind != nil && kind.Floats && slices.Contains(leaves, c.Leaf) {
+		isCounted := slices.Contains(leaves, c.Leaf) && !slices.Contains(stays, c.Key)
+		if kind := reconcilers.KindOf(c.Kind); kind != nil && kind.Floats && isCounted {
 			fmt.Fprintf(sum, "%s\n", host.Encode(c.After))
 		}
 	}
@@ -376,7 +389,7 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 	var own []failedAttempt
 	for _, l := range r.Leaves {
 		if l.failedAfterChange() {
-			own = append(own, failedAttempt{Leaves: []string{l.Leaf}, Cause: l.Failures[0].Cause})
+			own = append(own, failedAttempt{Leaves: []string{l.Leaf}, Cause: l.Failures[0].Cause, Stays: l.redoneKeys()})
 		}
 	}
 	if e.guard.requiresRollback() {
@@ -385,7 +398,7 @@ func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, e
 	for _, a := range own {
 		a.Revision, a.At = e.plan.Revision+1, e.Now().Truncate(time.Second)
 		a.Cause, _, _ = strings.Cut(a.Cause, "\n")
-		if a.Sum, err = hashLeaves(e.plan, e.Scroll, a.Leaves); err != nil {
+		if a.Sum, err = hashLeaves(e.plan, e.Scroll, a.Leaves, a.Stays); err != nil {
 			return nil, err
 		}
 		all = append(all, a)

@@ -36,6 +36,16 @@ func (r *Report) addUndoResult(u *undoRequest) {
 	}
 }
 
+// redoneKeys lists the glyphs that the leaf's undo applied again.
+func (l *LeafReport) redoneKeys() (keys []scrolls.Key) {
+	for _, f := range l.Failures {
+		if errors.As(f.err, new(*reconcilers.RedoneError)) {
+			keys = append(keys, scrolls.Key(f.Key))
+		}
+	}
+	return keys
+}
+
 // addFailedReruns lists removed commands that failed on the restored files as not in effect.
 func (r *Report) addFailedReruns(all ...reconcilers.NotInEffect) {
 	for _, f := range all {

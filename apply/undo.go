@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golem/plan"
@@ -29,6 +30,8 @@ type undoRequest struct {
 	failed       undoFailures          // the undo failed, and is tried again later
 	irreversible map[*state.Step]error // the step stays applied permanently
 	leftovers    map[*state.Step]error // the step is undone, except for something that has no undo
+
+	redone []*state.Step // those of the irreversible steps that the undo applied again, oldest first
 
 	failedReruns []reconcilers.NotInEffect // the removed commands that failed on the restored files
 }
@@ -98,6 +101,8 @@ func (u *undoRequest) classify(errs map[*state.Step]error) {
 		stands, cannotComeBack := errors.AsType[*port.StandsError](err)
 		switch {
 		case u.irreversible[s] != nil:
+		case errors.As(err, new(*reconcilers.RedoneError)):
+			u.irreversible[s], u.redone = &stepError{keyOfStep(s), err}, append(u.redone, s)
 		case cannotComeBack && !u.isFinished(i):
 			u.failed[s] = &undoError{s, stands.Err}
 		case cannotComeBack && !u.cause.keepsRunPending():
@@ -130,6 +135,8 @@ func (u *undoRequest) isComplete() bool {
 // describeLeftover describes the part of a step that can never be undone, with any hint, or returns "" if none.
 func (u *undoRequest) describeLeftover(s *state.Step) string {
 	switch why := u.irreversible[s]; {
+	case slices.Contains(u.redone, s):
+		return strings.TrimSuffix(string(keyOfStep(s))+": "+why.Error()+"; "+port.HintOf(why), "; ")
 	case why != nil && port.HintOf(why) != "":
 		return why.Error() + "; " + port.HintOf(why)
 	case why != nil:
@@ -145,7 +152,7 @@ func (u *undoRequest) addToOutcome(leaf *state.LeafOutcome, s *state.Step) {
 	if leaf.UndoComplete == nil || *leaf.UndoComplete {
 		leaf.UndoComplete = new(u.isCompleteFor(s))
 	}
-	if u.irreversible[s] != nil && reconcilers.WhyItStays(s) != nil {
+	if (u.irreversible[s] != nil && reconcilers.WhyItStays(s) != nil) || slices.Contains(u.redone, s) {
 		leaf.Outcome = Kept
 	}
 	if err := u.failed[s]; err != nil {
@@ -161,6 +168,7 @@ func (u *undoRequest) journalResult(tx *state.Tx) error {
 	for _, s := range slices.Backward(u.steps) {
 		var err error
 		switch {
+		case slices.Contains(u.redone, s):
 		case u.irreversible[s] != nil:
 			err = tx.MarkIrreversible(s)
 		case u.failed[s] == nil:
@@ -169,6 +177,11 @@ func (u *undoRequest) journalResult(tx *state.Tx) error {
 			err = tx.MarkUndoPending(s)
 		}
 		if err != nil {
+			return err
+		}
+	}
+	for _, s := range u.redone {
+		if err := tx.MarkIrreversible(s); err != nil {
 			return err
 		}
 	}
@@ -217,6 +230,9 @@ func (d *undoer) restoreRecords(u *undoRequest) {
 		default:
 			restoreRecord(d.world, s)
 		}
+	}
+	for _, s := range u.redone {
+		d.world.SetRecord(s, s.After)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // TakeBack undoes journaled changes, newest first with the exceptions of SortUndos, and returns an error for each that
 // it could not undo. After a failure, it skips the older changes to the same resource. Services and containers are
 // stopped in that same order, but restored last. The callback runs each action, and may retry it. A resource that
-// somebody has removed stays removed.
+// somebody has removed stays removed. The error of a step that was applied again is a RedoneError.
 func TakeBack(
 	ctx context.Context, w *port.World, store port.Store, steps []*state.Step, try func(s *state.Step, act func() error) error,
 ) map[*state.Step]error {
@@ -44,8 +44,12 @@ func TakeBack(
 	slices.Reverse(order)
 	order = SortUndos(order, undoOfStep)
 	regenerated := map[*state.Step][]string{}
+	redos := prepareRedos(ctx, w, store, steps)
 	for _, s := range order {
 		rec := OfStep(s)
+		if redos.await(s) {
+			continue
+		}
 		if rec == nil {
 			stuck[s] = fmt.Errorf("undo %s: this golem does not know how to undo a %q", s.Resource, s.Sort)
 			continue
@@ -71,10 +75,17 @@ func TakeBack(
 	for _, s := range runs { // not verified: an older step's undo may have removed the program that queries the state
 		do(s, func() error { return OfStep(s).Undo(ctx, w, store, s) })
 	}
+	redone := redos.collect(stuck)
+	for _, s := range order {
+		if redos.await(s) && redone[s] == nil {
+			do(s, func() error { return undo(ctx, w, store, s) })
+		}
+	}
 	if len(stuck) > 0 {
 		maps.Copy(stuck, gone)
 		addEnclosingDirs(stuck, steps)
 	}
+	maps.Copy(stuck, redone)
 	return stuck
 }
 

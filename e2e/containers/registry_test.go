@@ -140,8 +140,8 @@ echo StrictHostKeyChecking accept-new >config; systemctl start ssh`)
 
 func testStatusOfServices(t *testing.T, m *machine.Machine) {
 	machine.NeedCompose(t)
-	// The program exits once for each file that the test creates, so it is up again when golem looks.
-	m.Write("/srv/faults/run", `trap 'exit 0' TERM; until busybox rm /faults/$1 2>/dev/null; do sleep 0.3; done; echo "$1 lost $WORD"; exit 1`)
+	// The program exits after a second while its file exists, so it is mostly up when golem looks.
+	m.Write("/srv/faults/run", `trap 'exit 0' TERM; until test -e /faults/$1; do sleep 0.3; done; sleep 1; echo "$1 lost $WORD"; exit 1`)
 	m.Declare(strings.ReplaceAll(`container "app" {
   image   = "IMAGE"
   command = ["sh", "/faults/run", "app"]

@@ -27,12 +27,25 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 	if err != nil || c == nil {
 		return err
 	}
+	verdict, err := faults.Watch(ctx, w.Host, c.facts(), func() (faults.Container, error) {
+		e.forget()
+		all, err := e.named(ctx, name)
+		if now := byName(all, name); now != nil {
+			return now.facts(), err
+		}
+		return faults.Container{}, err
+	})
+	// Podman has no state "restarting": between two starts, its container has exited.
+	isBetweenStarts := verdict == faults.Stopped && c.State.ExitCode != 0 && c.RestartCount > 0 && time.Since(c.facts().Started()).Abs() < faults.ProvenAfter
 	hasEndedCleanly := !c.up() && c.State.ExitCode == 0
-	isLooping := c.State.Status == "restarting" || faults.KeepsRestarting(c.RestartCount, c.State.StartedAt, time.Now())
-	if hasEndedCleanly || !isLooping {
-		return nil
+	if isLooping := verdict == faults.Restarting || isBetweenStarts; err != nil || hasEndedCleanly || !isLooping {
+		return err
 	}
-	return faults.Join(faults.Fault{Name: name, Problem: faults.Restarting, Lines: e.lastLines(ctx, c, g)})
+	return faults.Join(faults.Fault{Name: name, Problem: string(faults.Restarting), Lines: e.lastLines(ctx, c, g)})
+}
+
+func (c *container) facts() faults.Container {
+	return faults.Container{Status: c.State.Status, Health: c.State.Health.Status, StartedAt: c.State.StartedAt, Restarts: c.RestartCount}
 }
 
 // checkDaemon fails if docker's unit is stopped. Any query would start docker through its socket.

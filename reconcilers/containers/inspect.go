@@ -33,6 +33,7 @@ type container struct {
 		ExitCode  int
 		Error     string
 		StartedAt string
+		Health    struct{ Status string }
 	}
 	HostConfig struct {
 		NetworkMode   string

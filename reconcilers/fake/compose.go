@@ -122,7 +122,11 @@ func (p *composeProject) bindMounts(service string) (mounts []bindMount) {
 	for i := range volumes {
 		if short, ok := volumes[i].(string); ok {
 			parts := strings.Split(short+":", ":")
-			volumes[i] = map[string]any{"type": "bind", "source": path.Join(p.dir, parts[0]), "target": parts[1], "read_only": parts[2] == "ro"}
+			source := parts[0]
+			if !path.IsAbs(source) {
+				source = path.Join(p.dir, source)
+			}
+			volumes[i] = map[string]any{"type": "bind", "source": source, "target": parts[1], "read_only": parts[2] == "ro"}
 		}
 		long := volumes[i].(map[string]any)
 		mounts = append(mounts, bindMount{"bind", long["source"].(string), long["target"].(string), long["read_only"] != true})
@@ -145,6 +149,7 @@ func (c *Compose) up(p *composeProject, flags map[string][]string, names []strin
 		c.clock++
 		k := &serviceContainer{ID: hexDigest(c.clock), Name: "/" + p.Name + "-" + name + "-1", Image: c.tags[image], Mounts: p.bindMounts(name)}
 		k.State.Status, k.Config.Image, k.fails = "created", image, service["command"] == "fail"
+		k.isJob = service["command"] == "done"
 		k.HostConfig.RestartPolicy.Name, _ = service["restart"].(string)
 		k.Config.Labels = map[string]string{
 			composeLabel + "project":              p.Name,

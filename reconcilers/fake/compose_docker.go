@@ -10,11 +10,14 @@ import (
 )
 
 // A Compose simulates docker-compose 2.26 (compose.go), and the docker commands that the kind compose uses (this file).
-// A container whose command is "fail" exits at once. Builds, replicas, ports and volumes are not simulated.
+// A container whose command is "fail" exits at once, and with "done" it exits with 0. Builds, replicas, ports and volumes are not simulated.
 type Compose struct {
 	Root string
 	// Registry lists the images that can be pulled.
 	Registry []string
+	// Runs, if set, is the program of every container. It gets the image's name and the content of the read-only mounts, and
+	// returns false to exit at once.
+	Runs func(image, mounted string) bool
 
 	tags       map[string]string // image ids by name
 	networks   map[string]string // projects by network name
@@ -39,6 +42,7 @@ type serviceContainer struct {
 	Mounts     []bindMount
 
 	fails  bool
+	isJob  bool
 	loaded string // the content of the read-only mounts at the last start
 }
 
@@ -179,14 +183,16 @@ func (c *Compose) eachContainer(names []string, do func(*serviceContainer)) (a A
 func (c *Compose) start(k *serviceContainer) {
 	c.clock++
 	k.State.Status, k.State.Running, k.State.ExitCode = "running", true, 0
-	if k.fails {
-		k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 1
-	}
 	k.State.StartedAt, k.loaded = fmt.Sprintf("2026-01-01T00:00:00.%09dZ", c.clock), ""
 	for _, m := range k.Mounts {
 		if text, err := c.read(m.Source); err == nil && !m.RW {
 			k.loaded += string(text)
 		}
+	}
+	if k.fails || (c.Runs != nil && !c.Runs(k.Config.Image, k.loaded)) {
+		k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 1
+	} else if k.isJob {
+		k.State.Status, k.State.Running = "exited", false
 	}
 }
 

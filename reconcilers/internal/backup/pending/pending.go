@@ -90,6 +90,43 @@ func jobFile(h *host.Host, item, name string) string {
 	return strings.TrimSpace(port.ReadSmall(h, Dir+"/"+item+"/"+name))
 }
 
+// ReadFile returns a small file of a pending item from its snapshot, and false if the snapshot has no such file.
+func ReadFile(ctx context.Context, w *port.World, item, file string) (text string, isSaved bool, _ error) {
+	var saved string
+	for line := range strings.Lines(jobFile(w.Host, item, "paths")) { // PATH, then the same without links
+		fields := strings.Split(line, "\t")
+		if rest, isInside := strings.CutPrefix(file, fields[0]+"/"); isInside && len(fields) > 1 {
+			saved = fields[1] + "/" + rest
+		}
+	}
+	if saved == "" || !exists(w, Program) {
+		return "", false, nil
+	}
+	argv := []string{Program, "restic", "dump", "--no-lock", jobFile(w.Host, item, "snapshot"), saved}
+	answers := host.Remember(&w.Host.Cache, "files of snapshots", func() map[string]*string { return map[string]*string{} })
+	question := strings.Join(argv, " ")
+	if _, isKnown := answers[question]; !isKnown {
+		out, err := w.Host.Query(ctx, w.Timeout, argv...)
+		switch failed, ran := errors.AsType[*host.CommandError](err); {
+		case err == nil:
+			answers[question] = new(string(out.Stdout))
+		case ran && strings.Contains(failed.Message, "not found in snapshot"):
+			answers[question] = nil
+		default:
+			return "", false, host.Wrap(err, "read the snapshot's", file)
+		}
+	}
+	if answers[question] == nil {
+		return "", false, nil
+	}
+	return *answers[question], true, nil
+}
+
+// MayBeQueued reports whether this run sets up the module restic, which may then queue restores that the plan cannot see.
+func MayBeQueued(w *port.World) bool {
+	return w.Host.Booted && !w.Applying && w.InForce(ProgramKey) != nil && !exists(w, StateDir+"/series")
+}
+
 // HasOwnStep reports whether a dataset, or a command of a released module, restores the item. Both declare its file.
 func HasOwnStep(w *port.World, item string) bool {
 	return w.InForce(scrolls.MakeKey("file", ItemsDir+"/"+item)) != nil

@@ -94,11 +94,7 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 // effect.
 func (c client) trialTurn(ctx context.Context, a scrolls.Attrs) (*turn, error) {
 	g := &scrolls.Glyph{Kind: Kind.Name, Version: Kind.Version, Key: Kind.KeyOf(a), Attrs: a}
-	t, err := newTurn(ctx, c.w, port.Request{Sort: Sort, Resource: c.name, Set: []*scrolls.Glyph{g}})
-	if err == nil {
-		t.dir = realPath(c.w, t.args.dir)
-	}
-	return t, err
+	return newTurn(ctx, c.w, port.Request{Sort: Sort, Resource: c.name, Set: []*scrolls.Glyph{g}})
 }
 
 // addSelection adds the arguments `files` and `profiles` to an adopted glyph, if the running project uses other compose

@@ -1,14 +1,14 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"golem/reconcilers/host"
+	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 )
 
@@ -18,141 +18,183 @@ const (
 	conditionCompleted = "service_completed_successfully"
 )
 
-const pollInterval = 500 * time.Millisecond
+const (
+	pollInterval = 500 * time.Millisecond
+	// restartGrace is how long a service may go on restarting after its dependencies have passed.
+	restartGrace = time.Minute
+)
 
-// awaitDependencies waits until the conditions in the depends_on of some services hold.
-func (o *operator) awaitDependencies(ctx context.Context, names []string) error {
-	conditions := map[string]string{}
-	for _, name := range names {
-		for other, tie := range o.To.Services[name].Needs {
-			_, isActive := o.To.Services[other]
-			if isActive && (tie.Condition == conditionHealthy || tie.Condition == conditionCompleted) {
-				conditions[other] = tie.Condition
-			}
-		}
-	}
-	return o.await(ctx, conditions)
+// A waiter watches a project's containers until some services have met their conditions, or one has failed (ADR 0152).
+type waiter struct {
+	client
+	defined    map[string]service
+	conditions map[string]string // by service
+	timeout    time.Duration
+	// earlierImages has the id of the previous image of each service that may get time to migrate its data.
+	earlierImages map[string]string
+
+	start, clock time.Time
+	now          project              // the containers at the last look
+	restarts     map[string]int       // each container's count at the look before, by id
+	heldUpAt     map[string]time.Time // when each service last had a dependency that had not passed
 }
 
-// awaitStable sleeps for the duration that the scroll sets in stays_up. It then waits until the started services have
-// passed their health checks.
-func (o *operator) awaitStable(ctx context.Context) error {
-	conditions := map[string]string{}
-	for _, name := range o.services(verbStart, verbRestart, verbRecreate) {
-		if !o.To.Services[name].has(statusDown) {
-			conditions[name] = conditionHealthy
-		}
-	}
-	if len(conditions) == 0 {
-		o.now = o.From
-		return nil
-	}
-	if err := o.w.Host.Wait(ctx, o.w.UpTime); err != nil {
-		return err
-	}
-	return o.await(ctx, conditions)
+// A finding says why a service has not met its condition. The zero finding means that it has.
+type finding struct {
+	// fault is set if the service has failed. culprit is then the container that shows the fault, if there is one.
+	fault   string
+	culprit container
+	// Otherwise, goal completes "waiting for web to", and until is the end of that wait.
+	goal  string
+	until time.Time
 }
 
-// await polls until each service meets its condition, or one has failed.
-func (o *operator) await(ctx context.Context, conditions map[string]string) (err error) {
-	if len(conditions) == 0 {
-		return nil
-	}
-	names := slices.Sorted(maps.Keys(conditions))
-	defer o.w.Host.Waiting("for " + port.AndList(names))()
-	for waited := time.Duration(0); ; waited += pollInterval {
-		if o.now, err = o.observe(ctx); err != nil {
+// run polls until each service meets its condition, or one has failed. It shows in the progress what it waits for.
+func (w *waiter) run(ctx context.Context) (err error) {
+	w.start, w.restarts, w.heldUpAt = time.Now(), map[string]int{}, map[string]time.Time{}
+	shown, endProgress := "", func() {}
+	defer func() { endProgress() }()
+	for w.clock = w.start; ; w.tick() {
+		if w.now, err = w.observe(ctx); err != nil {
 			return err
 		}
-		isReady := true
-		for _, name := range names {
-			isMet, err := o.checkService(ctx, name, conditions[name], waited >= o.w.Timeout)
-			if err != nil {
-				return err
+		findings := w.examineAll()
+		if name := w.firstFailure(findings); name != "" {
+			failure := &serviceError{service: name, fault: findings[name].fault}
+			if culprit := findings[name].culprit; culprit.ID != "" {
+				failure.found = w.diagnose(ctx, culprit)
 			}
-			isReady = isReady && isMet
+			return failure
 		}
-		if isReady {
+		if len(findings) == 0 {
 			return nil
 		}
-		if err := o.w.Host.Wait(ctx, pollInterval); err != nil {
+		if text := w.describe(findings); text != shown {
+			endProgress()
+			shown, endProgress = text, w.w.Host.Waiting(text)
+		}
+		if err := w.w.Host.Wait(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// checkService reports whether a service meets a condition, and returns a serviceError if it no longer can.
-func (o *operator) checkService(ctx context.Context, name, condition string, isLate bool) (isMet bool, _ error) {
-	s := o.now.Services[name]
-	if !s.exists() {
-		return false, &serviceError{service: name, fault: "has no container"}
-	}
-	isMet = true
-	for _, c := range s.Containers {
-		fault := c.fault()
-		if fault == "" && o.Actions[name] != nil && c.details.RestartCount > 0 {
-			fault = "keeps restarting"
-		}
-		isPending := c.Status == statusUp && (condition == conditionCompleted || c.details.State.Health.Status == "starting")
-		if fault == "" && isPending && isLate {
-			fault = fmt.Sprintf("is not ready after %s", o.w.Timeout)
-		}
-		if fault != "" {
-			return false, &serviceError{name, fault, o.diagnose(ctx, c)}
-		}
-		isMet = isMet && !isPending
-	}
-	return isMet, nil
+// tick advances the clock by at least one interval, also on a host whose waits take no real time.
+func (w *waiter) tick() {
+	w.clock = slices.MaxFunc([]time.Time{w.clock.Add(pollInterval), time.Now()}, time.Time.Compare)
 }
 
-// fault describes why a container does not work, like "is unhealthy" or "exited with code 1". It returns "" if it works.
-func (c container) fault() string {
-	switch state := c.details.State; {
-	case state.Status == "restarting":
-		return fmt.Sprintf("keeps restarting, after exit code %d", state.ExitCode)
-	case state.Status == "paused":
-		return "is paused"
-	case c.Status == statusDown && state.ExitCode != 0:
-		return fmt.Sprintf("exited with code %d", state.ExitCode)
-	case c.Status == statusDown:
-		return "is stopped"
-	case c.Status == statusUp && state.Health.Status == "unhealthy":
-		return "is unhealthy"
+// examineAll returns the findings of the services that have not met their conditions.
+func (w *waiter) examineAll() map[string]finding {
+	findings := map[string]finding{}
+	for _, name := range slices.Concat(project{Services: w.defined}.startOrder()...) {
+		if w.conditions[name] == "" {
+			continue
+		}
+		for other := range w.defined[name].Needs {
+			if findings[other].goal != "" || w.has(other, faults.Starting) {
+				w.heldUpAt[name] = w.clock
+			}
+		}
+		if !w.now.Services[name].exists() {
+			findings[name] = finding{fault: "has no container"}
+		}
+		for _, c := range w.now.Services[name].Containers {
+			if f := w.examine(name, c); f.fault+f.goal != "" && findings[name].fault == "" {
+				findings[name] = f
+			}
+			w.restarts[c.ID] = c.details.RestartCount
+		}
+	}
+	return findings
+}
+
+// examine compares one container with its service's condition.
+func (w *waiter) examine(name string, c container) finding {
+	facts, end := c.details.facts(), w.start.Add(w.timeout)
+	verdict, late := faults.Judge(facts, w.clock), fmt.Sprintf("is not ready after %s", w.timeout)
+	before, wasSeen := w.restarts[c.ID]
+	hasRestarted := verdict == faults.Restarting || (verdict == faults.Unproven && wasSeen && facts.Restarts > before)
+	waitFor := func(goal string, until time.Time, fault string) finding {
+		if w.clock.Before(until) {
+			return finding{goal: goal, until: until}
+		}
+		return finding{fault: fault, culprit: c}
+	}
+	switch fault := c.fault(verdict); {
+	case c.Status == statusDone:
+		return finding{}
+	case hasRestarted:
+		return waitFor("stay up", w.graceEnd(name), c.fault(faults.Restarting))
+	case verdict == faults.Unhealthy && w.mayMigrate(name):
+		return waitFor("become healthy (it may be migrating)", end, fmt.Sprintf("is unhealthy after %s", w.timeout))
+	case verdict == faults.Unhealthy && w.needsMigration(name):
+		return waitFor("become healthy", w.graceEnd(name), fault)
+	case fault != "":
+		return finding{fault: fault, culprit: c}
+	case w.conditions[name] == conditionCompleted:
+		return waitFor("complete", end, late)
+	case verdict == faults.Unproven && facts.Health == "":
+		return finding{goal: "stay up", until: slices.MaxFunc([]time.Time{w.graceEnd(name), facts.Started().Add(faults.ProvenAfter)}, time.Time.Compare)}
+	case verdict != faults.Up:
+		return waitFor("become healthy", end, late)
+	}
+	return finding{}
+}
+
+// graceEnd returns the time from which a restart fails a service.
+func (w *waiter) graceEnd(name string) time.Time {
+	passed := cmp.Or(w.heldUpAt[name], w.start)
+	return slices.MinFunc([]time.Time{passed.Add(restartGrace), w.start.Add(w.timeout)}, time.Time.Compare)
+}
+
+// has reports whether any container of a service has a verdict.
+func (w *waiter) has(name string, verdict faults.State) bool {
+	return slices.ContainsFunc(w.now.Services[name].Containers, func(c container) bool { return faults.Judge(c.details.facts(), w.clock) == verdict })
+}
+
+// mayMigrate reports whether a service has a new image and a writable mount.
+func (w *waiter) mayMigrate(name string) bool {
+	earlier, getsTime := w.earlierImages[name]
+	c := w.now.Services[name].first()
+	return getsTime && c.ImageID != earlier && slices.ContainsFunc(c.Mounts, func(m mount) bool { return m.IsWritable })
+}
+
+// needsMigration reports whether a service depends on one that may migrate.
+func (w *waiter) needsMigration(name string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(w.defined[name].Needs)), w.mayMigrate)
+}
+
+// firstFailure returns a service that has failed, or "". A failure waits for the migrations that can go on without the failed
+// service, because the undo would stop them halfway.
+func (w *waiter) firstFailure(findings map[string]finding) string {
+	names := slices.Sorted(maps.Keys(findings))
+	for _, failed := range names {
+		isMigratingAlone := func(name string) bool {
+			_, needsFailed := w.defined[name].Needs[failed]
+			isBusy := findings[name].goal != "" && (w.has(name, faults.Starting) || w.has(name, faults.Unhealthy))
+			return isBusy && !needsFailed && w.mayMigrate(name)
+		}
+		if findings[failed].fault != "" && !slices.ContainsFunc(names, isMigratingAlone) {
+			return failed
+		}
 	}
 	return ""
 }
 
-// diagnose returns a container's last lines, and the output of its last health check.
-func (c client) diagnose(ctx context.Context, of container) (found []host.Diagnostic) {
-	add := func(kind, text string) {
-		if lines := slices.Compact(host.LastLines(text)); len(lines) > 0 {
-			found = append(found, host.Diagnostic{Kind: kind, Of: of.Name, Lines: lines})
+// describe returns a text like "for db to become healthy, until 09:22:10". The end of a wait moves while a dependency has not
+// passed, so the text then names the dependency alone.
+func (w *waiter) describe(findings map[string]finding) string {
+	var parts []string
+	var until time.Time
+	for _, name := range slices.Sorted(maps.Keys(findings)) {
+		if f := findings[name]; f.goal != "" && !w.heldUpAt[name].Equal(w.clock) {
+			parts = append(parts, name+" to "+f.goal)
+			until = slices.MaxFunc([]time.Time{until, f.until}, time.Time.Compare)
 		}
 	}
-	// If the logging driver cannot be read, docker's own message takes the place of the log.
-	out, _ := c.w.Host.Query(ctx, host.QueryTimeout, "docker", "logs", fmt.Sprint("--tail=", host.MaxDiagnosticLines), of.ID)
-	add("log", string(out.Stdout)+string(out.Stderr))
-	if health := of.details.State.Health; health.Status == "unhealthy" && len(health.Log) > 0 {
-		add("status", health.Log[len(health.Log)-1].Output)
+	if len(parts) == 0 {
+		parts, until = []string{"the dependencies of " + port.AndList(slices.Sorted(maps.Keys(findings)))}, w.start.Add(w.timeout)
 	}
-	return found
-}
-
-// A serviceError means that a service does not work after its start.
-type serviceError struct {
-	service, fault string
-	found          []host.Diagnostic
-}
-
-func (e *serviceError) Error() string {
-	text, _ := e.Diagnose()
-	for _, d := range e.found {
-		text += "\n" + strings.Join(d.Lines, "\n")
-	}
-	return text
-}
-
-// Diagnose returns the error's summary and the container's output as separate values; see host.Diagnose.
-func (e *serviceError) Diagnose() (string, []host.Diagnostic) {
-	return "the service " + e.service + " " + e.fault, e.found
+	return "for " + port.AndList(parts) + ", until " + until.Local().Format(time.TimeOnly)
 }

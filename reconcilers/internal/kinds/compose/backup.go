@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/port"
 )
 
 // `golem restic` backs up the data that a file in /etc/golem-restic.d names, and restores it on a new host.
@@ -76,4 +78,34 @@ func (c client) undoRestore(ctx context.Context, done *change) error {
 		return nil
 	}
 	return pending.Unfill(ctx, c.w, backupItemName(c.name))
+}
+
+// A ServiceImage is the image of a service's containers. Snapshots store it.
+type ServiceImage struct {
+	Name string `json:"name"`
+	ID   string `json:"id"`
+}
+
+// ImagesOf returns the image of each service of a project. For a service without a container, and while docker is stopped, it
+// returns the image of the last apply.
+func ImagesOf(ctx context.Context, w *port.World, name string) (map[string]ServiceImage, error) {
+	c := client{w, name}
+	_, left, err := readRecord(w.Record(Sort, name))
+	var now project
+	if err == nil {
+		_, err = c.checkRunning(ctx)
+	}
+	if err == nil {
+		now, err = c.observe(ctx)
+	}
+	if err != nil && !errors.Is(err, errDockerStopped) && !errors.Is(err, errNoDocker) {
+		return nil, err
+	}
+	all := map[string]ServiceImage{}
+	for _, version := range []project{left, now} {
+		for name, s := range version.Services {
+			all[name] = ServiceImage{s.Image, s.first().ImageID}
+		}
+	}
+	return all, nil
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"context"
 	"fmt"
 	"path"
 	"slices"
@@ -79,4 +80,22 @@ func (t *turn) planUnitStop() error {
 		t.Units = []port.UnitEffect{{Do: "stop", Unit: unitName(t.name), Key: t.glyph.Key, Reason: "golem removes this unit, which only acts at boot"}}
 	}
 	return err
+}
+
+// isPrunedJob reports whether a service is a finished job whose container is gone, as after `docker system prune`, and whether
+// the project can do without that container. The unit needs it to start other services at a boot, and fails without it.
+func (c client) isPrunedJob(ctx context.Context, name string, left, now project) bool {
+	job := left.Services[name]
+	hasFinished := job.exists() && (job.IsJob || job.first().Status == statusDone)
+	if !hasFinished || now.Services[name].exists() || len(now.Services) == 0 {
+		return false
+	}
+	needsUnit := slices.ContainsFunc(now.containers(), func(k container) bool {
+		return k.details == nil || (k.Status != statusDone && !survivesBoot(k.details.HostConfig.RestartPolicy.Name))
+	})
+	if needsUnit || !left.manages(unitPath(c.name)) {
+		return !needsUnit
+	}
+	unit, err := systemd.Properties(ctx, c.w.Host, unitName(c.name), "ActiveState")
+	return err == nil && unit["ActiveState"] != "failed" && unit["ActiveState"] != "activating" // otherwise, the job runs again
 }

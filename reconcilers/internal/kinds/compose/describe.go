@@ -60,7 +60,7 @@ func (t *turn) declare(c port.Change) {
 	switch {
 	case isRelease: // a new image, or a change of another glyph's file
 		c.Op, c.FollowsSource = state.Replace, true
-	case !t.Acts && t.isDeclaredAsBefore() && t.NeedsReview != "": // the journal must remember the reviewed file
+	case !t.Acts && t.isDeclaredAsBefore() && (t.NeedsReview != "" || len(t.inputs.edited) > 0): // the journal must remember the file
 		c.Op, c.Effect, c.FollowsSource = state.Replace, port.EffectRecord, true
 	case !t.Judge(&Kind, old, t.glyph, t.Acts, &c, c.Reason):
 		t.Step = nil
@@ -102,8 +102,11 @@ func (t *turn) observation() observation {
 	for _, f := range t.Files {
 		parts = append(parts, f.Path, f.Before.Print())
 	}
-	for _, f := range t.foreign {
+	for _, f := range t.inputs.foreign {
 		parts = append(parts, f.path, f.hash)
+	}
+	for _, p := range t.inputs.edited {
+		parts = append(parts, p, t.To.Undeclared[p])
 	}
 	return observation(hashOf(parts...))
 }
@@ -128,6 +131,13 @@ func (t *turn) reason() string {
 	}
 	if len(drifted) > 0 {
 		parts = append(parts, firstAndCount(drifted)+" changed by hand")
+	}
+	var edited []string
+	for _, p := range t.inputs.edited {
+		edited = append(edited, t.shortPath(p))
+	}
+	if len(edited) > 0 {
+		parts = append(parts, firstAndCount(edited)+" changed on the host")
 	}
 	if t.Restores {
 		parts = append(parts, t.pendingRestore())
@@ -253,12 +263,16 @@ func (t *turn) keepsFiles(dir string) bool {
 }
 
 func (t *turn) listIrreversible() []string {
-	all := t.irreversible
+	all := t.chooser.irreversible
 	if names := t.services(verbRecreate, verbRemove); len(names) > 0 {
 		all = append(all, "the writable layer of "+port.AndList(names)+" is lost; volumes and mounted files stay")
 	}
 	for _, name := range t.services(verbRecreate, verbRemove) {
-		if t.Record == nil && t.From.Services[name].Settings == nil {
+		switch now := t.From.Services[name]; {
+		case t.Record != nil || now.Settings != nil:
+		case now.otherVersion != "":
+			all = append(all, "an undo can only bring "+name+" back as its present compose files say")
+		default:
 			all = append(all, name+" does not run as its present compose files say, so an undo can only bring it back as they say")
 		}
 	}
@@ -284,22 +298,9 @@ func (t *turn) warnOfSkippedFiles() {
 	t.Warnings = append(t.Warnings, port.Warning{Key: t.glyph.Key, Argument: t.sourceAttr(), Message: message, Standing: true})
 }
 
-// pathsChange returns a clause like "conf/app.ini and 2 more change".
-func (t *turn) pathsChange(paths []string) string {
-	names := slices.Clone(paths)
-	names[0] = t.shortPath(names[0])
-	if len(names) == 1 {
-		return names[0] + " changes"
-	}
-	return firstAndCount(names) + " change"
-}
-
 func firstAndCount(names []string) string {
 	if len(names) == 1 {
 		return names[0]
 	}
 	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
 }
-
-// shortPath spells a path relative to the project's directory, if it is in there.
-func (t *turn) shortPath(p string) string { return host.Quoted(strings.TrimPrefix(p, t.dir+"/")) }

@@ -7,17 +7,22 @@
 //
 //   - kind.go declares the arguments, and state.go the types that the journal stores.
 //   - reconciler.go implements port.Reconciler. turn.go plans a declared project, and removal.go a removed one.
-//   - docker.go lists the containers. found.go describes containers that golem did not create.
+//   - docker.go lists the containers. A discovery (found.go) finds the definitions with which they were created.
 //   - source.go, layout.go and env.go compute the project's files, and files.go compares them with the host.
-//   - loaded.go lists the files that compose loads. undeclared.go and writers.go find those that another user controls.
+//   - A view (view.go) shows the files after the planned changes. loaded.go lists those that compose loads.
+//   - The inputs (inputs.go) are the files of others that the project reads. undeclared.go tracks those of no glyph, copies.go
+//     brings them back in a rollback or a rebuild, and writers.go finds those that another user controls.
 //   - stage.go shows the future files to compose, which program.go runs. model.go parses the answer.
-//   - services.go chooses each service's action, images.go its image, and inputs.go finds other glyphs' changes.
+//   - A comparison (compare.go) chooses each service's action, services.go adds the actions that follow from it, and an
+//     imageChooser (images.go) chooses the images.
 //   - guards.go and ports.go refuse harmful changes. describe.go and listing.go write the plan's text.
 //   - adopt.go writes the glyph for a running project.
 //
 // # Applying
 //
-//   - enact.go applies a change, and undo.go and resolved.go undo one. Both change containers through operator.go and await.go.
+//   - enact.go applies a change, and undo.go and resolved.go undo one. Both change containers through an operator
+//     (operator.go), whose waiter (await.go) watches the services come up.
+//   - forward.go applies a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
 //   - released.go takes over from the module of golem 1.2.

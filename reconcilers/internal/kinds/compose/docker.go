@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/system/images"
 	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls/pattern"
@@ -28,6 +29,7 @@ const (
 	labelService = "com.docker.compose.service"
 	labelNumber  = "com.docker.compose.container-number"
 	labelHash    = "com.docker.compose.config-hash"
+	labelVersion = "com.docker.compose.version"
 	labelOneOff  = "com.docker.compose.oneoff" // "True" for the containers of `compose run`
 )
 
@@ -119,6 +121,10 @@ type inspection struct {
 	}
 }
 
+func (in *inspection) facts() faults.Container {
+	return faults.Container{Status: in.State.Status, Health: in.State.Health.Status, StartedAt: in.State.StartedAt, Restarts: in.RestartCount}
+}
+
 // observe reads the project's containers from docker, grouped by service. It reads no compose file, so each service has
 // only its containers, image and mounts set.
 func (c client) observe(ctx context.Context) (project, error) {
@@ -154,6 +160,8 @@ func (c client) containerOf(in *inspection) container {
 		ID: in.ID, Name: strings.TrimPrefix(in.Name, "/"), Number: in.Config.Labels[labelNumber], Hash: in.Config.Labels[labelHash],
 		ImageID: strings.TrimPrefix(in.Image, "sha256:"), Status: c.statusOf(in), StartedAt: in.State.StartedAt, details: in,
 	}
+	verdict := faults.Judge(in.facts(), time.Now())
+	found.IsFailing = verdict == faults.Restarting || verdict == faults.Unhealthy
 	for _, m := range in.Mounts {
 		if m.Type == "bind" || m.Type == "volume" {
 			found.Mounts = append(found.Mounts, mount{Source: cmp.Or(m.Name, m.Source), Target: m.Destination, IsVolume: m.Type == "volume", IsWritable: m.RW})

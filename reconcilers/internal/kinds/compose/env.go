@@ -72,3 +72,19 @@ func envValue(env, name string) (value string) {
 func envList(env, name string, separator rune) []string {
 	return strings.FieldsFunc(envValue(env, name), func(r rune) bool { return r == separator })
 }
+
+// hostsPartOf returns the text of a .env without golem's lines. A file without golem's block is all golem's if it has only
+// the variables of `env`, and compose's own.
+func hostsPartOf(text string, env map[string]any) string {
+	above, rest, hasBegin := strings.Cut(text, envBegin)
+	if _, below, hasEnd := strings.Cut(rest, envEnd); hasBegin && hasEnd {
+		return above + below
+	}
+	isHosts := slices.ContainsFunc(envSetting().FindAllStringSubmatch(text, -1), func(match []string) bool {
+		return env[match[1]] == nil && !strings.HasPrefix(match[1], "COMPOSE_")
+	})
+	if len(env) > 0 && !isHosts {
+		return ""
+	}
+	return text
+}

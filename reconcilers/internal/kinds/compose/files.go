@@ -12,21 +12,6 @@ import (
 	"golem/reconcilers/swap"
 )
 
-// look returns the state that a path will have after the run's earlier changes.
-func (t *turn) look(p string) (host.Node, error) {
-	if n, known := t.seen[p]; known {
-		return n, nil
-	}
-	n, err := t.w.Look(p)
-	if _, isPlanned := t.w.Planned(p); err == nil && !isPlanned && n.Type != host.Absent {
-		n, err = t.w.Host.Observe(t.w.Dirs, p, host.InlineSize)
-	}
-	if err == nil {
-		t.seen[p] = n
-	}
-	return n, err
-}
-
 // planFiles plans to write the wanted files, and to restore the project's other managed paths to their state before
 // golem. Each call replaces the result of the previous call.
 func (t *turn) planFiles(wanted map[string]host.Node) error {
@@ -136,7 +121,7 @@ func withMetadataOf(now, want host.Node) host.Node {
 // change. A mount of the single file counts only if the file is large, binary, or declared empty (like Traefik's
 // acme.json).
 func (t *turn) isShared(p string, declared host.Node) bool {
-	if t.isForCompose(p) {
+	if t.isForCompose(t.view, p) {
 		return false
 	}
 	now := t.seen[p]
@@ -154,9 +139,9 @@ func (t *turn) isShared(p string, declared host.Node) bool {
 
 // isForCompose reports whether a path is a compose file or .env. Editing such a file does not restart or rebuild a
 // service just because it mounts or builds the whole directory.
-func (t *turn) isForCompose(p string) bool {
-	isUsual := path.Dir(p) == t.dir && (path.Base(p) == envName || slices.Contains(defaultNames, path.Base(p)))
-	return isUsual || slices.Contains(slices.Concat(t.From.ComposeFiles, t.To.ComposeFiles), t.declaredPath(p))
+func (c *change) isForCompose(v *view, p string) bool {
+	isUsual := path.Dir(p) == v.dir && (path.Base(p) == envName || slices.Contains(defaultNames, path.Base(p)))
+	return isUsual || slices.Contains(slices.Concat(c.From.ComposeFiles, c.To.ComposeFiles), v.declaredPath(p))
 }
 
 // prepareFiles finds missing parent directories, and checks that the files can be written. It makes the planned files

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -49,6 +50,11 @@ func (t *turn) checkOtherProjects() error {
 	return nil
 }
 
+// An unsetError means that a variable of the compose files has no value.
+type unsetError struct{ error }
+
+func (e *unsetError) Unwrap() error { return e.error }
+
 // checkVariables refuses to create containers while a variable has no value. Compose would only warn, and pass an empty password.
 func (t *turn) checkVariables(m *model) error {
 	if len(m.unset) == 0 || t.w.RollsBack {
@@ -57,7 +63,7 @@ func (t *turn) checkVariables(m *model) error {
 	err := port.WithHint("the project has no value for "+port.NounNames("variable", m.unset),
 		fmt.Sprintf(`set it in env; for an empty value, write env = { %s = "" }`, m.unset[0]))
 	if slices.ContainsFunc(t.services(), func(name string) bool { return t.creates(name) && !t.Actions[name].isDrift }) {
-		return &port.AttrError{Attr: t.sourceAttr(), Summary: "Variable is not set", Err: err}
+		return &port.AttrError{Attr: t.sourceAttr(), Summary: "Variable is not set", Err: &unsetError{err}}
 	}
 	t.warn("env", "%s Before the next change, %s.", port.Sentence(err), err.Hint())
 	return nil
@@ -69,8 +75,16 @@ func (t *turn) checkMounts(m *model) error {
 	if t.Record != nil && !movesDir {
 		return nil
 	}
-	for _, name := range t.services(verbRecreate, verbRemove) {
-		for _, old := range t.From.Services[name].first().Mounts {
+	known := t.From.Services
+	if t.Record != nil { // after `docker compose down`, only the journal knows the mounts
+		known = maps.Clone(t.left.Services)
+		maps.Copy(known, t.From.Services)
+	}
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		if a := t.Actions[name]; t.From.Services[name].exists() && (a == nil || (a.Verb != verbRecreate && a.Verb != verbRemove)) {
+			continue
+		}
+		for _, old := range known[name].first().Mounts {
 			next, moves := t.newSource(m, name, old)
 			if !moves {
 				continue
@@ -154,6 +168,33 @@ func (t *turn) checkNetworks() error {
 			return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network is in use", Err: port.WithHint(
 				fmt.Sprintf("docker must create the network %s again for this change, but it also has %s", network, port.NounNames("container", others)),
 				"disconnect that first, or give the changed network another name")}
+		}
+	}
+	return nil
+}
+
+// checkExternalNetworks refuses to create a container in a network that does not exist, before the old container stops. If an
+// earlier change of the run may create the network, only the apply checks.
+func (t *turn) checkExternalNetworks(m *model) error {
+	if slices.ContainsFunc(t.w.Earlier, func(e *port.Turn) bool { return e.RunsPrograms || e.Sort == networkSort }) {
+		return nil
+	}
+	for _, name := range slices.DeleteFunc(t.services(), func(name string) bool { return !t.creates(name) }) {
+		for _, key := range networkKeys(m.Services[name]) {
+			d := m.Networks[key]
+			if !isExternal(d) {
+				continue
+			}
+			network := cmp.Or(port.Str(port.Object(d, "external"), "name"), port.Str(d, "name"), key)
+			existing, err := t.query(t.ctx, "network", "ls", "--format={{.Name}}")
+			if err != nil {
+				return fmt.Errorf("list docker's networks: %w", err)
+			}
+			if !slices.Contains(strings.Fields(existing), network) {
+				return &port.AttrError{Attr: t.sourceAttr(), Summary: "Network does not exist", Err: port.WithHint(
+					fmt.Sprintf("the service %s needs the external network %s, which docker does not have", name, network),
+					fmt.Sprintf(`declare network %q { engine = "docker" } above the project`, network))}
+			}
 		}
 	}
 	return nil

@@ -3,9 +3,10 @@ package compose
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -29,7 +30,14 @@ func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Gly
 	}
 	var all []faults.Fault
 	for _, name := range left.names() {
-		if problem, lines := c.findFault(ctx, now.Services[name], left.Services[name].Replicas); problem != "" {
+		if c.isPrunedJob(ctx, name, left, now) {
+			continue
+		}
+		problem, lines, err := c.findFault(ctx, now.Services[name], left.Services[name].Replicas)
+		if err != nil {
+			return err
+		}
+		if problem != "" {
 			all = append(all, faults.Fault{Name: name, Problem: problem, Lines: lines})
 		}
 	}
@@ -37,25 +45,83 @@ func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Gly
 }
 
 // findFault returns an observed service's problem with its last lines, or "" if the service works.
-func (c client) findFault(ctx context.Context, s service, replicas int) (problem string, lines []string) {
+func (c client) findFault(ctx context.Context, s service, replicas int) (problem string, lines []string, _ error) {
 	for _, k := range s.Containers {
-		problem = strings.TrimPrefix(k.fault(), "is ")
-		if problem == "" && k.Status == statusUp && faults.KeepsRestarting(k.details.RestartCount, k.StartedAt, time.Now()) {
-			problem = faults.Restarting
+		verdict, err := faults.Watch(ctx, c.w.Host, k.details.facts(), func() (faults.Container, error) {
+			now, err := c.observe(ctx)
+			all := now.containers()
+			if at := slices.IndexFunc(all, func(other container) bool { return other.ID == k.ID }); at >= 0 {
+				k = all[at]
+			}
+			return k.details.facts(), err
+		})
+		if err != nil {
+			return "", nil, err
 		}
-		if problem == "" {
+		if problem = strings.TrimPrefix(k.fault(verdict), "is "); problem == "" {
 			continue
 		}
 		for _, d := range c.diagnose(ctx, k) {
 			lines = append(lines, d.Lines...)
 		}
-		return problem, lines
+		return problem, lines, nil
 	}
 	switch {
 	case len(s.Containers) >= replicas:
-		return "", nil
+		return "", nil, nil
 	case !s.exists():
-		return "no container", nil
+		return "no container", nil, nil
 	}
-	return fmt.Sprintf("only %d of %d containers", len(s.Containers), replicas), nil
+	return fmt.Sprintf("only %d of %d containers", len(s.Containers), replicas), nil, nil
+}
+
+// fault describes a verdict on the container as its fault, like "is unhealthy" or "exited with code 1". It returns "" if the
+// container works, is still starting, or is a job that has completed.
+func (c container) fault(verdict faults.State) string {
+	switch code := c.details.State.ExitCode; {
+	case c.Status == statusDone, verdict == faults.Up, verdict == faults.Starting, verdict == faults.Unproven:
+		return ""
+	case verdict == faults.Restarting && c.details.State.Status == "restarting":
+		return fmt.Sprintf("keeps restarting, after exit code %d", code)
+	case verdict == faults.Restarting:
+		return string(verdict)
+	case verdict == faults.Stopped && code != 0:
+		return fmt.Sprintf("exited with code %d", code)
+	}
+	return "is " + string(verdict)
+}
+
+// diagnose returns a container's last lines, and the output of its last health check.
+func (c client) diagnose(ctx context.Context, of container) (found []host.Diagnostic) {
+	add := func(kind, text string) {
+		if lines := slices.Compact(host.LastLines(text)); len(lines) > 0 {
+			found = append(found, host.Diagnostic{Kind: kind, Of: of.Name, Lines: lines})
+		}
+	}
+	// If the logging driver cannot be read, docker's own message takes the place of the log.
+	out, _ := c.w.Host.Query(ctx, host.QueryTimeout, "docker", "logs", fmt.Sprint("--tail=", host.MaxDiagnosticLines), of.ID)
+	add("log", string(out.Stdout)+string(out.Stderr))
+	if health := of.details.State.Health; health.Status == "unhealthy" && len(health.Log) > 0 {
+		add("status", health.Log[len(health.Log)-1].Output)
+	}
+	return found
+}
+
+// A serviceError means that a service does not work after its start.
+type serviceError struct {
+	service, fault string
+	found          []host.Diagnostic
+}
+
+func (e *serviceError) Error() string {
+	text, _ := e.Diagnose()
+	for _, d := range e.found {
+		text += "\n" + strings.Join(d.Lines, "\n")
+	}
+	return text
+}
+
+// Diagnose returns the error's summary and the container's output as separate values; see host.Diagnose.
+func (e *serviceError) Diagnose() (string, []host.Diagnostic) {
+	return "the service " + e.service + " " + e.fault, e.found
 }

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,16 @@ import (
 	"golem/reconcilers/port"
 	"golem/state"
 )
+
+// An imageChooser decides which image each service gets.
+type imageChooser struct {
+	client
+	*change
+	ctx  context.Context
+	left *project // after the last apply
+	// irreversible describes the earlier images that a rollback cannot bring back.
+	irreversible []string
+}
 
 // A past holds the earlier state of services and image tags that a rollback returns to. It omits those that have not
 // changed since.
@@ -26,25 +37,25 @@ type pastService struct {
 
 // undoneActions reads from the journal the earlier state of services and tags that a rollback must restore. Outside a
 // rollback, the result is empty.
-func (t *turn) undoneActions() (past, error) {
+func (c *imageChooser) undoneActions() (past, error) {
 	p := past{services: map[string]pastService{}, tags: map[string]string{}}
-	for _, s := range slices.Backward(t.w.StepsSince(Sort, t.name)) { // so that the oldest step wins
+	for _, s := range slices.Backward(c.w.StepsSince(Sort, c.name)) { // so that the oldest step wins
 		if s.Status != state.Done || len(s.Inverse) == 0 {
 			continue
 		}
-		c, err := changeOf(s)
+		done, err := changeOf(s)
 		if err != nil {
 			return p, err
 		}
-		for name, a := range c.Actions {
+		for name, a := range done.Actions {
 			was := p.services[name]
 			if a.Replaced.ID != "" {
-				was.containers, was.image = c.From.Services[name].Containers, a.Replaced
+				was.containers, was.image = done.From.Services[name].Containers, a.Replaced
 			}
-			was.wasReplaced = was.wasReplaced || c.creates(name) || a.Verb == verbRemove
+			was.wasReplaced = was.wasReplaced || done.creates(name) || a.Verb == verbRemove
 			p.services[name] = was
 		}
-		for name, tag := range c.Tags {
+		for name, tag := range done.Tags {
 			if tag.Before != tag.After {
 				p.tags[name] = tag.Before
 			}
@@ -54,76 +65,91 @@ func (t *turn) undoneActions() (past, error) {
 }
 
 // planImageChanges recreates the services whose tag stays, but whose image changes: by a rollback, or by --pull.
-func (t *turn) planImageChanges(m *model) error {
-	past, err := t.undoneActions()
+func (c *imageChooser) planImageChanges(m *model) error {
+	past, err := c.undoneActions()
 	if err != nil {
 		return err
 	}
-	for _, name := range t.To.names() {
-		s, running := t.To.Services[name], t.From.Services[name].first().ImageID
+	for _, name := range c.To.names() {
+		s, running := c.To.Services[name], c.From.Services[name].first().ImageID
 		if earlier := past.services[name].image.ID; earlier != "" && earlier != running {
-			t.act(name, verbRecreate, "back to the image "+images.ShortID(earlier))
+			c.act(name, verbRecreate, "back to the image "+images.ShortID(earlier))
 		}
 		if s.Context != "" || m.Services[name]["pull_policy"] == "never" {
 			continue
 		}
-		newest, err := t.images().Newest(t.ctx, s.Image, s.Platform)
+		newest, err := c.images().Newest(c.ctx, s.Image, s.Platform)
 		if err != nil {
 			return &port.UnavailableError{Err: err}
 		}
 		if newest.ID != "" && newest.ID != running {
-			t.act(name, verbRecreate, "a new image of "+s.Image+": "+imageChange(running, newest.ID)).ImageID = newest.ID
+			c.act(name, verbRecreate, "a new image of "+s.Image+": "+imageChange(running, newest.ID)).ImageID = newest.ID
 		}
 	}
 	return nil
 }
 
 // planImages chooses the image for each service that gets new containers, and records the images that the step replaces.
-func (t *turn) planImages() error {
-	past, err := t.undoneActions()
+func (c *imageChooser) planImages() error {
+	past, err := c.undoneActions()
 	if err != nil {
 		return err
 	}
-	t.Tags = map[string]tagState{}
-	for _, name := range t.services() {
-		a := t.Actions[name]
-		replaced := cmp.Or(t.From.Services[name].first().ImageID, t.left.Services[name].first().ImageID)
-		if replaced != "" && (t.creates(name) || a.Verb == verbRemove) {
-			if a.Replaced, err = t.inspectImage(replaced); err != nil {
+	c.Tags = map[string]tagState{}
+	for _, name := range c.services() {
+		a := c.Actions[name]
+		replaced := cmp.Or(c.From.Services[name].first().ImageID, c.left.Services[name].first().ImageID)
+		if replaced != "" && (c.creates(name) || a.Verb == verbRemove) {
+			if a.Replaced, err = c.inspectImage(c.ctx, replaced); err != nil {
 				return err
 			}
 		}
-		if !t.creates(name) {
+		if !c.creates(name) {
 			continue
 		}
-		if !t.From.Services[name].exists() {
-			a.earlier = t.left.Services[name].Containers // after `docker rm`, its anonymous volumes are still there
+		if !c.From.Services[name].exists() {
+			a.earlier = c.left.Services[name].Containers // after `docker rm`, its anonymous volumes are still there
 		}
-		if err := t.chooseImage(name, past); err != nil {
+		if err := cmp.Or(c.chooseImage(name, past), c.findHookImages(name)); err != nil {
 			return err
 		}
 	}
-	for _, name := range t.services() {
-		if image := t.To.Services[name].Image; t.builderOf(image) != "" {
-			t.Actions[name].ImageID, t.Actions[name].Pull, t.Tags[image] = "", "", tagState{Before: t.Tags[image].Before}
+	for _, name := range c.services() {
+		if image := c.To.Services[name].Image; c.builderOf(image) != "" {
+			c.Actions[name].ImageID, c.Actions[name].Pull, c.Tags[image] = "", "", tagState{Before: c.Tags[image].Before}
 		}
 	}
-	return t.addReplacedTags()
+	return c.addReplacedTags()
+}
+
+// findHookImages plans to pull the missing images of a service's hooks. Compose would pull none, because golem forbids pulls
+// once a container has stopped.
+func (c *imageChooser) findHookImages(name string) error {
+	for _, image := range c.To.Services[name].HookImages {
+		present, err := c.inspectImage(c.ctx, image)
+		if err != nil {
+			return err
+		}
+		if present.ID == "" {
+			c.Actions[name].HookPulls = append(c.Actions[name].HookPulls, image)
+		}
+	}
+	return nil
 }
 
 // addReplacedTags saves the current image id of each tag that a replaced container uses. An undo briefly points the tag
 // at the old image to recreate the container, and then resets it to the saved id.
-func (t *turn) addReplacedTags() error {
-	for _, name := range t.services(verbRecreate, verbRemove) {
-		image := t.From.Services[name].Image
-		if _, isPlanned := t.Tags[image]; isPlanned || !canBeTagged(image) {
+func (c *imageChooser) addReplacedTags() error {
+	for _, name := range c.services(verbRecreate, verbRemove) {
+		image := c.From.Services[name].Image
+		if _, isPlanned := c.Tags[image]; isPlanned || !canBeTagged(image) {
 			continue
 		}
-		present, err := t.inspectImage(image)
+		present, err := c.inspectImage(c.ctx, image)
 		if err != nil {
 			return err
 		}
-		t.Tags[image] = tagState{Before: present.ID, After: present.ID}
+		c.Tags[image] = tagState{Before: present.ID, After: present.ID}
 	}
 	return nil
 }
@@ -131,13 +157,13 @@ func (t *turn) addReplacedTags() error {
 // canBeTagged reports whether an image's name is a tag, and has no digest.
 func canBeTagged(image string) bool { return image != "" && !strings.Contains(image, "sha256:") }
 
-func (t *turn) chooseImage(name string, past past) error {
-	a, s, now := t.Actions[name], t.To.Services[name], t.From.Services[name]
-	present, err := t.inspectImage(s.Image)
+func (c *imageChooser) chooseImage(name string, past past) error {
+	a, s, now := c.Actions[name], c.To.Services[name], c.From.Services[name]
+	present, err := c.inspectImage(c.ctx, s.Image)
 	if err != nil {
 		return err
 	}
-	isRestored, err := t.restoreImage(name, past.services[name])
+	isRestored, err := c.restoreImage(name, past.services[name])
 	if err != nil {
 		return err
 	}
@@ -158,20 +184,20 @@ func (t *turn) chooseImage(name string, past past) error {
 			a.reasons = append(a.reasons, "it also takes the present image of "+s.Image+": "+imageChange(a.Replaced.ID, a.ImageID))
 		}
 	}
-	if _, isPlanned := t.Tags[s.Image]; canBeTagged(s.Image) && (!isPlanned || tag.Before != tag.After) {
-		t.Tags[s.Image] = tag
+	if _, isPlanned := c.Tags[s.Image]; canBeTagged(s.Image) && (!isPlanned || tag.Before != tag.After) {
+		c.Tags[s.Image] = tag
 	}
 	return nil
 }
 
 // restoreImage plans, for a rollback, to give a service its earlier image and anonymous volumes. It reports whether that
 // image is still on the host, or has a digest by which to pull it.
-func (t *turn) restoreImage(name string, was pastService) (bool, error) {
+func (c *imageChooser) restoreImage(name string, was pastService) (bool, error) {
 	if was.image.ID == "" {
 		return false, nil
 	}
-	a := t.Actions[name]
-	held, err := t.inspectImage(was.image.ID)
+	a := c.Actions[name]
+	held, err := c.inspectImage(c.ctx, was.image.ID)
 	if err != nil {
 		return false, err
 	}
@@ -183,7 +209,7 @@ func (t *turn) restoreImage(name string, was pastService) (bool, error) {
 	default:
 		a.reasons = slices.DeleteFunc(a.reasons, func(reason string) bool { return strings.HasSuffix(reason, short) })
 		a.reasons = append(a.reasons, "its earlier image is gone")
-		t.irreversible = append(t.irreversible, fmt.Sprintf("%s cannot get its earlier image back: %s is gone, and came from no registry", name, short))
+		c.irreversible = append(c.irreversible, fmt.Sprintf("%s cannot get its earlier image back: %s is gone, and came from no registry", name, short))
 		return false, nil
 	}
 	a.ImageID, a.Build = was.image.ID, false
@@ -191,12 +217,12 @@ func (t *turn) restoreImage(name string, was pastService) (bool, error) {
 }
 
 // inspectImage asks docker about an image, and caches the answer for the rest of the plan.
-func (t *turn) inspectImage(name string) (images.Image, error) {
-	known := port.Remember(t.w, "compose images", func() map[string]images.Image { return map[string]images.Image{} })
+func (c client) inspectImage(ctx context.Context, name string) (images.Image, error) {
+	known := port.Remember(c.w, "compose images", func() map[string]images.Image { return map[string]images.Image{} })
 	if image, isKnown := known[name]; isKnown {
 		return image, nil
 	}
-	image, err := t.images().Inspect(t.ctx, name)
+	image, err := c.images().Inspect(ctx, name)
 	if err == nil {
 		known[name], known[image.ID] = image, image
 	}

@@ -6,10 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
-
-	"github.com/moby/patternmatcher"
-	"github.com/moby/patternmatcher/ignorefile"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/changeset"
@@ -20,6 +16,19 @@ import (
 
 // inputSorts are the journal's resource types for files that a project may read. Their resource names are paths.
 var inputSorts = []string{port.PathSort, port.ArchiveSort, "git"}
+
+// inputs tracks the files that a project reads, and that the project's glyph does not write. Other glyphs manage some of
+// them (this file), and no glyph declares the rest (undeclared.go).
+type inputs struct {
+	*view
+	writers writerSearch
+	causes  causes
+	// plannedPaths are the paths that the approved plan changes before the project.
+	plannedPaths []string
+
+	edited  []string // the undeclared files that differ from those of the last apply
+	foreign []foreignFile
+}
 
 // causes are the changes of other glyphs that may affect a project.
 type causes struct {
@@ -38,7 +47,7 @@ func (t *turn) findCauses() causes {
 	if t.approved == nil {
 		return causesIn(t.w.Earlier, t.args)
 	}
-	c := t.approved.causes
+	c := t.approved.inputs.causes
 	if t.Record != nil {
 		c.paths = c.repairs
 	}
@@ -71,25 +80,25 @@ func writesInput(t *port.Turn) bool {
 	return slices.Contains(inputSorts, t.Sort) && !isDirectory
 }
 
-// inputFilter returns a function that reports whether the project may read a path: through a mount, in a build, or as a
+// filter returns a function that reports whether the project may read a path: through a mount, in a build, or as a
 // file that compose loads, like an env_file.
-func (t *turn) inputFilter(p project) (func(string) bool, error) {
-	_, text, err := t.composeText(p.invocation)
+func (in *inputs) filter(p project) (func(string) bool, error) {
+	_, text, err := in.composeText(p.invocation)
 	return func(input string) bool {
-		return overlaps(input, t.dir) || p.reads(input) || bytes.Contains(text, []byte("/"+path.Base(input)))
+		return overlaps(input, in.dir) || p.reads(input) || bytes.Contains(text, []byte("/"+path.Base(input)))
 	}, err
 }
 
-// inputsOf returns a hash, taken from the journal, for each path that the project reads and another glyph manages.
+// versionsOf returns a hash, taken from the journal, for each path that the project reads and another glyph manages.
 // Comparing these hashes also detects changes by an earlier run that skipped the project, as with --target.
-func (t *turn) inputsOf(p project) (map[string]string, error) {
-	isInput, err := t.inputFilter(p)
+func (in *inputs) versionsOf(p project) (map[string]string, error) {
+	isInput, err := in.filter(p)
 	if err != nil {
 		return nil, err
 	}
 	versions := map[string]string{}
 	for _, sort := range inputSorts {
-		for _, r := range t.w.RecordsOf(sort) {
+		for _, r := range in.world.RecordsOf(sort) {
 			if !isInput(r.Resource) || !slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return l.Changed }) {
 				continue
 			}
@@ -119,76 +128,6 @@ func versionOf(r *state.Record) (string, error) {
 		return "", err
 	}
 	return hashOf(after.Node.Print()), nil
-}
-
-// changedPaths lists the changed files that affect the project: its own, and those that other glyphs manage.
-func (t *turn) changedPaths() []string {
-	paths := slices.Clone(t.causes.paths)
-	for _, f := range t.Files {
-		if f.Before.Type != host.Dir && f.After.Type != host.Dir {
-			paths = append(paths, string(f.Path))
-		}
-	}
-	for _, versions := range []map[string]string{t.left.Inputs, t.To.Inputs} {
-		for p := range versions {
-			if t.Record != nil && t.left.Inputs[p] != t.To.Inputs[p] {
-				paths = append(paths, p)
-			}
-		}
-	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
-}
-
-// planInputs rebuilds or restarts the services that read a changed path, and handles restart_on.
-func (t *turn) planInputs() error {
-	changed := t.changedPaths()
-	for name, s := range t.To.Services {
-		if !t.From.Services[name].exists() {
-			continue
-		}
-		built, err := t.inBuildContext(s, changed)
-		if err != nil {
-			return err
-		}
-		if len(built) > 0 {
-			t.act(name, verbRecreate, "rebuilt, because "+t.pathsChange(built)).Build = true
-		}
-		mounted := slices.DeleteFunc(slices.Clone(changed), func(p string) bool {
-			return !s.mounts(p) || (t.isForCompose(p) && !slices.Contains(s.Reads, p))
-		})
-		if len(mounted) > 0 {
-			t.act(name, verbRestart, t.pathsChange(mounted))
-		}
-		for key, resource := range t.causes.restartKeys {
-			if !t.To.reads(resource) && t.From.Services[name].has(statusUp) {
-				t.act(name, verbRestart, string(key)+" changes")
-			}
-		}
-	}
-	return nil
-}
-
-// inBuildContext returns the paths that a service's build reads.
-func (t *turn) inBuildContext(s service, paths []string) ([]string, error) {
-	paths = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return !s.builds(p) || t.isForCompose(p) })
-	if len(paths) == 0 {
-		return nil, nil
-	}
-	ignoreFile := path.Join(s.Context, ".dockerignore")
-	text, err := t.futureText(ignoreFile)
-	if err != nil {
-		return nil, err
-	}
-	patterns, err := ignorefile.ReadAll(bytes.NewReader(text))
-	return slices.DeleteFunc(paths, func(p string) bool {
-		name, inside := strings.CutPrefix(p, s.Context+"/")
-		if !inside || p == s.Dockerfile || p == ignoreFile {
-			return false
-		}
-		isIgnored, err := patternmatcher.MatchesOrParentMatches(name, patterns)
-		return isIgnored && err == nil // the build reports a bad pattern
-	}), host.Wrap(err, "read", ignoreFile)
 }
 
 // reads reports whether any service mounts a path, or builds from it.

@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -27,10 +28,12 @@ const (
 type layout struct {
 	invocation                      // the compose options; limitLogs adds logsFile later
 	nodes      map[string]host.Node // by real path
+	names      []string             // the compose files as the user names them
 	logsFile   string               // the generated compose file that limits log sizes; "" for none
 	env        string               // the text of .env
 	profiles   []string
-	undeclared map[string]string // see project.Undeclared
+	undeclared map[string]string    // see project.Undeclared
+	copies     map[string]host.Node // see project.Copies
 }
 
 // planLayout computes the files in the project's directory, and plans their changes.
@@ -43,36 +46,22 @@ func (t *turn) planLayout() (l layout, err error) {
 	} else if err := t.addContent(l.nodes); err != nil {
 		return l, err
 	}
-	if err := t.followHostsEnv(l.nodes); err != nil {
+	if err := cmp.Or(t.followHostsEnv(l.nodes), t.rollBackUndeclared(l.nodes)); err != nil {
 		return l, err
 	}
-	if err := t.planFiles(l.nodes); err != nil { // so that the reads below see the files without golem's earlier additions
-		return l, err
-	}
-	base, err := t.futureText(path.Join(t.dir, envName))
+	loaded, err := t.selectFiles(&l)
 	if err != nil {
 		return l, err
 	}
-	env := string(base) + "\n" + envLines(t.args.env)
-	names, err := t.composeFileNames(l.nodes, env)
-	if err != nil {
+	isProjects := func(p string) bool { return l.nodes[p].Type != "" }
+	if l.undeclared, err = t.inputs.hashUndeclared(loaded, isProjects); err != nil {
 		return l, err
 	}
-	for _, name := range names {
-		l.ComposeFiles = append(l.ComposeFiles, absolute(l.Dir, name))
-	}
-	loaded, err := t.findLoadedFiles(l.invocation, env)
-	if err == nil {
-		err = t.hideSecretFiles(loaded)
-	}
-	if err == nil {
-		l.undeclared, err = t.hashUndeclared(loaded, func(p string) bool { return l.nodes[p].Type != "" })
-	}
-	if err != nil {
+	if l.copies, err = t.inputs.copyUndeclared(l.invocation, loaded, isProjects); err != nil {
 		return l, err
 	}
-	l.env = string(base)
-	if added := envLines(t.args.env) + envLines(t.commandLineDefaults(&l, names, env)); added != "" {
+	env := l.env + "\n" + envLines(t.args.env)
+	if added := envLines(t.args.env) + envLines(t.commandLineDefaults(&l, l.names, env)); added != "" {
 		l.env = withAddedLines(l.env, added)
 		envFile := path.Join(t.dir, envName)
 		if l.nodes[envFile], err = t.privateNode(envFile, l.env, slices.Contains(t.glyph.Secret, "env")); err != nil {
@@ -81,6 +70,39 @@ func (t *turn) planLayout() (l layout, err error) {
 	}
 	l.profiles = envList(l.env, "COMPOSE_PROFILES", ',')
 	return l, t.planFiles(l.nodes)
+}
+
+// selectFiles chooses the compose files, reads .env without golem's lines, and returns all files that compose loads. On a
+// rebuilt host, it fetches the missing ones from the snapshot, and each of those may name more.
+func (t *turn) selectFiles(l *layout) (loaded loadedFiles, err error) {
+	for hasFetched := true; hasFetched; {
+		if err := t.planFiles(l.nodes); err != nil { // so that the reads below see the files without golem's earlier additions
+			return loaded, err
+		}
+		base, err := t.futureText(path.Join(t.dir, envName))
+		if err != nil {
+			return loaded, err
+		}
+		env := string(base) + "\n" + envLines(t.args.env)
+		if l.names, err = t.composeFileNames(l.nodes, env); err != nil {
+			return loaded, err
+		}
+		l.env, l.ComposeFiles = string(base), nil
+		for _, name := range l.names {
+			l.ComposeFiles = append(l.ComposeFiles, absolute(l.Dir, name))
+		}
+		if loaded, err = t.findLoadedFiles(l.invocation, env); err != nil {
+			return loaded, err
+		}
+		if !t.Restores {
+			break
+		}
+		wanted := slices.Concat(loaded.env, loaded.compose, t.realPaths(l.withOverrides().ComposeFiles))
+		if hasFetched, err = t.fetchUndeclared(wanted, l.nodes); err != nil {
+			return loaded, err
+		}
+	}
+	return loaded, t.hideSecretFiles(loaded)
 }
 
 // addContent adds the file for `content`. It takes the place of the project's present compose file, if there is one.
@@ -158,9 +180,9 @@ type outline struct {
 	Services map[string]struct{ Profiles []string }
 }
 
-func (t *turn) outline(in invocation) (o outline) {
-	for _, file := range t.realPaths(in.ComposeFiles) {
-		text, err := t.futureText(file)
+func (v *view) outline(in invocation) (o outline) {
+	for _, file := range v.realPaths(in.ComposeFiles) {
+		text, err := v.futureText(file)
 		if err != nil || yaml.Unmarshal(text, &o) != nil {
 			break // compose reports the fault
 		}
@@ -174,9 +196,9 @@ func overrideNames(main string) []string {
 }
 
 // existing returns the names that the project's directory has after the planned changes.
-func (t *turn) existing(names []string) []string {
+func (v *view) existing(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		n, err := t.futureNode(path.Join(t.dir, name))
+		n, err := v.futureNode(path.Join(v.dir, name))
 		return err == nil && n.Type == host.Absent
 	})
 }
@@ -227,4 +249,19 @@ func newNode(nodeType host.Type, mode int) host.Node {
 
 func textNode(text string, mode int) host.Node {
 	return host.WithContent(newNode(host.File, mode), []byte(text))
+}
+
+// privateNode returns a file that only root can read. If it has no secret, an owner who may use docker keeps it, and
+// with it the use of compose's own commands.
+func (t *turn) privateNode(p, text string, hasSecret bool) (host.Node, error) {
+	n := textNode(text, privateMode)
+	now, err := t.look(p)
+	if err != nil || now.Type != host.File || now.UID == os.Geteuid() {
+		return n, err
+	}
+	mayUse, err := t.inputs.writers.mayUseDocker(now.UID)
+	if hasSecret || !mayUse {
+		n.UID, n.GID = os.Geteuid(), os.Getegid()
+	}
+	return n, err
 }

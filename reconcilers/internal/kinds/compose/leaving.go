@@ -7,6 +7,9 @@ import (
 	"golem/state"
 )
 
+// networkSort is the journal's resource type for the kind network.
+const networkSort = "network"
+
 // The network kind calls these functions before it removes a docker network that a project's containers use.
 
 // HasUndeclaredProject reports whether any applied compose project has been removed from the scroll.

@@ -25,11 +25,11 @@ type loadedFiles struct {
 func (f loadedFiles) all() []string { return slices.Concat(f.compose, f.env, f.secrets) }
 
 // findLoadedFiles lists the files that compose will load after the changes planned so far. env is the text of .env.
-func (t *turn) findLoadedFiles(in invocation, env string) (loadedFiles, error) {
-	found := loadedFiles{compose: t.realPaths(in.ComposeFiles), env: append(t.realPaths(in.EnvFiles), path.Join(t.dir, envName))}
+func (v *view) findLoadedFiles(in invocation, env string) (loadedFiles, error) {
+	found := loadedFiles{compose: v.realPaths(in.ComposeFiles), env: append(v.realPaths(in.EnvFiles), path.Join(v.dir, envName))}
 	for i := 0; i < len(found.compose); i++ {
 		file := found.compose[i]
-		text, err := t.futureText(file)
+		text, err := v.futureText(file)
 		if err != nil {
 			return found, err
 		}
@@ -41,7 +41,7 @@ func (t *turn) findLoadedFiles(in invocation, env string) (loadedFiles, error) {
 		add := func(list *[]string, value any) {
 			for _, name := range fileNames(value) {
 				name = expandVariables(name, env)
-				for _, p := range t.realPaths([]string{absolute(t.dir, name), absolute(path.Dir(file), name)}) {
+				for _, p := range v.realPaths([]string{absolute(v.dir, name), absolute(path.Dir(file), name)}) {
 					if !slices.Contains(*list, p) {
 						*list = append(*list, p)
 					}
@@ -117,12 +117,12 @@ func (t *turn) hideSecretFiles(files loadedFiles) error {
 }
 
 // presentFiles lists the files that compose loads before this change.
-func (t *turn) presentFiles(in invocation) (loadedFiles, error) {
-	env, err := t.futureText(path.Join(t.dir, envName))
+func (v *view) presentFiles(in invocation) (loadedFiles, error) {
+	env, err := v.futureText(path.Join(v.dir, envName))
 	if err != nil {
 		return loadedFiles{}, err
 	}
-	return t.findLoadedFiles(in, string(env))
+	return v.findLoadedFiles(in, string(env))
 }
 
 // keepClosed returns the wanted version of a file with secrets, without the rights of group and others that the present

@@ -86,6 +86,14 @@ func (m *model) service(w *port.World, name string) service {
 			s.Settings[key] = hashOf(value)
 		}
 	}
+	for _, hook := range listOf(d, "pre_start") {
+		if step, _ := hook.(definition); port.Str(step, "image") != "" {
+			s.HookImages = append(s.HookImages, port.Str(step, "image"))
+		}
+	}
+	for _, other := range m.Services {
+		s.IsJob = s.IsJob || port.Str(port.Object(port.Object(other, "depends_on"), name), "condition") == conditionCompleted
+	}
 	build := port.Object(d, "build")
 	s.Context = port.Str(build, "context")
 	if path.IsAbs(s.Context) { // a build context may also be a URL

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -19,6 +22,9 @@ type operator struct {
 	failures []error
 	// savedConfig, if set, is read by compose in place of the project's files; see resolved.go.
 	savedConfig []byte
+
+	// patience, if set, replaces the leaf's timeout in waits for services.
+	patience time.Duration
 
 	now    project           // the containers as docker last listed them
 	tagged map[string]string // the tags set so far, each with its image id
@@ -105,6 +111,58 @@ func (o *operator) bringUp(ctx context.Context) error {
 	return o.removeUnusedNetworks(ctx)
 }
 
+// awaitDependencies waits until the conditions in the depends_on of some services hold.
+func (o *operator) awaitDependencies(ctx context.Context, names []string) error {
+	conditions := map[string]string{}
+	for _, name := range names {
+		for other, tie := range o.To.Services[name].Needs {
+			_, isActive := o.To.Services[other]
+			if isActive && (tie.Condition == conditionHealthy || tie.Condition == conditionCompleted) {
+				conditions[other] = tie.Condition
+			}
+		}
+	}
+	return o.await(ctx, conditions)
+}
+
+// awaitStable sleeps for the duration that the scroll sets in stays_up. It then waits until the started services are up.
+func (o *operator) awaitStable(ctx context.Context) error {
+	conditions := map[string]string{}
+	for _, name := range o.services(verbStart, verbRestart, verbRecreate) {
+		if !o.To.Services[name].has(statusDown) {
+			conditions[name] = conditionHealthy
+		}
+	}
+	if len(conditions) == 0 {
+		o.now = o.From
+		return nil
+	}
+	if err := o.w.Host.Wait(ctx, o.w.UpTime); err != nil {
+		return err
+	}
+	return o.await(ctx, conditions)
+}
+
+// await waits until each of some services meets its condition. An earlier image gets no time to migrate.
+func (o *operator) await(ctx context.Context, conditions map[string]string) error {
+	if len(conditions) == 0 {
+		return nil
+	}
+	w := waiter{
+		client: o.client, defined: o.To.Services, conditions: conditions,
+		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{},
+	}
+	for name, a := range o.Actions {
+		mayHaveData := a.Replaced.ID != "" || o.Restores
+		if mayHaveData && o.creates(name) && !o.isUndo && !o.w.RollsBack {
+			w.earlierImages[name] = a.Replaced.ID
+		}
+	}
+	err := w.run(ctx)
+	o.now = w.now
+	return err
+}
+
 // tolerate returns err, except during an undo: it then adds err to o.failures and returns nil, so that the undo restores
 // as many services as it can.
 func (o *operator) tolerate(err error) error {
@@ -125,11 +183,17 @@ type upCall struct {
 // startGroup performs the actions of services that do not depend on each other.
 func (o *operator) startGroup(ctx context.Context, names []string) error {
 	var calls []*upCall
+	var restartsWithHooks []string
 	existing := map[verb][]string{}
 	for _, name := range names {
 		a, image := o.Actions[name], o.To.Services[name].Image
-		if !o.creates(name) {
+		switch hasHooks := o.To.Services[name].hasHooks(); {
+		case o.creates(name):
+		case !hasHooks:
 			existing[a.Verb] = append(existing[a.Verb], o.From.Services[name].ids()...)
+			continue
+		case a.Verb == verbRestart:
+			restartsWithHooks = append(restartsWithHooks, name)
 			continue
 		}
 		if err := o.reattachVolumes(ctx, name); err != nil {
@@ -145,10 +209,19 @@ func (o *operator) startGroup(ctx context.Context, names []string) error {
 		calls[at].services, calls[at].images[image] = append(calls[at].services, name), a.ImageID
 	}
 	errs := []error{o.onContainers(ctx, "restart", existing[verbRestart]), o.onContainers(ctx, "start", existing[verbStart])}
+	if len(restartsWithHooks) > 0 {
+		err := o.compose(ctx, append([]string{"restart", "--no-deps"}, restartsWithHooks...)...)
+		errs = append(errs, host.Wrap(err, "restart", strings.Join(restartsWithHooks, ",")))
+	}
 	for _, call := range calls {
 		errs = append(errs, o.up(ctx, call))
 	}
 	return errors.Join(errs...)
+}
+
+// hasHooks reports whether a service has commands that only compose runs, and docker does not.
+func (s service) hasHooks() bool {
+	return s.Settings["pre_start"]+s.Settings["post_start"]+s.Settings["pre_stop"] != ""
 }
 
 func (o *operator) upFlags(name string) []string {
@@ -156,7 +229,7 @@ func (o *operator) upFlags(name string) []string {
 	if o.To.Services[name].has(statusDown) { // an undo restores a stopped service
 		start = "--no-start"
 	}
-	if o.Actions[name].Verb == verbStart && o.From.Services[name].exists() { // only a replica is missing
+	if o.Actions[name].Verb == verbStart && o.From.Services[name].exists() { // the present containers stay
 		recreate = "--no-recreate"
 	}
 	return []string{start, recreate}

@@ -61,12 +61,10 @@ func StopContainers(ctx context.Context, w *port.World, ids []string) (killed []
 func StartContainers(ctx context.Context, w *port.World, ids []string, patience time.Duration) error {
 	all, err := operatorsFor(ctx, w, ids)
 	for _, o := range all {
-		waiter := &operator{client: client{w.Fork(), o.name}, change: o.change}
-		waiter.w.Timeout = patience
+		o.patience = patience
 		for _, group := range o.To.startOrder() {
-			err = errors.Join(err, waiter.awaitDependencies(ctx, group), o.onContainers(ctx, "start", o.To.idsOf(group)))
+			err = errors.Join(err, o.awaitDependencies(ctx, group), o.onContainers(ctx, "start", o.To.idsOf(group)))
 		}
-		waiter.w.Close()
 	}
 	return err
 }
@@ -75,12 +73,21 @@ func StartContainers(ctx context.Context, w *port.World, ids []string, patience 
 func StartedSince(ctx context.Context, w *port.World, name string, since time.Time) (names []string, _ error) {
 	now, err := client{w, name}.observe(ctx)
 	for _, k := range now.containers() {
-		started, _ := time.Parse(time.RFC3339Nano, k.StartedAt) // zero for a container that never ran
-		if k.Status == statusUp || started.After(since) {
+		if k.hasRunSince(since) {
 			names = append(names, k.Name)
 		}
 	}
 	return names, err
+}
+
+// IsStoppedSince reports whether a project has containers, and docker says that none has run since a time.
+func IsStoppedSince(ctx context.Context, w *port.World, name string, since time.Time) bool {
+	now, err := client{w, name}.observeExisting(ctx)
+	return err == nil && !slices.ContainsFunc(now.containers(), func(k container) bool { return k.hasRunSince(since) })
+}
+
+func (c container) hasRunSince(since time.Time) bool {
+	return c.Status == statusUp || c.details.facts().Started().After(since)
 }
 
 // operatorsFor returns an operator for each project that has some of the containers. Its To has only those containers.

@@ -78,7 +78,8 @@ var inheritedVariable = pattern.Of(`^(PATH|HOME|PWD|TMPDIR|SSH_AUTH_SOCK|XDG_RUN
 // command returns a call of compose. Compose prefers its environment to .env, so it gets only the variables that it needs:
 // a project must not depend on the shell from which golem runs.
 func (c client) command(in invocation, args ...string) host.Command {
-	call := host.Command{Argv: append(c.argv(in), args...), Dir: in.Dir, Timeout: c.w.Timeout, Env: []string{"LC_ALL=C.UTF-8", "COMPOSE_IGNORE_ORPHANS=true"}}
+	call := host.Command{Argv: append(c.argv(in), args...), Dir: in.Dir, Timeout: c.w.Timeout}
+	call.Env = []string{"LC_ALL=C.UTF-8", "COMPOSE_IGNORE_ORPHANS=true", "COMPOSE_REMOVE_ORPHANS=false"}
 	for _, line := range os.Environ() {
 		if name, _, _ := strings.Cut(line, "="); !inheritedVariable().MatchString(name) {
 			call.Unset = append(call.Unset, name)
@@ -146,6 +147,18 @@ func (c client) config(ctx context.Context, in invocation, root string, profiles
 	}
 	m.unset = slices.Compact(slices.Sorted(slices.Values(m.unset)))
 	return m, nil
+}
+
+// reword has the present compose print a configuration that golem has saved. It returns nil if compose refuses that text.
+func (c client) reword(ctx context.Context, saved []byte) (*model, error) {
+	out, err := c.w.Host.Do(ctx, c.commandOn(saved, "/", "--profile=*", "config"))
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Code > 0 {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return parseModel(c.name, out.Stdout, allProfiles)
 }
 
 func profileFlags(profiles []string) (flags []string) {

@@ -64,7 +64,7 @@ func (Reconciler) Prepare(w *port.World, planned *port.Turn) error {
 		return nil
 	}
 	t := planned.Work.(*turn)
-	t.w = w
+	t.useWorld(w)
 	if w.Applying {
 		w.Forget()
 		defer w.Forget()

@@ -38,7 +38,7 @@ func (t *turn) planRemoval() error {
 	if err := t.planFiles(nil); err != nil {
 		return err
 	}
-	return t.planImages()
+	return t.chooser.planImages()
 }
 
 // leaveFiles stops managing the files in the project's directory. The originals that golem has replaced become backups.
@@ -58,7 +58,7 @@ func (t *turn) planReturnToFound() error {
 	if err := t.planFiles(nil); err != nil {
 		return err
 	}
-	past, err := t.undoneActions()
+	past, err := t.chooser.undoneActions()
 	if err != nil {
 		return err
 	}
@@ -66,5 +66,5 @@ func (t *turn) planReturnToFound() error {
 		t.restore(name, past.services[name].wasReplaced)
 	}
 	t.addFollowers()
-	return t.planImages()
+	return t.chooser.planImages()
 }

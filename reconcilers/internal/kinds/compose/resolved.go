@@ -47,9 +47,9 @@ func (r resolvedConfig) read(w *port.World) ([]byte, error) {
 	return io.ReadAll(blob)
 }
 
-// chooseEarlierConfig decides whether an undo creates containers from the project's files or from the journal. It drops the
+// chooseConfig decides whether an undo or a redo creates containers from the project's files or from the journal. It drops the
 // actions of the services that neither defines, and returns their names.
-func (o *operator) chooseEarlierConfig(ctx context.Context) (undefined []string, _ error) {
+func (o *operator) chooseConfig(ctx context.Context) (undefined []string, _ error) {
 	created := slices.DeleteFunc(o.services(), func(name string) bool { return !o.creates(name) })
 	if len(created) == 0 {
 		return nil, nil

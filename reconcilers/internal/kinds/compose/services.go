@@ -1,12 +1,6 @@
 package compose
 
-import (
-	"errors"
-	"maps"
-	"slices"
-
-	"golem/reconcilers/port"
-)
+import "slices"
 
 // byStrength orders the actions from least to most disruptive. If a service needs several, the most disruptive wins.
 var byStrength = []verb{verbStart, verbRestart, verbStop, verbRecreate, verbRemove}
@@ -28,87 +22,6 @@ func (c *change) act(name string, v verb, reason string) *action {
 		a.reasons = append(a.reasons, reason)
 	}
 	return a
-}
-
-// planServices chooses the action of each service.
-func (t *turn) planServices(m *model) error {
-	matched, err := t.matching(t.ctx, m, nil, t.From)
-	if err != nil {
-		return err
-	}
-	for name := range t.To.Services {
-		t.planService(name, slices.Contains(matched, name))
-	}
-	if err := errors.Join(t.planRemovedServices(), t.planInputs(), t.planImageChanges(m)); err != nil {
-		return err
-	}
-	t.addFollowers()
-	return nil
-}
-
-// planService compares a service's containers with its definition. hasSameHash is true if somebody else created
-// the containers, and compose's hash shows that they have this definition.
-func (t *turn) planService(name string, hasSameHash bool) {
-	now, want := t.From.Services[name], t.To.Services[name]
-	left, wasManaged := t.left.Services[name]
-	changed := changedKeys(now.Settings, want.Settings)
-	if now.EnvSecrets != "" && now.EnvSecrets != want.EnvSecrets && !slices.Contains(changed, "secrets") {
-		changed = append(changed, "secrets")
-	}
-	switch {
-	case !now.exists() && wasManaged:
-		t.act(name, verbStart, "its container is gone").isDrift = true
-		return
-	case !now.exists():
-		t.act(name, verbStart, "new")
-		return
-	case hasSameHash, len(changed) == 0:
-	case wasManaged && !now.hasHash(left.first().Hash):
-		t.act(name, verbRecreate, "somebody recreated it with another configuration").isDrift = true
-	case now.Settings == nil:
-		t.act(name, verbRecreate, "it runs with another configuration")
-	default:
-		t.act(name, verbRecreate, settingsChange(now, want, changed)).Build = want.Context != "" && slices.Contains(changed, "build")
-	}
-	switch {
-	case now.has(statusDown):
-		t.act(name, verbStart, "it is stopped").isDrift = wasManaged
-	case len(now.Containers) < want.Replicas && t.Actions[name] == nil:
-		t.act(name, verbStart, "a replica is gone").isDrift = wasManaged
-	}
-}
-
-func changedKeys(before, after map[string]string) []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-	slices.Sort(keys)
-	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return before[key] == after[key] })
-}
-
-// planRemovedServices removes the services that the project no longer has. A service that somebody else started stays,
-// unless golem takes the project over and no profile defines that service.
-func (t *turn) planRemovedServices() error {
-	var everything *model
-	for _, name := range t.From.names() {
-		_, stays := t.To.Services[name]
-		_, wasManaged := t.left.Services[name]
-		if stays || (t.Record != nil && !wasManaged) {
-			continue
-		}
-		if !wasManaged && slices.Contains(t.orphans, name) {
-			t.warn("", "No compose file defines the service %s, so no undo could bring it back, and golem leaves it. Remove it with docker rm.", name)
-			continue
-		}
-		if t.Record == nil && everything == nil {
-			var err error
-			if everything, err = t.readModel(t.To.invocation, allProfiles); err != nil {
-				return err
-			}
-		}
-		if wasManaged || everything.Services[name] == nil {
-			t.act(name, verbRemove, "no longer in the project")
-		}
-	}
-	return nil
 }
 
 // changedNetworks lists the networks that must be created again, because docker cannot change a network.
@@ -171,17 +84,4 @@ func (p project) startOrder() (groups [][]string) {
 		waiting = slices.DeleteFunc(waiting, func(name string) bool { return slices.Contains(ready, name) })
 	}
 	return groups
-}
-
-// settingsChange describes the changed keys of a service's definition. It shows no value except the image.
-func settingsChange(now, want service, keys []string) string {
-	var image, others string
-	if now.Image != want.Image {
-		image = now.Image + " → " + want.Image
-		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == "image" })
-	}
-	if len(keys) > 0 {
-		others = "changed " + port.AndList(keys)
-	}
-	return port.JoinReasons(image, others)
 }

@@ -30,8 +30,13 @@ type project struct {
 	// Undeclared has a hash of each file that compose loads and that no glyph declares. It is nil in the records of
 	// golem 1.3 and earlier.
 	Undeclared map[string]string `json:"undeclared,omitzero"`
-	Held       images.History    `json:"held,omitempty"`
-	Resolved   resolvedConfig    `json:"resolved,omitzero"`
+	// Copies has those of the undeclared files that a rollback brings back; see copies.go. It is nil in the records of
+	// a golem that applied an edit of such a file only with another change.
+	Copies map[string]host.Node `json:"copies,omitzero"`
+	// Unfinished has the actions that a failed run did not get to, if its leaf kept its changes.
+	Unfinished map[string]verb `json:"unfinished,omitempty"`
+	Held       images.History  `json:"held,omitempty"`
+	Resolved   resolvedConfig  `json:"resolved,omitzero"`
 }
 
 // An invocation holds the options that select a project's files on compose's command line.
@@ -57,7 +62,13 @@ type service struct {
 	Networks   []string              `json:"networks,omitempty"`
 	Needs      map[string]dependency `json:"needs,omitempty"`
 	Replicas   int                   `json:"replicas,omitempty"`
-	Containers []container           `json:"containers,omitempty"`
+	HookImages []string              `json:"hook_images,omitempty"` // the images of its pre_start steps
+	// IsJob is true if another service waits until this one has completed.
+	IsJob      bool        `json:"job,omitempty"`
+	Containers []container `json:"containers,omitempty"`
+
+	// otherVersion is set if the definition is unknown, and another version of compose created the containers.
+	otherVersion string
 }
 
 // A dependency ties a service to another service.
@@ -79,6 +90,8 @@ type container struct {
 	Status    status  `json:"status"`
 	StartedAt string  `json:"started_at"`
 	Mounts    []mount `json:"mounts,omitempty"`
+	// IsFailing is true if the container was unhealthy, or between two restarts.
+	IsFailing bool `json:"failing,omitempty"`
 
 	details *inspection // nil for a container from the journal
 }
@@ -126,6 +139,8 @@ type action struct {
 	ImageID string `json:"image_id,omitempty"`
 	Pull    string `json:"pull,omitempty"` // the reference to pull first
 	Build   bool   `json:"build,omitempty"`
+	// HookPulls are the images of the service's hooks that the host lacks.
+	HookPulls []string `json:"hook_pulls,omitempty"`
 	// Replaced is the image of the containers that the action replaces or removes.
 	Replaced images.Image `json:"replaced,omitzero"`
 	// FreesPort is true if another service needs a port of the present containers, so they stop first.
@@ -167,6 +182,11 @@ type fileChange struct {
 }
 
 func (p project) names() []string { return slices.Sorted(maps.Keys(p.Services)) }
+
+// manages reports whether golem keeps a path for the project.
+func (p project) manages(file string) bool {
+	return slices.ContainsFunc(p.Files, func(f managedFile) bool { return string(f.Path) == file })
+}
 
 // containers lists the containers of all services.
 func (p project) containers() (all []container) {
@@ -236,6 +256,15 @@ func (c *change) creates(name string) bool {
 	}
 	lacksContainers := len(c.From.Services[name].Containers) < max(1, c.To.Services[name].Replicas)
 	return a.Verb == verbRecreate || (a.Verb == verbStart && lacksContainers)
+}
+
+// newImages lists the services that had an image before, and get another one. After a pull or a build, the image may turn
+// out to be the same.
+func (c *change) newImages() []string {
+	return slices.DeleteFunc(c.services(), func(name string) bool {
+		a := c.Actions[name]
+		return !c.creates(name) || a.Replaced.ID == "" || a.ImageID == a.Replaced.ID
+	})
 }
 
 // writeTo stores the change in a step. The lists of managed files are left out, because the step's records have them.

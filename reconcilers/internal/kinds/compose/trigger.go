@@ -70,13 +70,13 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 	if err != nil {
 		return nil, err
 	}
-	t.From, t.To, t.dir = f.result, f.result, realPath(w, t.args.dir)
-	t.causes = causesIn(w.Earlier[min(f.earlierTurns, len(w.Earlier)):], t.args)
-	if t.causes.isEmpty() && len(t.args.restartOn) > 0 && !slices.ContainsFunc(w.Earlier, writesInput) {
-		t.causes.restartKeys["a key in restart_on"] = "" // an earlier run, or a triggered command, has set the trigger off
+	t.From, t.To = f.result, f.result
+	t.inputs.causes = causesIn(w.Earlier[min(f.earlierTurns, len(w.Earlier)):], t.args)
+	if t.inputs.causes.isEmpty() && len(t.args.restartOn) > 0 && !slices.ContainsFunc(w.Earlier, writesInput) {
+		t.inputs.causes.restartKeys["a key in restart_on"] = "" // an earlier run, or a triggered command, has set the trigger off
 	}
-	f.earlierTurns, f.firings = len(w.Earlier), append(f.firings, t.causes)
-	if err := t.planInputs(); err != nil || len(t.Actions) == 0 {
+	f.earlierTurns, f.firings = len(w.Earlier), append(f.firings, t.inputs.causes)
+	if err := t.comparison().compareInputs(); err != nil || len(t.Actions) == 0 {
 		return nil, err
 	}
 	t.addFollowers()
@@ -109,8 +109,8 @@ func (Reconciler) TriggerTurn(ctx context.Context, w *port.World, _ *scrolls.Gly
 	if err != nil {
 		return nil, err
 	}
-	t.causes, f.firings = f.firings[0], f.firings[1:]
-	t.causes.paths, t.dir = t.causes.repairs, realPath(w, t.args.dir)
+	t.inputs.causes, f.firings = f.firings[0], f.firings[1:]
+	t.inputs.causes.paths = t.inputs.causes.repairs
 	if err := t.planTrigger(); err != nil || len(t.Actions) == 0 {
 		return nil, err
 	}
@@ -126,21 +126,21 @@ func (t *turn) planTrigger() error {
 	if err := t.observeRunning(); err != nil {
 		return err
 	}
-	inputs, err := t.inputsOf(t.left)
+	versions, err := t.inputs.versionsOf(t.left)
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(inputs, func(p, _ string) bool { return !t.left.reads(p) })
+	maps.DeleteFunc(versions, func(p, _ string) bool { return !t.left.reads(p) })
 	for p, version := range t.left.Inputs {
 		if !t.left.reads(p) {
-			inputs[p] = version
+			versions[p] = version
 		}
 	}
 	t.To = t.left.withContainers(project{})
-	t.To.Inputs = inputs
-	if err := t.planInputs(); err != nil {
+	t.To.Inputs = versions
+	if err := t.comparison().compareInputs(); err != nil {
 		return err
 	}
 	t.addFollowers()
-	return t.planImages()
+	return t.chooser.planImages()
 }

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,22 +18,20 @@ type turn struct {
 	*port.Turn
 	client
 	change
+	*view
 	ctx context.Context
 
 	glyph       *scrolls.Glyph // the declared glyph, or the one that is removed
 	args        arguments
-	dir         string  // the real path of args.dir
 	found, left project // the project before golem, and after the last apply
 	approved    *turn   // during an apply, this project's part of the approved plan
 
-	seen    map[string]host.Node // caches each path's state before the change
-	future  map[string]host.Node // each changed path's state after the change
-	skipped []string             // paths that golem does not write, because a container may have
-	model   *model               // the output of `compose config`, before golem adds log limits
-	orphans []string             // running services that their own compose files no longer define
-	causes  causes
-	foreign []foreignFile
-	writers writerSearch
+	inputs  *inputs
+	chooser *imageChooser
+
+	skipped []string // paths that golem does not write, because a container may have
+	model   *model   // the output of `compose config`, before golem adds log limits
+	orphans []string // running services that their own compose files no longer define
 
 	// earlierTurns is the number of the run's changes before this turn.
 	earlierTurns int
@@ -41,13 +39,12 @@ type turn struct {
 	isModules     bool
 	hasDockerUnit bool
 	// summary replaces the usual reason in the plan.
-	summary      string
-	irreversible []string
+	summary string
 }
 
 func newTurn(ctx context.Context, w *port.World, r port.Request) (_ *turn, err error) {
-	t := &turn{Turn: &port.Turn{Request: r, SawBeyond: true}, client: client{w, r.Resource}, ctx: ctx, seen: map[string]host.Node{}}
-	t.Work, t.Actions, t.writers = t, map[string]*action{}, writerSearch{w: w}
+	t := &turn{Turn: &port.Turn{Request: r, SawBeyond: true}, ctx: ctx}
+	t.Work, t.Actions = t, map[string]*action{}
 	if len(r.Set) > 0 {
 		t.glyph = r.Set[0]
 	} else {
@@ -58,7 +55,19 @@ func newTurn(ctx context.Context, w *port.World, r port.Request) (_ *turn, err e
 	}
 	t.args = argumentsOf(t.glyph.Attrs)
 	t.found, t.left, err = readRecord(r.Record)
+	t.useWorld(w)
 	return t, err
+}
+
+// useWorld sets up the parts of the turn that look at the host.
+func (t *turn) useWorld(w *port.World) {
+	t.client, t.view = client{w, t.Resource}, newView(w, t.args.dir)
+	t.inputs = &inputs{view: t.view, writers: writerSearch{w: w}}
+	t.chooser = &imageChooser{client: t.client, change: &t.change, ctx: t.ctx, left: &t.left}
+}
+
+func (t *turn) comparison() *comparison {
+	return &comparison{change: &t.change, left: t.left, isManaged: t.Record != nil, inputs: t.inputs}
 }
 
 // plan works out the change, and completes the port.Turn.
@@ -98,8 +107,9 @@ func (t *turn) plan() error {
 
 // planDeclared plans a project that the scroll declares.
 func (t *turn) planDeclared() error {
-	t.causes, t.isModules, t.Restores = t.findCauses(), t.isModulesProject(), t.pendingRestore() != ""
-	if t.NoObserve && t.isDeclaredAsBefore() && t.causes.isEmpty() {
+	t.inputs.causes, t.isModules, t.Restores = t.findCauses(), t.isModulesProject(), t.pendingRestore() != ""
+	t.inputs.plannedPaths = cmp.Or(t.approved, t).inputs.causes.paths
+	if t.NoObserve && t.isDeclaredAsBefore() && t.inputs.causes.isEmpty() {
 		t.To = t.left
 		return nil
 	}
@@ -110,17 +120,14 @@ func (t *turn) planDeclared() error {
 		t.To = t.left.withContainers(t.From)
 		return err
 	}
-	if err := t.describeUnknownServices(); err != nil {
-		return err
-	}
-	m, err := t.planProject()
+	m, err := t.defineServices()
 	if err != nil {
 		return err
 	}
 	if err := t.planServices(m); err != nil {
 		return err
 	}
-	if err := t.planImages(); err != nil {
+	if err := t.chooser.planImages(); err != nil {
 		return err
 	}
 	if t.Record == nil && !t.isModules {
@@ -128,7 +135,63 @@ func (t *turn) planDeclared() error {
 	}
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
-	return cmp.Or(t.checkOtherProjects(), t.checkVariables(m), t.checkMounts(m), t.checkPorts(m), t.checkNetworks())
+	return cmp.Or(t.checkOtherProjects(), t.checkVariables(m), t.checkMounts(m), t.checkPorts(m), t.checkNetworks(), t.checkExternalNetworks(m))
+}
+
+// defineServices computes the definitions of the running services in t.From, and of the wanted ones in t.To.
+func (t *turn) defineServices() (m *model, err error) {
+	running := discovery{t.client, t.ctx, &t.From}
+	if len(t.From.unknownServices()) > 0 {
+		if t.orphans, err = running.defineUnknown(t.Record == nil); err != nil {
+			return nil, err
+		}
+	}
+	if m, err = t.planProject(); err != nil || m.isVersion1() { // version 1 cannot read the output of a later one
+		return m, err
+	}
+	return m, running.ignoreRewording(t.left, t.To)
+}
+
+// planServices chooses the action of each service.
+func (t *turn) planServices(m *model) error {
+	matched, err := t.matching(t.ctx, m, nil, t.From)
+	if err != nil {
+		return err
+	}
+	c := t.comparison()
+	c.compareServices(matched)
+	if err := errors.Join(t.planRemovedServices(), c.compareInputs(), t.chooser.planImageChanges(m)); err != nil {
+		return err
+	}
+	t.addFollowers()
+	return nil
+}
+
+// planRemovedServices removes the services that the project no longer has. A service that somebody else started stays,
+// unless golem takes the project over and no profile defines that service.
+func (t *turn) planRemovedServices() error {
+	var everything *model
+	for _, name := range t.From.names() {
+		_, stays := t.To.Services[name]
+		_, wasManaged := t.left.Services[name]
+		if stays || (t.Record != nil && !wasManaged) {
+			continue
+		}
+		if !wasManaged && slices.Contains(t.orphans, name) {
+			t.warn("", "No compose file defines the service %s, so no undo could bring it back, and golem leaves it. Remove it with docker rm.", name)
+			continue
+		}
+		if t.Record == nil && everything == nil {
+			var err error
+			if everything, err = t.readModel(t.To.invocation, allProfiles); err != nil {
+				return err
+			}
+		}
+		if wasManaged || everything.Services[name] == nil {
+			t.act(name, verbRemove, "no longer in the project")
+		}
+	}
+	return nil
 }
 
 // planProject computes t.To, and plans its files.
@@ -163,7 +226,7 @@ func (t *turn) planProject() (*model, error) {
 		return nil, err
 	}
 	t.inheritUnitLink()
-	t.To.Inputs, err = t.inputsOf(t.To)
+	t.To.Inputs, err = t.inputs.versionsOf(t.To)
 	return m, err
 }
 
@@ -173,11 +236,13 @@ func (t *turn) isDeclaredAsBefore() bool { return Kind.Same(t.OnlyLayer(), t.gly
 // slow.
 func (t *turn) isUnchanged() (bool, error) {
 	mayChangeImages := t.w.Host.PullsImages || len(t.w.StepsSince(Sort, t.name)) > 0
-	if !t.isDeclaredAsBefore() || mayChangeImages || t.left.HasSkippedFiles {
+	if !t.isDeclaredAsBefore() || mayChangeImages || t.left.HasSkippedFiles || len(t.left.Unfinished) > 0 {
 		return false, nil
 	}
 	for name, left := range t.left.Services {
-		if now := t.From.Services[name]; !now.hasHash(left.first().Hash) || now.has(statusDown) || len(now.Containers) < left.Replicas {
+		now := t.From.Services[name]
+		isAsLeft := now.hasHash(left.first().Hash) && !now.has(statusDown) && len(now.Containers) >= left.Replicas
+		if !isAsLeft && !t.isPrunedJob(t.ctx, name, t.left, t.From) {
 			return false, nil
 		}
 	}
@@ -186,18 +251,18 @@ func (t *turn) isUnchanged() (bool, error) {
 			return false, err
 		}
 	}
-	if len(t.causes.restartKeys) > 0 || t.Restores {
+	if len(t.inputs.causes.restartKeys) > 0 || t.Restores {
 		return false, nil
 	}
-	if hasFile, err := t.hasFileToReview(); hasFile || err != nil {
+	if areAsApplied, err := t.inputs.areAsApplied(t.left, t.From, len(t.args.files) == 0); !areAsApplied || err != nil {
 		return false, err
 	}
-	inputs, err := t.inputsOf(t.left)
-	if err != nil || !maps.Equal(inputs, t.left.Inputs) {
+	versions, err := t.inputs.versionsOf(t.left)
+	if err != nil || !maps.Equal(versions, t.left.Inputs) {
 		return false, err
 	}
-	isInput, err := t.inputFilter(t.left)
-	return err == nil && !slices.ContainsFunc(t.causes.paths, isInput), err
+	isInput, err := t.inputs.filter(t.left)
+	return err == nil && !slices.ContainsFunc(t.inputs.causes.paths, isInput), err
 }
 
 // leaveToRun handles a failure of docker or compose during planning. If an earlier change in the run may fix it, like
@@ -212,6 +277,9 @@ func (t *turn) leaveToRun(cause error) error {
 		}
 	case errors.As(cause, new(*refusedError)):
 		unknown.From, unknown.Err = mayWriteAnywhere, &port.AttrError{Attr: t.sourceAttr(), Summary: "Project is not valid", Err: cause}
+	case errors.As(cause, new(*unsetError)) && t.Record == nil && pending.MayBeQueued(t.w): // a snapshot may bring .env
+		unknown.From = mayWriteAnywhere
+		clear(t.Actions)
 	default:
 		return cause
 	}

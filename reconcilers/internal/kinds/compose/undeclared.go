@@ -1,10 +1,8 @@
 package compose
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path"
 	"slices"
 
@@ -14,22 +12,25 @@ import (
 	"golem/scrolls"
 )
 
+// The files that compose loads are a project's inputs, whoever wrote them. The journal has a hash of each, so that an edit
+// shows in the next plan.
+//
 // Compose runs as root, so whoever can write a file that it loads can mount any file of the host. A person must
 // therefore review each new version of such a file, unless the scroll declares it or its writers may use docker anyway
 // (ADR 0147).
 
 // hashUndeclared returns a hash of each loaded file that exists, and that neither the project nor another glyph declares.
-func (t *turn) hashUndeclared(files loadedFiles, isProjects func(string) bool) (map[string]string, error) {
+func (in *inputs) hashUndeclared(files loadedFiles, isProjects func(string) bool) (map[string]string, error) {
 	hashes := map[string]string{}
 	for _, p := range files.all() {
-		if isProjects(p) || t.isDeclaredWhole(p) {
+		if isProjects(p) || in.isDeclaredWhole(p) {
 			continue
 		}
-		n, err := t.futureNode(p)
+		n, err := in.futureNode(p)
 		if err != nil {
 			return nil, err
 		}
-		text, err := t.futureText(p)
+		text, err := in.futureText(p)
 		if err != nil {
 			return nil, err
 		}
@@ -41,21 +42,15 @@ func (t *turn) hashUndeclared(files loadedFiles, isProjects func(string) bool) (
 }
 
 // isDeclaredWhole reports whether a file or link glyph declares the path's content, and so repairs a change by hand.
-func (t *turn) isDeclaredWhole(p string) bool {
-	return slices.ContainsFunc(t.w.Claims(p), func(key scrolls.Key) bool {
-		g := t.w.InForce(key)
+func (in *inputs) isDeclaredWhole(p string) bool {
+	return slices.ContainsFunc(in.world.Claims(p), func(key scrolls.Key) bool {
+		g := in.world.InForce(key)
 		if g == nil || g.Attrs["overwrite"] == false {
 			return false
 		}
 		hasContent := g.Attrs["content"] != nil || g.Attrs["content_base64"] != nil || g.Attrs["source"] != nil
 		return g.Kind == "link" || (g.Kind == "file" && hasContent)
 	})
-}
-
-// isInReleasedTree reports whether a path is inside a checkout or an archive that this run changes. The plan cannot
-// know such a file's next version.
-func (t *turn) isInReleasedTree(p string) bool {
-	return slices.ContainsFunc(cmp.Or(t.approved, t).causes.paths, func(tree string) bool { return host.Beneath(p, tree) })
 }
 
 // A foreignFile is an undeclared file of a project that is new or changed, and that an untrusted user can write.
@@ -66,54 +61,82 @@ type foreignFile struct {
 	needsReview bool
 }
 
+// hashPresent is hashUndeclared for a project as the last apply left it. It also hashes an override file that is new.
+func (in *inputs) hashPresent(left project, findsOverrides bool) (hashes map[string]string, composeFiles []string, _ error) {
+	call := left.invocation
+	if findsOverrides {
+		call = call.withOverrides()
+	}
+	files, err := in.presentFiles(call)
+	if err != nil {
+		return nil, nil, err
+	}
+	hashes, err = in.hashUndeclared(files, left.manages)
+	return hashes, call.ComposeFiles, err
+}
+
+// areAsApplied reports whether the undeclared files of an otherwise unchanged project need neither an apply nor a review.
+func (in *inputs) areAsApplied(left, running project, findsOverrides bool) (bool, error) {
+	hashes, composeFiles, err := in.hashPresent(left, findsOverrides)
+	if err != nil {
+		return false, err
+	}
+	if edited := slices.DeleteFunc(left.editedInputs(hashes), left.manages); len(edited) > 0 {
+		return false, nil
+	}
+	foreign, err := in.findForeign(hashes, composeFiles, left, running, findsOverrides)
+	return !slices.ContainsFunc(foreign, func(f foreignFile) bool { return f.needsReview }), err
+}
+
+// editedInputs lists the undeclared files that have other hashes than p recorded. It returns none for the record of an older
+// golem, under which an edit had no effect: an upgrade of golem must not release such an edit.
+func (p project) editedInputs(hashes map[string]string) []string {
+	if p.Copies == nil {
+		return nil
+	}
+	return changedKeys(p.Undeclared, hashes)
+}
+
 // findForeign returns the foreign files among the undeclared ones. composeFiles are those that golem names to compose.
-func (t *turn) findForeign(hashes map[string]string, composeFiles []string) (all []foreignFile, _ error) {
-	inUse := t.realPaths(slices.Concat(t.From.ComposeFiles, t.left.ComposeFiles))
+func (in *inputs) findForeign(hashes map[string]string, composeFiles []string, left, running project, findsOverrides bool) (all []foreignFile, _ error) {
+	inUse := in.realPaths(slices.Concat(running.ComposeFiles, left.ComposeFiles))
 	for _, p := range slices.Sorted(maps.Keys(hashes)) {
-		isNewComposeFile := slices.Contains(t.realPaths(composeFiles), p) && !slices.Contains(inUse, p)
-		isNewOverride := isNewComposeFile && len(t.args.files) == 0
-		if t.left.Undeclared[p] == hashes[p] || (t.isInReleasedTree(p) && !isNewOverride) {
+		isNewComposeFile := slices.Contains(in.realPaths(composeFiles), p) && !slices.Contains(inUse, p)
+		isNewOverride := isNewComposeFile && findsOverrides
+		if left.Undeclared[p] == hashes[p] || (in.isInReleasedTree(p) && !isNewOverride) {
 			continue
 		}
-		writer, err := t.writers.writerOf(p)
+		writer, err := in.writers.writerOf(p)
 		if err != nil {
 			return nil, err
 		}
 		if writer != "" {
-			all = append(all, foreignFile{p, hashes[p], writer, t.left.Undeclared != nil || isNewComposeFile})
+			all = append(all, foreignFile{p, hashes[p], writer, left.Undeclared != nil || isNewComposeFile})
 		}
 	}
 	return all, nil
 }
 
-// hasFileToReview reports whether a project that is otherwise unchanged has a foreign file that needs a review.
-func (t *turn) hasFileToReview() (bool, error) {
-	in := t.left.invocation
-	if len(t.args.files) == 0 && len(in.ComposeFiles) > 0 {
-		in.ComposeFiles = slices.Concat(in.ComposeFiles, overrideNames(in.ComposeFiles[0]))
-	}
-	files, err := t.presentFiles(in)
-	if err != nil {
-		return false, err
-	}
-	hashes, err := t.hashUndeclared(files, func(p string) bool {
-		return slices.ContainsFunc(t.left.Files, func(f managedFile) bool { return string(f.Path) == p })
-	})
-	if err != nil {
-		return false, err
-	}
-	foreign, err := t.findForeign(hashes, in.ComposeFiles)
-	return slices.ContainsFunc(foreign, func(f foreignFile) bool { return f.needsReview }), err
+// isInReleasedTree reports whether a path is inside a checkout or an archive that this run changes. The plan cannot
+// know such a file's next version.
+func (in *inputs) isInReleasedTree(p string) bool {
+	return slices.ContainsFunc(in.plannedPaths, func(tree string) bool { return host.Beneath(p, tree) })
 }
 
-// reviewUndeclared warns of the layout's foreign files, and keeps an unattended run from applying them. During an
-// apply, it fails for a foreign file that the approved plan did not name.
+// reviewUndeclared records the layout's undeclared files. It warns of the foreign ones, and keeps an unattended run from
+// applying them. During an apply, it fails for a foreign file that the approved plan did not name.
 func (t *turn) reviewUndeclared(l layout) (err error) {
-	t.To.Undeclared = l.undeclared
-	if t.foreign, err = t.findForeign(l.undeclared, l.ComposeFiles); err != nil {
+	in := t.inputs
+	t.To.Undeclared, t.To.Copies = l.undeclared, l.copies
+	in.edited = slices.DeleteFunc(t.left.editedInputs(l.undeclared), func(p string) bool {
+		_, isWritten := t.future[p]
+		isNoLongerLoaded := l.undeclared[p] == "" && l.copies[p].Type == ""
+		return isWritten || isNoLongerLoaded
+	})
+	if in.foreign, err = in.findForeign(l.undeclared, l.ComposeFiles, t.left, t.From, len(t.args.files) == 0); err != nil {
 		return err
 	}
-	for _, f := range t.foreign {
+	for _, f := range in.foreign {
 		name, status := host.Quoted(f.path), "is not declared"
 		if f.needsReview {
 			status = "is new"
@@ -127,25 +150,10 @@ func (t *turn) reviewUndeclared(l layout) (err error) {
 		if !f.needsReview || t.w.RollsBack { // nothing holds back an undo
 			continue
 		}
-		if t.approved != nil && !slices.Contains(t.approved.foreign, f) {
+		if t.approved != nil && !slices.Contains(t.approved.inputs.foreign, f) {
 			return fmt.Errorf("load %s, which the plan did not name: %w", name, swap.ErrMoved)
 		}
 		t.NeedsReview = port.JoinReasons(t.NeedsReview, fact)
 	}
 	return nil
-}
-
-// privateNode returns a file that only root can read. If it has no secret, an owner who may use docker keeps it, and
-// with it the use of compose's own commands.
-func (t *turn) privateNode(p, text string, hasSecret bool) (host.Node, error) {
-	n := textNode(text, privateMode)
-	now, err := t.look(p)
-	if err != nil || now.Type != host.File || now.UID == os.Geteuid() {
-		return n, err
-	}
-	mayUse, err := t.writers.mayUseDocker(now.UID)
-	if hasSecret || !mayUse {
-		n.UID, n.GID = os.Geteuid(), os.Getegid()
-	}
-	return n, err
 }

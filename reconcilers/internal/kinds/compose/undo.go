@@ -123,11 +123,15 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	}
 	o.addFollowers()
 	o.pinEarlierImages()
-	undefined, err := o.chooseEarlierConfig(ctx)
+	undefined, err := o.chooseConfig(ctx)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(o.takeDown(ctx), o.bringUp(ctx), o.tolerate(o.awaitStable(ctx)), c.restoreImages(ctx, done)); err != nil {
+	err = errors.Join(o.takeDown(ctx), o.bringUp(ctx), o.tolerate(o.awaitStable(ctx)))
+	if redo := preparedRedos(w)[s.ID]; err == nil && redo.isNeededAfter(o.failures) {
+		return redo.run(ctx, store, o.failures[0])
+	}
+	if err := errors.Join(err, c.restoreImages(ctx, done)); err != nil {
 		return err
 	}
 	return o.reportLeftovers(s, undefined)

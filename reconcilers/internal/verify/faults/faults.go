@@ -1,27 +1,11 @@
-// Package faults detects containers in a crash loop, and formats failed health checks for `container` and `compose`
+// Package faults decides whether a container is up, and formats failed health checks for `container` and `compose`
 // glyphs.
 package faults
 
 import (
 	"errors"
 	"strings"
-	"time"
 )
-
-// Restarting is the Problem of a container in a crash loop.
-const Restarting = "keeps restarting"
-
-// KeepsRestarting reports whether a container is in a crash loop, given RestartCount and StartedAt from `inspect`.
-// Docker and Podman never lower the count by themselves, so the last start must also be recent.
-func KeepsRestarting(restarts int, startedAt string, now time.Time) bool {
-	const fewRestarts = 3
-	provenAfter := time.Minute
-	if restarts > fewRestarts {
-		provenAfter = 5 * time.Minute
-	}
-	started, err := time.Parse(time.RFC3339Nano, startedAt)
-	return err == nil && restarts > 0 && now.Sub(started).Abs() < provenAfter
-}
 
 // A Fault describes a container or service that does not work.
 type Fault struct {

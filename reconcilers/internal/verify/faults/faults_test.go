@@ -1,33 +1,56 @@
 package faults
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"golem/reconcilers/host"
 )
 
-func TestOnlyARecentRestartIsACrashLoop(t *testing.T) {
+func TestTheFirstLineOfAJoinedErrorNamesEveryFailedContainer(t *testing.T) {
+	err := Join(Fault{Name: "db", Problem: "stopped"}, Fault{Name: "web", Problem: string(Restarting), Lines: []string{"one", "two"}})
+	if want := "db: stopped; web: keeps restarting (last line: two)\n  web | one\n  web | two"; err.Error() != want {
+		t.Errorf("got %q, want %q", err, want)
+	}
+}
+
+func TestARestartedContainerIsUpOnceItIsHealthyOrHasStayedUp(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
 	for _, c := range []struct {
-		restarts int
-		age      time.Duration
-		want     bool
+		status, health string
+		restarts       int
+		age            time.Duration
+		want           State
 	}{
-		{0, time.Second, false},
-		{1, 8 * time.Second, true},
-		{1, 2 * time.Minute, false},
-		{9, 2 * time.Minute, true},
-		{9, time.Hour, false},
-		{1, -time.Hour, false}, // the clock was set back
+		{"running", "", 0, time.Second, Up},
+		{"running", "", 1, 29 * time.Second, Unproven},
+		{"running", "", 9, 31 * time.Second, Up},
+		{"running", "", 1, -time.Hour, Up}, // the clock was set back
+		{"running", "healthy", 2, time.Second, Up},
+		{"running", "starting", 2, time.Second, Unproven},
+		{"running", "starting", 2, time.Minute, Starting},
+		{"running", "unhealthy", 0, time.Hour, Unhealthy},
+		{"restarting", "unhealthy", 3, time.Hour, Restarting},
+		{"paused", "", 0, time.Hour, Paused},
+		{"exited", "healthy", 0, time.Hour, Stopped},
 	} {
-		if got := KeepsRestarting(c.restarts, now.Add(-c.age).Format(time.RFC3339Nano), now); got != c.want {
-			t.Errorf("%d restarts, the last %s ago: got %v", c.restarts, c.age, got)
+		observed := Container{Status: c.status, Health: c.health, Restarts: c.restarts, StartedAt: now.Add(-c.age).Format(time.RFC3339Nano)}
+		if got := Judge(observed, now); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }
 
-func TestTheFirstLineOfAJoinedErrorNamesEveryFailedContainer(t *testing.T) {
-	err := Join(Fault{Name: "db", Problem: "stopped"}, Fault{Name: "web", Problem: Restarting, Lines: []string{"one", "two"}})
-	if want := "db: stopped; web: keeps restarting (last line: two)\n  web | one\n  web | two"; err.Error() != want {
-		t.Errorf("got %q, want %q", err, want)
+func TestOnlyARisingCountOfRestartsIsACrashLoop(t *testing.T) {
+	h := &host.Host{Sleep: func(context.Context, time.Duration) error { return nil }}
+	first := Container{Status: "running", Restarts: 1, StartedAt: time.Now().Add(ProvenAfter / 2).Format(time.RFC3339Nano)}
+	for want, later := range map[State]Container{
+		Restarting: {Status: "running", Restarts: 2, StartedAt: first.StartedAt},
+		Up:         {Status: "running", Restarts: 1, Health: "healthy"},
+	} {
+		if got, err := Watch(t.Context(), h, first, func() (Container, error) { return later, nil }); got != want || err != nil {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
 	}
 }

@@ -1,0 +1,84 @@
+package faults
+
+import (
+	"context"
+	"time"
+
+	"golem/reconcilers/host"
+)
+
+// ProvenAfter is how long a container without a health check must run after a restart, to count as up.
+const ProvenAfter = 30 * time.Second
+
+// A Container has the fields of `inspect` that show whether a container works.
+type Container struct {
+	Status    string // like "running", "restarting" or "exited"
+	Health    string // "" without a health check
+	StartedAt string
+	// Restarts counts the automatic restarts. Docker and Podman reset the count only at a start by hand.
+	Restarts int
+}
+
+// A State is the verdict on a container. The text of a faulty State describes the fault.
+type State string
+
+// The results of Judge.
+const (
+	Up State = "up"
+	// Starting means that the health check has no result yet.
+	Starting State = "starting"
+	// Unproven means that the container has just restarted. Only time can tell whether it stays up.
+	Unproven   State = "just restarted"
+	Restarting State = "keeps restarting"
+	Unhealthy  State = "unhealthy"
+	Paused     State = "paused"
+	Stopped    State = "stopped"
+)
+
+// Judge is the one rule for whether a container is up, in runs and in `golem status` (ADR 0152).
+func Judge(c Container, now time.Time) State {
+	switch {
+	case c.Status == "restarting":
+		return Restarting
+	case c.Status == "paused":
+		return Paused
+	case c.Status != "running":
+		return Stopped
+	case c.Health == "unhealthy":
+		return Unhealthy
+	case c.Health == "healthy":
+		return Up
+	case c.Restarts > 0 && now.Sub(c.Started()).Abs() < ProvenAfter:
+		return Unproven
+	case c.Health == "starting":
+		return Starting
+	}
+	return Up
+}
+
+// Started returns the time of the container's last start, or the zero time.
+func (c Container) Started() time.Time {
+	started, _ := time.Parse(time.RFC3339Nano, c.StartedAt)
+	return started
+}
+
+// Watch judges a container for `golem status`. It watches an Unproven container until that restarts again or has stayed up,
+// which takes at most ProvenAfter. inspect returns the container's present state.
+func Watch(ctx context.Context, h *host.Host, first Container, inspect func() (Container, error)) (State, error) {
+	const interval = time.Second
+	verdict := Judge(first, time.Now())
+	for waited := time.Duration(0); verdict == Unproven && waited <= ProvenAfter; waited += interval {
+		if err := h.Wait(ctx, interval); err != nil {
+			return verdict, err
+		}
+		now, err := inspect()
+		if err != nil {
+			return verdict, err
+		}
+		if now.Restarts > first.Restarts {
+			return Restarting, nil
+		}
+		verdict = Judge(now, time.Now())
+	}
+	return verdict, nil
+}
