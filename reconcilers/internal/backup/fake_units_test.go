@@ -50,6 +50,8 @@ func (u *fakeUnits) start(ctx context.Context, stopped []string, _ ...string) er
 	return u.set(ctx, stopped, true)
 }
 
+func (u *fakeUnits) imagesOf(context.Context, string) (projectImages, error) { return nil, nil }
+
 func (u *fakeUnits) mainPID(context.Context, string) (string, error) { return "0", nil }
 
 func (u *fakeUnits) forgetFailure(context.Context, string) error { return nil }

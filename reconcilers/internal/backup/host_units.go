@@ -198,6 +198,10 @@ func (u hostUnits) unitRanSince(ctx context.Context, name string, since time.Tim
 	return []string{unit["Id"]}, nil
 }
 
+func (u hostUnits) imagesOf(ctx context.Context, project string) (projectImages, error) {
+	return compose.ImagesOf(ctx, u.projects(), project)
+}
+
 func (u hostUnits) mainPID(ctx context.Context, unit string) (string, error) {
 	properties, err := systemd.Properties(ctx, u.world.Host, unit, "MainPID")
 	return properties["MainPID"], err

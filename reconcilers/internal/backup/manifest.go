@@ -33,6 +33,8 @@ type manifest struct {
 	HasDatabaseFiles bool `json:"has_database_files,omitempty"`
 	// Migrations has the last migration of each application before the backup, by the application's directory.
 	Migrations map[string]string `json:"migrations,omitempty"`
+	// Images has the images of the item's compose project.
+	Images projectImages `json:"images,omitempty"`
 	// IsUndeclared is true if no step of a scroll restores the item; see pending.Undeclared.
 	IsUndeclared bool `json:"undeclared,omitempty"`
 	// Faults say why the copy is not good.

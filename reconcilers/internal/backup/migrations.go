@@ -153,7 +153,8 @@ func (a application) listTime() time.Time {
 	return list.ModTime().UTC()
 }
 
-// A HeldMigration is an application's migration that a restore by hand has made due, and that has not run since.
+// A HeldMigration is an application's migration that a restore by hand has made due, and that has not run since. For a compose
+// project, it is the start of the services.
 type HeldMigration struct {
 	Application string
 	Key         scrolls.Key // of the command that migrates
@@ -163,6 +164,9 @@ type HeldMigration struct {
 
 // IsOfRelease reports whether a glyph is a part of the application's release: its code, settings, environment or files.
 func (m HeldMigration) IsOfRelease(key scrolls.Key) bool {
+	if m.dir == "" { // a compose project
+		return key == m.Key
+	}
 	return slices.ContainsFunc(key.Parts(), func(file string) bool {
 		return changeset.Within(file, "/srv/"+m.Application, m.dir+"/settings", m.dir+"/env", m.dir+"/build-env", m.dir+"/files")
 	})
@@ -173,7 +177,7 @@ func HeldMigrations(h *host.Host) []HeldMigration {
 	if !h.Booted {
 		return nil
 	}
-	return heldIn(port.ReadSmall(h, pending.StateDir+"/"+heldFile))
+	return append(heldIn(port.ReadSmall(h, pending.StateDir+"/"+heldFile)), heldProjects(h)...)
 }
 
 func heldIn(record string) (held []HeldMigration) {

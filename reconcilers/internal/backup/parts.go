@@ -47,6 +47,7 @@ func (p *parts) backup(acceptsEmpty bool) *backup {
 		users: p.users(), dumper: &dumper{host: p.host, dirs: p.dirs, out: p.out, log: p.dumpLog},
 		uploader: &uploader{
 			host: p.host, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, scanner: scanner, acceptsEmpty: acceptsEmpty,
+			units: p.units,
 		},
 	}
 	b.passes = &twoPasses{

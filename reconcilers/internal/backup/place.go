@@ -25,6 +25,8 @@ type placer struct {
 	users   fileUsers
 	stopper *stopper // records in the job's folder
 
+	leavesContainersStopped bool // see holdIfUpdated
+
 	// stopAndMove sets these two.
 	excluded exclusions
 	kept     restic.Patterns // the present files that no restore replaces
@@ -37,6 +39,11 @@ func (p *placer) place(ctx context.Context, finish func() error) error {
 		p.out.beginf("Moving the files of %s into place", j.name)
 		if err := p.stopAndMove(ctx); err != nil {
 			return failf("%s is not restored yet: %s. Run golem apply to go on. To give up, run: golem-restic skip %[1]s", j.name, causeOf(err))
+		}
+	}
+	if p.leavesContainersStopped {
+		if err := p.holdProject(); err != nil {
+			return err
 		}
 	}
 	// The scratch directories go before the job is finished: after a kill, only a pending job runs again.

@@ -143,6 +143,10 @@ func (p *replacer) replaceOne(ctx context.Context, r *restore) error {
 		p.out.sayf("The next golem apply restores %s from %s.", j.name, j.text("description"))
 		return p.jobs.makePending(j)
 	}
+	news, err := r.placer.holdIfUpdated(ctx)
+	if err != nil {
+		return err
+	}
 	if err := r.loader.load(ctx); err != nil {
 		return err
 	}
@@ -155,6 +159,9 @@ func (p *replacer) replaceOne(ctx context.Context, r *restore) error {
 	p.out.sayf("%s is restored from %s.", j.name, j.text("description"))
 	if notice := j.text("notice"); notice != "" {
 		p.out.sayf("Note: %s", notice)
+	}
+	for line := range strings.SplitSeq(news, "\n") {
+		p.say(line)
 	}
 	return nil
 }

@@ -17,18 +17,19 @@ import (
 
 // The files in pending.StateDir.
 const (
-	seriesFile      = "series"      // the series that this host's data belongs to; a new host has none
-	keyFile         = "key"         // the key for secrets that the data was written with
-	fingerprintFile = "fingerprint" // a hash that the scroll derives from that key
-	inputsFile      = "inputs"      // the inputs of the last join that succeeded
-	choiceFile      = "choice"      // the last value of the input restore
-	restoredFile    = "restored"    // the snapshot that filled this host
-	seenFile        = "seen"        // series.Writer.Seen
-	writerFile      = "writer"      // MACHINE EPOCH FOLLOWED-SERIES, if the host may write
-	marksFile       = "marks"       // series.Writer.Marks
-	readOnlyFile    = "read-only"   // while it exists, other modules start no workers and order no certificate
-	heldFile        = "held"        // the applications whose migration a restore by hand has made due
-	leftOutFile     = "left-out"    // the losses that a person must see, like the parts of a snapshot that were not restored
+	seriesFile       = "series"        // the series that this host's data belongs to; a new host has none
+	keyFile          = "key"           // the key for secrets that the data was written with
+	fingerprintFile  = "fingerprint"   // a hash that the scroll derives from that key
+	inputsFile       = "inputs"        // the inputs of the last join that succeeded
+	choiceFile       = "choice"        // the last value of the input restore
+	restoredFile     = "restored"      // the snapshot that filled this host
+	seenFile         = "seen"          // series.Writer.Seen
+	writerFile       = "writer"        // MACHINE EPOCH FOLLOWED-SERIES, if the host may write
+	marksFile        = "marks"         // series.Writer.Marks
+	readOnlyFile     = "read-only"     // while it exists, other modules start no workers and order no certificate
+	heldFile         = "held"          // the applications whose migration a restore by hand has made due
+	heldProjectsFile = "held-projects" // the compose projects that a restore by hand has left stopped, each with the time
+	leftOutFile      = "left-out"      // the losses that a person must see, like the parts of a snapshot that were not restored
 
 	runningFile   = "running"   // a backup has begun, and has not ended
 	succeededFile = "succeeded" // has the time of the last whole snapshot, and a hash of its repository's address

@@ -23,6 +23,8 @@ type unitManager interface {
 	start(ctx context.Context, stopped []string, options ...string) error
 	// ranSince takes names and results of runningOf, and returns the units and containers that have run since a time.
 	ranSince(ctx context.Context, names []string, since time.Time) ([]string, error)
+	// imagesOf returns the images of a compose project.
+	imagesOf(ctx context.Context, project string) (projectImages, error)
 	mainPID(ctx context.Context, unit string) (string, error)
 	// forgetFailure resets a unit, if it has failed.
 	forgetFailure(ctx context.Context, unit string) error

@@ -17,6 +17,7 @@ import (
 
 // An uploader saves a draft's dumps, manifests and files as a snapshot.
 type uploader struct {
+	units        unitManager
 	host         *host.Host
 	dirs         *dirs
 	out          *output
@@ -48,6 +49,7 @@ func (u *uploader) runRestic(ctx context.Context, d *draft) error {
 		return err
 	}
 	for _, c := range d.copies {
+		u.recordImages(ctx, c)
 		if err := c.write(u.dirs.manifestOf(c.name)); err != nil {
 			return err
 		}
