@@ -162,22 +162,31 @@ func (m *memoryServer) revoke(_ context.Context, user address, database string, 
 	return m.change(func() { delete(m.Tables.user(user).Privileges, groupOf(database, revoked[0])) })
 }
 
+func (m *memoryServer) setMember(_ context.Context, user address, role string, isMember bool) error {
+	return m.change(func() {
+		roles := m.Tables.user(user).Privileges
+		if delete(roles, role); isMember {
+			roles[role] = []string{plainMember}
+		}
+	})
+}
+
 // drawServer gives the bench a server with a database and a user from before.
 func drawServer(b *suite.Bench) *memoryServer {
 	m := &memoryServer{h: b.World.Host, Inside: map[string]*contents{
 		"old": {Tables: rapid.IntRange(0, 1).Draw(b.T, "tables"), Extensions: rapid.SampledFrom([][]string{nil, {"citext"}}).Draw(b.T, "extensions")},
 	}}
 	m.Tables = catalog{Port: 5432, Admin: "postgres", Available: []string{"citext", "hstore"}, Databases: []*databaseEntry{{Name: "old", Owner: "postgres", Limit: -1}}}
-	m.Tables.Users = []*userEntry{{Name: "postgres"}, {
+	m.Tables.Users = []*userEntry{{Name: "postgres"}, {Name: "staff"}, {Name: "pg_monitor"}, {
 		Name: "old", Login: rapid.Bool().Draw(b.T, "login"),
 		credentials: credentials{Methods: rapid.SampledFrom([][]method{nil, {{Hash: "md5old"}}}).Draw(b.T, "methods")},
-		Privileges:  maps.Clone(rapid.SampledFrom([]map[string][]string{{}, {"golem_read_old": {"other"}}, {"staff": {"member"}}}).Draw(b.T, "roles")),
+		Privileges:  maps.Clone(rapid.SampledFrom([]map[string][]string{{}, {"golem_read_old": {"other"}}, {"staff": {"member"}}, {"staff": {"other"}}}).Draw(b.T, "roles")),
 	}}
 	engines[postgresql] = m
 	b.T.Cleanup(func() { engines[postgresql] = postgresEngine{} })
 	suite.Programs(b.World.Host, nil)
 	b.World.Host.Exec = func(context.Context, host.Command) (host.Output, error) { // the suite's "lose" alone runs a program
-		m.Tables.Databases, m.Tables.Users = nil, m.Tables.Users[:1]
+		m.Tables.Databases, m.Tables.Users = nil, m.Tables.Users[:3]
 		clear(m.Inside)
 		return host.Output{}, nil
 	}
@@ -213,7 +222,10 @@ var (
 		Reconciler: UserReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"database_user": func(t *rapid.T) scrolls.Attrs {
-				return some(t, scrolls.Attrs{"password": "pw", "grants": map[string]any{"old": rapid.SampledFrom(levels).Draw(t, "level")}})
+				return some(t, scrolls.Attrs{
+					"password": "pw", "grants": map[string]any{"old": rapid.SampledFrom(levels).Draw(t, "level")},
+					"member_of": rapid.SampledFrom([][]any{{"staff"}, {"pg_monitor"}, {"staff", "pg_monitor"}}).Draw(t, "member_of"),
+				})
 			},
 		},
 	}

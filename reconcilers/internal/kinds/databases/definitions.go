@@ -44,11 +44,15 @@ func (h hold) needs(engine, database string) bool {
 func (u User) closed(holds []hold) User {
 	to := u
 	to.revokeGiven()
+	to.setTLS(false)
 	for database, given := range u.Given {
 		if slices.ContainsFunc(holds, func(h hold) bool { return h.needs(u.At.Engine, database) }) {
 			put(to.Given, database, among(given, u.Grants[database]))
 			put(to.Grants, database, u.Grants[database])
 		}
+	}
+	if slices.ContainsFunc(holds, func(h hold) bool { return h.Runs != "" }) { // its views and routines may need the roles' rights
+		to.Roles = u.Roles
 	}
 	to.Login, to.Closed, to.Row, to.userBookkeeping, to.holds = false, true, "", userBookkeeping{Given: to.Given}, holds
 	return to

@@ -109,9 +109,10 @@ func isRestoredUser(w *port.World, v userView) (bool, error) {
 	return false, nil
 }
 
-// claimRestored counts a restored user's declared password and grants as golem's, so that a later scroll can take them away.
+// claimRestored counts a restored user's declared password, grants and roles as golem's, so that a later scroll can take them away.
 func (u *User) claimRestored(args userArguments) {
-	u.Given, u.Opened = maps.Clone(u.Grants), false
+	u.Given, u.Joined, u.Opened = maps.Clone(u.Grants), u.Roles, false
+	u.AddedTLS = u.TLS && args.requireTLS
 	if args.hasPassword {
 		u.Old = &credentials{Methods: engines[u.At.Engine].withoutPassword()}
 	}

@@ -96,7 +96,7 @@ var UserKind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: userKind, Version: 1, LabelAttr: "name", Divided: true,
 		Doc: "A user that can log in to the host's PostgreSQL or MariaDB server. Put it after the server's package. When you remove " +
-			"the glyph from the scroll, golem revokes only the grants that it gave. A user that existed before golem gets its " +
+			"the glyph from the scroll, golem revokes only the grants and memberships that it gave. A user that existed before golem gets its " +
 			"original password again. golem drops a user that it created. If that user owns something, or has rights from somebody " +
 			"else, it stays, and cannot log in until you declare it again.",
 		Attrs: []scrolls.Attr{
@@ -110,6 +110,14 @@ var UserKind = port.Kind{
 			{Name: "host", Type: cty.String, Default: "`localhost`", Doc: "MariaDB only: where the user connects from, like `10.0.0.%`."},
 			portAttr,
 			{Name: "grants", Type: cty.Map(cty.String), Doc: "`read`, `write` or `all`, by database. A grant also covers tables that are created later."},
+			{
+				Name: "member_of", Type: cty.List(cty.String),
+				Doc: "Roles that the user is a member of, like `pg_monitor`. Its other memberships stay.",
+			},
+			{
+				Name: "require_tls", Type: cty.Bool, Default: "`false`",
+				Doc: "MariaDB only: whether the user must connect with TLS. This has no effect while the server offers no TLS.",
+			},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return userAt(a).identity() },
 		Check:     checkUser,
@@ -122,10 +130,12 @@ type userArguments struct {
 	password    string
 	hasPassword bool              // true if the argument is set, even to ""
 	grants      map[string]string // "read", "write" or "all", by database; never nil
+	memberOf    []string          // sorted, and without duplicates
+	requireTLS  bool
 }
 
 func userArgumentsOf(a scrolls.Attrs) userArguments {
-	args := userArguments{grants: map[string]string{}}
+	args := userArguments{grants: map[string]string{}, memberOf: union(port.Strings(a, "member_of")), requireTLS: a["require_tls"] == true}
 	args.password, args.hasPassword = a["password"].(string)
 	for database, level := range port.Object(a, "grants") {
 		args.grants[database], _ = level.(string)
@@ -223,7 +233,26 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 			p.Addf("grants", "Unknown grant", "%q, for the database %q, is none of \"read\", \"write\" and \"all\".", grants[database], database)
 		}
 	}
+	if args.requireTLS && engine == postgresql {
+		p.Addf("require_tls", "Argument without effect", "Only a MariaDB user has this setting. For PostgreSQL, write hostssl in pg_hba.conf.")
+	}
+	checkRoles(&p, engine, name, args.memberOf)
 	return p
+}
+
+// checkRoles validates the argument member_of of a user.
+func checkRoles(p *problem.List, engine, user string, roles []string) {
+	for _, role := range roles {
+		checkName(p, "member_of", engine, role, maxMariaDBUser)
+		switch {
+		case strings.EqualFold(role, mariaPublic):
+			p.Addf("member_of", "Not a role", "Every user has the rights of %q. Remove it.", role)
+		case engine == postgresql && role == user:
+			p.Addf("member_of", "Not a role", "%q cannot be a member of itself. Remove it.", role)
+		case engine == postgresql && isGroup(role):
+			p.Addf("member_of", "Role is golem's own", "golem manages the members of %q. Write grants instead.", role)
+		}
+	}
 }
 
 // canonical drops arguments with default values, so that spelling out a default does not count as a change.
@@ -235,7 +264,9 @@ func canonical(a scrolls.Attrs) scrolls.Attrs {
 			return value == postgresql
 		case "host":
 			return value == defaultHost
-		case "purge":
+		case "member_of":
+			return len(userArgumentsOf(a).memberOf) == 0
+		case "purge", "require_tls":
 			return value == false
 		case "extensions":
 			return len(databaseArgumentsOf(a).extensions) == 0

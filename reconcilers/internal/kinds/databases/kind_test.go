@@ -31,6 +31,11 @@ func TestInvalidArgumentsAreRejectedWithoutAHost(t *testing.T) {
 		{&UserKind, scrolls.Attrs{"engine": mariadb, "host": "a b"}, "Not a host"},
 		{&UserKind, scrolls.Attrs{"password": ""}, "Not a password"},
 		{&UserKind, scrolls.Attrs{"grants": map[string]any{"shop": "ALL"}}, "Unknown grant"},
+		{&UserKind, scrolls.Attrs{"member_of": []any{""}}, "Not a name"},
+		{&UserKind, scrolls.Attrs{"member_of": []any{"shop"}}, "Not a role"},
+		{&UserKind, scrolls.Attrs{"member_of": []any{"public"}}, "Not a role"},
+		{&UserKind, scrolls.Attrs{"member_of": []any{"golem_read_shop"}}, "Role is golem's own"},
+		{&UserKind, scrolls.Attrs{"require_tls": true}, "Argument without effect"},
 	} {
 		a := scrolls.Attrs{"name": "shop"}
 		maps.Copy(a, c.attrs)

@@ -277,7 +277,7 @@ func (c *catalog) add(row mariaRow) error {
 			u.roles = append(u.roles, row.Member.Role)
 		}
 	case row.Hold != nil:
-		h := hold{row.Hold.How, row.Hold.Database, row.Hold.Runs}
+		h := hold{How: row.Hold.How, Database: row.Hold.Database, Runs: row.Hold.Runs}
 		if u := c.user(address{Name: row.Hold.User, Host: row.Hold.Host}); u != nil && !slices.Contains(u.Holds, h) {
 			u.Holds = append(u.Holds, h)
 		}

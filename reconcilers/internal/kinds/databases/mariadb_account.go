@@ -69,6 +69,7 @@ type accountRow struct {
 	Locked  bool                `json:"account_locked"`
 	Access  json.Number         `json:"access"`
 	Changed json.Number         `json:"password_last_changed"` // 0 after PASSWORD EXPIRE
+	TLS     json.Number         `json:"ssl_type"`
 	Golem   string              `json:"golem_comment"`
 	Kept    map[string][]string `json:"golem_kept"`
 }
@@ -89,6 +90,9 @@ func readAccount(row string) (*userEntry, error) {
 	u := &userEntry{
 		credentials: credentials{Row: row}, Login: !account.Locked, Expired: account.Changed == "0", Comment: account.Golem,
 		Privileges: map[string][]string{}, kept: account.Kept,
+	}
+	if account.TLS != noTLS {
+		u.tls = string(account.TLS)
 	}
 	if len(account.Or) == 0 {
 		account.Or = []accountRow{{}}
@@ -119,6 +123,7 @@ func otherFields(row string) map[string]json.RawMessage {
 		return nil
 	}
 	maps.DeleteFunc(fields, func(name string, _ json.RawMessage) bool { return slices.Contains(loginFields, name) })
+	dropPlainTLS(fields)
 	return fields
 }
 
@@ -143,6 +148,12 @@ func (c *mariaClient) putUser(ctx context.Context, now *userEntry, to User) erro
 		now, statements = &userEntry{Login: true}, append(statements, "CREATE USER "+account+identified)
 	} else if !slices.Equal(now.Methods, to.Methods) {
 		statements = append(statements, "ALTER USER "+account+identified)
+	}
+	if hasTLS := now.tls != ""; to.TLS && !hasTLS {
+		statements = append(statements, "ALTER USER "+account+" REQUIRE SSL")
+	} else if hasTLS && !to.TLS {
+		statements = append(statements, "ALTER USER "+account+" REQUIRE NONE")
+		update(removeTLSFields)
 	}
 	if to.Closed && now.Comment != closedMark {
 		update(fmt.Sprintf("JSON_SET(Priv, '$.%s', %s)", commentField, quoteMariaText(closedMark)))
@@ -186,7 +197,7 @@ func (c *mariaClient) restoreRow(ctx context.Context, user address, row string) 
 	if hasAllBits && string(was["access"]) == everyPrivilege {
 		is["access"] = was["access"]
 	}
-	hasSameLogin := slices.Equal(old.Methods, now.Methods) && old.Login == now.Login && old.Comment == now.Comment
+	hasSameLogin := slices.Equal(old.Methods, now.Methods) && old.Login == now.Login && old.Comment == now.Comment && old.tls == now.tls
 	if !hasSameLogin || !reflect.DeepEqual(was, is) {
 		return nil
 	}

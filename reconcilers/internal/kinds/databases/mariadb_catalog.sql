@@ -9,6 +9,7 @@ SELECT JSON_OBJECT('server', JSON_OBJECT(
     WHERE PRIVILEGE_TYPE = 'CREATE USER' AND BINARY REPLACE(GRANTEE, '''', '') = CURRENT_USER()), 'false', 'true'), '$'),
   'validates', JSON_EXTRACT(IF(@@strict_password_validation AND EXISTS (
     SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'PASSWORD VALIDATION' AND PLUGIN_STATUS = 'ACTIVE'), 'true', 'false'), '$'),
+  'has_tls', JSON_EXTRACT(IF(@@have_ssl = 'YES', 'true', 'false'), '$'),
   'folds_names', JSON_EXTRACT(IF(@@lower_case_table_names = 1, 'true', 'false'), '$'),
   'replica', JSON_EXTRACT(IF(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR EXISTS (
     SELECT 1 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'SLAVES_RUNNING' AND VARIABLE_VALUE <> '0'), 'true', 'false'), '$')));
@@ -26,7 +27,7 @@ SELECT JSON_OBJECT('hold', JSON_OBJECT('user', User, 'host', Host, 'how', 'grant
   UNION SELECT User, Host FROM mysql.tables_priv
   UNION SELECT User, Host FROM mysql.procs_priv
   UNION SELECT User, Host FROM mysql.proxies_priv
-  UNION SELECT User, Host FROM mysql.roles_mapping) granted;
+  UNION SELECT User, Host FROM mysql.roles_mapping WHERE Admin_option = 'Y') granted;
 SELECT JSON_OBJECT('access', JSON_OBJECT('user', User, 'host', Host, 'database', Db, 'on', MIN(what), 'privileges', names)) FROM (
   SELECT User, Host, Db, CONCAT('the table ', Table_name) AS what, CONCAT(Table_priv, ',', Column_priv) AS names FROM mysql.tables_priv
   UNION ALL SELECT User, Host, REPLACE(Db, '\\_', '_'), CONCAT(REPLACE(Db, '\\_', '_'), '.*'), 'Grant option' FROM mysql.db WHERE Grant_priv = 'Y'

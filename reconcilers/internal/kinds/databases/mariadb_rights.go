@@ -65,7 +65,7 @@ func narrowest(privileges map[string][]string, database string) string {
 // mariaPublic is the role that every user has.
 const mariaPublic = "PUBLIC"
 
-func (mariaEngine) beyond(_ context.Context, _ *port.World, s *server, _, to User, database string) ([]access, error) {
+func (mariaEngine) beyond(_ context.Context, _ *port.World, s *server, now, to User, database string) ([]access, error) {
 	user := userEntry{Name: to.At.Name, Host: to.At.Host}
 	if u := s.user(to.At); u != nil {
 		user = *u
@@ -81,7 +81,7 @@ func (mariaEngine) beyond(_ context.Context, _ *port.World, s *server, _, to Use
 			all = append(all, (&userEntry{Privileges: other.Privileges}).accessesIn(database, other.Name+"@"+other.Host)...)
 		}
 	}
-	roles := withTheirRoles(append([]string{mariaPublic}, user.roles...), func(role string) []string {
+	roles := withTheirRoles(append([]string{mariaPublic}, rolesAfter(user.roles, now, to)...), func(role string) []string {
 		if u := s.user(address{Name: role}); u != nil {
 			return u.roles
 		}

@@ -49,6 +49,5 @@ SELECT json_build_object(
           SELECT 'settings', NULL
           WHERE rolsuper OR rolcreatedb OR rolcreaterole OR rolreplication OR rolbypassrls OR NOT rolinherit
             OR rolconnlimit <> -1 OR rolvaliduntil IS NOT NULL
-            OR EXISTS (SELECT FROM pg_auth_members WHERE roleid = u.oid)
         ) h)
     ) ORDER BY rolname) FROM pg_authid u));

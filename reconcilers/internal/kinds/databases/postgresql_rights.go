@@ -62,8 +62,9 @@ func (c *catalog) rolesOf(name string, direct []string) []string {
 func (postgresEngine) beyond(ctx context.Context, w *port.World, s *server, now, to User, database string) ([]access, error) {
 	name, direct := to.At.Name, []string(nil)
 	if u := s.user(to.At); u != nil {
-		direct = slices.Sorted(maps.Keys(u.Privileges))
+		direct = u.rolesOn(postgresql)
 	}
+	direct = rolesAfter(direct, now, to)
 	for _, level := range without(now.Grants[database], to.Grants[database]) {
 		direct = without(direct, []string{groupOf(database, level)})
 	}

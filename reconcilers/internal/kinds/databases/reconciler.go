@@ -44,7 +44,7 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	}
 	k, ok := t.Work.(*single.Work[S])
 	lacksPrerequisite := ok && t.Acts && k.Target.Missing != nil
-	if lacksPrerequisite && !slices.ContainsFunc(w.Earlier, isForeign) {
+	if lacksPrerequisite && !slices.ContainsFunc(w.Earlier, mayProvide(w, t, k.Target.Missing)) {
 		return k.Target.Missing // only another kind of glyph, such as a package, could provide it
 	}
 	to, ok := t.Leaves.(S)

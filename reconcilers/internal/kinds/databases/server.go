@@ -35,6 +35,7 @@ type client interface {
 	dropUser(ctx context.Context, at address) error
 	grant(ctx context.Context, user address, database string, privileges []string) error
 	revoke(ctx context.Context, user address, database string, privileges []string) error
+	setMember(ctx context.Context, user address, role string, isMember bool) error
 	// cover extends golem's grants on a database to all its objects, and removes golem's roles that are no longer used.
 	cover(ctx context.Context, database string) error
 }
@@ -77,6 +78,7 @@ type catalog struct {
 	Limited    bool             `json:"limited"`     // MariaDB's Admin cannot create users
 	Validates  bool             `json:"validates"`   // MariaDB checks new passwords, and refuses hashes
 	FoldsNames bool             `json:"folds_names"` // MariaDB stores the names of databases in lower case
+	HasTLS     bool             `json:"has_tls"`     // MariaDB offers TLS
 	Encodings  []string         `json:"encodings"`
 	Available  []string         `json:"available"` // extensions
 	Databases  []*databaseEntry `json:"databases"`
@@ -120,6 +122,7 @@ type userEntry struct {
 	// The remaining fields are set only for MariaDB.
 	accesses []access // on the whole server, and on single objects
 	roles    []string
+	tls      string              // the account's ssl_type; "" if it needs no TLS
 	kept     map[string][]string // golem's grants that a disabled user keeps
 }
 
@@ -143,7 +146,8 @@ type hold struct {
 	How      string `json:"how"`
 	Database string `json:"database"`
 	// Runs names the type of the user's objects, like "views", if they execute with the user's rights; otherwise "".
-	Runs string `json:"runs"`
+	Runs   string `json:"runs"`
+	Member string `json:"member"` // set only for holdsMember
 }
 
 // The values of hold.How.
@@ -153,6 +157,7 @@ const (
 	holdsGrants   = "grants"   // somebody else granted the user rights
 	holdsDefaults = "defaults" // the user has default privileges for new objects, possibly set by golem
 	holdsSettings = "settings" // somebody else changed the user's settings
+	holdsMember   = "member"   // another PostgreSQL role is a member of the user
 )
 
 // contents summarizes the objects and privileges inside a database, as read by one query.

@@ -29,6 +29,9 @@ type User struct {
 	Grants map[string][]string `json:"grants,omitempty"`
 	// Gaps lists the databases with objects that the user's grant does not cover.
 	Gaps []string `json:"gaps,omitempty"`
+	// Roles lists the user's memberships in the roles that the glyph names, or that golem made it a member of.
+	Roles []string `json:"roles,omitempty"`
+	TLS   bool     `json:"tls,omitempty"` // MariaDB refuses the user's connections without TLS
 	userBookkeeping
 
 	holds []hold // the obstacles to dropping the user; Settle evaluates them
@@ -36,10 +39,12 @@ type User struct {
 
 // userBookkeeping records golem's changes to a user, for their undo.
 type userBookkeeping struct {
-	Levels map[string]string   `json:"levels,omitempty"` // the declared "read", "write" or "all", by database
-	Given  map[string][]string `json:"given,omitempty"`  // the part of Grants that is golem's
-	Old    *credentials        `json:"old,omitempty"`    // the credentials from before golem set a password
-	Opened bool                `json:"opened,omitempty"` // golem enabled the user's login
+	Levels   map[string]string   `json:"levels,omitempty"`    // the declared "read", "write" or "all", by database
+	Given    map[string][]string `json:"given,omitempty"`     // the part of Grants that is golem's
+	Old      *credentials        `json:"old,omitempty"`       // the credentials from before golem set a password
+	Opened   bool                `json:"opened,omitempty"`    // golem enabled the user's login
+	Joined   []string            `json:"joined,omitempty"`    // the part of Roles that golem added
+	AddedTLS bool                `json:"added_tls,omitempty"` // golem made the user require TLS
 }
 
 // users implements single.Resource.
@@ -73,7 +78,10 @@ func (users) LookFor(ctx context.Context, w *port.World, v userView) (User, erro
 	}
 	now.Exists, now.credentials, now.Login, now.Closed = true, u.credentials, u.Login, isClosed(u)
 	now.Grants = map[string][]string{}
-	declared := userArgumentsOf(v.Glyph.Attrs).grants
+	args := userArgumentsOf(v.Glyph.Attrs)
+	declared := args.grants
+	now.readRoles(u, args.memberOf, v.Left.Joined)
+	now.TLS, now.AddedTLS = u.tls != "", u.tls == anyTLS && v.Left.AddedTLS
 	now.Given = engines[p.At.Engine].given(s.catalog, u, v.Left.Given)
 	current := User{Grants: now.Given, userBookkeeping: userBookkeeping{Levels: declared}}
 	for _, database := range databasesOf(current, User{userBookkeeping: v.Left.userBookkeeping}) {
@@ -106,7 +114,7 @@ func put(grants map[string][]string, database string, privileges []string) {
 }
 
 // Carry returns the user's current state, plus golem's bookkeeping from the last applied state. It keeps the current
-// Given. It drops a database from Levels if somebody has revoked a privilege there since.
+// Given, Joined and AddedTLS. It drops a database from Levels if somebody has revoked a privilege there since.
 func (users) Carry(now, left User) User {
 	if now.Exists {
 		now.Levels, now.Old, now.Opened = maps.Clone(left.Levels), left.Old, left.Opened
@@ -119,7 +127,7 @@ func (users) Carry(now, left User) User {
 func (users) Compared(u User) any {
 	return User{
 		place: place{Unknown: u.Unknown}, Exists: u.Exists, credentials: credentials{Methods: u.Methods},
-		Login: u.Login, Closed: u.Closed, Grants: u.Grants, Gaps: u.Gaps,
+		Login: u.Login, Closed: u.Closed, Grants: u.Grants, Gaps: u.Gaps, Roles: u.Roles, TLS: u.TLS,
 	}
 }
 
@@ -139,6 +147,12 @@ func (users) Show(u User) map[string]any {
 	}
 	if len(grants) > 0 {
 		shown["grants"] = grants
+	}
+	if len(u.Roles) > 0 {
+		shown["member_of"] = port.AnyList(u.Roles)
+	}
+	if u.TLS {
+		shown["require_tls"] = true
 	}
 	return shown
 }
@@ -181,10 +195,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		found.revokeGiven()
 		t.Found, t.Marked = &found, true
 	}
-	if err := to.setPassword(w, s, args.password); err != nil {
-		return t, err
-	}
-	if t.Missing, err = to.setGrants(w, s); err != nil {
+	if t.Missing, err = to.setDeclared(w, s, v.Glyph); err != nil {
 		return t, err
 	}
 	if err := checkUserChange(ctx, w, s, v.Now, &to); err != nil {
@@ -204,6 +215,23 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		}
 	}
 	return t, warnOfRights(ctx, w, s, v.Now, &t)
+}
+
+// setDeclared plans the user's password, its need of TLS, its grants and its memberships. The first result names a
+// database or role that an earlier change in the run may still create.
+func (u *User) setDeclared(w *port.World, s *server, g *scrolls.Glyph) (missing, err error) {
+	args := userArgumentsOf(g.Attrs)
+	if err := u.setPassword(w, s, args.password); err != nil {
+		return nil, err
+	}
+	u.setTLS(args.requireTLS && s.HasTLS)
+	u.revokeGiven()
+	noDatabase, err := u.setGrants(w, s)
+	if err != nil {
+		return nil, err
+	}
+	noRole, err := u.setRoles(w, s, g)
+	return cmp.Or(noRole, noDatabase), err
 }
 
 // setPassword plans the user's password. An empty password restores the credentials from before golem.
@@ -226,11 +254,10 @@ func (u *User) setPassword(w *port.World, s *server, password string) error {
 	return nil
 }
 
-// setGrants plans to replace golem's earlier grants with the declared grants. A missing database is reported in the first
-// result, because an earlier change in the run may still create it.
+// setGrants plans the declared grants, after revokeGiven has removed golem's earlier ones. A missing database is reported
+// in the first result, because an earlier change in the run may still create it.
 func (u *User) setGrants(w *port.World, s *server) (missing, err error) {
 	entry := cmp.Or(s.user(u.At), &userEntry{})
-	u.revokeGiven()
 	for _, database := range slices.Sorted(maps.Keys(u.Levels)) {
 		if entry.NoInherit {
 			return nil, attrError("grants", "User inherits no grants",
@@ -251,13 +278,14 @@ func (u *User) setGrants(w *port.World, s *server) (missing, err error) {
 	return missing, nil
 }
 
-// revokeGiven removes the privileges that golem gave.
+// revokeGiven removes the privileges and the memberships that golem gave.
 func (u *User) revokeGiven() {
 	others := map[string][]string{}
 	for database, privileges := range u.Grants {
 		put(others, database, without(privileges, u.Given[database]))
 	}
 	u.Grants, u.Given = others, map[string][]string{}
+	u.Roles, u.Joined = union(without(u.Roles, u.Joined)), nil
 }
 
 // describeNewUser describes a new user's login and grants for the plan.
@@ -270,7 +298,11 @@ func describeNewUser(args userArguments, to User) string {
 	for _, database := range slices.Sorted(maps.Keys(args.grants)) {
 		grants = append(grants, args.grants[database]+" on "+host.Quoted(database))
 	}
-	return port.JoinReasons(login, strings.Join(grants, ", "))
+	roles := ""
+	if len(args.memberOf) > 0 {
+		roles = "a member of " + listRoles(args.memberOf)
+	}
+	return port.JoinReasons(login, describeTLS(User{}, to), strings.Join(grants, ", "), roles)
 }
 
 // describeUserChange describes the changes to an existing user for the plan.
@@ -296,5 +328,5 @@ func describeUserChange(now, to User) string {
 	for _, database := range databasesOf(now, to) {
 		facts = append(facts, describeGrant(now, to, database))
 	}
-	return port.JoinReasons(facts...)
+	return port.JoinReasons(append(facts, describeRoles(now, to), describeTLS(now, to))...)
 }

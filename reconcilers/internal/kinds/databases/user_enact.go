@@ -32,7 +32,13 @@ func (users) Enact(ctx context.Context, w *port.World, _ port.Store, c single.Ch
 			return err
 		}
 		if len(definitions) > 0 { // dropOrClose will disable the user instead
-			c.To.Grants = c.From.closed(definitions).Grants
+			closed := c.From.closed(definitions)
+			c.To.Grants, c.To.Roles = closed.Grants, closed.Roles
+		}
+	}
+	if now != nil {
+		if err := putRoles(ctx, s, now, c.From, c.To, c.Undo); err != nil {
+			return err
 		}
 	}
 	switch err := putGrants(ctx, s, now, c); {
@@ -46,13 +52,17 @@ func (users) Enact(ctx context.Context, w *port.World, _ port.Store, c single.Ch
 	return nil
 }
 
-// putLogin creates a user, or sets its credentials and whether it can log in.
+// putLogin creates a user, or sets its credentials, whether it can log in, and whether it needs TLS.
 func putLogin(ctx context.Context, s *server, now *userEntry, c single.Change[User]) error {
 	to := c.To
 	keepsLogin := c.From.Login == to.Login && c.From.Closed == to.Closed
+	keepsTLS := c.From.TLS == to.TLS
 	if now != nil && c.From.Exists {
+		if keepsTLS {
+			to.TLS = now.tls != ""
+		}
 		if slices.Equal(c.From.Methods, to.Methods) {
-			if keepsLogin {
+			if keepsLogin && keepsTLS {
 				return nil
 			}
 			to.Methods = now.Methods
@@ -106,7 +116,7 @@ func dropOrClose(ctx context.Context, w *port.World, c single.Change[User]) erro
 	}
 	if len(holds) > 0 {
 		closed := c.From.closed(holds)
-		closed.place, closed.Methods = c.To.place, u.Methods
+		closed.place, closed.Methods, closed.TLS = c.To.place, u.Methods, u.tls != "" && !c.From.AddedTLS
 		c.Step.Stays = "the user " + closed.whyClosed()
 		return failed(s.putUser(ctx, u, closed), "close the user %s", at.Name)
 	}

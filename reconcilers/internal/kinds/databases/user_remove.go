@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -27,6 +28,7 @@ func (users) Undeclare(ctx context.Context, w *port.World, v userView) (userTarg
 	case v.Found.Exists:
 		to := v.Now
 		to.revokeGiven()
+		to.setTLS(false)
 		if to.Old != nil {
 			to.credentials = *to.Old
 		}
@@ -59,7 +61,7 @@ func waitsForPurge(user, other *scrolls.Glyph) bool {
 	return purged && databaseAt(other.Attrs).Engine == userAt(user.Attrs).Engine
 }
 
-// holdsOf returns the obstacles to dropping a user. golem's own grants, in now.Given, do not count.
+// holdsOf returns the obstacles to dropping a user. golem's own grants and memberships, in now, do not count.
 func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, error) {
 	holds, err := definitionsOf(ctx, s, u, slices.Collect(maps.Keys(now.Given)))
 	if err != nil {
@@ -77,14 +79,21 @@ func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, er
 		}
 		holds = append(holds, h)
 	}
+	if u.tls != "" && !now.AddedTLS {
+		holds = append(holds, hold{How: holdsSettings})
+	}
 	given := 0
+	if now.At.Engine == postgresql {
+		given = len(among(now.Joined, u.rolesOn(postgresql)))
+		holds = append(holds, membersOf(s.catalog, u.Name)...)
+	}
 	for database, privileges := range now.Given {
 		given += len(among(privileges, engines[now.At.Engine].held(u, database)))
 	}
 	for _, privileges := range u.Privileges {
 		given -= len(privileges)
 	}
-	if given < 0 {
+	if given < 0 || len(without(u.roles, now.Joined)) > 0 {
 		holds = append(holds, hold{How: holdsGrants})
 	}
 	return holds, nil
@@ -102,6 +111,9 @@ func (users) Settle(w *port.World, v userView, target userTarget, planned *userT
 		return target, nil
 	}
 	holds := slices.DeleteFunc(slices.Clone(target.To.holds), func(h hold) bool {
+		if h.How == holdsMember {
+			return leavesRole(w, v.Now.At.sibling(h.Member), v.Now.At.Name)
+		}
 		for _, at := range v.Now.At.sibling(h.Database).spellings() {
 			if db, ok := DatabaseReconciler.Foreseen(w, at.resource()); ok {
 				return !db.Exists || (h.How == holdsDatabase && db.Owner != v.Now.At.Name)
@@ -130,22 +142,24 @@ func (users) Settle(w *port.World, v userView, target userTarget, planned *userT
 
 // describeHolds describes the most important reason why a user cannot be dropped.
 func describeHolds(holds []hold) string {
-	databases := func(how string) []string {
+	named := func(how string) []string {
 		var names []string
 		for _, h := range holds {
 			if h.How == how {
-				names = append(names, host.Quoted(h.Database))
+				names = append(names, host.Quoted(cmp.Or(h.Member, h.Database)))
 			}
 		}
 		return union(names)
 	}
 	switch {
-	case len(databases(holdsDatabase)) > 0:
-		return "it owns " + port.NounNames("database", databases(holdsDatabase))
-	case len(databases(holdsObjects)) > 0:
-		return "it owns objects in " + port.AndList(databases(holdsObjects))
-	case len(databases(holdsGrants)) > 0:
+	case len(named(holdsDatabase)) > 0:
+		return "it owns " + port.NounNames("database", named(holdsDatabase))
+	case len(named(holdsObjects)) > 0:
+		return "it owns objects in " + port.AndList(named(holdsObjects))
+	case len(named(holdsGrants)) > 0:
 		return "it has grants that golem did not give"
+	case len(named(holdsMember)) > 0:
+		return "it has " + port.NounNames("member", named(holdsMember))
 	}
 	return "it has settings that golem did not make"
 }

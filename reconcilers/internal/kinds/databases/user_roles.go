@@ -1,0 +1,161 @@
+package databases
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// This file implements the argument member_of. golem revokes only the memberships that it added.
+
+// rolesOn returns the roles that a user is a direct member of.
+func (u *userEntry) rolesOn(engine string) []string {
+	if engine == mariadb {
+		return u.roles
+	}
+	return slices.Sorted(maps.Keys(u.Privileges))
+}
+
+// readRoles sets the user's memberships in the declared roles, and in the roles that golem has joined. A membership
+// that somebody has given an option or another grantor since is no longer golem's.
+func (u *User) readRoles(entry *userEntry, declared, joined []string) {
+	held := entry.rolesOn(u.At.Engine)
+	u.Roles = union(among(slices.Concat(declared, joined), held))
+	u.Joined = union(slices.DeleteFunc(among(joined, held), func(role string) bool {
+		return u.At.Engine == postgresql && !slices.Contains(entry.Privileges[role], plainMember)
+	}))
+}
+
+// setRoles plans the declared memberships, after revokeGiven has removed golem's earlier ones. A missing role is reported
+// in the first result, because an earlier change in the run may still create it.
+func (u *User) setRoles(w *port.World, s *server, g *scrolls.Glyph) (missing, err error) {
+	roles := userArgumentsOf(g.Attrs).memberOf
+	u.Joined = union(without(roles, u.Roles))
+	u.Roles = union(u.Roles, roles)
+	var unknown []string
+	for _, role := range u.Joined {
+		if s.user(address{Name: role}) != nil {
+			continue
+		}
+		other := declared(w, userKind, u.At.sibling(role))
+		isInScroll := other != nil && slices.ContainsFunc(w.Glyphs, func(one *scrolls.Glyph) bool { return one.Key == other.Key })
+		switch {
+		case u.At.Engine == mariadb || !isInScroll:
+			unknown = append(unknown, fmt.Sprintf("%q", role))
+		case w.Before(g.Key, other.Key):
+			return nil, attrError("member_of", "Role comes too late", "%s is declared after this user. Move it before this user", other.Key)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil, nil
+	}
+	cure := "declare it as a database_user before this one"
+	if u.At.Engine == mariadb {
+		cure = "create it with CREATE ROLE"
+	}
+	return attrError("member_of", "Role does not exist", "%s does not have %s. Check the name, or %s",
+		engineNames[u.At.Engine], port.NounNames("role", unknown), cure), nil
+}
+
+// mayProvide returns a function that reports whether an earlier change may provide the missing prerequisite of t.
+// For a role, only a restore counts, or a program in t's leaf or in a leaf that it needs. So the plan refuses a typo.
+func mayProvide(w *port.World, t *port.Turn, missing error) func(earlier *port.Turn) bool {
+	if bad, ok := errors.AsType[*port.AttrError](missing); !ok || bad.Attr != "member_of" {
+		return isForeign
+	}
+	return func(earlier *port.Turn) bool {
+		isRelated := earlier.Leaf == t.Leaf || w.LeafNeeds(t.Leaf, earlier.Leaf) || earlier.Sort == databaseKind
+		return isRelated && earlier.RunsPrograms && earlier.Sort != port.UnitSort
+	}
+}
+
+// describeRoles describes a change of memberships for the plan.
+func describeRoles(now, to User) string {
+	var facts []string
+	if more := without(to.Roles, now.Roles); len(more) > 0 {
+		facts = append(facts, "becomes a member of "+listRoles(more))
+	}
+	if less := without(now.Roles, to.Roles); len(less) > 0 {
+		facts = append(facts, "is no longer a member of "+listRoles(less))
+	}
+	return port.JoinReasons(facts...)
+}
+
+func listRoles(roles []string) string {
+	var quoted []string
+	for _, role := range roles {
+		quoted = append(quoted, host.Quoted(role))
+	}
+	return port.AndList(quoted)
+}
+
+// rolesAfter returns the user's direct memberships after the change from now to the given state.
+func rolesAfter(held []string, now, to User) []string {
+	return union(without(held, without(now.Roles, to.Roles)), to.Roles)
+}
+
+// putRoles grants and revokes the memberships in which two states differ. An undo skips a role that somebody has dropped.
+func putRoles(ctx context.Context, s *server, now *userEntry, from, to User, isUndo bool) error {
+	held := now.rolesOn(to.At.Engine)
+	for _, role := range without(without(to.Roles, from.Roles), held) {
+		if isUndo && s.user(address{Name: role}) == nil {
+			continue
+		}
+		if err := s.setMember(ctx, to.At, role, true); err != nil {
+			return failed(err, "make %s a member of %s", to.At.Name, role)
+		}
+	}
+	for _, role := range among(without(from.Roles, to.Roles), held) {
+		if err := s.setMember(ctx, to.At, role, false); err != nil {
+			return failed(err, "revoke the role %s from %s", role, to.At.Name)
+		}
+	}
+	return nil
+}
+
+// membersOf returns a hold for each member of a PostgreSQL user.
+func membersOf(c *catalog, role string) (holds []hold) {
+	for _, u := range c.Users {
+		if u.Privileges[role] != nil {
+			holds = append(holds, hold{How: holdsMember, Member: u.Name})
+		}
+	}
+	return holds
+}
+
+// leavesRole reports whether an earlier step of the run drops a member of a role, or revokes its membership.
+func leavesRole(w *port.World, member address, role string) bool {
+	return slices.ContainsFunc(member.spellings(), func(at address) bool {
+		after, isPlanned := UserReconciler.Foreseen(w, at.resource())
+		if !isPlanned || !after.Exists {
+			return isPlanned
+		}
+		var before User
+		r := w.Record(userKind, at.resource())
+		isKnown := r != nil && json.Unmarshal(r.After, &before) == nil // planning that user reports an error
+		return isKnown && slices.Contains(before.Joined, role) && !slices.Contains(after.Roles, role)
+	})
+}
+
+func (c *postgresClient) setMember(ctx context.Context, user address, role string, isMember bool) error {
+	return c.change(ctx, c.adminDatabase, membership(quoteName(role), quoteName(user.Name), isMember))
+}
+
+func (c *mariaClient) setMember(ctx context.Context, user address, role string, isMember bool) error {
+	return c.change(ctx, membership(quoteMariaName(role), accountOf(user), isMember))
+}
+
+// membership returns the statement that grants or revokes a role. Both names are quoted already.
+func membership(role, user string, isMember bool) string {
+	if isMember {
+		return "GRANT " + role + " TO " + user
+	}
+	return "REVOKE " + role + " FROM " + user
+}
