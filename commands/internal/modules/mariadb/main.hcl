@@ -7,6 +7,31 @@ locals {
   conf  = "/etc/mysql/mariadb.conf.d/70-${var.name}.cnf"
   dumps = "/var/backups/mariadb/${var.name}"
   check = "/usr/local/sbin/golem-mariadb-check"
+
+  is_given     = nonsensitive(var.given_password != null)
+  has_password = local.is_given || var.password
+  password     = local.is_given ? var.given_password : var.password ? data.secret.password.value : null
+  url_password = local.is_given ? replace(urlencode(coalesce(var.given_password, "-")), "+", "%20") : data.secret.password.value
+
+  # The user has an account for each client. MariaDB wants a netmask, and reads the netmask 0.0.0.0 as none.
+  listen = "/etc/mysql/mariadb.conf.d/65-golem-clients.cnf"
+  account_hosts = [
+    for network in local.clients :
+    network == "0.0.0.0/0" ? "%" : can(regex("^[0-9.]+/32$|:", network)) ? cidrhost(network, 0) : "${cidrhost(network, 0)}/${cidrnetmask(network)}"
+  ]
+
+  # An account with a wildcard, from before the module, would admit other hosts.
+  clients_hold = <<-EOT
+    BEGIN NOT ATOMIC
+      DECLARE bad TEXT DEFAULT (
+        SELECT CONCAT('The account ${var.name}@', MIN(Host), ' admits other hosts, too. Drop or lock it') FROM mysql.global_priv
+        WHERE User = '${var.name}' AND Host REGEXP '[%_]' AND Priv NOT REGEXP '"account_locked": ?true' AND ${!contains(local.account_hosts, "%")});
+      IF @@skip_networking OR @@bind_address REGEXP '^(localhost|127[0-9.]+|::1|[, ])+$' THEN
+        SET bad = 'The server listens only on this host. Look for bind-address and skip-networking in /etc/mysql';
+      END IF;
+      IF bad IS NOT NULL THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = bad; END IF;
+    END
+  EOT
 }
 
 apt "mariadb-server" {}
@@ -20,10 +45,17 @@ file "settings" {
   validate = ["sh", "-c", "d=$(mktemp -d) && trap 'rm -r $d' EXIT && mariadbd --defaults-file=\"$0\" --datadir=$d -W0 --help --verbose >/dev/null", "%s"]
 }
 
+# All blocks with clients share this file. A server that names its address would not start if that comes up late in a boot.
+file "listen" {
+  when    = length(local.clients) > 0
+  path    = local.listen
+  content = "[mariadbd]\nbind-address = *\n"
+}
+
 service "mariadb" {
   state      = "running"
   enabled    = true
-  restart_on = ["file:${local.conf}"]
+  restart_on = ["file:${local.conf}", "file:${local.listen}"]
 }
 
 database "database" {
@@ -36,8 +68,18 @@ database "database" {
 database_user "owner" {
   name     = var.name
   engine   = "mariadb"
-  password = var.password ? data.secret.password.value : null
+  password = local.password
   grants   = { (var.name) = "all" }
+}
+
+database_user "client" {
+  for_each    = toset(local.account_hosts)
+  name        = var.name
+  engine      = "mariadb"
+  host        = each.key
+  password    = local.password
+  grants      = { (var.name) = "all" }
+  require_tls = true
 }
 
 # The scripts need a golem that lasts. /proc/self/exe is the golem that applies this scroll.
@@ -94,6 +136,13 @@ check "tcp" {
 }
 
 check "command" {
+  description = "MariaDB admits the clients of ${var.name}, and no other host"
+
+  when = length(local.clients) > 0
+  run  = ["env", "HOME=/root", "mariadb", "--delimiter=//", "--execute", join(" ", [for line in split("\n", local.clients_hold) : trimspace(line)])]
+}
+
+check "command" {
   description = "the database ${var.name} has a recent dump"
 
   when    = var.dump_schedule != null
@@ -103,10 +152,10 @@ check "command" {
 
 output "url" {
   description = "How an application on this host connects, with the password."
-  value       = var.password ? "mysql://${var.name}:${data.secret.password.value}@127.0.0.1/${var.name}" : "mysql://${var.name}@localhost/${var.name}"
+  value       = local.has_password ? "mysql://${var.name}:${local.url_password}@127.0.0.1/${var.name}" : "mysql://${var.name}@localhost/${var.name}"
 }
 
 output "password" {
-  description = "The user's generated password, or null."
-  value       = var.password ? data.secret.password.value : null
+  description = "The user's given or generated password, or null."
+  value       = local.password
 }

@@ -1,3 +1,18 @@
+locals {
+  # Each client as a network, and its address as a network of one host; "" for a text that is no address.
+  client_hosts = [for client in var.clients : try("${regex("^([0-9.]+|[0-9A-Fa-f:]+)(?:/[0-9]+)?$", client)[0]}/${strcontains(client, ":") ? 128 : 32}", "")]
+  client_networks = [
+    for i, client in var.clients : try(cidrsubnet(strcontains(client, "/") ? client : local.client_hosts[i], 0, 0), "")
+  ]
+
+  # "10.0.0.11/24" is wrong, too, because its writer may have meant one host.
+  wrong_clients = [
+    for i, client in var.clients : jsonencode(client)
+    if !try(cidrhost(local.client_networks[i], 0) == cidrhost(local.client_hosts[i], 0), false)
+  ]
+  clients = sort(distinct(compact(local.client_networks)))
+}
+
 variable "name" {
   description = "The name of the database, and of the user that owns it."
   type        = string
@@ -32,10 +47,34 @@ variable "password" {
 }
 
 variable "password_version" {
-  description = "Raise it to get a new password."
+  description = "Raise it to get a new generated password."
   type        = number
   default     = 1
   nullable    = false
+}
+
+variable "given_password" {
+  description = "The user's password, in place of a generated one. Another host can have it, too, from an encrypted variable."
+  type        = string
+  default     = null
+  sensitive   = true
+
+  validation {
+    condition     = var.given_password != ""
+    error_message = "A password is not empty. Remove the input for a generated one."
+  }
+}
+
+variable "clients" {
+  description = "The addresses and networks of other hosts that may connect, like \"10.0.0.11\" or \"10.0.0.0/24\". The first one restarts the server."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = length(local.wrong_clients) == 0
+    error_message = "A client is an address like \"10.0.0.11\" or \"fd00::11\", or a network like \"10.0.0.0/24\"; not ${join(", ", local.wrong_clients)}."
+  }
 }
 
 variable "private" {
@@ -69,12 +108,12 @@ variable "start_settings" {
   }
   validation {
     condition     = !contains(keys(var.start_settings), "port")
-    error_message = "The module needs the server on port 5432."
+    error_message = "The module uses the server's port, and cannot change it. Remove port."
   }
 }
 
 variable "server_version" {
-  description = "The major version of the server that gets the settings. By default the one that this release of Debian or Ubuntu installs."
+  description = "The major version of the server that gets the settings and the clients. By default the one that this release of Debian or Ubuntu installs."
   type        = number
   default     = null
 }
