@@ -19,9 +19,9 @@ type adoption struct {
 }
 
 // readAdoptBlock reads an adopt block. markAdopted looks up its keys later, once all glyphs are known.
-func (l *loader) readAdoptBlock(block *hclsyntax.Block) {
-	l.rejectLabels(block, "An adopt block has no label: its key says what is adopted.")
-	l.rejectBlocks(block.Body, "An adopt block has no blocks in it.")
+func (t *treeReader) readAdoptBlock(block *hclsyntax.Block) {
+	t.log.rejectLabels(block, "An adopt block has no label: its key says what is adopted.")
+	t.log.rejectBlocks(block.Body, "An adopt block has no blocks in it.")
 	for _, name := range sortedAttrs(block.Body) {
 		if slices.Contains(adoptArguments, name) {
 			continue
@@ -30,35 +30,35 @@ func (l *loader) readAdoptBlock(block *hclsyntax.Block) {
 		if name == "to" || name == "id" {
 			hint = " A key says both which glyph it is and what on the host."
 		}
-		l.fail("Unsupported argument", fmt.Sprintf("An adopt block has no argument %q.%s", name, hint), block.Body.Attributes[name].NameRange)
+		t.log.fail("Unsupported argument", fmt.Sprintf("An adopt block has no argument %q.%s", name, hint), block.Body.Attributes[name].NameRange)
 	}
 	attr := block.Body.Attributes["key"]
 	if attr == nil {
-		l.fail("Missing argument", `An adopt block needs the argument "key": the key of a glyph, like key = "file:/etc/motd".`, block.DefRange())
+		t.log.fail("Missing argument", `An adopt block needs the argument "key": the key of a glyph, like key = "file:/etc/motd".`, block.DefRange())
 		return
 	}
-	for _, i := range l.instances(block) {
+	for _, i := range t.exprs.instances(block) {
 		if i.isDisabled {
 			continue
 		}
-		key, ok := l.adoptedKey(attr, i.ctx)
+		key, ok := t.adoptedKey(attr, i.ctx)
 		if !ok {
 			return // the other instances would repeat the error
 		}
-		l.adoptions = append(l.adoptions, adoption{key, attr.Expr.Range()})
+		t.adoptions = append(t.adoptions, adoption{key, attr.Expr.Range()})
 	}
 }
 
-func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Key, bool) {
-	value, ok := l.evalPublic(attr.Expr, ctx)
+func (t *treeReader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Key, bool) {
+	value, ok := t.exprs.evalPublic(attr.Expr, ctx)
 	if !ok {
 		return "", false
 	}
 	switch {
 	case value.IsMarked():
-		l.fail("Key is sensitive", "A key is shown everywhere, so it cannot come from a sensitive value.", attr.Expr.Range())
+		t.log.fail("Key is sensitive", "A key is shown everywhere, so it cannot come from a sensitive value.", attr.Expr.Range())
 	case value.IsNull() || value.Type() != cty.String || !value.IsKnown():
-		l.fail("Wrong type of value", fmt.Sprintf("The key of what is adopted is a text; %s is given.", describeValue(value)), attr.Expr.Range())
+		t.log.fail("Wrong type of value", fmt.Sprintf("The key of what is adopted is a text; %s is given.", describeValue(value)), attr.Expr.Range())
 	default:
 		return Key(value.AsString()), true
 	}
@@ -66,35 +66,35 @@ func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Ke
 }
 
 // markAdopted sets Glyph.Adopt on the glyphs that adopt blocks name, and reports invalid adoptions.
-func (l *loader) markAdopted() {
-	if len(l.adoptions) == 0 {
+func (c *keyChecker) markAdopted(adoptions []adoption) {
+	if len(adoptions) == 0 {
 		return
 	}
 	byKey := map[Key]*Glyph{}
-	for _, g := range l.result.Glyphs() {
+	for _, g := range glyphsOf(c.leaves) {
 		byKey[g.Key] = g
 	}
-	for _, a := range l.adoptions {
+	for _, a := range adoptions {
 		g := byKey[a.key]
 		switch {
 		case g == nil:
-			l.failUndeclaredAdoption(a, slices.Collect(maps.Keys(byKey)))
-		case l.kinds[g.Kind].NoAdopt != "":
-			l.fail("Cannot be adopted", l.kinds[g.Kind].NoAdopt, a.at)
+			c.failUndeclaredAdoption(a, slices.Collect(maps.Keys(byKey)))
+		case c.kinds[g.Kind].NoAdopt != "":
+			c.log.fail("Cannot be adopted", c.kinds[g.Kind].NoAdopt, a.at)
 		case g.Adopt && a.at == *g.AdoptAt:
-			l.fail("Adopted twice", fmt.Sprintf("for_each says %s for several of its keys. Let the key hold what tells them apart.", a.key), a.at)
+			c.log.fail("Adopted twice", fmt.Sprintf("for_each says %s for several of its keys. Let the key hold what tells them apart.", a.key), a.at)
 		case g.Adopt:
-			l.failConflict(a.at, *g.AdoptAt, "Adopted twice", fmt.Sprintf("There is an adopt block for %s already. Remove one of the two.", a.key))
+			c.log.failConflict(a.at, *g.AdoptAt, "Adopted twice", fmt.Sprintf("There is an adopt block for %s already. Remove one of the two.", a.key))
 		default:
 			g.Adopt, g.AdoptAt = true, &a.at
 		}
 	}
-	for _, g := range l.result.Glyphs() { // several leaves may declare a key; mark all their glyphs
+	for _, g := range glyphsOf(c.leaves) { // several leaves may declare a key; mark all their glyphs
 		g.Adopt, g.AdoptAt = byKey[g.Key].Adopt, byKey[g.Key].AdoptAt
 	}
 }
 
-func (l *loader) failUndeclaredAdoption(a adoption, declared []Key) {
+func (c *keyChecker) failUndeclaredAdoption(a adoption, declared []Key) {
 	keys := make([]string, len(declared))
 	for i, key := range declared {
 		keys[i] = string(key)
@@ -102,10 +102,10 @@ func (l *loader) failUndeclaredAdoption(a adoption, declared []Key) {
 	kind := a.key.Kind()
 	switch {
 	case len(a.key.Parts()) == 0:
-		l.fail("Not a key", fmt.Sprintf("%q is not a key: that is a kind, a colon and what the host calls the thing, like \"file:/etc/motd\".%s", a.key, didYouMean(string(a.key), keys)), a.at)
-	case l.kinds[kind] == nil:
-		l.fail("Not a key", fmt.Sprintf("There is no kind %q.%s", kind, l.suggestKind(kind)), a.at)
+		c.log.fail("Not a key", fmt.Sprintf("%q is not a key: that is a kind, a colon and what the host calls the thing, like \"file:/etc/motd\".%s", a.key, didYouMean(string(a.key), keys)), a.at)
+	case c.kinds[kind] == nil:
+		c.log.fail("Not a key", fmt.Sprintf("There is no kind %q.%s", kind, c.kinds.suggestKind(kind)), a.at)
 	default:
-		l.fail("Nothing declares it", fmt.Sprintf("An adopt block is about a glyph, and no glyph here has the key %s.%s Declare what is there; golem adopt prints how.", a.key, didYouMean(string(a.key), keys)), a.at)
+		c.log.fail("Nothing declares it", fmt.Sprintf("An adopt block is about a glyph, and no glyph here has the key %s.%s Declare what is there; golem adopt prints how.", a.key, didYouMean(string(a.key), keys)), a.at)
 	}
 }

@@ -18,27 +18,27 @@ import (
 )
 
 // evalAttribute evaluates one argument of a block, and stores its value in g.
-func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
+func (r *glyphReader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
 	spec := kind.attrs[attr.Name]
 	if spec == nil {
-		l.failUnknownAttribute(kind, attr)
+		r.failUnknownAttribute(kind, attr)
 		return
 	}
 	g.setAttrRange(attr.Name, attr.Expr.Range())
-	if text, ok := l.literalString(attr.Expr, spec); ok {
+	if text, ok := r.literalString(attr.Expr, spec); ok {
 		if g.Attrs[attr.Name] = text; spec.Secret {
 			g.Secret = append(g.Secret, attr.Name)
 		}
 		return
 	}
-	evaluated, ok := l.evalCached(attr.Expr, ctx)
+	evaluated, ok := r.exprs.evalCached(attr.Expr, ctx)
 	if !ok {
 		return
 	}
 	marked := evaluated.value
 	value, marks := marked.UnmarkDeep()
 	secret := len(marks) > 0 || spec.Secret
-	if l.recordIfUnknown(value, attr.Expr) {
+	if r.exprs.recordIfUnknown(value, attr.Expr) {
 		g.unknownAttrs = append(g.unknownAttrs, attr.Name)
 		return
 	}
@@ -48,12 +48,12 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 	}
 	typed, why := convertTo(value, spec, secret)
 	if why != "" {
-		l.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.withArticle("a"),
+		r.log.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.withArticle("a"),
 			describeType(spec.Type), why, withLeadingSpace(spec.Hint)), attr.Expr.Range())
 		return
 	}
 	if secret && spec.DisplayOnly {
-		g.Attrs[attr.Name] = l.publicText(attr.Expr, ctx)
+		g.Attrs[attr.Name] = r.exprs.publicText(attr.Expr, ctx)
 		return
 	}
 	if secret {
@@ -66,20 +66,20 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 			g.Withheld = append(g.Withheld, attr.Name)
 		}
 		if spec.Exposed == InContent && !spec.File {
-			l.recordMasked(g, attr, ctx)
+			r.exprs.recordMasked(g, attr, ctx)
 		}
 	}
 	isPath := (spec.File || spec.Folder) && typed.Type() == cty.String
-	if l.opts.Offline && isPath && l.isRemotePath(typed.AsString()) {
-		g.unknownAttrs, l.unknownReasons = append(g.unknownAttrs, attr.Name), append(l.unknownReasons, offlineReason)
+	if r.opts.Offline && isPath && r.exprs.isRemotePath(typed.AsString()) {
+		g.unknownAttrs, r.unknown.reasons = append(g.unknownAttrs, attr.Name), append(r.unknown.reasons, offlineReason)
 		return
 	}
 	if spec.File && !(spec.URL && strings.Contains(typed.AsString(), "://")) {
-		l.hashFileAttr(g, attr, spec, typed.AsString(), secret)
+		r.hashFileAttr(g, attr, spec, typed.AsString(), secret)
 		return
 	}
 	if spec.Folder && typed.Type() == cty.String {
-		l.hashFolderAttr(g, attr, typed.AsString(), secret)
+		r.hashFolderAttr(g, attr, typed.AsString(), secret)
 		return
 	}
 	g.Attrs[attr.Name] = fromCty(typed)
@@ -87,7 +87,7 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 
 // literalString returns the value of a string literal without evaluating it, as a fast path for most arguments. It
 // returns false if the argument needs a full evaluation.
-func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, bool) {
+func (r *glyphReader) literalString(expr hclsyntax.Expression, spec *Attr) (string, bool) {
 	template, ok := expr.(*hclsyntax.TemplateExpr)
 	takesString := spec.Type == cty.String && !spec.File && !spec.Folder
 	if !ok || !template.IsStringLiteral() || !takesString {
@@ -98,10 +98,10 @@ func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, b
 		return "", false
 	}
 	text := literal.Val.AsString()
-	return text, len(text)+valueCost <= l.limits.valueSize
+	return text, len(text)+valueCost <= r.budget.limits.valueSize
 }
 
-func (l *loader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
+func (r *glyphReader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
 	known := slices.Clone(metaArguments)
 	switch {
 	case kind.isCheck:
@@ -110,7 +110,7 @@ func (l *loader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute)
 		known = nil
 	}
 	known = slices.AppendSeq(known, maps.Keys(kind.attrs))
-	l.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, suggestArgument(attr.Name, known)), attr.NameRange)
+	r.log.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, suggestArgument(attr.Name, known)), attr.NameRange)
 }
 
 // convertTo converts a value to the attribute's type. If that fails, it returns the reason.
@@ -152,21 +152,21 @@ func numbersInRange(v cty.Value) bool {
 }
 
 // hashFileAttr hashes the file that an attribute names, and stores its path, hash and size as the attribute's value.
-func (l *loader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, spec *Attr, name string, secret bool) {
+func (r *glyphReader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, spec *Attr, name string, secret bool) {
 	op := diskHash
 	if spec.Directory && name != "" { // an empty variable must not copy the scroll's own directory
 		op = DiskContent
 	}
-	answer, err := l.queryDisk(op, name, "")
+	answer, err := r.exprs.queryDisk(op, name, "")
 	if err == nil && len(answer.Files) != 1 {
 		err = errors.New("the host told nothing of it")
 	}
 	if err != nil {
-		l.fail("Source cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The file", secret), err), attr.Expr.Range())
+		r.log.fail("Source cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The file", secret), err), attr.Expr.Range())
 		return
 	}
 	sum, size := answer.Files[0].SHA256, answer.Files[0].Size
-	l.digest.addSum("file", l.digestName(name), sum)
+	r.files.digest.addSum("file", r.exprs.digestName(name), sum)
 	ref := map[string]any{"path": name, "sha256": sum, "size": json.Number(strconv.FormatInt(size, 10))}
 	if answer.Found {
 		ref["directory"] = true
@@ -175,7 +175,7 @@ func (l *loader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, spec *Attr, n
 	if g.Files == nil {
 		g.Files = map[string]string{}
 	}
-	g.Files[attr.Name] = l.glyphFilePath(name)
+	g.Files[attr.Name] = r.exprs.glyphFilePath(name)
 }
 
 // fromCty converts a cty value to the Go types that Attrs holds.

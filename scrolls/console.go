@@ -14,29 +14,33 @@ import (
 )
 
 // A Console evaluates expressions with the variables, locals and modules of a scroll.
-type Console struct{ l *loader }
+type Console struct{ exprs *evaluator }
 
 // OpenConsole evaluates a scroll's variables, locals, modules and outputs, but not its glyphs. With an empty path, the
 // console has only the host's facts and the functions.
 func OpenConsole(path string, o Options) (*Console, error) {
 	l := newLoader(o)
 	if path == "" {
-		l.result.Dir = "."
-		l.module = l.newScope(nil, ".", "", "", &hclsyntax.Body{Attributes: hclsyntax.Attributes{}})
-		l.ctx = l.module.ctx
-		if err := l.resolveVariables(l.module.body, nil); err != nil {
+		empty := &hclsyntax.Body{Attributes: hclsyntax.Attributes{}}
+		l.files.dir = "."
+		l.exprs.enterRoot(".", empty)
+		if err := l.variables.resolveVariables(empty, nil); err != nil {
 			return nil, err
 		}
-		l.resolveNames(l.module.body)
-		return &Console{l}, nil
+		l.modules.resolveNames(empty)
+		return &Console{l.exprs}, nil
 	}
-	_, err := l.runWithLimits(func() error {
-		return l.parseScroll(path, func(bodies []*hclsyntax.Body, vars []string) error { return l.resolveRoot(mergeBodies(bodies), vars) })
+	_, err := l.run(func() error {
+		root, varFiles, err := l.files.parseScroll(path)
+		if root == nil {
+			return err
+		}
+		return l.modules.loadRoot(root, varFiles)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Console{l}, nil
+	return &Console{l.exprs}, nil
 }
 
 // Eval evaluates an expression and formats its value as HCL, with sensitive values hidden. Errors in the expression are
@@ -46,18 +50,18 @@ func (c *Console) Eval(text string) (string, error) {
 	if err := syntax.Check([]byte(text), name); err != nil {
 		return "", fmt.Errorf("read the expression: %w", err)
 	}
-	l := c.l
-	l.diags = nil
+	e := c.exprs
+	e.log.diags = nil
 	expr, diags := hclsyntax.ParseExpression([]byte(text), name, hcl.InitialPos)
-	l.diags = append(l.diags, diags...)
+	e.log.diags = append(e.log.diags, diags...)
 	var value cty.Value
 	if !diags.HasErrors() {
 		guardDivisions(expr)
-		value, _ = l.eval(expr, l.ctx)
+		value, _ = e.eval(expr, e.ctx)
 	}
-	if l.diags.HasErrors() {
-		l.result.Files[name] = &hcl.File{Bytes: []byte(text)}
-		return "", &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
+	if e.log.diags.HasErrors() {
+		e.files.byName[name] = &hcl.File{Bytes: []byte(text)}
+		return "", e.log.report(e.files.byName)
 	}
 	return formatValue(value), nil
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 )
@@ -63,22 +62,38 @@ var commonDataAttrs = []Attr{
 // dataName returns the name of a data block in a definitionEvaluator.
 func dataName(steps ...string) string { return "data." + strings.Join(steps, "\x00") }
 
-func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
+// A dataReader evaluates data blocks, and reads their values from the host.
+type dataReader struct {
+	opts    *Options
+	log     *problemLog
+	unknown *unknownValues
+	exprs   *evaluator
+	glyphs  *glyphReader
+
+	dataKinds map[string]*dataInfo
+	all       []*Datum // Scroll.Data
+}
+
+func newDataReader(e *evaluator, glyphs *glyphReader) *dataReader {
+	return &dataReader{opts: e.opts, log: e.log, unknown: e.unknown, exprs: e, glyphs: glyphs, dataKinds: indexData(e.opts.Data)}
+}
+
+func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
 	all := map[string]*hclsyntax.Block{}
 	for _, block := range body.Blocks {
 		if block.Type != "data" {
 			continue
 		}
-		known := slices.Sorted(maps.Keys(l.dataKinds))
+		known := slices.Sorted(maps.Keys(r.dataKinds))
 		switch {
 		case len(block.Labels) != 2:
-			l.fail("Label is missing", `A data block has two labels: data "command" "NAME" { }.`, block.DefRange())
-		case l.dataKinds[block.Labels[0]] == nil:
-			l.fail("Unknown data", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
+			r.log.fail("Label is missing", `A data block has two labels: data "command" "NAME" { }.`, block.DefRange())
+		case r.dataKinds[block.Labels[0]] == nil:
+			r.log.fail("Unknown data", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
 		case !hclsyntax.ValidIdentifier(block.Labels[1]):
-			l.fail("Name is not valid", fmt.Sprintf("The name of a data block is an identifier; %q is not.", block.Labels[1]), block.LabelRanges[1])
+			r.log.fail("Name is not valid", fmt.Sprintf("The name of a data block is an identifier; %q is not.", block.Labels[1]), block.LabelRanges[1])
 		case all[dataName(block.Labels...)] != nil:
-			l.failConflict(block.DefRange(), all[dataName(block.Labels...)].DefRange(), "Duplicate data", fmt.Sprintf("%q is declared already.", block.Labels[1]))
+			r.log.failConflict(block.DefRange(), all[dataName(block.Labels...)].DefRange(), "Duplicate data", fmt.Sprintf("%q is declared already.", block.Labels[1]))
 		default:
 			all[dataName(block.Labels...)] = block
 		}
@@ -88,29 +103,29 @@ func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
 
 // readDataBlock evaluates a data block and reads its values from the host. The result is unknown if they cannot be read
 // and there is no default.
-func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
-	kind := l.dataKinds[block.Labels[0]]
+func (r *dataReader) readDataBlock(block *hclsyntax.Block) cty.Value {
+	kind := r.dataKinds[block.Labels[0]]
 	unknown := cty.UnknownVal(cty.Map(cty.String))
-	g := l.evalGlyph(block, kind.kindInfo, block.Labels[1], l.ctx)
+	g := r.glyphs.evalGlyph(block, kind.kindInfo, block.Labels[1], r.exprs.ctx)
 	if g == nil {
 		return unknown // the error is already reported
 	}
-	name := strings.TrimPrefix(l.module.path+"/data."+strings.Join(block.Labels, "."), "/")
+	name := strings.TrimPrefix(r.exprs.module.path+"/data."+strings.Join(block.Labels, "."), "/")
 	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || g.hasSensitive()}
-	if at := slices.IndexFunc(l.result.Data, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
-		l.failConflict(g.At, l.result.Data[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
-			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", l.result.Data[at].Name, name, kind.LabelAttr))
+	if at := slices.IndexFunc(r.all, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
+		r.log.failConflict(g.At, r.all[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
+			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", r.all[at].Name, name, kind.LabelAttr))
 		return unknown
 	}
-	l.result.Data = append(l.result.Data, d)
+	r.all = append(r.all, d)
 	hint := ""
 	switch {
 	case len(g.unknownAttrs) > 0:
 		d.Why = unknownArgumentsReason
-	case l.opts.Read == nil:
+	case r.opts.Read == nil:
 		d.Why = "nobody looks at the host now"
 	default:
-		values, err := l.opts.Read(g)
+		values, err := r.opts.Read(g)
 		if d.Values = values; err != nil {
 			var secrets Secrets
 			secrets.Add(g)
@@ -123,20 +138,20 @@ func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
 	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {
 		d.Values = map[string]string{}
 		d.Values[kind.valueNames[0]] = text
-		l.addPreviewNote("%s has its default here.", name)
+		r.opts.Preview.addNote("%s has its default here.", name)
 	}
 	if d.Values == nil {
-		l.readErrors[name] = d.Why + hint
-		if d.Secret && l.opts.Preview != nil {
+		r.unknown.readErrors[name] = d.Why + hint
+		if d.Secret && r.opts.Preview != nil {
 			return previewSecretData(kind)
 		}
 		return unknown
 	}
-	return l.datumValue(d, kind)
+	return r.datumValue(d, kind)
 }
 
 // datumValue converts d.Values to a cty object, marked as sensitive or withheld where needed. It may set d.Secret.
-func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
+func (r *dataReader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	object := map[string]cty.Value{}
 	for _, name := range kind.valueNames {
 		object[name] = cty.StringVal(d.Values[name])
@@ -145,9 +160,9 @@ func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	_, isProtected := d.Values[Protected]
 	switch {
 	case d.Secret:
-		value = l.secrets.declare(value.Mark(sensitive))
+		value = r.exprs.secrets.declare(value.Mark(sensitive))
 	case (isProtected || len(d.Glyph.Withheld) > 0) && d.Glyph.Attrs["sensitive"] != false:
-		d.Secret, value = true, l.secrets.declare(value.Mark(withheldMark{}))
+		d.Secret, value = true, r.exprs.secrets.declare(value.Mark(withheldMark{}))
 	}
 	if kind.sensitive {
 		value = value.Mark(secretOrigin{d})
@@ -182,95 +197,6 @@ func indexData(kinds []DataKind) map[string]*dataInfo {
 	return all
 }
 
-// recordIfUnknown reports whether value is unknown because data could not be read. If so, it records the reasons, which
-// keeps the current leaf out of the plan.
-func (l *loader) recordIfUnknown(value cty.Value, expr hcl.Expression) bool {
-	if len(l.readErrors) == 0 || value.IsWhollyKnown() {
-		return false
-	}
-	l.unknownReasons = append(l.unknownReasons, l.readErrorsFor(expr)...)
-	return true
-}
-
-// readErrorsFor returns the read errors of the data blocks that expr refers to. If it refers to none directly, it
-// returns all read errors.
-func (l *loader) readErrorsFor(expr hcl.Expression) []string {
-	var why []string
-	add := func(name string) {
-		if reason, unknown := l.readErrors[name]; unknown {
-			why = append(why, name+": "+reason)
-		}
-	}
-	for _, traversal := range expr.Variables() {
-		if steps := referenceSteps(traversal); traversal.RootName() == "data" && len(steps) > 1 {
-			add(strings.TrimPrefix(l.module.path+"/data."+strings.Join(steps[:2], "."), "/"))
-		}
-	}
-	if len(why) == 0 {
-		for _, name := range slices.Sorted(maps.Keys(l.readErrors)) {
-			add(name)
-		}
-	}
-	return why
-}
-
-// usesUnknown reports whether expr refers to a value that is unknown because data could not be read.
-func (l *loader) usesUnknown(expr hcl.Expression, ctx *hcl.EvalContext) bool {
-	if len(l.readErrors) == 0 || ctx == nil {
-		return false
-	}
-	return slices.ContainsFunc(expr.Variables(), func(traversal hcl.Traversal) bool {
-		value, diags := traversal.TraverseAbs(ctx)
-		return !diags.HasErrors() && !value.IsWhollyKnown()
-	})
-}
-
-// markIncomplete marks a leaf as impossible to plan if it used unread data, that is, if l.unknownReasons[since:] is not
-// empty. Its known keys go into Leaf.Held, so that the plan does not remove them. unsure means that it may have more.
-func (l *loader) markIncomplete(leaf *Leaf, since int, unsure bool) {
-	why := slices.Compact(slices.Sorted(slices.Values(l.unknownReasons[since:])))
-	if len(why) == 0 {
-		return
-	}
-	for _, g := range leaf.Glyphs {
-		switch {
-		case g.Key != "":
-			leaf.Held = append(append(leaf.Held, g.Key), g.FormerKeys...)
-			if g.MovedFrom != "" {
-				leaf.Held = append(leaf.Held, g.MovedFrom)
-			}
-		default:
-			unsure = true
-		}
-	}
-	if l.opts.Read == nil { // no plan follows, so only drop the unknown glyphs
-		l.result.Open += len(leaf.Glyphs)
-		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
-		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
-		l.result.Open -= len(leaf.Glyphs)
-		leaf.Held = nil
-		return
-	}
-	leaf.Lacks, leaf.Unsure, leaf.Glyphs, leaf.Checks = strings.Join(why, "; "), unsure, nil, nil
-}
-
-// keyIfKnown returns the key of a glyph that has unknown arguments, or "" if the key depends on them.
-func keyIfKnown(g *Glyph, kind *kindInfo) Key {
-	key := func(text string) Key {
-		attrs := maps.Clone(g.Attrs)
-		for _, name := range g.unknownAttrs {
-			if attrs[name] = any(text); kind.attrs[name].Type != cty.String {
-				attrs[name] = []any{text}
-			}
-		}
-		return kind.KeyOf(attrs)
-	}
-	if a := key("a"); a == key("b") {
-		return a
-	}
-	return ""
-}
-
 // Recall returns the values that a data block read when the scroll was loaded.
 func (s *Scroll) Recall(g *Glyph) (map[string]string, error) {
 	for _, d := range s.Data {
@@ -280,4 +206,12 @@ func (s *Scroll) Recall(g *Glyph) (map[string]string, error) {
 		}
 	}
 	return nil, errors.New("it could not be read")
+}
+
+// usesDefaultsForHost reports whether the current module is loaded without a host, and uses a data block's default. A
+// precondition cannot be judged from such a default.
+func (r *dataReader) usesDefaultsForHost() bool {
+	return r.opts.Read == nil && slices.ContainsFunc(r.all, func(d *Datum) bool {
+		return d.Values != nil && strings.HasPrefix(d.Name, joinPath(r.exprs.module.path, "data."))
+	})
 }

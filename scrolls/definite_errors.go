@@ -14,13 +14,13 @@ var callErrorSummaries = []string{"Call to unknown function", "Not enough functi
 
 // definiteErrors returns the errors that expr has regardless of its unknown values, given the diags from evaluating it.
 // Without Options.Validating it returns nil: a later run that knows the values will find the errors.
-func (l *loader) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags hcl.Diagnostics) hcl.Diagnostics {
+func (e *evaluator) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags hcl.Diagnostics) hcl.Diagnostics {
 	node, isSyntax := expr.(hclsyntax.Node)
-	if !l.opts.Validating || !isSyntax {
+	if !e.opts.Validating || !isSyntax {
 		return nil
 	}
 	certain := slices.DeleteFunc(slices.Clone(diags), func(d *hcl.Diagnostic) bool {
-		return l.neededHostFile || d.Expression == nil || l.usesUnknown(d.Expression, d.EvalContext)
+		return e.neededHostFile || d.Expression == nil || e.unknown.usesUnknown(d.Expression, d.EvalContext)
 	})
 	if len(certain) > 0 {
 		return certain
@@ -37,7 +37,7 @@ func (l *loader) definiteErrors(expr hcl.Expression, ctx *hcl.EvalContext, diags
 				excused = append(excused, n.Range())
 			}
 			if !slices.ContainsFunc(excused, func(r hcl.Range) bool { return r.ContainsOffset(n.NameRange.Start.Byte) }) {
-				return l.checkCallWithUnknownArgs(n, ctx)
+				return e.checkCallWithUnknownArgs(n, ctx)
 			}
 		}
 		return nil
@@ -60,13 +60,13 @@ func untakenBranch(e *hclsyntax.ConditionalExpr, ctx *hcl.EvalContext) hcl.Range
 
 // checkCallWithUnknownArgs checks a function call with its arguments replaced by unknown values. A constant relative
 // file name is kept, so that the file is checked, too.
-func (l *loader) checkCallWithUnknownArgs(call *hclsyntax.FunctionCallExpr, ctx *hcl.EvalContext) hcl.Diagnostics {
+func (e *evaluator) checkCallWithUnknownArgs(call *hclsyntax.FunctionCallExpr, ctx *hcl.EvalContext) hcl.Diagnostics {
 	alone := *call
 	alone.Args = nil
 	for _, arg := range call.Args {
 		alone.Args = append(alone.Args, &hclsyntax.LiteralValueExpr{Val: cty.DynamicVal, SrcRange: arg.Range()})
 	}
-	namesFile := readsFile(call.Name) && len(call.Args) > 0 && l.isConstantRelativePath(call.Args[0])
+	namesFile := readsFile(call.Name) && len(call.Args) > 0 && e.isConstantRelativePath(call.Args[0])
 	if namesFile {
 		alone.Args[0] = call.Args[0]
 	}
@@ -80,8 +80,8 @@ func readsFile(function string) bool {
 }
 
 // isConstantRelativePath reports whether an expression is a relative path that is the same for every host.
-func (l *loader) isConstantRelativePath(expr hcl.Expression) bool {
-	name, diags := expr.Value(&hcl.EvalContext{Variables: map[string]cty.Value{"path": l.module.ctx.Variables["path"]}})
+func (e *evaluator) isConstantRelativePath(expr hcl.Expression) bool {
+	name, diags := expr.Value(&hcl.EvalContext{Variables: map[string]cty.Value{"path": e.module.ctx.Variables["path"]}})
 	isText := !diags.HasErrors() && name.Type() == cty.String && !name.IsNull()
-	return isText && !strings.HasPrefix(name.AsString(), "/") && !l.isBeyondPreview(name.AsString())
+	return isText && !strings.HasPrefix(name.AsString(), "/") && !e.isBeyondPreview(name.AsString())
 }

@@ -72,47 +72,47 @@ var errOffline = errors.New("only the host has it")
 
 // isRemotePath reports whether a path in the scroll refers to a file on a remote host. A preview treats the files
 // that it must not publish in the same way.
-func (l *loader) isRemotePath(name string) bool {
-	hasRemoteHost := l.opts.HostDisk != nil || l.opts.Offline
-	return (hasRemoteHost && filepath.IsAbs(name)) || l.isBeyondPreview(name)
+func (e *evaluator) isRemotePath(name string) bool {
+	hasRemoteHost := e.opts.HostDisk != nil || e.opts.Offline
+	return (hasRemoteHost && filepath.IsAbs(name)) || e.isBeyondPreview(name)
 }
 
 // queryDisk runs a DiskQuery for a path in the scroll, on the machine that has the file.
-func (l *loader) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) {
-	q := DiskQuery{Op: op, Path: ExactText(l.absPath(name)), Pattern: pattern}
+func (e *evaluator) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) {
+	q := DiskQuery{Op: op, Path: ExactText(e.absPath(name)), Pattern: pattern}
 	switch {
-	case !l.isRemotePath(name):
-		q.Journal = l.opts.Journal
-		l.isHashing.Store(op == diskHash || op == DiskContent || op == diskFolder)
-		defer l.isHashing.Store(false)
+	case !e.isRemotePath(name):
+		q.Journal = e.opts.Journal
+		e.budget.isHashing.Store(op == diskHash || op == DiskContent || op == diskFolder)
+		defer e.budget.isHashing.Store(false)
 		if op == diskFolder || op == DiskContent {
 			pattern = "**"
 		}
 		if pattern != "" {
-			l.inputs.add(string(q.Path), pattern)
+			e.files.inputs.add(string(q.Path), pattern)
 		}
-		l.module.recordRead(name)
-		answer, err := q.answer(l.trackPath)
-		if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(name) && l.module.displayDir != "" {
-			err = fmt.Errorf("%w in %s", err, l.module.displayDir)
+		e.module.recordRead(name)
+		answer, err := q.answer(e.files.trackPath)
+		if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(name) && e.module.displayDir != "" {
+			err = fmt.Errorf("%w in %s", err, e.module.displayDir)
 		}
 		return answer, err
-	case l.opts.Offline:
-		l.neededHostFile = true
+	case e.opts.Offline:
+		e.neededHostFile = true
 		return DiskAnswer{}, errOffline
 	}
-	return l.opts.HostDisk(q)
+	return e.opts.HostDisk(q)
 }
 
 // hostFilePrefix marks a path in Glyph.Files as a file on the remote host. UnpackScroll strips it on that host.
 const hostFilePrefix = "host:"
 
 // glyphFilePath converts a path in the scroll to the form used in Glyph.Files.
-func (l *loader) glyphFilePath(name string) string {
-	if l.isRemotePath(name) {
+func (e *evaluator) glyphFilePath(name string) string {
+	if e.isRemotePath(name) {
 		return hostFilePrefix + name
 	}
-	return l.absPath(name)
+	return e.absPath(name)
 }
 
 // Answer runs the query on this machine.

@@ -15,9 +15,9 @@ func TestHashingALargeFileDoesNotCountAgainstTheCPULimit(t *testing.T) {
 	if err := os.Truncate(path, 512<<20); err != nil {
 		t.Fatal(err)
 	}
-	l := newLoader(Options{limits: loadLimits{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}})
-	_, err := l.runWithLimits(func() error {
-		_, err := l.queryDisk(diskHash, path, "")
+	e := newEvaluator(&Options{limits: loadLimits{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}}, nil)
+	err := e.budget.runWithLimits(func() error {
+		_, err := e.queryDisk(diskHash, path, "")
 		return err
 	})
 	if err != nil {

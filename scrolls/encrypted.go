@@ -31,20 +31,20 @@ func (e *decryptError) Hint() string { return e.hint }
 
 // readVariables reads a variable file, and decrypts it with the user's keys if needed. sealed reports that the file was
 // encrypted, which makes all its values sensitive.
-func (l *loader) readVariables(name string) (src []byte, sealed bool, err error) {
+func (s *sourceFiles) readVariables(name string) (src []byte, sealed bool, err error) {
 	const role = "variables"
-	if l.opts.Piped != nil && slices.Contains(l.opts.VarFiles, name) {
-		src, err = l.opts.Piped(name)
+	if s.opts.Piped != nil && slices.Contains(s.opts.VarFiles, name) {
+		src, err = s.opts.Piped(name)
 	}
 	if src == nil && err == nil {
-		l.trackPath(name)
+		s.trackPath(name)
 		src, err = readBytes(role, name)
 	}
 	if err != nil {
 		return nil, false, err
 	}
 	if sealed = isEncrypted(src); sealed {
-		if src, err = l.decrypt(name, src); err != nil {
+		if src, err = s.decrypt(name, src); err != nil {
 			return nil, true, err
 		}
 	}
@@ -65,27 +65,27 @@ func CheckKey(path string, o Options) error {
 	if o.Identity != "" {
 		return nil
 	}
-	l := &loader{result: &Scroll{}, opts: o}
-	_, files, _ := l.findFiles(path)
+	s := &sourceFiles{opts: &o}
+	_, files, _ := s.findFiles(path)
 	if o.Member != nil {
 		for _, source := range o.Member.vars {
 			files = append(files, source.files...)
 		}
 	}
 	for _, name := range append(files, o.VarFiles...) {
-		if _, sealed, _ := l.readVariables(name); sealed {
+		if _, sealed, _ := s.readVariables(name); sealed {
 			return noKeyError(name)
 		}
 	}
 	return nil
 }
 
-func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
-	if l.opts.Identity == "" {
+func (s *sourceFiles) decrypt(name string, src []byte) ([]byte, error) {
+	if s.opts.Identity == "" {
 		return nil, noKeyError(name)
 	}
-	l.trackPath(l.opts.Identity)
-	keys, err := l.readIdentities()
+	s.trackPath(s.opts.Identity)
+	keys, err := s.readIdentities()
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
 	}
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return nil, &decryptError{fmt.Sprintf("read variables %s: no key in %s opens it", name, l.opts.Identity), "encrypt it to this key, too: age -r RECIPIENT, for each who may read it"}
+		return nil, &decryptError{fmt.Sprintf("read variables %s: no key in %s opens it", name, s.opts.Identity), "encrypt it to this key, too: age -r RECIPIENT, for each who may read it"}
 	case err != nil:
 		return nil, fmt.Errorf("read variables %s: decrypt it: it is damaged, or cut short", name)
 	}
@@ -107,8 +107,8 @@ func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
 }
 
 // readIdentities reads the decryption keys in Options.Identity: age keys, or one private ssh key.
-func (l *loader) readIdentities() ([]age.Identity, error) {
-	name, read := l.opts.Identity, l.opts.ReadIdentity
+func (s *sourceFiles) readIdentities() ([]age.Identity, error) {
+	name, read := s.opts.Identity, s.opts.ReadIdentity
 	if read == nil {
 		read = func() ([]byte, error) { return os.ReadFile(name) }
 	}

@@ -11,7 +11,7 @@ import (
 
 // FunctionNames lists the functions of the language.
 func FunctionNames() []string {
-	return slices.Sorted(maps.Keys(newLoader(Options{}).functions()))
+	return slices.Sorted(maps.Keys(newEvaluator(&Options{}, nil).functions()))
 }
 
 // ExplainFunction returns a function's signature and description, or "" if there is no such function.
@@ -32,7 +32,7 @@ func ExplainFunction(name string) string {
 
 // Functions returns all functions that a scroll may call, by name. Each has a description.
 func Functions() map[string]function.Function {
-	all := newLoader(Options{}).functions()
+	all := newEvaluator(&Options{}, nil).functions()
 	for name, doc := range functionDocs() {
 		f := all[name]
 		all[name] = f.WithNewDescriptions(doc, make([]string, len(f.Params())))

@@ -15,49 +15,86 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
+// An evaluator evaluates expressions in the current module. It supplies the functions that read files and templates,
+// and follows sensitive values and module outputs through each expression.
+type evaluator struct {
+	opts    *Options
+	kinds   kindIndex // for hints
+	log     *problemLog
+	unknown *unknownValues
+	budget  *budget
+	files   *sourceFiles
+
+	facts cty.Value
+	// module is the module being loaded. ctx is its evaluation context, or a child context that adds `each`.
+	module  *scope
+	ctx     *hcl.EvalContext
+	secrets *secretTracker
+	// traced holds copies of values, marked with the module outputs that they derive from (see output_uses.go).
+	traced      map[contextRoot]map[string]cty.Value
+	passedPaths []*passedPath
+	// templateFailures has the errors in template files, by the text that templatefile returned for them.
+	templateFailures map[string]*templateFailure
+	// neededHostFile is set if the current expression tried to read a remote file. jinjaUses are those of its templates.
+	neededHostFile bool
+	jinjaUses      []jinjaUse
+}
+
+// newEvaluator returns an evaluator that is in no module yet. Call enterRoot before the first evaluation.
+func newEvaluator(o *Options, kinds kindIndex) *evaluator {
+	unknown := newUnknownValues(o.Offline)
+	log := newProblemLog(unknown)
+	budget := newBudget(o, log)
+	return &evaluator{
+		opts: o, kinds: kinds, log: log, unknown: unknown, budget: budget, files: newSourceFiles(o, log, budget),
+		facts: hostValue(*o), secrets: newSecretTracker(),
+		traced: map[contextRoot]map[string]cty.Value{}, templateFailures: map[string]*templateFailure{},
+	}
+}
+
 // eval evaluates an expression and records its diagnostics. ok is false if it has errors.
-func (l *loader) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Value, ok bool) {
-	if !l.checkReferences(expr) {
+func (e *evaluator) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Value, ok bool) {
+	if !e.checkReferences(expr) {
 		return cty.DynamicVal, false
 	}
-	l.setPosition(expr.Range())
-	l.neededHostFile, l.jinjaUses = false, nil
-	value, diags := l.evalPartial(expr, ctx)
+	e.budget.setPosition(expr.Range(), e.files.byName[expr.Range().Filename])
+	e.neededHostFile, e.jinjaUses = false, nil
+	value, diags := e.evalPartial(expr, ctx)
 	for _, d := range diags {
-		l.diags = append(l.diags, l.pointAtTemplate(redactDiagnostic(tidyCallError(l.addHint(d, expr, ctx)), expr, ctx)))
+		e.log.diags = append(e.log.diags, e.pointAtTemplate(redactDiagnostic(tidyCallError(e.addHint(d, expr, ctx)), expr, ctx)))
 	}
-	l.warnOfJinja(expr, ctx)
+	e.warnOfJinja(expr, ctx)
 	if diags.HasErrors() {
 		return value, false
 	}
-	if !l.checkValueSize(value, expr.Range()) {
+	if !e.budget.checkValueSize(value, expr.Range()) {
 		return value, false
 	}
-	l.recordOfflineExpr(expr, value)
-	l.secrets.collect(l.module, expr, ctx, value)
+	e.recordOfflineExpr(expr, value)
+	e.secrets.collect(e.module, expr, ctx, value)
 	return value, true
 }
 
 // evalPartial evaluates an expression that may use unknown values, and drops the errors that those values may have
 // caused.
-func (l *loader) evalPartial(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+func (e *evaluator) evalPartial(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	value, diags := expr.Value(ctx)
 	switch {
-	case diags.HasErrors() && (l.neededHostFile || l.usesUnknown(expr, ctx)):
-		return cty.DynamicVal, l.definiteErrors(expr, ctx, diags)
-	case l.opts.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
-		return value, l.definiteErrors(expr, ctx, nil)
+	case diags.HasErrors() && (e.neededHostFile || e.unknown.usesUnknown(expr, ctx)):
+		return cty.DynamicVal, e.definiteErrors(expr, ctx, diags)
+	case e.opts.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
+		return value, e.definiteErrors(expr, ctx, nil)
 	}
 	return value, diags
 }
 
 // checkReferences reports whether all variables, locals and modules in expr are declared. For the others it records an
 // error with a spelling suggestion.
-func (l *loader) checkReferences(expr hcl.Expression) bool {
+func (e *evaluator) checkReferences(expr hcl.Expression) bool {
 	ok := true
 	for _, traversal := range expr.Variables() {
 		root, name := splitReference(traversal)
-		known := l.module.declared[root]
+		known := e.module.declared[root]
 		if known == nil || name == "" || known[name] {
 			continue
 		}
@@ -65,11 +102,11 @@ func (l *loader) checkReferences(expr hcl.Expression) bool {
 		meant := didYouMean(name, slices.Collect(maps.Keys(known)))
 		switch root {
 		case "var":
-			l.fail("Undeclared variable", fmt.Sprintf("%s declares no variable %q.%s", l.module.title(), name, meant), traversal.SourceRange())
+			e.log.fail("Undeclared variable", fmt.Sprintf("%s declares no variable %q.%s", e.module.title(), name, meant), traversal.SourceRange())
 		case "local":
-			l.fail("Undeclared local", fmt.Sprintf("%s has no local %q.%s", l.module.title(), name, meant), traversal.SourceRange())
+			e.log.fail("Undeclared local", fmt.Sprintf("%s has no local %q.%s", e.module.title(), name, meant), traversal.SourceRange())
 		default:
-			l.fail("Undeclared module", fmt.Sprintf("%s has no scroll block %q with a source: only such a one has outputs.%s", l.module.title(), name, meant), traversal.SourceRange())
+			e.log.fail("Undeclared module", fmt.Sprintf("%s has no scroll block %q with a source: only such a one has outputs.%s", e.module.title(), name, meant), traversal.SourceRange())
 		}
 	}
 	return ok

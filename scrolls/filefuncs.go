@@ -20,11 +20,11 @@ import (
 
 // functions returns the language's functions: the pure ones, and those that read files. File names are relative to the
 // current module's directory, and the contents become part of the scroll's digest.
-func (l *loader) functions() map[string]function.Function {
+func (e *evaluator) functions() map[string]function.Function {
 	all := funcs.Pure()
 	fileFunc := func(encode func([]byte) (string, error)) function.Function {
 		return funcs.OfString("path", func(name string) (string, error) {
-			data, err := l.readFile(name)
+			data, err := e.readFile(name)
 			if err != nil {
 				return "", err
 			}
@@ -46,9 +46,9 @@ func (l *loader) functions() map[string]function.Function {
 	all["filesha512"] = sum(func(d []byte) []byte { s := sha512.Sum512(d); return s[:] }, hex.EncodeToString)
 	all["filebase64sha256"] = sum(func(d []byte) []byte { s := sha256.Sum256(d); return s[:] }, base64.StdEncoding.EncodeToString)
 	all["filebase64sha512"] = sum(func(d []byte) []byte { s := sha512.Sum512(d); return s[:] }, base64.StdEncoding.EncodeToString)
-	all["fileexists"] = l.fileExistsFunc()
-	all["fileset"] = l.fileSetFunc()
-	all["templatefile"], all["templatestring"] = l.templateFuncs(all)
+	all["fileexists"] = e.fileExistsFunc()
+	all["fileset"] = e.fileSetFunc()
+	all["templatefile"], all["templatestring"] = e.templateFuncs(all)
 	return all
 }
 
@@ -64,32 +64,32 @@ func utf8Text(data []byte) (string, error) {
 	return string(data), nil
 }
 
-func (l *loader) readFile(name string) ([]byte, error) {
-	answer, err := l.queryDisk(diskRead, name, "")
+func (e *evaluator) readFile(name string) ([]byte, error) {
+	answer, err := e.queryDisk(diskRead, name, "")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %q: %w", name, err)
 	}
-	l.digest.add("file", l.digestName(name), answer.Data)
+	e.files.digest.add("file", e.digestName(name), answer.Data)
 	return answer.Data, nil
 }
 
-func (l *loader) fileExistsFunc() function.Function {
+func (e *evaluator) fileExistsFunc() function.Function {
 	return funcs.WithReturnType(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
-		answer, err := l.queryDisk(diskExists, name, "")
+		answer, err := e.queryDisk(diskExists, name, "")
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
-		l.digest.addSum("exists", l.digestName(name), fmt.Sprint(answer.Found))
+		e.files.digest.addSum("exists", e.digestName(name), fmt.Sprint(answer.Found))
 		return cty.BoolVal(answer.Found), nil
 	})
 }
 
 // fileSetFunc returns the function fileset, which lists the regular files under a directory that match a pattern.
-func (l *loader) fileSetFunc() function.Function {
+func (e *evaluator) fileSetFunc() function.Function {
 	return funcs.WithReturnType(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
-		answer, err := l.queryDisk(diskGlob, dir, pattern)
+		answer, err := e.queryDisk(diskGlob, dir, pattern)
 		switch {
 		case err != nil:
 			return cty.NilVal, function.NewArgError(0, err)
@@ -102,7 +102,7 @@ func (l *loader) fileSetFunc() function.Function {
 		for i, f := range answer.Files {
 			names[i], values[i] = string(f.Name), cty.StringVal(string(f.Name))
 		}
-		l.digest.add("files", l.digestName(dir)+" "+pattern, fmt.Append(nil, names))
+		e.files.digest.add("files", e.digestName(dir)+" "+pattern, fmt.Append(nil, names))
 		if len(values) == 0 {
 			return cty.SetValEmpty(cty.String), nil
 		}

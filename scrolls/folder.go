@@ -13,13 +13,13 @@ import (
 // hashFolderAttr hashes the directory that an attribute names (see Attr.Folder). The attribute becomes a map from file
 // name to "sha256", "size" and "exec" (the owner's execute bit). Glyph.Files gets each file's path, under the key
 // "ATTRIBUTE/FILE".
-func (l *loader) hashFolderAttr(g *Glyph, attr *hclsyntax.Attribute, name string, secret bool) {
-	answer, err := l.queryDisk(diskFolder, name, "")
+func (r *glyphReader) hashFolderAttr(g *Glyph, attr *hclsyntax.Attribute, name string, secret bool) {
+	answer, err := r.exprs.queryDisk(diskFolder, name, "")
 	if err == nil && len(answer.Files) == 0 {
 		err = errors.New("it holds no file")
 	}
 	if err != nil {
-		l.fail("Directory cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The directory", secret), err), attr.Expr.Range())
+		r.log.fail("Directory cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The directory", secret), err), attr.Expr.Range())
 		return
 	}
 	if g.Files == nil {
@@ -28,9 +28,9 @@ func (l *loader) hashFolderAttr(g *Glyph, attr *hclsyntax.Attribute, name string
 	found := map[string]any{}
 	for _, f := range answer.Files {
 		rel := string(f.Name)
-		l.digest.addSum("file", l.digestName(filepath.Join(name, rel)), f.SHA256)
+		r.files.digest.addSum("file", r.exprs.digestName(filepath.Join(name, rel)), f.SHA256)
 		found[rel] = map[string]any{"sha256": f.SHA256, "size": json.Number(strconv.FormatInt(f.Size, 10)), "exec": f.Exec}
-		g.Files[attr.Name+"/"+rel] = filepath.Join(l.glyphFilePath(name), rel)
+		g.Files[attr.Name+"/"+rel] = filepath.Join(r.exprs.glyphFilePath(name), rel)
 	}
 	g.Attrs[attr.Name] = found
 }

@@ -20,56 +20,58 @@ type rename struct {
 	at   hcl.Range
 }
 
+// formerPaths maps the path of a scroll to the paths that it may have had earlier.
+type formerPaths map[string][]string
+
+// including returns path, followed by its former paths.
+func (f formerPaths) including(path string) []string { return append([]string{path}, f[path]...) }
+
 // readFormerPaths records the paths that the scroll at path may have had, according to its own moved_from and those of
 // the enclosing blocks.
-func (l *loader) readFormerPaths(block *hclsyntax.Block, path string) {
-	parent := l.parents[path]
+func (t *treeReader) readFormerPaths(block *hclsyntax.Block, path string) {
+	parent := t.parents[path]
 	instanceKey := strings.TrimPrefix(path, joinPath(parent, block.Labels[0])) // like ["a"]; "" without for_each
 	var former []string
-	for _, dir := range l.formerPaths[parent] {
+	for _, dir := range t.glyphs.formerPaths[parent] {
 		former = append(former, joinPath(dir, block.Labels[0]+instanceKey))
 	}
-	attr := l.callArgument(block, path, "moved_from")
-	if label := l.formerLabel(attr); label != "" {
+	attr := t.exprs.callArgument(block, path, "moved_from")
+	if label := t.formerLabel(attr); label != "" {
 		if from := joinPath(parent, label); from != path { // a block that moves into another one may keep its label
-			l.renames = append(l.renames, rename{from, attr.Expr.Range()})
+			t.renames = append(t.renames, rename{from, attr.Expr.Range()})
 		}
-		for at := path; at != l.module.path; at = l.parents[at] { // the old label may be under any enclosing scroll
-			for _, dir := range l.withFormerPaths(l.parents[at]) {
+		for at := path; at != t.exprs.module.path; at = t.parents[at] { // the old label may be under any enclosing scroll
+			for _, dir := range t.glyphs.formerPaths.including(t.parents[at]) {
 				former = append(former, joinPath(dir, label+instanceKey), joinPath(dir, label))
 			}
 		}
 	}
-	if former = slices.Compact(former); len(former) > 0 && l.countDeclared(len(former), block.DefRange()) {
-		l.formerPaths[path] = former
+	if former = slices.Compact(former); len(former) > 0 && t.budget.countDeclared(len(former), block.DefRange()) {
+		t.glyphs.formerPaths[path] = former
 	}
-}
-
-func (l *loader) withFormerPaths(path string) []string {
-	return append([]string{path}, l.formerPaths[path]...)
 }
 
 // formerLabel evaluates the moved_from of a scroll block; "" for none. attr may be nil.
-func (l *loader) formerLabel(attr *hclsyntax.Attribute) string {
+func (t *treeReader) formerLabel(attr *hclsyntax.Attribute) string {
 	if attr == nil {
 		return ""
 	}
-	value, ok := l.evalPublicArgument(attr)
-	if !ok || (!value.IsKnown() && l.opts.Read == nil) {
+	value, ok := t.exprs.evalPublicArgument(attr)
+	if !ok || (!value.IsKnown() && t.opts.Read == nil) {
 		return ""
 	}
 	if value.Type() != cty.String || !value.IsKnown() || value.AsString() == "" {
-		l.fail("Not a label", `moved_from is the label that this block had before, like "app".`, attr.Expr.Range())
+		t.log.fail("Not a label", `moved_from is the label that this block had before, like "app".`, attr.Expr.Range())
 		return ""
 	}
 	return value.AsString()
 }
 
 // checkRenames refuses a moved_from that names a scroll which is still declared.
-func (l *loader) checkRenames() {
-	for _, r := range slices.Compact(l.renames) {
-		if _, declared := l.parents[r.from]; declared {
-			l.fail("Scroll is still declared", fmt.Sprintf("moved_from names the former label of a block, but there is a scroll %q. "+
+func (t *treeReader) checkRenames() {
+	for _, r := range slices.Compact(t.renames) {
+		if _, declared := t.parents[r.from]; declared {
+			t.log.fail("Scroll is still declared", fmt.Sprintf("moved_from names the former label of a block, but there is a scroll %q. "+
 				"Apply the new label first, then remove moved_from, and use the old label again.", r.from), r.at)
 		}
 	}
@@ -77,10 +79,10 @@ func (l *loader) checkRenames() {
 
 // setFormerKeys lists the keys that g, a glyph with Kind.Local in a module, may have had before a rename. name is g's
 // name without the module's path.
-func (l *loader) setFormerKeys(g *Glyph, name string) {
-	paths, names := l.formerPaths[l.module.path], []string{name}
+func (r *glyphReader) setFormerKeys(g *Glyph, name string) {
+	paths, names := r.formerPaths[r.exprs.module.path], []string{name}
 	if isGlobal(g) {
-		paths = l.withFormerPaths(l.module.path)
+		paths = r.formerPaths.including(r.exprs.module.path)
 		if g.MovedFrom != "" { // moved_from lacks the module's path, which the module's author cannot know
 			names = append(names, g.MovedFrom.Parts()[0])
 		}

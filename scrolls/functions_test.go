@@ -194,7 +194,7 @@ func TestEveryFunctionIsTested(t *testing.T) {
 	for _, c := range functionCases {
 		all.WriteString(" " + c.expr)
 	}
-	for name := range (&loader{result: &Scroll{}}).functions() {
+	for name := range newEvaluator(&Options{}, nil).functions() {
 		if !strings.Contains(all.String(), " "+name+"(") && !strings.Contains(all.String(), "("+name+"(") {
 			t.Errorf("%s has no case", name)
 		}
@@ -211,7 +211,7 @@ func TestThereAreNoNondeterministicFunctions(t *testing.T) {
 
 // TestEveryFunctionOfTerraformsIsThereOrHasAReason has the list of terraform 1.14's functions.
 func TestEveryFunctionOfTerraformsIsThereOrHasAReason(t *testing.T) {
-	have := (&loader{result: &Scroll{}}).functions()
+	have := newEvaluator(&Options{}, nil).functions()
 	for name := range strings.FieldsSeq(`
 		abs abspath alltrue anytrue base64decode base64encode base64gunzip base64gzip base64sha256 base64sha512
 		basename bcrypt can ceil chomp chunklist cidrhost cidrnetmask cidrsubnet cidrsubnets coalesce coalescelist

@@ -3,6 +3,7 @@ package scrolls
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,72 +12,97 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
+// A glyphReader evaluates one block of a glyph, a check or data, and checks its arguments against the block's kind.
+type glyphReader struct {
+	opts              *Options
+	kinds, checkKinds kindIndex
+	log               *problemLog
+	unknown           *unknownValues
+	budget            *budget
+	files             *sourceFiles
+	exprs             *evaluator
+
+	// The treeReader sets formerPaths and enclosingUses as it enters a scroll block. enclosingUses are the outputs that the
+	// for_each and when of the enclosing blocks use.
+	formerPaths   formerPaths
+	enclosingUses []OutputUse
+	skipped       []Skipped // Scroll.Skipped
+	isSkipped     map[Skipped]bool
+}
+
+func newGlyphReader(e *evaluator) *glyphReader {
+	return &glyphReader{
+		opts: e.opts, kinds: e.kinds, checkKinds: indexChecks(e.opts.Checks), log: e.log, unknown: e.unknown, budget: e.budget, files: e.files, exprs: e,
+		formerPaths: formerPaths{}, isSkipped: map[Skipped]bool{},
+	}
+}
+
 // evalGlyphBlock returns one glyph for each instance of a block. It omits instances whose when is false, and stops at
 // the first error.
-func (l *loader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
-	label, ok := l.requireLabel(block)
+func (r *glyphReader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
+	label, ok := r.log.requireLabel(block)
 	if !ok {
 		return nil
 	}
-	return l.evalInstances(block, l.kinds[block.Type], label)
+	return r.evalInstances(block, r.kinds[block.Type], label)
 }
 
-func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
+func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
 	var all []*Glyph
 	each := block.Body.Attributes["for_each"]
 	isNamedByLabel := kind.LabelAttr != "" && !kind.Divided && block.Body.Attributes[kind.LabelAttr] == nil
 	if each != nil && isNamedByLabel {
-		l.fail("Missing argument", fmt.Sprintf("A label is the same for all that for_each makes, and would name them all: write %s = … with each.key in it.", kind.LabelAttr), each.NameRange)
+		r.log.fail("Missing argument", fmt.Sprintf("A label is the same for all that for_each makes, and would name them all: write %s = … with each.key in it.", kind.LabelAttr), each.NameRange)
 		return nil
 	}
-	unknownBefore := l.unknownForEach
-	instances := l.instances(block)
+	unknownBefore := r.unknown.forEachCount
+	instances := r.exprs.instances(block)
 	if len(instances) == 0 {
-		l.recordSkipped(block, l.ctx)
+		r.recordSkipped(block, r.exprs.ctx)
 	}
 	for _, i := range instances {
 		if i.isDisabled {
-			l.recordSkipped(block, i.ctx)
+			r.recordSkipped(block, i.ctx)
 			continue
 		}
-		if !i.hasKey && !l.countDeclared(1, block.DefRange()) {
+		if !i.hasKey && !r.budget.countDeclared(1, block.DefRange()) {
 			return all
 		}
-		g := l.evalGlyph(block, kind, label, i.ctx)
+		g := r.evalGlyph(block, kind, label, i.ctx)
 		if g == nil {
 			return all // the other instances would repeat the error
 		}
 		if len(g.unknownAttrs) > 0 {
-			l.recordSkipped(block, i.ctx)
+			r.recordSkipped(block, i.ctx)
 		}
 		g.Each = i.key
 		if !kind.isCheck {
-			g.Uses = l.glyphUses(block, kind, i)
+			g.Uses = r.glyphUses(block, kind, i)
 		}
 		all = append(all, g)
 	}
-	l.previewBlock(block, kind, instances, l.unknownForEach > unknownBefore)
+	r.previewBlock(block, kind, instances, r.unknown.forEachCount > unknownBefore)
 	return all
 }
 
 // evalGlyph evaluates one instance of a block. It returns nil after recording an error.
-func (l *loader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) *Glyph {
+func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) *Glyph {
 	g := &Glyph{
 		Kind: kind.Name, Version: kind.Version, Label: label, Attrs: Attrs{}, At: block.DefRange(),
 		attrRanges: make([]attrRange, 0, len(block.Body.Attributes)+1),
 	}
-	before := len(l.diags)
+	before := len(r.log.diags)
 	for _, inner := range block.Body.Blocks {
-		l.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), hintFor(blockHints, inner.Type)), inner.DefRange())
+		r.log.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), hintFor(blockHints, inner.Type)), inner.DefRange())
 	}
 	for _, name := range sortedAttrs(block.Body) {
-		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !l.readMetaArgument(g, kind, attr, ctx) {
-			l.evalAttribute(g, kind, attr, ctx)
+		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !r.readMetaArgument(g, kind, attr, ctx) {
+			r.evalAttribute(g, kind, attr, ctx)
 		}
 	}
-	l.setLabelAttribute(g, kind, block)
-	l.checkRequired(g, kind)
-	if l.diags[before:].HasErrors() {
+	r.setLabelAttribute(g, kind, block)
+	r.checkRequired(g, kind)
+	if r.log.diags[before:].HasErrors() {
 		return nil
 	}
 	if kind.Secret != nil {
@@ -90,57 +116,25 @@ func (l *loader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string,
 	slices.Sort(g.Withheld)
 	slices.Sort(g.Secret)
 	g.Secret = slices.Compact(g.Secret)
-	l.secrets.annotate(g)
+	r.exprs.secrets.annotate(g)
 	if len(g.unknownAttrs) > 0 {
-		l.qualifyNames(g, kind)
+		r.qualifyNames(g, kind)
 		g.Key = keyIfKnown(g, kind)
 		return g
 	}
-	l.validateGlyph(g, kind, block, ctx)
-	if l.diags[before:].HasErrors() {
+	r.validateGlyph(g, kind, block, ctx)
+	if r.log.diags[before:].HasErrors() {
 		return nil
 	}
-	l.qualifyNames(g, kind)
+	r.qualifyNames(g, kind)
 	parts := kind.Identity(g.Attrs)
-	l.checkIdentity(g, kind, parts)
+	r.checkIdentity(g, kind, parts)
 	g.Key = kind.KeyOf(g.Attrs)
 	return g
 }
 
-// appendWithImplied appends g to all, together with the glyphs that it implies (see Kind.Brings).
-func (l *loader) appendWithImplied(all []*Glyph, g *Glyph) []*Glyph {
-	kind := l.kinds[g.Kind]
-	if kind.Brings == nil {
-		return append(all, g)
-	}
-	var after []*Glyph
-	for _, b := range kind.Brings(g.Attrs) {
-		switch {
-		case b.Joins:
-		case b.After:
-			after = append(after, l.impliedGlyph(g, b))
-		default:
-			all = append(all, l.impliedGlyph(g, b))
-		}
-	}
-	return append(append(all, g), after...)
-}
-
-// impliedGlyph builds a glyph that g implies (see Kind.Brings). It inherits g's position, protect and on_undeclare.
-func (l *loader) impliedGlyph(g *Glyph, b Brought) *Glyph {
-	own := l.kinds[b.Kind]
-	with := &Glyph{
-		Kind: own.Name, Version: own.Version, Key: own.KeyOf(b.Attrs), Label: g.Label, Attrs: b.Attrs, At: g.At,
-		Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
-	}
-	if len(g.Secret) > 0 && !b.Public { // any attribute may derive from g's sensitive values
-		with.Secret, with.SecretParts, with.SecretPieces = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts, g.SecretPieces
-	}
-	return with
-}
-
 // setLabelAttribute sets the kind's LabelAttr to the block's label, unless the block sets that attribute itself.
-func (l *loader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
+func (r *glyphReader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
 	if kind.LabelAttr == "" {
 		return
 	}
@@ -153,18 +147,18 @@ func (l *loader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Bl
 
 // qualifyNames prefixes the current module's path to the name of a non-global glyph with Kind.Local, like a command,
 // and to g's references to such glyphs.
-func (l *loader) qualifyNames(g *Glyph, kind *kindInfo) {
-	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && l.module.path != "" {
-		l.setFormerKeys(g, name)
+func (r *glyphReader) qualifyNames(g *Glyph, kind *kindInfo) {
+	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && r.exprs.module.path != "" {
+		r.setFormerKeys(g, name)
 		if !isGlobal(g) {
-			g.Attrs[kind.LabelAttr] = l.module.path + "/" + name
+			g.Attrs[kind.LabelAttr] = r.exprs.module.path + "/" + name
 		}
 	}
-	l.qualifyKeyReferences(g, kind)
+	r.qualifyKeyReferences(g, kind)
 }
 
 // checkRequired reports all missing required arguments in one error.
-func (l *loader) checkRequired(g *Glyph, kind *kindInfo) {
+func (r *glyphReader) checkRequired(g *Glyph, kind *kindInfo) {
 	var missing []string
 	for _, spec := range kind.Attrs {
 		if _, ok := g.Where(spec.Name); spec.Required && !ok {
@@ -174,14 +168,14 @@ func (l *loader) checkRequired(g *Glyph, kind *kindInfo) {
 	switch len(missing) {
 	case 0:
 	case 1:
-		l.fail("Missing argument", fmt.Sprintf("%s needs the argument %s.", kind.withArticle("A"), missing[0]), g.At)
+		r.log.fail("Missing argument", fmt.Sprintf("%s needs the argument %s.", kind.withArticle("A"), missing[0]), g.At)
 	default:
-		l.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s.", kind.withArticle("A"), strings.Join(missing, " and ")), g.At)
+		r.log.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s.", kind.withArticle("A"), strings.Join(missing, " and ")), g.At)
 	}
 }
 
 // validateGlyph runs Kind.Check, and reports each problem at its argument, with the values of the variables used there.
-func (l *loader) validateGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
+func (r *glyphReader) validateGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
 	if kind.Check == nil {
 		return
 	}
@@ -196,7 +190,7 @@ func (l *loader) validateGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block,
 		} else if attr := block.Body.Attributes[problem.Attr]; attr != nil {
 			d.Expression, d.EvalContext = attr.Expr, ctx
 		}
-		l.diags = append(l.diags, d)
+		r.log.diags = append(r.log.diags, d)
 	}
 }
 
@@ -210,4 +204,45 @@ func revealsSecret(g *Glyph, problem Problem) bool {
 // containsValue reports whether text contains any string or map key of value.
 func containsValue(text string, value any) bool {
 	return !AllTexts(value, func(part string) bool { return part == "" || !strings.Contains(text, part) })
+}
+
+// readChecks reads a leaf's check blocks. See addCheck for duplicates.
+func (r *glyphReader) readChecks(blocks []*hclsyntax.Block, leaf string) []*Glyph {
+	var all []*Glyph
+	for _, block := range blocks {
+		label, ok := r.log.requireLabel(block)
+		if !ok {
+			continue
+		}
+		kind := r.checkKinds[label]
+		if kind == nil {
+			known := slices.Sorted(maps.Keys(r.checkKinds))
+			r.log.fail("Unknown check", fmt.Sprintf("There is no check %q; there are %s.%s", label, strings.Join(known, ", "), didYouMean(label, known)), block.LabelRanges[0])
+			continue
+		}
+		for _, g := range r.evalInstances(block, kind, label) {
+			g.Leaf = leaf
+			all = r.addCheck(all, g, kind)
+		}
+	}
+	return all
+}
+
+// addCheck appends g to all, unless an identical check is there. A different check with the same key is an error,
+// unless its headers differ.
+func (r *glyphReader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
+	at := slices.IndexFunc(all, func(o *Glyph) bool { return o.Key == g.Key })
+	if at < 0 || len(g.unknownAttrs) > 0 {
+		return append(all, g)
+	}
+	other := all[at]
+	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // needs its own key: keys omit headers, which may be sensitive
+		g.Key += "'"
+		return r.addCheck(all, g, kind)
+	}
+	if CID(kind.Kind, g) != CID(kind.Kind, other) {
+		r.log.failConflict(g.At, other.At, "Duplicate check", fmt.Sprintf("The check %s stands twice in the leaf %q, with different contents. Remove one of the two.", g.Key, g.Leaf))
+	}
+	other.mergeSecrets(g)
+	return all
 }

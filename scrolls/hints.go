@@ -93,7 +93,7 @@ const (
 func hintFor(words map[string]string, word string) string { return withLeadingSpace(words[word]) }
 
 // addHint returns d with advice on how to fix the expression, if there is any for this error.
-func (l *loader) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
+func (e *evaluator) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
 	better := *d
 	traversal, at := failingReference(d, expr)
 	switch {
@@ -107,7 +107,7 @@ func (l *loader) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalCo
 	case traversal == nil:
 		return d
 	case d.Summary == "Unknown variable":
-		better.Detail = l.unknownNameDetail(d, expr, traversal)
+		better.Detail = e.unknownNameDetail(d, expr, traversal)
 	case d.Summary == "Invalid template interpolation value" && len(traversal) == 1 && slices.Contains(referenceRoots, traversal.RootName()):
 		better.Detail += escapeHint(traversal.RootName()) // like nginx's ${host}
 	case d.Summary == "Unsupported attribute" || d.Summary == "Invalid index":
@@ -165,7 +165,7 @@ func paddedKey(d *hcl.Diagnostic) string {
 	return name
 }
 
-func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
+func (e *evaluator) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
 	root := traversal.RootName()
 	switch whole, diags := hcl.AbsTraversalForExpr(expr); {
 	case len(traversal) == 1 && isInterpolated(traversal, expr):
@@ -174,10 +174,10 @@ func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, trave
 		return "There is no for_each in this block, nor in a scroll block around it: each stands for one of its keys and values."
 	case referenceHints[root] != "":
 		return fmt.Sprintf("There is no variable named %q.%s", root, hintFor(referenceHints, root))
-	case len(traversal) > 2 && findBlock(l.module.body, "data", root, stepName(traversal[1])) != nil:
+	case len(traversal) > 2 && findBlock(e.module.body, "data", root, stepName(traversal[1])) != nil:
 		return fmt.Sprintf("There is no variable named %q. Did you mean data.%s?", root, formatReference(traversal))
-	case l.kinds[root] != nil:
-		return d.Detail + " " + l.glyphReferenceHint(traversal)
+	case e.kinds[root] != nil:
+		return d.Detail + " " + e.glyphReferenceHint(traversal)
 	case !diags.HasErrors() && len(whole) == 1:
 		return fmt.Sprintf("%s If it is meant as text, write it in quotes: %q.", d.Detail, root)
 	}
@@ -188,19 +188,19 @@ func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, trave
 }
 
 // glyphReferenceHint returns the hint for a reference that begins with a kind, like file.conf or command.token.stdout.
-func (l *loader) glyphReferenceHint(traversal hcl.Traversal) string {
+func (e *evaluator) glyphReferenceHint(traversal hcl.Traversal) string {
 	kind, label := splitReference(traversal)
 	switch last := stepName(traversal[len(traversal)-1]); {
 	case len(traversal) == 2 || last == "id":
 		example := "file:/etc/app.conf"
-		if block := findBlock(l.module.body, kind, label); block != nil && l.kinds[kind].LabelAttr != "" {
-			if attr := block.Body.Attributes[l.kinds[kind].LabelAttr]; attr != nil {
+		if block := findBlock(e.module.body, kind, label); block != nil && e.kinds[kind].LabelAttr != "" {
+			if attr := block.Body.Attributes[e.kinds[kind].LabelAttr]; attr != nil {
 				label = cmp.Or(constantText(attr.Expr), "…")
 			}
 			example = kind + ":" + label
 		}
 		return fmt.Sprintf("Name a glyph by its key in quotes, as the plan shows it, like %q.", example)
-	case kind == "command" && l.kinds[kind].attrs[last] == nil:
+	case kind == "command" && e.kinds[kind].attrs[last] == nil:
 		return commandOutputHint
 	}
 	return "A glyph's arguments cannot be referred to: give the value a name in locals, and write that in both places."

@@ -53,15 +53,11 @@ func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
 
 // loadHostFile reads golem.hcl alone, without a scroll.
 func loadHostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
-	l := &loader{
-		opts: Options{HostPolicy: path}, result: &Scroll{Files: map[string]*hcl.File{}},
-		facts: toCty(facts), limits: defaultLimits, parsed: &ParseCache{}, secrets: newSecretTracker(),
-	}
-	l.module = l.newScope(nil, "", "", "", nil)
-	l.ctx = l.module.ctx
-	policy, settings, err := l.readHostFile()
-	if err == nil && l.diags.HasErrors() {
-		err = &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
+	e := newEvaluator(&Options{HostPolicy: path, Facts: facts}, nil)
+	e.enterRoot("", nil)
+	policy, settings, err := newPolicyReader(e).readHostFile()
+	if err == nil && e.log.diags.HasErrors() {
+		err = e.log.report(e.files.byName)
 	}
 	return policy, settings, err
 }
@@ -79,8 +75,8 @@ func isDanglingLink(name string) bool {
 }
 
 // readHostPolicy reads and validates the host's policy. It returns BuiltinPolicy if the host has no golem.hcl.
-func (l *loader) readHostPolicy() (Policy, error) {
-	policy, _, err := l.readHostFile()
+func (r *policyReader) readHostPolicy() (Policy, error) {
+	policy, _, err := r.readHostFile()
 	return policy, err
 }
 
@@ -90,79 +86,79 @@ var (
 	hostArguments = []string{"on_failure"}
 )
 
-func (l *loader) readHostFile() (Policy, HostSettings, error) {
+func (r *policyReader) readHostFile() (Policy, HostSettings, error) {
 	var settings HostSettings
-	if l.opts.HostPolicy == "" {
+	if r.opts.HostPolicy == "" {
 		return BuiltinPolicy, settings, nil
 	}
-	q := DiskQuery{Op: DiskPolicy, Path: ExactText(l.opts.HostPolicy)}
-	look := l.opts.HostDisk
+	q := DiskQuery{Op: DiskPolicy, Path: ExactText(r.opts.HostPolicy)}
+	look := r.opts.HostDisk
 	if look == nil {
-		look = func(q DiskQuery) (DiskAnswer, error) { return q.answer(l.trackPath) }
+		look = func(q DiskQuery) (DiskAnswer, error) { return q.answer(r.files.trackPath) }
 	}
 	answer, err := look(q)
 	if err != nil || !answer.Found {
 		return BuiltinPolicy, settings, err
 	}
-	src, err := decodeSource("host policy", l.opts.HostPolicy, answer.Data)
+	src, err := decodeSource("host policy", r.opts.HostPolicy, answer.Data)
 	if err != nil {
 		return Policy{}, settings, err
 	}
 	src = toUnixNewlines(src)
-	file, diags := parseFile(src, l.opts.HostPolicy)
-	l.result.Files[l.opts.HostPolicy] = file
-	l.diags = append(l.diags, diags...)
+	file, diags := parseFile(src, r.opts.HostPolicy)
+	r.files.byName[r.opts.HostPolicy] = file
+	r.log.diags = append(r.log.diags, diags...)
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok || diags.HasErrors() {
 		return BuiltinPolicy, settings, nil
 	}
 	const holds = "A host's golem.hcl holds policy, retention, upgrade and on_failure."
 	// golem.hcl can use the host's facts, but not the scroll's variables.
-	defer l.enterScope(l.module, &hcl.EvalContext{Variables: map[string]cty.Value{"host": l.facts}})()
+	defer r.exprs.enterScope(r.exprs.module, &hcl.EvalContext{Variables: map[string]cty.Value{"host": r.exprs.facts}})()
 	for _, name := range sortedAttrs(body) {
 		if name == "on_failure" {
-			settings.OnFailure = l.readOnFailure(body.Attributes[name])
+			settings.OnFailure = r.readOnFailure(body.Attributes[name])
 			continue
 		}
-		l.fail("Unsupported argument", holds+didYouMean(name, hostArguments), body.Attributes[name].NameRange)
+		r.log.fail("Unsupported argument", holds+didYouMean(name, hostArguments), body.Attributes[name].NameRange)
 	}
 	hasUpgrade := false
 	for _, block := range body.Blocks {
 		switch {
 		case block.Type == "policy":
 		case block.Type == "retention" && (settings.Retention != nil || settings.Upgrades > 0):
-			l.fail("Duplicate retention", "A host has one retention block.", block.DefRange())
+			r.log.fail("Duplicate retention", "A host has one retention block.", block.DefRange())
 		case block.Type == "retention":
-			settings.Retention, settings.Upgrades = l.readRetention(block)
+			settings.Retention, settings.Upgrades = r.readRetention(block)
 		case block.Type == "upgrade" && hasUpgrade:
-			l.fail("Duplicate upgrade", "A host has one upgrade block.", block.DefRange())
+			r.log.fail("Duplicate upgrade", "A host has one upgrade block.", block.DefRange())
 		case block.Type == "upgrade":
-			settings.Upgrade, hasUpgrade = l.readUpgradeSettings(block), true
+			settings.Upgrade, hasUpgrade = r.readUpgradeSettings(block), true
 		case reservedBlocks[block.Type]:
-			l.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
+			r.log.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
 		default:
-			l.fail("Unsupported block type", holds+didYouMean(block.Type, hostBlocks), block.DefRange())
+			r.log.fail("Unsupported block type", holds+didYouMean(block.Type, hostBlocks), block.DefRange())
 		}
 	}
-	return l.policyOf(body, BuiltinPolicy), settings, nil
+	return r.policyOf(body, BuiltinPolicy), settings, nil
 }
 
 // readOnFailure reads the command that golem runs when an unattended run fails.
-func (l *loader) readOnFailure(attr *hclsyntax.Attribute) []string {
-	value, ok := l.eval(attr.Expr, l.ctx)
+func (r *policyReader) readOnFailure(attr *hclsyntax.Attribute) []string {
+	value, ok := r.exprs.eval(attr.Expr, r.exprs.ctx)
 	if !ok || value.IsNull() {
 		return nil
 	}
 	value, _ = value.UnmarkDeep()
 	list, err := convert.Convert(value, cty.List(cty.String))
 	if err != nil || list.LengthInt() == 0 || !list.IsWhollyKnown() {
-		l.fail("Unsuitable value type", `on_failure is a list of a program and its arguments, like ["/usr/local/bin/tell", "ops"].`, attr.Expr.Range())
+		r.log.fail("Unsuitable value type", `on_failure is a list of a program and its arguments, like ["/usr/local/bin/tell", "ops"].`, attr.Expr.Range())
 		return nil
 	}
 	var command []string
 	for _, word := range list.AsValueSlice() {
 		if word.IsNull() || strings.ContainsRune(word.AsString(), 0) {
-			l.fail("Unsuitable value type", "An argument of on_failure is a text without NUL.", attr.Expr.Range())
+			r.log.fail("Unsuitable value type", "An argument of on_failure is a text without NUL.", attr.Expr.Range())
 			return nil
 		}
 		command = append(command, word.AsString())
@@ -172,13 +168,13 @@ func (l *loader) readOnFailure(attr *hclsyntax.Attribute) []string {
 
 // readRetention reads a retention block. If the block sets only upgrades, the Retention is nil, and all history is
 // kept.
-func (l *loader) readRetention(block *hclsyntax.Block) (_ *Retention, upgrades int) {
-	l.rejectLabels(block, "A retention block has no label.")
-	l.rejectBlocks(block.Body, "A retention block has no blocks in it.")
-	r := &Retention{Revisions: defaultRevisions}
+func (r *policyReader) readRetention(block *hclsyntax.Block) (_ *Retention, upgrades int) {
+	r.log.rejectLabels(block, "A retention block has no label.")
+	r.log.rejectBlocks(block.Body, "A retention block has no blocks in it.")
+	retention := &Retention{Revisions: defaultRevisions}
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
-		value, ok := l.eval(attr.Expr, l.ctx)
+		value, ok := r.exprs.eval(attr.Expr, r.exprs.ctx)
 		if !ok || value.IsNull() {
 			continue
 		}
@@ -190,29 +186,29 @@ func (l *loader) readRetention(block *hclsyntax.Block) (_ *Retention, upgrades i
 				age, ok = ParseAge(value.AsString())
 			}
 			if !ok || age < time.Hour {
-				l.fail("Retention is not valid", `keep: it is an hour or longer, like "90d", "12w" or "720h".`, attr.Expr.Range())
+				r.log.fail("Retention is not valid", `keep: it is an hour or longer, like "90d", "12w" or "720h".`, attr.Expr.Range())
 			}
-			r.Keep = age
+			retention.Keep = age
 		case "revisions":
-			if gocty.FromCtyValue(value, &r.Revisions) != nil || r.Revisions < 1 {
-				l.fail("Retention is not valid", "revisions: it is a whole number, 1 or more.", attr.Expr.Range())
+			if gocty.FromCtyValue(value, &retention.Revisions) != nil || retention.Revisions < 1 {
+				r.log.fail("Retention is not valid", "revisions: it is a whole number, 1 or more.", attr.Expr.Range())
 			}
 		case "upgrades":
 			if gocty.FromCtyValue(value, &upgrades) != nil || upgrades < 1 {
-				l.fail("Retention is not valid", "upgrades: it is a whole number, 1 or more.", attr.Expr.Range())
+				r.log.fail("Retention is not valid", "upgrades: it is a whole number, 1 or more.", attr.Expr.Range())
 			}
 		default:
 			meant := suggestArgument(name, []string{"keep", "revisions", "upgrades"})
-			l.fail("Unsupported argument", fmt.Sprintf("A retention block has no argument %q.%s", name, meant), attr.NameRange)
+			r.log.fail("Unsupported argument", fmt.Sprintf("A retention block has no argument %q.%s", name, meant), attr.NameRange)
 		}
 	}
 	if len(block.Body.Attributes) == 1 && block.Body.Attributes["upgrades"] != nil {
 		return nil, upgrades
 	}
 	if block.Body.Attributes["keep"] == nil {
-		l.fail("Missing required argument", `A retention block says how long history stays: keep = "90d".`, block.DefRange())
+		r.log.fail("Missing required argument", `A retention block says how long history stays: keep = "90d".`, block.DefRange())
 	}
-	return r, upgrades
+	return retention, upgrades
 }
 
 // ParseAge is like time.ParseDuration, but also accepts days (30d) and weeks (4w), and rejects negative durations.

@@ -19,36 +19,36 @@ type UpgradeSettings struct {
 	ConvertsData  []string `json:"converts_data,omitempty"`  // packages whose new versions may convert their data
 }
 
-func (l *loader) readUpgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
-	l.rejectLabels(block, "An upgrade block has no label.")
-	l.rejectBlocks(block.Body, "An upgrade block has no blocks in it.")
+func (r *policyReader) readUpgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
+	r.log.rejectLabels(block, "An upgrade block has no label.")
+	r.log.rejectBlocks(block.Body, "An upgrade block has no blocks in it.")
 	lists := map[string]*[]string{"never_restart": &s.NeverRestart, "always_restart": &s.AlwaysRestart, "converts_data": &s.ConvertsData}
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
 		if lists[name] == nil {
 			meant := suggestArgument(name, slices.Sorted(maps.Keys(lists)))
-			l.fail("Unsupported argument", fmt.Sprintf("An upgrade block has no argument %q.%s", name, meant), attr.NameRange)
+			r.log.fail("Unsupported argument", fmt.Sprintf("An upgrade block has no argument %q.%s", name, meant), attr.NameRange)
 			continue
 		}
-		*lists[name] = l.readNamePatterns(attr)
+		*lists[name] = r.readNamePatterns(attr)
 	}
 	return s
 }
 
-func (l *loader) readNamePatterns(attr *hclsyntax.Attribute) (patterns []string) {
-	value, ok := l.eval(attr.Expr, l.ctx)
+func (r *policyReader) readNamePatterns(attr *hclsyntax.Attribute) (patterns []string) {
+	value, ok := r.exprs.eval(attr.Expr, r.exprs.ctx)
 	if !ok || value.IsNull() {
 		return nil
 	}
 	value, _ = value.UnmarkDeep()
 	list, err := convert.Convert(value, cty.List(cty.String))
 	if err != nil || gocty.FromCtyValue(list, &patterns) != nil {
-		l.fail("Unsuitable value type", attr.Name+` is a list of names or patterns, like ["shop", "runner*"].`, attr.Expr.Range())
+		r.log.fail("Unsuitable value type", attr.Name+` is a list of names or patterns, like ["shop", "runner*"].`, attr.Expr.Range())
 		return nil
 	}
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
-			l.fail("Pattern is not valid", fmt.Sprintf("%s: %q is neither a name nor a pattern.", attr.Name, pattern), attr.Expr.Range())
+			r.log.fail("Pattern is not valid", fmt.Sprintf("%s: %q is neither a name nor a pattern.", attr.Name, pattern), attr.Expr.Range())
 		}
 	}
 	return patterns

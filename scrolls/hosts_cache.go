@@ -23,30 +23,30 @@ type derivedValue struct {
 
 // evalLocal evaluates a local. For expressions that later refer to it, it records the local's cache id (see cacheKey)
 // or, if it is sensitive, its defining expression (see masker).
-func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
-	d, ok := l.evalCached(expr, l.ctx)
-	l.setTraced(l.module.ctx, "local", name, l.trace(expr, l.ctx))
-	if tagged := l.evalTagged(expr, cty.NilVal); tagged != cty.NilVal {
-		l.module.taggedLocals[name] = tagged
+func (e *evaluator) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
+	d, ok := e.evalCached(expr, e.ctx)
+	e.setTraced(e.module.ctx, "local", name, e.trace(expr, e.ctx))
+	if tagged := e.evalTagged(expr, cty.NilVal); tagged != cty.NilVal {
+		e.module.taggedLocals[name] = tagged
 	}
 	if d.id != 0 {
-		l.module.derivedIDs[name] = d.id
+		e.module.derivedIDs[name] = d.id
 	}
-	if ok && d.id == 0 && l.mayBeMasked(d.value) {
-		l.module.definitions["local."+name] = &definition{expr: expr, scope: l.module, ctx: l.ctx}
+	if ok && d.id == 0 && e.mayBeMasked(d.value) {
+		e.module.definitions["local."+name] = &definition{expr: expr, scope: e.module, ctx: e.ctx}
 	}
 	return d.value, ok
 }
 
 // evalCached evaluates an expression. One that depends only on `hosts` is evaluated once for all hosts.
-func (l *loader) evalCached(expr hclsyntax.Expression, ctx *hcl.EvalContext) (derivedValue, bool) {
-	inv, key := l.opts.Inventory, l.cacheKey(expr)
+func (e *evaluator) evalCached(expr hclsyntax.Expression, ctx *hcl.EvalContext) (derivedValue, bool) {
+	inv, key := e.opts.Inventory, e.cacheKey(expr)
 	if key != "" {
 		if d, known := inv.derivedCache.Load(key); known {
 			return d.(derivedValue), true
 		}
 	}
-	value, ok := l.eval(expr, ctx)
+	value, ok := e.eval(expr, ctx)
 	d := derivedValue{value: value}
 	if key != "" && ok && value.IsWhollyKnown() && !value.ContainsMarked() { // do not cache secrets: each load must collect its own
 		d.id = inv.lastDerivedID.Add(1)
@@ -57,19 +57,19 @@ func (l *loader) evalCached(expr hclsyntax.Expression, ctx *hcl.EvalContext) (de
 
 // cacheKey returns the inventory's cache key for expr: its position, its text and the ids of its locals. It returns ""
 // if expr uses anything but `hosts`, cached locals and pure functions.
-func (l *loader) cacheKey(expr hclsyntax.Expression) string {
-	if l.opts.Inventory == nil {
+func (e *evaluator) cacheKey(expr hclsyntax.Expression) string {
+	if e.opts.Inventory == nil {
 		return ""
 	}
-	names, file := expr.Variables(), l.result.Files[expr.Range().Filename]
+	names, file := expr.Variables(), e.files.byName[expr.Range().Filename]
 	if len(names) == 0 || file == nil {
 		return ""
 	}
 	var key strings.Builder
 	for _, traversal := range names {
 		switch root, name := splitReference(traversal); {
-		case root == "local" && l.module.derivedIDs[name] != 0:
-			key.WriteString(strconv.FormatInt(l.module.derivedIDs[name], 10) + " ")
+		case root == "local" && e.module.derivedIDs[name] != 0:
+			key.WriteString(strconv.FormatInt(e.module.derivedIDs[name], 10) + " ")
 		case root != "hosts":
 			return ""
 		}

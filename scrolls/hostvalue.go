@@ -47,8 +47,8 @@ const offlineReason = "there is no connection to it"
 
 // recordOfflineExpr records that an expression is unknown under Options.Offline, so that errors about its value are
 // suppressed.
-func (l *loader) recordOfflineExpr(expr hcl.Expression, value cty.Value) {
-	if l.opts.Offline && !value.IsWhollyKnown() {
-		l.offlineExprs[expr.Range()] = true
+func (e *evaluator) recordOfflineExpr(expr hcl.Expression, value cty.Value) {
+	if e.opts.Offline && !value.IsWhollyKnown() {
+		e.unknown.offlineExprs[expr.Range()] = true
 	}
 }

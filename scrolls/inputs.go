@@ -36,16 +36,16 @@ func (l *inputList) add(path, pattern string) {
 
 // listInputs returns the inputs of the finished load, including the inventory. It omits the age key, which decides
 // nothing about the result.
-func (l *loader) listInputs() []input {
-	if inv := l.opts.Inventory; inv != nil {
-		l.inputs.add(inv.Path, "**") // Ansible's inventory may be a directory
-		l.inputs.add(filepath.Join(filepath.Dir(inv.Path), OutputsFile), "")
+func (s *sourceFiles) listInputs() []input {
+	if inv := s.opts.Inventory; inv != nil {
+		s.inputs.add(inv.Path, "**") // Ansible's inventory may be a directory
+		s.inputs.add(filepath.Join(filepath.Dir(inv.Path), OutputsFile), "")
 		if !strings.HasSuffix(inv.Path, ".hcl") {
-			l.inputs.add(filepath.Dir(inv.Path), "{group,host}_vars/**/[!.]*")
+			s.inputs.add(filepath.Dir(inv.Path), "{group,host}_vars/**/[!.]*")
 		}
 	}
-	key, _ := Abs(l.opts.Identity) // if this fails, the load has not read the key
-	return slices.DeleteFunc(l.inputs.all, func(in input) bool { return in == input{path: key} })
+	key, _ := Abs(s.opts.Identity) // if this fails, the load has not read the key
+	return slices.DeleteFunc(s.inputs.all, func(in input) bool { return in == input{path: key} })
 }
 
 // InputsAmong returns the names below root that the load read, or would have read if they existed. A directory or a

@@ -23,41 +23,41 @@ type instance struct {
 }
 
 // instances evaluates a block's for_each and when. It returns nil if for_each is empty, unknown or invalid.
-func (l *loader) instances(block *hclsyntax.Block) []instance {
-	all := []instance{{ctx: l.ctx}}
+func (e *evaluator) instances(block *hclsyntax.Block) []instance {
+	all := []instance{{ctx: e.ctx}}
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
-		all = l.evalForEach(attr)
+		all = e.evalForEach(attr)
 	}
-	l.traceInstances(block, all)
+	e.traceInstances(block, all)
 	when := block.Body.Attributes["when"]
 	if when == nil {
 		return all
 	}
 	for i := range all {
-		all[i].isDisabled = !l.evalWhen(when, all[i].ctx)
+		all[i].isDisabled = !e.evalWhen(when, all[i].ctx)
 	}
 	return all
 }
 
 // evalForEach evaluates for_each, which takes a map, an object or a set of strings. It returns the instances sorted by
 // key. Keys appear in output, so they must be printable and not sensitive.
-func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
+func (e *evaluator) evalForEach(attr *hclsyntax.Attribute) []instance {
 	wrong := func(format string, args ...any) []instance {
-		l.fail("for_each cannot be used", fmt.Sprintf(format, args...), attr.Expr.Range())
+		e.log.fail("for_each cannot be used", fmt.Sprintf(format, args...), attr.Expr.Range())
 		return nil
 	}
-	value, ok := l.eval(attr.Expr, l.ctx)
+	value, ok := e.eval(attr.Expr, e.ctx)
 	if !ok {
 		return nil
 	}
 	mayLackKeys := !value.IsKnown() || value.Type().IsSetType()
-	if mayLackKeys && l.recordIfUnknown(value, attr.Expr) {
-		l.unknownForEach++
+	if mayLackKeys && e.recordIfUnknown(value, attr.Expr) {
+		e.unknown.forEachCount++
 		return nil
 	}
 	value, marks := value.Unmark()
 	if len(marks) > 0 && !isOnlyWithheld(marks) {
-		return wrong("%sIts keys are part of names that are shown everywhere, and cannot be sensitive. Where only the values are to be hidden, mark those: { for k, v in … : k => sensitive(v) }.", describeSecretRefs(attr.Expr, l.ctx))
+		return wrong("%sIts keys are part of names that are shown everywhere, and cannot be sensitive. Where only the values are to be hidden, mark those: { for k, v in … : k => sensitive(v) }.", describeSecretRefs(attr.Expr, e.ctx))
 	}
 	t := value.Type()
 	switch {
@@ -70,7 +70,7 @@ func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
 	case t.IsSetType() && t.ElementType() != cty.String && value.LengthInt() > 0, !t.IsSetType() && !t.IsMapType() && !t.IsObjectType():
 		return wrong("It is a map, an object or a set of strings; %s is given.", describeType(t))
 	}
-	if !l.countDeclared(value.LengthInt(), attr.Expr.Range()) {
+	if !e.budget.countDeclared(value.LengthInt(), attr.Expr.Range()) {
 		return nil
 	}
 	var all []instance
@@ -86,7 +86,7 @@ func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
 		case k.AsString() == "":
 			return wrong("One of its keys is empty.")
 		}
-		ctx := l.ctx.NewChild()
+		ctx := e.ctx.NewChild()
 		ctx.Variables = map[string]cty.Value{"each": eachValue(k.WithMarks(marks), v.WithMarks(marks))}
 		all = append(all, instance{key: k.AsString(), hasKey: true, ctx: ctx})
 	}
@@ -99,18 +99,18 @@ func eachValue(key, value cty.Value) cty.Value {
 }
 
 // evalWhen evaluates a when argument. It returns true if the value is unknown or invalid.
-func (l *loader) evalWhen(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
-	value, ok := l.evalPublic(attr.Expr, ctx)
-	if !ok || l.recordIfUnknown(value, attr.Expr) {
+func (e *evaluator) evalWhen(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
+	value, ok := e.evalPublic(attr.Expr, ctx)
+	if !ok || e.recordIfUnknown(value, attr.Expr) {
 		return true // the error or the unread data is already recorded
 	}
 	if value.IsMarked() {
-		l.fail("when is sensitive", describeSecretRefs(attr.Expr, ctx)+"Whether something is declared is shown everywhere, so it cannot depend on a sensitive value. Where it gives nothing away, say nonsensitive(…).", attr.Expr.Range())
+		e.log.fail("when is sensitive", describeSecretRefs(attr.Expr, ctx)+"Whether something is declared is shown everywhere, so it cannot depend on a sensitive value. Where it gives nothing away, say nonsensitive(…).", attr.Expr.Range())
 		return true
 	}
 	is, err := convert.Convert(value, cty.Bool)
 	if err != nil || is.IsNull() || !is.IsKnown() {
-		l.fail("Wrong type of value", fmt.Sprintf("when is true or false; %s is given.", describeValue(value)), attr.Expr.Range())
+		e.log.fail("Wrong type of value", fmt.Sprintf("when is true or false; %s is given.", describeValue(value)), attr.Expr.Range())
 		return true
 	}
 	return is.True()

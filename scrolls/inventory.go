@@ -130,15 +130,14 @@ func ReadInventory(path string, checkAddress func(string) error) (*Inventory, er
 		return nil, err
 	}
 	file, diags := parseFile(src, path)
-	r := &inventoryReader{
-		loader: newLoader(Options{}), inv: &Inventory{Path: path, file: file}, checkAddress: checkAddress,
-	}
-	r.result.Files[path], r.diags = file, diags
-	r.digest.add("source", "", src)
-	_, err = r.runWithLimits(func() error {
+	l := newLoader(Options{})
+	r := &inventoryReader{log: l.log, exprs: l.exprs, inv: &Inventory{Path: path, file: file}, checkAddress: checkAddress}
+	l.files.byName[path], l.log.diags = file, diags
+	l.files.digest.add("source", "", src)
+	loaded, err := l.run(func() error {
 		if body, ok := file.Body.(*hclsyntax.Body); ok && !diags.HasErrors() {
-			r.module = r.newScope(nil, filepath.Dir(path), "", "", body)
-			r.ctx = &hcl.EvalContext{Functions: r.module.ctx.Functions}
+			r.exprs.enterRoot(filepath.Dir(path), body)
+			r.exprs.ctx = &hcl.EvalContext{Functions: r.exprs.ctx.Functions}
 			r.read(body)
 		}
 		return nil
@@ -146,13 +145,15 @@ func ReadInventory(path string, checkAddress func(string) error) (*Inventory, er
 	if err != nil {
 		return nil, err
 	}
-	r.inv.Digest = r.result.Digest
+	r.inv.Digest = loaded.Digest
 	return r.inv, nil
 }
 
 // An inventoryReader evaluates an inventory. Its expressions may call functions, but have no variables.
 type inventoryReader struct {
-	*loader
+	log   *problemLog
+	exprs *evaluator
+
 	inv          *Inventory
 	checkAddress func(string) error
 }
@@ -171,23 +172,23 @@ type inventoryBlock struct {
 func (r *inventoryReader) read(body *hclsyntax.Body) {
 	const holds = `An inventory holds host "NAME" { } and group "NAME" { } blocks.`
 	for _, name := range sortedAttrs(body) {
-		r.fail("Unsupported argument", holds, body.Attributes[name].NameRange)
+		r.log.fail("Unsupported argument", holds, body.Attributes[name].NameRange)
 	}
 	blocks := map[string]map[string]*inventoryBlock{"group": {}, "host": {}}
 	var order []string
 	for _, block := range body.Blocks {
 		known := blocks[block.Type]
 		if known == nil {
-			r.fail("Unsupported block type", holds+didYouMean(block.Type, []string{"host", "group"}), block.DefRange())
+			r.log.fail("Unsupported block type", holds+didYouMean(block.Type, []string{"host", "group"}), block.DefRange())
 			continue
 		}
-		name, ok := r.requireLabel(block)
+		name, ok := r.log.requireLabel(block)
 		switch {
 		case !ok:
 		case !validMemberName().MatchString(name):
-			r.fail("Name is not valid", `A name has letters from a to z in either case, digits, ".", ":", "_" and "-". A user goes into the address.`, block.LabelRanges[0])
+			r.log.fail("Name is not valid", `A name has letters from a to z in either case, digits, ".", ":", "_" and "-". A user goes into the address.`, block.LabelRanges[0])
 		case known[name] != nil:
-			r.failConflict(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
+			r.log.failConflict(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
 		default:
 			if known[name] = r.readBlock(block); block.Type == "host" {
 				order = append(order, name)
@@ -197,7 +198,7 @@ func (r *inventoryReader) read(body *hclsyntax.Body) {
 	groups := slices.Collect(maps.Keys(blocks["group"]))
 	for _, name := range order {
 		m := newMember(name, blocks["host"][name], blocks["group"])
-		m.Rollout = rolloutOf(blocks["host"][name], blocks["group"], r.absPath("."))
+		m.Rollout = rolloutOf(blocks["host"][name], blocks["group"], r.exprs.absPath("."))
 		r.inv.Hosts, groups = append(r.inv.Hosts, m), append(groups, m.Groups...)
 	}
 	r.inv.Groups = slices.Compact(slices.Sorted(slices.Values(groups)))
@@ -238,7 +239,7 @@ func groupArguments() []string { return slices.Concat(commonArguments, []string{
 
 func (r *inventoryReader) readBlock(block *hclsyntax.Block) *inventoryBlock {
 	b := &inventoryBlock{at: block.DefRange()}
-	r.rejectBlocks(block.Body, "A "+block.Type+" has no blocks in it. Write vars = { name = value }.")
+	r.log.rejectBlocks(block.Body, "A "+block.Type+" has no blocks in it. Write vars = { name = value }.")
 	known := groupArguments()
 	if block.Type == "host" {
 		known = slices.Concat(commonArguments, []string{"address", "groups"})
@@ -246,8 +247,8 @@ func (r *inventoryReader) readBlock(block *hclsyntax.Block) *inventoryBlock {
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
 		if !slices.Contains(known, name) {
-			r.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, name, suggestArgument(name, known)), attr.NameRange)
-		} else if value, ok := r.eval(attr.Expr, r.ctx); ok && !value.IsNull() {
+			r.log.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, name, suggestArgument(name, known)), attr.NameRange)
+		} else if value, ok := r.exprs.eval(attr.Expr, r.exprs.ctx); ok && !value.IsNull() {
 			r.readArgument(b, attr, value)
 		}
 	}
@@ -259,24 +260,24 @@ func (r *inventoryReader) readArgument(b *inventoryBlock, attr *hclsyntax.Attrib
 	case "address":
 		for _, b.address = range r.readStrings(attr, value, cty.String) {
 			if err := r.checkAddress(b.address); err != nil {
-				r.fail("Address is not valid", Sentence(err), attr.Expr.Range())
+				r.log.fail("Address is not valid", Sentence(err), attr.Expr.Range())
 			}
 		}
 	case "groups":
 		for _, group := range r.readStrings(attr, value, cty.List(cty.String)) {
 			if !validMemberName().MatchString(group) {
-				r.fail("Name is not valid", fmt.Sprintf(`%q is no group's name. That has letters from a to z in either case, digits, ".", ":", "_" and "-".`, group), attr.Expr.Range())
+				r.log.fail("Name is not valid", fmt.Sprintf(`%q is no group's name. That has letters from a to z in either case, digits, ".", ":", "_" and "-".`, group), attr.Expr.Range())
 			} else if !slices.Contains(b.groups, group) {
 				b.groups = append(b.groups, group)
 			}
 		}
 	case "scroll":
 		for _, path := range r.readStrings(attr, value, cty.String) {
-			b.scroll = r.absPath(path)
+			b.scroll = r.exprs.absPath(path)
 		}
 	case "var_files":
 		for _, path := range r.readStrings(attr, value, cty.List(cty.String)) {
-			b.vars.files = append(b.vars.files, r.absPath(path))
+			b.vars.files = append(b.vars.files, r.exprs.absPath(path))
 		}
 	case "needs":
 		b.needs, b.needsAt = r.readStrings(attr, value, cty.List(cty.String)), attr.Expr.Range()
@@ -285,7 +286,7 @@ func (r *inventoryReader) readArgument(b *inventoryBlock, attr *hclsyntax.Attrib
 	case "after":
 		b.after = r.readCommand(attr, value)
 	case "sudo":
-		b.sudo = new(r.literalBool(attr, false))
+		b.sudo = new(r.log.literalBool(attr, false))
 	case "vars":
 		b.vars.values = r.readVars(attr, value)
 	}
@@ -297,7 +298,7 @@ func (r *inventoryReader) readStrings(attr *hclsyntax.Attribute, value cty.Value
 	value, _ = value.UnmarkDeep()
 	typed, err := convert.Convert(value, typ)
 	if err != nil {
-		r.fail("Wrong type of value", fmt.Sprintf("%q is %s; %s is given.", attr.Name, describeType(typ), describeType(value.Type())), attr.Expr.Range())
+		r.log.fail("Wrong type of value", fmt.Sprintf("%q is %s; %s is given.", attr.Name, describeType(typ), describeType(value.Type())), attr.Expr.Range())
 		return nil
 	}
 	values := []cty.Value{typed}
@@ -307,7 +308,7 @@ func (r *inventoryReader) readStrings(attr *hclsyntax.Attribute, value cty.Value
 	var all []string
 	for _, v := range values {
 		if v.IsNull() || strings.TrimSpace(v.AsString()) == "" {
-			r.fail("Value is empty", fmt.Sprintf("%q holds an empty text.", attr.Name), attr.Expr.Range())
+			r.log.fail("Value is empty", fmt.Sprintf("%q holds an empty text.", attr.Name), attr.Expr.Range())
 			return nil
 		}
 		all = append(all, v.AsString())
@@ -318,7 +319,7 @@ func (r *inventoryReader) readStrings(attr *hclsyntax.Attribute, value cty.Value
 func (r *inventoryReader) readVars(attr *hclsyntax.Attribute, value cty.Value) map[string]*variableInput {
 	value, marks := value.Unmark()
 	if t := value.Type(); !t.IsObjectType() && !t.IsMapType() {
-		r.fail("Wrong type of value", fmt.Sprintf(`"vars" is an object, like { workers = 4 }; %s is given.`, describeType(t)), attr.Expr.Range())
+		r.log.fail("Wrong type of value", fmt.Sprintf(`"vars" is an object, like { workers = 4 }; %s is given.`, describeType(t)), attr.Expr.Range())
 		return nil
 	}
 	all := map[string]*variableInput{}
@@ -330,10 +331,10 @@ func (r *inventoryReader) readVars(attr *hclsyntax.Attribute, value cty.Value) m
 
 // checkInventoryFile rejects a golem.hosts.hcl in dir that has blocks of a scroll. The loader skips that file, so golem
 // would otherwise remove those glyphs from the host.
-func (l *loader) checkInventoryFile(dir string) error {
+func (s *sourceFiles) checkInventoryFile(dir string) error {
 	name := filepath.Join(dir, InventoryFile)
-	l.trackPath(name)
-	if inv := l.opts.Inventory; inv != nil && inv.isFile(name) {
+	s.trackPath(name)
+	if inv := s.opts.Inventory; inv != nil && inv.isFile(name) {
 		return nil // already validated as an inventory
 	}
 	src, err := readSource("inventory", name)
@@ -358,30 +359,4 @@ func (l *loader) checkInventoryFile(dir string) error {
 // declaresGroup reports whether a group block looks like a Unix group glyph: it has a non-inventory argument.
 func declaresGroup(block *hclsyntax.Block) bool {
 	return slices.ContainsFunc(sortedAttrs(block.Body), func(name string) bool { return !slices.Contains(groupArguments(), name) })
-}
-
-// addInventoryVariables adds the host's inventory variables to values. It ignores those that the scroll does not
-// declare.
-func (l *loader) addInventoryVariables(known map[string]*variable, values map[string]*variableInput) error {
-	if l.opts.Member == nil {
-		return nil
-	}
-	if inv := l.opts.Inventory; inv != nil && inv.file != nil && !hasSecretVariable(known) {
-		l.result.Files[inv.Path] = inv.file
-	}
-	for _, source := range l.opts.Member.vars {
-		for name, g := range source.values {
-			if known[name] != nil {
-				values[name] = g
-			} else {
-				l.warnIfUnused(name, g.expr, hcl.Range{})
-			}
-		}
-		for _, file := range source.files {
-			if err := l.readVarFile(file, known, values, true); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

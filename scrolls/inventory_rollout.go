@@ -32,10 +32,10 @@ type rolloutArguments struct {
 func (r *inventoryReader) readCommand(attr *hclsyntax.Attribute, value cty.Value) []string {
 	switch {
 	case value.Type() == cty.String:
-		r.fail("Wrong type of value", fmt.Sprintf(`%q is a list of words, like ["./drain.sh", "web"]. For a line of the shell, write ["sh", "-c", "…"].`,
+		r.log.fail("Wrong type of value", fmt.Sprintf(`%q is a list of words, like ["./drain.sh", "web"]. For a line of the shell, write ["sh", "-c", "…"].`,
 			attr.Name), attr.Expr.Range())
 	case value.ContainsMarked():
-		r.fail("Value is sensitive", fmt.Sprintf("The plan shows %q. Let the command read its secret from a file.", attr.Name), attr.Expr.Range())
+		r.log.fail("Value is sensitive", fmt.Sprintf("The plan shows %q. Let the command read its secret from a file.", attr.Name), attr.Expr.Range())
 	default:
 		return append([]string{}, r.readStrings(attr, value, cty.List(cty.String))...)
 	}
@@ -49,9 +49,9 @@ func (r *inventoryReader) checkNeeds(groups map[string]*inventoryBlock) {
 		b := groups[name]
 		for _, needed := range b.needs {
 			if needed == "all" {
-				r.fail("Group is not valid", `Every host is in "all". Name the groups that come first.`, b.needsAt)
+				r.log.fail("Group is not valid", `Every host is in "all". Name the groups that come first.`, b.needsAt)
 			} else if !slices.Contains(r.inv.Groups, needed) {
-				r.fail("Unknown group", fmt.Sprintf("No host is in a group %q, and no block declares it.%s", needed, didYouMean(needed, r.inv.Groups)), b.needsAt)
+				r.log.fail("Unknown group", fmt.Sprintf("No host is in a group %q, and no block declares it.%s", needed, didYouMean(needed, r.inv.Groups)), b.needsAt)
 			}
 		}
 		all := transitiveNeeds([]string{name}, groups)
@@ -60,7 +60,7 @@ func (r *inventoryReader) checkNeeds(groups map[string]*inventoryBlock) {
 		}
 		circle := slices.DeleteFunc(all, func(g string) bool { return !slices.Contains(transitiveNeeds([]string{g}, groups), name) })
 		circled = append(circled, circle...)
-		r.fail("Groups need each other", fmt.Sprintf("None of these groups can be done first: %s. Remove one of their needs.",
+		r.log.fail("Groups need each other", fmt.Sprintf("None of these groups can be done first: %s. Remove one of their needs.",
 			strings.Join(circle, ", ")), b.needsAt)
 	}
 }

@@ -1,10 +1,12 @@
 package scrolls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -39,15 +41,31 @@ type loadLimits struct {
 
 var defaultLimits = loadLimits{maxValue, maxDeclared, maxMemory, maxCPUTime}
 
-// A loadPosition is the source position that a loader is working on.
+// A budget enforces the resource limits of one load.
+type budget struct {
+	log *problemLog
+
+	limits           loadLimits
+	interrupt        <-chan struct{}              // Options.Interrupt
+	position         atomic.Pointer[loadPosition] // read by runWithLimits
+	isHashing        atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
+	declarationCount int                          // number of glyphs, instances and modules
+	isOverLimit      bool                         // declarationCount is over its limit, and the error is recorded
+}
+
+func newBudget(o *Options, log *problemLog) *budget {
+	return &budget{log: log, limits: cmp.Or(o.limits, defaultLimits), interrupt: o.Interrupt}
+}
+
+// A loadPosition is the source position that a load is working on.
 type loadPosition struct {
 	at   hcl.Range
 	file *hcl.File
 }
 
-// setPosition records the position being evaluated, for runWithLimits.
-func (l *loader) setPosition(place hcl.Range) {
-	l.position.Store(&loadPosition{at: place, file: l.result.Files[place.Filename]})
+// setPosition records the position being evaluated, for runWithLimits. file may be nil.
+func (b *budget) setPosition(place hcl.Range, file *hcl.File) {
+	b.position.Store(&loadPosition{at: place, file: file})
 }
 
 func cpuTimeUsed() time.Duration {
@@ -60,7 +78,7 @@ func cpuTimeUsed() time.Duration {
 
 // runWithLimits calls load, and fails if it exceeds the memory or time limit. Evaluation cannot be cancelled, so an
 // abandoned load keeps running until the process exits, and the loader must not be reused.
-func (l *loader) runWithLimits(load func() error) (*Scroll, error) {
+func (b *budget) runWithLimits(load func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- load() }()
 	const every = 20 * time.Millisecond
@@ -72,40 +90,25 @@ func (l *loader) runWithLimits(load func() error) (*Scroll, error) {
 	for {
 		select {
 		case err := <-done:
-			return l.finish(err)
-		case <-l.opts.Interrupt:
-			return nil, context.Canceled
+			return err
+		case <-b.interrupt:
+			return context.Canceled
 		case <-tick.C:
 		}
 		if limit == 0 {
-			limit = heapSize() + l.limits.memory
+			limit = heapSize() + b.limits.memory
 		}
-		now := l.position.Load()
-		if now != last || l.isHashing.Load() {
+		now := b.position.Load()
+		if now != last || b.isHashing.Load() {
 			last, since = now, cpuTimeUsed()
 		}
 		switch {
 		case heapSize() > limit && liveHeapSize() > limit:
-			return nil, now.limitError(fmt.Sprintf("more than %d MiB of memory", l.limits.memory>>20))
-		case cpuTimeUsed()-since > l.limits.cpuTime:
-			return nil, now.limitError(fmt.Sprintf("more than %s", l.limits.cpuTime))
+			return now.limitError(fmt.Sprintf("more than %d MiB of memory", b.limits.memory>>20))
+		case cpuTimeUsed()-since > b.limits.cpuTime:
+			return now.limitError(fmt.Sprintf("more than %s", b.limits.cpuTime))
 		}
 	}
-}
-
-// finish returns the loaded scroll, or the errors of the load.
-func (l *loader) finish(err error) (*Scroll, error) {
-	switch {
-	case err != nil:
-		return nil, err
-	case l.diags.HasErrors():
-		return nil, &Diagnostics{All: append(dropRepeatedErrors(l.diags), asWarnings(l.finishWarnings())...), Files: l.result.Files}
-	}
-	l.result.Warnings = l.finishWarnings()
-	l.result.Digest = l.digest.sum()
-	l.result.inputs = l.listInputs()
-	l.result.dropSyntaxTrees()
-	return l.result, nil
 }
 
 func heapSize() uint64 {
@@ -137,11 +140,11 @@ func (m *loadPosition) limitError(amount string) error {
 }
 
 // checkValueSize reports whether value is within the size limit, and records an error if not.
-func (l *loader) checkValueSize(value cty.Value, at hcl.Range) bool {
-	if subtractSize(value, l.limits.valueSize) >= 0 {
+func (b *budget) checkValueSize(value cty.Value, at hcl.Range) bool {
+	if subtractSize(value, b.limits.valueSize) >= 0 {
 		return true
 	}
-	l.fail("Value is too large", fmt.Sprintf("With all that is in it, it takes more than %d MiB. A large file is better named by a file's source.", l.limits.valueSize>>20), at)
+	b.log.fail("Value is too large", fmt.Sprintf("With all that is in it, it takes more than %d MiB. A large file is better named by a file's source.", b.limits.valueSize>>20), at)
 	return false
 }
 
@@ -166,13 +169,13 @@ func subtractSize(v cty.Value, left int) int {
 }
 
 // countDeclared counts n more glyphs or instances, and reports whether the total is still within the limit.
-func (l *loader) countDeclared(n int, at hcl.Range) bool {
-	if l.declarationCount += n; l.declarationCount <= l.limits.declared {
+func (b *budget) countDeclared(n int, at hcl.Range) bool {
+	if b.declarationCount += n; b.declarationCount <= b.limits.declared {
 		return true
 	}
-	if !l.isOverLimit {
-		l.isOverLimit = true
-		l.fail("Too much is declared", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll.", l.limits.declared), at)
+	if !b.isOverLimit {
+		b.isOverLimit = true
+		b.log.fail("Too much is declared", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll.", b.limits.declared), at)
 	}
 	return false
 }

@@ -114,9 +114,9 @@ func TestLoadingStopsAtItsResourceLimits(t *testing.T) {
 		}},
 	} {
 		runtime.GC() // what other tests left would hide what this one takes
-		l := newLoader(Options{limits: c.may})
-		_, err := l.runWithLimits(func() error {
-			l.setPosition(hcl.Range{Filename: "web.hcl", Start: hcl.Pos{Line: 7, Column: 3}})
+		b := &budget{limits: c.may}
+		err := b.runWithLimits(func() error {
+			b.setPosition(hcl.Range{Filename: "web.hcl", Start: hcl.Pos{Line: 7, Column: 3}}, nil)
 			return c.load()
 		})
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "web.hcl:7,3") {

@@ -15,8 +15,8 @@ import (
 // A masker re-evaluates a sensitive expression with a placeholder (mask.Token) for each sensitive part, so that a diff
 // can show the rest (ADR 0106). The result has only public values and tokens. Unsupported expressions become tokens.
 type masker struct {
-	l   *loader
-	ctx *hcl.EvalContext
+	exprs *evaluator
+	ctx   *hcl.EvalContext
 	// maskedVars holds the masked values of the template and loop variables that are in scope.
 	maskedVars map[string]cty.Value
 }
@@ -32,16 +32,16 @@ type definition struct {
 }
 
 // mayBeMasked reports whether a masker may need the definition of a value.
-func (l *loader) mayBeMasked(value cty.Value) bool {
-	return value.ContainsMarked() || (l.opts.Preview != nil && !value.IsWhollyKnown())
+func (e *evaluator) mayBeMasked(value cty.Value) bool {
+	return value.ContainsMarked() || (e.opts.Preview != nil && !value.IsWhollyKnown())
 }
 
 // tokenSafeFuncs are the functions that copy a mask.Token from their arguments to their result unchanged.
 var tokenSafeFuncs = []string{"chomp", "concat", "flatten", "indent", "join", "jsonencode", "merge", "trimspace", "yamlencode"}
 
 // recordMasked stores a string argument in g.Masked, with tokens for its sensitive parts, if any part of it is public.
-func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
-	value, ok := masker{l: l, ctx: ctx}.mask(attr.Expr)
+func (e *evaluator) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
+	value, ok := masker{exprs: e, ctx: ctx}.mask(attr.Expr)
 	if !ok || value.Type() != cty.String || strings.TrimSpace(mask.ReplaceTokens(value.AsString(), "")) == "" {
 		return
 	}
@@ -52,8 +52,8 @@ func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.Eval
 }
 
 // publicText evaluates a sensitive string with Hidden in place of each sensitive part.
-func (l *loader) publicText(expr hclsyntax.Expression, ctx *hcl.EvalContext) string {
-	value, ok := masker{l: l, ctx: ctx}.mask(expr)
+func (e *evaluator) publicText(expr hclsyntax.Expression, ctx *hcl.EvalContext) string {
+	value, ok := masker{exprs: e, ctx: ctx}.mask(expr)
 	if !ok || value.Type() != cty.String {
 		return Hidden
 	}
@@ -62,7 +62,7 @@ func (l *loader) publicText(expr hclsyntax.Expression, ctx *hcl.EvalContext) str
 
 // mask evaluates expr with tokens for its sensitive parts. It fails on a sensitive condition or loop collection.
 func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
-	if m.l.opts.Preview != nil {
+	if m.exprs.opts.Preview != nil {
 		return m.preview(expr), true
 	}
 	actual, diags := expr.Value(m.ctx)
@@ -165,7 +165,7 @@ func (m masker) maskLoop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 	}
 	var results []cty.Value
 	for key, element := range collection.Elements() {
-		inner := masker{m.l, m.ctx.NewChild(), map[string]cty.Value{}}
+		inner := masker{m.exprs, m.ctx.NewChild(), map[string]cty.Value{}}
 		inner.ctx.Variables = map[string]cty.Value{e.KeyVar: key, e.ValVar: element}
 		maps.Copy(inner.maskedVars, m.maskedVars)
 		inner.maskedVars[e.KeyVar], inner.maskedVars[e.ValVar] = key, m.withTokens(element)
@@ -199,13 +199,13 @@ func (m masker) maskReference(traversal hcl.Traversal) (cty.Value, bool) {
 	whole, isBound := m.maskedVars[root]
 	rest := traversal[1:]
 	if !isBound {
-		d := m.l.module.definitions[root+"."+name]
+		d := m.exprs.module.definitions[root+"."+name]
 		if d == nil {
 			return cty.NilVal, true
 		}
 		if !d.isMasked {
-			leave := m.l.enterScope(d.scope, d.ctx)
-			d.masked, d.ok = masker{l: m.l, ctx: d.ctx}.mask(d.expr)
+			leave := m.exprs.enterScope(d.scope, d.ctx)
+			d.masked, d.ok = masker{exprs: m.exprs, ctx: d.ctx}.mask(d.expr)
 			d.isMasked = true
 			leave()
 		}
@@ -245,18 +245,18 @@ func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 		return cty.NilVal, true
 	}
 	masked, ok := m.mask(e.Args[1])
-	expr, err := m.l.parseTemplate(source.AsString(), inlineTemplate)
+	expr, err := m.exprs.parseTemplate(source.AsString(), inlineTemplate)
 	if !ok || err != nil || !masked.CanIterateElements() {
 		return cty.NilVal, false
 	}
-	ctx := &hcl.EvalContext{Variables: vars.AsValueMap(), Functions: m.l.module.ctx.Functions}
-	return masker{m.l, ctx, masked.AsValueMap()}.mask(expr)
+	ctx := &hcl.EvalContext{Variables: vars.AsValueMap(), Functions: m.exprs.module.ctx.Functions}
+	return masker{m.exprs, ctx, masked.AsValueMap()}.mask(expr)
 }
 
 // withTokens replaces each sensitive or unknown part of value with a mask.Token.
 func (m masker) withTokens(value cty.Value) cty.Value {
 	return replaceMarked(value, unknownToken, func(marked cty.Value) string {
-		if m.l.opts.Preview != nil {
+		if m.exprs.opts.Preview != nil {
 			return sensitiveToken
 		}
 		bare, _ := marked.UnmarkDeep()

@@ -10,8 +10,8 @@ import (
 
 // qualifyKeyReferences adds the module's path to keys in g's attributes that refer to the module's own Local glyphs,
 // such as commands. The module's author cannot know that path.
-func (l *loader) qualifyKeyReferences(g *Glyph, kind *kindInfo) {
-	if l.module.path == "" {
+func (r *glyphReader) qualifyKeyReferences(g *Glyph, kind *kindInfo) {
+	if r.exprs.module.path == "" {
 		return
 	}
 	for _, attr := range kind.Attrs {
@@ -22,22 +22,22 @@ func (l *loader) qualifyKeyReferences(g *Glyph, kind *kindInfo) {
 		for i, key := range keys {
 			text, _ := key.(string)
 			name, label, _ := strings.Cut(text, ":")
-			if named := l.kinds[name]; named != nil && named.Local && l.hasBlock(l.module.body, named, label) {
-				keys[i] = string(MakeKey(name, l.module.path+"/"+label))
+			if named := r.kinds[name]; named != nil && named.Local && r.hasBlock(r.exprs.module.body, named, label) {
+				keys[i] = string(MakeKey(name, r.exprs.module.path+"/"+label))
 			}
 		}
 	}
 }
 
 // hasBlock reports whether body declares, at any depth, a non-global glyph of the kind that is named by label.
-func (l *loader) hasBlock(body *hclsyntax.Body, kind *kindInfo, label string) bool {
+func (r *glyphReader) hasBlock(body *hclsyntax.Body, kind *kindInfo, label string) bool {
 	return slices.ContainsFunc(body.Blocks, func(b *hclsyntax.Block) bool {
 		if b.Type == "scroll" {
-			return l.hasBlock(b.Body, kind, label)
+			return r.hasBlock(b.Body, kind, label)
 		}
 		isNamed := b.Type == kind.Name && slices.Equal(b.Labels, []string{label}) && b.Body.Attributes[kind.LabelAttr] == nil
 		if global := b.Body.Attributes["global"]; isNamed && global != nil {
-			value, _ := global.Expr.Value(l.ctx) // errors are reported when the block is evaluated
+			value, _ := global.Expr.Value(r.exprs.ctx) // errors are reported when the block is evaluated
 			return !value.RawEquals(cty.True)
 		}
 		return isNamed

@@ -26,71 +26,85 @@ type childScroll struct {
 	paths []string
 }
 
+// A scrollGraph describes how the scroll blocks nest, by path, and which others they need.
+type scrollGraph struct {
+	children        map[string][]childScroll
+	parents         map[string]string
+	needs, neededBy []need
+}
+
+// A needsResolver turns the needs between scroll blocks into needs between leaves.
+type needsResolver struct {
+	kinds kindIndex
+	log   *problemLog
+
+	scrollGraph
+	leaves []*Leaf
+}
+
 // readNeeds reads the needs or needed_by argument of a scroll block, unless that is an input of the block's module.
-func (l *loader) readNeeds(block *hclsyntax.Block, path, argument string) (all []need) {
-	attr := l.callArgument(block, path, argument)
+func (t *treeReader) readNeeds(block *hclsyntax.Block, path, argument string) (all []need) {
+	attr := t.exprs.callArgument(block, path, argument)
 	if attr == nil {
 		return nil
 	}
-	value, ok := l.evalPublicArgument(attr)
+	value, ok := t.exprs.evalPublicArgument(attr)
 	if !ok {
 		return nil
 	}
 	list, err := convert.Convert(value, cty.List(cty.String))
 	if err != nil || !list.IsWhollyKnown() {
 		elements := map[string]string{"needs": `the labels of other scrolls, like ["code"]`, "needed_by": `keys, like ["service:*"]`}
-		l.fail("Wrong type of value", fmt.Sprintf("%s is a list of %s; %s is given.", argument, elements[argument], describeValue(value)), attr.Expr.Range())
+		t.log.fail("Wrong type of value", fmt.Sprintf("%s is a list of %s; %s is given.", argument, elements[argument], describeValue(value)), attr.Expr.Range())
 		return nil
 	}
 	for it := list.ElementIterator(); it.Next(); {
 		_, name := it.Element()
 		if name.IsNull() || name.AsString() == "" {
-			l.fail("Label is empty", "One of the labels in "+argument+" says nothing.", attr.Expr.Range())
+			t.log.fail("Label is empty", "One of the labels in "+argument+" says nothing.", attr.Expr.Range())
 			continue
 		}
-		all = append(all, need{path, len(l.result.Leaves), l.module.path, name.AsString(), attr.Expr.Range()})
+		all = append(all, need{path, len(t.leaves), t.exprs.module.path, name.AsString(), attr.Expr.Range()})
 	}
 	return all
 }
 
-// resolveNeeds sets Leaf.Needs from needs and needed_by. Needing a scroll whose when is false has no effect.
-func (l *loader) resolveNeeds() {
-	for _, n := range l.needs {
-		paths, known := l.findNeeded(n)
+// resolveNeeds sets Leaf.Needs from needs and needed_by, and returns the leaves in the order in which they run.
+// Needing a scroll whose when is false has no effect.
+func (r *needsResolver) resolveNeeds() []*Leaf {
+	for _, n := range r.needs {
+		paths, known := r.findNeeded(n)
 		if !known {
 			var labels []string
-			for _, p := range l.children[l.parents[n.scroll]] {
+			for _, p := range r.children[r.parents[n.scroll]] {
 				labels = append(labels, p.label)
 			}
-			l.fail("Unknown scroll", fmt.Sprintf("There is no scroll %q beside this one, nor beside a scroll around it.%s", n.name, didYouMean(n.name, labels)), n.at)
+			r.log.fail("Unknown scroll", fmt.Sprintf("There is no scroll %q beside this one, nor beside a scroll around it.%s", n.name, didYouMean(n.name, labels)), n.at)
 			continue
 		}
-		if why := l.addLeafNeeds(n, paths); why != "" {
-			l.fail("Scroll cannot be needed here", why, n.at)
+		if why := r.addLeafNeeds(n, paths); why != "" {
+			r.log.fail("Scroll cannot be needed here", why, n.at)
 		}
 	}
-	for _, n := range l.neededBy {
-		if !l.isKey(n.name) {
-			l.fail("Not a key", fmt.Sprintf(`needed_by lists keys or their patterns, like "service:*"; %q is given.`, n.name), n.at)
+	for _, n := range r.neededBy {
+		if !r.kinds.isKey(n.name) {
+			r.log.fail("Not a key", fmt.Sprintf(`needed_by lists keys or their patterns, like "service:*"; %q is given.`, n.name), n.at)
 		}
-		l.resolveNeededBy(n)
+		r.resolveNeededBy(n)
 	}
-}
-
-func (l *loader) isKey(text string) bool {
-	return strings.Contains(text, ":") && l.kinds[Key(text).Kind()] != nil
+	return r.leaves
 }
 
 // addLeafNeeds makes every leaf under n.scroll depend on every leaf under the given paths. It returns an error message
 // if a needed leaf does not come earlier in the source, and otherwise "".
-func (l *loader) addLeafNeeds(n need, to []string) string {
-	own, _ := l.leavesOf(n.scroll)
-	others, last := l.leavesOf(to...)
+func (r *needsResolver) addLeafNeeds(n need, to []string) string {
+	own, _ := r.leavesOf(n.scroll)
+	others, last := r.leavesOf(to...)
 	for _, leaf := range own {
 		switch {
 		case slices.Contains(others, leaf):
 			return fmt.Sprintf("%q is this scroll itself, or one around it.", n.name)
-		case len(others) > 0 && slices.Index(l.result.Leaves, leaf) < last:
+		case len(others) > 0 && slices.Index(r.leaves, leaf) < last:
 			return fmt.Sprintf("golem applies scrolls in the order written, so a scroll can only need one above it. Move %q above this one.", n.name)
 		}
 		leaf.addNeeds(others)
@@ -107,8 +121,8 @@ func (l *Leaf) addNeeds(others []*Leaf) {
 }
 
 // leavesOf returns the leaves of some scrolls, and the position of the last one among all leaves.
-func (l *loader) leavesOf(scrolls ...string) (leaves []*Leaf, last int) {
-	for i, leaf := range l.result.Leaves {
+func (r *needsResolver) leavesOf(scrolls ...string) (leaves []*Leaf, last int) {
+	for i, leaf := range r.leaves {
 		if slices.ContainsFunc(scrolls, func(scroll string) bool { return leaf.Path == scroll || strings.HasPrefix(leaf.Path, scroll+"/") }) {
 			leaves, last = append(leaves, leaf), i
 		}
@@ -118,19 +132,19 @@ func (l *loader) leavesOf(scrolls ...string) (leaves []*Leaf, last int) {
 
 // findNeeded returns the paths of the scrolls that n names. It searches the siblings of n's scroll, then those of each
 // enclosing scroll within the module. If no label matches, the name may be a pattern of keys.
-func (l *loader) findNeeded(n need) (paths []string, known bool) {
+func (r *needsResolver) findNeeded(n need) (paths []string, known bool) {
 	for at := n.scroll; at != n.module; {
-		at = l.parents[at]
-		if paths, known := l.findDescendant(at, n.name); known {
+		at = r.parents[at]
+		if paths, known := r.findDescendant(at, n.name); known {
 			return paths, true
 		}
 	}
-	return l.leavesAboveWithKey(n), l.isKey(n.name)
+	return r.leavesAboveWithKey(n), r.kinds.isKey(n.name)
 }
 
 // findDescendant finds a scroll by its path relative to at. A label without a key matches all instances.
-func (l *loader) findDescendant(at, name string) (paths []string, known bool) {
-	for _, p := range l.children[at] {
+func (r *needsResolver) findDescendant(at, name string) (paths []string, known bool) {
+	for _, p := range r.children[at] {
 		if name == p.label {
 			return p.paths, true
 		}
@@ -141,10 +155,10 @@ func (l *loader) findDescendant(at, name string) (paths []string, known bool) {
 				return []string{path}, true
 			}
 			if tail, ok := strings.CutPrefix(name, own+"/"); ok && own != p.label {
-				return l.findDescendant(path, tail)
+				return r.findDescendant(path, tail)
 			}
 			if further {
-				more, found := l.findDescendant(path, rest)
+				more, found := r.findDescendant(path, rest)
 				paths, known = append(paths, more...), known || found
 			}
 		}

@@ -32,21 +32,21 @@ type contextRoot struct {
 }
 
 // setTraced stores value, which has funcs.TraceMarks, as the traced copy of root.name in ctx. It ignores cty.NilVal.
-func (l *loader) setTraced(ctx *hcl.EvalContext, root, name string, value cty.Value) {
+func (e *evaluator) setTraced(ctx *hcl.EvalContext, root, name string, value cty.Value) {
 	if value == cty.NilVal {
 		return
 	}
 	key := contextRoot{ctx, root}
-	if l.traced[key] == nil {
-		l.traced[key] = map[string]cty.Value{}
+	if e.traced[key] == nil {
+		e.traced[key] = map[string]cty.Value{}
 	}
-	l.traced[key][name] = value
+	e.traced[key][name] = value
 }
 
 // trace re-evaluates expr so that the result has a funcs.TraceMark for each module output that it derives from. It
 // returns cty.NilVal if expr refers to no such value.
-func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Value {
-	if len(l.traced) == 0 {
+func (e *evaluator) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Value {
+	if len(e.traced) == 0 {
 		return cty.NilVal
 	}
 	child := ctx.NewChild()
@@ -57,7 +57,7 @@ func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Valu
 		for owner != nil && owner.Variables[root] == cty.NilVal {
 			owner = owner.Parent()
 		}
-		copies := l.traced[contextRoot{owner, root}]
+		copies := e.traced[contextRoot{owner, root}]
 		if copies[name] != cty.NilVal || (name == "" && len(copies) > 0) {
 			members := maps.Collect(maps.All(owner.Variables[root].AsValueMap()))
 			maps.Copy(members, copies)
@@ -68,7 +68,7 @@ func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Valu
 		return cty.NilVal
 	}
 	value, diags := expr.Value(child)
-	if diags.HasErrors() { // loader.eval reports real errors; assume that the result uses every traced value
+	if diags.HasErrors() { // evaluator.eval reports real errors; assume that the result uses every traced value
 		_, marks := cty.ObjectVal(child.Variables).UnmarkDeep()
 		return cty.DynamicVal.WithMarks(marks)
 	}
@@ -83,12 +83,12 @@ func (l *loader) trace(expr hclsyntax.Expression, ctx *hcl.EvalContext) cty.Valu
 }
 
 // traceOutput stores a copy of an output's value in tracedOutputs, with a funcs.TraceMark that identifies the output.
-func (l *loader) traceOutput(name string, expr hclsyntax.Expression, value cty.Value) {
-	mark := funcs.TraceMark{Module: l.module.path}
+func (e *evaluator) traceOutput(name string, expr hclsyntax.Expression, value cty.Value) {
+	mark := funcs.TraceMark{Module: e.module.path}
 	if !value.ContainsMarked() && numbersInRange(cty.UnknownAsNull(value)) {
 		mark.Hash = fmt.Sprintf("%.8x", sha256.Sum256([]byte(name+"="+value.GoString())))
 	}
-	l.module.tracedOutputs[name] = cmp.Or(l.trace(expr, l.ctx), value).Mark(mark)
+	e.module.tracedOutputs[name] = cmp.Or(e.trace(expr, e.ctx), value).Mark(mark)
 }
 
 // markLike copies the marks of a module's input to the variable's final value. If the two differ by more than a type
@@ -104,50 +104,50 @@ func markLike(value, tracedInput cty.Value) cty.Value {
 }
 
 // traceScroll returns value, the outputs of the scroll block at path, with a funcs.TraceMark on each output.
-func (l *loader) traceScroll(path string, value cty.Value) cty.Value {
-	if module := l.module.modules[path]; module != nil {
+func (e *evaluator) traceScroll(path string, value cty.Value) cty.Value {
+	if module := e.module.modules[path]; module != nil {
 		return cty.ObjectVal(module.tracedOutputs)
 	}
 	if value.IsNull() || !value.IsKnown() {
 		return value
 	}
-	members, instances := value.AsValueMap(), l.module.instances[path]
+	members, instances := value.AsValueMap(), e.module.instances[path]
 	for name, member := range members {
 		childPath := joinPath(path, name)
 		if len(instances) > 0 && instances[0].hasKey {
 			childPath = instance{key: name, hasKey: true}.labelWithKey(path)
 		}
-		members[name] = l.traceScroll(childPath, member)
+		members[name] = e.traceScroll(childPath, member)
 	}
 	return cty.ObjectVal(members)
 }
 
 // traceInstances records the outputs that a block's for_each and when use, and traces each.value.
-func (l *loader) traceInstances(block *hclsyntax.Block, all []instance) {
+func (e *evaluator) traceInstances(block *hclsyntax.Block, all []instance) {
 	var collection cty.Value
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
-		collection = l.trace(attr.Expr, l.ctx)
+		collection = e.trace(attr.Expr, e.ctx)
 	}
 	for n, i := range all {
 		if collection != cty.NilVal {
 			all[n].uses = appendUses(nil, "", cty.True.WithSameMarks(collection))
 			// Indexing fails for a set. That is fine: each.value then equals each.key, and cannot change.
 			if element, diags := hcl.Index(collection, cty.StringVal(i.key), nil); !diags.HasErrors() {
-				l.setTraced(i.ctx, "each", "value", element)
+				e.setTraced(i.ctx, "each", "value", element)
 			}
 		}
 		if attr := block.Body.Attributes["when"]; attr != nil {
-			all[n].uses = appendUses(all[n].uses, "", l.trace(attr.Expr, i.ctx))
+			all[n].uses = appendUses(all[n].uses, "", e.trace(attr.Expr, i.ctx))
 		}
 	}
 }
 
 // glyphUses returns the module outputs that one instance of a glyph block uses, sorted.
-func (l *loader) glyphUses(block *hclsyntax.Block, kind *kindInfo, i instance) []OutputUse {
-	uses := slices.Concat(l.enclosingUses, i.uses)
+func (r *glyphReader) glyphUses(block *hclsyntax.Block, kind *kindInfo, i instance) []OutputUse {
+	uses := slices.Concat(r.enclosingUses, i.uses)
 	for name, attr := range block.Body.Attributes {
 		if kind.attrs[name] != nil {
-			uses = appendUses(uses, name, l.trace(attr.Expr, i.ctx))
+			uses = appendUses(uses, name, r.exprs.trace(attr.Expr, i.ctx))
 		}
 	}
 	slices.SortFunc(uses, func(a, b OutputUse) int {

@@ -30,17 +30,17 @@ type Output struct {
 // Outputs returns the scroll's outputs, sorted by name. Sensitive values are not redacted.
 func (c *Console) Outputs() []Output {
 	var all []Output
-	for _, block := range c.l.module.body.Blocks {
+	for _, block := range c.exprs.module.body.Blocks {
 		if block.Type != "output" {
 			continue
 		}
-		value, marks := c.l.module.outputs.GetAttr(block.Labels[0]).UnmarkDeep()
+		value, marks := c.exprs.module.outputs.GetAttr(block.Labels[0]).UnmarkDeep()
 		o := Output{Name: block.Labels[0]}
 		_, o.IsSensitive = marks[sensitive]
 		_, o.IsWithheld = marks[withheldMark{}]
 		switch {
 		case !value.IsWhollyKnown():
-			o.Unknown = strings.Join(slices.Compact(c.l.readErrorsFor(block.Body.Attributes["value"].Expr)), "; ")
+			o.Unknown = strings.Join(slices.Compact(c.exprs.readErrorsFor(block.Body.Attributes["value"].Expr)), "; ")
 		case !numbersInRange(value):
 			o.Unknown = "a number in it is too large"
 		default:

@@ -31,32 +31,32 @@ type passedPath struct {
 
 // evalTagged evaluates expr with pathTag in all paths. each is the tagged `each` object, or cty.NilVal. The result is
 // cty.NilVal if the value cannot contain such a path.
-func (l *loader) evalTagged(expr hclsyntax.Expression, each cty.Value) cty.Value {
+func (e *evaluator) evalTagged(expr hclsyntax.Expression, each cty.Value) cty.Value {
 	tagged := map[string]cty.Value{}
 	for _, traversal := range expr.Variables() {
 		root, name := splitReference(traversal)
-		isTaggedLocal := root == "local" && l.module.taggedLocals[name] != cty.NilVal
+		isTaggedLocal := root == "local" && e.module.taggedLocals[name] != cty.NilVal
 		isTaggedEach := root == "each" && each != cty.NilVal
 		switch mayHavePath := root == "path" || isTaggedLocal || isTaggedEach; {
 		case !mayHavePath || isInFileCall(expr, traversal.SourceRange()):
 		case root == "path":
-			tagged[root] = cty.ObjectVal(map[string]cty.Value{"module": cty.StringVal(pathTag + "."), "root": cty.StringVal(pathTag + l.module.pathToRoot())})
+			tagged[root] = cty.ObjectVal(map[string]cty.Value{"module": cty.StringVal(pathTag + "."), "root": cty.StringVal(pathTag + e.module.pathToRoot())})
 		case isTaggedEach:
 			tagged[root] = each
 		case isTaggedLocal:
-			locals := maps.Collect(maps.All(cmp.Or(tagged[root], l.module.ctx.Variables[root]).AsValueMap()))
-			locals[name] = l.module.taggedLocals[name]
+			locals := maps.Collect(maps.All(cmp.Or(tagged[root], e.module.ctx.Variables[root]).AsValueMap()))
+			locals[name] = e.module.taggedLocals[name]
 			tagged[root] = cty.ObjectVal(locals)
 		}
 	}
 	if len(tagged) == 0 {
 		return cty.NilVal
 	}
-	ctx := l.ctx.NewChild()
+	ctx := e.ctx.NewChild()
 	ctx.Variables = tagged
-	parts := l.digest.parts
-	value, _ := expr.Value(ctx) // the real evaluation has reported any errors
-	l.digest.parts = parts      // the names of tagged files must not change the scroll's digest
+	parts := e.files.digest.parts
+	value, _ := expr.Value(ctx)  // the real evaluation has reported any errors
+	e.files.digest.parts = parts // the names of tagged files must not change the scroll's digest
 	return value
 }
 
@@ -72,16 +72,16 @@ func isInFileCall(expr hclsyntax.Expression, at hcl.Range) (found bool) {
 }
 
 // taggedEach returns the `each` object of the current instance of a scroll block with tagged paths, or cty.NilVal.
-func (l *loader) taggedEach(block *hclsyntax.Block) cty.Value {
-	forEach, each := block.Body.Attributes["for_each"], l.ctx.Variables["each"]
+func (e *evaluator) taggedEach(block *hclsyntax.Block) cty.Value {
+	forEach, each := block.Body.Attributes["for_each"], e.ctx.Variables["each"]
 	if forEach == nil || each == cty.NilVal {
 		return cty.NilVal
 	}
-	byKey := l.module.taggedInstances[block]
+	byKey := e.module.taggedInstances[block]
 	if byKey == nil {
 		byKey = map[string]cty.Value{}
-		l.module.taggedInstances[block] = byKey
-		if all := l.evalTagged(forEach.Expr, cty.NilVal); all != cty.NilVal && !all.IsMarked() && hasElements(all) {
+		e.module.taggedInstances[block] = byKey
+		if all := e.evalTagged(forEach.Expr, cty.NilVal); all != cty.NilVal && !all.IsMarked() && hasElements(all) {
 			for key, value := range all.Elements() {
 				if key.Type() != cty.String { // a list is keyed by its elements
 					key = value
@@ -101,30 +101,30 @@ func knownText(value cty.Value) string {
 }
 
 // recordInputPaths records the paths that a scroll block passes to its module.
-func (l *loader) recordInputPaths(block *hclsyntax.Block, module *scope) {
-	each := l.taggedEach(block)
+func (e *evaluator) recordInputPaths(block *hclsyntax.Block, module *scope) {
+	each := e.taggedEach(block)
 	for _, variable := range module.body.Blocks {
 		if variable.Type != "variable" || len(variable.Labels) != 1 {
 			continue
 		}
 		if attr := block.Body.Attributes[variable.Labels[0]]; attr != nil {
-			l.recordPassedPaths(attr.Expr, each, module, isSensitiveBlock(variable))
+			e.recordPassedPaths(attr.Expr, each, module, isSensitiveBlock(variable))
 		}
 	}
 }
 
 // recordPassedPaths records the paths in the value of expr that name another file, or none, in the module to.
-func (l *loader) recordPassedPaths(expr hclsyntax.Expression, each cty.Value, to *scope, isSecret bool) {
-	value := l.evalTagged(expr, each)
+func (e *evaluator) recordPassedPaths(expr hclsyntax.Expression, each cty.Value, to *scope, isSecret bool) {
+	value := e.evalTagged(expr, each)
 	if value == cty.NilVal {
 		return
 	}
 	value, marks := value.UnmarkDeep()
 	for _, part := range cty.DeepValues(value) {
 		text, isPath := strings.CutPrefix(knownText(part), pathTag)
-		if isPath && !l.module.namesSameFile(to, text) {
-			p := &passedPath{text: text, from: l.module, to: to, at: expr.Range(), isSecret: isSecret || len(marks) > 0}
-			l.passedPaths, to.receivedPaths = append(l.passedPaths, p), append(to.receivedPaths, p)
+		if isPath && !e.module.namesSameFile(to, text) {
+			p := &passedPath{text: text, from: e.module, to: to, at: expr.Range(), isSecret: isSecret || len(marks) > 0}
+			e.passedPaths, to.receivedPaths = append(e.passedPaths, p), append(to.receivedPaths, p)
 		}
 	}
 }
@@ -152,9 +152,9 @@ func (s *scope) recordRead(name string) {
 
 // warnOfPassedPaths warns once for each expression that passes paths. A path that was never read gets no warning if it
 // is an output, or if errors ended the load early.
-func (l *loader) warnOfPassedPaths() {
-	warned, hasErrors := map[hcl.Range]bool{}, l.diags.HasErrors()
-	for _, p := range l.passedPaths {
+func (e *evaluator) warnOfPassedPaths() {
+	warned, hasErrors := map[hcl.Range]bool{}, e.log.diags.HasErrors()
+	for _, p := range e.passedPaths {
 		isWrong := p.isMisread || (p.to.parent == p.from && !hasErrors)
 		if !isWrong || p.isResolved || warned[p.at] {
 			continue
@@ -164,6 +164,6 @@ func (l *loader) warnOfPassedPaths() {
 		if !p.isSecret {
 			detail = fmt.Sprintf("%s takes this path for %q, not %q", p.to.title(), filepath.Join(p.to.displayDir, p.text), filepath.Join(p.from.displayDir, p.text))
 		}
-		l.warn("Path changes its meaning", detail+": path.module and path.root are relative. Read the file here with file(…), and pass its content.", p.at)
+		e.log.warn("Path changes its meaning", detail+": path.module and path.root are relative. Read the file here with file(…), and pass its content.", p.at)
 	}
 }

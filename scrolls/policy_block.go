@@ -102,9 +102,38 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 	return ""
 }
 
+// A policyReader reads policy blocks, and the host's golem.hcl.
+type policyReader struct {
+	opts  *Options
+	log   *problemLog
+	files *sourceFiles
+	exprs *evaluator
+
+	byPath map[string]Policy // Scroll.Policies
+}
+
+func newPolicyReader(e *evaluator) *policyReader {
+	return &policyReader{opts: e.opts, log: e.log, files: e.files, exprs: e, byPath: map[string]Policy{}}
+}
+
+// readScrollPolicy records and returns the policy of the scroll at path, which is "" for the root.
+func (r *policyReader) readScrollPolicy(body *hclsyntax.Body, path string, outer Policy) (policy Policy) {
+	switch {
+	case path == "":
+		policy = r.policyOf(body, outer)
+	case body == r.exprs.module.body: // ignore the run-wide on_worse and ignore_checks of an included module
+		policy = r.policyOf(body, outer)
+		policy.OnWorse, policy.IgnoreChecks = outer.OnWorse, outer.IgnoreChecks
+	default:
+		policy = r.innerPolicyOf(body, outer)
+	}
+	r.byPath[path] = policy
+	return policy
+}
+
 // innerPolicyOf is policyOf for a nested scroll. It rejects changes to the run-wide on_worse and ignore_checks.
-func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
-	policy := l.policyOf(body, inherited)
+func (r *policyReader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
+	policy := r.policyOf(body, inherited)
 	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": policy.IgnoreChecks != inherited.IgnoreChecks}
 	for _, block := range body.Blocks {
 		if block.Type != "policy" {
@@ -112,7 +141,7 @@ func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
 		}
 		for _, name := range sortedAttrs(block.Body) {
 			if differs[name] {
-				l.fail("Policy is not valid", name+" holds for the whole run. Move it to the policy of the outermost scroll, or of the host.",
+				r.log.fail("Policy is not valid", name+" holds for the whole run. Move it to the policy of the outermost scroll, or of the host.",
 					block.Body.Attributes[name].NameRange)
 			}
 		}
@@ -138,7 +167,7 @@ func durationSetter(at func(*Policy) *time.Duration, positive bool) func(*Policy
 }
 
 // policyOf returns the inherited policy, overridden by the settings in body's policy block.
-func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
+func (r *policyReader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	policy := inherited
 	var first *hclsyntax.Block
 	for _, block := range body.Blocks {
@@ -146,56 +175,56 @@ func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 			continue
 		}
 		if first != nil {
-			l.failConflict(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Put the knobs into one.")
+			r.log.failConflict(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Put the knobs into one.")
 			continue
 		}
 		first = block
-		l.readPolicy(block, &policy)
+		r.readPolicy(block, &policy)
 	}
 	return policy
 }
 
-func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
-	l.rejectLabels(block, "A policy block has no label.")
-	l.readSettings(block.Body, "policy", policySettings, policy)
+func (r *policyReader) readPolicy(block *hclsyntax.Block, policy *Policy) {
+	r.log.rejectLabels(block, "A policy block has no label.")
+	r.readSettings(block.Body, "policy", policySettings, policy)
 	var first *hclsyntax.Block
 	for _, inner := range block.Body.Blocks {
 		if inner.Type != "retry" {
-			l.fail("Unsupported block type", fmt.Sprintf("A policy has no block %q.%s", inner.Type, didYouMean(inner.Type, []string{"retry"})), inner.DefRange())
+			r.log.fail("Unsupported block type", fmt.Sprintf("A policy has no block %q.%s", inner.Type, didYouMean(inner.Type, []string{"retry"})), inner.DefRange())
 			continue
 		}
-		l.rejectLabels(inner, "A retry block has no label.")
+		r.log.rejectLabels(inner, "A retry block has no label.")
 		if first != nil {
-			l.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
+			r.log.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
 			continue
 		}
 		first, policy.SetsRetry = inner, true
-		before := len(l.diags)
-		l.readSettings(inner.Body, "retry", retrySettings, policy)
+		before := len(r.log.diags)
+		r.readSettings(inner.Body, "retry", retrySettings, policy)
 		base, most := inner.Body.Attributes["base_delay"], inner.Body.Attributes["max_delay"]
-		setsBothDelays := base != nil && most != nil && len(l.diags) == before
-		if r := policy.Retry; setsBothDelays && r.BaseDelay > r.MaxDelay {
-			l.fail("Policy is not valid", fmt.Sprintf("base_delay: it is longer than max_delay: %s, and %s.", r.BaseDelay, r.MaxDelay), base.Expr.Range())
+		setsBothDelays := base != nil && most != nil && len(r.log.diags) == before
+		if retry := policy.Retry; setsBothDelays && retry.BaseDelay > retry.MaxDelay {
+			r.log.fail("Policy is not valid", fmt.Sprintf("base_delay: it is longer than max_delay: %s, and %s.", retry.BaseDelay, retry.MaxDelay), base.Expr.Range())
 		}
-		l.rejectBlocks(inner.Body, "A retry block has no blocks in it.")
+		r.log.rejectBlocks(inner.Body, "A retry block has no blocks in it.")
 	}
 }
 
-func (l *loader) readSettings(body *hclsyntax.Body, where string, knobs map[string]policySetting, policy *Policy) {
+func (r *policyReader) readSettings(body *hclsyntax.Body, where string, knobs map[string]policySetting, policy *Policy) {
 	for _, name := range sortedAttrs(body) {
 		attr := body.Attributes[name]
 		k, ok := knobs[name]
 		if !ok {
-			l.fail("Unsupported argument", fmt.Sprintf("A %s block has no argument %q.%s", where, name, suggestArgument(name, slices.Collect(maps.Keys(knobs)))), attr.NameRange)
+			r.log.fail("Unsupported argument", fmt.Sprintf("A %s block has no argument %q.%s", where, name, suggestArgument(name, slices.Collect(maps.Keys(knobs)))), attr.NameRange)
 			continue
 		}
-		value, ok := l.eval(attr.Expr, l.ctx)
+		value, ok := r.exprs.eval(attr.Expr, r.exprs.ctx)
 		if !ok || value.IsNull() {
 			continue
 		}
 		if !value.IsWhollyKnown() {
-			if why := l.readErrorsFor(attr.Expr); l.opts.Read != nil {
-				l.fail("Data cannot be read", strings.Join(why, "; "), attr.Expr.Range())
+			if why := r.exprs.readErrorsFor(attr.Expr); r.opts.Read != nil {
+				r.log.fail("Data cannot be read", strings.Join(why, "; "), attr.Expr.Range())
 			}
 			continue
 		}
@@ -214,7 +243,7 @@ func (l *loader) readSettings(body *hclsyntax.Body, where string, knobs map[stri
 			why = "it is a " + k.typ.FriendlyName()
 		}
 		if why != "" {
-			l.fail("Policy is not valid", fmt.Sprintf("%s: %s.", name, why), attr.Expr.Range())
+			r.log.fail("Policy is not valid", fmt.Sprintf("%s: %s.", name, why), attr.Expr.Range())
 		}
 	}
 }

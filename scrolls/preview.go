@@ -26,32 +26,32 @@ func (*Preview) Printed(text string) string {
 // Unknown is shown in place of a value that only the host knows.
 const Unknown = "(unknown value)"
 
-// addPreviewNote adds a note to the preview, if there is one.
-func (l *loader) addPreviewNote(format string, args ...any) {
-	if p := l.opts.Preview; p != nil {
+// addNote adds a note to the preview. p is nil if the load makes no preview.
+func (p *Preview) addNote(format string, args ...any) {
+	if p != nil {
 		p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 	}
 }
 
 // previewBlock adds the instances of a glyph or check block to the preview. hasUnknownKeys means that for_each gave none.
-func (l *loader) previewBlock(block *hclsyntax.Block, kind *kindInfo, instances []instance, hasUnknownKeys bool) {
-	p := l.opts.Preview
-	if p == nil || l.diags.HasErrors() {
+func (r *glyphReader) previewBlock(block *hclsyntax.Block, kind *kindInfo, instances []instance, hasUnknownKeys bool) {
+	p := r.opts.Preview
+	if p == nil || r.log.diags.HasErrors() {
 		return
 	}
 	var values map[string]cty.Value // of a for_each over a map, with tokens
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
-		if all := (masker{l: l, ctx: l.ctx}).preview(attr.Expr); isMap(all.Type()) && !all.IsNull() {
+		if all := (masker{exprs: r.exprs, ctx: r.exprs.ctx}).preview(attr.Expr); isMap(all.Type()) && !all.IsNull() {
 			values = all.AsValueMap()
 		}
 	}
 	if hasUnknownKeys {
-		if instances = l.instancesWithTokens(values); values == nil {
-			l.addPreviewNote("%s %q is missing: its for_each is unknown.", block.Type, joinPath(l.module.path, block.Labels[0]))
+		if instances = r.instancesWithTokens(values); values == nil {
+			r.opts.Preview.addNote("%s %q is missing: its for_each is unknown.", block.Type, joinPath(r.exprs.module.path, block.Labels[0]))
 		}
 	}
 	for _, i := range instances {
-		m := masker{l: l, ctx: i.ctx}
+		m := masker{exprs: r.exprs, ctx: i.ctx}
 		if value, ok := values[i.key]; ok {
 			m.maskedVars = map[string]cty.Value{"each": eachValue(cty.StringVal(i.key), value)}
 		}
@@ -59,9 +59,9 @@ func (l *loader) previewBlock(block *hclsyntax.Block, kind *kindInfo, instances 
 		switch {
 		case i.isDisabled, when != nil && m.preview(when.Expr).RawEquals(cty.False):
 		case kind.isCheck:
-			p.Checks = append(p.Checks, m.previewGlyph(block, kind))
+			p.Checks = append(p.Checks, r.previewGlyph(m, block, kind))
 		default:
-			p.Glyphs = l.appendWithImplied(p.Glyphs, m.previewGlyph(block, kind))
+			p.Glyphs = r.kinds.appendWithImplied(p.Glyphs, r.previewGlyph(m, block, kind))
 		}
 	}
 }
@@ -69,24 +69,24 @@ func (l *loader) previewBlock(block *hclsyntax.Block, kind *kindInfo, instances 
 func isMap(t cty.Type) bool { return t.IsMapType() || t.IsObjectType() }
 
 // instancesWithTokens returns the instances of a for_each over a map whose keys contain tokens.
-func (l *loader) instancesWithTokens(values map[string]cty.Value) []instance {
+func (r *glyphReader) instancesWithTokens(values map[string]cty.Value) []instance {
 	var all []instance
 	for key := range cty.ObjectVal(values).Elements() {
-		ctx := l.ctx.NewChild()
+		ctx := r.exprs.ctx.NewChild()
 		ctx.Variables = map[string]cty.Value{"each": eachValue(unknownIfToken(key), unknownIfToken(values[key.AsString()]))}
 		all = append(all, instance{key: key.AsString(), hasKey: true, ctx: ctx})
 	}
 	return all
 }
 
-func (m masker) previewGlyph(block *hclsyntax.Block, kind *kindInfo) *Glyph {
+func (r *glyphReader) previewGlyph(m masker, block *hclsyntax.Block, kind *kindInfo) *Glyph {
 	g := &Glyph{Kind: kind.Name, Label: block.Labels[0], Attrs: Attrs{}}
 	if kind.LabelAttr != "" {
 		g.Attrs[kind.LabelAttr] = g.Label
 	}
 	for _, name := range sortedAttrs(block.Body) {
 		if name != "for_each" {
-			m.previewAttribute(g, kind.attrs[name], block.Body.Attributes[name])
+			r.previewAttribute(m, g, kind.attrs[name], block.Body.Attributes[name])
 		}
 	}
 	if g.Attrs["when"] == true {
@@ -103,13 +103,13 @@ func (m masker) previewGlyph(block *hclsyntax.Block, kind *kindInfo) *Glyph {
 		}
 	}
 	slices.Sort(g.Secret)
-	m.l.qualifyNames(g, kind)
+	r.qualifyNames(g, kind)
 	g.Key = kind.KeyOf(g.Attrs)
 	return g
 }
 
 // previewAttribute stores an argument in g. spec is nil for a meta-argument.
-func (m masker) previewAttribute(g *Glyph, spec *Attr, attr *hclsyntax.Attribute) {
+func (r *glyphReader) previewAttribute(m masker, g *Glyph, spec *Attr, attr *hclsyntax.Attribute) {
 	if spec == nil {
 		spec = &Attr{Type: cty.DynamicPseudoType}
 	}
@@ -133,12 +133,12 @@ func (m masker) previewAttribute(g *Glyph, spec *Attr, attr *hclsyntax.Attribute
 		g.Attrs[attr.Name] = tokenFor(spec, text)
 	case !namesFile:
 		g.Attrs[attr.Name] = plain
-	case hasAnyToken(value), m.l.isRemotePath(text):
+	case hasAnyToken(value), r.exprs.isRemotePath(text):
 		g.Attrs[attr.Name] = tokenFor(spec, text)
 	case spec.File:
-		m.l.hashFileAttr(g, attr, spec, text, false)
+		r.hashFileAttr(g, attr, spec, text, false)
 	default:
-		m.l.hashFolderAttr(g, attr, text, false)
+		r.hashFolderAttr(g, attr, text, false)
 	}
 }
 
@@ -155,8 +155,8 @@ func tokenFor(spec *Attr, token string) any {
 
 // previewVariable returns the value of a root variable that got no input. Without the key, golem cannot tell which
 // variables an encrypted file sets. It assumes that those are the sensitive ones, and the ones without a default.
-func (l *loader) previewVariable(v *variable, value cty.Value) cty.Value {
-	mayBeEncrypted := l.skippedEncrypted && v.secret
+func (r *variableReader) previewVariable(v *variable, value cty.Value) cty.Value {
+	mayBeEncrypted := r.skippedEncrypted && v.secret
 	if value.IsKnown() && !mayBeEncrypted {
 		return value
 	}

@@ -8,26 +8,26 @@ import (
 
 // isBeyondPreview reports whether a preview must leave out a file, because ".." or a link leads out of the directories
 // of the scroll, its modules and its inventory. A workflow publishes the preview, also for a stranger's pull request.
-func (l *loader) isBeyondPreview(name string) bool {
-	if l.opts.Preview == nil || filepath.IsAbs(name) {
+func (e *evaluator) isBeyondPreview(name string) bool {
+	if e.opts.Preview == nil || filepath.IsAbs(name) {
 		return false
 	}
-	file, err := filepath.EvalSymlinks(l.absPath(name))
+	file, err := filepath.EvalSymlinks(e.absPath(name))
 	if err != nil {
 		return false // reading the file reports the error
 	}
 	var dirs []string
-	for module := l.module; module != nil; module = module.parent {
+	for module := e.module; module != nil; module = module.parent {
 		dirs = append(dirs, module.dir)
 	}
-	if inv := l.opts.Inventory; inv != nil {
+	if inv := e.opts.Inventory; inv != nil {
 		dirs = append(dirs, filepath.Dir(inv.Path))
 	}
 	if slices.ContainsFunc(dirs, func(dir string) bool { return isInSourceTree(file, dir) }) {
 		return false
 	}
-	if note := "A file outside the scroll's directory is an unknown value here."; !slices.Contains(l.opts.Preview.Notes, note) {
-		l.addPreviewNote("%s", note)
+	if note := "A file outside the scroll's directory is an unknown value here."; !slices.Contains(e.opts.Preview.Notes, note) {
+		e.opts.Preview.addNote("%s", note)
 	}
 	return true
 }

@@ -12,18 +12,19 @@ import (
 )
 
 // resolveNames evaluates a module's locals, data blocks and child modules, which may refer to each other in any order.
-func (l *loader) resolveNames(body *hclsyntax.Body) {
+func (m *moduleLoader) resolveNames(body *hclsyntax.Body) {
 	w := &definitionEvaluator{
-		l: l, locals: l.localAttrs(body), data: l.dataBlocks(body), calls: map[string]*moduleCall{}, values: map[string]cty.Value{},
+		log: m.log, exprs: m.exprs, modules: m, locals: m.localAttrs(body), data: m.data.dataBlocks(body),
+		calls: map[string]*moduleCall{}, values: map[string]cty.Value{},
 		done: map[string]bool{}, failed: map[string]bool{}, visiting: map[string]bool{},
 	}
 	w.findCalls(body, nil, nil)
-	l.module.declared["local"], l.module.declared["scroll"] = map[string]bool{}, map[string]bool{}
+	m.exprs.module.declared["local"], m.exprs.module.declared["scroll"] = map[string]bool{}, map[string]bool{}
 	for name := range w.locals {
-		l.module.declared["local"][name] = true
+		m.exprs.module.declared["local"][name] = true
 	}
 	for _, s := range w.calls {
-		l.module.declared["scroll"][s.labels[0]] = true
+		m.exprs.module.declared["scroll"][s.labels[0]] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.locals)) {
 		w.visit("local."+name, nil)
@@ -37,17 +38,17 @@ func (l *loader) resolveNames(body *hclsyntax.Body) {
 	w.exposeValues(slices.Collect(maps.Keys(w.values)))
 }
 
-func (l *loader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribute {
+func (m *moduleLoader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribute {
 	attrs := map[string]*hclsyntax.Attribute{}
 	for _, block := range body.Blocks {
 		if block.Type != "locals" {
 			continue
 		}
-		l.rejectLabels(block, "A locals block has no label.")
-		l.rejectBlocks(block.Body, "A locals block holds name = value, and nothing else.")
+		m.log.rejectLabels(block, "A locals block has no label.")
+		m.log.rejectBlocks(block.Body, "A locals block holds name = value, and nothing else.")
 		for _, name := range sortedAttrs(block.Body) {
 			if other := attrs[name]; other != nil {
-				l.failConflict(block.Body.Attributes[name].NameRange, other.NameRange, "Duplicate local", fmt.Sprintf("%q is written already.", name))
+				m.log.failConflict(block.Body.Attributes[name].NameRange, other.NameRange, "Duplicate local", fmt.Sprintf("%q is written already.", name))
 				continue
 			}
 			attrs[name] = block.Body.Attributes[name]
@@ -68,7 +69,10 @@ func (s *moduleCall) name() string { return "scroll." + strings.Join(s.labels, "
 
 // A definitionEvaluator evaluates locals, data blocks and modules in dependency order.
 type definitionEvaluator struct {
-	l      *loader
+	log     *problemLog
+	exprs   *evaluator
+	modules *moduleLoader
+
 	locals map[string]*hclsyntax.Attribute
 	data   map[string]*hclsyntax.Block
 	calls  map[string]*moduleCall // keyed by moduleCall.name
@@ -127,13 +131,13 @@ func (w *definitionEvaluator) visit(name string, path []string) {
 		w.visit(dep, append(path, name))
 	}
 	w.values[name] = cty.DynamicVal
-	before := len(w.l.diags)
+	before := len(w.log.diags)
 	if ok && !slices.ContainsFunc(deps, func(dep string) bool { return w.failed[dep] || !w.done[dep] }) {
 		w.evaluate(name, deps)
 	} else {
 		w.failed[name] = true // a dependency has an error, which is already reported
 	}
-	w.failed[name] = w.failed[name] || w.l.diags[before:].HasErrors()
+	w.failed[name] = w.failed[name] || w.log.diags[before:].HasErrors()
 	w.done[name] = true
 }
 
@@ -151,17 +155,17 @@ func (w *definitionEvaluator) failCycle(names []string) {
 	} else if block := w.data[names[0]]; block != nil {
 		at = block.DefRange()
 	}
-	w.l.fail(summary, shown+".", at)
+	w.log.fail(summary, shown+".", at)
 }
 
 // deps returns the names that name depends on directly, sorted.
 func (w *definitionEvaluator) deps(name string) (deps []string, ok bool) {
 	ok = true
-	for _, expr := range w.exprs(name) {
+	for _, expr := range w.exprsOf(name) {
 		for _, traversal := range expr.Variables() {
 			names, whole := w.referencedNames(traversal, name)
 			if whole {
-				w.l.fail("Locals as a whole", "A local refers to other locals one by one, as local.NAME: all of them together would include itself.", traversal.SourceRange())
+				w.log.fail("Locals as a whole", "A local refers to other locals one by one, as local.NAME: all of them together would include itself.", traversal.SourceRange())
 				ok = false
 			}
 			deps = append(deps, names...)
@@ -171,8 +175,8 @@ func (w *definitionEvaluator) deps(name string) (deps []string, ok bool) {
 	return slices.Compact(deps), ok
 }
 
-// exprs returns the expressions that the named local, data block or module call depends on.
-func (w *definitionEvaluator) exprs(name string) []hcl.Expression {
+// exprsOf returns the expressions that the named local, data block or module call depends on.
+func (w *definitionEvaluator) exprsOf(name string) []hcl.Expression {
 	if local, ok := strings.CutPrefix(name, "local."); ok {
 		return []hcl.Expression{w.locals[local].Expr}
 	}
@@ -259,23 +263,23 @@ func referenceSteps(traversal hcl.Traversal) []string {
 func (w *definitionEvaluator) evaluate(name string, deps []string) {
 	w.exposeValues(deps)
 	if local, ok := strings.CutPrefix(name, "local."); ok {
-		if value, ok := w.l.evalLocal(local, w.locals[local].Expr); ok {
+		if value, ok := w.exprs.evalLocal(local, w.locals[local].Expr); ok {
 			w.values[name] = value
 		}
 		return
 	}
 	if block := w.data[name]; block != nil {
-		w.values[name] = w.l.readDataBlock(block)
+		w.values[name] = w.modules.data.readDataBlock(block)
 		return
 	}
 	s := w.calls[name]
 	for _, when := range s.conditions {
-		if !w.l.evalWhen(when, w.l.ctx) {
+		if !w.exprs.evalWhen(when, w.exprs.ctx) {
 			w.values[name] = cty.NullVal(cty.DynamicPseudoType)
 			return
 		}
 	}
-	w.values[name] = w.l.blockOutputs(s.block, joinPath(w.l.module.path, s.labels...))
+	w.values[name] = w.modules.blockOutputs(s.block, joinPath(w.exprs.module.path, s.labels...))
 }
 
 // joinPath appends steps to a scroll's path. The root's path is "".
@@ -295,61 +299,4 @@ func (i instance) labelWithKey(label string) string {
 		return label
 	}
 	return fmt.Sprintf("%s[%q]", label, i.key)
-}
-
-// blockOutputs loads the modules in a scroll block, and returns the block's value in expressions: the module's outputs,
-// or an object of the nested blocks' values. With for_each, it returns an object of those by key. An instance whose
-// when is false is null.
-func (l *loader) blockOutputs(block *hclsyntax.Block, path string) cty.Value {
-	before := len(l.diags)
-	byKey := map[string]cty.Value{}
-	since := len(l.unknownReasons)
-	all := l.instances(block)
-	l.module.instances[path] = all
-	if l.unknownScrolls[path] = len(l.unknownReasons) > since; l.unknownScrolls[path] {
-		return cty.DynamicVal
-	}
-	dir, label := splitPath(path)
-	for _, i := range all {
-		value := cty.NullVal(cty.DynamicPseudoType)
-		if !i.isDisabled {
-			value = l.instanceOutputs(block, joinPath(dir, i.labelWithKey(label)), i.ctx)
-		}
-		if !i.hasKey {
-			return value
-		}
-		byKey[i.key] = value
-	}
-	if l.diags[before:].HasErrors() {
-		return cty.DynamicVal
-	}
-	return cty.ObjectVal(byKey)
-}
-
-// instanceOutputs is blockOutputs for one instance.
-func (l *loader) instanceOutputs(block *hclsyntax.Block, path string, ctx *hcl.EvalContext) cty.Value {
-	defer l.enterScope(l.module, ctx)()
-	if block.Body.Attributes["source"] != nil {
-		s := l.loadModule(block, path)
-		if s == nil {
-			return cty.DynamicVal
-		}
-		l.module.modules[path] = s
-		return s.outputs
-	}
-	below := map[string]cty.Value{}
-	for _, inner := range block.Body.Blocks {
-		if inner.Type == "scroll" && len(inner.Labels) == 1 && hasSource(inner) {
-			below[inner.Labels[0]] = l.blockOutputs(inner, joinPath(path, inner.Labels[0]))
-		}
-	}
-	return cty.ObjectVal(below)
-}
-
-func splitPath(path string) (dir, last string) {
-	at := strings.LastIndexByte(path, '/')
-	if at < 0 {
-		return "", path
-	}
-	return path[:at], path[at+1:]
 }

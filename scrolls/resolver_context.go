@@ -25,13 +25,13 @@ func (w *definitionEvaluator) exposeValues(names []string) {
 		}
 		tree.put(w.calls[name].labels, value)
 	}
-	w.l.module.ctx.Variables["local"] = cty.ObjectVal(locals)
-	w.l.module.ctx.Variables["scroll"] = tree.value()
-	for label, value := range w.l.module.ctx.Variables["scroll"].AsValueMap() {
-		w.l.setTraced(w.l.module.ctx, "scroll", label, w.l.traceScroll(joinPath(w.l.module.path, label), value))
+	w.exprs.module.ctx.Variables["local"] = cty.ObjectVal(locals)
+	w.exprs.module.ctx.Variables["scroll"] = tree.value()
+	for label, value := range w.exprs.module.ctx.Variables["scroll"].AsValueMap() {
+		w.exprs.setTraced(w.exprs.module.ctx, "scroll", label, w.exprs.traceScroll(joinPath(w.exprs.module.path, label), value))
 	}
 	if len(w.data) > 0 {
-		w.l.module.ctx.Variables["data"] = data.value()
+		w.exprs.module.ctx.Variables["data"] = data.value()
 	}
 }
 

@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -42,7 +43,7 @@ type scope struct {
 	receivedPaths   []*passedPath
 }
 
-func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
+func (e *evaluator) newScope(parent *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
 	s := &scope{
 		parent: parent, dir: dir, displayDir: shown, path: path, body: body, derivedIDs: map[string]int64{}, definitions: map[string]*definition{},
 		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal, tracedOutputs: map[string]cty.Value{},
@@ -50,12 +51,12 @@ func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsynta
 	}
 	var functions map[string]function.Function
 	if parent == nil {
-		functions = funcs.WithFastConversion(l.functions())
+		functions = funcs.WithFastConversion(e.functions())
 	} else {
 		functions = parent.root().ctx.Functions
 	}
 	s.ctx = &hcl.EvalContext{Functions: functions, Variables: map[string]cty.Value{
-		"host": l.facts, "hosts": l.opts.Inventory.hostsValue(), "path": cty.ObjectVal(map[string]cty.Value{
+		"host": e.facts, "hosts": e.opts.Inventory.hostsValue(), "path": cty.ObjectVal(map[string]cty.Value{
 			"module": cty.StringVal("."), "root": cty.StringVal(s.pathToRoot()),
 		}),
 	}}
@@ -78,27 +79,33 @@ func (s *scope) pathToRoot() string {
 	return filepath.ToSlash(rel)
 }
 
-// enterScope sets the current module and evaluation context. The returned function restores the previous ones.
-func (l *loader) enterScope(s *scope, ctx *hcl.EvalContext) (leave func()) {
-	was, wasCtx := l.module, l.ctx
-	l.module, l.ctx = s, ctx
-	return func() { l.module, l.ctx = was, wasCtx }
+// enterRoot makes the root module the current one. File names are then relative to dir.
+func (e *evaluator) enterRoot(dir string, body *hclsyntax.Body) {
+	e.module = e.newScope(nil, dir, "", "", body)
+	e.ctx = e.module.ctx
 }
 
-func (l *loader) absPath(name string) string {
+// enterScope sets the current module and evaluation context. The returned function restores the previous ones.
+func (e *evaluator) enterScope(s *scope, ctx *hcl.EvalContext) (leave func()) {
+	was, wasCtx := e.module, e.ctx
+	e.module, e.ctx = s, ctx
+	return func() { e.module, e.ctx = was, wasCtx }
+}
+
+func (e *evaluator) absPath(name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(l.module.dir, name)
+	return filepath.Join(e.module.dir, name)
 }
 
 // digestName returns a file's name for the digest. It includes the module's directory, since two modules may use the
 // same relative name.
-func (l *loader) digestName(name string) string {
-	if l.module == nil || l.module.displayDir == "" || filepath.IsAbs(name) {
+func (e *evaluator) digestName(name string) string {
+	if e.module == nil || e.module.displayDir == "" || filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(l.module.displayDir, name)
+	return filepath.Join(e.module.displayDir, name)
 }
 
 // title returns the module's name for the start of an error message.
@@ -108,3 +115,7 @@ func (s *scope) title() string {
 	}
 	return fmt.Sprintf("The module %q", s.displayDir)
 }
+
+// callSiteOr returns the position of the scroll block that includes the current module, or at in the root module.
+// Errors point at that block because the user can change the module's inputs there.
+func (e *evaluator) callSiteOr(at hcl.Range) hcl.Range { return cmp.Or(e.module.includedAt, at) }

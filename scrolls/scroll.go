@@ -1,12 +1,16 @@
 // Package scrolls implements golem's configuration language. It evaluates HCL files to a Scroll: plain values that
 // describe the desired state of a host. The caller supplies the kinds of glyphs and the host's facts in Options.
 //
-// Load is the entry point. It runs these steps within the resource limits of limits.go:
+// Load is the entry point. Each of its phases is a type with its own state:
 //
-//  1. Read and parse the files (source.go).
-//  2. Assign and validate the variables (variables.go, variable_values.go, validation.go).
-//  3. Evaluate locals, data blocks and modules in dependency order (resolver.go, data.go, module.go).
-//  4. Walk the scroll blocks in source order (tree.go), and evaluate each glyph (glyph.go, attribute.go).
+//  1. sourceFiles reads and parses the files (source_files.go).
+//  2. variableReader assigns and validates the variables (variables.go).
+//  3. moduleLoader evaluates locals, data blocks and modules in dependency order (module.go, resolver.go).
+//  4. treeReader walks the scroll blocks in source order (tree.go), and has glyphReader evaluate each glyph (glyph.go).
+//  5. keyChecker compares the glyphs of all leaves (key_checker.go).
+//
+// The phases share an evaluator for expressions (expression.go), a problemLog for errors and warnings (problem_log.go),
+// and a budget of time and memory (limits.go).
 //
 // The result is a flat list of leaves. Of the modules, only their paths remain. The same files, variables and
 // facts always give the same scroll. Errors are collected and returned together, each with its position.
@@ -20,9 +24,7 @@
 // inventories (inventory.go, ansible.go). The scripts language_* and bad_* in golem/e2e test its error messages.
 package scrolls
 
-import (
-	"github.com/hashicorp/hcl/v2"
-)
+import "github.com/hashicorp/hcl/v2"
 
 // A Key identifies the resource that a glyph manages. It has the form kind:identity, percent-encoded so that different
 // resources have different keys.
@@ -171,9 +173,11 @@ type Scroll struct {
 }
 
 // Glyphs returns every glyph of the scroll in source order.
-func (s *Scroll) Glyphs() []*Glyph {
+func (s *Scroll) Glyphs() []*Glyph { return glyphsOf(s.Leaves) }
+
+func glyphsOf(leaves []*Leaf) []*Glyph {
 	var all []*Glyph
-	for _, leaf := range s.Leaves {
+	for _, leaf := range leaves {
 		all = append(all, leaf.Glyphs...)
 	}
 	return all

@@ -175,8 +175,8 @@ func (k *Kind) isRedundantAttr(a Attrs, name string, value any) bool {
 
 // checkShares rejects conflicting declarations of one key in several leaves. A value that is sensitive in any of them
 // becomes sensitive in all.
-func (l *loader) checkShares(all []*Glyph, reported map[[2]Place]bool) {
-	kind := l.kinds[all[0].Kind]
+func (c *keyChecker) checkShares(all []*Glyph, reported map[[2]Place]bool) {
+	kind := c.kinds[all[0].Kind]
 	samples := []*Glyph{all[0]}  // compare only distinct declarations: a module's instances are usually equal
 	refused := map[string]bool{} // each argument gets one message, however many leaves write it
 	for _, g := range all[1:] {
@@ -188,7 +188,7 @@ func (l *loader) checkShares(all []*Glyph, reported map[[2]Place]bool) {
 			}
 			pair := [2]Place{g.At, other.At} // one block may declare several glyphs; report it once
 			if !reported[pair] && !refused[attr] {
-				l.failContradiction(g, other, attr, how)
+				c.failContradiction(g, other, attr, how)
 			}
 			reported[pair], refused[attr] = true, true
 			break
@@ -206,18 +206,18 @@ func (l *loader) checkShares(all []*Glyph, reported map[[2]Place]bool) {
 
 // shareImpliedGlyphs adds the implied glyphs with Brought.Joins to their leaves, if another leaf already declares them,
 // so that every leaf's arguments are merged. all holds the declarations of one shared key.
-func (l *loader) shareImpliedGlyphs(all []*Glyph, declared map[Key]*Glyph) {
-	brings := l.kinds[all[0].Kind].Brings
+func (c *keyChecker) shareImpliedGlyphs(all []*Glyph, declared map[Key]*Glyph) {
+	brings := c.kinds[all[0].Kind].Brings
 	if brings == nil {
 		return
 	}
 	for _, g := range all {
 		for _, b := range brings(g.Attrs) {
-			with := l.impliedGlyph(g, b)
+			with := c.kinds.impliedGlyph(g, b)
 			if !b.Joins || declared[with.Key] == nil {
 				continue
 			}
-			leaf := l.result.Leaves[slices.IndexFunc(l.result.Leaves, func(leaf *Leaf) bool { return leaf.Path == g.Leaf })]
+			leaf := c.leaves[slices.IndexFunc(c.leaves, func(leaf *Leaf) bool { return leaf.Path == g.Leaf })]
 			at := slices.Index(leaf.Glyphs, g)
 			if b.After {
 				at++
@@ -227,7 +227,7 @@ func (l *loader) shareImpliedGlyphs(all []*Glyph, declared map[Key]*Glyph) {
 	}
 }
 
-func (l *loader) failContradiction(g, other *Glyph, attr, how string) {
+func (c *keyChecker) failContradiction(g, other *Glyph, attr, how string) {
 	const summary = "Leaves contradict each other"
 	at, also := g.At, other.At
 	if place, written := g.Where(attr); written {
@@ -238,8 +238,8 @@ func (l *loader) failContradiction(g, other *Glyph, attr, how string) {
 	}
 	detail := fmt.Sprintf("The leaves %q and %q both declare %s. %s", other.Leaf, g.Leaf, g.Key, how)
 	if g.At == other.At {
-		l.fail(summary, detail+" If each is to have its own, put what tells them apart into its name.", at)
+		c.log.fail(summary, detail+" If each is to have its own, put what tells them apart into its name.", at)
 		return
 	}
-	l.failConflict(at, also, summary, detail)
+	c.log.failConflict(at, also, summary, detail)
 }

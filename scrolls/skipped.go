@@ -32,28 +32,28 @@ func (s Skipped) MayDeclare(key string) bool {
 }
 
 // recordSkipped adds a block, or the blocks nested in it, to Scroll.Skipped.
-func (l *loader) recordSkipped(block *hclsyntax.Block, ctx *hcl.EvalContext) {
-	kind := l.kinds[block.Type]
+func (r *glyphReader) recordSkipped(block *hclsyntax.Block, ctx *hcl.EvalContext) {
+	kind := r.kinds[block.Type]
 	switch {
 	case kind != nil && len(block.Labels) == 1:
 		s := Skipped{Kind: kind.Name, Name: firstKeyPart(block, kind, ctx)}
 		if kind.Brings != nil && s.Name != "" {
 			s.Kind = ""
 		}
-		l.addSkipped(s)
+		r.addSkipped(s)
 	case block.Type != "scroll":
 	case block.Body.Attributes["source"] != nil: // a skipped module is not loaded, so it might declare any key
-		l.addSkipped(Skipped{})
+		r.addSkipped(Skipped{})
 	default:
 		for _, inner := range block.Body.Blocks {
-			l.recordSkipped(inner, ctx)
+			r.recordSkipped(inner, ctx)
 		}
 	}
 }
 
-func (l *loader) addSkipped(s Skipped) {
-	if !l.skipped[s] {
-		l.skipped[s], l.result.Skipped = true, append(l.result.Skipped, s)
+func (r *glyphReader) addSkipped(s Skipped) {
+	if !r.isSkipped[s] {
+		r.isSkipped[s], r.skipped = true, append(r.skipped, s)
 	}
 }
 

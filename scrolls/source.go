@@ -7,10 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
@@ -68,24 +66,6 @@ func decodeSource(role, name string, src []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read %s %s: %w", role, name, err)
 	}
 	return text, nil
-}
-
-// readScrollFile reads and parses one file. An editor's unsaved buffer overrides the file on disk.
-func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
-	if text, open := l.opts.Unsaved[name]; open {
-		src = []byte(text)
-	} else {
-		src, err = readBytes("scroll", name)
-	}
-	if err == nil {
-		src, err = decodeSource("scroll", name, src)
-	}
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	src = toUnixNewlines(src)
-	file, diags = l.parsed.file(src, name)
-	return src, file, diags, nil
 }
 
 // yamlStart matches text that begins like YAML and cannot be HCL, after any comments.
@@ -224,141 +204,10 @@ func findInvalidUTF8(src []byte, name string) (at hcl.Range, found bool) {
 	return hcl.Range{}, false
 }
 
-// CheckPath returns the error that Load would return if path has no scroll, without loading it.
-func CheckPath(path string) error {
-	_, _, err := (&loader{result: &Scroll{}}).findFiles(path)
-	return err
-}
-
-// findFiles lists the files of a scroll and its variable files.
-func (l *loader) findFiles(path string) (files, vars []string, err error) {
-	abs, err := Abs(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("find scroll %s: %w", path, err)
-	}
-	l.trackPath(path)
-	st, err := os.Stat(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read scroll %s: %w", path, unwrapPathError(err))
-	}
-	if cleaned, err := os.Stat(filepath.Clean(path)); err != nil || !os.SameFile(st, cleaned) {
-		path = abs // path has ".." after a symbolic link, which filepath.Join would remove wrongly
-	}
-	l.result.Source, l.result.Dir = abs, abs
-	dir := path
-	if !st.IsDir() {
-		l.result.Dir, dir = filepath.Dir(abs), filepath.Dir(path)
-	}
-	l.displayDir = dir
-	l.trackPath(l.result.Dir)
-	l.inputs.add(l.result.Dir, variableFilePattern)
-	files, vars, err = listSourceFiles(l.result.Dir, dir, st.IsDir())
-	if err == nil && !st.IsDir() {
-		files = []string{path}
-	}
-	if err == nil && st.IsDir() {
-		l.inputs.add(l.result.Dir, scrollFilePattern)
-		err = l.checkInventoryFile(dir)
-	}
-	if inv := l.opts.Inventory; err == nil && inv != nil && st.IsDir() {
-		if files = slices.DeleteFunc(files, inv.isFile); len(files) == 0 {
-			err = fmt.Errorf("read scroll directory %s: %w", dir, ErrNoScroll)
-		}
-	}
-	return files, vars, err
-}
-
-// listSourceFiles lists the variable files in the directory at and, if whole is set, its scroll files. The results
-// begin with dir, the user's name for that directory.
-func listSourceFiles(at, dir string, whole bool) (files, vars []string, err error) {
-	entries, err := os.ReadDir(at)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read scroll directory %s: %w", dir, unwrapPathError(err))
-	}
-	for _, entry := range entries {
-		name := entry.Name()
-		switch {
-		case strings.HasPrefix(name, "."), name == InventoryFile:
-		case strings.HasSuffix(name, ".auto.vars.hcl"):
-			vars = append(vars, filepath.Join(dir, name))
-		case whole && strings.HasSuffix(name, ".hcl"):
-			files = append(files, filepath.Join(dir, name))
-		}
-	}
-	if whole && len(files) == 0 {
-		return nil, vars, fmt.Errorf("read scroll directory %s: %w", dir, ErrNoScroll)
-	}
-	return files, vars, nil
-}
-
 // unwrapPathError unwraps a *fs.PathError, for messages that already name the path.
 func unwrapPathError(err error) error {
 	if named, ok := errors.AsType[*fs.PathError](err); ok {
 		return named.Err
 	}
 	return err
-}
-
-// parseFiles reads and parses files concurrently, and returns their bodies in order. shown is the module's directory,
-// relative to the root module's.
-func (l *loader) parseFiles(files []string, shown string) ([]*hclsyntax.Body, error) {
-	type result struct {
-		file  *hcl.File
-		diags hcl.Diagnostics
-		src   []byte
-		err   error
-	}
-	if len(files) > 0 {
-		l.setPosition(hcl.Range{Filename: files[0], Start: hcl.InitialPos, End: hcl.InitialPos})
-	}
-	results := make([]result, len(files))
-	var wait sync.WaitGroup
-	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
-	for i, name := range files {
-		l.trackPath(name)
-		wait.Go(func() {
-			slots <- struct{}{}
-			defer func() { <-slots }()
-			r := &results[i]
-			r.src, r.file, r.diags, r.err = l.readScrollFile(name)
-		})
-	}
-	wait.Wait()
-	var bodies []*hclsyntax.Body
-	for i, r := range results {
-		if r.err != nil {
-			return nil, r.err
-		}
-		l.digest.add("source", filepath.Join(shown, filepath.Base(files[i])), r.src)
-		l.result.Files[files[i]] = r.file
-		l.diags = append(l.diags, r.diags...)
-		if len(files) > 1 && len(bytes.TrimSpace(r.src)) == 0 {
-			l.fail("File is blank", "golem would undo everything that this file declared before. Remove the file, or write a comment in it.", hcl.Range{Filename: files[i], Start: hcl.InitialPos, End: hcl.InitialPos})
-		}
-		if body, ok := r.file.Body.(*hclsyntax.Body); ok {
-			bodies = append(bodies, body)
-		}
-	}
-	return bodies, nil
-}
-
-func mergeBodies(bodies []*hclsyntax.Body) *hclsyntax.Body {
-	if len(bodies) == 1 {
-		return bodies[0]
-	}
-	all := &hclsyntax.Body{Attributes: hclsyntax.Attributes{}}
-	for _, b := range bodies {
-		all.Blocks = append(all.Blocks, b.Blocks...)
-		for name, attr := range b.Attributes {
-			if _, twice := all.Attributes[name]; twice {
-				// Keep the duplicate under an impossible name, so that readName can report it.
-				name += "\x00" + attr.SrcRange.Filename
-			}
-			all.Attributes[name] = attr
-		}
-		if all.SrcRange.Filename == "" {
-			all.SrcRange = b.SrcRange
-		}
-	}
-	return all
 }

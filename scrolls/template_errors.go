@@ -26,39 +26,39 @@ type templateFailure struct {
 
 // templateError returns the error of a template function for d. HCL passes on only the error's text, so the loader keeps
 // d under that text for pointAtTemplate.
-func (l *loader) templateError(name, source string, d *hcl.Diagnostic) error {
+func (e *evaluator) templateError(name, source string, d *hcl.Diagnostic) error {
 	line := 0
 	if d.Subject != nil {
 		line = d.Subject.Start.Line
 	}
 	err := function.NewArgErrorf(0, "%s:%d: %s; %s", name, line, d.Summary, strings.TrimSuffix(d.Detail, "."))
 	if name != inlineTemplate && d.Subject != nil {
-		l.templateFailures[err.Error()] = &templateFailure{name, source, *d}
+		e.templateFailures[err.Error()] = &templateFailure{name, source, *d}
 	}
 	return err
 }
 
 // pointAtTemplate replaces the error of a templatefile call with the error in the template, whose Extra is the
 // hcl.Range of the call. It keeps d if the template's name or text may be sensitive.
-func (l *loader) pointAtTemplate(d *hcl.Diagnostic) *hcl.Diagnostic {
+func (e *evaluator) pointAtTemplate(d *hcl.Diagnostic) *hcl.Diagnostic {
 	call, ok := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](d)
 	if !ok || call.FunctionCallError() == nil || d.Detail == redactedMessage {
 		return d
 	}
-	failure, caller := l.templateFailures[call.FunctionCallError().Error()], *d.Subject
+	failure, caller := e.templateFailures[call.FunctionCallError().Error()], *d.Subject
 	if failure == nil {
 		return d
 	}
-	file := l.result.Files[caller.Filename]
+	file := e.files.byName[caller.Filename]
 	isCallHidden := file != nil && len(hiddenRanges(file, d, caller.Start.Byte, caller.End.Byte)) > 0
 	isOfHost := filepath.IsAbs(failure.name)
 	if isCallHidden || isOfHost || strings.Contains(failure.source, "sensitive(") {
 		return d
 	}
 	at := *failure.diagnostic.Subject
-	at.Filename = l.displayPath(failure.name)
-	if l.result.Files[at.Filename] == nil {
-		l.result.Files[at.Filename] = &hcl.File{Bytes: []byte(failure.source)}
+	at.Filename = e.displayPath(failure.name)
+	if e.files.byName[at.Filename] == nil {
+		e.files.byName[at.Filename] = &hcl.File{Bytes: []byte(failure.source)}
 	}
 	return &hcl.Diagnostic{
 		Severity: hcl.DiagError, Summary: failure.diagnostic.Summary, Subject: &at, Extra: caller,
@@ -79,12 +79,12 @@ func describePlace(at hcl.Range, file *hcl.File) string {
 }
 
 // displayPath returns the name in messages of a file that the current module names.
-func (l *loader) displayPath(name string) string {
-	return resolvePath(resolvePath(l.displayDir, l.module.displayDir), name)
+func (e *evaluator) displayPath(name string) string {
+	return resolvePath(resolvePath(e.files.displayDir, e.module.displayDir), name)
 }
 
 // addTemplateHint is like addHint for an error in a template. isSecret says that all its variables are sensitive.
-func (l *loader) addTemplateHint(d *hcl.Diagnostic, template hcl.Expression, ctx *hcl.EvalContext, isSecret bool) *hcl.Diagnostic {
+func (e *evaluator) addTemplateHint(d *hcl.Diagnostic, template hcl.Expression, ctx *hcl.EvalContext, isSecret bool) *hcl.Diagnostic {
 	better := *d
 	if unknown, ok := hcl.DiagnosticExtra[hclsyntax.FunctionCallUnknownDiagExtra](d); ok && rendersTemplate(unknown.CalledFunctionName()) {
 		better.Detail = "A template cannot render another: render it outside, and pass the text in as a variable."
@@ -95,7 +95,7 @@ func (l *loader) addTemplateHint(d *hcl.Diagnostic, template hcl.Expression, ctx
 		if isSecret && traversal != nil { // the hint would list the keys of a value
 			return d
 		}
-		return tidyCallError(l.addHint(d, template, ctx))
+		return tidyCallError(e.addHint(d, template, ctx))
 	}
 	root, name := traversal.RootName(), stepName(traversal[len(traversal)-1])
 	const seesOnly = " A template sees only the variables of its call"
@@ -199,21 +199,21 @@ func findJinjaUses(source, shown string, template hcl.Expression, vars map[strin
 }
 
 // warnOfJinja warns of the jinjaUses in the templates that expr has just rendered.
-func (l *loader) warnOfJinja(expr hcl.Expression, ctx *hcl.EvalContext) {
-	if len(l.jinjaUses) == 0 {
+func (e *evaluator) warnOfJinja(expr hcl.Expression, ctx *hcl.EvalContext) {
+	if len(e.jinjaUses) == 0 {
 		return
 	}
 	isSecret := hasSecretTemplate(expr, ctx)
-	for _, use := range l.jinjaUses {
+	for _, use := range e.jinjaUses {
 		if isSecret {
 			use.name = "NAME"
 		}
 		if isSecret || use.at.Filename == inlineTemplate {
 			use.at = expr.Range()
 		} else {
-			use.at.Filename = l.displayPath(use.at.Filename)
+			use.at.Filename = e.displayPath(use.at.Filename)
 		}
-		l.warn("Template variable is not used", fmt.Sprintf(
+		e.log.warn("Template variable is not used", fmt.Sprintf(
 			"The template has %q only in Jinja's syntax, like {{ %[1]s }}, which golem leaves as it is. Write ${%[1]s}.", use.name), use.at)
 	}
 }

@@ -13,12 +13,12 @@ import (
 )
 
 // templateFuncs returns templatefile and templatestring. A template may call every function except these two.
-func (l *loader) templateFuncs(all map[string]function.Function) (file, text function.Function) {
+func (e *evaluator) templateFuncs(all map[string]function.Function) (file, text function.Function) {
 	inner := maps.Clone(all)
-	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: l.opts.Validating, AllowDynamicType: l.opts.Validating}
+	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: e.opts.Validating, AllowDynamicType: e.opts.Validating}
 	file = funcs.WithReturnType(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
-		data, err := l.readFile(name)
+		data, err := e.readFile(name)
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
@@ -26,36 +26,36 @@ func (l *loader) templateFuncs(all map[string]function.Function) (file, text fun
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 		}
-		return l.renderTemplate(text, name, args[1], inner)
+		return e.renderTemplate(text, name, args[1], inner)
 	})
 	text = funcs.WithReturnType(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
-		return l.renderTemplate(args[0].AsString(), inlineTemplate, args[1], inner)
+		return e.renderTemplate(args[0].AsString(), inlineTemplate, args[1], inner)
 	})
 	return file, text
 }
 
 // renderTemplate evaluates a template. shown is its name in error messages.
-func (l *loader) renderTemplate(source, shown string, args cty.Value, functions map[string]function.Function) (cty.Value, error) {
+func (e *evaluator) renderTemplate(source, shown string, args cty.Value, functions map[string]function.Function) (cty.Value, error) {
 	vars, marks := args.Unmark()
 	if vars.IsKnown() && !vars.Type().IsObjectType() && !vars.Type().IsMapType() {
 		return cty.NilVal, function.NewArgErrorf(1, "the variables are a map or an object")
 	}
-	expr, err := l.parseTemplate(source, shown)
+	expr, err := e.parseTemplate(source, shown)
 	if err != nil {
 		return cty.NilVal, err
 	}
 	ctx := &hcl.EvalContext{Variables: templateVariables(expr, vars), Functions: functions}
-	value, diags := l.evalPartial(expr, ctx)
+	value, diags := e.evalPartial(expr, ctx)
 	if diags.HasErrors() {
-		first := *redactDiagnostic(l.addTemplateHint(diags[0], expr, ctx, len(marks) > 0), expr, ctx)
+		first := *redactDiagnostic(e.addTemplateHint(diags[0], expr, ctx, len(marks) > 0), expr, ctx)
 		if len(marks) > 0 && !valueFreeSummaries[first.Summary] {
 			first.Detail = redactedMessage
 		}
-		return cty.NilVal, l.templateError(shown, source, &first)
+		return cty.NilVal, e.templateError(shown, source, &first)
 	}
-	l.jinjaUses = append(l.jinjaUses, findJinjaUses(source, shown, expr, ctx.Variables)...)
+	e.jinjaUses = append(e.jinjaUses, findJinjaUses(source, shown, expr, ctx.Variables)...)
 	text, err := convert.Convert(value, cty.String)
-	hasUnknownInput := l.neededHostFile || !vars.IsWhollyKnown()
+	hasUnknownInput := e.neededHostFile || !vars.IsWhollyKnown()
 	if err == nil && !text.IsKnown() && hasUnknownInput {
 		return text.WithMarks(marks), nil
 	}
@@ -80,13 +80,13 @@ func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.V
 }
 
 // parseTemplate parses a template, and caches the result.
-func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, error) {
-	expr, diags, err := l.parsed.template(source, shown)
+func (e *evaluator) parseTemplate(source, shown string) (hclsyntax.Expression, error) {
+	expr, diags, err := e.files.parsed.template(source, shown)
 	if err != nil {
 		return nil, function.NewArgErrorf(0, "cannot use %q: %w", shown, err)
 	}
 	if diags.HasErrors() {
-		return nil, l.templateError(shown, source, explainSequence(diags, []byte(source))[0])
+		return nil, e.templateError(shown, source, explainSequence(diags, []byte(source))[0])
 	}
 	return expr, nil
 }

@@ -12,21 +12,21 @@ import (
 func TestATemplateIsParsedOnceAndFilledEachTime(t *testing.T) {
 	const source = "port ${try(port)}\n"
 	functions := map[string]function.Function{"try": tryfunc.TryFunc}
-	l := newLoader(Options{})
-	first, err := l.parseTemplate(source, "a.tftpl")
+	e := newEvaluator(&Options{}, nil)
+	first, err := e.parseTemplate(source, "a.tftpl")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, port := range []string{"80", "443"} {
-		got, err := l.renderTemplate(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), functions)
+		got, err := e.renderTemplate(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), functions)
 		if err != nil || got.AsString() != "port "+port+"\n" {
 			t.Errorf("with %s it makes %#v: %v", port, got, err)
 		}
 	}
-	if _, err := l.renderTemplate(source, "twin.tftpl", cty.EmptyObjectVal, functions); err == nil || !strings.Contains(err.Error(), "(at twin.tftpl:1,") {
+	if _, err := e.renderTemplate(source, "twin.tftpl", cty.EmptyObjectVal, functions); err == nil || !strings.Contains(err.Error(), "(at twin.tftpl:1,") {
 		t.Errorf("a mistake in a file with the same text is told as: %v", err)
 	}
-	if again, err := l.parseTemplate(source, "a.tftpl"); err != nil || again != first {
+	if again, err := e.parseTemplate(source, "a.tftpl"); err != nil || again != first {
 		t.Errorf("it is parsed again: %v", err)
 	}
 }

@@ -11,25 +11,25 @@ import (
 )
 
 // trackPath records an input, and passes it to Options.Note. Call it before reading or looking for any file.
-func (l *loader) trackPath(path string) {
-	l.inputs.add(path, "")
-	if l.opts.Note == nil {
+func (s *sourceFiles) trackPath(path string) {
+	s.inputs.add(path, "")
+	if s.opts.Note == nil {
 		return
 	}
 	for i := range path {
 		isBeforeDotDot := strings.HasPrefix(path[i:], "/../") || path[i:] == "/.."
 		if i > 0 && filepath.IsAbs(path) && isBeforeDotDot {
-			l.trackAbsPath(path[:i]) // track the part before "..", too: if it is a link, it decides where ".." leads
+			s.trackAbsPath(path[:i]) // track the part before "..", too: if it is a link, it decides where ".." leads
 		}
 	}
-	l.trackAbsPath(path)
+	s.trackAbsPath(path)
 }
 
-func (l *loader) trackAbsPath(path string) {
+func (s *sourceFiles) trackAbsPath(path string) {
 	if abs, err := Abs(path); err == nil {
 		path = abs
 	}
-	l.opts.Note(path)
+	s.opts.Note(path)
 }
 
 // trackingFS is a file system that reports every path that is accessed.

@@ -26,20 +26,20 @@ func (d droppedAttribute) name() string { return d.path[len(d.path)-1] }
 
 // checkAttributes reports the attributes of value that v's type lacks. For a strict variable, any such attribute is an
 // error at place. Otherwise only those in a literal get a warning, because a computed object may have other readers.
-func (l *loader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
+func (r *variableReader) checkAttributes(v *variable, g *variableInput, value cty.Value, place hcl.Range) (ok bool) {
 	dropped := map[string]droppedAttribute{}
 	collectDropped(value, v.typ, nil, dropped)
 	for _, key := range slices.Sorted(maps.Keys(dropped)) {
 		d := dropped[key]
 		places := v.literalPlaces(g, d.path)
 		if v.isStrict {
-			l.diags = append(l.diags, PlacedProblem{
+			r.log.diags = append(r.log.diags, PlacedProblem{
 				Problem: Problem{Summary: "Unsupported attribute", Detail: d.describe(v, "")},
 				At:      append(places, place)[0], NoSnippet: true,
 			}.diagnostics()...)
 			continue
 		}
-		if g != nil && g.isShared && l.othersMayRead(v, d.name()) {
+		if g != nil && g.isShared && r.othersMayRead(v, d.name()) {
 			continue
 		}
 		effect := ", so golem ignores it"
@@ -47,7 +47,7 @@ func (l *loader) checkAttributes(v *variable, g *variableInput, value cty.Value,
 			effect += " in " + g.source
 		}
 		for _, at := range places {
-			l.warn("Attribute is ignored", d.describe(v, effect), at)
+			r.log.warn("Attribute is ignored", d.describe(v, effect), at)
 		}
 	}
 	return !v.isStrict || len(dropped) == 0

@@ -12,41 +12,25 @@ import (
 )
 
 // runLateValidations runs the variable validations that refer to locals, modules or data.
-func (l *loader) runLateValidations() {
-	for _, v := range l.module.variables {
-		l.validateVariable(v, true)
-	}
-}
-
-var validationArguments = []string{"condition", "error_message"}
-
-// checkValidation checks the structure of a validation or precondition block.
-func (l *loader) checkValidation(block *hclsyntax.Block) {
-	l.rejectLabels(block, "A "+block.Type+" block has no label.")
-	l.rejectBlocks(block.Body, "A "+block.Type+" has no blocks in it.")
-	for _, arg := range sortedAttrs(block.Body) {
-		if !slices.Contains(validationArguments, arg) {
-			l.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, arg, suggestArgument(arg, validationArguments)), block.Body.Attributes[arg].NameRange)
-		}
-	}
-	if block.Body.Attributes["condition"] == nil || block.Body.Attributes["error_message"] == nil {
-		l.fail("Missing argument", "A "+block.Type+" block needs condition and error_message.", block.DefRange())
+func (r *variableReader) runLateValidations() {
+	for _, v := range r.exprs.module.variables {
+		r.validateVariable(v, true)
 	}
 }
 
 // validateVariable runs a variable's validation blocks. If late is set, it runs those that refer to locals, modules or
 // data, and otherwise the rest.
-func (l *loader) validateVariable(v *variable, late bool) {
+func (r *variableReader) validateVariable(v *variable, late bool) {
 	var wrong []string
 	for _, block := range v.validations {
 		condition, message := block.Body.Attributes["condition"], block.Body.Attributes["error_message"]
 		if condition == nil || message == nil || late != (usesComputedNames(condition.Expr) || usesComputedNames(message.Expr)) {
 			continue
 		}
-		if !l.evalCondition(condition.Expr).RawEquals(cty.False) {
+		if !r.exprs.evalCondition(condition.Expr).RawEquals(cty.False) {
 			continue
 		}
-		if detail, ok := l.validationMessage(v, block, message.Expr); ok {
+		if detail, ok := r.validationMessage(v, block, message.Expr); ok {
 			wrong = append(wrong, detail)
 		}
 	}
@@ -57,7 +41,7 @@ func (l *loader) validateVariable(v *variable, late bool) {
 	if v.call != nil {
 		at = v.call.DefRange()
 	}
-	l.fail("Variable is not valid", strings.Join(wrong, "\n\n"), at)
+	r.log.fail("Variable is not valid", strings.Join(wrong, "\n\n"), at)
 }
 
 // usesComputedNames reports whether expr refers to locals, modules or data.
@@ -65,8 +49,8 @@ func usesComputedNames(expr hcl.Expression) bool {
 	return slices.ContainsFunc(expr.Variables(), func(t hcl.Traversal) bool { return slices.Contains([]string{"local", "scroll", "data"}, t.RootName()) })
 }
 
-func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl.Expression) (string, bool) {
-	text, ok := l.eval(expr, l.ctx)
+func (r *variableReader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl.Expression) (string, bool) {
+	text, ok := r.exprs.eval(expr, r.exprs.ctx)
 	if !ok {
 		return "", false
 	}
@@ -86,15 +70,15 @@ func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl
 const sensitiveMessage = " The message for it is sensitive, and not shown."
 
 // evalCondition evaluates the condition of a validation or precondition. The result is unknown after an error.
-func (l *loader) evalCondition(expr hclsyntax.Expression) cty.Value {
-	value, ok := l.eval(expr, l.ctx)
+func (e *evaluator) evalCondition(expr hclsyntax.Expression) cty.Value {
+	value, ok := e.eval(expr, e.ctx)
 	if !ok || !value.IsKnown() {
 		return cty.UnknownVal(cty.Bool)
 	}
 	value, _ = value.Unmark()
 	is, err := convert.Convert(value, cty.Bool)
 	if err != nil || is.IsNull() {
-		l.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", describeValue(value)), expr.Range())
+		e.log.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", describeValue(value)), expr.Range())
 		return cty.UnknownVal(cty.Bool)
 	}
 	return is

@@ -31,30 +31,30 @@ type variableInput struct {
 }
 
 // evalConstant evaluates a variable's default, or its value in a file. References and functions are not allowed.
-func (l *loader) evalConstant(v *variable, expr hcl.Expression) (cty.Value, bool) {
+func (r *variableReader) evalConstant(v *variable, expr hcl.Expression) (cty.Value, bool) {
 	value, diags := expr.Value(nil)
 	if diags.HasErrors() && v.secret {
-		l.fail("Variable cannot be read", fmt.Sprintf("The value of the sensitive variable %q, in %s, is not a constant.", v.name, expr.Range().Filename), v.block.DefRange())
+		r.log.fail("Variable cannot be read", fmt.Sprintf("The value of the sensitive variable %q, in %s, is not a constant.", v.name, expr.Range().Filename), v.block.DefRange())
 		return value, false
 	}
 	for _, d := range diags {
-		l.diags = append(l.diags, explainNotConstant(d, expr))
+		r.log.diags = append(r.log.diags, explainNotConstant(d, expr))
 	}
 	return value, !diags.HasErrors()
 }
 
 // parseInputText parses a value from the command line or the environment: as a literal string for a primitive type, and
 // otherwise as an expression.
-func (l *loader) parseInputText(v *variable, g *variableInput) (cty.Value, bool) {
+func (r *variableReader) parseInputText(v *variable, g *variableInput) (cty.Value, bool) {
 	if !utf8.ValidString(g.text) || !norm.NFC.IsNormalString(g.text) {
-		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s, is not UTF-8 text in Unicode's normal form C, so that HCL would change its bytes.", v.name, g.source), v.block.DefRange())
+		r.log.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s, is not UTF-8 text in Unicode's normal form C, so that HCL would change its bytes.", v.name, g.source), v.block.DefRange())
 		return cty.NilVal, false
 	}
 	if v.isLiteral {
 		return cty.StringVal(g.text), true
 	}
 	if err := syntax.Check([]byte(g.text), g.source); err != nil {
-		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s.", v.name, g.source, err), v.block.DefRange())
+		r.log.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s.", v.name, g.source, err), v.block.DefRange())
 		return cty.NilVal, false
 	}
 	expr, diags := hclsyntax.ParseExpression([]byte(g.text), g.source, hcl.InitialPos)
@@ -69,7 +69,7 @@ func (l *loader) parseInputText(v *variable, g *variableInput) (cty.Value, bool)
 	if v.secret {
 		shown = "its sensitive value"
 	}
-	l.fail("Variable cannot be read", fmt.Sprintf("The variable %q is %s; %s, from %s, is not a constant expression. %s", v.name, describeType(v.typ), shown, g.source, quotingHint), v.block.DefRange())
+	r.log.fail("Variable cannot be read", fmt.Sprintf("The variable %q is %s; %s, from %s, is not a constant expression. %s", v.name, describeType(v.typ), shown, g.source, quotingHint), v.block.DefRange())
 	return cty.NilVal, false
 }
 
@@ -77,29 +77,29 @@ const quotingHint = `Write text in it in quotes: ["a", "b"].`
 
 // collectInputs collects variable values from the environment, files, the inventory and flags. Later sources override
 // earlier ones.
-func (l *loader) collectInputs(known map[string]*variable, autoFiles []string) (map[string]*variableInput, error) {
+func (r *variableReader) collectInputs(known map[string]*variable, autoFiles []string) (map[string]*variableInput, error) {
 	values := map[string]*variableInput{}
 	const prefix = "GOLEM_VAR_"
-	for _, entry := range l.opts.Environ {
+	for _, entry := range r.opts.Environ {
 		name, text, ok := strings.Cut(entry, "=")
 		if name, found := strings.CutPrefix(name, prefix); ok && found && known[name] != nil {
 			values[name] = &variableInput{text: text, source: prefix + name}
 		}
 	}
 	for _, file := range autoFiles {
-		if err := l.readVarFile(file, known, values, false); err != nil {
+		if err := r.readVarFile(file, known, values, false); err != nil {
 			return nil, err
 		}
 	}
-	if err := l.addInventoryVariables(known, values); err != nil {
+	if err := r.addInventoryVariables(known, values); err != nil {
 		return nil, err
 	}
-	for _, file := range l.opts.VarFiles {
-		if err := l.readVarFile(file, known, values, false); err != nil {
+	for _, file := range r.opts.VarFiles {
+		if err := r.readVarFile(file, known, values, false); err != nil {
 			return nil, err
 		}
 	}
-	for _, entry := range l.opts.Vars {
+	for _, entry := range r.opts.Vars {
 		name, text, ok := strings.Cut(entry, "=")
 		if !ok || name == "" {
 			return nil, fmt.Errorf("read --var %s: it is not NAME=VALUE", name)
@@ -118,23 +118,23 @@ func hasSecretVariable(known map[string]*variable) bool {
 
 // readVarFile reads a file of name = value lines into values. If shared is set, it ignores variables that the scroll
 // does not declare.
-func (l *loader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, shared bool) error {
-	src, sealed, err := l.readVariables(name)
-	mayLackSecrets := l.opts.Offline || l.opts.Placeholder != nil
-	if sealed && mayLackSecrets && l.opts.Identity == "" {
-		l.skippedEncrypted = true
-		l.addPreviewNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
+func (r *variableReader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, shared bool) error {
+	src, sealed, err := r.files.readVariables(name)
+	mayLackSecrets := r.opts.Offline || r.opts.Placeholder != nil
+	if sealed && mayLackSecrets && r.opts.Identity == "" {
+		r.skippedEncrypted = true
+		r.opts.Preview.addNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if len(bytes.TrimSpace(src)) == 0 {
-		l.result.BlankFiles = append(l.result.BlankFiles, name)
+		r.blankFiles = append(r.blankFiles, name)
 	}
-	file, diags := l.parsed.file(src, name)
+	file, diags := r.files.parsed.file(src, name)
 	if !sealed && !shared && !hasSecretVariable(known) {
-		l.result.Files[name] = file // allow source snippets, since the file has no secrets
+		r.files.byName[name] = file // allow source snippets, since the file has no secrets
 	} else {
 		for _, d := range diags { // replace the parser's details, which may quote a secret
 			if d.Summary == bareCRSummary {
@@ -147,20 +147,20 @@ func (l *loader) readVarFile(name string, known map[string]*variable, values map
 	if other := detectOtherLanguage(src, name); diags.HasErrors() && other != "" {
 		diags[0].Detail = "A variable file is written in HCL, not in " + other + `. Write name = "value" on each line.`
 	}
-	l.diags = append(l.diags, diags...)
+	r.log.diags = append(r.log.diags, diags...)
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok || diags.HasErrors() {
 		return nil
 	}
-	l.rejectBlocks(body, "A file of variables holds name = value, and nothing else.")
+	r.log.rejectBlocks(body, "A file of variables holds name = value, and nothing else.")
 	for _, variable := range sortedAttrs(body) {
 		attr := body.Attributes[variable]
 		if known[variable] == nil && shared {
-			l.warnIfUnused(variable, nil, attr.NameRange)
+			r.warnIfUnused(variable, nil, attr.NameRange)
 			continue
 		}
 		if known[variable] == nil {
-			l.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", variable, didYouMean(variable, slices.Collect(maps.Keys(known)))), attr.NameRange)
+			r.log.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", variable, didYouMean(variable, slices.Collect(maps.Keys(known)))), attr.NameRange)
 			continue
 		}
 		known[variable].secret = known[variable].secret || sealed
@@ -178,4 +178,30 @@ func suggestVariable(name string, known []string) string {
 		return fmt.Sprintf("; did you mean %q?", like)
 	}
 	return "; it declares " + strings.Join(known, ", ")
+}
+
+// addInventoryVariables adds the host's inventory variables to values. It ignores those that the scroll does not
+// declare.
+func (r *variableReader) addInventoryVariables(known map[string]*variable, values map[string]*variableInput) error {
+	if r.opts.Member == nil {
+		return nil
+	}
+	if inv := r.opts.Inventory; inv != nil && inv.file != nil && !hasSecretVariable(known) {
+		r.files.byName[inv.Path] = inv.file
+	}
+	for _, source := range r.opts.Member.vars {
+		for name, g := range source.values {
+			if known[name] != nil {
+				values[name] = g
+			} else {
+				r.warnIfUnused(name, g.expr, hcl.Range{})
+			}
+		}
+		for _, file := range source.files {
+			if err := r.readVarFile(file, known, values, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -28,164 +28,162 @@ type variable struct {
 	call        *hclsyntax.Block // the scroll block that includes the module; nil in the root module
 }
 
+// A variableReader declares the variables of the current module, gives them their values, and validates them.
+type variableReader struct {
+	opts    *Options
+	log     *problemLog
+	unknown *unknownValues
+	files   *sourceFiles
+	exprs   *evaluator
+
+	blankFiles       []string // Scroll.BlankFiles
+	skippedEncrypted bool     // a variable file was not decrypted
+}
+
+func newVariableReader(e *evaluator) *variableReader {
+	return &variableReader{opts: e.opts, log: e.log, unknown: e.unknown, files: e.files, exprs: e}
+}
+
 // resolveVariables declares the root module's variables, and gives each its value from collectInputs, or its default.
-func (l *loader) resolveVariables(root *hclsyntax.Body, autoFiles []string) error {
-	order := l.declareVariables(root)
+func (r *variableReader) resolveVariables(root *hclsyntax.Body, autoFiles []string) error {
+	order := r.declareVariables(root)
 	known := map[string]*variable{}
 	for _, v := range order {
 		known[v.name] = v
 	}
-	before := len(l.diags)
-	values, err := l.collectInputs(known, autoFiles)
+	before := len(r.log.diags)
+	values, err := r.collectInputs(known, autoFiles)
 	if err != nil {
 		return err
 	}
-	for _, d := range l.diags[before:] {
+	for _, d := range r.log.diags[before:] {
 		if d.Severity == hcl.DiagError && d.Summary != "Undeclared variable" {
 			return nil // a variable file has errors; do not also report its variables as missing
 		}
 	}
-	l.assignVariables(order, values)
+	r.assignVariables(order, values)
 	return nil
 }
 
-func (l *loader) declareVariables(root *hclsyntax.Body) []*variable {
+func (r *variableReader) declareVariables(root *hclsyntax.Body) []*variable {
 	known := map[string]*variable{}
-	l.module.declared["var"] = map[string]bool{}
+	r.exprs.module.declared["var"] = map[string]bool{}
 	var order []*variable
 	for _, block := range root.Blocks {
 		if block.Type != "variable" {
 			continue
 		}
-		v := l.declareVariable(block)
+		v := r.declareVariable(block)
 		if v == nil {
 			continue
 		}
 		if other := known[v.name]; other != nil {
-			l.failConflict(block.DefRange(), other.block.DefRange(), "Duplicate variable", fmt.Sprintf("The variable %q is declared already.", v.name))
+			r.log.failConflict(block.DefRange(), other.block.DefRange(), "Duplicate variable", fmt.Sprintf("The variable %q is declared already.", v.name))
 			continue
 		}
 		known[v.name] = v
-		l.module.declared["var"][v.name] = true
+		r.exprs.module.declared["var"][v.name] = true
 		order = append(order, v)
 	}
 	return order
 }
 
 // assignVariables sets the variables' values, and validates them.
-func (l *loader) assignVariables(order []*variable, values map[string]*variableInput) {
+func (r *variableReader) assignVariables(order []*variable, values map[string]*variableInput) {
 	object := map[string]cty.Value{}
 	for _, v := range order {
-		value := l.variableValue(v, values[v.name])
-		if l.opts.Preview != nil && v.call == nil && values[v.name] == nil {
-			value = l.previewVariable(v, value)
+		value := r.variableValue(v, values[v.name])
+		if r.opts.Preview != nil && v.call == nil && values[v.name] == nil {
+			value = r.previewVariable(v, value)
 		}
 		if v.secret {
-			value = l.secrets.declare(value.Mark(sensitive))
-			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
-			if l.opts.NoteSensitive != nil {
-				l.opts.NoteSensitive(v.name)
+			value = r.exprs.secrets.declare(value.Mark(sensitive))
+			delete(r.exprs.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
+			if r.opts.NoteSensitive != nil {
+				r.opts.NoteSensitive(v.name)
 			}
 		} else if v.call == nil { // an inventory may have marked the value
-			l.secrets.declare(value)
+			r.exprs.secrets.declare(value)
 		}
 		object[v.name] = value
 		if input := values[v.name]; input != nil && input.traced != cty.NilVal {
-			l.setTraced(l.ctx, "var", v.name, markLike(value, input.traced))
+			r.exprs.setTraced(r.exprs.ctx, "var", v.name, markLike(value, input.traced))
 		}
 	}
-	l.ctx.Variables["var"] = cty.ObjectVal(object)
+	r.exprs.ctx.Variables["var"] = cty.ObjectVal(object)
 	for _, v := range order {
-		l.validateVariable(v, false)
+		r.validateVariable(v, false)
 	}
-	l.module.variables = order
+	r.exprs.module.variables = order
 }
 
 var variableArguments = []string{"type", "default", "description", "sensitive", "nullable", "strict"}
 
-func (l *loader) declareVariable(block *hclsyntax.Block) *variable {
-	name, ok := l.requireLabel(block)
+func (r *variableReader) declareVariable(block *hclsyntax.Block) *variable {
+	name, ok := r.log.requireLabel(block)
 	if !ok {
 		return nil
 	}
 	if !hclsyntax.ValidIdentifier(name) {
-		l.fail("Name is not valid", fmt.Sprintf("A variable's name is an identifier; %q is not.", name), block.LabelRanges[0])
+		r.log.fail("Name is not valid", fmt.Sprintf("A variable's name is an identifier; %q is not.", name), block.LabelRanges[0])
 		return nil
 	}
 	v := &variable{name: name, block: block, typ: cty.DynamicPseudoType, isLiteral: true}
-	before := len(l.diags)
+	before := len(r.log.diags)
 	for _, arg := range sortedAttrs(block.Body) {
-		l.readVariableArgument(v, block.Body.Attributes[arg])
+		r.readVariableArgument(v, block.Body.Attributes[arg])
 	}
 	for _, inner := range block.Body.Blocks {
 		if inner.Type != "validation" {
-			l.fail("Unsupported block type", fmt.Sprintf("A variable has no block %q.%s", inner.Type, didYouMean(inner.Type, []string{"validation"})), inner.DefRange())
+			r.log.fail("Unsupported block type", fmt.Sprintf("A variable has no block %q.%s", inner.Type, didYouMean(inner.Type, []string{"validation"})), inner.DefRange())
 			continue
 		}
-		l.checkValidation(inner)
+		r.log.checkValidation(inner)
 		v.validations = append(v.validations, inner)
 	}
-	v.hasErrors = l.diags[before:].HasErrors()
+	v.hasErrors = r.log.diags[before:].HasErrors()
 	return v
 }
 
 // readVariableArgument reads one argument of a variable block. It leaves default to inputOrDefault.
-func (l *loader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
+func (r *variableReader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
 	switch arg := attr.Name; arg {
 	case "type":
-		l.readVariableType(v, attr)
+		r.readVariableType(v, attr)
 	case "sensitive":
-		v.secret = l.literalBool(attr, false)
+		v.secret = r.log.literalBool(attr, false)
 	case "nullable":
-		v.nonNull = !l.literalBool(attr, true)
+		v.nonNull = !r.log.literalBool(attr, true)
 	case "strict":
-		v.isStrict = l.literalBool(attr, false)
+		v.isStrict = r.log.literalBool(attr, false)
 	case "default":
 	case "description":
-		l.checkDescription(attr)
+		r.log.checkDescription(attr)
 	default:
-		l.fail("Unsupported argument", fmt.Sprintf("A variable has no argument %q.%s", arg, suggestArgument(arg, variableArguments)), attr.NameRange)
+		r.log.fail("Unsupported argument", fmt.Sprintf("A variable has no argument %q.%s", arg, suggestArgument(arg, variableArguments)), attr.NameRange)
 	}
 }
 
-func (l *loader) readVariableType(v *variable, attr *hclsyntax.Attribute) {
+func (r *variableReader) readVariableType(v *variable, attr *hclsyntax.Attribute) {
 	typ, defaults, diags := typeexpr.TypeConstraintWithDefaults(attr.Expr)
 	for _, d := range diags {
 		if strings.HasSuffix(d.Detail, "is not a valid type specification.") {
 			d.Detail += " The types are string, number, bool, any, list(…), set(…), map(…), tuple([…]) and object({ … }), with optional(…) in it."
 		}
 	}
-	l.diags = append(l.diags, diags...)
+	r.log.diags = append(r.log.diags, diags...)
 	if !diags.HasErrors() {
 		v.typ, v.defaults, v.isLiteral = typ, defaults, typ.IsPrimitiveType()
 	}
 }
 
-// literalBool reads an argument that must be a constant bool. After an error it returns fallback.
-func (l *loader) literalBool(attr *hclsyntax.Attribute, fallback bool) bool {
-	value, diags := attr.Expr.Value(nil)
-	if diags.HasErrors() || value.IsNull() || value.Type() != cty.Bool {
-		l.fail("Wrong type of value", fmt.Sprintf("%q is true or false, written out.", attr.Name), attr.Expr.Range())
-		return fallback
-	}
-	return value.True()
-}
-
-// checkDescription rejects a description that is not a constant string. Nothing else evaluates it.
-func (l *loader) checkDescription(attr *hclsyntax.Attribute) {
-	value, diags := attr.Expr.Value(nil)
-	if diags.HasErrors() || value.IsNull() || value.Type() != cty.String {
-		l.fail("Wrong type of value", `"description" is a text, written out.`, attr.Expr.Range())
-	}
-}
-
 // variableValue returns a variable's value, converted to its type. After an error the result is unknown, which prevents
 // follow-up errors.
-func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
+func (r *variableReader) variableValue(v *variable, g *variableInput) cty.Value {
 	if v.hasErrors {
 		return cty.UnknownVal(v.typ)
 	}
-	value, place, ok := l.inputOrDefault(v, g)
+	value, place, ok := r.inputOrDefault(v, g)
 	if !ok {
 		return cty.UnknownVal(v.typ)
 	}
@@ -194,9 +192,9 @@ func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
 	}
 	overridesDefault := g != nil && v.block.Body.Attributes["default"] != nil
 	if value.IsNull() && v.nonNull && overridesDefault {
-		return l.variableValue(v, nil) // null selects the default
+		return r.variableValue(v, nil) // null selects the default
 	}
-	if !l.checkAttributes(v, g, value, place) {
+	if !r.checkAttributes(v, g, value, place) {
 		return cty.UnknownVal(v.typ)
 	}
 	if v.defaults != nil && !value.IsNull() {
@@ -204,15 +202,15 @@ func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
 	}
 	typed, err := funcs.Convert(value, v.typ)
 	if err != nil {
-		l.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, describeType(v.typ), v.describeMismatch(value, g, err)), place)
+		r.log.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, describeType(v.typ), v.describeMismatch(value, g, err)), place)
 		return cty.UnknownVal(v.typ)
 	}
 	if typed.IsNull() && v.nonNull {
-		l.fail("Variable is null", fmt.Sprintf("The variable %q is not nullable.", v.name), place)
+		r.log.fail("Variable is null", fmt.Sprintf("The variable %q is not nullable.", v.name), place)
 		return cty.UnknownVal(v.typ)
 	}
 	if v.call == nil {
-		l.digest.add("variable", v.name, fmt.Appendf(nil, "%#v", typed))
+		r.files.digest.add("variable", v.name, fmt.Appendf(nil, "%#v", typed))
 	}
 	return typed
 }
@@ -233,52 +231,52 @@ func (v *variable) describeMismatch(value cty.Value, g *variableInput, err error
 }
 
 // inputOrDefault returns the value given for a variable, or else its default, with its source position.
-func (l *loader) inputOrDefault(v *variable, g *variableInput) (value cty.Value, place hcl.Range, ok bool) {
+func (r *variableReader) inputOrDefault(v *variable, g *variableInput) (value cty.Value, place hcl.Range, ok bool) {
 	place = v.block.DefRange()
 	attr := v.block.Body.Attributes["default"]
 	switch {
 	case g != nil && g.whyUnusable != "":
-		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.source, g.whyUnusable), place)
+		r.log.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.source, g.whyUnusable), place)
 		return value, place, false
 	case g != nil && g.value != cty.NilVal && g.expr == nil:
 		return g.value, place, true
 	case g != nil && g.value != cty.NilVal:
 		return g.value, g.expr.Range(), g.value != cty.DynamicVal
 	case g != nil && g.expr != nil:
-		value, ok = l.evalConstant(v, g.expr)
+		value, ok = r.evalConstant(v, g.expr)
 		return value, g.expr.Range(), ok
 	case g != nil:
-		value, ok = l.parseInputText(v, g)
+		value, ok = r.parseInputText(v, g)
 		return value, place, ok
 	case attr != nil:
-		value, ok = l.evalConstant(v, attr.Expr)
+		value, ok = r.evalConstant(v, attr.Expr)
 		return value, attr.Expr.Range(), ok
 	}
 	if v.call != nil {
-		l.failMissingInput(v)
+		r.failMissingInput(v)
 		return value, place, false
 	}
-	mayBeSecret, takesText := v.secret || l.skippedEncrypted, v.typ == cty.String || v.typ == cty.DynamicPseudoType
-	if l.opts.Placeholder != nil && mayBeSecret && takesText {
-		return cty.StringVal(l.opts.Placeholder(v.name)), place, true
+	mayBeSecret, takesText := v.secret || r.skippedEncrypted, v.typ == cty.String || v.typ == cty.DynamicPseudoType
+	if r.opts.Placeholder != nil && mayBeSecret && takesText {
+		return cty.StringVal(r.opts.Placeholder(v.name)), place, true
 	}
-	if l.opts.Offline && mayBeSecret {
+	if r.opts.Offline && mayBeSecret {
 		return value, place, false // offline, a missing secret is an unknown value, not an error
 	}
-	if l.opts.AllowUnset { // for an editor: treat the variable as unknown, like a data block that was not read
-		l.readErrors["var."+v.name] = "it has no value yet"
+	if r.opts.AllowUnset { // for an editor: treat the variable as unknown, like a data block that was not read
+		r.unknown.readErrors["var."+v.name] = "it has no value yet"
 		return value, place, false
 	}
 	detail := fmt.Sprintf("The variable %q has no default. Give it with --var %s=…, in a --var-file, or as GOLEM_VAR_%s.", v.name, v.name, v.name)
-	if slices.ContainsFunc(l.opts.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
+	if slices.ContainsFunc(r.opts.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
 		detail += fmt.Sprintf(" TF_VAR_%s, which is set, is terraform's.", v.name)
 	}
-	l.fail("Variable is missing", detail, place)
+	r.log.fail("Variable is missing", detail, place)
 	return value, place, false
 }
 
 // failMissingInput reports, at the scroll block, a required module variable that has no value.
-func (l *loader) failMissingInput(v *variable) {
+func (r *variableReader) failMissingInput(v *variable) {
 	at := v.call.DefRange()
-	l.fail("Variable is missing", fmt.Sprintf("The module %q needs its variable %q, which has no default: write %s = … in the scroll block.", l.module.displayDir, v.name, v.name), at)
+	r.log.fail("Variable is missing", fmt.Sprintf("The module %q needs its variable %q, which has no default: write %s = … in the scroll block.", r.exprs.module.displayDir, v.name, v.name), at)
 }

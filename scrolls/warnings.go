@@ -2,9 +2,7 @@ package scrolls
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,33 +14,24 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// warn records a warning, once. It gets no snippet: a value that nothing reads is never marked as sensitive, so its
-// line may have a secret that golem cannot recognize.
-func (l *loader) warn(summary, detail string, at hcl.Range) {
-	l.warnings[PlacedProblem{Problem: Problem{Summary: summary, Detail: detail}, At: at, NoSnippet: true}] = true
-}
-
-// finishWarnings adds the warnings that need the whole load, and returns all warnings in source order.
-func (l *loader) finishWarnings() []PlacedProblem {
-	l.warnOfPassedPaths()
-	l.warnOfTerraformVariables()
-	if !l.diags.HasErrors() {
-		for _, file := range l.result.Files {
-			l.warnOfKeptIndentation(file)
-		}
+// warnOfFiles records the warnings that are about the files themselves. Call it when the load has read all files.
+func (s *sourceFiles) warnOfFiles() {
+	s.warnOfTerraformVariables()
+	if s.log.diags.HasErrors() {
+		return
 	}
-	return slices.SortedFunc(maps.Keys(l.warnings), func(a, b PlacedProblem) int {
-		return cmp.Or(strings.Compare(a.At.Filename, b.At.Filename), a.At.Start.Byte-b.At.Start.Byte, strings.Compare(a.Detail, b.Detail))
-	})
+	for _, file := range s.byName {
+		s.warnOfKeptIndentation(file)
+	}
 }
 
 // warnOfTerraformVariables warns of the files beside the scroll that terraform would load by itself, unless the
 // directory also has a terraform configuration to read them.
-func (l *loader) warnOfTerraformVariables() {
-	if l.displayDir == "" {
+func (s *sourceFiles) warnOfTerraformVariables() {
+	if s.displayDir == "" {
 		return
 	}
-	entries, _ := os.ReadDir(l.result.Dir) // findFiles has reported any error
+	entries, _ := os.ReadDir(s.dir) // findFiles has reported any error
 	var names []string
 	for _, entry := range entries {
 		switch name := strings.TrimSuffix(entry.Name(), ".json"); {
@@ -54,8 +43,8 @@ func (l *loader) warnOfTerraformVariables() {
 		}
 	}
 	for _, name := range names {
-		path := filepath.Join(l.displayDir, name)
-		if l.isLoaded(path) {
+		path := filepath.Join(s.displayDir, name)
+		if s.isLoaded(path) {
 			continue
 		}
 		stem, isJSON := strings.CutSuffix(name, ".json")
@@ -64,18 +53,18 @@ func (l *loader) warnOfTerraformVariables() {
 		if isJSON {
 			advice = fmt.Sprintf("Write its values in HCL, in %s.", better)
 		}
-		l.warn("Variable file is not loaded", fmt.Sprintf("golem does not load %s. %s", name, advice),
+		s.log.warn("Variable file is not loaded", fmt.Sprintf("golem does not load %s. %s", name, advice),
 			hcl.Range{Filename: path, Start: hcl.InitialPos, End: hcl.InitialPos})
 	}
 }
 
 // isLoaded reports whether the load read a file, or the command line or the inventory names it as a variable file.
-func (l *loader) isLoaded(path string) bool {
-	names := slices.Clone(l.opts.VarFiles)
-	for _, in := range l.inputs.all {
+func (s *sourceFiles) isLoaded(path string) bool {
+	names := slices.Clone(s.opts.VarFiles)
+	for _, in := range s.inputs.all {
 		names = append(names, in.path)
 	}
-	if inv := l.opts.Inventory; inv != nil {
+	if inv := s.opts.Inventory; inv != nil {
 		for _, m := range inv.Hosts {
 			for _, source := range m.vars {
 				names = append(names, source.files...)
@@ -100,7 +89,7 @@ var unindentedLine = pattern.Of(`\n\S`)
 
 // warnOfKeptIndentation warns of each <<- heredoc in which "~}" ends a line. HCL strips that line break before it looks
 // for the starts of lines, so it does not unindent the next line.
-func (l *loader) warnOfKeptIndentation(file *hcl.File) {
+func (s *sourceFiles) warnOfKeptIndentation(file *hcl.File) {
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok || !bytes.Contains(file.Bytes, []byte("~}")) {
 		return
@@ -114,7 +103,7 @@ func (l *loader) warnOfKeptIndentation(file *hcl.File) {
 		text := bytes.TrimSpace(at.SliceBytes(file.Bytes))
 		text = text[:bytes.LastIndexByte(text, '\n')+1] // without the closing marker
 		if found := indentAfterStrip().FindSubmatchIndex(text); found != nil && !unindentedLine().Match(text) {
-			l.warn("Heredoc keeps its indentation",
+			s.log.warn("Heredoc keeps its indentation",
 				"In a <<- heredoc, the line after ~} keeps all its indentation. Write << and do not indent the text, or use templatefile.",
 				rangeIn(at.Filename, file.Bytes, at.Start.Byte+found[2], at.Start.Byte+found[3]))
 		}

@@ -17,8 +17,8 @@ func isOnlyWithheld(marks cty.ValueMarks) bool {
 }
 
 // evalPublic is eval for an argument that golem must print, like when. It drops withheldMark if it is the only mark.
-func (l *loader) evalPublic(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
-	value, ok := l.eval(expr, ctx)
+func (e *evaluator) evalPublic(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
+	value, ok := e.eval(expr, ctx)
 	if bare, marks := value.UnmarkDeep(); isOnlyWithheld(marks) {
 		return bare, ok
 	}
