@@ -32,13 +32,12 @@ func (e *decryptError) Hint() string { return e.hint }
 // readVariables reads a variable file, and decrypts it with the user's keys if needed. sealed reports that the file was
 // encrypted, which makes all its values sensitive.
 func (s *sourceFiles) readVariables(name string) (src []byte, sealed bool, err error) {
-	const role = "variables"
 	if s.opts.Piped != nil && slices.Contains(s.opts.VarFiles, name) {
 		src, err = s.opts.Piped(name)
 	}
 	if src == nil && err == nil {
 		s.trackPath(name)
-		src, err = readBytes(role, name)
+		src, err = readBytes("variables", name)
 	}
 	if err != nil {
 		return nil, false, err
@@ -48,8 +47,7 @@ func (s *sourceFiles) readVariables(name string) (src []byte, sealed bool, err e
 			return nil, true, err
 		}
 	}
-	src, err = decodeSource(role, name, src)
-	return toUnixNewlines(src), sealed, err
+	return src, sealed, nil
 }
 
 func noKeyError(name string) error {

@@ -25,7 +25,8 @@ type Options struct {
 	// values, and so are sensitive variables that have no value.
 	Offline bool
 	// Placeholder, if set, lets a load go on without the secrets. Encrypted files are skipped if Identity is empty, and
-	// Placeholder returns the text for each string variable that then has no value.
+	// Placeholder returns the text for each string variable that then has no value. VarFiles may then set variables
+	// that the scroll does not declare.
 	Placeholder func(variable string) string
 	// Preview, if set, receives the declarations of an Offline load.
 	Preview *Preview

@@ -128,11 +128,12 @@ func checkArithmetic(parsed hclsyntax.Node) hcl.Diagnostics {
 		if !ok || numbersInRange(literal.Val) {
 			return nil
 		}
-		return hcl.Diagnostics{{
-			Severity: hcl.DiagError, Summary: "Number is beyond measure",
-			Detail: "A number has at most about 300 digits.", Subject: literal.SrcRange.Ptr(),
-		}}
+		return hcl.Diagnostics{numberTooLarge(literal.SrcRange)}
 	})
+}
+
+func numberTooLarge(at hcl.Range) *hcl.Diagnostic {
+	return &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Number is beyond measure", Detail: "A number has at most about 300 digits.", Subject: &at}
 }
 
 // dropRepeatedQuoteErrors keeps only the first error about an unterminated string. The parser repeats it for each later

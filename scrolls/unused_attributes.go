@@ -131,21 +131,28 @@ func literalKeys(expr hcl.Expression, path []string) (all []hcl.Range) {
 				all = append(all, literalKeys(arg, path)...)
 			}
 		}
-	case *hclsyntax.TupleConsExpr:
-		for i, element := range e.Exprs {
-			if path[0] == anyElement || path[0] == indexStep(i) {
-				all = append(all, literalKeys(element, path[1:])...)
-			}
+	default:
+		return keysInCollection(expr, path)
+	}
+	return all
+}
+
+// keysInCollection is literalKeys for a list or an object in HCL or JSON. Any other expression has no keys.
+func keysInCollection(expr hcl.Expression, path []string) (all []hcl.Range) {
+	elements, _ := hcl.ExprList(expr)
+	for i, element := range elements {
+		if path[0] == anyElement || path[0] == indexStep(i) {
+			all = append(all, literalKeys(element, path[1:])...)
 		}
-	case *hclsyntax.ObjectConsExpr:
-		for _, item := range e.Items {
-			switch {
-			case path[0] != anyElement && path[0] != constantText(item.KeyExpr):
-			case len(path) == 1:
-				all = append(all, item.KeyExpr.Range())
-			default:
-				all = append(all, literalKeys(item.ValueExpr, path[1:])...)
-			}
+	}
+	items, _ := hcl.ExprMap(expr)
+	for _, item := range items {
+		switch {
+		case path[0] != anyElement && path[0] != constantText(item.Key):
+		case len(path) == 1:
+			all = append(all, item.Key.Range())
+		default:
+			all = append(all, literalKeys(item.Value, path[1:])...)
 		}
 	}
 	return all

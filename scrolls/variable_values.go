@@ -1,10 +1,8 @@
 package scrolls
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -110,63 +108,6 @@ func (r *variableReader) collectInputs(known map[string]*variable, autoFiles []s
 		values[name] = &variableInput{text: text, source: "--var"}
 	}
 	return values, nil
-}
-
-func hasSecretVariable(known map[string]*variable) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret })
-}
-
-// readVarFile reads a file of name = value lines into values. If shared is set, it ignores variables that the scroll
-// does not declare.
-func (r *variableReader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, shared bool) error {
-	src, sealed, err := r.files.readVariables(name)
-	mayLackSecrets := r.opts.Offline || r.opts.Placeholder != nil
-	if sealed && mayLackSecrets && r.opts.Identity == "" {
-		r.skippedEncrypted = true
-		r.opts.Preview.addNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if len(bytes.TrimSpace(src)) == 0 {
-		r.blankFiles = append(r.blankFiles, name)
-	}
-	file, diags := r.files.parsed.file(src, name)
-	if !sealed && !shared && !hasSecretVariable(known) {
-		r.files.byName[name] = file // allow source snippets, since the file has no secrets
-	} else {
-		for _, d := range diags { // replace the parser's details, which may quote a secret
-			if d.Summary == bareCRSummary {
-				continue
-			}
-			d.Detail = `The file has sensitive values, so its text is not shown. Write name = "value" on each line; within the quotes, ` +
-				`write \" for ", \\ for \, $${ for ${ and %%{ for %{.`
-		}
-	}
-	if other := detectOtherLanguage(src, name); diags.HasErrors() && other != "" {
-		diags[0].Detail = "A variable file is written in HCL, not in " + other + `. Write name = "value" on each line.`
-	}
-	r.log.diags = append(r.log.diags, diags...)
-	body, ok := file.Body.(*hclsyntax.Body)
-	if !ok || diags.HasErrors() {
-		return nil
-	}
-	r.log.rejectBlocks(body, "A file of variables holds name = value, and nothing else.")
-	for _, variable := range sortedAttrs(body) {
-		attr := body.Attributes[variable]
-		if known[variable] == nil && shared {
-			r.warnIfUnused(variable, nil, attr.NameRange)
-			continue
-		}
-		if known[variable] == nil {
-			r.log.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", variable, didYouMean(variable, slices.Collect(maps.Keys(known)))), attr.NameRange)
-			continue
-		}
-		known[variable].secret = known[variable].secret || sealed
-		values[variable] = &variableInput{expr: attr.Expr, source: name, isShared: shared}
-	}
-	return nil
 }
 
 // suggestVariable returns a hint for an unknown variable: the closest match, or the list of declared variables.

@@ -51,7 +51,7 @@ func (s *sourceFiles) warnOfTerraformVariables() {
 		better := strings.TrimSuffix(strings.TrimSuffix(stem, ".tfvars"), ".auto") + ".auto.vars.hcl"
 		advice := fmt.Sprintf("Rename it to %s, or pass it with --var-file.", better)
 		if isJSON {
-			advice = fmt.Sprintf("Write its values in HCL, in %s.", better)
+			advice = fmt.Sprintf("Pass it with --var-file, or write its values in HCL, in %s.", better)
 		}
 		s.log.warn("Variable file is not loaded", fmt.Sprintf("golem does not load %s. %s", name, advice),
 			hcl.Range{Filename: path, Start: hcl.InitialPos, End: hcl.InitialPos})

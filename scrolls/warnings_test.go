@@ -104,7 +104,7 @@ func TestAnInventorysVariableGetsAWarningOnlyIfNoScrollUsesIt(t *testing.T) {
 
 func TestTerraformsVariableFileGetsAWarningUnlessSomethingReadsIt(t *testing.T) {
 	for name, want := range map[string]string{
-		"prod.auto.tfvars": "Warning…prod.auto.vars.hcl", "terraform.tfvars": "Warning…--var-file", "terraform.tfvars.json": "Warning…in HCL", "prod.tfvars": "",
+		"prod.auto.tfvars": "Warning…prod.auto.vars.hcl", "terraform.tfvars": "Warning…--var-file", "terraform.tfvars.json": "Warning…Pass it with --var-file…in HCL", "prod.tfvars": "",
 	} {
 		files := map[string]string{name: `v = "hunter2"`, "main.hcl": `variable "v" { default = "" }`}
 		wantMessage(t, files, want)

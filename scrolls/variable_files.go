@@ -1,0 +1,176 @@
+package scrolls
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	hcljson "github.com/hashicorp/hcl/v2/json"
+
+	"golem/scrolls/internal/syntax"
+)
+
+func hasSecretVariable(known map[string]*variable) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret })
+}
+
+// readVarFile reads a variable file into values. The scroll need not declare the variables of a file that other scrolls
+// read, too: one of the inventory, or one for a load with Options.Placeholder.
+func (r *variableReader) readVarFile(name string, known map[string]*variable, values map[string]*variableInput, isOfInventory bool) error {
+	src, sealed, err := r.files.readVariables(name)
+	mayLackSecrets := r.opts.Offline || r.opts.Placeholder != nil
+	if sealed && mayLackSecrets && r.opts.Identity == "" {
+		r.skippedEncrypted = true
+		r.opts.Preview.addNote("%s is encrypted, and may set variables that have their defaults here.", filepath.Base(name))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	isShared := isOfInventory || (r.opts.Placeholder != nil && slices.Contains(r.opts.VarFiles, name))
+	attrs, err := r.parseVarFile(name, src, sealed || isShared || hasSecretVariable(known))
+	for _, attr := range attrs {
+		switch v := known[attr.Name]; {
+		case v != nil:
+			v.secret = v.secret || sealed
+			values[attr.Name] = &variableInput{expr: attr.Expr, source: name, isShared: isOfInventory}
+		case isOfInventory:
+			r.warnIfUnused(attr.Name, nil, attr.NameRange)
+		case !isShared:
+			r.log.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", attr.Name, didYouMean(attr.Name, slices.Collect(maps.Keys(known)))), attr.NameRange)
+		}
+	}
+	return err
+}
+
+// parseVarFile returns the assignments of a variable file in source order, or none after a syntax error. If the file may
+// have secrets, no error shows its text.
+func (r *variableReader) parseVarFile(name string, raw []byte, mayHaveSecrets bool) ([]*hcl.Attribute, error) {
+	src, isJSON, err := decodeVarFile(name, raw)
+	if err != nil {
+		return nil, err
+	}
+	if len(bytes.TrimSpace(src)) == 0 {
+		r.blankFiles = append(r.blankFiles, name)
+	}
+	if !mayHaveSecrets {
+		r.files.byName[name] = &hcl.File{Bytes: src}
+	}
+	if isJSON {
+		return r.parseJSONVariables(name, src, mayHaveSecrets), nil
+	}
+	return r.parseHCLVariables(name, src, mayHaveSecrets), nil
+}
+
+// decodeVarFile converts a variable file to UTF-8 with LF line endings, and checks that it is within its parser's limits.
+func decodeVarFile(name string, raw []byte) (src []byte, isJSON bool, err error) {
+	src, err = Decoded(raw)
+	if _, ok := errors.AsType[*invalidUTF8Error](err); ok { // the parser reports the position
+		src, err = raw, nil
+	}
+	src = toUnixNewlines(src)
+	isJSON = isJSONVarFile(name, src)
+	switch {
+	case err != nil:
+	case isJSON:
+		err = syntax.CheckJSON(src)
+	default:
+		err = syntax.Check(src, name)
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("read variables %s: %w", name, err)
+	}
+	return src, isJSON, nil
+}
+
+// isJSONVarFile reports whether a variable file is JSON. If the name does not tell, as for a pipe, the first character
+// does. A .json file with valid HCL in it stays HCL, because golem 1.3 read it so.
+func isJSONVarFile(name string, src []byte) bool {
+	beginsObject := bytes.HasPrefix(bytes.TrimSpace(src), []byte("{"))
+	switch ending := filepath.Ext(name); {
+	case ending == ".hcl", ending == ".tfvars":
+		return false
+	case ending != ".json", beginsObject:
+		return beginsObject
+	case syntax.Check(src, name) != nil:
+		return true
+	}
+	_, diags := parseFile(src, name)
+	return diags.HasErrors()
+}
+
+func (r *variableReader) parseHCLVariables(name string, src []byte, mayHaveSecrets bool) (attrs []*hcl.Attribute) {
+	file, diags := r.files.parsed.file(src, name)
+	if !mayHaveSecrets {
+		r.files.byName[name] = file
+	}
+	for _, d := range diags {
+		if mayHaveSecrets && d.Summary != bareCRSummary { // the parser's details may quote a secret
+			d.Detail = `The file has sensitive values, so its text is not shown. Write name = "value" on each line; within the quotes, ` +
+				`write \" for ", \\ for \, $${ for ${ and %%{ for %{.`
+		}
+	}
+	switch other := detectOtherLanguage(src, name); {
+	case !diags.HasErrors():
+	case other == "JSON":
+		diags[0].Detail = `This variable file is read as HCL, not as JSON. Write name = "value" on each line, or end the file's name in .json and pass it with --var-file.`
+	case other != "":
+		diags[0].Detail = "A variable file is written in HCL or JSON, not in " + other + `. Write name = "value" on each line.`
+	}
+	r.log.diags = append(r.log.diags, diags...)
+	body, ok := file.Body.(*hclsyntax.Body)
+	if !ok || diags.HasErrors() {
+		return nil
+	}
+	r.log.rejectBlocks(body, "A file of variables holds name = value, and nothing else.")
+	for _, variable := range sortedAttrs(body) {
+		attrs = append(attrs, body.Attributes[variable].AsHCLAttribute())
+	}
+	return attrs
+}
+
+func (r *variableReader) parseJSONVariables(name string, src []byte, mayHaveSecrets bool) []*hcl.Attribute {
+	attrs, diags := parseJSONObject(src, name)
+	if !diags.HasErrors() {
+		return attrs
+	}
+	first := diags[0] // the parser's later errors follow from the first
+	if mayHaveSecrets {
+		first.Detail = `The file has sensitive values, so its text is not shown. Write one JSON object, like {"name": "value"}; within the quotes, ` +
+			`write \" for " and \\ for \.`
+	}
+	r.log.diags = append(r.log.diags, first)
+	return nil
+}
+
+// parseJSONObject returns the members of a JSON object in source order. Their strings are literal: "${" means nothing.
+func parseJSONObject(src []byte, name string) ([]*hcl.Attribute, hcl.Diagnostics) {
+	wrong := func(summary, detail string, at hcl.Range) ([]*hcl.Attribute, hcl.Diagnostics) {
+		return nil, hcl.Diagnostics{{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: &at}}
+	}
+	if at, ok := findInvalidUTF8(src, name); ok {
+		return wrong("Text is not UTF-8", "Save the file as UTF-8.", at)
+	}
+	if text := bytes.TrimSpace(src); !bytes.HasPrefix(text, []byte("{")) {
+		start := bytes.Index(src, text)
+		return wrong("Variable file is not a JSON object", `Write one object with a member for each variable, like {"workers": 8}.`, rangeIn(name, src, start, start))
+	}
+	file, diags := hcljson.Parse(src, name)
+	if diags.HasErrors() {
+		return nil, diags
+	}
+	byName, diags := file.Body.JustAttributes()
+	attrs := slices.SortedFunc(maps.Values(byName), func(a, b *hcl.Attribute) int { return a.Range.Start.Byte - b.Range.Start.Byte })
+	for _, attr := range attrs {
+		value, valueDiags := attr.Expr.Value(nil) // finds duplicate keys
+		if diags = append(diags, valueDiags...); !numbersInRange(value) {
+			diags = append(diags, numberTooLarge(attr.Expr.Range()))
+		}
+	}
+	return attrs, diags
+}
