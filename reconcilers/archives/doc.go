@@ -8,6 +8,7 @@
 //   - read.go iterates over the entries. list.go and check.go refuse an archive with an unsafe entry.
 //   - turn.go compares the recorded entries, the declared entries and the host. path.go plans each path.
 //   - prepare.go adds the parts that depend on earlier turns. judge.go and diff.go describe the changes for the plan.
+//     readable.go warns of modes that shut out readers.
 //   - enact.go writes the files, and undoes a step.
 //   - claims.go lists the links and directories that archives will create, for other packages.
 //

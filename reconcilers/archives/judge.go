@@ -123,6 +123,7 @@ func (s *summary) acts() bool {
 // judge builds the plan's change for each declared or removed glyph.
 func (t *turn) judge() {
 	t.Changes, t.Noops, t.Step.Glyphs = nil, nil, nil
+	t.Warnings = t.lostAccessWarnings()
 	drops := slices.DeleteFunc(slices.Sorted(maps.Keys(t.Drop)), func(key scrolls.Key) bool { return t.Moves[key] })
 	for _, g := range t.Set {
 		old := t.Layer(g.Key)

@@ -27,6 +27,7 @@ var Kind = port.Kind{
 			"recognizes which by its content. NAME in the key is the name of the source.\n\n" +
 			"A directory as `source` counts as a tar of its files, links and directories, without any `.git`, and without times. " +
 			"Modes are copied, except write permission for the group and others, so clones with the umasks 022 and 002 are equal. " +
+			"The plan warns if files become less readable, as they do from a clone with the umask 027. " +
 			"The first plan counts the files. Later plans list the changed files, with the diffs of those that everybody may read, " +
 			"and only those that changed are written. The host's journal gets each version of the whole directory, also the files " +
 			"that `exclude` leaves out. The directory must not contain the journal, `path`, a socket, a pipe or a device.\n\n" +
