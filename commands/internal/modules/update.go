@@ -45,13 +45,21 @@ func (e *ConflictError) Hint() string {
 // Update upgrades the copy to this golem's version of the module, keeping the user's edits. On a ConflictError it
 // writes nothing.
 func (c *Copy) Update(version string) ([]Change, error) {
-	switch {
-	case c.Age == Current && c.GolemVersion != "": // up to date, and the OriginFile exists
+	var changes []Change
+	for _, f := range MissingAttributes(c.Dir) {
+		changes = append(changes, Change{f.Name, Added, f.Text})
+	}
+	switch isComplete := c.Age == Current && c.GolemVersion != ""; { // up to date, and the OriginFile exists
+	case isComplete && len(changes) == 0:
 		return nil, nil
+	case isComplete:
+		if err := c.writeChanges(changes); err != nil {
+			return nil, err
+		}
+		return changes, nil
 	case c.Age == Newer:
 		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.GolemVersion, version), "upgrade golem")
 	}
-	var changes []Change
 	var conflicts []Conflict
 	for _, name := range fileNames(c.base, c.Module.files) {
 		change, found, err := c.planFileUpdate(name)

@@ -48,6 +48,7 @@ func wantFiles(t *testing.T, dir string, want fileContents) {
 	got, err := readTree(os.DirFS(dir), ".")
 	must(t, err)
 	delete(got, OriginFile)
+	delete(got, attributesFile)
 	if !maps.Equal(got, want) {
 		t.Errorf("the copy has %q, want %q", got, want)
 	}

@@ -152,7 +152,7 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 		}
 		files = append(files, origin)
 	}
-	for _, f := range files {
+	for _, f := range append(files, modules.MissingAttributes(dir)...) {
 		if err := createFile(filepath.Join(dir, f.Name), f.Text); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
