@@ -93,6 +93,17 @@ func (m *Member) values() map[string]cty.Value {
 	return all
 }
 
+// Texts returns the strings and numbers in the host's vars, at any depth, except sensitive ones. It does not read
+// var_files.
+func (m *Member) Texts() (texts []string) {
+	walkScalars(cty.ObjectVal(m.values()), false, func(text string, isSensitive bool) {
+		if !isSensitive {
+			texts = append(texts, text)
+		}
+	})
+	return texts
+}
+
 // hostsValue returns the `hosts` object. It omits variables from var_files, which may be the secrets of one host.
 func (inv *Inventory) hostsValue() cty.Value {
 	if inv == nil {
