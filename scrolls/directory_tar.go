@@ -38,7 +38,11 @@ func OpenContent(path string) (*Content, error) {
 	if err := f.Close(); err != nil {
 		return nil, err
 	}
-	return openDirectory(path, func(string) {})
+	d, err := listDirectory(path, func(string) {})
+	if err != nil {
+		return nil, err
+	}
+	return d.content(), nil
 }
 
 const (
@@ -68,16 +72,18 @@ type tarEntry struct {
 	start, end int64 // offsets in the tar
 }
 
-// openDirectory lists a directory, and returns its tar. It calls track with each path before it examines the path.
-func openDirectory(root string, track func(string)) (*Content, error) {
+// listDirectory lists a directory, and returns its tar. It calls track with each path before it examines the path.
+func listDirectory(root string, track func(string)) (*directoryTar, error) {
 	d := &directoryTar{root: root}
 	if err := d.add(".", track); err != nil {
 		return nil, err
 	}
 	d.size += 2 * tarBlockSize // two blocks of zeros end a tar
 	d.entries[len(d.entries)-1].end = d.size
-	return &Content{io.NewSectionReader(d, 0, d.size), d}, nil
+	return d, nil
 }
+
+func (d *directoryTar) content() *Content { return &Content{io.NewSectionReader(d, 0, d.size), d} }
 
 // pathOf returns the path of an entry. It does not clean the root, which may contain ".." after a link.
 func (d *directoryTar) pathOf(name string) string { return d.root + "/" + name }

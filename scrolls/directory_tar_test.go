@@ -63,8 +63,8 @@ func TestADirectoryHasTheSameTarInEveryClone(t *testing.T) {
 			t.Errorf("umask %03o: %v", umask, err)
 		}
 		const stored = "98e35a5adb34502d44050781ce1aca93719530f4b4f6c25e3ca70c96add5dd1c" // content ids in journals depend on it
-		if sum, _, err := hashDirectory(dir, "", func(string) {}); err != nil || sum != stored {
-			t.Errorf("umask %03o: the hash is %s (%v), want %s", umask, sum, err, stored)
+		if a, err := hashDirectory(dir, "", func(string) {}); err != nil || a.Files[0].SHA256 != stored {
+			t.Errorf("umask %03o: the hash is %s (%v), want %s", umask, a.Files, err, stored)
 		}
 	}
 }

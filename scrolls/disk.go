@@ -49,6 +49,8 @@ type DiskAnswer struct {
 	Found bool       `json:"found,omitempty"`
 	Data  []byte     `json:"data,omitempty"`
 	Files []DiskFile `json:"files,omitempty"`
+	// CRProgram names a hashed file whose #! line ends in a carriage return, relative to the path: "." is the path itself.
+	CRProgram ExactText `json:"cr_program,omitempty"`
 }
 
 // A DiskFile is a regular file below the path of a DiskQuery.
@@ -136,14 +138,12 @@ func (q DiskQuery) answer(track func(string)) (a DiskAnswer, err error) {
 			a.Files, err = glob(trackingFS{os.DirFS(path), path, track}, q.Pattern)
 		}
 	case diskHash, DiskContent:
-		a.Files = make([]DiskFile, 1)
-		if a.Found = q.Op == DiskContent && isDir(path); a.Found {
-			a.Files[0].SHA256, a.Files[0].Size, err = hashDirectory(path, q.Journal, track)
-		} else {
-			a.Files[0].SHA256, a.Files[0].Size, err = hashFile(path)
+		if q.Op == DiskContent && isDir(path) {
+			return hashDirectory(path, q.Journal, track)
 		}
+		return hashFile(path)
 	case diskFolder:
-		a.Files, err = hashFolder(path, track)
+		return hashFolder(path, track)
 	case DiskPolicy:
 		track(filepath.Dir(path))
 		if a.Data, err = readBytes("host policy", path); errors.Is(err, fs.ErrNotExist) && !isDanglingLink(path) {
@@ -185,48 +185,60 @@ func glob(dir fs.FS, pattern string) ([]DiskFile, error) {
 }
 
 // hashFile hashes a regular file of any size, in little memory.
-func hashFile(path string) (sum string, size int64, err error) {
+func hashFile(path string) (a DiskAnswer, err error) {
 	st, err := os.Stat(path)
 	if err != nil {
-		return "", 0, unwrapPathError(err)
+		return a, unwrapPathError(err)
 	}
 	if st.IsDir() {
-		return "", 0, errors.New("it is a directory, not a file")
+		return a, errors.New("it is a directory, not a file")
 	}
 	if !st.Mode().IsRegular() {
-		return "", 0, errors.New("it is not a regular file")
+		return a, errors.New("it is not a regular file")
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return "", 0, unwrapPathError(err)
+		return a, unwrapPathError(err)
 	}
 	defer f.Close()
 	hash := sha256.New()
 	buf := make([]byte, min(max(st.Size()+1, 512), 64<<10)) // most files are small; os.File.WriteTo would allocate a large buffer
-	if size, err = io.CopyBuffer(hash, struct{ io.Reader }{f}, buf); err != nil {
-		return "", 0, err
+	n, err := f.Read(buf)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return a, err
 	}
-	return hex.EncodeToString(hash.Sum(nil)), size, nil
+	hash.Write(buf[:n])
+	if hasCRShebang(string(buf[:min(n, maxShebang)])) {
+		a.CRProgram = "."
+	}
+	rest, err := io.CopyBuffer(hash, struct{ io.Reader }{f}, buf)
+	a.Files = []DiskFile{{SHA256: hex.EncodeToString(hash.Sum(nil)), Size: int64(n) + rest}}
+	return a, err
 }
 
 // hashDirectory hashes a directory's tar. It refuses a directory that contains the journal, which has secrets and
 // changes with every run.
-func hashDirectory(path, journal string, track func(string)) (sum string, size int64, err error) {
+func hashDirectory(path, journal string, track func(string)) (a DiskAnswer, err error) {
 	if journal != "" && isInside(journal, path) {
-		return "", 0, fmt.Errorf("it contains golem's journal, %s; put the files to copy into a directory of their own", journal)
+		return a, fmt.Errorf("it contains golem's journal, %s; put the files to copy into a directory of their own", journal)
 	}
-	content, err := openDirectory(path, track)
+	d, err := listDirectory(path, track)
 	if err != nil {
-		return "", 0, err
+		return a, err
 	}
+	content := d.content()
 	defer content.Close()
 	hash := sha256.New()
-	size, err = io.Copy(hash, content)
-	return hex.EncodeToString(hash.Sum(nil)), size, err
+	size, err := io.Copy(hash, content)
+	if err != nil {
+		return a, err
+	}
+	program, err := d.findCRProgram()
+	return DiskAnswer{Found: true, Files: []DiskFile{{SHA256: hex.EncodeToString(hash.Sum(nil)), Size: size}}, CRProgram: ExactText(program)}, err
 }
 
 // hashFolder hashes all files below a directory.
-func hashFolder(root string, track func(string)) (files []DiskFile, err error) {
+func hashFolder(root string, track func(string)) (a DiskAnswer, err error) {
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		track(path)
 		if err != nil {
@@ -245,16 +257,24 @@ func hashFolder(root string, track func(string)) (files []DiskFile, err error) {
 		if !utf8.ValidString(rel) { // the journal could not store the name for an undo
 			return fmt.Errorf("the name %s is not UTF-8; rename that file", strconv.Quote(rel))
 		}
-		if len(files) == maxFolderFiles {
+		if len(a.Files) == maxFolderFiles {
 			return fmt.Errorf("it holds more than %d files", maxFolderFiles)
 		}
 		st, err := entry.Info()
 		if err != nil {
 			return unwrapPathError(err)
 		}
-		sum, size, err := hashFile(path)
-		files = append(files, DiskFile{Name: ExactText(filepath.ToSlash(rel)), SHA256: sum, Size: size, Exec: st.Mode()&0o100 != 0})
-		return err
+		hashed, err := hashFile(path)
+		if err != nil {
+			return err
+		}
+		file := hashed.Files[0]
+		file.Name, file.Exec = ExactText(filepath.ToSlash(rel)), st.Mode()&0o100 != 0
+		a.Files = append(a.Files, file)
+		if a.CRProgram == "" && hashed.CRProgram != "" {
+			a.CRProgram = file.Name
+		}
+		return nil
 	})
-	return files, err
+	return a, err
 }

@@ -126,6 +126,7 @@ func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label st
 	if r.log.diags[before:].HasErrors() {
 		return nil
 	}
+	r.warnOfCRShebangs(g)
 	r.qualifyNames(g, kind)
 	parts := kind.Identity(g.Attrs)
 	r.checkIdentity(g, kind, parts)
