@@ -60,6 +60,9 @@ func (g *Grammar) read(raw string) (string, bool) {
 	if g == postgresINI.grammar() {
 		return readPostgres(raw)
 	}
+	if g == postfixINI.grammar() {
+		return readPostfix(raw), true
+	}
 	if g.joins && strings.Contains(raw, "\n") {
 		if g == systemdINI.grammar() {
 			raw = joinLines(raw)

@@ -27,6 +27,7 @@ const (
 	supervisorINI
 	redisConf
 	postgresINI
+	postfixINI
 )
 
 // A Grammar describes how one program parses its configuration files, according to its documentation and observed behaviour.
@@ -170,6 +171,11 @@ var dialects = [...]Grammar{
 		Files:    []string{"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf"},
 		comments: "#", behind: "#", quotes: "'", inside: escapes{"n\nt\tr\rb\bf\f\\\\", dropOthers}, noSections: true,
 		yes: "on off true false yes no 1 0", sign: " = ",
+	},
+	postfixINI: {
+		Name: "postfix", Format: "ini", Doc: "postconf(5)",
+		Files:    []string{"/etc/postfix/main.cf", "/etc/postfix-*/main.cf"},
+		comments: "#", noSections: true, spells: "t", yes: "yes no", sign: " = ",
 	},
 	shellEnv: {
 		Name: "shell", Format: "env", Doc: "sh(1), and systemd.exec(5) for EnvironmentFile=",

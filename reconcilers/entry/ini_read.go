@@ -176,6 +176,9 @@ func (s *sheet) stretch(r *row, content int) {
 			content, r.end, r.open = s.nextContinuation(r.end)
 		}
 		return
+	case s.dialect == postfixINI:
+		s.stretchPostfix(r)
+		return
 	case g.joins:
 		for g.runsOn(text[r.keyStart:content]) && r.end < len(text) {
 			if i, closed := g.commentAt(string(text[r.keyStart:content]), false); !closed {

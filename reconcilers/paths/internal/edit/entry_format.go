@@ -46,7 +46,7 @@ var formatsByName = []struct {
 		"/etc/NetworkManager/**/*.conf", "*.nmconnection", "smb.conf", ".hgrc", ".npmrc", "setup.cfg", "tox.ini",
 		"/etc/sysctl.conf", "/etc/sysctl.d/*.conf", "/etc/wireguard/*.conf", "/etc/php/**/*.conf", "php.ini-*",
 		"/etc/fail2ban/**/*.conf", "/etc/fail2ban/**/*.local", "/etc/supervisor/**/*.conf", "supervisord.conf", ".flake8", ".coveragerc", ".pylintrc", ".pypirc",
-		"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf",
+		"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf", "/etc/postfix/main.cf", "/etc/postfix-*/main.cf",
 	}},
 }
 

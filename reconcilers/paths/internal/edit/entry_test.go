@@ -81,7 +81,7 @@ func TestDialectsAreDetectedFromPaths(t *testing.T) {
 		"/usr/share/applications/x.desktop": "desktop", "/etc/ssl/openssl.cnf": "openssl", "/etc/sysctl.d/60-app.conf": "sysctl", "/etc/wireguard/wg0.conf": "wireguard",
 		"/srv/app/.env": "compose", "/srv/app/prod.env": "compose", "/etc/default/grub": "shell", "/root/.ssh/config": "ssh", "/etc/ssh/sshd_config.d/x.conf": "sshd",
 		"/etc/postgresql/15/main/postgresql.conf": "postgresql", "/etc/postgresql/15/main/conf.d/a.conf": "postgresql", "/etc/postgresql/15/main/pg_hba.conf": "",
-		"/srv/app/config.ini": "", "/etc/app/other.cnf": "",
+		"/etc/postfix/main.cf": "postfix", "/etc/postfix/master.cf": "", "/srv/app/config.ini": "", "/etc/app/other.cnf": "",
 	} {
 		if got := EntrySetting(scrolls.Attrs{"path": path}).Dialect; got != want {
 			t.Errorf("%s: dialect %q, want %q", path, got, want)
