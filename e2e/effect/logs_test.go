@@ -14,6 +14,7 @@ func TestLoggedErrors(t *testing.T) {
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "ARejectedFileFailsTheLeafEachTime", Test: testRejection},
 		machine.Rule{Name: "AFileThatIsRejectedForItsNewModeFailsTheLeaf", Test: testRejectedMode},
+		machine.Rule{Name: "AFailedReloadOfOneFileFailsTheLeafWithoutAPath", Test: testPathlessRejection},
 		machine.Rule{Name: "OldErrorsDoNotCountAndThreeNewOnesAreQuoted", Test: testQuotes},
 		machine.Rule{Name: "LongLinesAndJournalNamespacesAreRead", Test: testLongLinesAndNamespaces},
 		machine.Rule{Name: "TheWordClientHidesARejectionOnlyBesideAnAddress", Test: testRequestWords},
@@ -43,6 +44,19 @@ func testRejection(t *testing.T, m *machine.Machine) {
 	if m.PID("strict") != pid {
 		t.Error("the server was restarted")
 	}
+}
+
+func testPathlessRejection(_ *testing.T, m *machine.Machine) {
+	const logs = `echo 'level=error msg="Error reloading config" err="error parsing config file: field prober_x not found"'` // as the blackbox exporter
+	conf := toy(m, "exporter")
+	trigger := triggered("exporter", "reload", conf)
+	declare(m, shortWatch, file(conf, logs), trigger)
+	for range 2 {
+		apply(m, 3).quotes("Error reloading config")
+		m.Holds(conf, "")
+	}
+	declare(m, shortWatch, file(conf, logs), file("/etc/exporter/other.conf", "a"), trigger)
+	apply(m, 0).quotes("Error reloading config")
 }
 
 func testRejectedMode(_ *testing.T, m *machine.Machine) {

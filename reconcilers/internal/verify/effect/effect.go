@@ -1,9 +1,10 @@
-// Package effect finds out whether a changed file in /etc takes effect.
+// Package effect finds out whether a changed file in /etc, or a certificate, takes effect.
 //
 // A plan feeds its changes and triggers (like reload_on) to a Forecast, which warns of files that no service will load.
 // A run feeds them to a Monitor, which also reads the logs, file accesses and ports of the units that it starts or reloads.
 // The journal keeps a list of Pending files, for golem status and for triggers that are added later.
 // subsystems.go has the parts of the base system that load files on request, like netplan.
+// certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error. The package never changes the host. The tests with real servers are in e2e/effect.
@@ -113,6 +114,9 @@ func describe(files []Pending, format string) Finding {
 	f := Finding{
 		Key: string(files[0].Key), Unit: unit, Reason: fmt.Sprintf(format, unit, subject, action),
 		Fix: "systemctl " + host.CommandText(command),
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Objection != "" }); i >= 0 {
+		f.Reason = fmt.Sprintf("%s needs a restart for the change of %s. It logged: %s.", unit, subject, strings.TrimSuffix(files[i].Objection, "."))
 	}
 	if s := files[0].commandSubsystem(); s != nil {
 		f.Reason, f.Fix = fmt.Sprintf("The change of %s takes effect only after %q.", subject, s.command), s.command

@@ -80,3 +80,30 @@ func TestAFailedInotifyWatchDoesNotClaimThatAFileWasNeverOpened(t *testing.T) {
 		t.Error("a detector that watches nothing claims that nothing was opened")
 	}
 }
+
+func TestAServerThatAsksForARestartOrRejectsAReloadIsUnderstood(t *testing.T) {
+	for text, want := range map[string]string{
+		`warning: to change inet_interfaces, stop and start Postfix`:                       "restart",
+		`LOG:  parameter "shared_buffers" cannot be changed without restarting the server`: "restart",
+		`option x requires a restart`:                                                      "restart",
+		`10.0.0.1 "GET /restart required HTTP/1.1"`:                                        "",
+		`worker 7 restarted`: "",
+		`level=error msg="Error reloading config" err="error parsing config file: no field"`: "rejected",
+		`ERROR: configuration reload failed`:                                                 "rejected",
+		`error: cannot load config /etc/other.conf`:                                          "",
+		`warning: could not load configuration of an old plugin`:                             "",
+		`error: failed to load config from the cluster, will retry`:                          "",
+		`error: failed to load module x`:                                                     "",
+	} {
+		got, line := "", logLine{text: text}
+		if line.asksForRestart() {
+			got = "restart"
+		}
+		if line.rejectsReload() {
+			got += "rejected"
+		}
+		if got != want {
+			t.Errorf("%q, want %q: %s", got, want, text)
+		}
+	}
+}

@@ -38,7 +38,7 @@ type Monitor struct {
 	batchBegan     time.Duration
 	earlier        []Pending
 	fired          []func(Pending) bool // one per fired trigger, like reload_on; reports whether that trigger covers a file
-	skipped        []Pending            // the files that a reload did not open
+	skipped        []Pending            // the files that a reload did not open, or for which it asked for a restart
 	restored       []Pending            // files that were rolled back after a service had loaded their new version
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
@@ -162,16 +162,17 @@ func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 			m.firstLogSizes[file] = size
 		}
 	}
-	if verb != reload || m.world.UpTime < settleTime {
+	if verb != reload {
 		return u
 	}
-	var paths []string
 	for _, p := range slices.Concat(m.pendingFiles(m.earlier), m.untouchedEarlier(), m.restored) {
 		if p.Unit == unit && p.Needs == reload && !m.isLoaded(p) {
-			u.files, paths = append(u.files, p), append(paths, p.Path)
+			u.files = append(u.files, p)
 		}
 	}
-	u.opens = detectOpens(paths)
+	if m.world.UpTime >= settleTime {
+		u.opens = detectOpens(u.pathsToOpen())
+	}
 	return u
 }
 
@@ -290,7 +291,8 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	var unloaded, own, stored []Pending
 	for _, p := range slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier)) {
 		if i := slices.IndexFunc(m.skipped, p.isSameFile); i >= 0 {
-			p.Needs, p.ReloadSkipped, p.At = restart, true, max(p.At, m.skipped[i].At)
+			p.Needs, p.At, p.Objection = restart, max(p.At, m.skipped[i].At), m.skipped[i].Objection
+			p.ReloadSkipped = p.Objection == ""
 		}
 		if !m.isLoaded(p) {
 			unloaded = append(unloaded, p)

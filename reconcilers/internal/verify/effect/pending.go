@@ -32,6 +32,8 @@ type Pending struct {
 	Loaded  string        `json:"loaded,omitempty"` // the version of the file that the service runs with
 	// ReloadSkipped reports that a reload did not open the file.
 	ReloadSkipped bool `json:"reload_skipped,omitempty"`
+	// Objection is the line in which the service logged that the change needs a restart.
+	Objection string `json:"objection,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
 	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.

@@ -49,6 +49,7 @@ type readerIndex struct {
 	host      *host.Host
 	services  []*service
 	packages  []dpkg.Source         // nil until needed
+	mentions  []mention             // of certificates; nil until needed
 	byPackage map[string][]*service // maps a path like /etc/nginx to the services of the package that owns it
 }
 
@@ -84,7 +85,7 @@ func (x *readerIndex) readersOf(file string) (all []reader) {
 	if s := subsystemOf(file); s != nil && len(all) == 0 {
 		return s.readers(x)
 	}
-	if len(all) > 0 || !x.mayBeSettings(file) {
+	if len(all) > 0 || !host.Beneath(file, "/etc") || !x.mayBeSettings(file) {
 		return all
 	}
 	guesses := x.guessReaders(file)

@@ -12,13 +12,14 @@ import (
 	"golem/state"
 )
 
-// A change is a file in /etc, or of a subsystem, that a run writes or removes.
+// A change is a file in /etc, a file of a subsystem, or a certificate, that a run writes or removes.
 type change struct {
-	path     string
-	key      scrolls.Key
-	step     *state.Step
-	at       time.Duration
-	from, to string // versions of the content; empty if a command changes the file
+	path      string
+	key       scrolls.Key
+	step      *state.Step
+	at        time.Duration
+	from, to  string // versions of the content; empty if a command changes the file
+	isWritten bool   // golem itself writes the file or link
 }
 
 // version identifies the content of a file or link.
@@ -33,7 +34,7 @@ func changesOf(t *port.Turn, at time.Duration) (all []change) {
 	r := t.Replacement
 	isSettingsFile := isSettingsTurn(t) && r.From.Type != host.Dir && r.To.Type != host.Dir
 	if isSettingsFile && !r.From.SameContent(r.To) {
-		c.from, c.to = version(r.From), version(r.To)
+		c.from, c.to, c.isWritten = version(r.From), version(r.To), r.To.Type != host.Absent
 		return []change{c}
 	}
 	for _, c.path = range slices.Compact(slices.Sorted(slices.Values(t.Touches))) {
@@ -45,8 +46,11 @@ func changesOf(t *port.Turn, at time.Duration) (all []change) {
 }
 
 func isSettingsTurn(t *port.Turn) bool {
-	isSettings := host.Beneath(t.Resource, "/etc") || (host.Beneath(t.Resource, caDir) && subsystemOf(t.Resource) != nil)
-	return t.Sort == port.PathSort && t.Replacement != nil && isSettings
+	if t.Sort != port.PathSort || t.Replacement == nil {
+		return false
+	}
+	isAuthority := host.Beneath(t.Resource, caDir) && subsystemOf(t.Resource) != nil
+	return host.Beneath(t.Resource, "/etc") || isAuthority || isCertificate(t.Resource)
 }
 
 // changedKey picks the glyph to name in a warning about t. It prefers a changed glyph that stays declared.
@@ -156,7 +160,7 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		if c != last[c.path] || l.needsNoRestart[c.path] {
 			continue
 		}
-		readers := l.readers().readersOf(c.path)
+		readers := l.readers().readersOfChange(c)
 		for _, r := range readers {
 			p := newPending(c, r, readers)
 			p.Loaded = first[c.path].from

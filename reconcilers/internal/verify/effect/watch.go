@@ -24,20 +24,45 @@ type watch struct {
 	opens      *openDetector    // detects that the files are opened; nil if there are none, or inotify is unavailable
 }
 
-// newErrors returns the distinct errors that a unit has logged since golem started or reloaded it, except those it
-// also logged before the run. The second result selects the older log lines that were compared.
-func (m *Monitor) newErrors(ctx context.Context, u *watch, changed []string) (found []logLine, b baseline) {
-	const maxExamined, maxDistinct = 2000, 50
+// pathsToOpen returns the files of which a working reload opens at least one; nil if golem cannot expect that.
+func (u *watch) pathsToOpen() (paths []string) {
+	for _, p := range u.files {
+		if name, _ := splitUnit(u.unit); name == "postfix" && isCertificate(p.Path) { // it opens them for the next client
+			return nil
+		}
+		paths = append(paths, p.Path)
+	}
+	return paths
+}
+
+func (u *watch) keys() (keys []scrolls.Key) {
+	for _, p := range u.files {
+		keys = append(keys, p.Key)
+	}
+	return keys
+}
+
+// maxExaminedLines limits the work for a unit that floods its log.
+const maxExaminedLines = 2000
+
+// newLines returns what a unit has logged since golem started or reloaded it. logs is the result of errorLogs.
+func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string) []logLine {
 	lines, _ := readJournal(ctx, m.host, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at))) // a truncated result is acceptable if the unit floods its log
-	logs := errorLogs(u.unit, openFiles(m.root, u.unit))
 	for file, link := range logs {
 		if size, isKnown := u.logSizes[file]; isKnown || isCreatedAfter(link, wallTime(u.at)) {
 			lines = append(lines, readLogFile(link, size, size+maxFileBytes)...)
 		}
 	}
+	return lines
+}
+
+// newErrors returns the distinct errors among a unit's new lines, except those it also logged before the run. The second
+// result selects the older log lines that were compared.
+func (m *Monitor) newErrors(ctx context.Context, u *watch, lines []logLine, logs map[string]string, changed []string) (found []logLine, b baseline) {
+	const maxDistinct = 50
 	seen := map[string]bool{}
 	for i, line := range lines {
-		hasRoom := i < maxExamined && len(found) < maxDistinct
+		hasRoom := i < maxExaminedLines && len(found) < maxDistinct
 		isExamined := hasRoom || (len(found) < 2*maxDistinct && line.namedFile(changed) != "")
 		if isExamined && line.isError(changed) && !seen[line.fingerprint()] {
 			found, seen[line.fingerprint()] = append(found, line), true
@@ -83,12 +108,19 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 			keys = append(keys, c.key)
 		}
 	}
-	found, b := m.newErrors(ctx, u, changed)
+	logs := errorLogs(u.unit, openFiles(m.root, u.unit))
+	lines := m.newLines(ctx, u, logs)
+	m.noteRestartRequest(u, lines)
+	found, b := m.newErrors(ctx, u, lines, logs, changed)
 	for _, line := range found {
 		quote := LoggedError{u.unit, m.redact(u.unit, line, keys)}
-		file := line.rejectedFile(changed)
-		if file != "" && rejection == nil { // search the journal for the file's name: a busy server may have logged the same error many lines ago
-			old, isComplete := m.journalBeforeRun(ctx, u.unit, "--grep="+regexp.QuoteMeta(file))
+		search := regexp.QuoteMeta(line.rejectedFile(changed))
+		blamesOnlyFile := len(u.files) == 1 && slices.Contains(changed, u.files[0].Path) && line.rejectsReload()
+		if blamesOnlyFile {
+			search = "config" // journalctl ignores case in a pattern without capitals
+		}
+		if search != "" && rejection == nil { // search the journal: a busy server may have logged the same error many lines ago
+			old, isComplete := m.journalBeforeRun(ctx, u.unit, "--grep="+search)
 			if len(m.withoutOld([]logLine{line}, old, b, changed)) == 0 {
 				continue
 			}
@@ -96,7 +128,7 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 				rejection = &rejectionError{u.verb, quote}
 			}
 		}
-		if line.namedFile(changed) != "" {
+		if blamesOnlyFile || line.namedFile(changed) != "" {
 			m.quotesOnChanges, m.leafErrors = append(m.quotesOnChanges, quote), append(m.leafErrors, line.fingerprint())
 		} else {
 			m.otherQuotes = append(m.otherQuotes, quote)
