@@ -1,14 +1,10 @@
 package checks
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -24,7 +20,7 @@ import (
 )
 
 // Kinds are the kinds of check that a scroll may have.
-var Kinds = []scrolls.Kind{httpKind, tcpKind, commandKind, unitKind}
+var Kinds = []scrolls.Kind{httpKind, tcpKind, tlsKind, commandKind, unitKind}
 
 var timeoutAttr = scrolls.Attr{Name: "timeout", Type: cty.String, Default: "`10s`", Doc: "How long one attempt may take."}
 
@@ -51,6 +47,7 @@ type arguments struct {
 	monitor bool
 
 	url, contains, resolve string         // http
+	from                   string         // http
 	status                 expectedStatus // http
 	verify                 bool           // http
 	headers                map[string]any // http; each value is a string or nil
@@ -66,6 +63,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		url:      port.Str(a, "url"),
 		contains: port.Str(a, "contains"),
 		resolve:  port.Str(a, "resolve"),
+		from:     port.Str(a, "from"),
 		status:   statusOf(a),
 		verify:   a["verify"] != false,
 		headers:  port.Object(a, "headers"),
@@ -84,6 +82,7 @@ var httpKind = scrolls.Kind{
 		{Name: "verify", Type: cty.Bool, Default: "`true`", Doc: "With `false`, golem accepts any certificate, like a self-signed one."},
 		{Name: "contains", Type: cty.String, Doc: "Text that the answer must contain."},
 		{Name: "resolve", Type: cty.String, Doc: "The IP address to connect to for the URL's host name. golem then uses no DNS for that name, and no proxy."},
+		{Name: "from", Type: cty.String, Doc: "The host's own IP address from which to connect, for a server that admits only some. golem then uses no proxy."},
 		{Name: "headers", Type: cty.Map(cty.String), Doc: "Headers to send, like `Host` or `Authorization`. They do not follow a redirect to another host."},
 		timeoutAttr,
 		monitorAttr,
@@ -118,6 +117,11 @@ var httpKind = scrolls.Kind{
 				Detail: fmt.Sprintf("%q is not an IP address, like \"127.0.0.1\". The port is the URL's.", args.resolve),
 			})
 		}
+		if args.from != "" && net.ParseIP(args.from) == nil {
+			problems = append(problems, scrolls.Problem{
+				Attr: "from", Summary: "Not an address", Detail: fmt.Sprintf("%q is not an IP address, like \"127.0.0.1\".", args.from),
+			})
+		}
 		return append(problems, checkHeaders(args.headers)...)
 	},
 }
@@ -132,20 +136,23 @@ var tcpKind = scrolls.Kind{
 	},
 	Canonical: withoutDescription,
 	Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).address} },
-	Check: func(a scrolls.Attrs) []scrolls.Problem {
-		problems := port.CheckDuration(a, "timeout")
-		address := argumentsOf(a).address
-		switch name, number, err := net.SplitHostPort(address); {
-		case err != nil || name == "" || number == "":
-			problems = append(problems, scrolls.Problem{
-				Attr: "address", Summary: "Not an address",
-				Detail: fmt.Sprintf("%q is not a host and a port, like \"127.0.0.1:22\".", address),
-			})
-		case !isPort(number) && !serviceName().MatchString(number):
-			problems = append(problems, scrolls.Problem{Attr: "address", Summary: "Not a port", Detail: notAPort(number)})
-		}
-		return problems
-	},
+	Check:     checkAddress,
+}
+
+// checkAddress validates the arguments address and timeout.
+func checkAddress(a scrolls.Attrs) []scrolls.Problem {
+	problems := port.CheckDuration(a, "timeout")
+	address := argumentsOf(a).address
+	switch name, number, err := net.SplitHostPort(address); {
+	case err != nil || name == "" || number == "":
+		problems = append(problems, scrolls.Problem{
+			Attr: "address", Summary: "Not an address",
+			Detail: fmt.Sprintf("%q is not a host and a port, like \"127.0.0.1:22\".", address),
+		})
+	case !isPort(number) && !serviceName().MatchString(number):
+		problems = append(problems, scrolls.Problem{Attr: "address", Summary: "Not a port", Detail: notAPort(number)})
+	}
+	return problems
 }
 
 var commandKind = scrolls.Kind{
@@ -242,6 +249,8 @@ func Text(g *scrolls.Glyph) string {
 		return text
 	case "tcp":
 		return args.address + " accepts connections"
+	case "tls":
+		return tlsArgumentsOf(g.Attrs).text()
 	case "command":
 		return host.CommandText(args.run) + " succeeds"
 	}
@@ -306,6 +315,8 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 			return err
 		}
 		return conn.Close()
+	case "tls":
+		return tryTLS(ctx, w.Host, tlsArgumentsOf(g.Attrs), timeout)
 	case "command":
 		_, err := w.Host.Do(ctx, host.Command{
 			Argv: args.run, ClipOutput: true, Secret: len(g.Secret) > 0, OwnLocale: true, Timeout: timeout, Description: Description(g),
@@ -313,75 +324,6 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 		return err
 	}
 	return tryUnit(ctx, w, systemd.FullName(args.unit), stayTime(g.Attrs))
-}
-
-// tryHTTP sends a GET request, and returns an error if the response lacks the expected status or text.
-func tryHTTP(ctx context.Context, args arguments, timeout time.Duration) error {
-	want := args.status
-	client := &http.Client{Timeout: timeout, CheckRedirect: checkRedirect}
-	if !want.followsRedirects() {
-		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, args.url, nil)
-	if err != nil {
-		return err
-	}
-	req.Header = headersOf(args)
-	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
-	client.Transport = transportOf(args, req.URL.Hostname())
-	answer, err := client.Do(req)
-	if err != nil && strings.Contains(err.Error(), "readLoopPeekFail") { // net/http's error for data that arrives before the request
-		return fmt.Errorf("%s does not speak HTTP: it answers before it is asked", shownServer(args))
-	}
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if !want.accepts(answer.StatusCode) {
-		return fmt.Errorf("%s answers %s, not %s", shownServer(args), answer.Status, want)
-	}
-	if args.contains == "" {
-		return nil
-	}
-	const most = 10 << 20
-	body, err := io.ReadAll(io.LimitReader(answer.Body, most))
-	if err != nil {
-		return err
-	}
-	if !strings.Contains(string(body), args.contains) {
-		const shown = 120
-		return fmt.Errorf("%s answers without %q; its answer begins with %q", shownServer(args), args.contains, body[:min(len(body), shown)])
-	}
-	return nil
-}
-
-// transportOf returns the transport for an http check of the given host name. It connects to the address in the argument
-// "resolve", if set, and skips certificate checks if the argument "verify" is false.
-func transportOf(args arguments, name string) http.RoundTripper {
-	if args.resolve == "" && args.verify {
-		return http.DefaultTransport
-	}
-	transport := &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
-	if args.resolve != "" {
-		transport.Proxy, transport.DialContext = nil, resolving(name, args.resolve)
-	}
-	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: !args.verify}
-	return transport
-}
-
-// resolving returns a dialer that connects to the given address instead of looking up the given host name, like
-// curl --resolve. This also applies after a redirect. The Host header and TLS still use the name in the URL.
-func resolving(name, address string) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, target string) (net.Conn, error) {
-		asked, number, err := net.SplitHostPort(target)
-		if err != nil {
-			return nil, err
-		}
-		if strings.EqualFold(asked, name) {
-			target = net.JoinHostPort(address, number)
-		}
-		return new(net.Dialer).DialContext(ctx, network, target)
-	}
 }
 
 // tryUnit watches a unit for as long as it must stay up.

@@ -1,7 +1,7 @@
 // Package checks verifies that a host works after a run.
 //
-// check.go implements the checks that a section of a scroll (a leaf) may declare: "http", "tcp", "command" and "unit".
-// They run after that section's changes, and a failed check fails the section.
+// check.go implements the checks that a section of a scroll (a leaf) may declare: "http", "tcp", "tls", "command" and "unit".
+// http.go and tls.go make the requests. The checks run after that section's changes, and a failed check fails the section.
 //
 // health.go exposes the built-in checks, which detect that a run has broken a part of the host that worked before.
 //

@@ -36,7 +36,7 @@ func (s *backupStop) excuse(r *Result, check *scrolls.Glyph, snap *state.Snapsho
 		namer, hasUnit := reconcilers.Reconcilers[a.Sort].(port.UnitNamer)
 		return a.Key.Kind() == "compose" || (hasUnit && slices.Contains(s.units, namer.UnitOf(a.Resource)))
 	}
-	isRequest := check.Kind == "http" || check.Kind == "tcp"
+	isRequest := check.Kind == "http" || check.Kind == "tcp" || check.Kind == "tls"
 	if isRequest || (check.Kind == "command" && slices.ContainsFunc(snap.Applied, isStoppedInLeaf)) {
 		r.Outcome, r.Cause, r.isInBackup = Skipped, "a backup has stopped "+s.text, true
 	}

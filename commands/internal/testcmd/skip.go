@@ -121,7 +121,7 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 }
 
 func (s *skipper) whySkipCheck(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
-	asksPort := g.Kind == "http" || g.Kind == "tcp"
+	asksPort := g.Kind == "http" || g.Kind == "tcp" || g.Kind == "tls"
 	switch {
 	case checks.IsMonitor(g):
 		return isMonitor
