@@ -103,9 +103,10 @@ scroll "certbot" {
     diff   = "brief"
   }
 
+  # /etc/environment has the host's proxy, which systemd gives to no unit by itself.
   file "before-renewal" {
     path    = "/etc/systemd/system/certbot.service.d/golem.conf"
-    content = "[Service]\nExecStartPre=-${local.renewals}\n${local.is_copy ? "ExecCondition=/bin/false\n" : ""}"
+    content = "[Service]\nEnvironmentFile=-/etc/environment\nExecStartPre=-${local.renewals}\n${local.is_copy ? "ExecCondition=/bin/false\n" : ""}"
     diff    = "brief"
   }
 
