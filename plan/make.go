@@ -146,6 +146,7 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfExposedSecrets()
 	pl.warnOfSelfMoves()
 	pl.warnOfNewSecrets()
+	pl.warnOfDefaultServers()
 	pl.warnOfBlockedPurges()
 	pl.warnOfHeldClaims()
 	pl.warnOfIneffectiveConfig()

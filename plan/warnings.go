@@ -67,6 +67,24 @@ func (pl *planner) warnOfNewSecrets() {
 	}
 }
 
+// warnOfDefaultServers shows the warning of each data block "nginx" whose file the plan changes.
+func (pl *planner) warnOfDefaultServers() {
+	for _, d := range pl.Scroll.Data {
+		if d.Glyph.Kind != facts.NginxKind || d.Values["warning"] == "" {
+			continue
+		}
+		key := scrolls.MakeKey("file", d.Values["path"])
+		writesFile := func(t *port.Turn) bool {
+			return t.Acts && slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Key == key })
+		}
+		for _, leaf := range pl.plan.Leaves {
+			if slices.ContainsFunc(leaf.Turns, writesFile) {
+				pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf.Path, string(key), "path", validUTF8(d.Values["warning"])})
+			}
+		}
+	}
+}
+
 // warnOfExposedSecrets warns of sensitive arguments that other users could read after the run, and collects the turns'
 // own warnings. Each kind declares where its arguments are visible (scrolls.Attr.Exposed).
 func (pl *planner) warnOfExposedSecrets() {

@@ -59,6 +59,8 @@ const (
 	pebbleURL  = "https://127.0.0.1:14000/dir"
 	byPebble   = `acme = "` + pebbleURL + `"`
 	pebbleRoot = "/root/pebble/root.pem"
+	// outsideACME is the name by which a proxy reaches pebble.
+	outsideACME = "acme." + machine.OutsideDomain
 )
 
 // preparePebble sets Debian's ACME test server up on the host's loopback, and has the host trust it and know some domains.
@@ -67,7 +69,7 @@ func preparePebble(m *machine.Machine, domains ...string) {
 	m.Write("/root/pebble/config.json", `{"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000",
 "certificate": "/usr/local/share/ca-certificates/pebble.crt", "privateKey": "/root/pebble/key.pem", "httpPort": 80, "tlsPort": 443}}`)
 	m.Sh(`mkdir -p /usr/local/share/ca-certificates
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble -addext subjectAltName=IP:127.0.0.1 \
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble -addext subjectAltName=IP:127.0.0.1,DNS:` + outsideACME + ` \
 	-keyout /root/pebble/key.pem -out /usr/local/share/ca-certificates/pebble.crt 2>&1
 cat /usr/local/share/ca-certificates/pebble.crt >>/etc/ssl/certs/ca-certificates.crt
 echo 127.0.0.1 ` + strings.Join(domains, " ") + ` >>/etc/hosts`)

@@ -63,6 +63,7 @@ func TestTheWebModulesRefuseBadInputs(t *testing.T) {
 	modules, err := filepath.Abs(machine.ModulesDir)
 	b.Must(err)
 	const app = "name = \"a\"\ncommand = [\"python\"]\n"
+	const site = "domains = [\"a.test\"]\nroot = \"/a\"\n"
 	for _, c := range []struct{ module, inputs, said string }{
 		{"certificate", `domains = []`, "at least one domain"},
 		{"certificate", `domains = ["https://a.test"]`, "without a scheme"},
@@ -99,6 +100,16 @@ func TestTheWebModulesRefuseBadInputs(t *testing.T) {
 		{"python-app", app + "repository = \"/a\"\nwritable = [\"..\"]", "stays inside the release"},
 		{"site", "domains = [\"a.test\"]\nroot = \"/a\"\nfallback = \"../a\"", "in the document root"},
 		{"site", "domains = [\"a.test\"]\nroot = \"/a\"\nfallback = \"a\"\nextra = \"location / { }\"", "fallback has no effect"},
+		{"site", site + "basic_auth = {}", "at least one user"},
+		{"site", site + `basic_auth = { "a:b" = "xyzzy" }`, "no colon"},
+		{"site", site + `basic_auth = { a = "xyzzy\n" }`, "no line break"},
+		{"site", site + `basic_auth = { a = null }`, "is not empty"},
+		{"site", site + "allow = []", "at least one network"},
+		{"site", site + `allow = ["office"]`, "addresses or networks"},
+		{"site", site + `allow = ["10.0.0.0/8; allow all"]`, "addresses or networks"},
+		{"site", site + "allow = [\"::1\"]\nhealth = \"/$uri\"", "health has only"},
+		{"site", "domains = [\"a.test\"]\nredirect = \"http://b.test\"\nallow = [\"::1\"]", "redirects before"},
+		{"site", site + "expiry_days = -1", "whole days"},
 		{"site", "domains = [\"a.test\"]\nroot = \"/a\"\nhsts = true", "needs a certificate"},
 		{"site", "domains = [\"a.test\"]\nroot = \"/a\"\nhsts = \"1y\"\ncertificate = { chain = \"/a\", key = \"/b\" }", "whole seconds"},
 		{"app", app + "repository = \"/a\"\nsettings = [\"PrivateTmp=yes\"]", "Write a map"},

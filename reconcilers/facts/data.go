@@ -77,6 +77,7 @@ var DataKinds = []scrolls.DataKind{
 		},
 		Identity: noIdentity, Check: checkHTTPData,
 	}},
+	nginxData,
 	secretData,
 }
 
@@ -142,6 +143,8 @@ func ReadData(ctx context.Context, h *host.Host) func(g *scrolls.Glyph) (map[str
 			return readCommand(ctx, h, args.run, timeout, port.Secret(g))
 		case SecretKind:
 			return nil, errors.New("a secret needs the journal's key")
+		case NginxKind:
+			return readNginxData(h, g.Attrs), nil
 		case "file":
 			return readHostFile(h, args.path)
 		}

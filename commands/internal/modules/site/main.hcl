@@ -1,6 +1,14 @@
+# nginx gives unknown names to a port's first server. So the site's file goes behind a server that gets them today.
+data "nginx" "site" {
+  name    = local.name
+  listen  = [for pair in setproduct(local.addresses, distinct([var.port, local.public_port])) : "${pair[0]}${pair[1]}"]
+  default = "/etc/nginx/conf.d/${local.name}.conf"
+}
+
 locals {
-  name = coalesce(var.name, replace(var.domains[0], "*", "wildcard"))
-  conf = "/etc/nginx/conf.d/${local.name}.conf"
+  name      = coalesce(var.name, replace(var.domains[0], "*", "wildcard"))
+  conf      = data.nginx.site.path
+  addresses = var.ipv6 ? ["", "[::]:"] : [""]
 
   scheme        = var.certificate == null ? "http" : "https"
   public_port   = var.certificate == null ? var.port : var.tls_port
@@ -45,7 +53,18 @@ locals {
     for directive in local.extra_answer_headers : directive if !can(regex("(?i)^add_header\\W+x-content-type-options", directive))
   ]))
 
+  # The module certificate watches its own, which may be short-lived.
+  is_renewed  = try(startswith(var.certificate.chain, "/etc/certificates/"), false)
+  expiry_days = var.expiry_days != null ? var.expiry_days : local.is_renewed ? null : 14
+
+  # As patterns, which match a file, a link or an archive, and which may match nothing.
+  certificate_keys = var.certificate == null ? [] : distinct([
+    for path in [var.certificate.chain, var.certificate.key, dirname(var.certificate.chain), dirname(var.certificate.key)] :
+    "*:${replace(path, "/[\\[*?]/", "?")}"
+  ])
+
   settings = {
+    name          = local.name
     domains       = var.domains
     root          = local.root
     proxy         = try(var.app.url, var.proxy)
@@ -58,7 +77,7 @@ locals {
     certificate   = var.certificate
     port          = var.port
     tls_port      = var.tls_port
-    addresses     = var.ipv6 ? ["", "[::]:"] : [""]
+    addresses     = local.addresses
     max_body_size = var.max_body_size
     extra         = trimspace(var.extra)
     static        = local.static
@@ -74,6 +93,10 @@ locals {
     ciphers       = "ECDHE+AESGCM:ECDHE+CHACHA20" # for TLS 1.2; TLS 1.3 has no weak ones
     sets_ciphers  = !local.extra_sets_ciphers
     hsts          = local.hsts
+    allow         = var.allow
+    passwords     = local.has_passwords ? local.password_file : null
+    health        = var.health
+    health_client = local.health_client
 
     # The modules app and python-app keep uploads in such a directory.
     uploads        = [for path, directory in local.static : path if can(regex("^/var/lib/[^/]+-uploads/?$", directory))]
@@ -98,8 +121,8 @@ claims = distinct([
 ])
 
 precondition {
-  condition     = local.fallback == null || !local.extra_routes_files
-  error_message = "fallback has no effect while extra has its own \"location /\" or try_files. Remove one of the two."
+  condition     = data.nginx.site.conflict == ""
+  error_message = data.nginx.site.conflict
 }
 
 apt "nginx" {}
@@ -110,6 +133,16 @@ line "long-names" {
   path  = "/etc/nginx/nginx.conf"
   line  = "\tserver_names_hash_bucket_size 512;"
   match = "^\\s*#?\\s*server_names_hash_bucket_size\\s"
+}
+
+file "passwords" {
+  when    = local.has_passwords
+  path    = local.password_file
+  content = local.password_lines
+  group   = "www-data"
+  mode    = "0640"
+
+  remove_early = false # nginx reads it at each request
 }
 
 file "site" {
@@ -124,7 +157,7 @@ file "site" {
 service "nginx" {
   state     = "running"
   enabled   = true
-  reload_on = ["file:${local.conf}"]
+  reload_on = concat(["file:${local.conf}"], local.certificate_keys)
 }
 
 check "http" {
@@ -146,6 +179,25 @@ check "http" {
   contains = "golem site"
 }
 
+check "tls" {
+  description = "nginx serves the certificate of ${local.name}"
+
+  when        = var.certificate != null
+  address     = "127.0.0.1:${var.tls_port}"
+  server_name = local.stamp
+  certificate = try(var.certificate.chain, null)
+}
+
+check "tls" {
+  description = "the certificate of ${local.name} lasts ${coalesce(local.expiry_days, 0)} more days"
+
+  when        = var.certificate != null && local.expiry_days != null
+  address     = "127.0.0.1:${var.tls_port}"
+  server_name = replace(var.domains[0], "*", "any")
+  days_left   = local.expiry_days
+  monitor     = true
+}
+
 check "http" {
   description = "${each.key} answers at ${var.health}"
 
@@ -153,6 +205,7 @@ check "http" {
   when         = var.health != null
   url          = "${local.scheme}://${replace(each.key, "*", "any")}:${local.public_port}${var.health}"
   resolve      = "127.0.0.1"
+  from         = local.health_client
   verify       = false
   status_below = 500
   monitor      = true

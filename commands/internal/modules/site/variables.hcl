@@ -9,7 +9,7 @@ variable "domains" {
 }
 
 variable "name" {
-  description = "The site's file in /etc/nginx/conf.d, without .conf. By default the first domain."
+  description = "The name of the site's file in /etc/nginx, without .conf. By default the first domain."
   type        = string
   default     = null
 
@@ -114,6 +114,10 @@ variable "health" {
     condition     = var.health == null || can(regex("^/\\S*$", var.health))
     error_message = "Write a path, like /health."
   }
+  validation {
+    condition     = var.health == null || (!local.has_passwords && var.allow == null) || can(regex("^[\\w./~?=&%-]*$", var.health))
+    error_message = "With basic_auth or allow, health has only letters, digits and the signs _./~?=&%- in it."
+  }
 }
 
 variable "certificate" {
@@ -125,6 +129,60 @@ variable "certificate" {
   validation {
     condition     = var.certificate == null || can(regex("^/[^\"$\\\\\\n]+\\n/[^\"$\\\\\\n]+$", "${var.certificate.chain}\n${var.certificate.key}"))
     error_message = "chain and key are absolute paths, without quotes, $ and backslashes."
+  }
+}
+
+variable "expiry_days" {
+  description = "golem status fails once the served certificate has fewer days left. By default 14; the module certificate watches its own."
+  type        = number
+  default     = null
+
+  validation {
+    condition     = var.expiry_days == null || can(regex("^[0-9]{1,4}$", var.expiry_days))
+    error_message = "Write whole days, like 30."
+  }
+}
+
+variable "basic_auth" {
+  description = "The users who may see the site, each with a password or with a hash from htpasswd -B. By default it asks for no password."
+  type        = map(string)
+  sensitive   = true
+  default     = null
+
+  validation {
+    condition     = var.basic_auth == null || try(length(var.basic_auth) > 0, false)
+    error_message = "Write at least one user, like { anna = data.secret.anna.value }, or null for a site without passwords."
+  }
+  validation {
+    condition     = try(alltrue([for user, _ in var.basic_auth : can(regex("^[^#:[:cntrl:]][^:[:cntrl:]]*$", user))]), true)
+    error_message = "A user's name has no colon and no line break, and does not begin with #."
+  }
+  validation {
+    condition     = try(alltrue([for password in var.basic_auth : can(regex("^[^[:cntrl:]]+$", password))]), true)
+    error_message = "A password is not empty, and has no line break. trimspace() removes one at the end."
+  }
+  validation {
+    condition     = var.basic_auth == null || var.redirect == null
+    error_message = "nginx redirects before it asks for a password. Write basic_auth in the site that the redirect leads to."
+  }
+}
+
+variable "allow" {
+  description = "The addresses and networks that may see the site. By default everybody may. With basic_auth, a visitor needs both."
+  type        = list(string)
+  default     = null
+
+  validation {
+    condition     = var.allow == null || try(length(var.allow) > 0, false)
+    error_message = "Write at least one network, like [\"192.0.2.0/24\"], or null for everybody."
+  }
+  validation {
+    condition     = try(alltrue([for network in var.allow : can(cidrhost(network, 0)) || can(cidrhost("${network}/32", 0))]), true)
+    error_message = "Write addresses or networks, like [\"192.0.2.7\", \"2001:db8::/32\"], and no names."
+  }
+  validation {
+    condition     = var.allow == null || var.redirect == null
+    error_message = "nginx redirects before it looks at the address. Write allow in the site that the redirect leads to."
   }
 }
 
@@ -192,4 +250,9 @@ variable "extra" {
   type        = string
   default     = ""
   nullable    = false
+
+  validation {
+    condition     = local.fallback == null || !local.extra_routes_files
+    error_message = "fallback has no effect while extra has its own \"location /\" or try_files. Remove one of the two."
+  }
 }

@@ -1,0 +1,120 @@
+package facts
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/rootfs"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// NginxKind is the kind of data block that finds the place for a site's file.
+const NginxKind = "nginx"
+
+var nginxData = scrolls.DataKind{Gives: []string{"path", "conflict", "warning"}, Kind: scrolls.Kind{
+	Name: NginxKind, Version: 1, Doc: "The path for the file of an nginx site at which the site replaces no default server.",
+	Attrs: []scrolls.Attr{
+		{Name: "name", Type: cty.String, Required: true, Doc: "The site's name, which is part of the file's name."},
+		{Name: "listen", Type: cty.List(cty.String), Required: true, Doc: "The addresses of the site's listen directives, like `80` and `[::]:443`."},
+	},
+	Identity: noIdentity,
+	Check: func(a scrolls.Attrs) []scrolls.Problem {
+		if name := port.Str(a, "name"); name == "" || strings.Contains(name, "/") {
+			return []scrolls.Problem{{Attr: "name", Summary: "Not a name", Detail: "Write the name of a file without its directory, like \"shop\"."}}
+		}
+		return nil
+	},
+}}
+
+// An nginxSite is a site whose file has to be placed. nginx gives a request for an unknown name to the first server of
+// the address, unless another is marked default_server. So the order of the files decides who gets those requests.
+type nginxSite struct {
+	root      rootfs.Root
+	addresses []string
+	places    []string    // the paths that the file may have, from the one that nginx reads first
+	now       nginxConfig // the host's present configuration
+}
+
+func readNginxData(h *host.Host, a scrolls.Attrs) map[string]string {
+	name, root := port.Str(a, "name"), rootfs.Root(h.Root)
+	s := nginxSite{root: root, now: readNginx(root, nil), places: []string{
+		nginxDir + "/conf.d/" + name + ".conf", nginxDir + "/conf.d/zz-site-" + name + ".conf", nginxDir + "/sites-enabled/zz-site-" + name,
+	}}
+	for _, address := range port.Strings(a, "listen") {
+		s.addresses = append(s.addresses, listenAddress(address))
+	}
+	return s.place()
+}
+
+// place returns the data block's values. A file that exists stays where it is, unless a new address moves it further back.
+func (s nginxSite) place() map[string]string {
+	first := max(0, slices.IndexFunc(s.places, func(file string) bool { return !s.root.Lacks(file) }))
+	// If no place spares every server, golem's own sites may yield to each other.
+	for _, mayYield := range []func(listener) bool{s.isPlaceholder, s.isGolems} {
+		for _, file := range s.places[first:] {
+			after := s.configWith(file)
+			isRead := file == s.places[first] || slices.Contains(after.files, file)
+			if isRead && s.displaced(after, mayYield) == nil {
+				return map[string]string{"path": file, "warning": s.warning(after, file)}
+			}
+		}
+	}
+	other := s.displaced(s.configWith(s.places[first]), s.isGolems)
+	return map[string]string{"path": s.places[first], "conflict": fmt.Sprintf(
+		"The server in %s gets the requests for unknown names at %s, and this site would take them. "+
+			"Add default_server to that server's listen directive, and reload nginx.", other.file, other.address)}
+}
+
+// configWith returns the configuration as it would be with the site in a file.
+func (s nginxSite) configWith(file string) nginxConfig {
+	replaced := map[string]string{}
+	for _, other := range s.places {
+		replaced[other] = ""
+	}
+	replaced[file] = "server { listen " + strings.Join(s.addresses, "; listen ") + "; }"
+	return readNginx(s.root, replaced)
+}
+
+// displaced returns a present default server that is none in another configuration, or nil.
+func (s nginxSite) displaced(after nginxConfig, mayYield func(listener) bool) *listener {
+	for _, address := range s.addresses {
+		was, is := s.now.defaultAt(address), after.defaultAt(address)
+		if was == nil || is == nil || slices.Contains(s.places, was.file) {
+			continue
+		}
+		if is.file != was.file && !mayYield(*was) {
+			return was
+		}
+	}
+	return nil
+}
+
+// warning returns a message if the site is a default server only because nginx reads it before somebody else's server.
+func (s nginxSite) warning(after nginxConfig, file string) string {
+	for _, other := range after.listeners {
+		isBehindSite := other.file != file && after.defaultAt(other.address).file == file
+		if isBehindSite && !s.isGolems(other) {
+			return fmt.Sprintf("This site stays nginx's default server at %s, so requests for unknown names do not reach the server in %s. "+
+				"If they should, add default_server to that server's listen directive.", other.address, other.file)
+		}
+	}
+	return ""
+}
+
+// isGolems reports whether one of the modules site and certificate wrote a server.
+func (s nginxSite) isGolems(l listener) bool {
+	return isChallengeServer(l) || strings.Contains(s.root.Read(l.file), "/.well-known/golem-site")
+}
+
+// isPlaceholder reports whether a server of those modules answers unknown names only with an error.
+func (s nginxSite) isPlaceholder(l listener) bool {
+	return isChallengeServer(l) || (l.isTLS && s.isGolems(l))
+}
+
+func isChallengeServer(l listener) bool { return strings.HasPrefix(path.Base(l.file), "zz-acme-") }
