@@ -41,6 +41,8 @@ type Options struct {
 	NoRepeat, Again bool
 	// Blocked lists the leaves to skip because --no-repeat skips them on other hosts of the rollout.
 	Blocked Blocks
+	// Commit returns the scroll's git commit, or "". Only NoRepeat may call it. It may be nil.
+	Commit func() (string, error)
 	// Approve shows the plan and asks for approval. It is not called for an empty plan.
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event)    // receives each event; may be nil

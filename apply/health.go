@@ -73,8 +73,14 @@ func (c appliedCheck) equals(g *scrolls.Glyph) bool {
 	return c.Glyph.Key == g.Key && bytes.Equal(content(c.Glyph.Attrs), content(g.Attrs))
 }
 
+// An outlineReader is a state.Journal or a state.Reader.
+type outlineReader interface {
+	journalReader
+	Outline() (*state.Snapshot, error)
+}
+
 // listChecks returns the checks of the applied scrolls. A non-empty except argument names a scroll to omit.
-func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedCheck, err error) {
+func listChecks(j outlineReader, h *host.Host, except string) (all []appliedCheck, err error) {
 	snap, err := j.Outline()
 	if err != nil {
 		return nil, err

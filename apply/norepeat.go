@@ -113,7 +113,8 @@ const allLeaves = "/"
 // CoversScroll reports whether exactly this version of the scroll was rolled back, so that all its leaves are blocked.
 func (b Blocks) CoversScroll() bool { return b[allLeaves] != "" }
 
-// FindBlocks returns the Blocks that a run of the plan would report. It only reads the journal.
+// FindBlocks returns the Blocks that a run of the plan would report. It only reads the journal. The scroll's commit
+// is taken from p.Checkout.
 func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.Time) (Blocks, error) {
 	all, err := j.Revisions(scroll.Name)
 	if err != nil {
@@ -124,6 +125,7 @@ func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.
 		return nil, err
 	}
 	pl := &planner{Options: Options{Scroll: scroll, Run: state.Run{Digest: scroll.Digest}}, planResult: planResult{plan: p}, report: &Report{}}
+	pl.Commit = func() (string, error) { return p.Checkout.Commit, nil }
 	if _, err := pl.matchBlocks(blocks); err != nil && !errors.As(err, new(*ReturnedError)) {
 		return nil, err
 	}

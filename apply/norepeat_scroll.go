@@ -75,9 +75,42 @@ func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar)
 		ofSources := ofScroll
 		ofSources.undone = nil // only the commit or image is blocked, not this version of the scroll
 		ofSources.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneSource(pl.plan, j, back) }
+		if isUndoneForOtherHost(back, undone) {
+			commit := undone[0].Run.Checkout.Commit
+			ofScroll, ofSources = limitToCommit(ofScroll, back, commit), limitToCommit(ofSources, back, commit)
+		}
 		blocks = append(blocks, ofScroll, ofSources)
 	}
 	return blocks
+}
+
+// isUndoneForOtherHost reports whether a rollback is that of --rollback-all, and the undone run had no fault on this host.
+func isUndoneForOtherHost(back *state.Revision, undone []*state.Revision) bool {
+	isAtFault := func(l state.LeafOutcome) bool {
+		return (l.Outcome != Settled && l.Outcome != Skipped) || len(l.Worse) > 0
+	}
+	return isAutoRollback(back) && len(undone) == 1 && !slices.ContainsFunc(undone[0].Leaves, isAtFault)
+}
+
+// limitToCommit makes a Bar end as soon as the scroll comes from another commit, which may mend another host's scroll.
+// The Bar holds if the scroll has no commit.
+func limitToCommit(b Bar, back *state.Revision, undoneCommit string) Bar {
+	b.Reason = fmt.Sprintf("--rollback-all undid this version at %s (%s@%d) for another host's sake, so --no-repeat waits for a new commit",
+		formatTime(back.At), back.Lineage, back.Number)
+	b.hint = "commit a correction, or apply it with --again"
+	repeatingLeaves := b.repeatingLeaves
+	b.repeatingLeaves = func(pl *planner) ([]string, error) {
+		leaves, err := repeatingLeaves(pl)
+		if err != nil || len(leaves) == 0 || pl.Commit == nil {
+			return leaves, err
+		}
+		commit, err := pl.Commit()
+		if isOther := commit != "" && commit != undoneCommit; isOther || err != nil {
+			return nil, err
+		}
+		return leaves, nil
+	}
+	return b
 }
 
 // leavesWithUndoneSource lists the leaves that would advance to a git commit or an image that the given rollback undid.

@@ -42,6 +42,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"check", checkcmd.Command},
 		{"return", runcmd.AutoRollbackCommand},
 		{"begin-reboot", runcmd.BeginRebootCommand},
+		{"compare-checks", runcmd.CompareChecksCommand},
 		{"finish-reboot", runcmd.FinishRebootCommand},
 		{"far-end", serveCommand},
 		{"try", runcmd.TryCommand},

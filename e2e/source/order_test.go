@@ -27,7 +27,7 @@ var order = []string{
 	"golem/commands/internal/testcmd", "golem/commands/internal/sandbox",
 	"golem/commands/internal/remote", "golem/commands/internal/load", "golem/commands/internal/secrets",
 	"golem/commands/internal/command", "golem/commands/internal/ui",
-	"golem/commands/internal/fleet", "golem/commands/internal/notes",
+	"golem/commands/internal/fleet", "golem/commands/internal/rollout", "golem/commands/internal/notes",
 	"golem/commands/internal/preview", "golem/commands/internal/status", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
 	"golem/commands/editors", "golem/apply", "golem/apply/internal/output",
 	"golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",

@@ -8,17 +8,19 @@
 //
 // The local side:
 //   - hosts.go resolves --on against the inventory (inventory.go).
-//   - login.go connects, with sudo.go if necessary, and starts the binary that program.go selected. login_error.go
+//   - dialer.go connects: login.go starts the binary that program.go selected, with sudo.go if necessary. login_error.go
 //     explains a failed login. conn.go sends requests in the format of wire.go.
 //   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
-//   - rollout.go plans, asks for approval once, and applies. reboot.go waits for a reboot, and undo.go rolls a run
-//     back. status.go implements golem status, and forward.go all other commands.
+//   - rollout.go plans, and asks for approval once. rollback.go chooses the release that a rollback undoes.
+//   - Package rollout decides which host is next, and host_runner.go does that work: reboot.go waits for a reboot,
+//     undo.go rolls a host back, and dependents.go checks the hosts that need a changed one.
+//   - status.go implements golem status, and forward.go all other commands.
 //   - session.go runs the commands of golem test in a container.
 //   - git.go queries git for a scroll's commit, also for local runs. git_export.go writes out an earlier commit.
-//   - stages.go orders the hosts, drain.go runs the inventory's before and after hooks, and overview.go prints both
-//     ahead of the approval prompt.
+//   - drain.go runs the inventory's before and after hooks. overview.go prints them and the order, ahead of the prompt.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go forwards standard input.
-//   - show.go prints the results, and progress.go the live status. hints.go adds --on to suggested commands.
+//   - show.go prints the results, show_rollout.go the decisions, and progress.go the live status. hints.go adds --on to
+//     suggested commands, and next_steps.go suggests those that bring all hosts to one release.
 //
 // The remote side: serve.go handles requests, job.go runs a command, and store.go manages temporary files.
 //

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golem/apply"
@@ -49,13 +50,19 @@ func (h *Host) checkHooksExist() error {
 	return cmp.Or(check("before", r.Before), check("after", r.After))
 }
 
+// A drainer runs the hooks of one rollout.
+type drainer struct {
+	progress *progressView
+	isHalted atomic.Bool // an "after" hook failed, so no further host is started
+}
+
 // drain runs the host's "before" hooks, unless the host is drained already.
-func (f *Fleet) drain(ctx context.Context, t *target) error {
+func (d *drainer) drain(ctx context.Context, t *target) error {
 	before := t.rolloutConfig().Before
 	if len(before) == 0 || t.isDrained.Swap(true) {
 		return nil
 	}
-	err := f.runHooks(ctx, t, "before", before)
+	err := d.runHooks(ctx, t, "before", before)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -64,18 +71,18 @@ func (f *Fleet) drain(ctx context.Context, t *target) error {
 }
 
 // undrain runs the host's "after" hooks, even after Ctrl-C. If one fails, the rollout stops.
-func (f *Fleet) undrain(ctx context.Context, t *target) {
-	if err := f.runHooks(context.WithoutCancel(ctx), t, "after", t.rolloutConfig().After); err != nil {
+func (d *drainer) undrain(ctx context.Context, t *target) {
+	if err := d.runHooks(context.WithoutCancel(ctx), t, "after", t.rolloutConfig().After); err != nil {
 		t.postRunErrors = append(t.postRunErrors, err)
-		f.isHalted.Store(true)
+		d.isHalted.Store(true)
 		return
 	}
 	t.isDrained.Store(false)
 }
 
-func (f *Fleet) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
+func (d *drainer) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
 	for _, words := range commands {
-		f.reportActivity(t, argument+": "+host.CommandText(words))
+		d.progress.reportActivity(t.Host, argument+": "+host.CommandText(words))
 		out, err := runLocal(ctx, host.Command{
 			Argv: words, Env: t.hookEnv(), Dir: t.rolloutConfig().Dir, OwnLocale: true, ClipOutput: true, Timeout: hookTimeout,
 		})
@@ -123,8 +130,8 @@ func (t *target) isDamaged() bool {
 }
 
 // showDrained lists the hosts that remain drained, with the commands that return each to service.
-func (f *Fleet) showDrained(out *plan.Printer) error {
-	drained := f.filterTargets(func(t *target) bool { return t.isDrained.Load() })
+func showDrained(out *plan.Printer, targets []*target) error {
+	drained := filterTargets(targets, func(t *target) bool { return t.isDrained.Load() })
 	if len(drained) == 0 {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/notes"
+	"golem/commands/internal/rollout"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -28,13 +29,14 @@ type Fleet struct {
 	// LoadScroll loads a host's scroll. If the CLI command needs no scroll, LoadScroll is nil or returns nil.
 	LoadScroll func(context.Context, *Host, RemoteSource) (*scrolls.Scroll, error)
 
-	Dir             string   // directory in which git compares commits: the inventory's, or "."
-	Version         string   // golem's version
-	HostFlags       string   // the flags that selected the hosts, for use in suggested commands
-	ConnectionFlags []string // HostFlags without --on
-	StatePath, Root string   // --state and --root, which are paths on the hosts
-	Parallel        int      // maximum number of simultaneous connections
-	Batch           BatchSize
+	Inventory       *scrolls.Inventory // nil if there is none
+	Dir             string             // directory in which git compares commits: the inventory's, or "."
+	Version         string             // golem's version
+	HostFlags       string             // the flags that selected the hosts, for use in suggested commands
+	ConnectionFlags []string           // HostFlags without --on
+	StatePath, Root string             // --state and --root, which are paths on the hosts
+	Parallel        int                // maximum number of simultaneous connections
+	Batch           rollout.BatchSize
 	MaxFailures     int // remaining hosts are skipped once more than this many fail; negative means no limit
 	RollbackAll     bool
 	// RebootTimeout is how long a host may be unreachable during a reboot.
@@ -43,19 +45,13 @@ type Fleet struct {
 	SavedPlan     *PlanFile  // the plan file given on the command line, or nil
 	Call          notes.Call // for a rollback: where the user runs it
 
-	targets   []*target
-	programs  binaryCache
-	progress  *progressView
-	origin    state.Origin
-	notes     []string // remarks about all hosts, printed below their plans
-	sudo      sudoPassword
-	sudoTrial sudoTrial
-	isHalted  atomic.Bool // an "after" hook failed, so no further host is started
-
-	// prepareRollback sets these fields.
-	undoes      *apply.PastRun         // any host's run of the release that is undone, or nil
-	finishes    []notes.MissedRollback // the earlier rollbacks that this one finishes
-	needsNoHost bool                   // the failed apply changed no host, so an unreachable one is no failure
+	targets  []*target
+	order    *rollout.Order[*target]
+	dialer   *dialer
+	release  releaseChooser
+	progress *progressView
+	origin   state.Origin
+	notes    []string // remarks about all hosts, printed below their plans
 
 	mu         sync.Mutex     // guards sources
 	sources    scrolls.Scroll // holds only the Files of all hosts' scrolls, for source snippets in errors
@@ -70,6 +66,9 @@ type Command struct {
 	JournalFlags []string // the flags that select the journal, the root and the lock timeout
 	Flags        []string // all other flags, as --NAME=VALUE
 	Args         []string
+	// Inputs has the user's --var-file flags and arguments, for a suggested command. HasVars is true if there is a --var.
+	Inputs  []string
+	HasVars bool
 
 	Name            string // --name
 	Format          Format
@@ -110,6 +109,16 @@ func (c Command) argv() []scrolls.ExactText {
 	return toExactTexts(line)
 }
 
+func (c Command) direction() rollout.Direction {
+	switch {
+	case !c.IsUndo:
+		return rollout.Forward
+	case c.Words[0] == "rollback":
+		return rollout.Rollback
+	}
+	return rollout.Destroy
+}
+
 // withOtherCommand returns a different command with the same journal flags and output format as c.
 func (c Command) withOtherCommand(word string, flags ...string) Command {
 	if c.Format == JSON {
@@ -139,9 +148,9 @@ type target struct {
 	scrollName   string        // set when the scroll is loaded
 	origin       state.Origin
 	clone        Clone
-	blocked      apply.Blocks  // leaves to skip because --no-repeat excludes them on another host
-	planDownload *planDownload // nil without --out
-	class        *hostClass
+	blocked      apply.Blocks    // leaves to skip because --no-repeat excludes them on another host
+	planDownload *planDownload   // nil without --out
+	policy       *scrolls.Policy // of the outermost scroll; nil if none was loaded
 
 	firstOutcome    *Outcome // result of the remote command; for an apply, result of the planning phase
 	applyOutcome    *Outcome // result of applying the approved plan
@@ -150,11 +159,17 @@ type target struct {
 	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
 	reboot *rebootStatus // nil unless a reboot was requested
+	health dependentHealth
 
 	// queryPastRuns sets these fields.
 	past            *apply.PastRuns
 	missedRollbacks []notes.MissedRollback
 
+	isHeld   bool      // the host's undo waited for another host's, which is not done
+	staysFor []*target // the hosts whose failed undo kept --rollback-all from undoing this host
+
+	wasReached   bool // a login has succeeded
+	isUndone     bool // --rollback-all has undone the changes, or the host undoes them itself
 	hasStarted   bool // a command that may change the host was sent
 	isUnaffected bool // the release that is rolled back did not change this host
 	isConfirmed  bool
@@ -163,13 +178,13 @@ type target struct {
 
 // setUp creates the targets and starts the progress view. The returned function stops it and disconnects all hosts.
 func (f *Fleet) setUp() (end func()) {
-	f.programs.version = f.Version
 	f.origin = newOrigin()
 	for _, h := range f.Hosts {
 		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})
 	}
-	assignStages(f.targets, f.Command.IsUndo)
+	f.order = rollout.NewOrder(f.targets, (*target).member, f.Command.direction())
 	f.progress = newProgressView(f)
+	f.dialer, f.release = newDialer(f), releaseChooser{fleet: f}
 	return func() {
 		f.progress.stop()
 		var closing sync.WaitGroup
@@ -192,7 +207,7 @@ func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart
 			<-slots
 			continue
 		}
-		endLogin := f.sudoTrial.registerLogin(t.Host) // register before the goroutine starts, so later hosts can wait
+		endLogin := f.dialer.sudoTrial.registerLogin(t.Host) // register before the goroutine starts, so later hosts can wait
 		working.Go(func() {
 			defer func() { <-slots }()
 			defer endLogin()
@@ -206,13 +221,12 @@ func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart
 	working.Wait()
 }
 
-// isLogging reports whether progress is printed as log lines.
-func (f *Fleet) isLogging() bool {
-	return !f.progress.isDrawing() && !f.Command.Quiet && f.Command.Format == Text
+func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
+	return filterTargets(f.targets, keep)
 }
 
-func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
-	return slices.DeleteFunc(slices.Clone(f.targets), func(t *target) bool { return !keep(t) })
+func filterTargets(targets []*target, keep func(*target) bool) []*target {
+	return slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return !keep(t) })
 }
 
 // hasStarted reports whether any host was sent a command that may change it.
@@ -220,51 +234,9 @@ func (f *Fleet) hasStarted() bool {
 	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.hasStarted })
 }
 
-func (f *Fleet) connect(ctx context.Context, t *target, fresh bool) (err error) {
-	if t.conn != nil && t.conn.isAlive() {
-		return nil
-	}
-	t.disconnect()
-	t.conn, err = f.login(ctx, t.Host, fresh)
-	return err
-}
-
-// reconnectDelays are the pauses between attempts to reconnect, since sshd or the network may be restarting.
-var reconnectDelays = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second}
-
-// reconnect opens a new connection. If the host is unreachable, it retries for at most the given duration.
-func (f *Fleet) reconnect(ctx context.Context, t *target, within time.Duration) (err error) {
-	t.disconnect()
-	deadline := time.Now().Add(within)
-	for try := 0; ; try++ {
-		t.conn, err = f.login(ctx, t.Host, true)
-		// Do not retry a rejected ssh key: it would fail again, and could get the user banned.
-		isTemporary := errors.As(err, new(unreachableError)) && !strings.Contains(err.Error(), "Permission denied")
-		if !isTemporary || try == len(reconnectDelays) || time.Until(deadline) < reconnectDelays[try] {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(reconnectDelays[try]):
-		}
-	}
-}
-
-func (t *target) disconnect() {
-	if t.conn == nil {
-		return
-	}
-	if t.conn.isAlive() {
-		_ = t.conn.send(frameBye, nil) // best effort: lets the host delete its stored job outcomes now
-	}
-	t.conn.close()
-	t.conn = nil
-}
-
 // query sends a request that reads information instead of running a command.
 func (f *Fleet) query(ctx context.Context, t *target, r request) (*response, error) {
-	if err := f.connect(ctx, t, false); err != nil {
+	if err := f.dialer.connect(ctx, t, false); err != nil {
 		return nil, err
 	}
 	r.Args = t.command.argv()
@@ -286,7 +258,7 @@ func (e *remoteError) Error() string {
 // runRemote runs a command on a host. If o.OutcomeID is set and the connection is lost, it reconnects and fetches the
 // outcome.
 func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOptions, activity string) (*Outcome, error) {
-	if err := f.connect(ctx, t, false); err != nil {
+	if err := f.dialer.connect(ctx, t, false); err != nil {
 		return nil, err
 	}
 	o.Origin, o.SendProgress = t.origin, f.progress.isDrawing()
@@ -307,7 +279,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 		t.conn.hasPlan = true
 	}
 	r := request{Args: c.argv(), Order: &o}
-	if t.scroll != nil && !t.conn.hasScroll {
+	if needsScroll := t.scroll != nil && o.Health == nil; needsScroll && !t.conn.hasScroll {
 		var err error
 		if r.Scroll, err = f.sendFiles(ctx, t); err != nil {
 			return nil, err
@@ -373,7 +345,7 @@ const reconnectTimeout = time.Minute
 // instead of wrapped: a wrapped context.Canceled would make a host that is still applying count as skipped.
 func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
 	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"
-	if err := f.reconnect(ctx, t, reconnectTimeout); err != nil {
+	if err := f.dialer.reconnect(ctx, t, reconnectTimeout); err != nil {
 		return nil, port.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
 	}
 	f.progress.setActivity(t.Host, "waiting for the run, over a new connection")

@@ -40,7 +40,7 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 func (f *Fleet) Try(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	t := f.targets[0]
-	if t.err = f.connect(ctx, t, false); t.err == nil {
+	if t.err = f.dialer.connect(ctx, t, false); t.err == nil {
 		f.progress.stop()
 		o := JobOptions{OutcomeID: newTicket(), StreamStdout: f.Command.Format != JSON, ForwardStdin: !isTerminal(f.Screen.Stdin)}
 		keyboard, release := f.Screen.openTTY()

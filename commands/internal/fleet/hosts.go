@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/commands/internal/rollout"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -26,6 +27,13 @@ type Host struct {
 	address
 	sshOptions    []string // from an Ansible inventory
 	overridesUser bool     // --on names a different user than the inventory
+}
+
+func (h *Host) member() rollout.Member {
+	if h.InventoryEntry == nil {
+		return rollout.Member{}
+	}
+	return rollout.Member{Groups: h.InventoryEntry.Groups, Needs: h.InventoryEntry.Rollout.Needs}
 }
 
 // sshArgs returns the ssh arguments that select the host. Extra arguments are placed after the host's own options.

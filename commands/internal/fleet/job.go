@@ -270,6 +270,9 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	o.LacksSources, o.NotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0
 	o.Scroll, o.Blocks, o.OnlyBlocked = r.Name, r.Blocks, r.IsOnlyBlocked()
+	if o.Ran {
+		o.OnlyWorse, o.Expected = r.IsOnlyWorse(), r.ExpectedEffects()
+	}
 	if held {
 		j.RecordPlanSummary(r.Plan)
 		j.planned.Recovered = r.Recovered

@@ -138,6 +138,7 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	}
 	maps.Copy(f.sources.Files, scroll.Files)
 	f.mu.Unlock()
+	t.policy = new(scrolls.PolicyAt(scroll.Policies, ""))
 	if t.clone, err = f.cloneFor(ctx, t, scroll.Name, scroll.Dir); err != nil {
 		return err
 	}

@@ -67,15 +67,15 @@ type unreachableError struct{ error }
 func (e unreachableError) Unwrap() error { return e.error }
 
 // login connects to a host and starts golem there. If fresh is true, ssh does not reuse a multiplexed connection.
-func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
+func (d *dialer) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	if h.InventoryEntry != nil && h.InventoryEntry.Unsupported != "" {
 		return nil, port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
-	f.progress.setActivity(h, "logging in")
-	c, err := startShell(append(h.shellCommand(fresh), startCommand(h.Sudo, f.StatePath, f.Root)))
+	d.progress.setActivity(h, "logging in")
+	c, err := startShell(append(h.shellCommand(fresh), startCommand(h.Sudo, d.statePath, d.root)))
 	if err != nil {
 		return nil, unreachableError{err}
 	}
@@ -85,9 +85,9 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 		c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	}
 	if h.Sudo {
-		go f.answerSudo(ctx, h, c)
+		go d.answerSudo(ctx, h, c)
 	}
-	if err := f.handshake(h, c); err != nil {
+	if err := d.handshake(h, c); err != nil {
 		return nil, c.loginError(h, err)
 	}
 	c.listen()
@@ -130,7 +130,7 @@ func startShell(argv []string) (*conn, error) {
 }
 
 // handshake talks to start.sh, uploads the binary if the host lacks it, and waits until the remote golem is ready.
-func (f *Fleet) handshake(h *Host, c *conn) error {
+func (d *dialer) handshake(h *Host, c *conn) error {
 	lines := &markedLineReader{reader: c.reader, bytesLeft: maxLoginOutput}
 	system, err := lines.next("system")
 	if err != nil {
@@ -139,7 +139,7 @@ func (f *Fleet) handshake(h *Host, c *conn) error {
 	}
 	c.isLoggedIn.Store(true)
 	close(c.scriptStarted)
-	p, err := f.programs.forSystem(system)
+	p, err := d.programs.forSystem(system)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (f *Fleet) handshake(h *Host, c *conn) error {
 	}
 	line, err := lines.next("")
 	if err == nil && line == "send" {
-		f.progress.setActivity(h, "sending golem")
+		d.progress.setActivity(h, "sending golem")
 		if err = c.upload(p); err == nil {
 			line, err = lines.next("")
 		}
@@ -159,8 +159,8 @@ func (f *Fleet) handshake(h *Host, c *conn) error {
 		return err
 	case !ready:
 		return errProtocol
-	case version != f.Version:
-		return port.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, f.Version), "install both from one build")
+	case version != d.version:
+		return port.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, d.version), "install both from one build")
 	}
 	return nil
 }

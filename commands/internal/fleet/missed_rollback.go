@@ -15,15 +15,15 @@ import (
 // same note on this machine, for a second attempt that names only the missed hosts.
 
 // findMissedRollbacks returns the earlier rollbacks that missed a host of this one.
-func (f *Fleet) findMissedRollbacks() (found []notes.MissedRollback) {
+func (c *releaseChooser) findMissedRollbacks() (found []notes.MissedRollback) {
 	all := notes.OfUser().MissedRollbacks()
-	for _, t := range f.targets {
+	for _, t := range c.fleet.targets {
 		all = append(all, t.missedRollbacks...)
 	}
 	for _, r := range all {
 		isListed := slices.ContainsFunc(found, func(other notes.MissedRollback) bool { return other.Started.Equal(r.Started) })
-		isOfTheseHosts := slices.ContainsFunc(f.targets, func(t *target) bool { return t.wasMissedBy(r) })
-		if !isListed && isOfTheseHosts && slices.Equal(r.Flags, f.Command.Selection.Flags()) {
+		isOfTheseHosts := slices.ContainsFunc(c.fleet.targets, func(t *target) bool { return t.wasMissedBy(r) })
+		if !isListed && isOfTheseHosts && slices.Equal(r.Flags, c.fleet.Command.Selection.Flags()) {
 			found = append(found, r)
 		}
 	}
@@ -35,22 +35,22 @@ func (t *target) wasMissedBy(r notes.MissedRollback) bool {
 }
 
 // hostsWaitingFor returns the hosts that r missed, except those that somebody has rolled back since.
-func (f *Fleet) hostsWaitingFor(r notes.MissedRollback) []*target {
+func (c *releaseChooser) hostsWaitingFor(r notes.MissedRollback) []*target {
 	isLaterRollback := func(run apply.PastRun) bool {
 		return run.Lineage == r.Scroll && run.IsRollback && run.Started.After(r.Started)
 	}
-	return f.filterTargets(func(t *target) bool {
+	return c.fleet.filterTargets(func(t *target) bool {
 		return t.wasMissedBy(r) && (t.past == nil || !slices.ContainsFunc(t.past.Newest, isLaterRollback))
 	})
 }
 
 // goesBeyond reports whether undoing a release would go further back than the rollback r did.
-func (f *Fleet) goesBeyond(r notes.MissedRollback, release []*apply.PastRun) bool {
+func (c *releaseChooser) goesBeyond(r notes.MissedRollback, release []*apply.PastRun) bool {
 	for i, run := range release {
 		if run == nil {
 			continue
 		}
-		isWaiting, limit := f.targets[i].wasMissedBy(r), r.Started
+		isWaiting, limit := c.fleet.targets[i].wasMissedBy(r), r.Started
 		if isWaiting {
 			limit = r.Released
 		}
@@ -67,27 +67,27 @@ func (f *Fleet) goesBeyond(r notes.MissedRollback, release []*apply.PastRun) boo
 
 // recordMissedHosts updates the notes after a rollback. Hosts that are done leave the notes of earlier rollbacks, and
 // the other hosts get a new note if this rollback has begun to undo a release.
-func (f *Fleet) recordMissedHosts(ctx context.Context) {
+func (c *releaseChooser) recordMissedHosts(ctx context.Context) {
 	isDone := func(t *target) bool { return !t.hasFailed() && !t.wasSkipped() }
 	nameOf := func(t *target) string { return t.Name }
-	done, missed := f.filterTargets(isDone), f.filterTargets(func(t *target) bool { return !isDone(t) })
+	done, missed := c.fleet.filterTargets(isDone), c.fleet.filterTargets(func(t *target) bool { return !isDone(t) })
 	var updates []notes.MissedRollback
-	for _, r := range f.finishes {
+	for _, r := range c.finishes {
 		r.Missed = slices.DeleteFunc(r.Missed, func(name string) bool { return slices.Contains(convertEach(done, nameOf), name) })
 		updates = append(updates, r)
 	}
-	if f.undoes != nil && len(missed) > 0 && f.hasStarted() {
+	if c.undoes != nil && len(missed) > 0 && c.fleet.hasStarted() {
 		updates = append(updates, notes.MissedRollback{
-			Scroll: f.undoes.Lineage, Flags: f.Command.Selection.Flags(), Started: time.Now(), Missed: convertEach(missed, nameOf),
-			Released: f.undoes.Started, Commit: f.undoes.Commit, Digest: f.undoes.Digest,
+			Scroll: c.undoes.Lineage, Flags: c.fleet.Command.Selection.Flags(), Started: time.Now(), Missed: convertEach(missed, nameOf),
+			Released: c.undoes.Started, Commit: c.undoes.Commit, Digest: c.undoes.Digest,
 		})
 	}
 	for _, r := range updates {
 		if err := notes.OfUser().RecordRollback(r); err != nil {
-			f.Screen.PrintError(fmt.Errorf("note which hosts the rollback missed: %w", err))
+			c.fleet.Screen.PrintError(fmt.Errorf("note which hosts the rollback missed: %w", err))
 		}
-		f.forEachParallel(ctx, done, nil, func(t *target) {
-			if _, err := f.query(ctx, t, request{RecordRollback: &r}); err != nil {
+		c.fleet.forEachParallel(ctx, done, nil, func(t *target) {
+			if _, err := c.fleet.query(ctx, t, request{RecordRollback: &r}); err != nil {
 				t.postRunErrors = append(t.postRunErrors, fmt.Errorf("note which hosts the rollback missed: %w", err))
 			}
 		})

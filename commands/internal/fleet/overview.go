@@ -8,30 +8,41 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"golem/commands/internal/rollout"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
-// This file prints the overview between the hosts' plans and the approval prompt.
+// An overview sums up the hosts' plans, between those plans and the approval prompt.
+type overview struct {
+	screen   Screen
+	targets  []*target
+	order    *rollout.Order[*target]
+	isHidden bool // the output is quiet, or no text
+}
+
+func newOverview(f *Fleet) overview {
+	return overview{screen: f.Screen, targets: f.targets, order: f.order, isHidden: f.Command.Format != Text || f.Command.Quiet}
+}
 
 // showOverview prints a table of the hosts in rollout order, and their hooks.
-func (f *Fleet) showOverview(batches [][]*target) error {
-	if f.Command.Format != Text || f.Command.Quiet {
+func (o overview) showOverview(batches [][]*target) error {
+	if o.isHidden {
 		return nil
 	}
-	out := f.Screen.Printer()
+	out := o.screen.Printer()
 	var err error
-	if len(f.targets) > 1 || f.mayReboot() {
-		header, rows := f.overviewTable(batches)
+	if len(o.targets) > 1 || o.mayReboot() {
+		header, rows := o.overviewTable(batches)
 		err = errors.Join(out.Table(header, rows, ""), out.Printf("\n"))
 	}
-	return errors.Join(err, showHooks(out, f.filterTargets((*target).hasPendingPlan)))
+	return errors.Join(err, showHooks(out, filterTargets(o.targets, (*target).hasPendingPlan)))
 }
 
 // overviewTable returns one row for each group of hosts with the same batch and plan summary, and one row for the
 // unchanged hosts.
-func (f *Fleet) overviewTable(batches [][]*target) (header []string, rows [][]string) {
+func (o overview) overviewTable(batches [][]*target) (header []string, rows [][]string) {
 	for i, batch := range batches {
 		for _, g := range groupBy(batch, func(t *target) string {
 			return t.rebootLabel() + t.planSummary() + strings.Join(t.upgradedPackages(), " ")
@@ -39,11 +50,11 @@ func (f *Fleet) overviewTable(batches [][]*target) (header []string, rows [][]st
 			rows = append(rows, []string{fmt.Sprint(i + 1), abbreviateNames(g.targets), g.targets[0].rebootLabel(), g.targets[0].planSummary()})
 		}
 	}
-	if idle := f.filterTargets(func(t *target) bool { return !t.hasPendingPlan() && !t.hasFailed() }); len(idle) > 0 {
+	if idle := filterTargets(o.targets, func(t *target) bool { return !t.hasPendingPlan() && !t.hasFailed() }); len(idle) > 0 {
 		rows = append(rows, []string{"-", abbreviateNames(idle), "no", "no changes"})
 	}
 	rows = slices.Insert(rows, 0, []string{"BATCH", "HOSTS", "REBOOT", "PLAN"})
-	mayReboot := f.mayReboot()
+	mayReboot := o.mayReboot()
 	for i := range rows {
 		if !mayReboot {
 			rows[i] = slices.Delete(rows[i], 2, 3)
@@ -55,8 +66,8 @@ func (f *Fleet) overviewTable(batches [][]*target) (header []string, rows [][]st
 	return rows[0], rows[1:]
 }
 
-func (f *Fleet) mayReboot() bool {
-	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.rebootLabel() != "no" })
+func (o overview) mayReboot() bool {
+	return slices.ContainsFunc(o.targets, func(t *target) bool { return t.rebootLabel() != "no" })
 }
 
 // rebootLabel returns whether the host's plan includes a reboot: "no", "maybe", "likely" or "yes".
@@ -113,28 +124,28 @@ func abbreviateNames(targets []*target) string {
 }
 
 // showOrder prints, for golem plan, the order and the hooks that an apply would use.
-func (f *Fleet) showOrder() error {
-	if f.Command.Format != Text || f.Command.Quiet {
+func (o overview) showOrder() error {
+	if o.isHidden {
 		return nil
 	}
-	out := f.Screen.Printer()
+	out := o.screen.Printer()
 	var err error
-	if stages := f.stages(); len(stages) > 1 {
+	if stages := o.order.Stages(); len(stages) > 1 {
 		order := convertEach(stages, abbreviateNames)
 		err = errors.Join(out.Say("Order: %s.", strings.Join(order, "; then ")), out.Printf("\n"))
 	}
-	return errors.Join(err, showHooks(out, f.filterTargets(func(t *target) bool { return !t.hasFailed() })))
+	return errors.Join(err, showHooks(out, filterTargets(o.targets, func(t *target) bool { return !t.hasFailed() })))
 }
 
 // showPauses lists the paused hosts right before the approval prompt. Approving overrides a pause, and the warning in a
 // host's plan may have scrolled off the screen.
-func (f *Fleet) showPauses() (err error) {
-	if len(f.targets) == 1 {
+func (o overview) showPauses() (err error) {
+	if len(o.targets) == 1 {
 		return nil
 	}
-	paused := f.filterTargets(func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Paused != nil })
+	paused := filterTargets(o.targets, func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Paused != nil })
 	for _, g := range groupBy(paused, func(t *target) string { return t.firstOutcome.Paused.Sentence() }) {
-		err = errors.Join(err, f.Screen.Printer().Say("On %s, %s", joinNames(g.targets), plan.Printable(g.key)))
+		err = errors.Join(err, o.screen.Printer().Say("On %s, %s", joinNames(g.targets), plan.Printable(g.key)))
 	}
 	return err
 }

@@ -24,11 +24,11 @@ type sudoPassword struct {
 	err  error
 }
 
-func (f *Fleet) password(ctx context.Context, h *Host) (string, error) {
-	s := &f.sudo
+func (d *dialer) password(ctx context.Context, h *Host) (string, error) {
+	s := &d.sudo
 	s.once.Do(func() {
 		if s.text = strings.TrimRight(os.Getenv(passwordEnvVar), "\r\n"); s.text == "" {
-			f.progress.pause(func() { s.text, s.err = f.askPassword(ctx, h) })
+			d.progress.pause(func() { s.text, s.err = d.askPassword(ctx, h) })
 		}
 		if strings.ContainsAny(s.text, "\r\n") { // sudo would take the first line, and the shell the next
 			s.err = errors.New("the password for sudo has several lines")
@@ -47,8 +47,8 @@ func (s Screen) openTTY() (tty *os.File, release func()) {
 	return s.Stdin, func() {}
 }
 
-func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
-	tty, release := f.Screen.openTTY()
+func (d *dialer) askPassword(ctx context.Context, h *Host) (string, error) {
+	tty, release := d.screen.openTTY()
 	defer release()
 	fd := int(tty.Fd())
 	modes, err := term.GetState(fd)
@@ -69,11 +69,11 @@ func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
 		read <- typed{text, err}
 	}()
 	others := ""
-	if len(f.Hosts) > 1 {
+	if len(d.hosts) > 1 {
 		others = " and the other hosts"
 	}
-	fmt.Fprintf(f.Screen.Err, "Password for sudo on %s%s: ", plan.Printable(h.Name), others)
-	defer fmt.Fprintln(f.Screen.Err)
+	fmt.Fprintf(d.screen.Err, "Password for sudo on %s%s: ", plan.Printable(h.Name), others)
+	defer fmt.Fprintln(d.screen.Err)
 	select {
 	case got := <-read:
 		if got.err != nil {

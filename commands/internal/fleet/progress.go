@@ -25,6 +25,7 @@ const (
 type progressView struct {
 	screen     Screen
 	isTerminal bool
+	isEnabled  bool // the output is text, and not quiet
 
 	writeMu   sync.Mutex // held while writing, and by pause(); lock writeMu before mu
 	frame     string     // the text that is currently on the screen
@@ -50,8 +51,8 @@ const (
 )
 
 func newProgressView(f *Fleet) *progressView {
-	b := &progressView{screen: f.Screen}
-	b.isTerminal = !f.Command.Quiet && f.Command.Format == Text && os.Getenv("TERM") != "dumb" && isTerminal(f.Screen.Out)
+	b := &progressView{screen: f.Screen, isEnabled: !f.Command.Quiet && f.Command.Format == Text}
+	b.isTerminal = b.isEnabled && os.Getenv("TERM") != "dumb" && isTerminal(f.Screen.Out)
 	b.start(f.targets)
 	return b
 }
@@ -107,6 +108,14 @@ func (b *progressView) log(line string) {
 	})
 }
 
+// reportActivity shows a host's activity in its status line, or else in the log.
+func (b *progressView) reportActivity(h *Host, activity string) {
+	b.setActivity(h, activity)
+	if b.isEnabled && !b.isDrawing() {
+		b.log(plan.Printable(h.Name + ": " + activity))
+	}
+}
+
 // outputSeparator stands between an activity and the last line of its command's output.
 const outputSeparator = " | "
 
@@ -126,6 +135,8 @@ func (b *progressView) setActivity(h *Host, activity string) {
 func (b *progressView) setFinished(t *target) {
 	mark, text := markDone, "done"
 	switch {
+	case len(t.health.worse) > 0:
+		mark, text = markFailed, "worse"
 	case t.rollbackOutcome != nil:
 		mark, text = markFailed, "rolled back"
 	case t.hasFailed():

@@ -30,7 +30,7 @@ const (
 
 // rebootIfRequested reboots a host if the run's outcome asks for it, and waits for the result. It returns false if the
 // reboot could not be started.
-func (f *Fleet) rebootIfRequested(ctx context.Context, t *target, run *Outcome) bool {
+func (r *hostRunner) rebootIfRequested(ctx context.Context, t *target, run *Outcome) bool {
 	if run == nil || run.Code != exitOK || run.Reboots == nil {
 		return true
 	}
@@ -38,8 +38,8 @@ func (f *Fleet) rebootIfRequested(ctx context.Context, t *target, run *Outcome) 
 		t.postRunErrors = append(t.postRunErrors, port.WithHint("not rebooted, because golem was interrupted", "run the command again"))
 		return false
 	}
-	f.reportActivity(t, "rebooting")
-	o, err := f.runRemote(ctx, t, t.command.withOtherCommand("begin-reboot"), JobOptions{}, "rebooting")
+	r.fleet.progress.reportActivity(t.Host, "rebooting")
+	o, err := r.fleet.runRemote(ctx, t, t.command.withOtherCommand("begin-reboot"), JobOptions{}, "rebooting")
 	if err == nil && len(o.Faults) > 0 {
 		err = &remoteError{o}
 	}
@@ -48,57 +48,49 @@ func (f *Fleet) rebootIfRequested(ctx context.Context, t *target, run *Outcome) 
 		return false
 	}
 	t.reboot = &rebootStatus{}
-	t.reboot.err = f.awaitReboot(ctx, t)
+	t.reboot.err = r.awaitReboot(ctx, t)
 	return true
 }
 
-// reportActivity shows a host's activity in the progress view or the log.
-func (f *Fleet) reportActivity(t *target, activity string) {
-	f.progress.setActivity(t.Host, activity)
-	if f.isLogging() {
-		f.progress.log(plan.Printable(t.Name + ": " + activity))
-	}
-}
-
 // awaitReboot polls a host until its reboot has a result. A second reboot, after a rollback, gets a new RebootTimeout.
-func (f *Fleet) awaitReboot(ctx context.Context, t *target) error {
+func (r *hostRunner) awaitReboot(ctx context.Context, t *target) error {
 	hint := "the host goes on by itself; golem --on " + t.Name + " history shows the result"
-	r, activity := t.reboot, "rebooting"
+	reboot, activity := t.reboot, "rebooting"
 	began := time.Now()
-	deadline := began.Add(f.RebootTimeout)
+	deadline := began.Add(r.fleet.RebootTimeout)
 	var why error // why the last poll found the reboot unfinished, for the timeout error
 	for pause := minPollInterval; time.Now().Before(deadline); {
-		f.progress.setActivity(t.Host, activity)
+		r.fleet.progress.setActivity(t.Host, activity)
 		select {
 		case <-ctx.Done():
 			return port.WithHint("golem was interrupted while the host rebooted", hint)
 		case <-time.After(min(pause, time.Until(deadline)/2)):
 		}
-		progress, err := f.queryRebootProgress(ctx, t, deadline)
+		progress, err := r.queryRebootProgress(ctx, t, deadline)
 		if err != nil {
 			why, pause = cmp.Or(ignoreTimeout(err), why), min(2*pause, maxPollInterval)
 			continue
 		}
-		r.result, pause = progress.Last, minPollInterval
-		isAtWork := progress.Booted || r.result.Outcome == apply.RebootUndoing
+		reboot.result, pause = progress.Last, minPollInterval
+		isAtWork := progress.Booted || reboot.result.Outcome == apply.RebootUndoing
 		switch {
-		case r.result.IsOver() || r.result.NotUndone != "":
+		case reboot.result.IsOver() || reboot.result.NotUndone != "":
 			return nil
-		case progress.Booted && r.result.Outcome == apply.RebootDue:
+		case progress.Booted && reboot.result.Outcome == apply.RebootDue:
 			return port.WithHint("the host rebooted before golem had set up its checks", "golem --on "+t.Name+" check runs them")
 		case isAtWork && time.Since(began) > checksTimeout:
 			return port.WithHint("the checks after the reboot have not ended within "+plan.Lasting(checksTimeout), hint)
 		case isAtWork:
-			deadline = time.Now().Add(f.RebootTimeout)
+			deadline = time.Now().Add(r.fleet.RebootTimeout)
 		}
 		why = errors.New("it still runs the same boot")
 		if now := rebootActivity(progress); now != activity {
 			activity = now
-			f.reportActivity(t, activity)
+			r.fleet.progress.reportActivity(t.Host, activity)
 		}
 	}
-	r.timedOut = true
-	text := fmt.Sprintf("not back within %s after its reboot", plan.Lasting(f.RebootTimeout))
+	reboot.timedOut = true
+	text := fmt.Sprintf("not back within %s after its reboot", plan.Lasting(r.fleet.RebootTimeout))
 	if why != nil {
 		text += ": " + why.Error()
 	}
@@ -126,15 +118,15 @@ func rebootActivity(progress *apply.RebootProgress) string {
 
 // queryRebootProgress asks a host for the state of its reboot. Any new login bypasses ssh multiplexing, because the
 // shared connection may date from before the reboot.
-func (f *Fleet) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
+func (r *hostRunner) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if err := f.connect(ctx, t, true); err != nil {
+	if err := r.fleet.dialer.connect(ctx, t, true); err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
 	c := t.conn
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	a, err := f.query(ctx, t, request{QueryReboot: true})
+	a, err := r.fleet.query(ctx, t, request{QueryReboot: true})
 	if err == nil && (a.Reboot == nil || a.Reboot.Last == nil) {
 		err = errors.New("its journal knows of no reboot")
 	}
@@ -184,8 +176,8 @@ func (r *rebootStatus) updateSummary(run *apply.HostRun) {
 	}
 }
 
-func (f *Fleet) showRebooted(out *plan.Printer) error {
-	passed := f.filterTargets(func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
+func showRebooted(out *plan.Printer, targets []*target) error {
+	passed := filterTargets(targets, func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
 	if len(passed) == 0 {
 		return nil
 	}

@@ -35,6 +35,27 @@ func (t *target) hasPendingPlan() bool {
 	return t.err == nil && t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.AwaitsApproval
 }
 
+// mayHaveChanged reports whether the host began to apply its plan, or may have.
+func (t *target) mayHaveChanged() bool {
+	return t.hasStarted && (t.applyOutcome == nil || t.applyOutcome.Ran)
+}
+
+// keepsChanges reports whether changes of this run are still on the host, or may be.
+func (t *target) keepsChanges() bool {
+	if !t.mayHaveChanged() || t.isUndone {
+		return false
+	}
+	o := t.applyOutcome
+	if o == nil || o.Run == nil || len(o.Faults) > 0 {
+		return true
+	}
+	hasUndoneItself := o.Undone || o.Run.Outcome == apply.RolledBack
+	return !hasUndoneItself || (o.Run.UndoComplete != nil && !*o.Run.UndoComplete)
+}
+
+// isComplete reports whether a run made all its changes, even if they broke a check.
+func (o *Outcome) isComplete() bool { return o != nil && (o.Code == exitOK || o.isOnlyWorse()) }
+
 // wasSkipped reports whether the command was cancelled or stopped before it ran on the host.
 func (t *target) wasSkipped() bool {
 	if t.err != nil {
@@ -224,7 +245,7 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	run.Outcome, run.Unchanged = t.classifyOutcome(run.Outcome, ran), !ran && f.Command.Words[0] != "plan"
 	if u := t.rollbackOutcome; u != nil && u.Run != nil {
 		run.Revision, run.Failures = u.Run.Revision, append(run.Failures, u.Run.Failures...)
-		if run.Outcome = "partial"; u.Code == exitOK {
+		if run.Outcome = "partial"; u.isComplete() {
 			run.Outcome, run.Changes, run.UndoComplete = apply.RolledBack, 0, u.Run.UndoComplete
 			run.Worse = u.Run.Worse
 		}
@@ -233,6 +254,7 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 		run.Paused = o.Paused
 	}
 	t.reboot.updateSummary(&run)
+	t.health.updateSummary(&run)
 	return run
 }
 

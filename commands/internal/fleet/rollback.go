@@ -14,86 +14,98 @@ import (
 	"golem/reconcilers/port"
 )
 
+// A releaseChooser decides which release golem rollback undoes on the hosts, and remembers the hosts that it missed.
+type releaseChooser struct {
+	fleet *Fleet
+
+	// prepareRollback sets these fields.
+	undoes      *apply.PastRun         // any host's run of the release that is undone, or nil
+	finishes    []notes.MissedRollback // the earlier rollbacks that this one finishes
+	needsNoHost bool                   // the failed apply changed no host, so an unreachable one is no failure
+}
+
 // prepareRollback sets each host's command so that all hosts roll back the same release, or nothing (ADR 0136).
-func (f *Fleet) prepareRollback(ctx context.Context) error {
-	if f.Command.IsUpgrade {
-		f.prepareUpgradeRollback(ctx)
+func (c *releaseChooser) prepareRollback(ctx context.Context) error {
+	if c.fleet.Command.IsUpgrade {
+		c.prepareUpgradeRollback(ctx)
 		return nil
 	}
-	if f.LoadScroll == nil && !f.Command.UndoesNewestRun {
+	if c.fleet.LoadScroll == nil && !c.fleet.Command.UndoesNewestRun {
 		return nil
 	}
-	pasts := f.readHistories(ctx)
+	pasts := c.readHistories(ctx)
 	if cmp.Or(pasts...) == nil {
 		return nil // the user gave --to, or each host reports its error
 	}
-	selection := f.Command.Selection
-	choice, err := selection.Choose(pasts, func(older, newer string) bool { return f.isAncestor(ctx, older, newer) })
+	selection := c.fleet.Command.Selection
+	choice, err := selection.Choose(pasts, func(older, newer string) bool { return c.fleet.isAncestor(ctx, older, newer) })
 	switch {
 	case err != nil:
-		return port.WithHint(err.Error(), f.addOnFlag(port.HintOf(err), f.targets...))
+		return port.WithHint(err.Error(), c.fleet.addOnFlag(port.HintOf(err), c.fleet.targets...))
 	case selection.Commit == "":
-		return f.undoNewestRelease(choice)
+		return c.undoNewestRelease(choice)
 	case choice.Release == nil:
-		why, err := selection.NothingToUndo(pasts, len(f.failedApplies(nil)) > 0)
+		why, err := selection.NothingToUndo(pasts, len(c.failedApplies(nil)) > 0)
 		if err != nil {
-			return port.WithHint(err.Error(), f.addOnFlag(port.HintOf(err), f.targets...))
+			return port.WithHint(err.Error(), c.fleet.addOnFlag(port.HintOf(err), c.fleet.targets...))
 		}
-		f.notes = append(f.notes, why)
+		c.fleet.notes = append(c.fleet.notes, why)
 	}
-	f.finishes = slices.DeleteFunc(f.findMissedRollbacks(), func(r notes.MissedRollback) bool { return !strings.HasPrefix(r.Commit, selection.Commit) })
-	f.setUndoCommands(choice.Release, hasEarlierRelease(choice.Release) || len(f.finishes) > 0)
+	c.finishes = slices.DeleteFunc(c.findMissedRollbacks(), func(r notes.MissedRollback) bool { return !strings.HasPrefix(r.Commit, selection.Commit) })
+	c.setUndoCommands(choice.Release, hasEarlierRelease(choice.Release) || len(c.finishes) > 0)
 	return nil
 }
 
 // readHistories finds each host's scroll and, unless the user gave --to, its past runs. A failed host's entry is nil.
-func (f *Fleet) readHistories(ctx context.Context) []*apply.PastRuns {
-	isUnattendedPlain := f.Command.UndoesNewestRun && f.Command.Selection.Commit == "" && !f.canOffer()
-	changesNothing := isUnattendedPlain && slices.ContainsFunc(f.failedApplies(nil), changedNoHost)
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
-		scroll, err := f.loadScroll(ctx, t)
+func (c *releaseChooser) readHistories(ctx context.Context) []*apply.PastRuns {
+	isUnattendedPlain := c.fleet.Command.UndoesNewestRun && c.fleet.Command.Selection.Commit == "" && !c.canOffer()
+	changesNothing := isUnattendedPlain && slices.ContainsFunc(c.failedApplies(nil), changedNoHost)
+	c.fleet.forEachParallel(ctx, c.fleet.targets, nil, func(t *target) {
+		scroll, err := c.fleet.loadScroll(ctx, t)
 		if scroll != nil {
 			t.command.Name = scroll.Name
 		}
 		if changesNothing && errors.As(err, new(localError)) {
 			err = nil // the apply has reported that the scroll does not load
 		}
-		if t.err = err; err == nil && f.Command.UndoesNewestRun {
-			_, t.err = f.queryPastRuns(ctx, t, t.command.Name)
+		if t.err = err; err == nil && c.fleet.Command.UndoesNewestRun {
+			_, t.err = c.fleet.queryPastRuns(ctx, t, t.command.Name)
 		}
 	})
-	return convertEach(f.targets, func(t *target) *apply.PastRuns { return t.past })
+	return convertEach(c.fleet.targets, func(t *target) *apply.PastRuns { return t.past })
 }
 
 // canOffer reports whether a person will approve the plan, so that a rollback may go further than a failed run.
-func (f *Fleet) canOffer() bool { return !f.Command.Unattended && isTerminal(f.Screen.Stdin) }
+func (c *releaseChooser) canOffer() bool {
+	return !c.fleet.Command.Unattended && isTerminal(c.fleet.Screen.Stdin)
+}
 
 // undoNewestRelease prepares a plain rollback. It spares the chosen release if the user means a failed apply, or an
 // earlier rollback that missed a host.
-func (f *Fleet) undoNewestRelease(choice apply.Rollback) error {
+func (c *releaseChooser) undoNewestRelease(choice apply.Rollback) error {
 	if choice.Release == nil {
 		return nil // each host reports why there is nothing to roll back
 	}
-	canGoBack, goFurther := hasEarlierRelease(choice.Release), f.undoCommands(choice.Release)
+	canGoBack, goFurther := hasEarlierRelease(choice.Release), c.undoCommands(choice.Release)
 	spare := func(why string) {
-		f.notes = append(f.notes, why+" "+notes.GoFurtherText(cmp.Or(choice.Release...).Commit, goFurther))
-		f.setUndoCommands(nil, false)
+		c.fleet.notes = append(c.fleet.notes, why+" "+notes.GoFurtherText(cmp.Or(choice.Release...).Commit, goFurther))
+		c.setUndoCommands(nil, false)
 	}
-	failed := f.failedApplies(choice.Release)
+	failed := c.failedApplies(choice.Release)
 	switch {
-	case canGoBack && f.canOffer():
+	case canGoBack && c.canOffer():
 	case len(failed) > 0:
-		f.needsNoHost = slices.ContainsFunc(failed, changedNoHost)
+		c.needsNoHost = slices.ContainsFunc(failed, changedNoHost)
 		spare(notes.FailedApplyText)
 		return nil
 	case choice.Failed != nil:
-		f.notes = append(f.notes, choice.FailureNote(goFurther))
-		f.setUndoCommands(choice.Failed, canGoBack)
+		c.fleet.notes = append(c.fleet.notes, choice.FailureNote(goFurther))
+		c.setUndoCommands(choice.Failed, canGoBack)
 		return nil
 	}
-	f.finishes = f.findMissedRollbacks()
-	for _, r := range f.finishes {
-		if waiting := f.hostsWaitingFor(r); len(waiting) > 0 && f.goesBeyond(r, choice.Release) {
+	c.finishes = c.findMissedRollbacks()
+	for _, r := range c.finishes {
+		if waiting := c.hostsWaitingFor(r); len(waiting) > 0 && c.goesBeyond(r, choice.Release) {
 			spare("An earlier rollback missed " + joinNames(waiting) + ". This one only finishes it, and goes no further back.")
 			return nil
 		}
@@ -102,13 +114,13 @@ func (f *Fleet) undoNewestRelease(choice apply.Rollback) error {
 	switch {
 	case choice.IsAmbiguous:
 		return port.WithHint("roll back: the hosts have different releases and a wrong clock, so golem cannot tell which is the newest",
-			"golem "+f.HostFlags+" history lists them; roll back only the hosts that have the bad one")
+			"golem "+c.fleet.HostFlags+" history lists them; roll back only the hosts that have the bad one")
 	case len(failed) > 0:
-		f.notes = append(f.notes, notes.OfferText)
+		c.fleet.notes = append(c.fleet.notes, notes.OfferText)
 	case choice.Failed != nil:
-		f.notes = append(f.notes, choice.FailureNote(""))
+		c.fleet.notes = append(c.fleet.notes, choice.FailureNote(""))
 	}
-	f.setUndoCommands(choice.Release, canGoBack)
+	c.setUndoCommands(choice.Release, canGoBack)
 	return nil
 }
 
@@ -119,25 +131,25 @@ func hasEarlierRelease(release []*apply.PastRun) bool {
 func changedNoHost(failed notes.Call) bool { return failed.Run == "" }
 
 // failedApplies returns the user's recent failed applies that stop the rollback of a release, which may be nil.
-func (f *Fleet) failedApplies(release []*apply.PastRun) []notes.Call {
-	call := f.Call
+func (c *releaseChooser) failedApplies(release []*apply.PastRun) []notes.Call {
+	call := c.fleet.Call
 	for _, r := range release {
 		if r != nil {
 			call = call.WithScroll(r.Lineage)
 		}
 	}
 	return slices.DeleteFunc(notes.OfUser().FailedApplies(call, time.Now()), func(failed notes.Call) bool {
-		return !changedNoHost(failed) && f.isCoveredByJournals(failed.Run, release)
+		return !changedNoHost(failed) && c.isCoveredByJournals(failed.Run, release)
 	})
 }
 
 // isCoveredByJournals reports whether the choice of a release has taken the run with this id into account: the run is
 // part of the release, or the hosts recorded its failure or its undo. That is not so if the run only repaired drift,
 // brought an older release, or changed only hosts that are unreachable now.
-func (f *Fleet) isCoveredByJournals(id string, release []*apply.PastRun) bool {
+func (c *releaseChooser) isCoveredByJournals(id string, release []*apply.PastRun) bool {
 	isRecorded, isOtherRelease := false, false
 	for i, chosen := range release {
-		past := cmp.Or(f.targets[i].past, &apply.PastRuns{})
+		past := cmp.Or(c.fleet.targets[i].past, &apply.PastRuns{})
 		isRecorded = isRecorded || slices.Contains(past.Attempts, id)
 		for _, run := range past.Undoable {
 			if run.Origin.Run != id {
@@ -153,8 +165,8 @@ func (f *Fleet) isCoveredByJournals(id string, release []*apply.PastRun) bool {
 }
 
 // setUndoCommands makes each reachable host undo its element of runs. If runs is nil, no host changes.
-func (f *Fleet) setUndoCommands(runs []*apply.PastRun, hasEarlierRelease bool) {
-	for i, t := range f.targets {
+func (c *releaseChooser) setUndoCommands(runs []*apply.PastRun, hasEarlierRelease bool) {
+	for i, t := range c.fleet.targets {
 		if t.past != nil && runs == nil {
 			t.isUnaffected = true
 		} else if t.past != nil {
@@ -162,9 +174,9 @@ func (f *Fleet) setUndoCommands(runs []*apply.PastRun, hasEarlierRelease bool) {
 		}
 	}
 	if run := cmp.Or(runs...); run != nil && run.Changed {
-		f.undoes = run
+		c.undoes = run
 	}
-	f.noteUncertainHosts()
+	c.noteUncertainHosts()
 }
 
 // interruptedAttempt returns an interrupted run that recorded no change and so needs only crash recovery, or nil.
@@ -197,24 +209,73 @@ func (t *target) setUndoCommand(r *apply.PastRun, hasEarlierRelease bool) {
 
 // undoCommands returns a shell line that undoes a release. Revision numbers vary by host, so the line has one golem
 // command for each revision to roll back to.
-func (f *Fleet) undoCommands(release []*apply.PastRun) string {
-	groups := groupBy(f.targets, func(t *target) string {
-		if r := release[slices.Index(f.targets, t)]; r != nil {
-			return f.Command.Selection.UndoArgs(r)
+func (c *releaseChooser) undoCommands(release []*apply.PastRun) string {
+	groups := groupBy(c.fleet.targets, func(t *target) string {
+		if r := release[slices.Index(c.fleet.targets, t)]; r != nil {
+			return c.fleet.Command.Selection.UndoArgs(r)
 		}
 		return ""
 	})
-	commands := convertEach(groups, func(g *targetGroup) string { return "golem " + f.hostFlagsFor(g.targets) + " " + g.key })
+	commands := convertEach(groups, func(g *targetGroup) string { return "golem " + c.fleet.hostFlagsFor(g.targets) + " " + g.key })
 	return strings.Join(commands, "; ")
 }
 
 // noteUncertainHosts adds warnings about hosts that may still have the release that is being rolled back.
-func (f *Fleet) noteUncertainHosts() {
-	if away := f.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
-		f.notes = append(f.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
+func (c *releaseChooser) noteUncertainHosts() {
+	if away := c.fleet.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
+		c.fleet.notes = append(c.fleet.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
 	}
-	spared := f.filterTargets(func(t *target) bool { return t.isUnaffected })
-	if f.undoes != nil && !isCommitID(f.undoes.Commit) && len(spared) > 0 {
-		f.notes = append(f.notes, "This release has no commit, or uncommitted changes, so golem cannot tell whether another run brought it to "+joinNames(spared)+".")
+	spared := c.fleet.filterTargets(func(t *target) bool { return t.isUnaffected })
+	if c.undoes != nil && !isCommitID(c.undoes.Commit) && len(spared) > 0 {
+		c.fleet.notes = append(c.fleet.notes, "This release has no commit, or uncommitted changes, so golem cannot tell whether another run brought it to "+joinNames(spared)+".")
 	}
 }
+
+// prepareUpgradeRollback marks the hosts that the newest upgrade did not change as unaffected, so that they do not roll
+// back an older upgrade. Upgrades started without --on have no run ID, and all count as the same upgrade.
+func (c *releaseChooser) prepareUpgradeRollback(ctx context.Context) {
+	runs := make([]*apply.PastRun, len(c.fleet.targets))
+	c.fleet.forEachParallel(ctx, c.fleet.targets, nil, func(t *target) {
+		var past *apply.PastRuns
+		if past, t.err = c.fleet.queryPastRuns(ctx, t, port.UpgradeLineage); t.err == nil && len(past.Undoable) > 0 {
+			runs[slices.Index(c.fleet.targets, t)] = &past.Undoable[0]
+		}
+	})
+	upgrades := slices.DeleteFunc(slices.Clone(runs), func(r *apply.PastRun) bool { return r == nil })
+	if len(upgrades) == 0 {
+		return // each host reports why there is nothing to roll back
+	}
+	newest := slices.MaxFunc(upgrades, func(a, b *apply.PastRun) int { return a.Started.Compare(b.Started) })
+	for i, t := range c.fleet.targets {
+		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
+		t.isUnaffected, t.origin.Undoes = t.err == nil && !isChanged, newest.Origin.Run
+	}
+}
+
+// queryPastRuns asks a host for the named scroll's runs that can be rolled back; "" means all scrolls. For runs started
+// with --on, the start time is taken from the run ID, so that it does not depend on the host's clock.
+func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
+	asked := time.Now()
+	a, err := f.query(ctx, t, request{QueryRuns: &name, Selection: f.Command.Selection})
+	if err == nil && a.Runs == nil {
+		err = errProtocol
+	}
+	if err != nil {
+		return nil, err
+	}
+	isClockWrong := a.Now.Before(asked.Add(-maxClockSkew)) || a.Now.After(time.Now().Add(maxClockSkew))
+	for _, runs := range [][]apply.PastRun{a.Runs.Newest, a.Runs.Undoable} {
+		for i, run := range runs {
+			if at, ok := RunStartTime(run.Origin.Run); ok {
+				runs[i].Started = at
+			} else {
+				runs[i].HasWrongClock = isClockWrong || run.Started.After(a.Now.Add(maxClockSkew))
+			}
+		}
+	}
+	t.past, t.missedRollbacks = a.Runs, a.MissedRollbacks
+	return a.Runs, nil
+}
+
+// maxClockSkew is how far a host's clock may be off before golem distrusts its timestamps for ordering releases.
+const maxClockSkew = time.Minute

@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golem/apply"
-	"golem/commands/internal/display"
 	"golem/commands/internal/notes"
 	"golem/plan"
 	"golem/reconcilers/port"
@@ -36,11 +33,12 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
+	f.noteDependents()
 	var err error
 	if f.Command.Format == JSON {
 		err = f.showJSON()
 	} else {
-		err = errors.Join(f.showPlans(), f.showOrder())
+		err = errors.Join(f.showPlans(), newOverview(f).showOrder())
 	}
 	f.showPlanErrors()
 	if err == nil && f.SaveTo != "" {
@@ -61,7 +59,7 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	defer f.setUp()()
 	if f.Command.Words[0] == "rollback" {
-		if err := f.prepareRollback(ctx); err != nil {
+		if err := f.release.prepareRollback(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -72,6 +70,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
+	f.noteDependents()
 	if f.Command.Format != JSON {
 		if err := f.showPlans(); err != nil {
 			return 0, err
@@ -79,24 +78,24 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	}
 	f.showPlanErrors()
 	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 {
-		batches := f.batches()
+		batches := f.order.Batches(f.Batch, func(t *target) bool { return t.hasPendingPlan() || t.hasFailed() })
 		if err := f.askApproval(ctx, batches, len(changing)); err != nil {
 			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // crash recovery changed a host during planning
 				err = &apply.TouchedError{Err: err}
 			}
 			return 0, err
 		}
-		f.rollOut(ctx, batches)
+		newHostRunner(f).rollOut(ctx, batches)
 	}
-	f.recordMissedHosts(ctx)
+	f.release.recordMissedHosts(ctx)
 	f.progress.stop()
 	f.showResults()
 	notDone := f.filterTargets(func(t *target) bool {
 		lacksSources := t.applyOutcome != nil && t.applyOutcome.LacksSources
-		return t.hasFailed() || t.wasSkipped() || lacksSources
+		return t.hasFailed() || t.wasSkipped() || lacksSources || t.health.hasFailed()
 	})
 	switch {
-	case ctx.Err() == nil && (len(notDone) == 0 || f.needsNoHost):
+	case ctx.Err() == nil && (len(notDone) == 0 || f.release.needsNoHost):
 		return exitOK, nil
 	case ctx.Err() == nil && f.SavedPlan != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
 		return exitStale, nil
@@ -169,7 +168,7 @@ func (f *Fleet) shareBlocks(ctx context.Context) {
 }
 
 func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int) error {
-	if err := f.showOverview(batches); err != nil {
+	if err := newOverview(f).showOverview(batches); err != nil {
 		return err
 	}
 	if within := f.Command.ConfirmWithin; within > 0 && f.Command.Format == Text {
@@ -181,7 +180,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	if f.Command.Unattended {
 		return nil
 	}
-	if err := f.showPauses(); err != nil {
+	if err := newOverview(f).showPauses(); err != nil {
 		return err
 	}
 	yes, err := f.Screen.Ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts")))
@@ -189,78 +188,6 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 		err = apply.ErrDeclined
 	}
 	return err
-}
-
-// rollOut applies the approved plans in batches. A host that failed to plan counts towards MaxFailures in its turn.
-func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
-	if f.RollbackAll && slices.ContainsFunc(f.targets, (*target).stopsRollout) {
-		return // every change would be rolled back anyway
-	}
-	f.progress.start(f.filterTargets((*target).hasPendingPlan))
-	var applying sync.Map
-	defer f.watchInterrupt(ctx, &applying)()
-	var failures atomic.Int64
-	stops := func() bool {
-		return f.isHalted.Load() || (f.MaxFailures >= 0 && failures.Load() > int64(f.MaxFailures))
-	}
-	notDone := map[*hostClass]bool{}
-	for _, batch := range batches {
-		if stops() {
-			break
-		}
-		f.forEachParallel(ctx, batch, func(t *target) bool {
-			if t.stopsRollout() {
-				failures.Add(1)
-			}
-			dependencyFailed := slices.ContainsFunc(t.class.waitsFor, func(c *hostClass) bool { return notDone[c] })
-			mayContinue := !f.isHalted.Load() && (f.Batch.IsSet() || !stops()) // with --batch, MaxFailures is checked between batches
-			return t.hasPendingPlan() && !dependencyFailed && mayContinue
-		}, func(t *target) {
-			applying.Store(t, true)
-			defer applying.Delete(t)
-			if f.applyHost(ctx, t); t.stopsRollout() {
-				failures.Add(1)
-			}
-		})
-		for _, t := range batch {
-			notDone[t.class] = notDone[t.class] || t.stopsDependents()
-		}
-	}
-	if f.RollbackAll && failures.Load() > 0 {
-		f.rollBackAll(ctx, batches, &applying)
-	}
-}
-
-// rollBackAll undoes this rollout in reverse batch order. Once an "after" hook has failed, hosts that would have to be
-// drained are no longer rolled back.
-func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *sync.Map) {
-	for _, batch := range slices.Backward(batches) {
-		begun := slices.DeleteFunc(slices.Clone(batch), func(t *target) bool { return !t.hasStarted })
-		slices.Reverse(begun)
-		f.forEachParallel(ctx, begun, nil, func(t *target) {
-			applying.Store(t, true)
-			defer applying.Delete(t)
-			f.rollBackHost(ctx, t)
-		})
-	}
-}
-
-// applyHost drains a host, applies its plan, confirms and reboots as needed, and undrains the host if t.isConsistent().
-func (f *Fleet) applyHost(ctx context.Context, t *target) {
-	if t.err = f.drain(ctx, t); t.err != nil {
-		return
-	}
-	t.applyOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{ApprovedPlan: t.firstOutcome.Shown, OutcomeID: newTicket()}), "applying")
-	t.scroll, t.firstOutcome.Shown = nil, nil
-	if t.err == nil && t.applyOutcome.AwaitsConfirmation {
-		f.confirmHost(ctx, t)
-	}
-	if succeeded := t.err == nil && len(t.postRunErrors) == 0; succeeded {
-		f.rebootIfRequested(ctx, t, t.applyOutcome)
-	}
-	if t.isConsistent() {
-		f.undrain(ctx, t)
-	}
 }
 
 // confirmHost runs golem confirm for --confirm-within. It logs in anew, to prove that the host is still reachable.
@@ -271,7 +198,7 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 		t.postRunErrors = append(t.postRunErrors, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
 		return
 	}
-	if err := f.reconnect(ctx, t, min(within, time.Minute)); err != nil {
+	if err := f.dialer.reconnect(ctx, t, min(within, time.Minute)); err != nil {
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
 		return
 	}
@@ -282,19 +209,4 @@ func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	if t.isConfirmed = err == nil; err != nil {
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
 	}
-}
-
-// watchInterrupt prints the hosts that are still applying when ctx is cancelled. Call the returned function before
-// printing the results.
-func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end func()) {
-	return display.OnInterrupt(ctx, func() {
-		text := "interrupted; no other host is begun."
-		if busy := f.filterTargets(func(t *target) bool { _, is := applying.Load(t); return is }); len(busy) > 0 {
-			text += " Waiting for " + joinNames(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
-		}
-		if drained := f.filterTargets(func(t *target) bool { return t.isDrained.Load() }); len(drained) > 0 {
-			text += " Drained now: " + joinNames(drained) + "."
-		}
-		f.progress.pause(func() { f.Screen.PrintMessage(text) })
-	})
 }

@@ -21,7 +21,7 @@ type Session struct {
 func (f *Fleet) OpenSession() *Session {
 	end := f.setUp()
 	f.progress.stop()
-	f.programs.isLocal = f.Hosts[0].Exec != nil
+	f.dialer.programs.isLocal = f.Hosts[0].Exec != nil
 	return &Session{fleet: f, target: f.targets[0], Close: end}
 }
 
@@ -59,7 +59,7 @@ func (s *Session) Run(ctx context.Context, load LoadFunc, word string, flags ...
 	f, t := s.fleet, s.target
 	f.LoadScroll, t.command, t.scroll, t.firstOutcome = load, f.Command.withOtherCommand(word, flags...), nil, nil
 	t.command.Quiet = true // no log lines
-	if t.err = f.connect(ctx, t, false); t.err == nil {
+	if t.err = f.dialer.connect(ctx, t, false); t.err == nil {
 		c := t.conn
 		c.hasScroll = false
 		defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })() // a throw-away host need not finish its step

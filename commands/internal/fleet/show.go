@@ -12,6 +12,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -117,7 +118,7 @@ func (f *Fleet) showPlans() error {
 	}
 	if spared := f.filterTargets(func(t *target) bool { return t.isUnaffected }); len(spared) > 0 && !f.Command.Quiet {
 		text := "No changes."
-		if f.undoes != nil || f.Command.IsUpgrade {
+		if f.release.undoes != nil || f.Command.IsUpgrade {
 			text += " The newest run changed nothing here."
 		}
 		err = errors.Join(err, showBlock(out, spared, text))
@@ -144,6 +145,9 @@ func (f *Fleet) showMarkupPlans(planned []*target) error {
 			}
 			fmt.Fprintf(&b, "<section>\n<hr>\n<p class=\"key\">%s</p>\n%s</section>\n", html.EscapeString(joinNames(planned[i:i+1])), body)
 		}
+	}
+	for _, note := range f.notes {
+		fmt.Fprintf(&b, "\n<p>%s</p>\n", html.EscapeString(plan.Printable(note))) // Markdown takes HTML, too
 	}
 	_, err := f.Screen.Out.Write(b.Bytes())
 	return err
@@ -215,6 +219,7 @@ func (f *Fleet) showResults() {
 	if f.progress.hasLogged {
 		err = out.Printf("\n")
 	}
+	err = errors.Join(err, showWorse(out, f.targets))
 	withoutFigures := func(t *target) string {
 		return revisionAndTimePattern().ReplaceAllString(string(t.applyOutcome.Stdout), "")
 	}
@@ -226,7 +231,7 @@ func (f *Fleet) showResults() {
 		err = errors.Join(err, showBlock(out, g.targets, sanitizeOutput([]byte(f.addOnFlag(text, g.targets...)))))
 	}
 	f.showConfirmed()
-	err = errors.Join(err, f.showRebooted(out), f.showStopReasons(out))
+	err = errors.Join(err, showRebooted(out, f.targets), showDecisions(out, f.targets))
 	runs := make([]apply.HostRun, len(f.targets))
 	for i, t := range f.targets {
 		runs[i] = f.summarizeHost(t, t.hasStarted)
@@ -238,7 +243,7 @@ func (f *Fleet) showResults() {
 		}
 		return f.addOnFlag(hint, targets...)
 	}
-	f.warnOfOutputError(errors.Join(err, apply.HostTableWith(out, runs, hintFor), f.showDrained(out)))
+	f.warnOfOutputError(errors.Join(err, apply.HostTableWith(out, runs, hintFor), showDrained(out, f.targets), findNextSteps(f).show(out)))
 }
 
 func (f *Fleet) showConfirmed() {
@@ -246,27 +251,6 @@ func (f *Fleet) showConfirmed() {
 		out := f.Screen.Printer()
 		f.warnOfOutputError(errors.Join(out.Say("Confirmed by a new login: %s.", joinNames(confirmed)), out.Printf("\n")))
 	}
-}
-
-// showStopReasons prints why hosts were rolled back or skipped.
-func (f *Fleet) showStopReasons(out *plan.Printer) (err error) {
-	failed := f.filterTargets(func(t *target) bool { return t.hasFailed() && t.exitCode() != exitInterrupted })
-	undone := f.filterTargets(func(t *target) bool { return t.rollbackOutcome != nil && t.rollbackOutcome.Code == exitOK })
-	skipped := f.filterTargets((*target).wasSkipped)
-	if len(failed) == 0 || len(undone)+len(skipped) == 0 {
-		return nil
-	}
-	why := "of the pause on " + joinNames(failed)
-	if broken := slices.DeleteFunc(failed, (*target).isPaused); len(broken) > 0 {
-		why = joinNames(broken) + " failed"
-	}
-	if len(undone) > 0 {
-		err = out.Say("Rolled back, because %s: %s.", why, joinNames(undone))
-	}
-	if len(skipped) > 0 {
-		err = errors.Join(err, out.Say("Skipped, because %s: %s.", why, joinNames(skipped)))
-	}
-	return errors.Join(err, out.Printf("\n"))
 }
 
 // A hostJSON is one host's entry in plan --json and apply --json. Plan and Report have a local run's format.
@@ -282,6 +266,10 @@ type hostJSON struct {
 	Plan      json.RawMessage `json:"plan,omitempty"`
 	Report    json.RawMessage `json:"report,omitempty"`
 	Rollback  json.RawMessage `json:"rollback,omitempty"` // the report of --rollback-all
+
+	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"` // the checks that other hosts broke, until --rollback-all
+	NotChecked    string           `json:"not_checked,omitempty"`     // why golem could not check a host that needs a changed host
+	StaysFor      []string         `json:"stays_for,omitempty"`       // the hosts whose failed undo kept this one from being undone
 }
 
 func (f *Fleet) showJSON() error {
@@ -293,6 +281,11 @@ func (f *Fleet) showJSON() error {
 			t.firstOutcome.Run.Failures = nil
 		}
 		h := hostJSON{HostRun: f.summarizeHost(t, true), ExitCode: t.exitCode(), Confirmed: t.isConfirmed, Rollback: t.rollbackOutcome.jsonOutput()}
+		h.RolledBackFor, h.NotChecked = t.health.rolledBackFor, t.health.notChecked
+		h.StaysFor = convertEach(t.staysFor, func(other *target) string { return other.Name })
+		if t.health.hasFailed() {
+			h.ExitCode = exitPartial
+		}
 		if t.reboot != nil {
 			h.Reboot = t.reboot.result
 		}
@@ -313,8 +306,15 @@ func (f *Fleet) showJSON() error {
 	if f.hasStarted() {
 		doc["run"] = f.origin.Run
 	}
-	if len(f.notes) > 0 {
-		doc["notes"] = f.notes
+	if notes := slices.Concat(f.notes, healthNotes(f.targets)); len(notes) > 0 {
+		doc["notes"] = notes
+	}
+	steps := findNextSteps(f)
+	if len(steps.RollBack) > 0 {
+		doc["to_roll_back"] = steps.RollBack
+	}
+	if steps.GoOn != "" {
+		doc["to_go_on"] = steps.GoOn
 	}
 	return plan.WriteJSON(f.Screen.Out, doc)
 }

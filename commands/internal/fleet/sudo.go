@@ -32,8 +32,8 @@ func (t *sudoTrial) registerLogin(h *Host) (end func()) {
 }
 
 // answerSudo sends the password if sudo prompts for it during the login.
-func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
-	defer f.sudoTrial.registerLogin(h)()
+func (d *dialer) answerSudo(ctx context.Context, h *Host, c *conn) {
+	defer d.sudoTrial.registerLogin(h)()
 	select {
 	case <-c.exited:
 		return
@@ -43,18 +43,18 @@ func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
 	}
 	c.isLoggedIn.Store(true)
 	c.idleTimer.Stop() // the user may take a while to type the password
-	if err := f.sendPassword(ctx, h, c); err != nil {
+	if err := d.sendPassword(ctx, h, c); err != nil {
 		c.abort(err)
 	}
 }
 
-func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
-	f.awaitEarlierLogins(h, c)
-	password, err := f.password(ctx, h)
+func (d *dialer) sendPassword(ctx context.Context, h *Host, c *conn) error {
+	d.awaitEarlierLogins(h, c)
+	password, err := d.password(ctx, h)
 	if err != nil {
 		return err
 	}
-	t := &f.sudoTrial
+	t := &d.sudoTrial
 	t.mu.Lock()
 	isTrial, refusedBy := !t.accepted, t.refusedBy
 	if isTrial {
@@ -85,14 +85,14 @@ func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	return nil
 }
 
-// awaitEarlierLogins waits for the logins of the hosts before h in f.Hosts, so that the sudo password is tested on the
+// awaitEarlierLogins waits for the logins of the hosts before h in d.hosts, so that the sudo password is tested on the
 // earliest host. It returns early once the password is accepted or rejected.
-func (f *Fleet) awaitEarlierLogins(h *Host, own *conn) {
-	for _, earlier := range f.Hosts {
-		if earlier == h || f.sudoTrial.isDecided() {
+func (d *dialer) awaitEarlierLogins(h *Host, own *conn) {
+	for _, earlier := range d.hosts {
+		if earlier == h || d.sudoTrial.isDecided() {
 			return
 		}
-		if login, logsIn := f.sudoTrial.logins.Load(earlier); logsIn && earlier.Sudo {
+		if login, logsIn := d.sudoTrial.logins.Load(earlier); logsIn && earlier.Sudo {
 			select {
 			case <-login.(*firstLogin).done:
 			case <-own.exited:

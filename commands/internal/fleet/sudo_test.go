@@ -9,10 +9,11 @@ func TestAHostThatHasNotStartedSSHKeepsItsPlaceForSudosPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := &Host{Sudo: true}, &Host{Sudo: true}
 		f := &Fleet{Hosts: []*Host{first, second}, Parallel: 2, progress: &progressView{}}
+		f.dialer = newDialer(f)
 		overtook := make(chan struct{}, 1)
 		f.forEachParallel(t.Context(), []*target{{Host: first}, {Host: second}}, nil, func(p *target) {
 			if p.Host == second {
-				f.awaitEarlierLogins(second, &conn{})
+				f.dialer.awaitEarlierLogins(second, &conn{})
 				overtook <- struct{}{}
 				return
 			}

@@ -6,84 +6,45 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"golem/apply"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-// queryPastRuns asks a host for the named scroll's runs that can be rolled back; "" means all scrolls. For runs started
-// with --on, the start time is taken from the run ID, so that it does not depend on the host's clock.
-func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*apply.PastRuns, error) {
-	asked := time.Now()
-	a, err := f.query(ctx, t, request{QueryRuns: &name, Selection: f.Command.Selection})
-	if err == nil && a.Runs == nil {
-		err = errProtocol
+// Undo implements rollout.Hosts, for --rollback-all.
+func (r *hostRunner) Undo(ctx context.Context, t *target) bool {
+	r.atWork.Store(t, true)
+	defer r.atWork.Delete(t)
+	switch {
+	case t.applyOutcome != nil && t.applyOutcome.AwaitsConfirmation && !t.isConfirmed:
+		t.isUndone = true // the host rolls itself back
+	case t.reboot.hasFailed(): // any rollback is left to the host, too
+		t.isUndone = t.reboot.err == nil && t.reboot.result.Outcome == apply.RolledBack
+	default:
+		t.isUndone = r.rollBack(ctx, t)
 	}
-	if err != nil {
-		return nil, err
-	}
-	isClockWrong := a.Now.Before(asked.Add(-maxClockSkew)) || a.Now.After(time.Now().Add(maxClockSkew))
-	for _, runs := range [][]apply.PastRun{a.Runs.Newest, a.Runs.Undoable} {
-		for i, run := range runs {
-			if at, ok := RunStartTime(run.Origin.Run); ok {
-				runs[i].Started = at
-			} else {
-				runs[i].HasWrongClock = isClockWrong || run.Started.After(a.Now.Add(maxClockSkew))
-			}
-		}
-	}
-	t.past, t.missedRollbacks = a.Runs, a.MissedRollbacks
-	return a.Runs, nil
+	return !t.keepsChanges()
 }
 
-// maxClockSkew is how far a host's clock may be off before golem distrusts its timestamps for ordering releases.
-const maxClockSkew = time.Minute
-
-// prepareUpgradeRollback marks the hosts that the newest upgrade did not change as unaffected, so that they do not roll
-// back an older upgrade. Upgrades started without --on have no run ID, and all count as the same upgrade.
-func (f *Fleet) prepareUpgradeRollback(ctx context.Context) {
-	runs := make([]*apply.PastRun, len(f.targets))
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
-		var past *apply.PastRuns
-		if past, t.err = f.queryPastRuns(ctx, t, port.UpgradeLineage); t.err == nil && len(past.Undoable) > 0 {
-			runs[slices.Index(f.targets, t)] = &past.Undoable[0]
-		}
-	})
-	upgrades := slices.DeleteFunc(slices.Clone(runs), func(r *apply.PastRun) bool { return r == nil })
-	if len(upgrades) == 0 {
-		return // each host reports why there is nothing to roll back
-	}
-	newest := slices.MaxFunc(upgrades, func(a, b *apply.PastRun) int { return a.Started.Compare(b.Started) })
-	for i, t := range f.targets {
-		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
-		t.isUnaffected, t.origin.Undoes = t.err == nil && !isChanged, newest.Origin.Run
-	}
-}
-
-// rollBackHost undoes the current rollout's changes on one host, for --rollback-all.
-func (f *Fleet) rollBackHost(ctx context.Context, t *target) {
-	isUntouched := t.applyOutcome != nil && !t.applyOutcome.Ran
-	isUnconfirmed := t.applyOutcome != nil && t.applyOutcome.AwaitsConfirmation && !t.isConfirmed
-	if isUntouched || isUnconfirmed || t.reboot.hasFailed() {
-		return // nothing was applied, or any rollback is left to the host itself (unconfirmed run, failed reboot)
-	}
-	err := f.runRollback(ctx, t)
-	isBack := err == nil && f.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy()
-	isStillDrained := t.rollbackOutcome != nil || !t.isConsistent()
-	if isBack && isStillDrained && !t.isDamaged() {
-		f.undrain(ctx, t)
-	}
-	if err != nil {
+// rollBack undoes the current rollout's changes on one host, and undrains it. It reports whether the changes are gone.
+func (r *hostRunner) rollBack(ctx context.Context, t *target) bool {
+	if err := r.runRollback(ctx, t); err != nil {
 		hint := "golem --on " + t.Name + " history shows where it stands"
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(port.HintOf(err), hint)))
+		return false
 	}
+	isHealthy := r.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && !t.rollbackOutcome.isOnlyWorse()
+	isStillDrained := t.rollbackOutcome != nil || !t.isConsistent()
+	if isHealthy && isStillDrained && !t.isDamaged() {
+		r.drainer.undrain(ctx, t)
+	}
+	return true
 }
 
-func (f *Fleet) runRollback(ctx context.Context, t *target) error {
+func (r *hostRunner) runRollback(ctx context.Context, t *target) error {
 	run := func(c Command, activity string) (*Outcome, error) {
-		o, err := f.runRemote(ctx, t, c, JobOptions{OutcomeID: newTicket()}, activity)
+		o, err := r.fleet.runRemote(ctx, t, c, JobOptions{OutcomeID: newTicket()}, activity)
 		if err == nil && o.Code != exitOK && !o.Ran {
 			return nil, &remoteError{o}
 		}
@@ -94,41 +55,41 @@ func (f *Fleet) runRollback(ctx context.Context, t *target) error {
 			return err
 		}
 	}
-	undoCommand := f.scrollUndoCommand
-	if f.Command.IsUpgrade {
-		undoCommand = f.upgradeUndoCommand
+	undoCommand := r.scrollUndoCommand
+	if r.fleet.Command.IsUpgrade {
+		undoCommand = r.upgradeUndoCommand
 	}
 	c, err := undoCommand(ctx, t)
 	if err != nil || c == nil {
 		return err
 	}
-	if f.Command.Reboots && c.Words[0] == state.CommandRollback {
+	if r.fleet.Command.Reboots && c.Words[0] == state.CommandRollback {
 		c.Flags = append(c.Flags, "--reboot")
 	}
-	if f.isHalted.Load() && len(t.rolloutConfig().Before) > 0 && !t.isDrained.Load() {
+	if r.drainer.isHalted.Load() && len(t.rolloutConfig().Before) > 0 && !t.isDrained.Load() {
 		return errors.New("another host could not be brought back, so golem drains no more")
 	}
-	if err := f.drain(ctx, t); err != nil {
+	if err := r.drainer.drain(ctx, t); err != nil {
 		return err
 	}
-	t.origin.Undoes = f.origin.Run
-	if t.rollbackOutcome, err = run(*c, "rolling back"); err == nil && t.rollbackOutcome.Code != exitOK {
+	t.origin.Undoes = r.fleet.origin.Run
+	if t.rollbackOutcome, err = run(*c, "rolling back"); err == nil && !t.rollbackOutcome.isComplete() {
 		err = errors.New("the rollback is not done")
 	}
 	return err
 }
 
 // scrollUndoCommand returns the CLI command that undoes this rollout on a host, or nil if the host was not changed.
-func (f *Fleet) scrollUndoCommand(ctx context.Context, t *target) (*Command, error) {
+func (r *hostRunner) scrollUndoCommand(ctx context.Context, t *target) (*Command, error) {
 	name := ""
 	if t.firstOutcome.Run != nil {
 		name = t.firstOutcome.Run.Name
 	}
-	past, err := f.queryPastRuns(ctx, t, name)
+	past, err := r.fleet.queryPastRuns(ctx, t, name)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(past.Newest, func(r apply.PastRun) bool { return r.Origin.Run == f.origin.Run })
+	i := slices.IndexFunc(past.Newest, func(run apply.PastRun) bool { return run.Origin.Run == r.fleet.origin.Run })
 	switch {
 	case i < 0 && t.applyOutcome != nil:
 		return nil, errors.New("another run has changed the scroll since")
@@ -144,12 +105,12 @@ func (f *Fleet) scrollUndoCommand(ctx context.Context, t *target) (*Command, err
 }
 
 // upgradeUndoCommand is like scrollUndoCommand, for an upgrade.
-func (f *Fleet) upgradeUndoCommand(ctx context.Context, t *target) (*Command, error) {
-	past, err := f.queryPastRuns(ctx, t, port.UpgradeLineage)
+func (r *hostRunner) upgradeUndoCommand(ctx context.Context, t *target) (*Command, error) {
+	past, err := r.fleet.queryPastRuns(ctx, t, port.UpgradeLineage)
 	if err != nil {
 		return nil, err
 	}
-	isNewest := len(past.Undoable) > 0 && past.Undoable[0].Origin.Run == f.origin.Run
+	isNewest := len(past.Undoable) > 0 && past.Undoable[0].Origin.Run == r.fleet.origin.Run
 	hasChanges := t.applyOutcome != nil && t.applyOutcome.Run != nil && t.applyOutcome.Run.Changes > 0
 	switch {
 	case !isNewest && hasChanges:

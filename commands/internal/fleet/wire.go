@@ -13,6 +13,7 @@ import (
 	"golem/commands/internal/notes"
 	"golem/commands/internal/status"
 	"golem/plan"
+	"golem/reconcilers/checks"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -162,6 +163,8 @@ type JobOptions struct {
 	Sources       string `json:",omitempty"`
 	// ForwardStdin forwards the local standard input to the command.
 	ForwardStdin bool `json:",omitempty"`
+	// Health is the request for the command compare-checks.
+	Health *HealthRequest `json:",omitempty"`
 
 	CanAsk       bool // a user is present to approve the plan
 	IsAttended   bool // a user sees any failure, so the on_failure hook need not run
@@ -205,6 +208,12 @@ type Outcome struct {
 	Scroll      string       `json:",omitempty"`
 	Blocks      apply.Blocks `json:",omitempty"`
 	OnlyBlocked bool         `json:",omitempty"`
+	// OnlyWorse is true if the run made all its changes, and broke a check. Expected has the effects that its plan announced.
+	OnlyWorse bool            `json:",omitempty"`
+	Expected  checks.Expected `json:",omitzero"`
+	// HasChanges is true if golem plan shows changes. Health is the answer of compare-checks.
+	HasChanges bool         `json:",omitempty"`
+	Health     HealthResult `json:",omitzero"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.
 	Origins map[string]status.Origin `json:",omitempty"`
 

@@ -69,7 +69,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	}
 	f.Dir = "."
 	if loader.Inventory != nil {
-		f.Dir = filepath.Dir(loader.Inventory.Path)
+		f.Inventory, f.Dir = loader.Inventory, filepath.Dir(loader.Inventory.Path)
 	}
 	if need == NoScroll || need == ScrollInPlan {
 		return f, nil

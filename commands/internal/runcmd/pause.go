@@ -137,7 +137,7 @@ func (r *runner) reportBlocksWhilePaused(ctx context.Context) error {
 		return err
 	}
 	return r.env.WithReader(func(journal *state.Reader) (err error) {
-		r.env.Job.Outcome.Scroll = g.lineage
+		r.env.Job.Outcome.Scroll, p.Checkout = g.lineage, r.env.Job.Clone.Checkout
 		r.env.Job.Outcome.Blocks, err = apply.FindBlocks(journal, g.scroll, p, command.Now())
 		return err
 	})

@@ -88,6 +88,9 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	}
 	if err == nil && !p.Empty() {
 		err = env.WithReader(func(r *state.Reader) error { return pl.annotate(ctx, r, g, p) })
+		if env.Job != nil {
+			env.Job.Outcome.HasChanges = true
+		}
 	}
 	err = cmp.Or(err, ctx.Err())
 	if g.destroy && g.scroll != nil { // free the glyphs: a destroy needed them only to read the journal faster

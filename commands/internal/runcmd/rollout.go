@@ -9,6 +9,7 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/remote"
+	"golem/commands/internal/rollout"
 )
 
 // rolloutOptions holds the flags that control how a run spreads over the hosts of --on.
@@ -49,15 +50,15 @@ func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need
 
 // newRollout returns the fleet for a command that changes the hosts. It checks the flags before any host is contacted.
 func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*fleet.Fleet, error) {
-	rollout := opts.rollout
-	if rollout.maxFailures.Value < 0 {
+	flags := opts.rollout
+	if flags.maxFailures.Value < 0 {
 		return nil, env.Usagef("--max-failures is how many hosts may fail, 0 or more")
 	}
 	if err := cmp.Or(opts.checkConfirmWithin(env), opts.checkRebootFlags(env)); err != nil {
 		return nil, err
 	}
-	batch, err := fleet.ParseBatch(rollout.batch.Value)
-	if err != nil && rollout.batch.IsSet {
+	batch, err := rollout.ParseBatch(flags.batch.Value)
+	if err != nil && flags.batch.IsSet {
 		return nil, env.Usagef("%v", err)
 	}
 	need := opts.scrollNeed(env)
@@ -69,11 +70,15 @@ func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*flee
 		return nil, err
 	}
 	f.Command.Unattended, f.Command.ConfirmWithin, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
-	f.Command.NoRepeat = opts.noRepeat
-	f.Batch, f.RollbackAll, f.RebootTimeout = batch, rollout.rollbackAll, opts.reboot.timeout
+	f.Command.NoRepeat, f.Command.HasVars = opts.noRepeat, len(env.Global.Vars) > 0
+	for _, file := range env.Global.VarFiles {
+		f.Command.Inputs = append(f.Command.Inputs, "--var-file", file)
+	}
+	f.Command.Inputs = append(f.Command.Inputs, env.Args.Slice()...)
+	f.Batch, f.RollbackAll, f.RebootTimeout = batch, flags.rollbackAll, opts.reboot.timeout
 	// With --batch or --rollback-all, --max-failures defaults to 0.
-	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll {
-		f.MaxFailures = rollout.maxFailures.Value
+	if flags.maxFailures.IsSet || batch.IsSet() || flags.rollbackAll {
+		f.MaxFailures = flags.maxFailures.Value
 	}
 	return f, nil
 }

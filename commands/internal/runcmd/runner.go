@@ -85,6 +85,10 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
 	o := r.applyOptions(g, journal, events, confirm)
+	o.Commit = func() (string, error) {
+		_, clone, err := r.planner.readCheckout(ctx, journal, g)
+		return clone.Commit, err
+	}
 	o.Approve = func(p *plan.Plan) (bool, error) {
 		r.endPlanning(g)
 		return a.approve(ctx, journal, p)
@@ -127,7 +131,7 @@ func (r *runner) canSkipConfirm(ctx context.Context, g goal, err error) bool {
 	return err == nil && p.Empty()
 }
 
-// applyOptions returns the options for apply.Run, except for Approve.
+// applyOptions returns the options for apply.Run, except for Commit and Approve.
 func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Run, confirm *apply.Confirm) apply.Options {
 	o := apply.Options{
 		Journal: journal, Host: r.env.Host, HostName: facts.Hostname(r.env.Host), Run: r.env.NewRun(g.command, g.scroll),

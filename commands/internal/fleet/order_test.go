@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/commands/internal/rollout"
 	"golem/e2e/steady"
 	"golem/scrolls"
 )
@@ -61,7 +62,10 @@ func TestLawAHostComesAfterThoseThatItNeedsAndIsUndoneBeforeThem(t *testing.T) {
 			parts = append(parts, &target{Host: h})
 		}
 		undoes := rapid.Bool().Draw(t, "undoes")
-		assignStages(parts, undoes)
+		order := rollout.NewOrder(parts, (*target).member, Command{Words: []string{"destroy"}, IsUndo: undoes}.direction())
+		stageOf := func(p *target) int {
+			return slices.IndexFunc(order.Stages(), func(stage []*target) bool { return slices.Contains(stage, p) })
+		}
 		for _, p := range parts {
 			for _, other := range parts {
 				waits := needs(p, other, parts, map[*target]bool{}) && !needs(other, p, parts, map[*target]bool{})
@@ -69,10 +73,10 @@ func TestLawAHostComesAfterThoseThatItNeedsAndIsUndoneBeforeThem(t *testing.T) {
 				if undoes {
 					first, then = p, other
 				}
-				if waits && first.class.stage >= then.class.stage {
+				if waits && stageOf(first) >= stageOf(then) {
 					t.Fatalf("%s does not come before %s", first.Name, then.Name)
 				}
-				if waits != slices.Contains(then.class.waitsFor, first.class) {
+				if waits != (order.Needs(p, other) && !order.Needs(other, p)) {
 					t.Fatalf("a failure of %s skips %s: %v", first.Name, then.Name, !waits)
 				}
 			}
@@ -108,7 +112,7 @@ func TestAHangingBeforeCommandFailsItsHost(t *testing.T) {
 	f := &Fleet{Command: Command{Quiet: true}}
 	f.progress = newProgressView(f)
 	p := &target{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
-	if f.applyHost(t.Context(), p); p.hasStarted || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
+	if newHostRunner(f).Apply(t.Context(), p); p.hasStarted || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
 		t.Errorf("begun: %v; error: %v", p.hasStarted, p.err)
 	}
 }
