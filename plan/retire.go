@@ -93,7 +93,7 @@ func (pl *planner) warnOfBrokenUndos() {
 				continue
 			}
 			for _, g := range commands {
-				if reconcilers.UndoNames(g, t.Resource) {
+				if undoOf(t).IsNamedByUndoOf(g) {
 					c := &t.Changes[0]
 					c.Irreversible = append(slices.Clip(c.Irreversible), string(g.Key)+" stays, and its undo needs this")
 				}

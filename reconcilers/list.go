@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"golem/reconcilers/access"
@@ -280,7 +281,11 @@ func Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
 	}
 	var kept []string
 	for _, p := range kind.Keeps(g) {
-		kept = append(kept, w.MovedPath(p))
+		real := w.MovedPath(p)
+		if path.IsAbs(resource) && path.Base(real) == path.Base(resource) { // a single.PathNamer's own path, perhaps below a link
+			real = resource
+		}
+		kept = append(kept, real)
 	}
 	return kept
 }

@@ -96,7 +96,14 @@ func (u Undo) waitsFor(file Undo) bool {
 
 // names reports whether the given undo restores a file that both triggers u's command and appears in u's undo command line.
 func (u Undo) names(file Undo) bool {
-	return u.waitsFor(file) && slices.ContainsFunc(u.Glyphs, func(g *scrolls.Glyph) bool { return UndoNames(g, file.Resource) })
+	return u.waitsFor(file) && slices.ContainsFunc(u.Glyphs, file.IsNamedByUndoOf)
+}
+
+// IsNamedByUndoOf reports whether g's undo command mentions the file that u restores: by its real path, or as the
+// scroll writes it. The two differ below a link.
+func (u Undo) IsNamedByUndoOf(g *scrolls.Glyph) bool {
+	isNamedAsWritten := func(file *scrolls.Glyph) bool { return UndoNames(g, port.Str(file.Attrs, "path")) }
+	return UndoNames(g, u.Resource) || slices.ContainsFunc(u.Glyphs, isNamedAsWritten)
 }
 
 // UndoNames reports whether g's undo command mentions path.

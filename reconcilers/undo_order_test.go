@@ -17,17 +17,19 @@ func TestACommandIsUndoneAfterItsTriggerFilesAndBeforeItsDependencies(t *testing
 	}
 	undos := map[string]reconcilers.Undo{
 		"derives": derives("update", "--fresh"), "names": derives("/certs/a", "drop"), "none": derives(),
-		"a": {port.PathSort, "/certs/a", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/a"}}},
-		"b": {port.PathSort, "/certs/b", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/b"}}},
-		"c": {port.PathSort, "/etc/c", []*scrolls.Glyph{{Kind: "file", Key: "file:/etc/c"}}},
-		"p": {port.PackageSort, "p", []*scrolls.Glyph{{Kind: "apt", Key: "apt:p"}}},
-		"u": {"user", "u", []*scrolls.Glyph{{Kind: "user", Key: "user:u"}}},
+		"a":      {port.PathSort, "/certs/a", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/a"}}},
+		"b":      {port.PathSort, "/certs/b", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/b"}}},
+		"linked": {port.PathSort, "/disk/tls/a", []*scrolls.Glyph{{Kind: "file", Key: "file:/certs/a", Attrs: scrolls.Attrs{"path": "/certs/a"}}}},
+		"c":      {port.PathSort, "/etc/c", []*scrolls.Glyph{{Kind: "file", Key: "file:/etc/c"}}},
+		"p":      {port.PackageSort, "p", []*scrolls.Glyph{{Kind: "apt", Key: "apt:p"}}},
+		"u":      {"user", "u", []*scrolls.Glyph{{Kind: "user", Key: "user:u"}}},
 	}
 	for _, c := range []struct{ all, want []string }{
 		{[]string{"derives", "a", "c"}, []string{"a", "derives", "c"}},
 		{[]string{"p", "derives", "p", "b", "u", "c", "a", "p"}, []string{"p", "b", "c", "a", "derives", "p", "u", "p"}},
 		{[]string{"derives", "c", "p"}, []string{"derives", "c", "p"}},
 		{[]string{"names", "b", "a"}, []string{"names", "b", "a"}},
+		{[]string{"names", "linked"}, []string{"names", "linked"}},
 		{[]string{"none", "a"}, []string{"none", "a"}},
 		{[]string{"a", "derives"}, []string{"a", "derives"}},
 	} {

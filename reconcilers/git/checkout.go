@@ -50,6 +50,9 @@ type checkouts struct{ single.NoPreload }
 
 func (checkouts) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).path }
 
+// NamesPaths implements single.PathNamer.
+func (checkouts) NamesPaths() {}
+
 func (checkouts) WhyNoTree() string {
 	return "golem runs git on a running system; this is a file tree."
 }

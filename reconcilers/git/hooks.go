@@ -8,6 +8,7 @@ import (
 // Compile-time checks of the optional interfaces that this package implements.
 var (
 	_ port.TreeRefuser           = checkouts{}
+	_ single.PathNamer           = checkouts{}
 	_ single.Comparer[Checkout]  = checkouts{}
 	_ single.Verifier[Checkout]  = checkouts{}
 	_ single.Replanner[Checkout] = checkouts{}

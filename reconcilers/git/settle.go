@@ -185,7 +185,7 @@ func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout])
 	anyDir := host.Node{Type: host.Dir, Mode: host.Any, UID: host.Any, GID: host.Any, Flags: host.Any}
 	t.Replacement = &swap.Replacement{Path: c.Resource, From: host.Nothing(), To: anyDir}
 	defer func() { t.Replacement = nil }()
-	if err := place.FindParents(w, t); err != nil {
+	if err := place.FindParentsBelowLinks(w, t); err != nil {
 		return err
 	}
 	return place.CheckWritable(w, t)

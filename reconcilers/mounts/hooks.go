@@ -7,6 +7,7 @@ import (
 
 // Compile-time checks for the optional interfaces that this package implements.
 var (
+	_ single.PathNamer        = mounts{}
 	_ single.Comparer[Mount]  = mounts{}
 	_ single.Verifier[Mount]  = mounts{}
 	_ single.Stayer[Mount]    = mounts{}
@@ -15,6 +16,7 @@ var (
 	_ single.Preparer[Mount]  = mounts{}
 	_ single.Adopter          = mounts{}
 
+	_ single.PathNamer      = swaps{}
 	_ single.Preparer[Swap] = swaps{}
 	_ single.Adopter        = swaps{}
 )

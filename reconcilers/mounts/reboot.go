@@ -26,7 +26,7 @@ func (mounts) AfterReboot(ctx context.Context, w *port.World, store port.Store, 
 			continue
 		}
 		b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, s), 1)
-		err := (&mounter{ctx, w, b, mountArgumentsOf(part.New.Attrs).target, port.Secret(part.New)}).undoBoot(specOf(part.New))
+		err := (&mounter{ctx, w, b, realTarget(w, mountArgumentsOf(part.New.Attrs).target), port.Secret(part.New)}).undoBoot(specOf(part.New))
 		b.Close()
 		if err != nil {
 			return err

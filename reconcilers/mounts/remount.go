@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -115,7 +116,17 @@ func undeclared(w *port.World, v single.View[Mount], found bool) (settings, erro
 
 // optionsAtBoot returns the options of a target's line in the host's /etc/fstab.
 func optionsAtBoot(w *port.World, target string) []string {
-	fields := strings.Fields(paths.FstabRow([]byte(port.ReadSmall(w.Host, host.Fstab)), target, false))
+	table, written := port.ReadSmall(w.Host, host.Fstab), target
+	for line := range strings.Lines(table) {
+		words := strings.Fields(line)
+		if len(words) < 2 || path.Base(words[1]) != path.Base(target) {
+			continue
+		}
+		if words[0][0] != '#' && realTarget(w, words[1]) == target {
+			written = words[1]
+		}
+	}
+	fields := strings.Fields(paths.FstabRow([]byte(table), written, false))
 	if len(fields) < 4 {
 		return nil
 	}
@@ -199,4 +210,12 @@ func (mounts) Stays(c single.Change[Mount], whole bool) string {
 		return port.AndList(left) + " may stay until the next boot"
 	}
 	return ""
+}
+
+// realTarget resolves the links above a mount point. It returns a target that it cannot resolve as it is.
+func realTarget(w *port.World, target string) string {
+	if at, err := w.Resolve(target, false); err == nil && path.IsAbs(target) {
+		return at.Real
+	}
+	return target
 }

@@ -174,7 +174,7 @@ func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error
 	}
 	t.Replacement = &swap.Replacement{Path: inside(c.Resource), From: host.Nothing(), To: host.FileNode(nil)}
 	defer func() { t.Replacement = nil }()
-	return place.FindParents(w, t)
+	return place.FindParentsBelowLinks(w, t)
 }
 
 // planBare makes the rest of the plan see a mount point as an empty directory, as it will be after the unmount.

@@ -130,6 +130,9 @@ type swaps struct{ single.NoPreload }
 
 func (swaps) Name(g *scrolls.Glyph) string { return swapArgumentsOf(g.Attrs).path }
 
+// NamesPaths implements single.PathNamer.
+func (swaps) NamesPaths() {}
+
 func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 	n, err := w.Look(file)
 	if err != nil || !w.Host.Booted {
@@ -241,7 +244,7 @@ func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
 	to.Size = c.To.Size - c.From.Size
 	t.Replacement = &swap.Replacement{Path: c.Resource, From: host.Nothing(), To: to}
 	defer func() { t.Replacement = nil }()
-	if err := place.FindParents(w, t); err != nil {
+	if err := place.FindParentsBelowLinks(w, t); err != nil {
 		return err
 	}
 	return place.CheckWritable(w, t)

@@ -46,6 +46,29 @@ func FindParents(w *port.World, t *port.Turn) error {
 	return nil
 }
 
+// FindParentsBelowLinks is FindParents, but refuses to create the directory that a link leads to. The disk with that
+// directory may not be mounted, and would later hide the data.
+func FindParentsBelowLinks(w *port.World, t *port.Turn) error {
+	for _, g := range t.Set {
+		if via := t.Via[g.Key]; len(via) > 0 {
+			if err := w.CheckPlace(port.Place{Real: t.Resource, Via: via}); err != nil {
+				return err
+			}
+		}
+		for _, link := range t.Via[g.Key] {
+			at, err := w.Resolve(link, true)
+			if err != nil {
+				return err
+			}
+			if n, err := w.Look(at.Real); err == nil && n.Type == host.Absent {
+				return &port.AttrError{Glyph: g, Summary: "Link leads nowhere", Err: fmt.Errorf(
+					"%s is a link to %s, which does not exist. Mount its disk, or create that directory", host.Quoted(link), host.Quoted(at.Real))}
+			}
+		}
+	}
+	return FindParents(w, t)
+}
+
 // MadeBy lists the directories that golem made for a step, outermost first.
 func MadeBy(s *state.Step) []string {
 	var made []string

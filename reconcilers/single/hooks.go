@@ -13,6 +13,12 @@ import (
 //
 //	var _ single.Preparer[State] = names{}
 
+// A PathNamer is a Resource whose Name is a path. Its other methods get the real path, with the links above it resolved.
+type PathNamer interface {
+	// NamesPaths only marks the type.
+	NamesPaths()
+}
+
 // A ViewLooker needs the glyph or the record to observe its resource. LookFor is called in place of Look.
 type ViewLooker[S any] interface {
 	LookFor(ctx context.Context, w *port.World, v View[S]) (S, error)

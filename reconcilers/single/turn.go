@@ -20,8 +20,9 @@ func (r Reconciler[S]) Locate(
 	spots, all := map[*scrolls.Glyph]port.Spot{}, map[string]bool{}
 	first, twice := map[string]*scrolls.Glyph{}, []port.Mistake(nil)
 	for _, g := range glyphs {
-		at := r.resource(w, g)
-		spots[g], all[at] = port.Spot{Resource: at}, true
+		spots[g] = r.locate(w, g)
+		at := spots[g].Resource
+		all[at] = true
 		if other := first[at]; other != nil {
 			twice = append(twice, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
 				Attr: r.kind.LabelAttr, Summary: "Two glyphs for one " + r.kind.Name,
@@ -42,6 +43,19 @@ func (r Reconciler[S]) Locate(
 	}
 	mistakes, err := r.own.Preload(ctx, w, glyphs, slices.Sorted(maps.Keys(all)))
 	return spots, append(twice, mistakes...), err
+}
+
+// locate returns g's resource. That of a PathNamer is its real path, unless the journal has it under the written one.
+func (r Reconciler[S]) locate(w *port.World, g *scrolls.Glyph) port.Spot {
+	name := r.resource(w, g)
+	if _, isPath := r.own.(PathNamer); !isPath || w.Record(r.kind.Sort, name) != nil {
+		return port.Spot{Resource: name}
+	}
+	at, err := w.Resolve(name, false)
+	if err != nil { // golem follows no link there, and the kind refuses a path that has one
+		return port.Spot{Resource: name}
+	}
+	return port.Spot{Resource: at.Real, Via: at.Via}
 }
 
 // resource returns the name of g's resource. A renamed glyph (Kind.Renames) keeps the resource of its old key.

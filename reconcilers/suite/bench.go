@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"path"
+	"reflect"
 	"time"
 
 	"pgregory.net/rapid"
@@ -75,6 +78,21 @@ func (b *Bench) Declare(attrs scrolls.Attrs) {
 		}
 	}
 	b.Glyph = &scrolls.Glyph{Kind: b.Kind.Name, Version: b.Kind.Version, Attrs: attrs, Key: b.Kind.KeyOf(attrs)}
+}
+
+// mayDeclareBelowLink may write the glyph's path with a link to the host's root in front, so that the real path stays the same.
+func (b *Bench) mayDeclareBelowLink() {
+	const link = "/linked"
+	attrs := maps.Clone(b.Glyph.Attrs)
+	for _, name := range []string{"path", "dir", "home", b.Kind.LabelAttr} {
+		if written := port.Str(b.Glyph.Attrs, name); path.IsAbs(written) {
+			attrs[name] = path.Join(link, written)
+		}
+	}
+	if !reflect.DeepEqual(attrs, b.Glyph.Attrs) && rapid.Bool().Draw(b.T, "below a link") {
+		b.Must(os.Symlink(".", b.Root+link))
+		b.Declare(attrs)
+	}
 }
 
 // Turn plans the glyph's change. record is the journal's record from an earlier step, or nil.

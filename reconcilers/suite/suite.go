@@ -146,7 +146,7 @@ var laws = []struct {
 	{"RootSparesTheMachine", func(b *Bench) { b.Must(checkRootSparesTheMachine(b)) }},
 }
 
-// Run checks all laws for each kind of a reconciler.
+// Run checks all laws for each kind of a reconciler. In half of the cases, the glyph's path leads through a link.
 func Run(t *testing.T, s Subject) {
 	t.Cleanup(steady.Cases(6, 10)) // the number of random cases for each property
 	kinds := s.Reconciler.Kinds()
@@ -165,6 +165,7 @@ func Run(t *testing.T, s Subject) {
 				t.Run(law.name, rapid.MakeCheck(func(t *rapid.T) {
 					b := New(t, s, kind)
 					defer b.Close()
+					b.mayDeclareBelowLink()
 					law.hold(b)
 				}))
 			}
