@@ -114,7 +114,9 @@ func (e engine) checkPorts(name string, c change) error {
 		}
 		busy := &portError{container: name, port: p.String()}
 		if by != nil {
-			busy.by = by.Name
+			busy.by = " by the container " + by.Name
+		} else {
+			busy.by = sockets.ByProgram(e.w.Host, p.Port)
 		}
 		return &port.AttrError{Glyph: c.Glyph, Attr: "ports", Summary: "Port is in use", Err: busy}
 	}
@@ -169,15 +171,11 @@ func (e engine) holder(p portMapping) (by *container, stops bool, err error) {
 // A portError reports that a port of the host is in use.
 type portError struct {
 	container, port string
-	by              string // the container that occupies the port; "" if unknown
+	by              string // like " by nginx"; "" if unknown
 }
 
 func (e *portError) Error() string {
-	text := fmt.Sprintf("make the container %s: port %s of the host is in use", e.container, e.port)
-	if e.by != "" {
-		text += " by the container " + e.by
-	}
-	return text
+	return fmt.Sprintf("make the container %s: port %s of the host is in use%s", e.container, e.port, e.by)
 }
 
 // Retryable returns true: the port may become free.

@@ -1,11 +1,9 @@
-// Package sockets finds out whether a port of the host is free, before a container publishes it.
+// Package sockets finds out whether a port of the host is free, and which program has it.
 package sockets
 
 import (
 	"encoding/hex"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,21 +54,9 @@ type Set map[string][]netip.Addr
 // conflict when it starts the container.
 func Listening(h *host.Host) Set {
 	all := Set{}
-	for _, file := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		data, err := os.ReadFile(filepath.Join(h.Root, "proc/net", file))
-		if err != nil {
-			continue
-		}
-		via, state := file[:3], map[string]string{"tcp": "0A", "udp": "07"}[file[:3]]
-		for line := range strings.Lines(string(data)) {
-			f := strings.Fields(line)
-			if len(f) < 4 || f[3] != state {
-				continue
-			}
-			if ip, n, ok := parseSocket(f[1]); ok {
-				all[via+strconv.Itoa(n)] = append(all[via+strconv.Itoa(n)], ip)
-			}
-		}
+	for _, l := range listeners(h) {
+		key := l.Protocol + strconv.Itoa(l.Number)
+		all[key] = append(all[key], address(l.IP))
 	}
 	return all
 }

@@ -290,6 +290,9 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 		e.Result = resultText(u)
 	}
 	e.Lines = m.lastLog(ctx, w, verb, id)
+	if taken := describeTakenPort(w.Host, e.Lines); taken != "" {
+		e.Err = fmt.Errorf("%w: %s", e.Err, taken)
+	}
 	return e
 }
 

@@ -1,0 +1,91 @@
+package sockets
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/rootfs"
+)
+
+// A Listener is a socket that waits for clients.
+type Listener struct {
+	Port
+	// Program is the name of the oldest process that has the socket. It is "" for the kernel's own sockets, and for those
+	// of another user without root.
+	Program string
+	inode   string
+}
+
+// IsLoopback reports whether only the host itself reaches the socket.
+func (l Listener) IsLoopback() bool { return address(l.IP).IsLoopback() }
+
+// listeners reads the sockets from /proc/net, without their programs. It skips unreadable files.
+func listeners(h *host.Host) (all []Listener) {
+	const addressField, stateField, inodeField = 1, 3, 9
+	for _, file := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		protocol, state := file[:3], map[string]string{"tcp": "0A", "udp": "07"}[file[:3]]
+		for line := range strings.Lines(rootfs.Root(h.Root).Head("/proc/net/"+file, 1<<30)) {
+			f := strings.Fields(line)
+			if len(f) <= stateField || f[stateField] != state {
+				continue
+			}
+			if ip, n, ok := parseSocket(f[addressField]); ok {
+				all = append(all, Listener{Port: Port{ipText(ip), n, protocol}, inode: f[min(inodeField, len(f)-1)]})
+			}
+		}
+	}
+	return all
+}
+
+func ipText(ip netip.Addr) string {
+	if ip.IsUnspecified() {
+		return ""
+	}
+	return ip.String()
+}
+
+// Listeners returns the listening sockets that isWanted selects, with their programs. It searches the processes only if there are any.
+func Listeners(h *host.Host, isWanted func(Listener) bool) []Listener {
+	all := slices.DeleteFunc(listeners(h), func(l Listener) bool { return !isWanted(l) })
+	if len(all) == 0 {
+		return nil
+	}
+	root := rootfs.Root(h.Root)
+	processes := root.Glob("/proc/[0-9]*")
+	slices.SortStableFunc(processes, func(a, b string) int { return len(a) - len(b) })
+	holders := map[string]string{}
+	for _, process := range slices.Backward(processes) {
+		for _, fd := range root.List(process + "/fd") {
+			if _, inode, isSocket := strings.Cut(root.Link(process+"/fd/"+fd.Name()), "socket:["); isSocket {
+				holders[strings.TrimSuffix(inode, "]")] = process
+			}
+		}
+	}
+	for i, l := range all {
+		if process := holders[l.inode]; process != "" {
+			all[i].Program = strings.TrimSpace(root.Read(process + "/comm"))
+		}
+	}
+	return all
+}
+
+// ProgramOn returns the name of a program that listens on a port, or "" if none is known.
+func ProgramOn(h *host.Host, p Port) string {
+	for _, l := range Listeners(h, func(l Listener) bool { return l.Overlaps(p) }) {
+		if l.Program != "" {
+			return l.Program
+		}
+	}
+	return ""
+}
+
+// ByProgram returns a text like " by apache2" for a message that a port is in use, or "" if no program is known.
+func ByProgram(h *host.Host, p Port) string {
+	if name := ProgramOn(h, p); name != "" {
+		return fmt.Sprint(" by ", host.Quoted(name))
+	}
+	return ""
+}
