@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -41,7 +43,7 @@ func RunAs(ctx context.Context, w *port.World, name string) (*host.Credentials, 
 	if w.Host.UID != 0 {
 		return wrong("only root runs commands as another user, and golem is not run by root")
 	}
-	as := &host.Credentials{UID: uid, GID: gid}
+	as, env := &host.Credentials{UID: uid, GID: gid}, append(env, tempVariables(w, uid)...)
 	out, err = w.Host.Query(ctx, 10*time.Second, "id", "-G", "--", part[0])
 	if err != nil {
 		return wrong("ask for the groups of %q: %w", name, err)
@@ -54,4 +56,24 @@ func RunAs(ctx context.Context, w *port.World, name string) (*host.Credentials, 
 		as.Groups = append(as.Groups, group)
 	}
 	return as, env, nil
+}
+
+// tempVariables replaces each variable like TMPDIR that names a directory which only root can use, as with libpam-tmpdir.
+func tempVariables(w *port.World, uid int) (env []string) {
+	for _, name := range []string{"TMPDIR", "TMP", "TEMPDIR", "TEMP"} {
+		dir := os.Getenv(name)
+		if !path.IsAbs(dir) {
+			continue
+		}
+		at, err := w.Resolve(dir, true)
+		if err != nil {
+			continue // a directory that many users share
+		}
+		n, err := w.Look(at.Real)
+		isPrivate := n.Type == host.Dir && n.UID != uid && n.Mode&0o022 == 0
+		if err == nil && isPrivate {
+			env = append(env, name+"=/tmp")
+		}
+	}
+	return env
 }
