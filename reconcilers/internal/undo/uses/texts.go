@@ -34,6 +34,9 @@ func (v *view) head(name string, size int64) string {
 	_, at := v.resolve(name)
 	n, changes := v.planned(at)
 	if !changes {
+		if text, isDeclared := v.declaredText(at); isDeclared {
+			return text[:min(size, int64(len(text)))]
+		}
 		n = v.look(at)
 	}
 	if n.Type != host.File {
@@ -54,6 +57,21 @@ func (v *view) head(name string, size int64) string {
 		return ""
 	}
 	return string(text)
+}
+
+// declaredText returns the new content of a managed file that the scroll has changed. A run removes glyphs first, so
+// that change may not be planned yet.
+func (v *view) declaredText(at string) (text string, isChanged bool) {
+	record := v.w.Record(port.PathSort, at)
+	if record == nil || len(record.Layers) != 1 {
+		return "", false
+	}
+	old, g := record.Layers[0].Glyph, v.w.InForce(record.Layers[0].Key)
+	if g == nil || g.Kind != "file" || g.Attrs["overwrite"] == false {
+		return "", false
+	}
+	text, hasText := g.Attrs["content"].(string)
+	return text, hasText && old.Attrs["content"] != text
 }
 
 // look is like lstat, but does not follow symbolic links in the path's parent directories.
