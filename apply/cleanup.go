@@ -41,6 +41,7 @@ func (x *executor) runCleanup(ctx context.Context) error {
 		t.Lineage, t.Step.Lineage = x.record.Lineage, x.record.Lineage
 		turns = append(turns, t)
 	}
+	x.report.dropEffectsExceptOf(turns)
 	if len(turns) == 0 {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/plan"
@@ -69,6 +70,21 @@ func (r *Report) unitReports() []UnitReport {
 		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, TakenBack: true, Text: texts[u.Key]})
 	}
 	return list
+}
+
+// dropEffectsExceptOf takes the planned effects on units out of the report, for each turn of the cleanup that does not run.
+// A leaf that failed may still need the package that the plan would have removed.
+func (r *Report) dropEffectsExceptOf(running []*port.Turn) {
+	for _, planned := range r.Plan.Wave {
+		isSame := func(t *port.Turn) bool { return t.Sort == planned.Sort && t.Resource == planned.Resource }
+		if len(planned.Units) == 0 || slices.ContainsFunc(running, isSame) {
+			continue
+		}
+		if r.substitutes == nil {
+			r.substitutes = map[*port.Turn]*port.Turn{}
+		}
+		r.substitutes[planned] = &port.Turn{}
+	}
 }
 
 // isEffectApplied reports whether a planned effect on a unit happened, and was not undone.
