@@ -31,6 +31,14 @@ file "/etc/systemd/system/apt-daily-upgrade.service.d/golem.conf" {
   content = "[Service]\nExecStartPost=${join(" ", concat([local.after], var.restart))}\n"
 }
 
+# Both jobs get the host's proxy, as apt does in a login.
+file "proxy" {
+  for_each = toset(["apt-daily", "apt-daily-upgrade"])
+  path     = "/etc/systemd/system/${each.key}.service.d/golem-proxy.conf"
+  content  = "[Service]\nEnvironmentFile=-/etc/environment\n"
+  diff     = "brief"
+}
+
 # The first timer updates apt's lists, and the second installs.
 service "timer" {
   for_each = toset(["apt-daily.timer", "apt-daily-upgrade.timer"])

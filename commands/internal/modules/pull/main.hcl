@@ -50,6 +50,7 @@ file "/etc/systemd/system/golem-pull.service" {
     [Service]
     Type=oneshot
     User=root
+    EnvironmentFile=-/etc/environment
     ExecStart=${host.test ? "/bin/true" : local.script} apply
     # The host is paused, or another run is at work.
     SuccessExitStatus=4

@@ -191,6 +191,7 @@ scroll "schedule" {
     after    = ["network-online.target", "remote-fs.target", "postgresql", "mariadb", "docker"]
     settings = merge(
       { Wants = "network-online.target", Nice = "10", ExecStopPost = "${local.program} start-stopped" },
+      { EnvironmentFile = "-/etc/environment" }, # for the host's proxy
       var.verify ? { ExecStartPost = "-${local.program} verify-if-due", OOMPolicy = "continue" } : {},
     )
   }
