@@ -26,7 +26,7 @@ func ClosedLogins(s *state.Step) (keys []scrolls.Key) {
 }
 
 // HealthCheckOf returns the check of an applied glyph and a description, which may be "". The check is nil if the glyph
-// has none. Of all users, only leavers have one.
+// has none. Of all users, only leavers and those who may expire have one.
 func HealthCheckOf(w *port.World, a state.Applied) (check port.HealthChecker, description string) {
 	check, _ = Reconcilers[a.Sort].(port.HealthChecker)
 	switch {
@@ -34,6 +34,8 @@ func HealthCheckOf(w *port.World, a state.Applied) (check port.HealthChecker, de
 		return check, ""
 	case accounts.HasLeaverKeys(w, a.Resource):
 		return check, "no account accepts a key of " + a.Resource
+	case accounts.MayExpire(w, a.Glyph, a.Resource):
+		return check, "no login by key of " + a.Resource + " is about to expire"
 	}
 	return nil, ""
 }

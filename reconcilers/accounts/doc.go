@@ -15,7 +15,7 @@
 //     merge.go corrects the remaining lines, and write.go writes them under the tools' own lock.
 //
 // group.go implements groups. linger.go and linger_units.go implement linger. leaver.go watches the keys of a user whose
-// account has been closed.
+// account has been closed. health.go has the checks of golem status.
 //
 // # Invariants
 //

@@ -137,8 +137,8 @@ func HasLeaverKeys(w *port.World, name string) bool {
 	return keys != nil || err != nil
 }
 
-// CheckHealth implements port.HealthChecker: it fails while another account accepts a leaver's key.
-func (userReconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Glyph, name string) error {
+// checkLeaver fails while another account accepts a leaver's key.
+func checkLeaver(ctx context.Context, w *port.World, name string) error {
 	keys, err := leaverKeysOf(w, name)
 	if keys == nil {
 		return err

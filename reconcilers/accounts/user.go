@@ -30,7 +30,8 @@ var UserKind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "user", Version: 1, LabelAttr: "name", Combines: true,
 		Doc: "A local user. If the user exists, golem compares and sets only what you write. A new user is created with the " +
-			"host's own tools, with a home from `/etc/skel` unless `system` is set. When you remove the glyph from the " +
+			"host's own tools, with a home from `/etc/skel` unless `system` is set. A new user without a password gets no " +
+			"password ageing, which would end its logins by key. When you remove the glyph from the " +
 			"scroll, a user that existed before golem gets back what golem changed, group by group, unless somebody else has " +
 			"changed it since. A user that golem created is removed, with the home that golem created. If the user is in " +
 			"use, or something was added to the home, the user and the home stay, and golem closes " +

@@ -1,28 +1,36 @@
 package sshd
 
 import (
-	"path"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
 )
 
-// An account is a local user, with the facts that decide about its logins.
+// An account is a user, with the facts that decide about its logins.
 type account struct {
-	name, home string
-	uid        int
-	groups     []string
-	isExpired  bool
+	name, home, shell string
+	uid               int
+	groups            []string
+	// shadow is the user's line in shadow(5). It is "" for a user of a directory service, and without root.
+	shadow string
 }
 
-// accounts returns the local users, in the order of /etc/passwd.
+func accountOf(line string) account {
+	return account{
+		name: passwd.Field(line, 0), home: passwd.Field(line, passwd.PasswdHome), shell: passwd.Field(line, passwd.PasswdShell),
+		uid: passwd.Number(line, passwd.PasswdUID),
+	}
+}
+
+// accounts returns the local users with their local groups, in the order of /etc/passwd.
 func (s *Server) accounts() (all []account) {
-	isExpired := map[string]bool{}
+	shadowByName := map[string]string{}
 	for _, line := range s.linesOf(passwd.ShadowFile) {
-		day := passwd.Number(line, passwd.ShadowExpires)
-		isExpired[passwd.Field(line, 0)] = day > 0 && time.Unix(0, 0).AddDate(0, 0, day).Before(time.Now())
+		shadowByName[passwd.Field(line, 0)] = line
 	}
 	groupsByGID, groupsByMember := map[int][]string{}, map[string][]string{}
 	for _, line := range s.linesOf(passwd.GroupFile) {
@@ -33,42 +41,49 @@ func (s *Server) accounts() (all []account) {
 		}
 	}
 	for _, line := range s.linesOf(passwd.PasswdFile) {
-		name := passwd.Field(line, 0)
-		all = append(all, account{
-			name: name, home: passwd.Field(line, passwd.PasswdHome), uid: passwd.Number(line, passwd.PasswdUID), isExpired: isExpired[name],
-			groups: slices.Concat(groupsByGID[passwd.Number(line, passwd.PasswdGID)], groupsByMember[name]),
-		})
+		a := accountOf(line)
+		a.shadow, a.groups = shadowByName[a.name], slices.Concat(groupsByGID[passwd.Number(line, passwd.PasswdGID)], groupsByMember[a.name])
+		all = append(all, a)
 	}
 	return all
+}
+
+func (s *Server) localAccount(name string) (account, bool) {
+	for _, a := range s.accounts() {
+		if a.name == name {
+			return a, true
+		}
+	}
+	return account{}, false
+}
+
+// lookUp returns a user, who may be of a directory service. If the settings name groups, it asks that service for the user's, too.
+func (s *Server) lookUp(ctx context.Context, name string, config Settings) (account, error) {
+	a, isLocal := s.localAccount(name)
+	if !isLocal {
+		out, err := s.host.Query(ctx, host.QueryTimeout, "getent", "--", "passwd", name)
+		if err != nil {
+			return a, fmt.Errorf("look up that user: %w", err)
+		}
+		a = accountOf(strings.TrimSpace(string(out.Stdout)))
+	}
+	if len(config["allowgroups"])+len(config["denygroups"]) == 0 {
+		return a, nil
+	}
+	out, err := s.host.Query(ctx, host.QueryTimeout, "id", "-Gnz", "--", name)
+	if len(out.Stdout) == 0 && err != nil { // id also fails for a single group without a name
+		return a, fmt.Errorf("look up that user's groups: %w", err)
+	}
+	a.groups = strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == 0 })
+	return a, nil
 }
 
 func (s *Server) linesOf(file string) []string {
 	return strings.FieldsFunc(s.root.Read(file), func(r rune) bool { return r == '\n' })
 }
 
-// admits reports whether the settings let an account log in from some address.
-func (s settings) admits(a account) bool {
-	isRootRefused := a.uid == 0 && s.is("permitrootlogin", "no")
-	isDenied := matches(s["denyusers"], a.name) || matches(s["denygroups"], a.groups...)
-	var allowedUsers []string
-	for _, pattern := range s["allowusers"] {
-		user, _, _ := strings.Cut(pattern, "@") // the rest limits the client's address
-		allowedUsers = append(allowedUsers, user)
-	}
-	isUserAllowed := len(allowedUsers) == 0 || matches(allowedUsers, a.name)
-	isGroupAllowed := len(s["allowgroups"]) == 0 || matches(s["allowgroups"], a.groups...)
-	return !isRootRefused && !isDenied && isUserAllowed && isGroupAllowed
-}
-
-// matches reports whether one of sshd's patterns, with * and ?, matches one of the names.
-func matches(patterns []string, names ...string) bool {
-	quote := strings.NewReplacer(`\`, `\\`, `[`, `\[`)
-	for _, pattern := range patterns {
-		for _, name := range names {
-			if isMatch, err := path.Match(quote.Replace(pattern), name); err == nil && isMatch {
-				return true
-			}
-		}
-	}
-	return false
+// hasPassword reports whether the user can type a password. It assumes so for a user of a directory service.
+func (a account) hasPassword() bool {
+	hash := passwd.Field(a.shadow, passwd.ShadowHash)
+	return a.shadow == "" || (hash != "" && hash[0] != '!' && hash[0] != '*')
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golem/scrolls/pattern"
 )
@@ -41,29 +42,55 @@ type Grant struct {
 // cloudInitRefusal begins the forced command with which cloud-init makes a key useless for root.
 const cloudInitRefusal = `command="echo 'Please login as the user `
 
-// GrantsOf returns the lines by which sshd accepts one of the keys, in the order of /etc/passwd.
+// shellKeys returns the keys without a forced command in some lines of authorized_keys.
+func shellKeys(lines []string) []Key {
+	return KeysIn(slices.DeleteFunc(lines, func(line string) bool {
+		options, _ := parseLine(line)
+		return strings.Contains(options, "command=")
+	}))
+}
+
+// keyFiles returns the paths of AuthorizedKeysFile for an account.
+func keyFiles(a account, config Settings) (files []string) {
+	tokens := strings.NewReplacer("%%", "%", "%h", a.home, "%u", a.name, "%U", strconv.Itoa(a.uid))
+	for _, name := range config["authorizedkeysfile"] {
+		files = append(files, absolute(a.home, tokens.Replace(name)))
+	}
+	return files
+}
+
+// settingsOrDefaults returns a user's settings. If `sshd -T` fails, as before the first start of sshd, they admit everybody.
+func (s *Server) settingsOrDefaults(ctx context.Context, user string) Settings {
+	if config, err := s.settingsFor(ctx, user, Client{}); err == nil {
+		return config
+	}
+	return Settings{"authorizedkeysfile": {".ssh/authorized_keys", ".ssh/authorized_keys2"}}
+}
+
+// GrantsOf returns the lines by which sshd accepts one of the keys, in the order of /etc/passwd. In doubt, a line counts.
+// Its only error is that of a cancelled context.
 func (s *Server) GrantsOf(ctx context.Context, keys []Key) (all []Grant, err error) {
-	if s.root.Lacks(program) {
+	if !s.IsInstalled() {
 		return nil, nil
 	}
 	for _, a := range s.accounts() {
-		if a.isExpired {
+		if a.closesBy(time.Now()) {
 			continue
 		}
-		config, err := s.settingsFor(ctx, a.name)
-		if err != nil {
-			return nil, err
+		config := s.settingsOrDefaults(ctx, a.name)
+		refusing := config.refusingSetting(a, Client{})
+		if refusing == "" && config.Is("pubkeyauthentication", "no") {
+			refusing = "PubkeyAuthentication"
 		}
-		acceptsKeys := config.admits(a) && !config.is("pubkeyauthentication", "no")
-		if acceptsKeys || s.dependsOnClient {
+		if refusing == "" || s.dependsOnClient(refusing) {
 			all = append(all, s.grantsIn(a, config, s.withoutRevoked(config, keys))...)
 		}
 	}
-	return all, nil
+	return all, ctx.Err()
 }
 
 // withoutRevoked drops the keys that the file RevokedKeys lists as text.
-func (s *Server) withoutRevoked(config settings, keys []Key) []Key {
+func (s *Server) withoutRevoked(config Settings, keys []Key) []Key {
 	var revoked []Key
 	for _, file := range config["revokedkeys"] {
 		revoked = append(revoked, KeysIn(s.linesOf(file))...)
@@ -72,11 +99,9 @@ func (s *Server) withoutRevoked(config settings, keys []Key) []Key {
 }
 
 // grantsIn searches the key files of one account.
-func (s *Server) grantsIn(a account, config settings, keys []Key) (all []Grant) {
-	needsCommand := a.uid == 0 && config.is("permitrootlogin", "forced-commands-only") && !s.dependsOnClient
-	tokens := strings.NewReplacer("%%", "%", "%h", a.home, "%u", a.name, "%U", strconv.Itoa(a.uid))
-	for _, name := range config["authorizedkeysfile"] {
-		file := absolute(a.home, tokens.Replace(name))
+func (s *Server) grantsIn(a account, config Settings, keys []Key) (all []Grant) {
+	needsCommand := a.uid == 0 && config.Is("permitrootlogin", "forced-commands-only") && !s.dependsOnClient("PermitRootLogin")
+	for _, file := range keyFiles(a, config) {
 		for i, line := range strings.Split(s.root.Read(file), "\n") {
 			options, key := parseLine(line)
 			isUseless := strings.Contains(options, cloudInitRefusal) || (needsCommand && !strings.Contains(options, "command="))

@@ -1,17 +1,20 @@
 // Package sshd answers questions about the logins that a host's OpenSSH server allows. It asks `sshd -T` for the
 // settings, and reads the account and key files as they are now.
 //
-//   - server.go reads the settings that apply to a user.
-//   - account.go reads the local accounts, and decides whether the settings admit one.
-//   - keys.go finds the accounts that accept a public key.
+//   - server.go reads the settings that apply to a user, and config.go the lines that they come from.
+//   - account.go reads the accounts, and admit.go decides whether the settings admit one.
+//   - login.go answers whether a user can log in, and expiry.go until when.
+//   - keys.go reads the keys of an account, and finds the accounts that accept a public key.
+//   - session.go finds the login that runs golem.
 //
-// In doubt, a login counts as possible. The package does not see accounts of a directory service, nor the keys that an
-// AuthorizedKeysCommand prints.
+// The package does not list the accounts of a directory service, nor see the keys that an AuthorizedKeysCommand prints.
 package sshd
 
 import (
+	"cmp"
 	"context"
-	"path"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,85 +22,83 @@ import (
 	"golem/reconcilers/internal/system/rootfs"
 )
 
-const (
-	program    = "/usr/sbin/sshd"
-	configDir  = "/etc/ssh"
-	configFile = configDir + "/sshd_config"
-)
+const program = "/usr/sbin/sshd"
 
 // A Server is a host's sshd. It remembers the answers of `sshd -T`, so make a new one after a change of the host.
 type Server struct {
-	host *host.Host
-	root rootfs.Root
-	// hasMatch is true if the settings may differ by user, and dependsOnClient if they may differ by address or port, too.
-	hasMatch, dependsOnClient bool
-	settingsByUser            map[string]settings
+	host  *host.Host
+	root  rootfs.Root
+	lines []Line
+	// candidate, if set, is the text that sshd reads in place of its main file.
+	candidate []byte
+	answers   map[string]settingsOrError // by the argument of -C
+}
+
+type settingsOrError struct {
+	settings Settings
+	err      error
 }
 
 // New returns the sshd of a host. That sshd need not be installed.
 func New(h *host.Host) *Server {
-	s := &Server{host: h, root: rootfs.Root(h.Root), settingsByUser: map[string]settings{}}
-	s.findMatchLines(configFile, 0)
+	s := &Server{host: h, root: rootfs.Root(h.Root), answers: map[string]settingsOrError{}}
+	s.lines = s.readLines(Line{File: ConfigFile}, 0)
 	return s
 }
 
-// findMatchLines reads the Match lines of a file and of its includes. `sshd -T` applies them, but does not print them.
-func (s *Server) findMatchLines(file string, depth int) {
-	const deepest = 16 // as in sshd
-	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\r\n=\"", r) }
-	isOfClient := func(word string) bool {
-		return slices.Contains([]string{"address", "host", "localaddress", "localport", "rdomain"}, strings.ToLower(word))
-	}
-	for line := range strings.Lines(s.root.Read(file)) {
-		switch words := strings.FieldsFunc(line, isSeparator); {
-		case len(words) < 2:
-		case strings.EqualFold(words[0], "Match"):
-			s.hasMatch = true
-			s.dependsOnClient = s.dependsOnClient || slices.ContainsFunc(words[1:], isOfClient)
-		case strings.EqualFold(words[0], "Include") && depth < deepest:
-			for _, pattern := range words[1:] {
-				for _, included := range s.root.Glob(absolute(configDir, pattern)) {
-					s.findMatchLines(included, depth+1)
-				}
-			}
-		}
-	}
-}
+// IsInstalled reports whether the host has the program sshd.
+func (s *Server) IsInstalled() bool { return !s.root.Lacks(program) }
 
-func absolute(dir, name string) string {
-	if path.IsAbs(name) {
-		return name
-	}
-	return path.Join(dir, name)
-}
+// Settings maps each keyword that `sshd -T` prints, in lower case, to its words.
+type Settings map[string][]string
 
-// settings maps each keyword that `sshd -T` prints, in lower case, to its words.
-type settings map[string][]string
+// Is reports whether a value is among the words of a keyword.
+func (s Settings) Is(keyword, value string) bool { return slices.Contains(s[keyword], value) }
 
-func (s settings) is(keyword, value string) bool { return slices.Contains(s[keyword], value) }
-
-// defaultSettings stand in if `sshd -T` fails, as it does before the first start of sshd. They admit everybody.
-const defaultSettings = "authorizedkeysfile .ssh/authorized_keys .ssh/authorized_keys2\n"
-
-// settingsFor returns the settings for a user's logins. Its only error is that of a cancelled context.
-func (s *Server) settingsFor(ctx context.Context, user string) (settings, error) {
-	argv := []string{program, "-T", "-C", "user=" + user}
-	if !s.hasMatch {
-		argv, user = argv[:2], ""
-	}
-	if known := s.settingsByUser[user]; known != nil {
-		return known, nil
-	}
-	text := defaultSettings
-	if out, err := s.host.Query(ctx, host.QueryTimeout, argv...); err == nil {
-		text = string(out.Stdout)
-	}
-	all := settings{}
+func parseSettings(text string) Settings {
+	all := Settings{}
 	for line := range strings.Lines(text) {
-		if words := strings.Fields(line); len(words) > 0 {
-			all[words[0]] = append(all[words[0]], words[1:]...)
+		keyword, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		switch keyword {
+		case "allowgroups", "denygroups": // one on each line, and a name may have spaces
+			all[keyword] = append(all[keyword], value)
+		case "permitrootlogin":
+			all[keyword] = []string{strings.Replace(value, "without-password", "prohibit-password", 1)}
+		default:
+			all[keyword] = append(all[keyword], strings.Fields(value)...)
 		}
 	}
-	s.settingsByUser[user] = all
-	return all, ctx.Err()
+	return all
+}
+
+// Settings returns the settings outside all Match blocks. The error has sshd's own message.
+func (s *Server) Settings(ctx context.Context) (Settings, error) { return s.ask(ctx, "") }
+
+// settingsFor returns the settings for a user's logins from a client.
+func (s *Server) settingsFor(ctx context.Context, user string, from Client) (Settings, error) {
+	if !slices.ContainsFunc(s.lines, func(l Line) bool { return l.InMatch }) {
+		return s.Settings(ctx)
+	}
+	const nowhere = "0.0.0.0" // older versions of sshd fail if a Match line asks for a value that -C lacks
+	return s.ask(ctx, fmt.Sprintf("user=%s,host=%s,addr=%[2]s,laddr=%s,lport=%s",
+		user, cmp.Or(from.Address, nowhere), cmp.Or(from.ServerAddress, nowhere), cmp.Or(from.ServerPort, "22")))
+}
+
+func (s *Server) ask(ctx context.Context, connection string) (Settings, error) {
+	if known, isKnown := s.answers[connection]; isKnown {
+		return known.settings, known.err
+	}
+	c := host.Command{Argv: []string{program, "-T"}, Timeout: host.QueryTimeout}
+	if connection != "" {
+		c.Argv = append(c.Argv, "-C", connection)
+	}
+	if s.candidate != nil {
+		c.Argv, c.Stdin, c.StdinIsFile = append(c.Argv, "-f", "/dev/stdin"), s.candidate, true
+	}
+	out, err := s.host.Do(ctx, c)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Message != "" {
+		err = errors.New(strings.TrimSuffix(strings.Join(host.LastLines(failed.Message), "; "), "."))
+	}
+	s.answers[connection] = settingsOrError{parseSettings(string(out.Stdout)), err}
+	return s.answers[connection].settings, err
 }

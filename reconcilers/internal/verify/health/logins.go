@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/internal/system/sshd"
 	"golem/scrolls/pattern"
 )
 
@@ -72,38 +73,10 @@ func (l *lookup) keysFault(ctx context.Context, keys, user string, uid int) stri
 	if _, err := os.Stat(l.root.Path(keys)); err != nil || l.root.Lacks(sshdProgram) {
 		return ""
 	}
-	for _, p := range []string{keys, path.Dir(keys), path.Dir(path.Dir(keys))} {
-		var st unix.Stat_t
-		if unix.Stat(l.root.Path(p), &st) != nil {
-			continue
-		}
-		isForeign := st.Uid != 0 && int(st.Uid) != uid
-		isOpen := st.Mode&0o002 != 0 || (st.Mode&0o020 != 0 && !l.isOnlyMember(user, uid, int(st.Gid)))
-		if (isForeign || isOpen) && l.isSshdStrict(ctx, user) {
-			return fmt.Sprintf("sshd ignores %s: bad ownership or modes for %s", host.Quoted(keys), host.Quoted(p))
-		}
+	if p := sshd.UnsafePath(l.root, keys, user, uid, path.Dir(path.Dir(keys))); p != "" && l.isSshdStrict(ctx, user) {
+		return fmt.Sprintf("sshd ignores %s: bad ownership or modes for %s", host.Quoted(keys), host.Quoted(p))
 	}
 	return ""
-}
-
-// isOnlyMember reports whether a group has one user and no other. Debian's sshd lets only such a group write to the user's keys.
-func (l *lookup) isOnlyMember(user string, uid, gid int) bool {
-	var members []string
-	for line := range strings.SplitSeq(l.root.Read("/etc/group"), "\n") {
-		if line != "" && passwd.Number(line, 2) == gid {
-			members = append(members, passwd.Members(line)...)
-		}
-	}
-	for line := range strings.SplitSeq(l.root.Read("/etc/passwd"), "\n") {
-		if line == "" || passwd.Number(line, 3) != gid {
-			continue
-		}
-		if passwd.Number(line, 2) != uid {
-			return false
-		}
-		members = append(members, user)
-	}
-	return slices.Equal(slices.Compact(members), []string{user})
 }
 
 var defaultKeysFile = pattern.Of(`(?m)^authorizedkeysfile .*\.ssh/authorized_keys\b`)

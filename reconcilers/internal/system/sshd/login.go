@@ -1,0 +1,153 @@
+package sshd
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/passwd"
+)
+
+// A Verdict says whether a user can log in. A greater one is nearer to a login.
+type Verdict int
+
+const (
+	Refused Verdict = iota
+	Unknown
+	Possible
+)
+
+// A Login is the answer to the question whether a user can get a shell by ssh.
+type Login struct {
+	Verdict Verdict
+	// Reason is a clause about "that user", for every verdict except Possible.
+	Reason string
+	// Setting is the keyword of sshd's that refuses the user. It is "" if the cause is in the account or its files.
+	Setting string
+}
+
+func refusal(setting, format string, args ...any) Login {
+	return Login{Refused, fmt.Sprintf(format, args...), setting}
+}
+
+func doubt(format string, args ...any) Login {
+	return Login{Verdict: Unknown, Reason: fmt.Sprintf(format, args...)}
+}
+
+// Login answers whether a user can log in from a client, or from anywhere if the client is the zero value. It does not
+// know who holds the private keys, nor PAM's own rules. Its only error is that of a cancelled context.
+func (s *Server) Login(ctx context.Context, user string, from Client) (Login, error) {
+	config, err := s.settingsFor(ctx, user, from)
+	if err != nil {
+		return doubt("sshd -T fails: %v", err), ctx.Err()
+	}
+	a, err := s.lookUp(ctx, user, config)
+	if err != nil {
+		return doubt("%v", err), ctx.Err()
+	}
+	login := s.admission(a, config, from)
+	if login.Verdict == Possible {
+		login = s.authentication(a, config)
+	}
+	if login.Verdict == Refused && from.Address == "" && s.mayDifferByClient(login) {
+		login = doubt("a Match block decides by the client's address")
+	}
+	return login, ctx.Err()
+}
+
+func (s *Server) mayDifferByClient(l Login) bool {
+	if l.Setting != "" {
+		return s.dependsOnClient(l.Setting)
+	}
+	return slices.ContainsFunc([]string{"AuthorizedKeysFile", "AuthorizedKeysCommand", "AuthenticationMethods"}, s.dependsOnClient)
+}
+
+// admission judges all that does not depend on the way of authentication.
+func (s *Server) admission(a account, config Settings, from Client) Login {
+	setting := config.refusingSetting(a, from)
+	if a.uid == 0 && config.Is("permitrootlogin", "forced-commands-only") {
+		setting = "PermitRootLogin"
+	}
+	now := time.Now()
+	switch {
+	case setting != "":
+		return refusal(setting, "%s is %q", setting, strings.Join(config[strings.ToLower(setting)], " "))
+	case config.Is("usepam", "no") && strings.HasPrefix(passwd.Field(a.shadow, passwd.ShadowHash), "!"):
+		return refusal("UsePAM", "without PAM, an account that has no password counts as locked")
+	case a.closesBy(now):
+		return refusal("", "that user's account has expired")
+	case config.Is("usepam", "yes") && !a.hasPassword() && a.passwordExpiresBy(now):
+		return refusal("", "PAM demands a new password, and that user has no old one")
+	case slices.Contains([]string{"nologin", "false"}, path.Base(a.shell)) || (a.shell != "" && s.root.Lacks(a.shell)):
+		return refusal("", "that user's shell is %s", host.Quoted(a.shell))
+	}
+	return Login{Verdict: Possible}
+}
+
+// authentication judges the lists of AuthenticationMethods: a user needs all methods of one list.
+func (s *Server) authentication(a account, config Settings) (best Login) {
+	lists := config["authenticationmethods"]
+	if len(lists) == 0 || lists[0] == "any" {
+		lists = []string{"publickey", "password", "keyboard-interactive", "gssapi-with-mic"}
+	}
+	for i, list := range lists {
+		worst := Login{Verdict: Possible}
+		for method := range strings.SplitSeq(list, ",") {
+			if login := s.byMethod(a, config, method); login.Verdict < worst.Verdict {
+				worst = login
+			}
+		}
+		if i == 0 || worst.Verdict > best.Verdict {
+			best = worst
+		}
+	}
+	return best
+}
+
+func (s *Server) byMethod(a account, config Settings, method string) Login {
+	mayType := a.uid != 0 || config.Is("permitrootlogin", "yes")
+	method, _, _ = strings.Cut(method, ":")
+	isPassword := method == "password" && config.Is("passwordauthentication", "yes")
+	isPrompt := method == "keyboard-interactive" && config.Is("kbdinteractiveauthentication", "yes")
+	switch {
+	case method == "publickey":
+		return s.byKey(a, config)
+	case (isPassword || isPrompt) && mayType && a.hasPassword():
+		return Login{Verdict: Possible}
+	case isPrompt && mayType:
+		return doubt("that user has no password, and PAM may ask for something else")
+	case config.Is("gssapiauthentication", "yes") && method == "gssapi-with-mic":
+		return doubt("Kerberos decides")
+	case config.Is("hostbasedauthentication", "yes") && method == "hostbased":
+		return doubt("the client's host key decides")
+	}
+	return refusal("", "AuthenticationMethods demands %s, which that user cannot use", method)
+}
+
+func (s *Server) byKey(a account, config Settings) Login {
+	const noKey = "that user has no SSH key that sshd accepts"
+	if config.Is("pubkeyauthentication", "no") {
+		return refusal("PubkeyAuthentication", `PubkeyAuthentication is "no"`)
+	}
+	login := refusal("", noKey)
+	for _, file := range keyFiles(a, config) {
+		if len(s.withoutRevoked(config, shellKeys(s.linesOf(file)))) == 0 {
+			continue
+		}
+		unsafe := UnsafePath(s.root, file, a.name, a.uid, a.home)
+		if unsafe == "" || config.Is("strictmodes", "no") {
+			return Login{Verdict: Possible}
+		}
+		login = refusal("", "%s, because others may write to %s", noKey, host.Quoted(unsafe))
+	}
+	for _, keyword := range []string{"AuthorizedKeysCommand", "TrustedUserCAKeys"} {
+		if words := config[strings.ToLower(keyword)]; len(words) > 0 && words[0] != "none" {
+			return doubt("that user has no key in a file, and %s may give one", keyword)
+		}
+	}
+	return login
+}
