@@ -139,7 +139,7 @@ workflows: ## check GitHub's workflows, with the same result whether shellcheck 
 	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml examples/fleet/.github/workflows/*.yml
 
 # These released scripts match patterns and split words on purpose. A directive in one of them would change every host that has it.
-LOOSE_SCRIPTS := $(addprefix commands/internal/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh sshd/check.sh)
+LOOSE_SCRIPTS := $(addprefix commands/internal/modules/,auto-updates/after.sh firewall/firewall.sh pull/pull.sh)
 
 shellcheck: ## check the modules' scripts; on Debian or Ubuntu, it fetches shellcheck if that is missing
 	@.ci/shellcheck --severity=warning $(filter-out $(LOOSE_SCRIPTS),$(wildcard commands/internal/modules/*/*.sh commands/internal/sandbox/*.sh))

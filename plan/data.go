@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/plan/internal/layout"
+	"golem/reconcilers/facts"
 	"golem/scrolls"
 )
 
@@ -42,6 +43,22 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	return all
 }
 
+// warnOfData adds the warnings that the scroll's data commands print. Those of a module are named by its block.
+func (pl *planner) warnOfData() {
+	for _, d := range pl.Scroll.Data {
+		name, _, _ := strings.Cut(d.Name, "/data.")
+		for line := range strings.Lines(d.Values["stdout"]) {
+			if message, isWarning := strings.CutPrefix(strings.TrimSpace(line), facts.WarningPrefix); isWarning && !d.Secret {
+				pl.plan.Warnings = append(pl.plan.Warnings, Warning{Key: name, Message: validUTF8(message)})
+			}
+		}
+	}
+}
+
+func isOnlyWarnings(text string) bool {
+	return !slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool { return !strings.HasPrefix(line, facts.WarningPrefix) })
+}
+
 // lockoutData is the block by which the modules sshd and firewall, also their released copies, warn of a lock-out.
 const lockoutData = "/data.command.lockout"
 
@@ -62,7 +79,7 @@ func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 			because = "  (default, since it could not be read: " + d.Why + ")"
 		}
 		names := slices.Sorted(maps.Keys(d.Values))
-		names = slices.DeleteFunc(names, func(name string) bool { return d.Values[name] == "" })
+		names = slices.DeleteFunc(names, func(name string) bool { return d.Values[name] == "" || isOnlyWarnings(d.Values[name]) })
 		switch {
 		case d.Pending:
 			addLine(d.Name, "(known during the run)")

@@ -145,6 +145,7 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfMissingInventory()
 	pl.warnOfExposedSecrets()
 	pl.warnOfSelfMoves()
+	pl.warnOfData()
 	pl.warnOfNewSecrets()
 	pl.warnOfDefaultServers()
 	pl.warnOfBlockedPurges()

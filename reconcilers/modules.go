@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/localdumps"
+	"golem/reconcilers/internal/modulecheck"
 	"golem/reconcilers/internal/selfcopy"
 )
 
@@ -27,6 +28,8 @@ func ForModule(ctx context.Context, h *host.Host, version string, args []string,
 		return selfcopy.For(args[1], version).Install()
 	case "is-installed":
 		return selfcopy.For(args[1], version).Check()
+	case "admins", "sshd", "firewall":
+		return modulecheck.Run(ctx, h, args[0], args[1], args[2:], stdout)
 	case "dump":
 		return localdumps.Dump(ctx, h, args[1], args[2:], stdout)
 	case "restore":

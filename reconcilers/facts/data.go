@@ -31,6 +31,9 @@ const (
 	maxData  = 1 << 20
 )
 
+// WarningPrefix begins each line of a data "command" that the plan shows as a warning.
+const WarningPrefix = "golem warning: "
+
 var dataTimeout = scrolls.Attr{Name: "timeout", Type: cty.String, Default: "`10s`", Doc: "How long it may take."}
 
 // DataKinds are the kinds of data block that a scroll may have.

@@ -67,16 +67,24 @@ check "command" {
   run      = ["sudo", "--list", "--other-user=${each.key}", "/bin/sh"]
 }
 
-# Without PAM, sshd takes an account that has no password for locked, and refuses its keys, too.
-data "command" "sshd" {
-  run     = ["sh", "-c", "case $(sshd -T 2>/dev/null) in *'usepam no'*) echo usepam no; esac"]
-  default = ""
+locals {
+  # A key with a forced command gives no shell.
+  with_keys = [for name, keys in var.admins : name if anytrue([for key in keys : !strcontains(key, "command=")])]
 }
 
+# /proc/self/exe is the golem that runs the check.
 check "command" {
-  description = "sshd accepts the account ${each.key}"
+  description = "the host's sshd admits the admins"
 
-  for_each = var.admins
-  when     = data.command.sshd.stdout != ""
-  run      = ["sh", "-c", "! getent shadow $0 | grep -q '^[^:]*:!' || { echo \"sshd refuses $0, who has no password. Set UsePAM yes.\" >&2; exit 1; }", each.key]
+  when = length(local.with_keys) > 0
+  run  = concat(["/proc/self/exe", "for-module", "admins", "are-admitted"], local.with_keys)
+}
+
+# This check also covers AllowUsers, which the module sshd may change later in the run. So it must not fail the leaf.
+check "command" {
+  description = "the admins can log in"
+
+  when    = length(local.with_keys) > 0
+  run     = concat(["/proc/self/exe", "for-module", "admins", "can-log-in"], local.with_keys)
+  monitor = true
 }

@@ -44,6 +44,12 @@ data "command" "lockout" {
   default = ""
 }
 
+# The plan warns of the servers that the rules cut off, and of the ports that ufw closes. /proc/self/exe is the golem that plans.
+data "command" "ports" {
+  run     = ["/proc/self/exe", "for-module", "firewall", "foresee", local.rules]
+  default = ""
+}
+
 precondition {
   condition     = length(concat(local.wrong_ports, local.wrong_sources)) > 0 || data.command.lockout.stdout == ""
   error_message = data.command.lockout.stdout

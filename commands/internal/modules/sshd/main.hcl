@@ -4,18 +4,30 @@ data "command" "socket" {
   default = ""
 }
 
-# The plan shows this message, or is refused with it. The drop-in's validate asks again, when the leaves above have run.
+# The keywords for which the host's own value is stricter than the module's default.
+data "command" "stricter" {
+  run     = concat(local.golem, ["stricter"])
+  default = ""
+}
+
+# The plan warns with these messages, or is refused. The drop-in's validate asks again, when the leaves above have run.
 data "command" "lockout" {
-  run     = ["sh", "-c", file("check.sh"), "golem-sshd-check", "--foresee", local.settings]
+  run     = concat(local.golem, ["foresee", local.settings, var.root_login == null ? "root_login=unset" : "root_login=set"])
   default = ""
 }
 
 locals {
-  check    = "/usr/local/sbin/golem-sshd-check"
+  golem    = ["/proc/self/exe", "for-module", "sshd"] # the golem that applies this scroll
   drop_in  = "/etc/ssh/sshd_config.d/00-golem.conf"
   listen   = "/etc/systemd/system/ssh.socket.d/golem.conf"
   socketed = data.command.socket.stdout == "enabled"
-  settings = templatefile("sshd.conf.tftpl", { port = var.port, passwords = var.passwords, root_login = var.root_login, users = var.users })
+  settings = templatefile("sshd.conf.tftpl", {
+    port       = var.port
+    passwords  = var.passwords
+    root_login = var.root_login
+    users      = var.users
+    stricter   = split("\n", data.command.stricter.stdout)
+  })
 
   # systemd does not start a socket while its service runs. Open sessions outlive the stop.
   restart_socket = <<-EOT
@@ -35,20 +47,11 @@ precondition {
   error_message = "${data.command.lockout.stdout} If this scroll creates that user, apply its leaf first, as with --target admins."
 }
 
-apt "iproute2" { when = var.port != null }
-
-file "check" {
-  path   = local.check
-  source = "check.sh"
-  mode   = "0755"
-  diff   = "brief"
-}
-
 file "drop-in" {
   path     = local.drop_in
   content  = local.settings
   mode     = "0644"
-  validate = [local.check, "%s"]
+  validate = concat(local.golem, ["validate", "%s"])
 }
 
 # Port lines add up, unlike other settings.
@@ -86,9 +89,18 @@ command "restart-socket" {
 }
 
 check "command" {
-  description = "sshd uses the declared settings, and somebody can log in"
+  description = "sshd uses the declared settings"
 
-  run = [local.check]
+  run = concat(local.golem, ["is-in-effect"])
+}
+
+# The plan refuses a new list if another line adds to it. A line that comes later must not block other changes.
+check "command" {
+  description = "sshd admits only the declared users"
+
+  when    = length(var.users) > 0
+  run     = concat(local.golem, ["admits-no-others"])
+  monitor = true
 }
 
 output "port" {

@@ -17,10 +17,9 @@ variable "passwords" {
 }
 
 variable "root_login" {
-  description = "Whether root may log in with a key. Root can never log in with a password."
+  description = "Whether root may log in with a key; by default, unless the host forbids it. Root can never log in with a password."
   type        = bool
-  default     = true
-  nullable    = false
+  default     = null
 }
 
 variable "users" {
