@@ -80,6 +80,11 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := e.recover(ctx); err != nil {
 		return e.endEarly(err)
 	}
+	return e.run(ctx)
+}
+
+// run has the phases of Run after the recovery.
+func (e *engine) run(ctx context.Context) (*Report, error) {
 	if err := e.makePlan(ctx); err != nil {
 		return e.endEarly(err)
 	}
@@ -94,6 +99,16 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return e.endEarly(err)
 	}
 	if err := e.checkBefore(ctx); err != nil {
+		return e.endEarly(err)
+	}
+	report, err := e.change(ctx)
+	return report, e.endMove(ctx, err)
+}
+
+// change has the phases that change the host.
+func (e *engine) change(ctx context.Context) (*Report, error) {
+	ctx, err := e.moveData(ctx)
+	if err != nil {
 		return e.endEarly(err)
 	}
 	if err := e.startMonitor(ctx); err != nil {
@@ -125,6 +140,7 @@ type engine struct {
 	planResult                           // set by makePlan
 	record          *runRecord           // set by start
 	guard           *healthGuard         // set by checkBefore
+	mover           *dataMover           // set by moveData; nil unless data has moved
 	monitor         *reconcilers.Monitor // set by startMonitor
 }
 
@@ -153,6 +169,9 @@ func (e *engine) recover(ctx context.Context) (err error) {
 		rc.applying = e.Lineage
 	}
 	if e.report.Recovered, err = rc.recover(ctx); err != nil {
+		return err
+	}
+	if e.report.Recovered, err = rc.finishMove(ctx, e.Options, e.report.Recovered); err != nil {
 		return err
 	}
 	if e.overdueRollback, err = rc.rollBackOverdue(ctx); err != nil {
@@ -229,6 +248,9 @@ func (e *engine) execute(ctx context.Context) error {
 	e.report.NotInEffect = e.report.NotInEffect[:0] // the run's findings replace the plan's
 	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 	x.blockFailedUndos(e.failedUndos)
+	if err := e.useCheckpoints(x); err != nil {
+		return err
+	}
 	return x.run(ctx)
 }
 
@@ -244,6 +266,9 @@ func (e *engine) commit() error {
 	err := e.commitRevision()
 	if err == nil && e.guard.requiresRollback() {
 		err = e.rollBackOwnRun()
+	}
+	if err == nil {
+		e.reviewCheckpoints()
 	}
 	rebootMayUndo := e.Reboots && !e.report.Partial() // if so, the Rebooter clears the step logs later
 	if err != nil || rebootMayUndo {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/plan"
 	"golem/reconcilers"
@@ -31,6 +32,7 @@ type Returned struct {
 
 	undo           undoRequest
 	health         healthAfterUndo
+	wayBack        string // see describeWayBack
 	failedTriggers []failedTrigger
 	backups        []state.Kept
 }
@@ -59,7 +61,7 @@ func (r *Returned) Sentence() string {
 	for _, note := range r.loginWarnings() {
 		text += " " + note
 	}
-	return text + r.health.text()
+	return strings.TrimSpace(text + r.health.text() + " " + r.wayBack)
 }
 
 // loginWarnings returns a message about the logins that the rollback has reopened, if any.
@@ -214,6 +216,7 @@ func (rc *recoverer) rollBackPending(snap *state.Snapshot, p *plan.Pending) (*Re
 	if err := rc.commitRollback(p, was, r, all); err != nil {
 		return nil, err
 	}
+	r.wayBack = rc.wayBackAfter(r.Lineage, r.Revision)
 	return r, clearStepLogs(rc.journal, rc.host)
 }
 

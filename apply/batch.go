@@ -201,6 +201,9 @@ func (e *journalError) Error() string { return e.err.Error() }
 // After an error the host is unchanged, and the call can be retried.
 func (x *executor) prepareBatch(ctx context.Context, b *batch) error {
 	turns, err := x.replanBatch(ctx, b)
+	if err == nil {
+		err = x.takeCheckpointsBefore(ctx, turns)
+	}
 	if err != nil || len(turns) == 0 {
 		x.discardTurns(turns)
 		return err

@@ -74,6 +74,19 @@ func (e *emitter) emit(ev Event) {
 	e.listener(ev)
 }
 
+// mute discards the events until the result is called. Activities are still reported.
+func (e *emitter) mute() (unmute func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	listener := e.listener
+	e.listener = nil
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.listener = listener
+	}
+}
+
 // leafFailed adds a leaf's error to the report, and emits it.
 func (e *emitter) leafFailed(r *Report, leaf string, err error) {
 	r.addFailure(leaf, err)

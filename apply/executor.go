@@ -28,6 +28,9 @@ type executor struct {
 	changes  changeTracker
 	watch    unitWatch
 
+	checkpoints *checkpointTaker // nil unless the run may take checkpoints
+	mover       *dataMover       // nil unless the run has moved data
+
 	unfinishedLeaves  map[string]*leafProgress // split leaves that have finished a part, by path
 	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
 	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
@@ -68,11 +71,13 @@ func (x *executor) run(ctx context.Context) error {
 		if err := x.runOrSkipLeaf(ctx, leaf, i == len(active)-1 && len(x.plan.Wave) == 0); err != nil {
 			return err
 		}
+		x.startStoppedAfter(ctx, leaf.Path)
 	}
 	if err := x.runCleanup(ctx); err != nil {
 		return err
 	}
 	x.fireLateTriggers(ctx)
+	x.startRest(ctx)
 	for _, err := range x.removedUnitErrors {
 		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}

@@ -30,10 +30,11 @@ type planner struct {
 // A planResult is a plan with everything that its execution needs.
 type planResult struct {
 	plan       *plan.Plan
-	world      *port.World      // the view of the host in which the plan is executed
-	due        []state.Due      // the journal's due triggers and checks
-	excluded   map[string]error // the leaves that were left out of the plan, with the reasons
-	allBlocked bool             // the plan is empty only because a Bar left out every change
+	world      *port.World           // the view of the host in which the plan is executed
+	due        []state.Due           // the journal's due triggers and checks
+	excluded   map[string]error      // the leaves that were left out of the plan, with the reasons
+	move       *reconcilers.DataMove // set for a rollback with data
+	allBlocked bool                  // the plan is empty only because a Bar left out every change
 }
 
 func newPlanner(o Options, events *emitter, store *store, report *Report, saved savedDiff) *planner {
@@ -60,10 +61,10 @@ func (pl *planner) planOnce(ctx context.Context) error {
 	}
 	var target *Target
 	if pl.Back != nil {
-		if target, err = FindTarget(pl.Journal, pl.Lineage, *pl.Back, false); err != nil {
+		if target, err = FindTargetOn(pl.Host, pl.Journal, pl.Lineage, *pl.Back, false); err != nil {
 			return err
 		}
-		pl.Scroll = target.Scroll
+		pl.Scroll, pl.move = target.Scroll, target.move
 		// Skip drift repair if the failed run left nothing to undo: a repair would hide the failure from golem status.
 		pl.NoObserve = pl.NoObserve || target.failureNote != ""
 		if pl.Loaded != nil {

@@ -32,9 +32,13 @@ type Recovered struct {
 	// Worse has the checks that passed before the interrupted run, and fail after the recovery.
 	Worse []checks.Failure `json:"worse,omitempty"`
 
-	health   healthAfterUndo
-	rollback *Returned // the rollback of the whole run; nil for none
-	backups  int       // the number of backups that the undo made
+	// Notes are sentences about checkpoints and their data.
+	Notes []string `json:"notes,omitempty"`
+
+	hasFailedMove bool
+	health        healthAfterUndo
+	rollback      *Returned // the rollback of the whole run; nil for none
+	backups       int       // the number of backups that the undo made
 }
 
 // A recoverer undoes the work of earlier runs: a run that crashed, steps whose undo failed, and a run that waits for
@@ -66,6 +70,9 @@ func Recover(ctx context.Context, o Options) (*Recovered, error) {
 	rc := newRecoverer(o, newEmitter(o))
 	defer rc.events.listen(o.Watch)()
 	r, err := rc.recover(ctx)
+	if err == nil {
+		r, err = rc.finishMove(ctx, o, r)
+	}
 	if err == nil {
 		r, err = rc.finishHealthRollback(r)
 	}
@@ -107,7 +114,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 		return nil, err
 	}
 	if !snap.Unsettled() {
-		return nil, clearStepLogs(rc.journal, rc.host)
+		return nil, errors.Join(rc.cleanUpCheckpoints(ctx), clearStepLogs(rc.journal, rc.host))
 	}
 	defer rc.events.beginActivity(Activity{What: "undoing what an interrupted run left"})()
 	var r *Recovered
@@ -119,7 +126,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 		r, err = rc.retryFailedUndos(ctx, snap, r)
 	}
 	if err == nil {
-		err = clearStepLogs(rc.journal, rc.host)
+		err = errors.Join(rc.cleanUpCheckpoints(ctx), clearStepLogs(rc.journal, rc.host))
 	}
 	if err != nil {
 		return nil, &TouchedError{err}
@@ -162,6 +169,9 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 		return scheduleRollback(tx, rev, r.Worse)
 	})
 	r.Revision = rev.Number
+	if wayBack := rc.wayBackAfter(r.Lineage, r.Revision); err == nil && wayBack != "" && !dead.Run.GoesBack() {
+		r.Notes = []string{wayBack}
+	}
 	return r, err
 }
 
@@ -240,7 +250,7 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 // NeedsAttention reports whether the recovery left broken checks, or kept an unchecked upgrade. r may be nil.
 func (r *Recovered) NeedsAttention() bool {
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
-	return r != nil && (len(r.Worse) > 0 || slices.ContainsFunc(r.Leaves, isUnchecked))
+	return r != nil && (len(r.Worse) > 0 || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked))
 }
 
 // Sentence describes the recovery for users.
@@ -265,6 +275,9 @@ func (r *Recovered) Sentence() string {
 		text += " The undo made " + plan.Count(r.backups, "backup", "backups") + ": golem backups list."
 	}
 	text += r.health.text()
+	for _, note := range r.Notes {
+		text += " " + note
+	}
 	if r.rollback != nil {
 		text += " " + r.rollback.Sentence()
 	}

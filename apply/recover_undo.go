@@ -52,7 +52,7 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		failed = append(failed, failedTrigger{err: err})
 	}
-	if len(u.steps) == 0 {
+	if len(u.steps) == 0 || rc.isMovingData() { // a trigger could run the newer code's migration on the restored data
 		return failed, nil
 	}
 	run := u.steps[len(u.steps)-1].Run

@@ -18,6 +18,12 @@ import (
 // Back selects the revision that a rollback restores.
 type Back struct {
 	To int // 0 selects the revision before the newest release: see ChooseRollback
+	// WithData restores checkpoints, and the code from before them, in place of To. DataFrom is the revision that took the
+	// checkpoints, or 0 for the newest release.
+	WithData bool
+	DataFrom int
+
+	move *reconcilers.DataMove // if set, it is chosen already
 }
 
 // A Target is the revision that a rollback restores.
@@ -26,7 +32,8 @@ type Target struct {
 	Scroll   *scrolls.Scroll // the state that the revision declares
 	Since    []*state.Step   // the later steps that the rollback needs, oldest first
 
-	failureNote string // set if the rollback undoes nothing, because the newest run failed without a change
+	failureNote string // set if the rollback undoes nothing, as after a run that failed without a change
+	move        *reconcilers.DataMove
 }
 
 // Back converts the target for package plan. It returns nil if t is nil.
@@ -34,7 +41,7 @@ func (t *Target) Back() *plan.Back {
 	if t == nil {
 		return nil
 	}
-	return &plan.Back{Revision: t.Revision, Since: t.Since}
+	return &plan.Back{Revision: t.Revision, Since: t.Since, Move: t.move}
 }
 
 type historyReader interface {

@@ -30,6 +30,9 @@ func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *
 	for _, t := range redundant {
 		x.triggers.clearDue(dueIDOf(t))
 	}
+	if err := x.startServices(ctx, leaf); err != nil {
+		return err
+	}
 	x.triggers.repeatChecks(leaf, fire)
 	return x.runChecks(ctx, leaf)
 }

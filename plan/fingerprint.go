@@ -98,7 +98,8 @@ func withoutSizes(changes []port.Change) []port.Change {
 
 // globalFingerprint returns the fingerprint of the triggers, checks and updates.
 func (p *Plan) globalFingerprint() (Fingerprint, error) {
-	var due, checks, updates []string
+	var checks, updates []string
+	due := p.checkpointPrints()
 	for _, d := range p.Due {
 		due = append(due, fmt.Sprint(d.Leaf, d.Name(), d.Because, d.Late))
 	}

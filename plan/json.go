@@ -47,6 +47,7 @@ type Document struct {
 	Upgrade       *port.Upgrade `json:"upgrade,omitempty"`
 	Warnings      []Warning     `json:"warnings,omitempty"`
 
+	Checkpoints []port.CheckpointChange   `json:"checkpoints,omitempty"`
 	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
 }
 
@@ -137,7 +138,7 @@ func (p *Plan) Outline() Document {
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
-		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...),
+		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...), Checkpoints: p.Checkpoints,
 	}
 	d.Triggered, d.Checks = p.dueJSON()
 	if p.Back != 0 {

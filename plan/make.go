@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -45,6 +46,8 @@ type Back struct {
 	// Since holds the lineage's steps on systemd units after Revision, oldest first. The rollback starts the units that
 	// these steps stopped.
 	Since []*state.Step
+	// Move is set if the rollback restores data, too. Make completes a move that has not begun.
+	Move *reconcilers.DataMove
 }
 
 // A planner holds the intermediate state of Make.
@@ -129,6 +132,7 @@ func Make(in Input) (*Plan, error) {
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
+		{pl.listCheckpoints},
 	} {
 		for _, step := range phase {
 			step()
@@ -177,7 +181,7 @@ func (pl *planner) loadSnapshot() error {
 	if err := pl.simulateRecovery(); err != nil {
 		return err
 	}
-	if err := pl.followMovedDirs(); err != nil {
+	if err := cmp.Or(pl.noteUnfinishedMove(), pl.followMovedDirs()); err != nil {
 		return err
 	}
 	pl.viewSharedKeys()

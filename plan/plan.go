@@ -45,6 +45,8 @@ type Head struct {
 	Unplanned []Unplanned `json:"Unplanned"`
 	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
+	// Checkpoints lists the checkpoints that the run takes, or else those that it restores.
+	Checkpoints []port.CheckpointChange `json:"Checkpoints,omitempty"`
 	// NotInEffect lists the changed files that no service will load, or that the program they configure ignores.
 	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
 }
@@ -265,7 +267,7 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run has no steps, cleanup, recovery, triggers or checks. It may still have Updates.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	hasSteps := p.changesHolders || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
+	hasSteps := p.changesHolders || p.restoresData() || slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 	// Merely dropping a by-product from the journal can wait for a run that has other work.
 	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })
 	hasRecovery := p.Recovers != nil && !p.Recovers.affectsOnlyOtherScrolls()

@@ -22,12 +22,14 @@ type Recovery struct {
 	// Owed is true if no run was interrupted, but a finished run failed to undo Keys.
 	Owed bool `json:"owed"`
 
-	isUpgrade      bool     // the interrupted run was an upgrade of the host, or its rollback
-	keepReason     error    // why the interrupted upgrade is not undone; nil if it is
-	mayConvertData bool     // a server in the interrupted upgrade may have converted its data
-	mayRollBackAll bool     // the policy may roll back the completed leaves, too
-	mayDropUndo    bool     // one of the failed undos is a command glyph's, which an apply may abandon
-	otherLineages  []string // the lineages whose undo failed; empty if this lineage is among them
+	movesData          bool     // a rollback was interrupted after it began to move data
+	hasStoppedServices bool     // a run was interrupted while it had services stopped for a checkpoint
+	isUpgrade          bool     // the interrupted run was an upgrade of the host, or its rollback
+	keepReason         error    // why the interrupted upgrade is not undone; nil if it is
+	mayConvertData     bool     // a server in the interrupted upgrade may have converted its data
+	mayRollBackAll     bool     // the policy may roll back the completed leaves, too
+	mayDropUndo        bool     // one of the failed undos is a command glyph's, which an apply may abandon
+	otherLineages      []string // the lineages whose undo failed; empty if this lineage is among them
 }
 
 func (r *Recovery) affectsOnlyOtherScrolls() bool { return r != nil && len(r.otherLineages) > 0 }
@@ -40,6 +42,13 @@ func (r *Recovery) describe() string {
 			who = "The scrolls " + port.AndList(r.otherLineages)
 		}
 		return fmt.Sprintf("%s could not undo %s yet; golem recover says why.", who, joinKeys(r.Keys))
+	}
+	if r.movesData {
+		return fmt.Sprintf("The rollback of %s was interrupted while it moved the data of %s, whose services stay stopped. "+
+			"This run first finishes that rollback, and plans again.", r.Started, joinKeys(r.Keys))
+	}
+	if r.hasStoppedServices {
+		return "A run was interrupted while it copied a checkpoint. This run first starts the services that it had stopped."
 	}
 	if r.Owed {
 		text := fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", glyphs, strings.Join(r.Leaves, ", "))

@@ -138,6 +138,14 @@ func (pl *planner) redact() {
 			d.Effect.Reason = p.secrets.Redact(d.Effect.Reason)
 		}
 	}
+	for _, c := range p.Checkpoints {
+		for i := range c.Data {
+			c.Data[i].Name = p.Redact(c.Data[i].Name)
+		}
+		for i := range c.Stays {
+			c.Stays[i] = p.Redact(c.Stays[i])
+		}
+	}
 	for i := range p.Data {
 		d := &p.Data[i]
 		d.Why = p.Redact(d.Why)

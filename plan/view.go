@@ -116,6 +116,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 			}
 		}
 	}
+	out.writeCheckpoints(b, v.Checkpoints)
 	out.writeByProducts(b, v.ByProducts)
 	out.writeKeptBack(b, v.Upgrade)
 	out.writeRuns(b, v.Runs)
@@ -208,6 +209,9 @@ func (v *View) summaryLine(out *Printer) string {
 			text = "Plan: no glyph changes."
 		}
 		rest = strings.Replace(strings.Replace(rest, " is ", " glyph is ", 1), " are ", " glyphs are ", 1)
+	}
+	if v.restoresData() {
+		text = strings.TrimSuffix("Plan: "+Count(len(v.Checkpoints), "checkpoint", "checkpoints")+" to restore, "+tally.Todo(), ", ") + "."
 	}
 	if rest != "" {
 		text += " " + rest + "."

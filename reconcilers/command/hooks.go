@@ -8,6 +8,7 @@ import (
 // Compile-time checks for the optional interfaces that this package implements.
 var (
 	_ port.Trier          = reconciler{}
+	_ port.Checkpointer   = reconciler{}
 	_ port.Firer          = reconciler{}
 	_ port.TriggerStepper = reconciler{}
 	_ port.FoundRedactor  = reconciler{}

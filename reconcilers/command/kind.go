@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -94,6 +95,12 @@ var Kind = port.Kind{
 				Doc: "Whether golem retries a `run` that fails, as the leaf's policy says. Write `false` for a migration.",
 			},
 			{
+				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
+				Doc: "The data that the command migrates: absolute paths, and databases of this host by their keys, like `\"database:shop\"`. " +
+					"`!` before a path leaves that part out. golem copies the data before each run, for `golem rollback --data`. " +
+					"While it copies a path, the leaf's services stop. Changing it runs nothing.",
+			},
+			{
 				Name: "sensitive", Type: cty.Bool, Default: "`false`",
 				Doc: "Whether its output is secret: never shown, and not written to the journal. The output of `found` is in the " +
 					"journal anyway, because `undo` needs it.",
@@ -103,7 +110,7 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "global", "description", "timeout", "retry", "triggered_by", "sensitive", "on_change")
+			return port.Without(a, "name", "global", "description", "timeout", "retry", "triggered_by", "sensitive", "on_change", checkpoint.Argument)
 		},
 	},
 	UndoWords: func(g *scrolls.Glyph) []string { return argumentsOf(g.Attrs).undo },
@@ -164,7 +171,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 			wrong("env", "Variable holds a NUL byte", "No environment variable can hold one.")
 		}
 	}
-	problems = append(problems, checkCapture(a, args)...)
+	problems = slices.Concat(problems, checkCapture(a, args), checkpoint.Check(a, ""))
 	if args.hasOnChange && args.onChange != onChangeReplace && args.onChange != onChangeRerun {
 		wrong("on_change", "Not a way to change", "Write %q, which undoes the old version first, or %q, which undoes nothing.", onChangeReplace, onChangeRerun)
 	}

@@ -77,11 +77,15 @@ func triggered(ctx context.Context, w *port.World, g *scrolls.Glyph, rec *state.
 // Fire runs a command because a glyph that it is triggered by has changed.
 func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, _ string) (did bool, err error) {
 	defer w.Forget()
+	declared := g
 	if g, err = triggered(ctx, w, g, w.Record(Sort, resource)); err != nil || g == nil {
 		return false, err
 	}
 	if captures(g) { // a rollback has restored this version's files; with `capture`, it must not run directly on the host
 		return false, nil
+	}
+	if err := takeCheckpoint(ctx, w, declared); err != nil {
+		return false, err
 	}
 	return true, runAndCheck(ctx, w, g)
 }
@@ -93,8 +97,11 @@ func (reconciler) FiresAsStep(g *scrolls.Glyph) bool { return captures(g) }
 // TriggerTurn implements port.TriggerStepper. It plans a triggered run of a command with `capture`. The previous run is
 // not undone, and the new file changes are added to the recorded ones.
 func (reconciler) TriggerTurn(ctx context.Context, w *port.World, g *scrolls.Glyph, resource string) (_ *port.Turn, err error) {
-	rec := w.Record(Sort, resource)
+	rec, declared := w.Record(Sort, resource), g
 	if g, err = triggered(ctx, w, g, rec); err != nil || g == nil {
+		return nil, err
+	}
+	if err := takeCheckpoint(ctx, w, declared); err != nil {
 		return nil, err
 	}
 	var left State

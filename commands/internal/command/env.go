@@ -90,7 +90,7 @@ func (env *Env) ReopenHost() error {
 		env.Host = old
 		return err
 	}
-	env.Host.PullsImages = old.PullsImages
+	env.Host.PullsImages, env.Host.SkipsCheckpoints = old.PullsImages, old.SkipsCheckpoints
 	env.configureHost()
 	return old.Close()
 }
@@ -126,7 +126,8 @@ func (env *Env) OpenHost() (err error) {
 	env.Host.IsConfined = !env.Host.Booted
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
-		for _, suffix := range state.Suffixes(env.JournalPath) {
+		env.Host.Checkpoints = "/" + rel + reconcilers.CheckpointsSuffix
+		for _, suffix := range append(state.Suffixes(env.JournalPath), reconcilers.CheckpointsSuffix) {
 			env.Host.OwnFiles = append(env.Host.OwnFiles, "/"+rel+suffix) // no glyph may declare these
 		}
 	}

@@ -129,7 +129,7 @@ func (t *commandLine) completeFlagValue(flag string) []Completion {
 	switch {
 	case flag == "target", flag == "exclude":
 		return append(t.completeFromJournal(completeKeys), t.completeFromJournal(completeLeaves)...)
-	case flag == "to" && t.command.Name == "rollback", flag == "against":
+	case flag == "to" && t.command.Name == "rollback", flag == "against", flag == "data-from":
 		return t.completeFromJournal(t.completeRevisions)
 	case flag == "name":
 		return t.completeFromJournal(completeLineages)

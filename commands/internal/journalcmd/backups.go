@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -37,7 +39,7 @@ func BackupsCommand(name string) *command.Spec {
 		Name: name, Hidden: name == "kept", Usage: "list and restore backups of what golem replaced or deleted",
 		Subcommands: []*command.Spec{
 			{
-				Name: "list", Usage: "list the backups", Flags: []cli.Flag{command.JSONFlag()},
+				Name: "list", Usage: "list the backups and the checkpoints", Flags: []cli.Flag{command.JSONFlag()},
 				CheckArgs: command.NoArgs, ReadOnly: true, Run: command.ReadsJournal(listBackups),
 			},
 			{
@@ -54,8 +56,8 @@ func BackupsCommand(name string) *command.Spec {
 			},
 			{
 				Name: "delete", Usage: "delete backups for good, with the secrets in them", ArgsUsage: "ID…", Run: opts.runDelete,
-				Description: "The journal keeps what an undo or a rollback needs.",
-				Flags:       []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.all, "all", "delete every backup")},
+				Description: "The journal keeps what an undo or a rollback needs. A checkpoint is deleted only\nby its ID, like c7.",
+				Flags:       []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.all, "all", "delete every backup, but no checkpoint")},
 			},
 		},
 		OnForgottenSudo: command.Warn,
@@ -67,13 +69,28 @@ func listBackups(env *command.Env, r *state.Reader) error {
 	if err != nil {
 		return err
 	}
-	rows := plan.KeptRows(backups)
-	return env.UI.PrintResult("kept", rows, func(out *plan.Printer) error { return plan.KeptTable(out, rows) })
+	all, err := reconcilers.CheckpointsOn(env.Host).List()
+	if err != nil {
+		return err
+	}
+	rows, checkpoints, out := plan.KeptRows(backups), checkpointRows(all), env.UI.Printer()
+	switch {
+	case len(checkpoints) == 0:
+		return env.UI.PrintResult("kept", rows, func(out *plan.Printer) error { return plan.KeptTable(out, rows) })
+	case env.UI.JSON:
+		return plan.WriteJSON(env.UI.Stdout, map[string]any{"format_version": plan.FormatVersion, "kept": rows, "checkpoints": checkpoints})
+	case len(rows) > 0:
+		err = errors.Join(plan.KeptTable(out, rows), out.Printf("\n"))
+	}
+	return errors.Join(err, printCheckpoints(out, checkpoints))
 }
 
 func backupFromArgs(env *command.Env, r *state.Reader) (*state.Kept, error) {
 	if env.Args.Len() != 1 {
 		return nil, env.Usagef("it needs one ID; golem backups list shows them")
+	}
+	if reconcilers.IsCheckpointID(env.Args.First()) {
+		return nil, refuseCheckpoint(env, env.Args.First())
 	}
 	return findBackup(r, env.Args.First())
 }
@@ -92,7 +109,8 @@ func findBackup(r *state.Reader, text string) (*state.Kept, error) {
 
 type deleteResult struct {
 	*state.Pruned
-	InHistory int `json:"in_history"` // deleted backups whose content the history keeps for a rollback
+	InHistory   int `json:"in_history"` // deleted backups whose content the history keeps for a rollback
+	Checkpoints int `json:"checkpoints,omitempty"`
 }
 
 func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) error {
@@ -100,11 +118,19 @@ func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) err
 		return env.Usagef("it needs IDs, or --all; golem backups list shows them")
 	}
 	var backups []*state.Kept
+	var checkpoints []*reconcilers.Checkpoint
 	err := env.WithReader(func(r *state.Reader) (err error) {
 		if opts.all {
 			backups, err = r.KeptList()
 		}
 		for _, text := range env.Args.Slice() {
+			if reconcilers.IsCheckpointID(text) {
+				c, findErr := findCheckpoint(env, text)
+				if !slices.ContainsFunc(checkpoints, func(other *reconcilers.Checkpoint) bool { return other != nil && other.ID == text }) {
+					checkpoints, err = append(checkpoints, c), errors.Join(err, findErr)
+				}
+				continue
+			}
 			k, findErr := findBackup(r, text)
 			backups, err = append(backups, k), errors.Join(err, findErr)
 		}
@@ -119,7 +145,14 @@ func (opts *backupsOptions) runDelete(ctx context.Context, env *command.Env) err
 			return err
 		}
 	}
-	text := fmt.Sprintf("Deleted %s.", plan.Count(result.Backups, "backup", "backups"))
+	deleted := plan.Count(result.Backups, "backup", "backups")
+	if result.Checkpoints = len(checkpoints); len(checkpoints) > 0 {
+		if err := deleteCheckpoints(ctx, env, checkpoints); err != nil {
+			return err
+		}
+		deleted = strings.TrimPrefix(deleted+" and "+plan.Count(len(checkpoints), "checkpoint", "checkpoints"), "0 backups and ")
+	}
+	text := "Deleted " + deleted + "."
 	if result.InHistory > 0 {
 		text += fmt.Sprintf(" The history still has the content of %d, for a rollback. golem state prune --secrets --keep 0s drops that, and ends all rollbacks.", result.InHistory)
 	}

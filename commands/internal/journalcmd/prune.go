@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -13,6 +14,7 @@ import (
 	"golem/commands/internal/modules"
 	"golem/commands/internal/runcmd"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/state"
@@ -95,8 +97,12 @@ func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (p
 	}
 	deleted, busy, err1 := modules.DeleteOldReleases(env.Host.Root, snap.Applied)
 	backups, err2 := journal.KeptList()
+	checkpoints, err3 := reconcilers.CheckpointsOn(env.Host).List()
 	places := placesThatStay(env.JournalPath, len(backups), pruned.Owed, busy)
-	return pruneResult{pruned, &secretsResult{ended, append([]string{}, deleted...), places}}, errors.Join(err1, err2)
+	if n := len(checkpoints); n > 0 {
+		places = slices.Insert(places, 1, plan.Count(n, "checkpoint", "checkpoints")+" of applications' data: see golem backups list, and golem backups delete")
+	}
+	return pruneResult{pruned, &secretsResult{ended, append([]string{}, deleted...), places}}, errors.Join(err1, err2, err3)
 }
 
 // placesThatStay lists the places that may hold an old secret after a prune, each with the way to clear it.

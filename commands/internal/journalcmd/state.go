@@ -11,6 +11,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -175,12 +176,18 @@ func renameScroll(ctx context.Context, env *command.Env) error {
 		if err := command.CheckLineageExists(fmt.Sprintf("rename %q to %q", old, name), old, snap); err != nil {
 			return err
 		}
+		if reconcilers.CheckpointsOn(env.Host).HasPending() {
+			return port.WithHint(fmt.Sprintf("rename %q: an interrupted run has left a checkpoint unfinished", old), "run golem recover first")
+		}
 		return apply.CheckRename(snap, old, name)
 	})
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(apply.Rename(journal, old, name), journal.Close()); err != nil {
+	if err = apply.Rename(journal, old, name); err == nil {
+		err = reconcilers.CheckpointsOn(env.Host).Rename(old, name)
+	}
+	if err := errors.Join(err, journal.Close()); err != nil {
 		return err
 	}
 	return env.UI.Printer().Say("Renamed: %s is %s from now on. Write name = %q in its scroll.", plan.Printable(old), name, name)

@@ -67,7 +67,7 @@ func ApplyCommand() *command.Spec {
 		Flags: slices.Concat(opts.commonFlags(), opts.reboot.flags(), []cli.Flag{
 			command.BoolFlag(&opts.noRepeat, "no-repeat", "leave out changes that were rolled back"),
 			command.BoolFlag(&opts.pull, "pull", "update containers to the newest images of their tags"),
-			opts.againFlag(), opts.noCacheFlag(), opts.ffOnlyFlag(),
+			opts.againFlag(), opts.noCacheFlag(), opts.ffOnlyFlag(), opts.noCheckpointFlag(),
 		}),
 		TakesScroll: true, CreatesSecretKey: true,
 		Prepare: opts.detectPlanFile, Run: opts.runApply, RunRemote: opts.applyRemote,

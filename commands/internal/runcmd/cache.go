@@ -41,6 +41,9 @@ func newPlanCache(pl *planner) *planCache { return &planCache{env: pl.env, plann
 // isCacheable reports whether the command line asks for the plain plan of a whole scroll. Only that plan is cached.
 func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	isWholePlan := opts.appliesScroll() && opts.choice() == nil && !opts.noObserve
+	if env.Host != nil && reconcilers.CheckpointsOn(env.Host).HasPending() {
+		return false
+	}
 	if opts.noCache || !isWholePlan || slices.ContainsFunc(env.Global.VarFiles, load.IsPipe) {
 		return false
 	}

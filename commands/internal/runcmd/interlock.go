@@ -80,7 +80,8 @@ func (r *runner) applyHeldOff(ctx context.Context, reboot *reboot, o apply.Optio
 	}
 	const planningTime = time.Minute
 	rollsBack := pending != nil && (pending.Worse || pending.Boot != o.Host.BootID() || pending.Due < checks.Uptime(o.Host)+planningTime)
-	if snap.Unsettled() || rollsBack || o.Try { // apply.Run would change the host, or run the command, before it asks
+	isUnsettled := snap.Unsettled() || reconcilers.CheckpointsOn(o.Host).HasPending()
+	if isUnsettled || rollsBack || o.Try { // apply.Run would change the host, or run the command, before it asks
 		return &apply.Report{}, errHeldOff
 	}
 	o.Approve = func(*plan.Plan) (bool, error) { return false, errHeldOff }

@@ -33,7 +33,7 @@ func PlanCommand() *command.Spec {
 			"exits 1.",
 		Flags: append([]cli.Flag{
 			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(), command.ShowSensitiveFlag(),
-			opts.noObserveFlag(), opts.noCacheFlag(), opts.targetFlag(), opts.excludeFlag(), opts.ffOnlyFlag(),
+			opts.noObserveFlag(), opts.noCacheFlag(), opts.targetFlag(), opts.excludeFlag(), opts.ffOnlyFlag(), opts.noCheckpointFlag(),
 			command.BoolFlag(&opts.destroy, "destroy", "show what golem destroy would do"),
 			command.OptionalFlag(&opts.out, "out", "save the plan to `FILE`, for golem apply FILE"),
 			command.BoolFlag(&opts.drift, "drift", "show what changed since the last apply, and where"),

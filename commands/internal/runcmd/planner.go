@@ -25,6 +25,7 @@ type plannerOptions struct {
 	rollback                   bool // golem rollback
 	upgrade                    upgradeOptions
 	noObserve, noCache, ffOnly bool
+	noCheckpoint               bool
 	targets, excludes          []string
 
 	fleetLoader *load.Loader // set by newFleet
@@ -36,6 +37,10 @@ func (opts *plannerOptions) noObserveFlag() cli.Flag {
 
 func (opts *plannerOptions) noCacheFlag() cli.Flag {
 	return command.BoolFlag(&opts.noCache, "no-cache", "look at everything, even if nothing has changed")
+}
+
+func (opts *plannerOptions) noCheckpointFlag() cli.Flag {
+	return command.BoolFlag(&opts.noCheckpoint, "no-checkpoint", "update without copying the data first")
 }
 
 func (opts *plannerOptions) ffOnlyFlag() cli.Flag {
@@ -98,6 +103,9 @@ type planner struct {
 }
 
 func newPlanner(env *command.Env, opts *plannerOptions) *planner {
+	if env.Host != nil {
+		env.Host.SkipsCheckpoints = opts.noCheckpoint
+	}
 	loader := load.New(env)
 	loader.Choice = opts.choice()
 	return &planner{env: env, opts: opts, loader: loader}
@@ -195,7 +203,7 @@ func (pl *planner) planFromSnapshot(ctx context.Context, g goal, journal *state.
 	}
 	if g.rollbackTo != nil {
 		interrupted := snap.Dead != nil && snap.Dead.Run.Lineage == g.lineage
-		t, err := apply.FindTarget(journal, g.lineage, *g.rollbackTo, interrupted)
+		t, err := apply.FindTargetOn(pl.env.Host, journal, g.lineage, *g.rollbackTo, interrupted)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/display"
+	"golem/reconcilers"
 	"golem/state"
 )
 
@@ -49,7 +50,8 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 	}); err != nil {
 		return err
 	}
-	if !snap.Unsettled() && !pinned && snap.Pending == nil {
+	isUnsettled := snap.Unsettled() || reconcilers.CheckpointsOn(env.Host).HasPending()
+	if !isUnsettled && !pinned && snap.Pending == nil {
 		return printRecovered(env, nil)
 	}
 	journal, err := env.OpenJournal(ctx)
@@ -57,7 +59,7 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	defer journal.Close()
-	if snap.Unsettled() || snap.Pending != nil {
+	if isUnsettled || snap.Pending != nil {
 		if err := interruptBackup(ctx, env, env.Global.LockTimeout.Value); err != nil {
 			return err
 		}

@@ -22,7 +22,8 @@ import (
 
 type rollbackOptions struct {
 	runOptions
-	to, commit command.Optional[string]
+	to, commit, dataFrom command.Optional[string]
+	data                 bool
 }
 
 // RollbackCommand defines golem rollback.
@@ -34,10 +35,12 @@ func RollbackCommand() *command.Spec {
 		Description: "Shows the plan and asks for approval first. Without --to it undoes the newest\nrelease, skipping repairs, " +
 			"rollbacks and what they undid. After a failed run\nthat changed nothing, it does so only at a terminal. The scroll is " +
 			"that of\nPATH, of --name, the only one, or that of the current directory. Its files do\nnot change: the next apply of " +
-			"them brings the newer version back.\nExit codes are those of apply.",
+			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the present\ndata as a new checkpoint.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
 			command.OptionalFlag(&opts.commit, "commit", "undo only the release of `COMMIT`, like HEAD"),
+			command.BoolFlag(&opts.data, "data", "also restore the checkpoint from before that release"),
+			command.OptionalFlag(&opts.dataFrom, "data-from", "restore the data and the code from before `REV`"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
 		}, opts.commonFlags(), opts.reboot.flags()),
 		TakesScroll: true, OnForgottenSudo: command.Warn,
@@ -45,7 +48,13 @@ func RollbackCommand() *command.Spec {
 	}
 }
 
+func (opts *rollbackOptions) restoresData() bool { return opts.data || opts.dataFrom.IsSet }
+
 func (opts *rollbackOptions) checkFlags(env *command.Env) error {
+	if opts.restoresData() {
+		return env.RejectFlags("--data and --data-from do not go with --%s: the data and all its code are restored together",
+			"to", "commit", "upgrade", "target", "exclude", "no-observe", "confirm-within", "reboot", "rollback-all")
+	}
 	switch {
 	case !opts.commit.IsSet:
 	case opts.commit.Value == "":
@@ -68,7 +77,7 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 	}
 	r := newRunner(env, &opts.runOptions)
 	controllerChoseRevision := env.Job != nil && env.Job.IsPlainRollback
-	r.isPlainRollback = !opts.upgrade.enabled && (!opts.to.IsSet || controllerChoseRevision)
+	r.isPlainRollback = !opts.upgrade.enabled && !opts.restoresData() && (!opts.to.IsSet || controllerChoseRevision)
 	return r.supervise(ctx, func(ctx context.Context) error {
 		setGCPace(gcPace{minGrowth: growthWhileLoading})
 		g, whyNot, err := opts.chooseGoal(ctx, r)
@@ -134,7 +143,10 @@ func (opts *rollbackOptions) runRemote(ctx context.Context, env *command.Env) er
 	if f.Command.Selection, err = opts.selection(ctx, env, f.Dir); err != nil {
 		return err
 	}
-	f.Command.UndoesNewestRun, f.Call = !opts.to.IsSet, newCall(env)
+	if opts.restoresData() && len(f.Hosts) != 1 {
+		return env.Usagef("--data and --data-from take one host, since each host has its own checkpoints; --on names %d", len(f.Hosts))
+	}
+	f.Command.UndoesNewestRun, f.Call = !opts.to.IsSet && !opts.restoresData(), newCall(env)
 	return remote.ExitError(f.Apply(ctx))
 }
 
@@ -149,20 +161,24 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if opts.upgrade.enabled {
 		return opts.upgradeGoalAsRoot(env)
 	}
-	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{}}
-	to := opts.to.Value
+	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{WithData: opts.restoresData()}}
+	flag, given, revision := "--to", opts.to, &g.rollbackTo.To
+	if opts.dataFrom.IsSet {
+		flag, given, revision = "--data-from", opts.dataFrom, &g.rollbackTo.DataFrom
+	}
+	to := given.Value
 	if name, rev, ok := strings.Cut(to, "@"); ok {
 		if g.lineage != "" && g.lineage != name {
-			return g, env.Usagef("--to %s is not a revision of %s", to, g.lineage)
+			return g, env.Usagef("%s %s is not a revision of %s", flag, to, g.lineage)
 		}
 		g.lineage, to = name, rev
 	}
-	if opts.to.IsSet {
+	if given.IsSet {
 		n, err := strconv.Atoi(to)
 		if err != nil || n < 1 {
-			return g, env.Usagef("--to %q is not a revision: write a number, or NAME@NUMBER", opts.to.Value)
+			return g, env.Usagef("%s %q is not a revision: write a number, or NAME@NUMBER", flag, given.Value)
 		}
-		g.rollbackTo.To = n
+		*revision = n
 	}
 	if env.Args.Present() {
 		if g.lineage != "" {

@@ -365,8 +365,12 @@ func (c *collector) addPending() error {
 		}
 		c.AddProblem(status.Undo, scroll, text, next)
 	}
-	if dead := c.snap.Dead; dead != nil && c.Busy == nil {
+	switch dead := c.snap.Dead; {
+	case c.Busy != nil:
+	case dead != nil:
 		addUndo(dead.Run.Lineage, "the last "+dead.Run.Command+" was interrupted, and is not cleaned up", "golem recover")
+	case reconcilers.CheckpointsOn(c.env.Host).HasPending():
+		addUndo("", "a run was interrupted while it copied or moved data, and its services may be stopped", "golem recover")
 	}
 	pendingSteps := map[string]int{}
 	for _, step := range c.snap.Owed {

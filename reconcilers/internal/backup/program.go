@@ -92,6 +92,11 @@ func dispatch(ctx context.Context, sys system, command string, args []string) er
 	if err != nil {
 		return err
 	}
+	if command == "run" || command == "restore" {
+		if err := refuseDuringMove(sys); err != nil {
+			return err
+		}
+	}
 	switch command {
 	case "run":
 		return errors.Join(clearKilledVerification(p.dumpLog), p.backup(len(args) > 0).run(ctx))

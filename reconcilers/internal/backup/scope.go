@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/undo/changeset"
 )
 
@@ -26,9 +27,9 @@ const (
 	scratchSuffix = ".golem-restoring"
 )
 
-// ownPatterns match the files of the backup itself, which no item includes.
+// ownPatterns match the files of the backup itself, and the checkpoints, which no item includes.
 func (s *scope) ownPatterns() []string {
-	patterns := []string{"*" + asideInfix + "[0-9]*", "*" + scratchSuffix, s.dirs.cache, s.dirs.copies}
+	patterns := []string{"*" + asideInfix + "[0-9]*", "*" + scratchSuffix, s.dirs.cache, s.dirs.copies, "*" + checkpoint.CatalogSuffix}
 	if dir := s.repositoryDir(); dir != "" {
 		patterns = append(patterns, restic.Literal(dir))
 	}

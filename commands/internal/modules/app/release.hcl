@@ -75,6 +75,7 @@ command "migrate" {
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
   triggered_by = local.migration_sources
+  checkpoint   = local.checkpoint
 }
 
 command "stage" {
@@ -90,6 +91,7 @@ command "stage" {
   on_change    = "rerun"
   retry        = false
   triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+  checkpoint   = length(var.migrate) == 0 ? local.checkpoint : null
 }
 
 # The spare runs a release before any visitor sees it: golem runs the command below only once this unit has stayed up.
@@ -122,6 +124,7 @@ command "switch" {
   on_change    = "rerun"
   retry        = false
   triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+  checkpoint   = length(var.migrate) == 0 && !local.has_spare ? local.checkpoint : null
 }
 
 # Requests wait in the socket while the service restarts. The socket starts and stops with the service.

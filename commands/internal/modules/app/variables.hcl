@@ -140,6 +140,13 @@ variable "migrate" {
   }
 }
 
+variable "checkpoint" {
+  description = "The data to copy before each migration, for golem rollback --data: absolute paths, and databases of this host, like \"database:shop\"."
+  type        = list(string)
+  default     = []
+  nullable    = false
+}
+
 variable "before_switch" {
   description = "Commands that test a new release after migrate, while the old release serves. Each is written like command."
   type        = list(list(string))

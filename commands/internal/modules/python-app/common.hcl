@@ -9,6 +9,9 @@ locals {
   # A new version of the module's scripts migrates nothing, so its plan must not announce that.
   migration_sources = concat([for key in local.sources : key if key != "file:${local.dir}/*"], ["file:${local.dir}/settings", "file:${local.dir}/*env"])
 
+  # Without migrate, the application may migrate at its start. The step before that start then takes the checkpoint.
+  checkpoint = length(var.checkpoint) > 0 ? var.checkpoint : null
+
   # The commands of each step, as the end of its description.
   commands_of = {
     for step, commands in { build = var.build, migrate = var.migrate } :

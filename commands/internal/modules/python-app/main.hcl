@@ -186,6 +186,7 @@ command "migrate" {
   onlyif       = [local.release, "needs", "migrate"]
   retry        = false
   triggered_by = local.migration_sources
+  checkpoint   = local.checkpoint
 }
 
 command "switch" {
@@ -200,6 +201,7 @@ command "switch" {
   on_change    = "rerun"
   retry        = false
   triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+  checkpoint   = length(var.migrate) == 0 ? local.checkpoint : null
 }
 
 # Requests wait in the socket while the service restarts. The socket starts and stops with the service.

@@ -96,6 +96,13 @@ variable "migrate" {
   }
 }
 
+variable "checkpoint" {
+  description = "The data to copy before each migration, for golem rollback --data: absolute paths, and databases of this host, like \"database:shop\"."
+  type        = list(string)
+  default     = []
+  nullable    = false
+}
+
 variable "before_switch" {
   description = "Commands that test a new release or env after migrate. For gunicorn without before_start, the default is command with --check-config."
   type        = list(list(string))

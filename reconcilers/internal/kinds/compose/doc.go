@@ -25,6 +25,7 @@
 //   - forward.go applies a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
+//   - checkpoint.go names the data to copy before an update, and hold.go keeps containers stopped while that data moves.
 //   - released.go takes over from the module of golem 1.2.
 //
 // # Invariants

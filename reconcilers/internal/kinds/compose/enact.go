@@ -120,7 +120,7 @@ func (t *turn) prepareHost(ctx context.Context, o *operator, store port.Store) e
 	if err := o.writeFiles(ctx, port.KeeperFor(store, t.Step)); err != nil || len(t.To.Services) == 0 {
 		return err
 	}
-	for _, phase := range []func(context.Context) error{o.build, t.restoreData} {
+	for _, phase := range []func(context.Context) error{o.build, t.restoreData, t.takeCheckpoint} {
 		if err := phase(ctx); err != nil {
 			return err
 		}

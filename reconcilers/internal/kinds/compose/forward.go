@@ -72,6 +72,9 @@ func (*RedoneError) Retryable() bool { return false }
 
 // wayBack tells how to return to an earlier image that refuses the project's present data.
 func (c *change) wayBack(project string) string {
+	if c.HasCheckpoint {
+		return "the earlier image needs its earlier data: golem rollback --data restores both"
+	}
 	return "the earlier image needs its earlier data: restore a backup from before the update, as with `golem-restic restore SNAPSHOT " +
 		backupItemName(project) + "`, and then run `golem rollback`"
 }

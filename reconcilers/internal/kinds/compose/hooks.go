@@ -7,6 +7,7 @@ var (
 	_ port.TreeRefuser    = Reconciler{}
 	_ port.PathUser       = Reconciler{}
 	_ port.Adopter        = Reconciler{}
+	_ port.Checkpointer   = Reconciler{}
 	_ port.Firer          = Reconciler{}
 	_ port.TriggerStepper = Reconciler{}
 	_ port.Halter         = Reconciler{}

@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -31,7 +32,7 @@ var Kind = port.Kind{
 			"The plan names each service that starts, is recreated, restarts or is removed, and no other service is touched. " +
 			"A service changes with its configuration, its build context, or a mounted file that the run changes. " +
 			"A service that exits with an error or becomes unhealthy fails the leaf. " +
-			"A rollback brings back the earlier images, without a registry. No undo deletes or rolls back a volume. " +
+			"A rollback brings back the earlier images, without a registry. No undo deletes a volume, and only `golem rollback --data` rolls one back. " +
 			"When you remove the glyph from the scroll, golem removes the containers, the networks and its own files. " +
 			"Volumes, images and the files that containers wrote stay. A project that ran before golem keeps running, with its files.",
 		Attrs: []scrolls.Attr{
@@ -62,6 +63,11 @@ var Kind = port.Kind{
 				Name: "restart_on", Type: cty.List(cty.String), Keys: true, Default: "nothing",
 				Doc: "Keys, or patterns of keys. A change of one restarts the services that mount it, or all if none does.",
 			},
+			{
+				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
+				Doc: "The data that an update may migrate: volumes, like `\"db\"`, and paths, like `\"./data\"`. `!` before an entry leaves that part out. " +
+					"Before a service gets another image, golem stops the project and copies the data, for `golem rollback --data`. Changing it restarts nothing.",
+			},
 			{Name: "stop_for_backup", Type: cty.Bool, Default: "`false`", Doc: "Whether the containers stop while the module `restic` copies their data."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
@@ -77,14 +83,17 @@ type arguments struct {
 	hasContent, stopForBackup   bool
 	env                         map[string]any
 	files, profiles, restartOn  []string
+	checkpoint                  checkpoint.List
 }
 
 func argumentsOf(a scrolls.Attrs) arguments {
 	name, source := port.Str(a, "name"), port.Object(a, "source")
 	content, hasContent := a["content"].(string)
+	dir := cmp.Or(port.Str(a, "dir"), "/srv/"+name)
 	return arguments{
 		name:          name,
-		dir:           cmp.Or(port.Str(a, "dir"), "/srv/"+name),
+		dir:           dir,
+		checkpoint:    checkpoint.ListOf(a, dir),
 		content:       content,
 		hasContent:    hasContent,
 		hasSource:     source != nil,
@@ -141,7 +150,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	for _, key := range args.restartOn {
 		problems = append(problems, port.CheckTrigger("restart_on", key)...)
 	}
-	return append(problems, checkEnv(args.env)...)
+	return slices.Concat(problems, checkEnv(args.env), checkpoint.Check(a, args.dir))
 }
 
 // checkEnv validates the names and values in `env`. It attaches errors to the whole block, because the details of an
@@ -159,9 +168,9 @@ func checkEnv(env map[string]any) (problems problem.List) {
 }
 
 // canonical normalizes the arguments for comparison. It fills in defaults, replaces `source` with a checksum of its
-// content, and drops restart_on.
+// content, and drops restart_on and checkpoint.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
-	c, args := port.Without(a, "restart_on"), argumentsOf(a)
+	c, args := port.Without(a, "restart_on", checkpoint.Argument), argumentsOf(a)
 	c["dir"], c["stop_for_backup"] = args.dir, args.stopForBackup
 	if args.hasSource {
 		c["source"] = fetch.Checksum(a)

@@ -130,6 +130,8 @@ type change struct {
 	Tags    map[string]tagState `json:"tags,omitempty"`    // the image names that the actions use
 	// Restores is true if the step fills the project from a backup.
 	Restores bool `json:"restores,omitempty"`
+	// HasCheckpoint is true if the step takes a checkpoint or, in a rollback, undoes a version that names data for one.
+	HasCheckpoint bool `json:"checkpoint,omitempty"`
 }
 
 // An action is the change of one service.

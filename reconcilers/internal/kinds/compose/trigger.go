@@ -86,6 +86,10 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 			parts = append(parts, string(v)+"s "+port.AndList(names))
 		}
 	}
+	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
+	if builds && len(t.args.checkpoint) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints {
+		parts = append(parts, "first stops all services for a checkpoint")
+	}
 	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil
 }
 
@@ -142,5 +146,7 @@ func (t *turn) planTrigger() error {
 		return err
 	}
 	t.addFollowers()
-	return t.chooser.planImages()
+	err = t.chooser.planImages()
+	t.planCheckpoint()
+	return err
 }

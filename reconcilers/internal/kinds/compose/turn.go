@@ -133,6 +133,7 @@ func (t *turn) planDeclared() error {
 	if t.Record == nil && !t.isModules {
 		t.found = t.From
 	}
+	t.planCheckpoint()
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
 	return cmp.Or(t.checkOtherProjects(), t.checkVariables(m), t.checkMounts(m), t.checkPorts(m), t.checkNetworks(), t.checkExternalNetworks(m))

@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -21,7 +22,12 @@ import (
 // A dump is loaded into a scratch database, which then takes the place of the present one. So applications never see half
 // of a dump, and no present data is overwritten.
 
-const scratchPrefix = "golem_restoring_"
+const (
+	scratchPrefix = "golem_restoring_"
+	savedPrefix   = "before-restore-"
+)
+
+func scratchNameOf(database string) string { return scratchPrefix + port.HashText(database)[:16] }
 
 // A Load is a request to restore one database.
 type Load struct {
@@ -39,6 +45,8 @@ type Load struct {
 	// Standalone is for a file that a person names, which may come from another server. The database must exist, and keeps its
 	// owner, its encoding and who may connect. No progress is saved, and the caller locks the DumpsDir.
 	Standalone bool
+	// AsideDir gets the dump of the earlier data; "" for the DumpsDir.
+	AsideDir string
 }
 
 // ProgressSuffix ends the name of the file that Load.Resume reads. Without that file, the dump is loaded again, and rows
@@ -91,7 +99,7 @@ func (l *loading) aside() string {
 
 // savedPath returns the path of a file with the earlier data.
 func (l *loading) savedPath(extension string) string {
-	return filepath.Join(l.dir, "before-restore-"+l.Time+extension)
+	return filepath.Join(l.dir, savedPrefix+l.Time+extension)
 }
 
 // describeDump names the dump in a message. Only a standalone dump has a path that the user knows.
@@ -177,7 +185,7 @@ func (s Server) Stage(ctx context.Context, request Load) (*Staged, error) {
 	if s.Err != nil {
 		return nil, s.Err
 	}
-	l := &loading{Load: request, scratch: scratchPrefix + port.HashText(request.Name)[:16], dir: s.DumpsDir(request.Name)}
+	l := &loading{Load: request, scratch: scratchNameOf(request.Name), dir: cmp.Or(request.AsideDir, s.DumpsDir(request.Name))}
 	staged := &Staged{server: s, load: l}
 	if err := staged.stage(ctx); err != nil {
 		return nil, inOneLine(err)

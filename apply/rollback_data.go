@@ -1,0 +1,271 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A rollback with data is a rollback with a move in front (ADR 0154). After the approval, golem stops the services and moves
+// the data. It then plans again, so that the ordinary run restores the code and starts the services.
+
+// FindTargetOn is FindTarget for a rollback that may restore data, too.
+func FindTargetOn(on *host.Host, journal checkpointReader, lineage string, back Back, interrupted bool) (*Target, error) {
+	if !back.WithData {
+		return FindTarget(journal, lineage, back, interrupted)
+	}
+	m, note := back.move, ""
+	if m == nil {
+		h, err := readCheckpointHistory(journal, on, lineage)
+		if err != nil {
+			return nil, err
+		}
+		if m, note, err = h.newMove(back.DataFrom); err != nil {
+			return nil, err
+		}
+	}
+	t, err := FindTarget(journal, lineage, Back{To: m.Code}, interrupted)
+	if err != nil {
+		return nil, err
+	}
+	if t.failureNote = note; note == "" {
+		t.move = m
+	}
+	return t, nil
+}
+
+// newMove returns the move for --data-from, or for --data if revision is 0. If there is nothing to do, note says why.
+func (h checkpointHistory) newMove(revision int) (m *reconcilers.DataMove, note string, err error) {
+	sources, isDone, err := h.choose(revision)
+	if err != nil {
+		return nil, "", err
+	}
+	first := sources[0]
+	m = &reconcilers.DataMove{Scroll: h.lineage, Revision: h.newest() + 1, Code: first.Code(), Sources: sources}
+	switch {
+	case isDone:
+		m.Code = h.newest()
+		return m, fmt.Sprintf("Revision %d has already restored the data and the code from before revision %d.", first.RestoredBy, first.Revision), nil
+	case m.Code == 0 && h.hasSucceeded(first):
+		return nil, "", NoEarlierRevisionError(h.lineage)
+	case m.Code == 0: // the first run has failed, and its undo has restored the code
+		m.Code = first.Revision
+	}
+	return m, "", nil
+}
+
+// A dataMover has the state of a run whose data has moved.
+type dataMover struct {
+	*reconcilers.DataMove
+	store   reconcilers.CheckpointStore
+	waiting []string // the leaves whose code is not in place yet
+	keepOff []string // the units that the rollback stops for good
+}
+
+// moveData moves the data of an approved rollback, and plans again. It does nothing in other runs. It returns the
+// context for the rest of the run: once data has moved, an interrupt must not leave the newer code on it.
+func (e *engine) moveData(ctx context.Context) (context.Context, error) {
+	m := e.move
+	if m == nil {
+		return ctx, nil
+	}
+	if m.Phase == "" {
+		if err := e.beginMove(ctx, m); err != nil {
+			return ctx, err
+		}
+	}
+	ctx = context.WithoutCancel(ctx)
+	e.mover = &dataMover{DataMove: m}
+	for _, effect := range e.plan.Effects() {
+		if effect.Do == "stop" {
+			e.mover.keepOff = append(e.mover.keepOff, effect.Unit)
+		}
+	}
+	for _, c := range m.Sources {
+		e.mover.waiting = append(e.mover.waiting, c.Leaf)
+	}
+	approved := e.planResult
+	e.Back = &Back{WithData: true, move: m}
+	if err := e.makePlan(ctx); err != nil {
+		e.planResult = approved
+		return ctx, err
+	}
+	approved.world.Close()
+	e.plan.Checkpoints, e.report.Checkpoints = approved.plan.Checkpoints, approved.plan.Checkpoints
+	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan), e.plan
+	return ctx, nil
+}
+
+func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
+	fail := func(err error) error { return fmt.Errorf("roll back %s: %w", e.Lineage, err) }
+	for _, c := range m.Sources {
+		if why := e.excluded[c.Leaf]; why != nil {
+			return fail(why)
+		}
+	}
+	defer e.events.beginActivity(Activity{What: "restoring the data"})()
+	for _, leaf := range e.plan.Leaves {
+		for _, t := range leaf.Turns {
+			if err := reconcilers.FetchEarlierCode(ctx, e.world, t); err != nil {
+				return fail(err)
+			}
+		}
+	}
+	store := reconcilers.CheckpointsIn(e.world)
+	m.Started = e.Now()
+	err := store.Begin(ctx, m)
+	if err == nil {
+		return nil
+	}
+	if store.HasPending() {
+		return unfinishedMoveError(fail(err))
+	}
+	return fail(err)
+}
+
+func unfinishedMoveError(err error) error {
+	return &TouchedError{port.WrapWithHint(err, "the services stay stopped until the data is whole; mend that, and run golem recover")}
+}
+
+// startAfter starts the services that the plan has not started, once the code of each checkpoint's leaf is in place.
+func (m *dataMover) startAfter(ctx context.Context, leaf string) error {
+	if !slices.Contains(m.waiting, leaf) {
+		return nil
+	}
+	if m.waiting = slices.DeleteFunc(m.waiting, func(other string) bool { return other == leaf }); len(m.waiting) > 0 {
+		return nil
+	}
+	return m.store.StartHeld(ctx, m.keepOff)
+}
+
+// startRest is startAfter for the leaves that had nothing to do.
+func (m *dataMover) startRest(ctx context.Context, r *Report) {
+	if len(m.waiting) == 0 || m.hasFailed(r) {
+		return
+	}
+	if err := m.store.StartHeld(ctx, m.keepOff); err != nil {
+		r.addFailure(m.waiting[0], err)
+		r.leaf(m.waiting[0]).Outcome = Kept
+	}
+}
+
+// hasFailed reports whether the earlier code of a checkpoint is not in place.
+func (m *dataMover) hasFailed(r *Report) bool {
+	return slices.ContainsFunc(m.Sources, func(c *reconcilers.Checkpoint) bool {
+		l := r.leafByPath[c.Leaf]
+		return l != nil && (l.Outcome == RolledBack || l.Outcome == Skipped)
+	})
+}
+
+// endMove releases the services after a move. If the earlier code has failed, it first restores the present data and code.
+// runErr is the error of the run so far.
+func (e *engine) endMove(ctx context.Context, runErr error) error {
+	m := e.mover
+	if m == nil {
+		return runErr
+	}
+	ctx, store := context.WithoutCancel(ctx), reconcilers.CheckpointsIn(e.world)
+	e.report.Notes = append(e.report.Notes, m.Notes...)
+	switch hasFailed := !e.record.hasBegun || m.hasFailed(e.report); {
+	case e.record.hasBegun && !e.report.isCommitted: // the journal has failed
+		return unfinishedMoveError(runErr)
+	case hasFailed && !m.IsReturn:
+		return e.returnToPresentData(ctx, runErr)
+	case !hasFailed:
+		e.report.Notes = append(e.report.Notes, fmt.Sprintf("The data is restored. To undo that, run: golem rollback --data-from %d", m.Revision))
+	}
+	if err := errors.Join(runErr, store.Finish(ctx, e.report.Revision, m.keepOff)); err != nil {
+		return &TouchedError{err}
+	}
+	return nil
+}
+
+// returnToPresentData undoes a failed rollback with another one, which restores the data that the first has displaced.
+func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
+	first := e.mover
+	for _, l := range e.report.Leaves {
+		for i := range l.Failures {
+			l.Failures[i].Hint = "" // a kind would blame the newer data, and recommend this very rollback
+		}
+	}
+	back := &reconcilers.DataMove{
+		Scroll: e.Lineage, Revision: max(e.report.Revision+1, first.Revision), Code: first.Revision - 1, Sources: first.Displaced, IsReturn: true,
+	}
+	report, err := runMove(ctx, e.Options, e.events, back)
+	if err == nil && back.Revision == first.Revision { // the first rollback has no revision, so its checkpoints have no number
+		for _, c := range first.Displaced {
+			err = errors.Join(err, reconcilers.CheckpointsOn(e.Host).Delete(c))
+		}
+	}
+	note := fmt.Sprintf("The rollback failed, so golem restored the data and the code from before it, as revision %d.", report.Revision)
+	if err == nil && report.Partial() {
+		note += " That version fails, too: see golem status."
+	}
+	if err == nil {
+		e.report.Notes = append(e.report.Notes, note)
+	}
+	switch {
+	case err != nil:
+		return &TouchedError{errors.Join(runErr, err)}
+	case runErr != nil:
+		return &TouchedError{port.WrapWithHint(runErr, note)}
+	}
+	return nil
+}
+
+// runMove makes or continues a move with its rollback, without a question and without events.
+func runMove(ctx context.Context, outer Options, events *emitter, m *reconcilers.DataMove) (*Report, error) {
+	run := outer.Run
+	run.Digest, run.Checkout = "", state.Checkout{}
+	e := newEngine(Options{
+		Journal: outer.Journal, Host: outer.Host, HostName: outer.HostName, Policies: outer.Policies, Now: outer.Now, Run: run,
+		Lineage: m.Scroll, Back: &Back{WithData: true, move: m}, Approve: func(*plan.Plan) (bool, error) { return true, nil },
+	})
+	e.events = events
+	defer events.mute()()
+	report, err := e.run(ctx)
+	if e.mover != nil || errors.As(err, new(*TouchedError)) {
+		return report, err
+	}
+	// The code cannot even be planned. The data is whole, so its services need not stay stopped for good.
+	return report, &TouchedError{errors.Join(err, withCheckpoints(outer.Journal, outer.Host, func(store reconcilers.CheckpointStore) error {
+		return store.Finish(ctx, 0, nil)
+	}))}
+}
+
+// finishMove finishes the move of a killed rollback, and then that rollback. It adds the result to r, which may be nil.
+func (rc *recoverer) finishMove(ctx context.Context, o Options, r *Recovered) (*Recovered, error) {
+	m, err := reconcilers.CheckpointsOn(rc.host).PendingMove()
+	if err != nil || m == nil {
+		return r, err
+	}
+	defer rc.events.beginActivity(Activity{What: "finishing the interrupted rollback"})()
+	err = withCheckpoints(rc.journal, rc.host, func(store reconcilers.CheckpointStore) (err error) {
+		m, err = store.Resume(ctx)
+		return err
+	})
+	if err != nil {
+		return r, unfinishedMoveError(fmt.Errorf("finish the interrupted rollback: %w", err))
+	}
+	report, err := runMove(ctx, o, rc.events, m)
+	if err != nil {
+		return r, err
+	}
+	r = newRecovered(m.Scroll)
+	r.Revision, r.UndoComplete = report.Revision, !report.Partial()
+	r.Notes = []string{fmt.Sprintf("Recovered: the rollback of %s was interrupted, and is finished now, as revision %d of %s.", formatTime(m.Started), report.Revision, m.Scroll)}
+	if failure := report.firstFailure(); failure != nil {
+		r.Notes, r.hasFailedMove = append(r.Notes, "It failed: "+firstLineOf(failure)+"."), true
+	}
+	r.Notes = append(r.Notes, report.Notes...)
+	redactEach(&rc.host.Secrets, r.Notes)
+	rc.events.emit(Event{Type: "recovered", Message: r.Sentence()})
+	return r, nil
+}

@@ -1,0 +1,86 @@
+package journalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A checkpointRow is a checkpoint in golem backups list.
+type checkpointRow struct {
+	ID       string           `json:"id"`
+	At       time.Time        `json:"at"`
+	Name     string           `json:"name"`
+	Revision int              `json:"revision"`
+	Key      scrolls.Key      `json:"key"`
+	Data     []port.SizedData `json:"data"`
+	Expires  bool             `json:"expires"`
+}
+
+func checkpointRows(all []*reconcilers.Checkpoint) []checkpointRow {
+	rows := []checkpointRow{}
+	for _, c := range all {
+		rows = append(rows, checkpointRow{c.ID, c.TakenAt.UTC().Truncate(time.Second), c.Scroll, c.Revision, c.Key, c.Data(), !c.IsDisplaced})
+	}
+	return rows
+}
+
+func printCheckpoints(out *plan.Printer, all []checkpointRow) error {
+	var rows [][]string
+	for _, c := range all {
+		text := "checkpoint of " + string(c.Key) + ": " + port.DescribeData(c.Data)
+		if !c.Expires {
+			text += "; replaced by a rollback, never expires"
+		}
+		rows = append(rows, []string{c.ID, c.At.Local().Format("2006-01-02 15:04"), plan.Printable(c.Name) + "@" + strconv.Itoa(c.Revision), plan.Printable(text)})
+	}
+	if err := out.Table([]string{"ID", "TIME", "REVISION", "DATA"}, rows, ""); err != nil {
+		return err
+	}
+	return out.Say("golem rollback --data-from REVISION restores a checkpoint, with its code.")
+}
+
+func findCheckpoint(env *command.Env, id string) (*reconcilers.Checkpoint, error) {
+	all, err := reconcilers.CheckpointsOn(env.Host).List()
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(all, func(c *reconcilers.Checkpoint) bool { return c.ID == id })
+	if at < 0 {
+		return nil, port.WithHint(fmt.Sprintf("find checkpoint %s: there is none", id), backupsHint)
+	}
+	return all[at], nil
+}
+
+// refuseCheckpoint returns the error for a command that works only on a backup of one file.
+func refuseCheckpoint(env *command.Env, id string) error {
+	c, err := findCheckpoint(env, id)
+	if err != nil {
+		return err
+	}
+	return port.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%d restores it", c.Scroll, c.Revision))
+}
+
+func deleteCheckpoints(ctx context.Context, env *command.Env, all []*reconcilers.Checkpoint) error {
+	journal, err := env.OpenJournal(ctx) // for its lock
+	if err != nil {
+		return err
+	}
+	store := reconcilers.CheckpointsOn(env.Host)
+	if store.HasPending() {
+		return errors.Join(port.WithHint("delete a checkpoint: an interrupted run may still need it", "run golem recover first"), journal.Close())
+	}
+	for _, c := range all {
+		err = errors.Join(err, store.Delete(c))
+	}
+	return errors.Join(err, journal.Close())
+}

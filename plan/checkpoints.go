@@ -1,0 +1,220 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/plan/internal/layout"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// listCheckpoints fills in Plan.Checkpoints. It also checks the data that an edited glyph names.
+func (pl *planner) listCheckpoints() {
+	if pl.Back != nil {
+		if err := pl.listRestores(pl.Back.Move); err != nil {
+			pl.errorCount++
+			pl.otherErrors = fmt.Errorf("roll back %s: %w", pl.Lineage, err)
+		}
+		return
+	}
+	for _, leaf := range pl.plan.Leaves {
+		for _, t := range leaf.Turns {
+			if len(t.Set) == 0 || !reconcilers.HasCheckpoint(t.Set[0]) {
+				continue
+			}
+			if err := pl.listCheckpoint(leaf.Path, t); err != nil {
+				pl.addTurnError(t.Request, err)
+			}
+		}
+	}
+}
+
+func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
+	ctx, w, key := pl.Context, pl.World, t.Set[0].Key
+	isTriggered := slices.ContainsFunc(pl.plan.Due, func(d Due) bool { return d.Glyph.Key == key && d.runsCommand() })
+	isListed := slices.ContainsFunc(pl.plan.Checkpoints, func(c port.CheckpointChange) bool { return c.Key == key })
+	if isIdle := !t.Acts && !isTriggered && pl.editedGlyphs[key] == nil && t.Step == nil; isIdle || isListed || w.Host.SkipsCheckpoints {
+		return nil
+	}
+	set, mayMigrate, err := reconcilers.DataOf(ctx, w, t)
+	if err == nil {
+		err = reconcilers.CheckDatabases(ctx, w, set)
+	}
+	if err != nil || (!mayMigrate && !isTriggered) {
+		return err
+	}
+	change := port.CheckpointChange{Key: key, Leaf: leaf, Action: port.CheckpointTake, Data: []port.SizedData{}, Stays: []string{}, Stops: []string{}}
+	store := reconcilers.CheckpointsIn(w)
+	c, err := store.Survey(ctx, set)
+	switch {
+	case errors.As(err, new(*port.UnavailableError)): // the run may start the database's server first
+	case err != nil:
+		return &port.AttrError{Attr: "checkpoint", Summary: "Data cannot be copied", Err: err}
+	default:
+		change.Data, change.Stays = c.Data(), append(change.Stays, c.Stays...)
+	}
+	if slices.ContainsFunc(set.Items, func(item port.DataItem) bool { return item.Path != "" }) {
+		if change.Stops, err = store.RunningOf(ctx, reconcilers.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))); err != nil {
+			return err
+		}
+	}
+	pl.plan.Checkpoints = append(pl.plan.Checkpoints, change)
+	return nil
+}
+
+// GlyphsOfLeaf returns the glyphs that a scroll declares in one leaf.
+func GlyphsOfLeaf(s *scrolls.Scroll, leaf string) []*scrolls.Glyph {
+	if at := slices.IndexFunc(s.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf }); at >= 0 {
+		return s.Leaves[at].Glyphs
+	}
+	return nil
+}
+
+// listRestores describes the move of a rollback, which may be nil. It completes and checks a move that has not begun.
+func (pl *planner) listRestores(m *reconcilers.DataMove) error {
+	if m == nil {
+		return nil
+	}
+	store, isNew := reconcilers.CheckpointsIn(pl.World), m.Phase == ""
+	var names []string
+	for _, c := range m.Sources {
+		glyphs := slices.Clone(GlyphsOfLeaf(pl.Scroll, c.Leaf))
+		for _, a := range pl.applied {
+			if a.Leaf == c.Leaf {
+				glyphs = append(glyphs, a.Glyph)
+			}
+		}
+		own := slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Services, reconcilers.ServicesFor(c.Key, glyphs)))))
+		stops, err := store.RunningOf(pl.Context, own)
+		if err != nil {
+			return err
+		}
+		names = append(names, own...)
+		pl.plan.Checkpoints = append(pl.plan.Checkpoints, port.CheckpointChange{
+			Key: c.Key, Leaf: c.Leaf, Action: port.CheckpointRestore, Data: c.Data(), Stays: append([]string{}, c.Stays...), Stops: stops,
+			ID: c.ID, Revision: c.Revision, TakenAt: c.TakenAt.UTC().Truncate(time.Second), KeptAs: m.Revision,
+		})
+	}
+	if !isNew {
+		return nil
+	}
+	m.Services = slices.Compact(slices.Sorted(slices.Values(names)))
+	for _, leaf := range pl.plan.Leaves {
+		for _, t := range leaf.Turns {
+			if err := reconcilers.CheckEarlierCode(t); err != nil {
+				return err
+			}
+			pl.showRestart(t)
+		}
+	}
+	return store.Prepare(pl.Context, m)
+}
+
+// showRestart lists a glyph that needs no change, but stops for a move. The run plans again after the move, and starts it.
+func (pl *planner) showRestart(t *port.Turn) {
+	if len(t.Set) != 1 || len(t.Noops) != 1 {
+		return
+	}
+	g := t.Set[0]
+	isStopped := func(c port.CheckpointChange) bool {
+		return slices.ContainsFunc(reconcilers.ServiceNames(g), func(name string) bool { return slices.Contains(c.Stops, name) })
+	}
+	if slices.ContainsFunc(pl.plan.Checkpoints, isStopped) {
+		t.Noops, t.Changes = nil, []port.Change{{
+			Key: g.Key, Kind: g.Kind, Op: state.Repair, Effect: port.EffectWrite, Verb: "restart", Reason: "it stops while the data moves",
+		}}
+	}
+}
+
+// restoresData reports whether the plan is that of a rollback with data.
+func (h *Head) restoresData() bool {
+	return len(h.Checkpoints) > 0 && h.Checkpoints[0].Action == port.CheckpointRestore
+}
+
+// checkpointPrints returns the parts of the checkpoints that do not change while a program writes.
+func (p *Plan) checkpointPrints() (all []string) {
+	for _, c := range p.Checkpoints {
+		all = append(all, fmt.Sprint("checkpoint ", c.Key, c.Action, c.ID))
+	}
+	return all
+}
+
+func (out *Printer) writeCheckpoints(b *strings.Builder, all []port.CheckpointChange) {
+	const indent = 6
+	var lines []string
+	for _, c := range all {
+		lines = append(lines, "  "+Printable(string(c.Key)))
+		for _, text := range describeCheckpoint(c, time.Now()) {
+			lines = append(lines, strings.Repeat(" ", indent)+out.width.HangingIndent(Printable(text), indent, indent+2))
+		}
+	}
+	layout.Section(b, out.Bold("Checkpoints"), lines)
+}
+
+func describeCheckpoint(c port.CheckpointChange, now time.Time) (lines []string) {
+	switch data := port.DescribeData(c.Data); {
+	case c.Action == port.CheckpointRestore:
+		lines = []string{fmt.Sprintf("data goes back to %s: %s", DescribeAge(c.TakenAt, now), data)}
+		if len(c.Stays) > 0 {
+			lines = append(lines, "data stays as it is: "+port.AndList(c.Stays))
+		}
+		lines = append(lines, fmt.Sprintf("the present data is kept: golem rollback --data-from %d brings it back", c.KeptAs))
+	case data == "":
+		lines = []string{"takes a checkpoint first; its size is known during the run"}
+	default:
+		lines = []string{"takes a checkpoint first: " + data}
+	}
+	if len(c.Stops) > 0 {
+		lines = append(lines, strings.Replace("stops meanwhile: "+port.AndList(c.Stops), " "+string(c.Key), " all its services", 1))
+	}
+	return lines
+}
+
+// DescribeAge formats the time of a checkpoint, like "today, 09:12 (3 hours ago)".
+func DescribeAge(at, now time.Time) string {
+	at, now = at.Local(), now.Local()
+	day := at.Format(time.DateOnly)
+	switch day {
+	case now.Format(time.DateOnly):
+		day = "today"
+	case now.AddDate(0, 0, -1).Format(time.DateOnly):
+		day = "yesterday"
+	}
+	age := max(0, now.Sub(at))
+	ago := Count(int(age.Seconds()), "second", "seconds")
+	switch {
+	case age >= 48*time.Hour:
+		ago = Count(int(age.Hours()/24), "day", "days")
+	case age >= time.Hour:
+		ago = Count(int(age.Hours()), "hour", "hours")
+	case age >= time.Minute:
+		ago = Count(int(age.Minutes()), "minute", "minutes")
+	}
+	return fmt.Sprintf("%s, %s (%s ago)", day, at.Format("15:04"), ago)
+}
+
+// noteUnfinishedMove says in Plan.Recovers that the run first ends the work of a killed checkpoint or move.
+func (pl *planner) noteUnfinishedMove() error {
+	store := reconcilers.CheckpointsOn(pl.World.Host)
+	if isOwnMove := pl.Back != nil && pl.Back.Move != nil && pl.Back.Move.Phase != ""; isOwnMove || pl.snap.Busy != nil || !store.HasPending() {
+		return nil
+	}
+	pl.World.Host.Trace.Lose(errors.New("a checkpoint is unfinished"))
+	m, err := store.PendingMove()
+	if pl.plan.Recovers == nil || m != nil {
+		pl.plan.Recovers = &Recovery{Command: state.CommandRollback, Leaves: []string{}, Keys: []scrolls.Key{}, hasStoppedServices: true}
+	}
+	if r := pl.plan.Recovers; m != nil {
+		r.Started, r.movesData = formatTimestamp(m.Started), true
+		for _, c := range m.Sources {
+			r.Leaves, r.Keys = append(r.Leaves, c.Leaf), append(r.Keys, c.Key)
+		}
+	}
+	return err
+}

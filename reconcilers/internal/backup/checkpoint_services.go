@@ -1,0 +1,151 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/port"
+)
+
+// A held unit starts only while permitFile exists. That file is in memory, so a reboot takes the permit away.
+const (
+	permitFile = "/run/golem-data-in-place"
+	holdName   = "golem-moving-data.conf"
+	holdText   = "# golem is moving this unit's data. golem recover finishes that, and removes this file.\n[Unit]\nConditionPathExists=" + permitFile + "\n"
+)
+
+// CheckpointServices implements checkpoint.Services. It stops and starts units and projects as a backup does.
+type CheckpointServices struct{ World *port.World }
+
+func (s CheckpointServices) units() hostUnits {
+	return hostUnits{world: s.World, projects: func() *port.World { return s.World }}
+}
+
+// Running implements checkpoint.Services.
+func (s CheckpointServices) Running(ctx context.Context, names []string) ([]string, error) {
+	return (&stopper{units: s.units()}).find(ctx, names)
+}
+
+// Stop implements checkpoint.Services. The files of a service that had to be killed are as after a crash, which it must bear.
+func (s CheckpointServices) Stop(ctx context.Context, running []string) error {
+	defer s.World.Forget()
+	_, err := s.units().stop(ctx, running)
+	return err
+}
+
+// Start implements checkpoint.Services.
+func (s CheckpointServices) Start(ctx context.Context, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	defer s.World.Forget()
+	systemd.Invalidate(s.World)
+	return s.units().start(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !strings.HasPrefix(name, stopped.ContainerPrefix) && s.units().isUnknown(ctx, name)
+	}))
+}
+
+// Holds implements checkpoint.Services. A hold is the name of a unit, or a line of compose.Holds.
+func (s CheckpointServices) Holds(ctx context.Context, names, wereRunning []string) (holds []string, _ error) {
+	units, _ := stopped.List(wereRunning).Split()
+	for _, name := range names {
+		project, isProject := strings.CutPrefix(name, projectPrefix)
+		if !isProject {
+			units = append(units, name)
+			continue
+		}
+		containers, unit, err := compose.Holds(ctx, s.World, project)
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range containers {
+			holds = append(holds, stopped.ContainerPrefix+one)
+		}
+		units = append(units, unit)
+	}
+	for _, unit := range slices.Compact(slices.Sorted(slices.Values(units))) {
+		if s.World.Host.Systemd() && !s.units().isUnknown(ctx, unit) {
+			holds = append(holds, unit)
+		}
+	}
+	return holds, nil
+}
+
+func holdOf(unit string) string { return path.Join(systemd.Dir, unit+".d", holdName) }
+
+func (s CheckpointServices) real(file string) string { return path.Join(s.World.Host.Root, file) }
+
+// Hold implements checkpoint.Services.
+func (s CheckpointServices) Hold(ctx context.Context, holds []string) error {
+	units, containers := stopped.List(holds).Split()
+	if err := os.RemoveAll(s.real(permitFile)); err != nil {
+		return err
+	}
+	for _, unit := range units {
+		if err := errors.Join(os.MkdirAll(s.real(path.Dir(holdOf(unit))), 0o755), host.SyncDir(s.real(systemd.Dir))); err != nil {
+			return err
+		}
+		if err := systemd.WriteFile(s.World.Host, holdOf(unit), holdText); err != nil {
+			return err
+		}
+	}
+	return errors.Join(s.reload(ctx, units), compose.Hold(ctx, s.World, containers), s.World.Host.Sync())
+}
+
+// Permit implements checkpoint.Services.
+func (s CheckpointServices) Permit(holds []string) error {
+	if units, _ := stopped.List(holds).Split(); len(units) == 0 {
+		return nil
+	}
+	return os.WriteFile(s.real(permitFile), nil, 0o600)
+}
+
+// Release implements checkpoint.Services.
+func (s CheckpointServices) Release(ctx context.Context, holds []string) error {
+	if len(holds) == 0 {
+		return nil
+	}
+	units, containers := stopped.List(holds).Split()
+	for _, unit := range units {
+		if err := systemd.RemoveFile(s.World.Host, holdOf(unit)); err != nil && !host.NoDir(err) {
+			return err
+		}
+		err := os.Remove(s.real(path.Dir(holdOf(unit))))
+		if hasOtherFiles := errors.Is(err, unix.ENOTEMPTY); err != nil && !hasOtherFiles && !host.NoDir(err) {
+			return err
+		}
+	}
+	if err := errors.Join(s.reload(ctx, units), compose.Release(ctx, s.World, containers), s.World.Host.Sync()); err != nil {
+		return err
+	}
+	return os.RemoveAll(s.real(permitFile))
+}
+
+func (s CheckpointServices) reload(ctx context.Context, units []string) error {
+	if len(units) == 0 {
+		return nil
+	}
+	defer s.World.Forget()
+	return systemd.Change(ctx, s.World, "daemon-reload")
+}
+
+// refuseDuringMove fails while a rollback moves data, or was killed meanwhile. A snapshot would have half of each version.
+func refuseDuringMove(sys system) error {
+	sys.rooted.Checkpoints = sys.settings.journal() + checkpoint.CatalogSuffix
+	move, err := checkpoint.Store{Host: sys.rooted}.PendingMove()
+	if move != nil {
+		return failf("golem rollback --data has not finished moving the data of %s. If it was interrupted, run: golem recover", move.Scroll)
+	}
+	return err
+}

@@ -1,0 +1,24 @@
+// Package checkpoint copies an application's data before an update, and restores it for `golem rollback --data` (ADR 0153).
+//
+// A kind only names the data, as a port.DataSet. Package apply decides when to take, restore and delete a checkpoint.
+//
+// # Files
+//
+//   - list.go parses the argument `checkpoint`.
+//   - checkpoint.go has the stored types, and store.go their directory.
+//   - survey.go finds and measures the data, and places.go chooses the directories for its copies.
+//   - take.go makes a checkpoint. move.go restores one, and move_files.go has its work on files.
+//   - pending.go records the work that a recovery must finish.
+//   - retention.go chooses the checkpoints that expire.
+//
+// # Invariants
+//
+//   - A restore deletes no data: the present data becomes a checkpoint that never expires, and the restored one stays.
+//   - From the first moved file to the last, no service of the data can start, not even after a reboot (ADR 0154).
+//   - Each step can be repeated after a crash.
+//   - A copy lies in a directory that only root can enter. No link inside the data is followed.
+//
+// # Tests
+//
+// enginetest/law_test.go draws updates, writes, rollbacks and kills. e2e/checkpoint has the stories with real servers.
+package checkpoint

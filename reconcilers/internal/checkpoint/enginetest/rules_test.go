@@ -1,0 +1,100 @@
+package enginetest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"golem/apply"
+	"golem/reconcilers/suite/applytest"
+)
+
+func says(t *testing.T, text any, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(fmt.Sprint(text), part) {
+			t.Errorf("want %q in:\n%v", part, text)
+		}
+	}
+}
+
+// fails wants a run that is rolled back, and returns its notes.
+func (s *shop) fails(r *apply.Report, err error) []string {
+	s.t.Helper()
+	if err != nil || !r.Partial() {
+		s.t.Fatalf("want a failed leaf, got %v %s", err, r.Outcome)
+	}
+	return r.Notes
+}
+
+func TestRepeatingARollbackChangesNothingAndDataFromUndoesIt(t *testing.T) {
+	t.Parallel()
+	s := updatedShop(t)
+	s.succeeds(s.rollBack(0))
+	s.wantState(beforeUpdate)
+	s.write()
+	for _, from := range []int{0, 2} {
+		if r, err := s.rollBack(from); err != nil || !r.Plan.Empty() {
+			t.Fatalf("the repeat does something: %v\n%s", err, applytest.PlanText(t, r.Plan))
+		}
+	}
+	s.succeeds(s.rollBack(3))
+	s.wantState(afterUpdate)
+	s.succeeds(s.rollBack(4))
+	s.wantState("code 1, schema 1, [row000 row002]")
+}
+
+func TestAPlainRollbackLeavesTheDataAndNamesTheCommandForIt(t *testing.T) {
+	t.Parallel()
+	s := updatedShop(t)
+	r, err := s.run(apply.Options{Back: &apply.Back{}})
+	s.succeeds(r, err)
+	says(t, r.Notes, "run: golem rollback --data]")
+	s.wantState("code 1, schema 2, [row000 row001]")
+	s.succeeds(s.rollBack(0))
+	s.wantState(beforeUpdate)
+}
+
+func TestSeveralAttemptsAreListedAndNoneIsChosen(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	says(t, s.fails(s.update("2 "+halfway)), "run: golem rollback --data]")
+	says(t, s.fails(s.update("2 "+halfway)), "run: golem rollback --data-from 2]")
+	_, err := s.rollBack(0)
+	says(t, err, "several attempts", "--data-from 2  today", "--data-from 3  today")
+	s.succeeds(s.rollBack(2))
+	s.wantState("code 1, schema 1, []")
+}
+
+func TestIfTheEarlierCodeFailsThePresentDataAndCodeReturn(t *testing.T) {
+	t.Parallel()
+	s := updatedShop(t)
+	s.WriteFile(t, catalog+"/c2/0/schema", "1 "+halfway)
+	says(t, s.fails(s.rollBack(0)), "golem restored the data and the code from before it")
+	s.wantState(afterUpdate)
+	s.checkNothingIsLost()
+}
+
+func TestTheCheckpointsOfTwoReleasesStayWithTheFirstAndNewestAttemptAndAllDisplacedData(t *testing.T) {
+	t.Parallel()
+	s := updatedShop(t)
+	has := func(want string) {
+		t.Helper()
+		var revisions []int
+		for _, c := range s.checkpoints() {
+			revisions = append(revisions, c.Revision)
+		}
+		if got := fmt.Sprint(revisions); got != want {
+			t.Fatalf("the revisions %s have checkpoints, want %s", got, want)
+		}
+	}
+	s.succeeds(s.rollBack(0))
+	for range 4 {
+		s.fails(s.update("3 " + broken))
+	}
+	has("[1 2 3 4 7]")
+	s.mustUpdate("4")
+	has("[2 3 4 7 8]")
+	s.mustUpdate("5")
+	has("[3 8 9]")
+}

@@ -1,0 +1,290 @@
+// Package enginetest tests checkpoints through whole runs, on a file tree with a simulated systemd.
+package enginetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/apply"
+	"golem/reconcilers"
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/suite"
+	"golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+const (
+	unit    = "plain.service"
+	catalog = "/var/checkpoints"
+	// A row is a file in rowsDir and a line in indexFile. The data is whole if both agree.
+	rowsDir    = "/srv/data/rows"
+	indexFile  = "/srv/index"
+	schemaFile = "/srv/data/schema"
+	libraryDir = "/srv/data/library" // outside the checkpoint
+	codeFile   = "/etc/version"
+)
+
+// The flaws of a version. Its text is a number and a flaw, like "3 broken".
+const (
+	broken  = "broken"  // it migrates, and then does not start
+	halfway = "halfway" // its migration fails, and leaves data on which no version starts
+	strict  = "strict"  // it refuses the data of later versions
+)
+
+// A shop is a host with an application. Its service checks at each start that the data is whole.
+type shop struct {
+	*applytest.UnitHost
+	t            applytest.Cleaner
+	acknowledged []string
+	stepsLeft    int // until golem is killed; negative for never
+}
+
+func newShop(t applytest.Cleaner) *shop {
+	s := &shop{UnitHost: applytest.NewUnitHost(t), t: t, stepsLeft: -1}
+	for _, file := range []string{indexFile, "/var/empty", libraryDir + "/.keep"} {
+		s.WriteFile(t, file, "")
+	}
+	s.WriteFile(t, schemaFile, "0")
+	s.Arrange = func(h *host.Host) {
+		applytest.RunBySystemd(h, s.Systemd)
+		sleep := h.Sleep
+		suite.Programs(h, s.answer)
+		h.Sleep, h.Checkpoints = sleep, catalog
+	}
+	s.mustUpdate("1")
+	return s
+}
+
+func scrollOf(version string) *scrolls.Scroll {
+	data := port.AnyList([]string{"/srv/data", "!" + libraryDir, indexFile})
+	return applytest.Once(
+		applytest.FileGlyph(codeFile, version),
+		applytest.Command("migrate", "run", "migrate", "triggered_by", "file:"+codeFile, "checkpoint", data),
+		applytest.Service(unit, "state", "running", "restart_on", []any{"command:migrate"}),
+	)
+}
+
+func (s *shop) read(file string) string {
+	text, _ := os.ReadFile(s.RootDir + file) // a missing file is empty
+	return string(text)
+}
+
+func numberIn(text string) int {
+	number, _ := strconv.Atoi(strings.Split(text, " ")[0]) // 0 for a missing file
+	return number
+}
+
+// canRun reports whether the code that is in place starts on the live data.
+func (s *shop) canRun() bool {
+	code, schema := s.read(codeFile), s.read(schemaFile)
+	fits := numberIn(schema) == numberIn(code) || (numberIn(schema) > numberIn(code) && !strings.HasSuffix(code, strict))
+	return fits && !strings.HasSuffix(code, broken) && !strings.HasSuffix(schema, halfway)
+}
+
+func (s *shop) isRunning() bool { return s.Active(unit) == "active" }
+
+func (s *shop) isHeld() bool {
+	holds, _ := filepath.Glob(s.RootDir + "/etc/systemd/system/" + unit + ".d/*.conf")
+	_, noPermit := os.Stat(s.RootDir + "/run/golem-data-in-place")
+	return len(holds) > 0 && noPermit != nil
+}
+
+func (s *shop) answer(c host.Command) (fake.Answer, bool, error) {
+	if c.Changes {
+		s.step()
+	}
+	starts := slices.Contains(c.Argv, unit) && (slices.Contains(c.Argv, "start") || slices.Contains(c.Argv, "restart"))
+	switch {
+	case c.Argv[0] == "migrate":
+		return s.migrate(), true, nil
+	case starts && !s.prepareStart():
+		return fake.Answer{}, true, nil
+	}
+	a, ok := s.Run(c.Argv...)
+	return a, ok, nil
+}
+
+// prepareStart reports whether systemd would start the service. It makes that start fail if the code refuses the data.
+func (s *shop) prepareStart() bool {
+	if s.isHeld() {
+		return false
+	}
+	s.checkWhole("a start of the service")
+	program := "/fake/fail"
+	if s.canRun() {
+		program = "/fake/run"
+	}
+	s.WriteFile(s.t, applytest.LibUnits+unit, "[Service]\nType=forking\nExecStart="+program+"\n")
+	s.Ctl("daemon-reload")
+	return true
+}
+
+func (s *shop) migrate() fake.Answer {
+	s.checkWhole("a migration")
+	code := s.read(codeFile)
+	switch {
+	case numberIn(code) <= numberIn(s.read(schemaFile)):
+	case strings.HasSuffix(code, halfway) || strings.HasSuffix(s.read(schemaFile), halfway):
+		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(code)-1, " ", halfway))
+		return fake.Answer{Code: 1, Err: "the migration failed"}
+	default:
+		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(code)))
+	}
+	return fake.Answer{}
+}
+
+func (s *shop) rows() (names []string) {
+	entries, _ := os.ReadDir(s.RootDir + rowsDir) // missing until the first write
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names
+}
+
+func (s *shop) checkWhole(when string) {
+	_, noIndex := os.Stat(s.RootDir + indexFile)
+	if index := strings.Fields(s.read(indexFile)); !slices.Equal(index, s.rows()) || noIndex != nil || s.read(schemaFile) == "" {
+		s.t.Fatalf("%s sees partial data: the rows %q, the index %q (%v), the schema %q", when, s.rows(), index, noIndex, s.read(schemaFile))
+	}
+}
+
+// write adds a row with its photo, if the service runs.
+func (s *shop) write() {
+	if !s.isRunning() {
+		return
+	}
+	s.checkWhole("a write")
+	name := fmt.Sprintf("row%03d", len(s.acknowledged))
+	s.WriteFile(s.t, rowsDir+"/"+name, name)
+	s.WriteFile(s.t, libraryDir+"/"+name, name)
+	s.WriteFile(s.t, indexFile, s.read(indexFile)+name+"\n")
+	s.acknowledged = append(s.acknowledged, name)
+}
+
+// step kills golem if its steps are used up.
+func (s *shop) step() {
+	if s.stepsLeft--; s.stepsLeft == 0 {
+		panic(applytest.Death{})
+	}
+}
+
+func (s *shop) fault(string, string) error {
+	s.step()
+	return nil
+}
+
+func (s *shop) run(o apply.Options) (*apply.Report, error) {
+	o.Lineage = "run"
+	return s.ApplyAs(context.Background(), o, s.fault)
+}
+
+func (s *shop) update(version string) (*apply.Report, error) {
+	o := apply.Options{Scroll: scrollOf(version)}
+	o.Run.Command = "apply"
+	return s.run(o)
+}
+
+func (s *shop) mustUpdate(version string) {
+	s.t.Helper()
+	s.succeeds(s.update(version))
+}
+
+func (s *shop) succeeds(r *apply.Report, err error) {
+	s.t.Helper()
+	if err != nil || r.Partial() {
+		s.t.Fatalf("the run failed: %v %+v %q", err, applytest.Failures(r), r.Notes)
+	}
+}
+
+// rollBack is golem rollback --data-from, or --data for 0.
+func (s *shop) rollBack(from int) (*apply.Report, error) {
+	return s.run(apply.Options{Back: &apply.Back{WithData: true, DataFrom: from}})
+}
+
+// killedAt runs work, and kills golem at a step. It reports whether the work had that many.
+func (s *shop) killedAt(step int, work func()) bool {
+	s.stepsLeft = step
+	defer func() { s.stepsLeft = -1 }()
+	return applytest.Dies(work)
+}
+
+// countSteps returns the number of steps at which a kill could end some work.
+func (s *shop) countSteps(work func()) int {
+	before := s.stepsLeft
+	work()
+	return before - s.stepsLeft
+}
+
+// reboot empties golem's part of /run, and starts the service as a boot does.
+func (s *shop) reboot() {
+	s.Ctl("stop", unit)
+	if err := os.RemoveAll(s.RootDir + "/run/golem-data-in-place"); err != nil {
+		s.t.Fatal(err)
+	}
+	if s.prepareStart() {
+		s.Run("systemctl", "start", unit)
+	}
+}
+
+func (s *shop) recover() (r *apply.Recovered, err error) {
+	err = s.On(s.fault, func(o apply.Options) (err error) {
+		r, err = apply.Recover(context.Background(), o)
+		return err
+	})
+	return r, err
+}
+
+func (s *shop) checkpoints() (all []*reconcilers.Checkpoint) {
+	err := s.On(nil, func(o apply.Options) (err error) {
+		all, err = reconcilers.CheckpointsOn(o.Host).List()
+		return err
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return all
+}
+
+// checkNothingIsLost wants each acknowledged row in the live data or in a listed checkpoint, and each photo in the library.
+func (s *shop) checkNothingIsLost() {
+	s.checkWhole("the end of a run")
+	found := s.rows()
+	for _, c := range s.checkpoints() {
+		err := filepath.WalkDir(filepath.Join(s.RootDir, catalog, c.ID), func(file string, e fs.DirEntry, err error) error {
+			if err == nil && e.Name() == filepath.Base(libraryDir) {
+				return errors.New(file + " is excluded")
+			}
+			found = append(found, filepath.Base(file))
+			return err
+		})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	for _, name := range s.acknowledged {
+		if !slices.Contains(found, name) || s.read(libraryDir+"/"+name) != name {
+			s.t.Fatalf("%s is lost", name)
+		}
+	}
+}
+
+// state returns the version, the schema and the rows.
+func (s *shop) state() string {
+	return fmt.Sprintf("code %s, schema %s, %s", s.read(codeFile), s.read(schemaFile), s.rows())
+}
+
+func (s *shop) wantState(want string) {
+	s.t.Helper()
+	if got := s.state(); got != want || !s.isRunning() {
+		s.t.Fatalf("the shop has %s, want %s; its service is %s", got, want, s.Active(unit))
+	}
+}

@@ -1,0 +1,158 @@
+package checkpoint
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/port"
+)
+
+// A transfer is the move of one part.
+type transfer struct {
+	owner   *Checkpoint // of the present data
+	present *Part
+	source  string // the copy that is restored
+	// A copy of source waits in staged. The present files move to aside, and end in kept. Usually those two are the same.
+	staged, aside, kept string
+}
+
+func (m *Move) eachPart(work func(transfer) error) error {
+	for n, kept := range m.Displaced {
+		for i := range kept.Parts {
+			aside := path.Join(kept.Parts[i].Work, kept.ID, strconv.Itoa(i))
+			if err := work(transfer{kept, &kept.Parts[i], m.Sources[n].copyOf(i), aside + ".staged", aside, kept.copyOf(i)}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Move) eachPath(work func(transfer) error) error {
+	return m.eachPart(func(t transfer) error {
+		if t.present.Path == "" {
+			return nil
+		}
+		return work(t)
+	})
+}
+
+// checkTarget fails if the data can no longer return to its path.
+func (l locator) checkTarget(file string) error {
+	resolved, err := l.resolve(file)
+	switch {
+	case err != nil:
+		return err
+	case resolved != file:
+		return port.WithHint(fmt.Sprintf("%s now leads to %s", file, resolved), "move the data to its earlier place, or mount it there")
+	case !l.stat(path.Dir(file)).IsDir():
+		return port.WithHint(fmt.Sprintf("the directory %s is gone", path.Dir(file)), "golem apply creates a missing volume")
+	}
+	return nil
+}
+
+// stageFiles copies a part to the file system of its data. A directory that the checkpoint lacks is staged empty, since it
+// may have excluded files, or be a mount point.
+func (s Store) stageFiles(ctx context.Context, t transfer) error {
+	defer s.Host.Doing("preparing the checkpoint's files")()
+	if err := s.ensurePlace(t.present.Work, t.owner); err != nil {
+		return err
+	}
+	hasCopy, err := s.exists(t.source)
+	if err != nil {
+		return err
+	}
+	if hasCopy {
+		return s.copyTree(ctx, t.source, t.staged, nil)
+	}
+	return files.With(s.Host, t.present.Path, func(present files.Entry) error {
+		if !present.IsDir() {
+			return nil
+		}
+		return s.copyTree(ctx, t.present.Path, t.staged, func(string) bool { return true })
+	})
+}
+
+// withPlacement calls use with the staged and the present files of a part.
+func (s Store) withPlacement(t transfer, use func(files.Placement) error) error {
+	return s.withOwn(t.staged, func(staged files.Entry) error {
+		return files.With(s.Host, t.present.Path, func(present files.Entry) error {
+			return use(files.Placement{
+				Host: s.Host, Restored: staged, Target: present, Aside: t.aside, Replaces: true, Spares: t.present.skips,
+				ClaimOn: func(file string) files.Claim { return files.Claim{Content: t.present.skips(file)} },
+			})
+		})
+	})
+}
+
+func (s Store) moveAside(t transfer) error {
+	return s.withPlacement(t, func(p files.Placement) error {
+		switch {
+		case !p.Target.Exists():
+			return nil
+		case p.Target.IsDir() && p.Restored.IsDir():
+			return p.MakeRoom()
+		}
+		return s.withOwn(t.aside, func(aside files.Entry) error {
+			if aside.Exists() {
+				return fmt.Errorf("move aside %s: a program has created it again; stop that program, and move the file away", p.Target.Path)
+			}
+			if err := s.Host.MayChange("rename", p.Target.Path); err != nil {
+				return err
+			}
+			return host.Wrap(unix.Renameat(p.Target.Dir, p.Target.Name, aside.Dir, aside.Name), "move aside", p.Target.Path)
+		})
+	})
+}
+
+func (s Store) moveIn(t transfer) error { return s.withPlacement(t, files.Placement.MoveIn) }
+
+// keepDisplaced completes the checkpoints of the present data.
+func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
+	err := m.eachPath(func(t transfer) (err error) {
+		if err := files.HandOver(s.Host, t.aside); err != nil {
+			return err
+		}
+		if t.aside != t.kept {
+			if err := s.copyTree(ctx, t.aside, t.kept, nil); err != nil {
+				return err
+			}
+		}
+		t.present.Bytes, err = s.sizeOf(t.kept)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, kept := range m.Displaced {
+		if err := s.sync(kept); err != nil {
+			return err
+		}
+		kept.IsWhole = true
+		if err := s.save(kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// clearWork deletes the present files from the places that services can reach, once a checkpoint has them.
+func (s Store) clearWork(m *Move) error {
+	return m.eachPath(func(t transfer) error {
+		isHome := slices.ContainsFunc(t.owner.Parts, func(p Part) bool { return p.Home == t.present.Work })
+		switch {
+		case t.aside == t.kept:
+			return nil
+		case isHome: // of another part
+			return files.RemoveAll(s.Host, t.aside)
+		}
+		return s.clearPlace(t.present.Work, t.owner)
+	})
+}
