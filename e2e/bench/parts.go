@@ -35,6 +35,7 @@ func allParts(golem string) []part {
 		{"backup", backupTable},
 		{"backup-stop", backupStopTable},
 		{"compose", composeTable},
+		{"checkpoint", checkpointTable},
 		{"load", func() (string, error) { return loadTable(golem) }},
 		{"sandbox", sandboxTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},

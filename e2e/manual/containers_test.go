@@ -14,11 +14,13 @@ const wikiProject = `services:
   app:
     image: ` + machine.StandIn + `
     environment: [DB_PASSWORD]
+    volumes: ["db:/data"]
     network_mode: none
   proxy:
     image: ` + machine.StandIn + `
     volumes: ["./conf:/conf:ro"]
     network_mode: none
+volumes: { db: {} }
 `
 
 func TestTheGuideToContainersWorksAsPasted(t *testing.T) {
