@@ -23,6 +23,8 @@ const (
 group "web" {
   scroll = "./web.hcl"
   needs  = ["db"]
+  before = ["true"]
+  after  = ["true"]
 }
 host "db1" { groups = ["db"] }
 host "web1" { groups = ["web"] }
@@ -78,7 +80,7 @@ func bootNeededPair(t *testing.T) neededPair {
 
 func (p neededPair) write(name, text string) {
 	p.t.Helper()
-	harness.NoError(p.t, os.WriteFile(filepath.Join(p.Dir, name), []byte(text), 0o644))
+	writeFile(p.t, filepath.Join(p.Dir, name), text)
 }
 
 // apply gives each host a password.
@@ -126,6 +128,7 @@ func TestARolloutIsJudgedByTheHostsThatNeedIt(t *testing.T) {
 		{"AHostWithNothingToDoBecomesWorse", testAHostWithNothingToDoBecomesWorse},
 		{"RollbackAllUndoesTheCauseAndStartsAFailedUnit", testRollbackAllUndoesTheCauseAndStartsAFailedUnit},
 		{"ACheckThatFailsOnlyInBetweenFailsNothing", testACheckThatFailsOnlyInBetweenFailsNothing},
+		{"AnUndoThatOnlyBreaksACheckHoldsNoHost", testAnUndoThatOnlyBreaksACheckHoldsNoHost},
 		{"AnUncheckedHostIsNamedAndCausesNoRollback", testAnUncheckedHostIsNamedAndCausesNoRollback},
 		{"OnWorseIgnoreIsNotChecked", testOnWorseIgnoreIsNotChecked},
 	} {
@@ -185,6 +188,25 @@ func testACheckThatFailsOnlyInBetweenFailsNothing(p neededPair) {
 	p.apply(0, "new", "new", "--batch", "1", "--rollback-all")
 	said := p.on(0, "@all", "rollback", "--auto-approve", "--batch", "1").Stdout
 	harness.SaysAll(p.t, said, "They pass now.", "All done: 2 hosts.")
+	saysNot(p.t, said, "drained")
+	for _, m := range p.hosts {
+		m.Holds("/etc/password", "old")
+	}
+}
+
+func testAnUndoThatOnlyBreaksACheckHoldsNoHost(p neededPair) {
+	p.scroll("web", neededWeb+`scroll "staging" {
+  file "/etc/staging" { content = "typo" }
+  check "command" { run = ["false"] }
+}
+`)
+	defer p.scroll("web", neededWeb)
+	a := p.apply(3, "new", "new", "--rollback-all", "--json")
+	ended(p.t, a, "db1=rolled_back web1=rolled_back")
+	if web1 := web1In(p.t, a); len(web1.Worse) > 0 {
+		p.t.Errorf("web1 ended as %+v", web1)
+	}
+	saysNot(p.t, a.Stdout, `"drained"`)
 	for _, m := range p.hosts {
 		m.Holds("/etc/password", "old")
 	}

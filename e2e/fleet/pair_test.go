@@ -99,6 +99,8 @@ func TestTheGuideToADatabaseOnItsOwnHostAsPasted(t *testing.T) {
 	p := bootPair(t)
 	p.rule("TheSiteUsesTheDatabaseWithTLS", testTheSiteUsesTheDatabaseWithTLS)
 	p.rule("AThirdAddressCannotConnect", testAThirdAddressCannotConnect)
+	p.rule("RollbackAllUndoesAWrongPgHba", testRollbackAllUndoesAWrongPgHba)
+	p.rule("ANewPasswordBesideATypoLeavesTheSiteUp", testANewPasswordBesideATypoLeavesTheSiteUp)
 	p.rule("ThePasswordChangesWithoutAFailedRequest", testThePasswordChangesWithoutAFailedRequest)
 	p.rule("TheBackupHasTheDatabase", testTheBackupHasTheDatabase)
 }
