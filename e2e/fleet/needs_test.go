@@ -121,6 +121,19 @@ func TestARollbackThatStopsHalfWayPrintsBothWays(t *testing.T) {
 	o.has("db1,web1", "etc/password", "old")
 }
 
+func TestTheCommandsForAHostThatARollbackMissedNameItsCommit(t *testing.T) {
+	o := coupledPair(t)
+	commit := o.commit("password", "new")
+	o.merge(0)
+	o.Write("hosts/web1/ssh", "exit 255")
+	said := o.want(3, "@all", "rollback", "--auto-approve", "--commit", "HEAD").Stdout
+	harness.Says(t, said, "rollback --commit "+commit)
+	o.has("db1,web1", "etc/password", "new")
+	o.Must(os.Remove(o.Dir + "/hosts/web1/ssh"))
+	o.runPrinted(said, "To roll back")
+	o.has("db1,web1", "etc/password", "old")
+}
+
 func TestAHostThatWasUndoneForAnotherIsBarredForThatCommitAlone(t *testing.T) {
 	o := coupledPair(t)
 	o.Write("hosts/web1/lenient", "")

@@ -59,6 +59,9 @@ func (t *target) undoArgs(c Command) string {
 		if t.command.Name != "" {
 			words = slices.Insert(words, 1, "--name", t.command.Name)
 		}
+		if t.past == nil && c.Selection.Commit != "" { // golem could not ask the host for that commit's revision
+			words = append(words, "--commit", c.Selection.Commit)
+		}
 		return host.CommandText(words)
 	case !t.keepsChanges() || t.firstOutcome.Run == nil:
 		return ""
