@@ -91,7 +91,7 @@ func misorderedTriggerWarnings(above []declaredTrigger, leader declaredTrigger, 
 		}
 		d := Doubt{Glyph: t.glyph}
 		d.At, _ = t.glyph.Where(t.Argument())
-		d.Attr, d.Summary = t.Argument(), "Trigger stands above its command"
+		d.Attr, d.Summary = t.Argument(), "Trigger is declared before the command that it watches"
 		d.Detail = fmt.Sprintf("%s does not fire when %s runs by its own trigger. Write that command first.", t.Argument(), leader.glyph.Key)
 		all = append(all, d)
 	}

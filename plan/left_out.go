@@ -106,7 +106,7 @@ func (pl *planner) rejectReplacingExcluded() {
 		was, taken := held[host.RecordKey(reconcilers.FormOf(g).Sort, pl.locations[g].Resource)]
 		if taken && was != g.Key && reconcilers.Occupies(g) {
 			pl.addDiagnostic(g, scrolls.Problem{
-				Summary: "Replaces what is left out",
+				Summary: "Glyph replaces an excluded glyph",
 				Detail:  fmt.Sprintf("%s replaces %s, which golem manages and this run leaves out. Include both, or neither.", g.Key, was),
 			}, nil)
 		}

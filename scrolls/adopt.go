@@ -106,6 +106,6 @@ func (c *keyChecker) failUndeclaredAdoption(a adoption, declared []Key) {
 	case c.kinds[kind] == nil:
 		c.log.fail("Not a key", fmt.Sprintf("There is no kind %q.%s", kind, c.kinds.suggestKind(kind)), a.at)
 	default:
-		c.log.fail("Nothing declares it", fmt.Sprintf("An adopt block is about a glyph, and no glyph here has the key %s.%s Declare what is there; golem adopt prints how.", a.key, didYouMean(string(a.key), keys)), a.at)
+		c.log.fail("Adopted key is not declared", fmt.Sprintf("An adopt block is about a glyph, and no glyph here has the key %s.%s Declare what is there; golem adopt prints how.", a.key, didYouMean(string(a.key), keys)), a.at)
 	}
 }

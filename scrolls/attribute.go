@@ -128,7 +128,7 @@ func convertTo(value cty.Value, spec *Attr, secret bool) (cty.Value, string) {
 	case !typed.IsWhollyKnown():
 		return value, "its value is not known"
 	case !numbersInRange(typed):
-		return value, "a number beyond measure is given"
+		return value, "the given number is out of range"
 	}
 	return typed, ""
 }

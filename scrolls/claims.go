@@ -59,9 +59,9 @@ func (t *claimTable) addClaim(word string, c claim) {
 		}
 		detail := fmt.Sprintf("Both %s and %s claim %q, and only one can have it. Change one of the two.", other.path, c.path, word)
 		if c.at == other.at {
-			t.log.fail("Claimed twice", detail, c.at)
+			t.log.fail("Two scrolls have the same claim", detail, c.at)
 		} else {
-			t.log.failConflict(c.at, other.at, "Claimed twice", detail)
+			t.log.failConflict(c.at, other.at, "Two scrolls have the same claim", detail)
 		}
 		return
 	}

@@ -89,7 +89,7 @@ func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Bloc
 		case len(block.Labels) != 2:
 			r.log.fail("Label is missing", `A data block has two labels: data "command" "NAME" { }.`, block.DefRange())
 		case r.dataKinds[block.Labels[0]] == nil:
-			r.log.fail("Unknown data", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
+			r.log.fail("Unknown kind of data block", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
 		case !hclsyntax.ValidIdentifier(block.Labels[1]):
 			r.log.fail("Name is not valid", fmt.Sprintf("The name of a data block is an identifier; %q is not.", block.Labels[1]), block.LabelRanges[1])
 		case all[dataName(block.Labels...)] != nil:

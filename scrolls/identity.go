@@ -17,9 +17,9 @@ func (r *glyphReader) checkIdentity(g *Glyph, kind *kindInfo, parts []string) {
 		}
 		switch {
 		case g.IsSensitive(name):
-			r.log.fail("Identity is sensitive", fmt.Sprintf("%q is part of the glyph's key, which is shown everywhere. It cannot come from a sensitive value.%s", name, withLeadingSpace(kind.attrs[name].Sensitive)), at)
+			r.log.fail("Key is sensitive", fmt.Sprintf("%q is part of the glyph's key, which is shown everywhere. It cannot come from a sensitive value.%s", name, withLeadingSpace(kind.attrs[name].Sensitive)), at)
 		case changed:
-			r.log.fail("Text is not in normal form C", "HCL would change the bytes of it. No glyph can name what is not in Unicode's normal form C.", at)
+			r.log.fail("Text is not in Unicode normal form C", "HCL would change the bytes of it. No glyph can name what is not in Unicode's normal form C.", at)
 		default: // hidden only for coming from a protected file; unhide it, since the key shows it anyway
 			g.Secret = deleteName(g.Secret, name)
 			delete(g.Masked, name)

@@ -105,9 +105,9 @@ func (c *keyChecker) checkMoveCycles(byKey map[Key]*Glyph) {
 			detail := fmt.Sprintf("%s has moved_from %s, and that leads back to the first. Remove one moved_from, or apply the scroll with a third "+
 				"label in between.", at.Key, other.Key)
 			if at.At == other.At {
-				c.log.fail("Circle of moved_from", detail, at.At)
+				c.log.fail("Cycle in moved_from", detail, at.At)
 			} else {
-				c.log.failConflict(at.At, other.At, "Circle of moved_from", detail)
+				c.log.failConflict(at.At, other.At, "Cycle in moved_from", detail)
 			}
 			break
 		}

@@ -129,7 +129,7 @@ func (m *loadPosition) limitError(amount string) error {
 		return errors.New("load the scroll: it takes " + amount)
 	}
 	d := &hcl.Diagnostic{
-		Severity: hcl.DiagError, Summary: "Too much to compute", Subject: &m.at,
+		Severity: hcl.DiagError, Summary: "Expression takes too much time or memory", Subject: &m.at,
 		Detail: fmt.Sprintf("Computing this takes %s. Look for nested loops, and for values that double.", amount),
 	}
 	all := &Diagnostics{All: hcl.Diagnostics{d}, Files: map[string]*hcl.File{}}
@@ -175,7 +175,7 @@ func (b *budget) countDeclared(n int, at hcl.Range) bool {
 	}
 	if !b.isOverLimit {
 		b.isOverLimit = true
-		b.log.fail("Too much is declared", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll.", b.limits.declared), at)
+		b.log.fail("Scroll has too many glyphs", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll. Split the scroll, or copy many files with one archive.", b.limits.declared), at)
 	}
 	return false
 }

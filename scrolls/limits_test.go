@@ -26,7 +26,7 @@ func TestASmallScrollCannotDemandUnboundedResources(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"text":     {double(`"lol"`, `"${local.LAST}${local.LAST}${local.LAST}${local.LAST}"`), "Value is too large"},
 		"nest":     {double(`[1]`, `[local.LAST, local.LAST, local.LAST, local.LAST]`), "Value is too large"},
-		"for_each": {"locals {\n  r = range(40)\n}\nfile \"a\" {\n  for_each = { for p in flatten([for a in local.r : [for b in local.r : \"${a}.${b}\"]]) : p => 1 }\n  path = \"/${each.key}\"\n}\n", "Too much is declared"},
+		"for_each": {"locals {\n  r = range(40)\n}\nfile \"a\" {\n  for_each = { for p in flatten([for a in local.r : [for b in local.r : \"${a}.${b}\"]]) : p => 1 }\n  path = \"/${each.key}\"\n}\n", "Scroll has too many glyphs"},
 		"scrolls": {
 			strings.Repeat("scroll \"s\" {\n  for_each = toset([for i in range(10) : \"k${i}\"])\n", 4) + "file \"/a\" { content = \"\" }\n" + strings.Repeat("}\n", 4),
 			"more than 1000 glyphs and instances",
@@ -65,7 +65,7 @@ func TestModulesThatIncludeEachOtherMoreAndMoreAreBounded(t *testing.T) {
 		}
 		files["m"+string(rune('0'+i))+"/m.hcl"] = text
 	}
-	if _, err := loadDir(write(t, files), small); err == nil || !strings.Contains(err.Error(), "Too much is declared") {
+	if _, err := loadDir(write(t, files), small); err == nil || !strings.Contains(err.Error(), "Scroll has too many glyphs") {
 		t.Errorf("%.300v", err)
 	}
 }
@@ -177,7 +177,7 @@ func TestALongListBecomesASetInTimeToBeCounted(t *testing.T) {
 		"file \"a\" {\n  for_each = setunion([for n in sort(distinct(concat([1], " + names + "))) : join(\"\", [n])])\n  path = each.key\n}\n",
 	} {
 		_, err := loadText(t, text, func(o *Options) { o.limits = loadLimits{maxValue, 1_000, maxMemory, maxCPUTime} })
-		if err == nil || !strings.Contains(err.Error(), "Too much is declared") {
+		if err == nil || !strings.Contains(err.Error(), "Scroll has too many glyphs") {
 			t.Errorf("%s: %.300v", text, err)
 		}
 	}

@@ -62,7 +62,7 @@ func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax
 		case "leave":
 			g.OnUndeclare = text
 		default:
-			return wrong("Unknown word", fmt.Sprintf(`%q is not valid. Write "give-back" to restore the original, or "leave" to leave everything as it is.`, text))
+			return wrong("Invalid value", fmt.Sprintf(`%q is not valid. Write "give-back" to restore the original, or "leave" to leave everything as it is.`, text))
 		}
 		return true
 	}
@@ -74,7 +74,7 @@ func (r *glyphReader) readMetaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax
 func (r *glyphReader) readMovedFrom(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, key Key) bool {
 	switch {
 	case !kind.Renames:
-		r.log.fail("Not needed here", fmt.Sprintf("You can rename, regroup and move the block of %s into a module as it is. If the thing itself has a new name on "+
+		r.log.fail("moved_from is not needed for this kind", fmt.Sprintf("You can rename, regroup and move the block of %s into a module as it is. If the thing itself has a new name on "+
 			"the host, golem removes the old one and creates the new one.", kind.withArticle("a")), attr.NameRange)
 	case key.Kind() != kind.Name || len(key.Parts()) == 0:
 		r.log.fail("Not a key", fmt.Sprintf("%q is not the key of %s, like %s.", key, kind.withArticle("a"), MakeKey(kind.Name, "old-label")), attr.Expr.Range())

@@ -149,7 +149,7 @@ func (m *moduleLoader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, 
 	}
 	value, diags := attr.Expr.Value(nil)
 	if diags.HasErrors() || value.IsNull() || value.Type() != cty.String {
-		return wrong("Source is not plain text", `Write the source of a module as plain text in quotes: source = "./modules/db".`)
+		return wrong("Module source is not a literal string", `Write the source of a module as plain text in quotes: source = "./modules/db".`)
 	}
 	name := value.AsString()
 	switch {
@@ -174,11 +174,11 @@ func (m *moduleLoader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, 
 		circle = append(circle, m.moduleTitle(s.dir))
 		if s.dir == real {
 			slices.Reverse(circle)
-			return wrong("Modules include each other in a circle", "%s.", strings.Join(circle, " → "))
+			return wrong("Modules include each other in a cycle", "%s. Remove one of these scroll blocks.", strings.Join(circle, " → "))
 		}
 	}
 	if depth > maxModuleDepth {
-		return wrong("Modules are nested too deep", "There are more than %d in each other.", maxModuleDepth)
+		return wrong("Modules are nested too deep", "More than %d modules include one another. Include the inner ones from an outer module.", maxModuleDepth)
 	}
 	return real, resolvePath(m.exprs.module.displayDir, name), true
 }

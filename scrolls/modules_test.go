@@ -273,7 +273,7 @@ func TestASymlinkedModuleLoadsAndItsCycleIsDetected(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "real", "x.hcl"), []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := loadDir(dir); err == nil || !strings.Contains(err.Error(), "circle") {
+	if _, err := loadDir(dir); err == nil || !strings.Contains(err.Error(), "cycle") {
 		t.Errorf("%v", err)
 	}
 }

@@ -83,7 +83,7 @@ func (r *needsResolver) resolveNeeds() []*Leaf {
 			continue
 		}
 		if why := r.addLeafNeeds(n, paths); why != "" {
-			r.log.fail("Scroll cannot be needed here", why, n.at)
+			r.log.fail("Invalid dependency in needs", why, n.at)
 		}
 	}
 	for _, n := range r.neededBy {

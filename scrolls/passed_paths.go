@@ -164,6 +164,6 @@ func (e *evaluator) warnOfPassedPaths() {
 		if !p.isSecret {
 			detail = fmt.Sprintf("%s takes this path for %q, not %q", p.to.title(), filepath.Join(p.to.displayDir, p.text), filepath.Join(p.from.displayDir, p.text))
 		}
-		e.log.warn("Path changes its meaning", detail+": path.module and path.root are relative. Read the file here with file(…), and pass its content.", p.at)
+		e.log.warn("Relative path names another file in the other module", detail+": path.module and path.root are relative. Read the file here with file(…), and pass its content.", p.at)
 	}
 }

@@ -175,7 +175,7 @@ func (r *policyReader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 			continue
 		}
 		if first != nil {
-			r.log.failConflict(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Put the knobs into one.")
+			r.log.failConflict(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Merge the two blocks.")
 			continue
 		}
 		first = block
@@ -195,7 +195,7 @@ func (r *policyReader) readPolicy(block *hclsyntax.Block, policy *Policy) {
 		}
 		r.log.rejectLabels(inner, "A retry block has no label.")
 		if first != nil {
-			r.log.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
+			r.log.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Merge the two blocks.")
 			continue
 		}
 		first, policy.SetsRetry = inner, true

@@ -143,9 +143,9 @@ func (w *definitionEvaluator) visit(name string, path []string) {
 
 // failCycle reports a dependency cycle at the declaration of its first name.
 func (w *definitionEvaluator) failCycle(names []string) {
-	summary, shown := "Values refer to each other in a circle", strings.ReplaceAll(strings.Join(names, " → "), "\x00", ".")
+	summary, shown := "Values refer to each other in a cycle", strings.ReplaceAll(strings.Join(names, " → "), "\x00", ".")
 	if !slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "local.") }) {
-		summary, shown = "Locals refer to each other in a circle", strings.ReplaceAll(shown, "local.", "")
+		summary, shown = "Locals refer to each other in a cycle", strings.ReplaceAll(shown, "local.", "")
 	}
 	at := hcl.Range{}
 	if local, ok := strings.CutPrefix(names[0], "local."); ok {
@@ -155,7 +155,7 @@ func (w *definitionEvaluator) failCycle(names []string) {
 	} else if block := w.data[names[0]]; block != nil {
 		at = block.DefRange()
 	}
-	w.log.fail(summary, shown+".", at)
+	w.log.fail(summary, shown+". Remove one of these references.", at)
 }
 
 // deps returns the names that name depends on directly, sorted.
@@ -165,7 +165,7 @@ func (w *definitionEvaluator) deps(name string) (deps []string, ok bool) {
 		for _, traversal := range expr.Variables() {
 			names, whole := w.referencedNames(traversal, name)
 			if whole {
-				w.log.fail("Locals as a whole", "A local refers to other locals one by one, as local.NAME: all of them together would include itself.", traversal.SourceRange())
+				w.log.fail("Local refers to all locals", "A local refers to other locals one by one, as local.NAME: all of them together would include itself.", traversal.SourceRange())
 				ok = false
 			}
 			deps = append(deps, names...)

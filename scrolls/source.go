@@ -133,7 +133,7 @@ func checkArithmetic(parsed hclsyntax.Node) hcl.Diagnostics {
 }
 
 func numberTooLarge(at hcl.Range) *hcl.Diagnostic {
-	return &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Number is beyond measure", Detail: "A number has at most about 300 digits.", Subject: &at}
+	return &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Number is out of range", Detail: "A number has at most about 300 digits.", Subject: &at}
 }
 
 // dropRepeatedQuoteErrors keeps only the first error about an unterminated string. The parser repeats it for each later
@@ -178,8 +178,8 @@ func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
 func explainLabels(diags hcl.Diagnostics) hcl.Diagnostics {
 	for _, d := range diags {
 		if strings.HasPrefix(d.Detail, "Template sequences are not allowed in this string.") {
-			d.Summary = "A label is fixed text"
-			d.Detail = `Nothing can be put into it with "${". What is to be worked out goes into the block: path = …, name = … or unit = …, as the kind calls it. ` +
+			d.Summary = "Label cannot contain an expression"
+			d.Detail = `"${" is not allowed in a label. Write the expression in an argument of the block: path = …, name = … or unit = …, depending on the kind. ` +
 				`To have a literal "$", double it: "$$".`
 		}
 	}

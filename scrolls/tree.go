@@ -103,7 +103,7 @@ func (t *treeReader) readBody(body *hclsyntax.Body, path string, policy Policy) 
 }
 
 func (t *treeReader) failMixedBlocks(glyph, scroll *hclsyntax.Block) {
-	t.log.failConflict(scroll.DefRange(), glyph.DefRange(), "Glyphs and scrolls mixed",
+	t.log.failConflict(scroll.DefRange(), glyph.DefRange(), "Scroll has both glyphs and scroll blocks",
 		"A scroll has either glyphs or scroll blocks, not both. Put the glyphs into a scroll block of their own.")
 }
 

@@ -82,7 +82,7 @@ func TestCommandsThatCannotRunAreToldByPlan(t *testing.T) {
 		"run = [\"true\"]\n user = \"late\"\n}\nuser \"late\" {":               "move user:late up",
 		"run = [\"true\"]\n dir = \"/srv/late\"\n}\ndirectory \"/srv/late\" {": "move directory:/srv/late up",
 		"run = [\"/opt/late\"]\n}\nfile \"/opt/late\" {\n  content = \"x\"":    "move file:/opt/late up",
-		"run = [\"true\"]\n onlyif = [\"sh\", \"-c\", \"kill $$\"]":            "Guard cannot be asked",
+		"run = [\"true\"]\n onlyif = [\"sh\", \"-c\", \"kill $$\"]":            "Command's condition cannot be checked",
 	} {
 		m.Declare("command \"x\" {\n" + text + "\n}\n")
 		said := m.Golem(1, "plan", "/root/site").Stderr

@@ -87,7 +87,7 @@ func TestArchiveIsRefusedWhereAnotherGlyphHasItsFile(t *testing.T) {
 		"no sum":        {archive("/opt/app", "a.tgz", "  sha256 = \"abc\"\n"), "Not a SHA-256"},
 		"the root":      {archive("/", "a.tgz", ""), "Path is protected"},
 		"not there":     {archive("/opt/app", "none.tgz", ""), "Source cannot be read"},
-		"half strips":   {archive("/opt/app", "a.tgz", "  strip = 1.5\n"), "Not a number of directories"},
+		"half strips":   {archive("/opt/app", "a.tgz", "  strip = 1.5\n"), "Invalid value for strip"},
 		"bad pattern":   {archive("/opt/app", "a.tgz", "  exclude = [\"/conf\"]\n"), "Not a pattern"},
 		"nothing left":  {archive("/opt/app", "a.tgz", "  strip = 5\n"), "nothing of it is to be unpacked"},
 		"no archive":    {archive("/opt/app", "s.hcl", ""), "it is no archive that golem knows"},

@@ -190,7 +190,7 @@ func testTextsStayTexts(t *testing.T, m *machine.Machine) {
 		m.Write(path, text)
 	}
 	m.Declare(refused.String())
-	if said := m.Golem(1, "plan", machine.Site).Stderr; strings.Count(said, "The format cannot hold it") != cannot {
+	if said := m.Golem(1, "plan", machine.Site).Stderr; strings.Count(said, "Value cannot be written in this file format") != cannot {
 		t.Errorf("of %d allTexts that cannot be held the plan says\n%s", cannot, said)
 	}
 	m.Declare(scroll.String())

@@ -50,8 +50,8 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 	// What would hide files, or is in use, is told before anything is touched.
 	for scroll, want := range map[string]string{
 		"mount \"/srv/full\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n": "/srv/full/file is in it, and the mount would hide that",
-		"mount \"/run\" {\n  source = \"LABEL=no\"\n}\n":                         "Something is mounted there already",
-		"mount \"/dev/shm\" {\n  source = \"LABEL=no\"\n}\n":                     "Something is mounted there already",
+		"mount \"/run\" {\n  source = \"LABEL=no\"\n}\n":                         "Mount point is already in use",
+		"mount \"/dev/shm\" {\n  source = \"LABEL=no\"\n}\n":                     "Mount point is already in use",
 		"mount \"/data\" {\n  source = \"LABEL=no\"\n}\n":                        "There is no LABEL=no on this host",
 		"mount \"/data\" {\n  source = \"tmpfs\"\n  type = \"tmpfs\"\n}\nline \"x\" {\n  path = \"/etc/fstab\"\n  line = \"/dev/sdb /data ext4 defaults 0 2\"\n}\n": "Two glyphs for one line",
 	} {

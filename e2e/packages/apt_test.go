@@ -225,10 +225,10 @@ apt "ep" {}`
 	refused(m, `apt "foo" {
   version = "9"
 }`, "archive on this host has foo 9; there is 1.3-1, 1.2-2, 1.2-1")
-	refused(m, `apt "foo=1.2-1" {}`, "Version in the name")
+	refused(m, `apt "foo=1.2-1" {}`, "Package name contains a version")
 	refused(m, `apt "foo" {}
 apt "foo:amd64" {}`, "Two glyphs for one package", "main.hcl:2", "main.hcl:3")
-	refused(m, `apt "foo:i386" {}`, "Architecture is not taken", "dpkg --add-architecture i386")
+	refused(m, `apt "foo:i386" {}`, "Architecture is not enabled on this host", "dpkg --add-architecture i386")
 	m.Must("dpkg", "--add-architecture", "i386")
 	m.Write(machine.LeanApt, strings.Replace(machine.LeanAptText, "amd64", "amd64,i386", 1)) // it says which architectures there are
 	before := m.Print()

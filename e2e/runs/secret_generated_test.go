@@ -254,7 +254,7 @@ process "nap" {
 
 func testMistakesInASecretAreRefused(t *testing.T, m *machine.Machine) {
 	for arguments, want := range map[string]string{
-		"length = 0":       "Not a length",
+		"length = 0":       "Invalid length",
 		`format = "words"`: "Unknown format",
 		`default = "x"`:    "A secret always has a value",
 		"}\ndata \"secret\" \"again\" {\nid = \"db\"": `Duplicate secret`,

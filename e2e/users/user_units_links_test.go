@@ -108,7 +108,7 @@ func testThePlanSeesWhatCannotBeLinked(t *testing.T, m *machine.Machine) {
 	refused(serviceOf("eve", "w", "masked = true"), "Unit cannot be masked")
 
 	m.Sh("cd /home/eve; mv .config/systemd dotfiles; ln -s ../dotfiles .config/systemd")
-	refused(serviceOf("eve", "w", "enabled = true"), "Link in a home")
+	refused(serviceOf("eve", "w", "enabled = true"), "Symbolic link in a home directory")
 	m.Declare(serviceOf("eve", "w", `state = "running"`))
 	m.Apply()
 	userAnswers(m, "behind a link", "eve", "is-active w", "active")
@@ -149,7 +149,7 @@ func testThePlanSeesThatADeclaredUnitLosesItsFile(t *testing.T, m *machine.Machi
 	m.Declare(fileIn("/home/ida/.config/systemd/user") + unit)
 	m.Apply()
 	m.Declare(unit)
-	harness.SaysAll(t, m.Golem(1, "plan", machine.Site).Stderr, "Unit goes", "removes /home/ida/.config/systemd/user/job@.service")
+	harness.SaysAll(t, m.Golem(1, "plan", machine.Site).Stderr, "Unit is removed in this run", "removes /home/ida/.config/systemd/user/job@.service")
 	m.Declare(fileIn("/etc/systemd/user") + unit)
 	harness.Says(t, m.Plan(), "1 to create, 1 to remove")
 }

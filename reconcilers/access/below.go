@@ -29,7 +29,7 @@ func below(ctx context.Context, w *port.World, top port.Place) ([]string, error)
 			return err
 		}
 		if err := w.Enter(&at); err != nil {
-			return &port.AttrError{Attr: "recursive", Summary: "Access cannot be granted beneath", Err: err}
+			return &port.AttrError{Attr: "recursive", Summary: "Access cannot be granted recursively", Err: err}
 		}
 		names, err := w.Host.ReadDir(at.Real)
 		if err != nil {
@@ -49,7 +49,7 @@ func below(ctx context.Context, w *port.World, top port.Place) ([]string, error)
 			}
 			if all = append(all, path); len(all) > maxGranted {
 				return &port.AttrError{
-					Attr: "recursive", Summary: "Too much to grant",
+					Attr: "recursive", Summary: "Too many files for a recursive grant",
 					Err: fmt.Errorf("there are more than %d files and directories beneath %s", maxGranted, host.Quoted(top.Real)),
 				}
 			}

@@ -95,9 +95,9 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	_, group := a["group"]
 	switch {
 	case user && group:
-		problems.Addf("group", "Granted to two", "Both user and group say whom it is for. Declare each on its own.")
+		problems.Addf("group", "Both user and group are set", "Both user and group say whom it is for. Declare each on its own.")
 	case !user && !group:
-		problems.Addf("", "Granted to nobody", "Write user = \"…\" or group = \"…\".")
+		problems.Addf("", "Missing user or group", "Write user = \"…\" or group = \"…\".")
 	case args.grantee == "" || strings.ContainsAny(args.grantee, ":\n\x00"):
 		problems.Addf(args.granteeType, "Not a name", "%q is no %s's name or number.", args.grantee, args.granteeType)
 	}
@@ -105,7 +105,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	letters := strings.ReplaceAll(perms, "X", "x")
 	if letters == "" || strings.Trim(letters, "rwx") != "" ||
 		max(strings.Count(letters, "r"), strings.Count(letters, "w"), strings.Count(letters, "x")) > 1 {
-		problems.Addf("perms", "Not permissions", "%q must be some of r, w and x, each once, like \"rx\"; X stands for x where somebody may execute.", perms)
+		problems.Addf("perms", "Invalid permissions", "%q must be some of r, w and x, each once, like \"rx\"; X stands for x where somebody may execute.", perms)
 	}
 	return problems
 }

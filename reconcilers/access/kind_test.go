@@ -12,11 +12,11 @@ func TestInvalidAccessArgumentsAreReported(t *testing.T) {
 		attr  string
 		want  string
 	}{
-		{scrolls.Attrs{"path": "/x", "perms": "r"}, "", "Granted to nobody"},
-		{scrolls.Attrs{"path": "/x", "perms": "r", "user": "a", "group": "b"}, "group", "Granted to two"},
-		{scrolls.Attrs{"path": "/x", "perms": "rq", "user": "a"}, "perms", "Not permissions"},
-		{scrolls.Attrs{"path": "/x", "perms": "", "user": "a"}, "perms", "Not permissions"},
-		{scrolls.Attrs{"path": "/x", "perms": "rr", "user": "a"}, "perms", "Not permissions"},
+		{scrolls.Attrs{"path": "/x", "perms": "r"}, "", "Missing user or group"},
+		{scrolls.Attrs{"path": "/x", "perms": "r", "user": "a", "group": "b"}, "group", "Both user and group are set"},
+		{scrolls.Attrs{"path": "/x", "perms": "rq", "user": "a"}, "perms", "Invalid permissions"},
+		{scrolls.Attrs{"path": "/x", "perms": "", "user": "a"}, "perms", "Invalid permissions"},
+		{scrolls.Attrs{"path": "/x", "perms": "rr", "user": "a"}, "perms", "Invalid permissions"},
 		{scrolls.Attrs{"path": "/x", "perms": "r", "user": ""}, "user", "Not a name"},
 		{scrolls.Attrs{"path": "x", "perms": "r", "user": "a"}, "path", "Path is not absolute"},
 		{scrolls.Attrs{"path": "/etc", "perms": "r", "user": "a"}, "path", "Path is protected"},

@@ -77,7 +77,7 @@ func (grants) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph,
 		name := fmt.Sprintf("%s %d %d", at.Real, tag, id)
 		if other := first[name]; other != nil {
 			mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
-				Attr: "path", Summary: "Two glyphs for one grant",
+				Attr: "path", Summary: "Duplicate access grant",
 				Detail: "Both are about " + host.Quoted(at.Real) + " and the same " + whom(tag) + " on this host. Remove one of the two.",
 			}})
 			continue
@@ -135,7 +135,7 @@ func resolve(w *port.World, g *scrolls.Glyph) (port.Place, host.Node, error) {
 	}
 	switch {
 	case n.Type == host.Absent:
-		return at, n, wrong("Path is not there",
+		return at, n, wrong("Path does not exist",
 			"nothing is at %s, and no earlier glyph of this run makes it; access is granted on what is there", host.Quoted(at.Real))
 	case n.Type != host.File && n.Type != host.Dir:
 		return at, n, wrong("Access cannot be granted here", "%s is a device, a socket or a pipe", host.Quoted(at.Real))

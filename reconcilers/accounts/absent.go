@@ -194,7 +194,7 @@ func uidsOfReturning(w *port.World, glyphs []*scrolls.Glyph, names []string) []p
 			continue // the declared user already has the uid, so the removed user will not be restored
 		}
 		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
-			Attr: "uid", Summary: "Number is taken",
+			Attr: "uid", Summary: "uid or gid is already in use",
 			Detail: fmt.Sprintf("The user %s comes back in this run with the uid %d. Choose another uid, or keep %[1]s declared absent.", name, found.uid()),
 		}})
 	}

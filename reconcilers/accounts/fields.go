@@ -239,7 +239,7 @@ func (t *turn) shadow() error {
 		setsFirst := !t.v.Now.There && (args.hasInitialPassword || args.mustChangePassword)
 		setsPassword := args.hasPassword || setsFirst
 		if args.locked != nil || setsPassword || args.hasExpires {
-			return attrError("name", "User has no shadow line",
+			return attrError("name", "User has no entry in /etc/shadow",
 				"the user %s has no line in %s: there is nowhere to put a password, a lock or a day to expire", t.v.Resource, passwd.ShadowFile)
 		}
 		return nil
@@ -284,7 +284,7 @@ func (t *turn) setPassword(hash string, locked *bool) error {
 	lacksPassword := bare == "" || bare == "*"
 	switch {
 	case !shut && lacksPassword && strings.HasPrefix(is, "!"):
-		return attrError("locked", "Nothing to unlock", "the user %s has no password that could be unlocked: write one, as a hash, or leave locked out", t.v.Resource)
+		return attrError("locked", "User has no password to unlock", "the user %s has no password that could be unlocked: write one, as a hash, or leave locked out", t.v.Resource)
 	case shut == strings.HasPrefix(is, "!") && bare == strings.TrimLeft(is, "!"):
 	case shut:
 		t.set("password", "!"+bare)

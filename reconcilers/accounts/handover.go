@@ -37,7 +37,7 @@ func planHome(w *port.World, v userView, g *userTarget) error {
 	isCreatedParent := n.Type == host.Dir && listed && body.Made
 	switch {
 	case isCreatedParent && !w.DirExists(home):
-		return attrError("name", "Created too late",
+		return attrError("name", "Glyphs are in the wrong order",
 			"an earlier glyph creates %s as a parent directory, so root would own it. golem applies glyphs in the order "+
 				"written: move %s up, above everything in its home", host.Quoted(home), v.Glyph.Key)
 	case isCreatedParent:

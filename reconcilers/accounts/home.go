@@ -56,7 +56,7 @@ func observeHome(w *port.World, s *userState) error {
 func (t *turn) newHome(home string, system bool) error {
 	at, err := t.w.Resolve(home, true)
 	if err != nil {
-		return &port.AttrError{Attr: "home", Summary: "Home cannot be there", Err: err}
+		return &port.AttrError{Attr: "home", Summary: "Home directory cannot be created", Err: err}
 	}
 	n, err := t.w.Look(at.Real)
 	if err != nil {
@@ -76,7 +76,7 @@ func (t *turn) newHome(home string, system bool) error {
 		t.to.KeysBefore = t.to.FoundKeys
 		return err
 	case n.Type != host.Absent:
-		return attrError("home", "Home cannot be there", "%s is a %s", host.Quoted(home), n.Type)
+		return attrError("home", "Home directory cannot be created", "%s is a %s", host.Quoted(home), n.Type)
 	case system:
 		t.sayHome(home, homeNotMade)
 		return nil

@@ -145,7 +145,7 @@ func (t *turn) authorizedKeys() error {
 	}
 	t.to.MadeSSH = madeSSH // the directory stays for the new keys
 	bad := func(err error) error {
-		return &port.AttrError{Attr: "authorized_keys", Summary: "Keys cannot be there", Err: err}
+		return &port.AttrError{Attr: "authorized_keys", Summary: "SSH keys cannot be installed", Err: err}
 	}
 	if !t.to.HomeExists {
 		return bad(fmt.Errorf("the home of %s, %s, is not there", t.v.Resource, host.Quoted(passwd.Field(t.to.Passwd, passwd.PasswdHome))))

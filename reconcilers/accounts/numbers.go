@@ -51,7 +51,7 @@ func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, nam
 			other = w.Host.NSSName(n.database, id)
 		}
 		if other != "" && other != name {
-			return 0, attrError(n.attr, "Number is taken",
+			return 0, attrError(n.attr, "uid or gid is already in use",
 				"the %s %d is that of the %s %s; choose another number, or remove that %[3]s first", n.attr, id, n.sort, other)
 		}
 		return id, nil
@@ -174,7 +174,7 @@ func duplicateNumbers(glyphs []*scrolls.Glyph, attr string) []port.Mistake {
 		id, given := numberAttr(g.Attrs, attr)
 		if other := first[id]; given && other != nil {
 			mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
-				Attr: attr, Summary: "Number is taken", Detail: fmt.Sprintf("%s asks for the %s %d, too.", other.Key, attr, id),
+				Attr: attr, Summary: "uid or gid is already in use", Detail: fmt.Sprintf("%s asks for the %s %d, too.", other.Key, attr, id),
 			}})
 		} else if given {
 			first[id] = g

@@ -159,7 +159,7 @@ func checkName(attr, name string) []scrolls.Problem {
 	if foundName().MatchString(name) {
 		return nil
 	}
-	return []scrolls.Problem{{Attr: attr, Summary: "Not a name for an account", Detail: fmt.Sprintf(nameRule+".", name)}}
+	return []scrolls.Problem{{Attr: attr, Summary: "Invalid user or group name", Detail: fmt.Sprintf(nameRule+".", name)}}
 }
 
 // checkNewName applies the stricter rule for the name of a new account. Programs may misread other names as numbers or
@@ -168,7 +168,7 @@ func checkNewName(name string) error {
 	if NamePattern().MatchString(name) {
 		return nil
 	}
-	return attrError("name", "Not a name for a new account", "there is none of that name, and for a new one "+nameRule, name)
+	return attrError("name", "Invalid name for a new user or group", "there is none of that name, and for a new one "+nameRule, name)
 }
 
 // checkNumber checks a uid or gid.
@@ -183,7 +183,7 @@ func checkNumber(a scrolls.Attrs, attr string) []scrolls.Problem {
 		return nil
 	}
 	return []scrolls.Problem{{
-		Attr: attr, Summary: "Not a number for an account",
+		Attr: attr, Summary: "Invalid uid or gid",
 		Detail: fmt.Sprintf("%s is no whole number from 0 on that a %s can have.", number, attr),
 	}}
 }
@@ -200,7 +200,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 	}
 	for _, attr := range []string{"comment", "home", "shell"} {
 		if strings.ContainsAny(fields[attr], ":\n\r\x00") {
-			problems.Addf(attr, "Not one field", "It stands in a line of /etc/passwd: it cannot hold \":\" or a line break.")
+			problems.Addf(attr, "Value contains a colon or a line break", "It stands in a line of /etc/passwd: it cannot hold \":\" or a line break.")
 		}
 	}
 	if _, given := a["group"]; given {
@@ -210,22 +210,22 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 		problems = append(problems, checkGroupRef("groups", name)...)
 	}
 	if _, given := a["groups"]; args.exclusive && !given {
-		problems.Addf("exclusive", "Exclusive without groups", "Write which groups are the whole list; groups = [] for none.")
+		problems.Addf("exclusive", "Exclusive membership needs a list of groups", "Write which groups are the whole list; groups = [] for none.")
 	}
 	expires := args.hasExpires && args.expires != neverExpires
 	if expires {
 		text := args.expires
 		if day, err := time.Parse(time.DateOnly, text); err != nil {
-			problems.Addf("expires", "Not a day", "%q is not a day like \"2031-12-31\", nor \"never\".", text)
+			problems.Addf("expires", "Invalid date", "%q is not a day like \"2031-12-31\", nor \"never\".", text)
 		} else if day.Unix() <= 0 { // shadow(5) cannot store this date
-			problems.Addf("expires", "Not a day", "%q is too early: the first that can be kept is 1970-01-02, which closes an account as well.", text)
+			problems.Addf("expires", "Invalid date", "%q is too early: the first that can be kept is 1970-01-02, which closes an account as well.", text)
 		}
 	}
 	problems = append(problems, checkPasswords(args)...)
 	for _, key := range args.keys() {
 		switch {
 		case strings.Contains(key, "PRIVATE KEY"):
-			problems.Addf("", "Private key", "One of authorized_keys is a private key. Write the public one, and take the private one out of the scroll.")
+			problems.Addf("", "Private key in authorized_keys", "One of authorized_keys is a private key. Write the public one, and take the private one out of the scroll.")
 		case strings.ContainsAny(key, "\n\r\x00") || !publicKey().MatchString(key):
 			problems.Addf("authorized_keys", "Not an SSH key", "%q is not one line with a public key, like \"ssh-ed25519 AAAA… name\".", key)
 		case !wholeKey(key):
@@ -236,7 +236,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 	isLocked := args.locked != nil && *args.locked
 	blocksLogin := port.Absent(a) || isLocked || expires
 	if args.name == "root" && blocksLogin {
-		problems.Addf("name", "Root would be shut out", "golem does not lock, end or remove root's account.")
+		problems.Addf("name", "Root would be locked out", "golem does not lock, end or remove root's account.")
 	}
 	return problems
 }

@@ -166,7 +166,7 @@ func overlaps(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, spots
 // twoArchives returns the diagnostic for a file that two archives contain.
 func twoArchives(g, other *scrolls.Glyph, p string) port.Mistake {
 	m := port.Mistake{Glyph: g, Problem: scrolls.Problem{
-		Attr: "source", Summary: "Two archives with one file",
+		Attr: "source", Summary: "Two archives contain the same file",
 		Detail: fmt.Sprintf("Both this one and %s have %s. Leave it out of one of the two with exclude.", other.Key, host.Quoted(p)),
 	}}
 	if other.At.Filename != "" {

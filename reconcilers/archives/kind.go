@@ -128,7 +128,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	}
 	problems = append(problems, fetch.Check(a, args.sha256, args.hasSHA256, "Archive")...)
 	if args.strip < 0 {
-		problems.Addf("strip", "Not a number of directories", "It must be a whole number, 0 or more.")
+		problems.Addf("strip", "Invalid value for strip", "It must be a whole number, 0 or more.")
 	}
 	checkPatterns(&problems, "include", args.include)
 	checkPatterns(&problems, "exclude", args.exclude)

@@ -43,7 +43,7 @@ func (t *turn) file(p *plannedPath) error {
 
 // wrong wraps an error about a path so that it points at the glyph's path argument.
 func (t *turn) wrong(p *plannedPath, err error) error {
-	return &port.AttrError{Glyph: p.glyph, Attr: "path", Summary: "Archive does not fit here", Err: err}
+	return &port.AttrError{Glyph: p.glyph, Attr: "path", Summary: "Archive conflicts with an existing path", Err: err}
 }
 
 // refuse returns an error if the existing path must not be replaced by the archive's file or link.

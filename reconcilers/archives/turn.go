@@ -228,7 +228,7 @@ func (t *turn) takeFromOthers() error {
 // declaredTwice returns the error for a path that both the archive g and another glyph would manage.
 func (t *turn) declaredTwice(g *scrolls.Glyph, other scrolls.Key, p string) error {
 	return &port.AttrError{
-		Glyph: g, Attr: "source", Summary: "Declared twice",
+		Glyph: g, Attr: "source", Summary: "Path is declared twice",
 		Err: fmt.Errorf("%s is in the archive, and belongs to %s, too; leave it out of the archive: exclude = [%q]",
 			host.Quoted(p), other, below(t.Resource, p)),
 	}

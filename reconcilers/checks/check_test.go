@@ -52,8 +52,8 @@ func TestInvalidChecksAreRejectedWithoutAHost(t *testing.T) {
 	}{
 		{"http", scrolls.Attrs{"url": "127.0.0.1:80"}, "Not a URL"},
 		{"http", scrolls.Attrs{"url": "ftp://host/"}, "Not a URL"},
-		{"http", scrolls.Attrs{"url": "http://host/", "status": json.Number("42")}, "Not a status"},
-		{"http", scrolls.Attrs{"url": "http://host/", "status": json.Number("200.5")}, "Not a status"},
+		{"http", scrolls.Attrs{"url": "http://host/", "status": json.Number("42")}, "Invalid HTTP status"},
+		{"http", scrolls.Attrs{"url": "http://host/", "status": json.Number("200.5")}, "Invalid HTTP status"},
 		{"http", scrolls.Attrs{"url": "http://host/", "timeout": "5"}, "Not a length of time"},
 		{"http", scrolls.Attrs{"url": "http://host/", "timeout": "-1s"}, "Not a length of time"},
 		{"http", scrolls.Attrs{"url": "http://host/", "resolve": "127.0.0.1:80"}, "Not an address"},

@@ -40,7 +40,7 @@ func (s expectedStatus) String() string {
 func checkStatus(a scrolls.Attrs) (problems []scrolls.Problem) {
 	for _, attr := range []string{"status", "status_below"} {
 		if n := port.Int(a, attr, 200); n < 100 || n > 599 {
-			problems = append(problems, scrolls.Problem{Attr: attr, Summary: "Not a status", Detail: "A status of HTTP is a whole number from 100 to 599."})
+			problems = append(problems, scrolls.Problem{Attr: attr, Summary: "Invalid HTTP status", Detail: "A status of HTTP is a whole number from 100 to 599."})
 		}
 	}
 	if a["status"] != nil && a["status_below"] != nil {

@@ -156,7 +156,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	if _, written := a["found"]; written && !usesOriginal(&scrolls.Glyph{Attrs: a}) {
-		wrong("found", "Nothing uses what it says", "Write %%s in `undo` where what `found` prints is to stand, as in undo = [\"sysctl\", \"vm.swappiness=%%s\"].")
+		wrong("found", "Output of found is not used", "Write %%s in `undo` where what `found` prints is to stand, as in undo = [\"sysctl\", \"vm.swappiness=%%s\"].")
 	}
 	for _, attr := range []string{"creates", "dir"} {
 		if p, ok := a[attr].(string); ok && !isCleanAbsolute(p) {
@@ -173,7 +173,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	}
 	problems = slices.Concat(problems, checkCapture(a, args), checkpoint.Check(a, ""))
 	if args.hasOnChange && args.onChange != onChangeReplace && args.onChange != onChangeRerun {
-		wrong("on_change", "Not a way to change", "Write %q, which undoes the old version first, or %q, which undoes nothing.", onChangeReplace, onChangeRerun)
+		wrong("on_change", "Invalid value for on_change", "Write %q, which undoes the old version first, or %q, which undoes nothing.", onChangeReplace, onChangeRerun)
 	}
 	if args.hasUser && args.user == "" {
 		wrong("user", "User is empty", "Write a user's name or number, or leave it out.")
@@ -208,16 +208,16 @@ func checkCapture(a scrolls.Attrs, args arguments) []scrolls.Problem {
 	listsDirs := isList && len(list) > 0
 	isValid := isBool || args.isLive || listsDirs
 	if written && !isValid {
-		return one("capture", "Neither true nor directories", "Write capture = true, capture = \"live\", or a list of directories like [\"/usr/local\"].")
+		return one("capture", "Invalid value for capture", "Write capture = true, capture = \"live\", or a list of directories like [\"/usr/local\"].")
 	}
 	if args.hasReach && !args.captures() {
-		return one("reach", "Nothing to reach out of", "Only a command with capture = true is kept from the host's sockets.")
+		return one("reach", "reach needs capture = true", "Only a command with capture = true is kept from the host's sockets.")
 	}
 	if args.hasReach && args.isLive {
-		return one("reach", "Nothing to reach out of", "A live command runs on the real host, and reaches all of it. Take `reach` out.")
+		return one("reach", "reach needs capture = true", "A live command runs on the real host, and reaches all of it. Take `reach` out.")
 	}
 	if args.units && !args.captures() {
-		return one("units", "Nothing to do afterwards", "Only a command with capture = true is kept from systemd. Take `units` out, or add capture = true.")
+		return one("units", "units needs capture = true", "Only a command with capture = true is kept from systemd. Take `units` out, or add capture = true.")
 	}
 	for _, attr := range []string{"capture", "reach"} {
 		for _, dir := range port.Strings(a, attr) {

@@ -33,7 +33,7 @@ const sawNoFile = "golem saw no change of a file"
 func canWatch(h *host.Host) error {
 	if err := capture.CanWatch(h); err != nil {
 		err = fmt.Errorf("golem cannot watch a command here: %w; run it on a copy of the host instead", err)
-		return &port.AttrError{Attr: "capture", Summary: "Command cannot be watched", Err: err}
+		return &port.AttrError{Attr: "capture", Summary: "Command's changes cannot be recorded", Err: err}
 	}
 	return nil
 }

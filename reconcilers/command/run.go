@@ -73,7 +73,7 @@ func askGuards(ctx context.Context, w *port.World, g *scrolls.Glyph) (answer, er
 		}
 		switch {
 		case err != nil:
-			return answer{}, &port.AttrError{Attr: "creates", Summary: "Guard cannot be asked", Err: fmt.Errorf("look for what it creates: %w", err)}
+			return answer{}, &port.AttrError{Attr: "creates", Summary: "Command's condition cannot be checked", Err: fmt.Errorf("look for what it creates: %w", err)}
 		case there:
 			return no("%s is there", shown)
 		}
@@ -129,7 +129,7 @@ func askGuard(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string)
 	case errors.As(err, &failed) && failed.Code > 0:
 		return false, nil
 	}
-	return false, &port.AttrError{Attr: attr, Summary: "Guard cannot be asked", Err: fmt.Errorf("ask `%s`: %w", attr, redacted(g, err))}
+	return false, &port.AttrError{Attr: attr, Summary: "Command's condition cannot be checked", Err: fmt.Errorf("ask `%s`: %w", attr, redacted(g, err))}
 }
 
 // runGuard runs a guard's program. A plan changes nothing, so it runs the equal guards of several commands only once.
@@ -250,12 +250,12 @@ func missing(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) 
 	argv := args.argv(attr)
 	if _, err := swap.Program(argv[0]); err != nil {
 		err = fmt.Errorf("nothing on this host is the program %s, and no earlier glyph of this run can bring it", host.CommandText(argv[:1]))
-		return &port.AttrError{Attr: attr, Summary: "Program is not there", Err: err}
+		return &port.AttrError{Attr: attr, Summary: "Program not found", Err: err}
 	}
 	if args.dir != "" {
 		if st, err := os.Stat(filepath.Join(w.Host.Root, args.dir)); err != nil || !st.IsDir() {
 			err = fmt.Errorf("there is no directory %s, and no earlier glyph of this run can make it", host.Quoted(args.dir))
-			return &port.AttrError{Attr: "dir", Summary: "Directory is not there", Err: err}
+			return &port.AttrError{Attr: "dir", Summary: "Directory does not exist", Err: err}
 		}
 	}
 	_, _, err := credentials(ctx, w, g)

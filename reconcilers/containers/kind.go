@@ -179,7 +179,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	for _, key := range slices.Sorted(maps.Keys(args.env)) {
 		value, _ := args.env[key].(string)
 		if !port.EnvName().MatchString(key) || strings.ContainsRune(value, 0) {
-			p.add("env", "Not a variable", "%q cannot be the name of an environment variable, or its value holds a NUL byte.", key)
+			p.add("env", "Invalid environment variable", "%q cannot be the name of an environment variable, or its value holds a NUL byte.", key)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args.labels)) {
@@ -188,13 +188,13 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	if text := args.restart; args.hasRestart && !restartForm().MatchString(text) {
-		p.add("restart", "Unknown restart", "%q is none of no, on-failure, on-failure:N, always, unless-stopped.", text)
+		p.add("restart", "Invalid value for restart", "%q is none of no, on-failure, on-failure:N, always, unless-stopped.", text)
 	}
 	if text := args.state; args.hasState && text != "running" && text != "stopped" {
 		p.add("state", "Unknown state", "%q is neither \"running\" nor \"stopped\".", text)
 	}
 	if args.state == "stopped" && args.restart == "always" {
-		p.add("restart", "Stopped, and always started again", "With \"always\" the engine starts it when the host boots. Leave out one of the two.")
+		p.add("restart", "Stopped container is set to always restart", "With \"always\" the engine starts it when the host boots. Leave out one of the two.")
 	}
 	p.checkMounts(args)
 	p.checkPorts(args)
@@ -257,9 +257,9 @@ func (p *problems) checkNetworks(args containerArguments) {
 		case !nameForm().MatchString(n):
 			p.add("networks", "Not a network's name", "%q must be letters, digits, \"_\", \".\" and \"-\".", n)
 		case slices.Contains(networkModes, n) && len(args.networks) > 1:
-			p.add("networks", "Network is not alone", "%q cannot stand beside others.", n)
+			p.add("networks", "Network cannot be combined with others", "%q cannot stand beside others.", n)
 		case slices.Contains(networkModes, n) && len(args.ports) > 0:
-			p.add("ports", "No ports without a network", "With the network %q no port of the host leads into the container.", n)
+			p.add("ports", "Ports cannot be published with this network", "With the network %q no port of the host leads into the container.", n)
 		}
 	}
 }

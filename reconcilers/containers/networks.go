@@ -214,7 +214,7 @@ func (networks) Want(ctx context.Context, w *port.World, v networkView) (network
 	}
 	if differs := n.differences(v.Glyph); len(differs) > 0 {
 		attr, _, _ := strings.Cut(differs[0], " ")
-		return to, refuse(strings.TrimSuffix(attr, ","), "Network is there already",
+		return to, refuse(strings.TrimSuffix(attr, ","), "Network already exists",
 			"the network %s was not created by golem, and is not as declared: %s. Declare it as it is, or choose another name", host.Quoted(name), port.AndList(differs))
 	}
 	to = networkTarget{To: v.Now, Reason: "already correct; golem leaves it as it is"}

@@ -36,7 +36,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 			return &port.AttrError{Attr: "mounts", Summary: "Source cannot be mounted", Err: err}
 		}
 		if !there {
-			return refuse("mounts", "Source is not there",
+			return refuse("mounts", "Mount source does not exist",
 				"%s is to be mounted, and will not be there when the container is made. Declare it before, as a directory or a file", host.Quoted(m.source))
 		}
 	}
@@ -100,7 +100,7 @@ func (e engine) recordImage(t *port.Turn, c change) error {
 		return err
 	}
 	if !there {
-		return refuse("image", "Archive is not there", "the image's archive %s will not be there when the container is made", host.Quoted(file))
+		return refuse("image", "Image archive does not exist", "the image's archive %s will not be there when the container is made", host.Quoted(file))
 	}
 	inside, err := e.readArchiveOf(image)
 	if err != nil {

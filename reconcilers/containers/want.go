@@ -123,7 +123,7 @@ func (t *turn) makeNew(ctx context.Context) (string, error) {
 		return "", &port.AttrError{Attr: "image", Summary: "Image cannot be used", Err: err}
 	}
 	if id == "" && imageIDForm().MatchString(image) {
-		return "", refuse("image", "Image is not there", "%s has no image with the id %s, and by its id none can be pulled. "+
+		return "", refuse("image", "Image not found", "%s has no image with the id %s, and by its id none can be pulled. "+
 			"Write its name, with @sha256: and its digest if it has to be that very one", t.e.name, shortID(strings.TrimPrefix(image, "sha256:")))
 	}
 	if err := t.warnOfEnv(ctx); err != nil {
@@ -243,7 +243,7 @@ func (t *turn) adopt(ctx context.Context) error {
 	v, name := t.v, host.Quoted(t.name)
 	known := !v.First() && v.Left.Make == "" && v.Left.ID == v.Now.ID // golem adopted it before
 	if !t.args.adopt && !v.Glyph.Adopt && !known {
-		return refuse("name", "Container is there already", "%s has a container %s that golem did not make (image %s, %s). "+
+		return refuse("name", "Container already exists", "%s has a container %s that golem did not make (image %s, %s). "+
 			"Write adopt = true, or an adopt block, to take it over, or choose another name", t.e.name, name, t.now.Config.Image, t.now.State.Status)
 	}
 	if !v.First() && !known {

@@ -75,13 +75,13 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems.Addf("package", "Not a package's name", "%q can be no Debian package.", args.owner())
 	}
 	if !slices.Contains(types, args.typ) {
-		problems.Addf("type", "Unknown word", "%q is no type of a question. Write one of %s.", args.typ, port.AndList(types))
+		problems.Addf("type", "Invalid value", "%q is no type of a question. Write one of %s.", args.typ, port.AndList(types))
 	}
 	if strings.ContainsAny(args.value, "\n\x00") {
 		problems.Addf("value", "Answer has several lines", "An answer is one line.")
 	}
 	if args.typ == "boolean" && args.value != "true" && args.value != "false" {
-		problems.Addf("value", "Not an answer to that", "The answer to a boolean question is true or false.")
+		problems.Addf("value", "Answer is not true or false", "The answer to a boolean question is true or false.")
 	}
 	return problems
 }

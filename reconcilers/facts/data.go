@@ -116,9 +116,9 @@ func checkHTTPData(a scrolls.Attrs) []scrolls.Problem {
 	case !isHTTP || u.Host == "":
 		problems.Add("url", "Not a URL", "Write an http or https URL, like \"https://example.org/version\".")
 	case !args.hasSHA256 && !args.hasCertificate:
-		problems.Add("", "Answer is not pinned", "Anybody on the way could change it: write the sha256 of the answer, or the certificate of the server.")
+		problems.Add("", "Response cannot be verified", "Anybody on the way could change it: write the sha256 of the answer, or the certificate of the server.")
 	case args.hasCertificate && u.Scheme != "https":
-		problems.Add("certificate", "Argument without effect", "Only https has certificates.")
+		problems.Add("certificate", "Argument has no effect", "Only https has certificates.")
 	}
 	for _, attr := range []string{"sha256", "certificate"} {
 		if text, ok := a[attr].(string); ok && !sum().MatchString(bareSum(text)) {

@@ -51,20 +51,20 @@ func checkSecret(a scrolls.Attrs) []scrolls.Problem {
 		wrong("id", "Id is empty", "Write a name for the secret, or leave id out.")
 	}
 	if s.Length < 1 || s.Length > maxSecretLength {
-		wrong("length", "Not a length", "Write a whole number from 1 to %d.", maxSecretLength)
+		wrong("length", "Invalid length", "Write a whole number from 1 to %d.", maxSecretLength)
 	}
 	isKey := s.Format == wireguardFormat || s.Format == sshFormat
 	if !isKey && !slices.Contains([]string{alphanumeric, "hex", "base64"}, s.Format) {
 		wrong("format", "Unknown format", `%q is none of "alphanumeric", "hex", "base64", "wireguard" and "ssh".`, s.Format)
 	}
 	if isKey && a["length"] != nil {
-		wrong("length", "Argument without effect", "A key for %s has a fixed length. Remove length.", s.Format)
+		wrong("length", "Argument has no effect", "A key for %s has a fixed length. Remove length.", s.Format)
 	}
 	if a["default"] != nil {
-		wrong("default", "Argument without effect", "A secret always has a value. Remove default.")
+		wrong("default", "Argument has no effect", "A secret always has a value. Remove default.")
 	}
 	if a["sensitive"] == false {
-		wrong("sensitive", "Argument without effect", "A secret is always sensitive. Remove the argument; golem secret prints the value.")
+		wrong("sensitive", "Argument has no effect", "A secret is always sensitive. Remove the argument; golem secret prints the value.")
 	}
 	return problems
 }

@@ -204,7 +204,7 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 // occupied returns the error for a path that holds something other than a checkout.
 func occupied(path string, now Checkout) error {
 	err := fmt.Errorf("%s is %s, and not a checkout. Move it away first", host.Quoted(path), now.other)
-	return &port.AttrError{Attr: "path", Summary: "Something is there already", Err: err}
+	return &port.AttrError{Attr: "path", Summary: "Path or name is already in use", Err: err}
 }
 
 // wantedSource returns a glyph's source URL. It keeps credentials in the checkout's URL that did not come from the scroll.

@@ -79,7 +79,7 @@ func (names) Show(s State) map[string]any {
 func (names) Want(_ context.Context, w *port.World, v single.View[State]) (single.Target[State], error) {
 	args := argumentsOf(v.Glyph.Attrs)
 	if err := checkFile(w, v.Glyph.Key, v.Now.File); err != nil {
-		return single.Target[State]{}, &port.AttrError{Attr: "name", Summary: "Name cannot be written", Err: err}
+		return single.Target[State]{}, &port.AttrError{Attr: "name", Summary: "Hostname cannot be written", Err: err}
 	}
 	to := v.Now
 	if v.Now.bootName() != args.Name {

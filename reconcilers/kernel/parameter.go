@@ -62,7 +62,7 @@ func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter
 	}
 	file := procSys + sysctl.Exchanged(name)
 	if now.Value, now.There, err = read(w, file); err != nil && isWriteOnly(w, file) {
-		return now, &port.AttrError{Attr: "name", Summary: "Parameter holds no value", Err: fmt.Errorf(
+		return now, &port.AttrError{Attr: "name", Summary: "Kernel parameter is write-only", Err: fmt.Errorf(
 			"%s holds no value: writing to it makes the kernel do something once. Declare a command that runs sysctl", name)}
 	}
 	patterns := along[name]
@@ -148,7 +148,7 @@ func withBootFile(w *port.World, v single.View[Parameter]) (Parameter, error) {
 	at := v.Now.boots
 	overridesUsual := readAfter(at.file, file) && at != v.Now.reset && at.file != lateFile(name)
 	if overridesUsual || readAfter(at.file, lateFile(name)) {
-		return to, &port.AttrError{Attr: "value", Summary: "Another file sets it, too", Err: fmt.Errorf(
+		return to, &port.AttrError{Attr: "value", Summary: "Another file overrides the parameter", Err: fmt.Errorf(
 			"%s sets %s to %s, and is read after golem's own file. Change it there", host.Quoted(at.file), name, at.value)}
 	}
 	text := fmt.Sprintf("# Made by golem: change the scroll, not this file.\n%s = %s\n", name, value)
@@ -244,7 +244,7 @@ var dottedDevice = pattern.Of(`^(net\.\w+\.(?:conf|neigh)\.)([^./]+(?:\.[^./]+)+
 // scroll is not at fault, so the error stops only the part of the scroll that declares it.
 func unknownParameter(c single.Change[Parameter], cause error) error {
 	if c.Left.There {
-		return &port.UnavailableError{Err: &port.AttrError{Attr: "name", Summary: "Parameter is gone", Err: errors.Join(cause, fmt.Errorf(
+		return &port.UnavailableError{Err: &port.AttrError{Attr: "name", Summary: "Kernel parameter no longer exists", Err: errors.Join(cause, fmt.Errorf(
 			"this kernel no longer has the parameter %s. If it comes with a module, declare that as a kernel_module before it", c.Resource))}}
 	}
 	if m := dottedDevice().FindStringSubmatch(c.Resource); m != nil {

@@ -107,7 +107,7 @@ func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) err
 	if err != nil || n.Type != host.Absent {
 		return err
 	}
-	return &port.AttrError{Attr: "name", Summary: "Locale cannot be made", Err: fmt.Errorf(
+	return &port.AttrError{Attr: "name", Summary: "Locale cannot be generated", Err: fmt.Errorf(
 		"this host has no description of %s. See that it is spelled right, and declare the package before it: apt \"locales\" {}", source)}
 }
 

@@ -52,7 +52,7 @@ var MountKind = port.Kind{
 			args := mountArgumentsOf(a)
 			if args.typ == "swap" {
 				return []scrolls.Problem{{
-					Attr: "type", Summary: "Swap space is no file system",
+					Attr: "type", Summary: "Swap space cannot be mounted",
 					Detail: "Declare it as a swap, like swap \"/swapfile\" { size = \"2G\" }.",
 				}}
 			}

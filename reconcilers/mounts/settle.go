@@ -68,7 +68,7 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 		return t, err
 	}
 	if key := directoryAbove(w, v); key != "" && v.First() {
-		return t, refusal("target", "Directory stands above its mount",
+		return t, refusal("target", "Directory is declared before its mount",
 			"the mount would hide the owner and mode of %s. Put the mount first, and the directory after it", key)
 	} else if key != "" {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "target", Message: fmt.Sprintf(
@@ -76,7 +76,7 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 	}
 	if !slices.Contains(deviceless, want.typ) && devices.Missing(w, want.source) {
 		t.Unknown = &port.Unknown{
-			Subject: "source", Err: refusal("source", "Nothing to mount", "there is no %s on this host", want.source),
+			Subject: "source", Err: refusal("source", "Device does not exist", "there is no %s on this host", want.source),
 			From: mayMakeDevice,
 		}
 	}
@@ -94,11 +94,11 @@ func checkTarget(w *port.World, v single.View[Mount]) error {
 		return err
 	}
 	if at.Real != v.Resource {
-		return refusal("target", "Path leads elsewhere", "%s leads to %s, through a link. Write that", target, host.Quoted(at.Real))
+		return refusal("target", "Mount point is behind a symbolic link", "%s leads to %s, through a link. Write that", target, host.Quoted(at.Real))
 	}
 	if v.Now.is() {
 		if v.Old == nil || !v.Now.holds(w, v.Resource, specOf(v.Old)) {
-			return refusal("target", "Something is mounted there already", "%s has %s (%s) mounted on it, and golem did not do that. Unmount it first",
+			return refusal("target", "Mount point is already in use", "%s has %s (%s) mounted on it, and golem did not do that. Unmount it first",
 				target, host.Quoted(v.Now.Source), v.Now.Type)
 		}
 		by, process, err := users(w, v.Resource, specOf(v.Old))

@@ -192,7 +192,7 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	}
 	size := swapArgumentsOf(v.Glyph.Attrs).size
 	if v.Now.other != "" {
-		return t, refusal("path", "Something is there already", "%s is %s. Move it away first", host.Quoted(v.Resource), v.Now.other)
+		return t, refusal("path", "Path or name is already in use", "%s is %s. Move it away first", host.Quoted(v.Resource), v.Now.other)
 	}
 	t.To.Used = true
 	if !v.Now.Used {
@@ -201,14 +201,14 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	if size == "" && devices.Missing(w, v.Resource) {
 		t.Unknown = &port.Unknown{
 			Subject: "device", From: func(earlier *port.Turn) bool { return mayMakeDevice(earlier) || mayBringFile(earlier, v.Resource) },
-			Err: &port.UnavailableError{Err: refusal("path", "No swap space",
+			Err: &port.UnavailableError{Err: refusal("path", "Swap device or file does not exist",
 				"there is no %s on this host. To have golem make a file, write its size", host.Quoted(v.Resource))},
 		}
 	}
 	wantSwapOptions(v, &t)
 	if size != "" && v.Now.Size != sizeOf(size) {
 		if v.Now.Size > 0 && (v.First() || v.Found.Size == v.Now.Size) {
-			return t, refusal("size", "Something is there already",
+			return t, refusal("size", "Path or name is already in use",
 				"%s has swap space of %s that golem did not make. Leave out the size to use it", host.Quoted(v.Resource), port.BytesText(v.Now.Size))
 		}
 		t.To.Size, t.Reason = sizeOf(size), size+", made and put to use"

@@ -21,11 +21,11 @@ func (t *turn) declareAbsent() error {
 		return &port.AttrError{Attr: "ensure", Summary: summary, Err: fmt.Errorf(format, args...)}
 	}
 	if at := slices.IndexFunc(t.Set, func(g *scrolls.Glyph) bool { return !isAbsent(g) }); at >= 0 {
-		return refuse("Package is declared, too", "%s is %s: remove one of the two", t.Set[at].Key, t.Resource)
+		return refuse("Package is declared twice", "%s is %s: remove one of the two", t.Set[at].Key, t.Resource)
 	}
 	for _, l := range t.remaining() {
 		if !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Key == l.Key }) {
-			return refuse("Package is declared, too", "%s of the scroll %q is %s: remove one of the two", l.Key, l.Lineage, t.Resource)
+			return refuse("Package is declared twice", "%s of the scroll %q is %s: remove one of the two", l.Key, l.Lineage, t.Resource)
 		}
 	}
 	p := t.db.Packages[t.Resource]
@@ -36,7 +36,7 @@ func (t *turn) declareAbsent() error {
 		t.effect, t.reason = port.EffectRecord, "not installed"
 		return nil
 	case p != nil && p.Essential, t.Resource == "apt", t.Resource == "dpkg":
-		return refuse("Package cannot go", "the system cannot do without %s", t.Resource)
+		return refuse("Package cannot be removed", "the system cannot do without %s", t.Resource)
 	case t.now.Hold:
 		return refuse("Package is on hold", "package %s is on hold at %s; lift that with: apt-mark unhold %[1]s", t.Resource, t.now.Version)
 	}
@@ -66,7 +66,7 @@ func (l *locator) findAbsentProviders(glyphs []*scrolls.Glyph) {
 	for _, g := range glyphs {
 		for _, other := range l.declared[l.spots[g].Resource] {
 			if isAbsent(g) && namedBy(l.db, other) != l.spots[g].Resource {
-				l.addConflict(g, other, "ensure", "Package is declared, too", fmt.Sprintf("%s means this package on this host. Remove one of the two.", other.Key))
+				l.addConflict(g, other, "ensure", "Package is declared twice", fmt.Sprintf("%s means this package on this host. Remove one of the two.", other.Key))
 			}
 		}
 	}

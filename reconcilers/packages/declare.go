@@ -202,17 +202,17 @@ func (t *turn) noVersion(wish string, o *apt.Offer) error {
 	case isUnlisted && t.w.ResourceOf(t.key()) == "" && !t.now.Installed():
 		return &port.AttrError{Attr: "name", Summary: "Unknown package", Err: host.ErrText(strings.TrimSuffix(t.whyUnknown(t.Resource), "."))}
 	case o == nil || len(o.Versions) == 0:
-		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
+		return &port.AttrError{Attr: "name", Summary: "Package is not available", Err: host.ErrText(fmt.Sprintf(
 			"no archive on this host has %s any more. If the lists are old, run apt-get update", t.Resource))}
 	case wish == "":
-		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
+		return &port.AttrError{Attr: "name", Summary: "Package is not available", Err: host.ErrText(fmt.Sprintf(
 			"apt would install no version of %s: its preferences (see apt-cache policy %s) forbid %s", t.Resource, t.Resource, strings.Join(o.Versions, ", ")))}
 	}
 	advice := "If the lists are old, run apt-get update"
 	if t.now.Installed() {
 		advice = "Version " + t.now.Version + " is installed: write that or, if the lists are old, run apt-get update"
 	}
-	return &port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: fmt.Errorf(
+	return &port.AttrError{Attr: "version", Summary: "Version is not available", Err: fmt.Errorf(
 		"no archive on this host has %s %s; there is %s. %s", t.Resource, wish, strings.Join(o.Versions, ", "), advice)}
 }
 
@@ -224,7 +224,7 @@ func (t *turn) checkChange(version string) error {
 			"package %s is on hold at %s, and this needs %s. Write hold = false to lift the hold", t.Resource, cmp.Or(t.now.Version, "none"), version))}
 	}
 	if t.now.Installed() && dpkg.CompareVersions(version, t.now.Version) < 0 && !t.allowDowngrade {
-		return &port.AttrError{Attr: "version", Summary: "Version is older than what is there", Err: host.ErrText(fmt.Sprintf(
+		return &port.AttrError{Attr: "version", Summary: "Package would be downgraded", Err: host.ErrText(fmt.Sprintf(
 			"package %s is at %s, and this wants %s. Write allow_downgrade = true if that is meant", t.Resource, t.now.Version, version))}
 	}
 	return nil

@@ -170,6 +170,6 @@ func (v view) listsFailure() error {
 
 // noPackage returns the error for a package that is still in no archive after the changes that might have provided it.
 func (t *turn) noPackage() error {
-	return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(
+	return &port.AttrError{Attr: "name", Summary: "Package is not available", Err: host.ErrText(
 		"no archive has the package " + t.Resource + ", and " + port.AndList(t.deferred.Keys()) + " does not bring it. See that it is spelled right")}
 }

@@ -109,10 +109,10 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems.Addf("release", "Not a release", "%q is no name of a release. Write a suite or a codename, like \"bookworm-backports\".", args.release)
 	}
 	if args.hasRelease && args.hasSource {
-		problems.Addf("release", "Release with a source", "A package comes either from a file or from a release. Remove one of the two.")
+		problems.Addf("release", "Both release and source are set", "A package comes either from a file or from a release. Remove one of the two.")
 	}
 	if args.hasPurge && !slices.Contains([]purge.Mode{purge.Auto, purge.Always, purge.Never}, args.purge) {
-		problems.Addf("purge", "Not a way to purge", "%q is neither true, false nor \"auto\".", args.purge)
+		problems.Addf("purge", "Invalid value for purge", "%q is neither true, false nor \"auto\".", args.purge)
 	}
 	return problems
 }
@@ -123,10 +123,10 @@ func CheckName(full string) []scrolls.Problem {
 		return []scrolls.Problem{{Attr: "name", Summary: summary, Detail: detail}}
 	}
 	if name, version, ok := strings.Cut(full, "="); ok {
-		return one("Version in the name", fmt.Sprintf("A name names the package alone. Write %q, and version = %q.", name, version))
+		return one("Package name contains a version", fmt.Sprintf("A name names the package alone. Write %q, and version = %q.", name, version))
 	}
 	if name, release, ok := strings.Cut(full, "/"); ok {
-		return one("Release in the name", fmt.Sprintf("A name names the package alone. Write %q, and release = %q.", name, release))
+		return one("Package name contains a release", fmt.Sprintf("A name names the package alone. Write %q, and release = %q.", name, release))
 	}
 	name, arch, qualified := strings.Cut(full, ":")
 	switch {
@@ -138,7 +138,7 @@ func CheckName(full string) []scrolls.Problem {
 	case qualified && !packageArch().MatchString(arch):
 		return one("Not an architecture", fmt.Sprintf("%q is no architecture. Write it as dpkg does, like \"i386\" or \"arm64\".", arch))
 	case arch == "all" || arch == "any" || arch == "native":
-		return one("Not an architecture of its own", fmt.Sprintf("%q names none. Leave it out: %q.", arch, name))
+		return one("Architecture suffix is not allowed", fmt.Sprintf("%q names none. Leave it out: %q.", arch, name))
 	}
 	return nil
 }

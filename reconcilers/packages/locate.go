@@ -88,7 +88,7 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 	for _, g := range glyphs {
 		own := namedBy(l.db, g)
 		if _, arch, ok := strings.Cut(own, ":"); ok && !slices.Contains(foreign, arch) {
-			l.addProblem(g, "name", "Architecture is not taken", fmt.Sprintf(
+			l.addProblem(g, "name", "Architecture is not enabled on this host", fmt.Sprintf(
 				"This host takes packages of %s alone. To have it take others: dpkg --add-architecture %s && apt-get update.",
 				strings.Join(append([]string{l.db.Native}, foreign...), ", "), arch))
 			continue
@@ -201,7 +201,7 @@ func (l *locator) resolve(g *scrolls.Glyph, o *apt.Offer) error {
 func (l *locator) takeProvider(g *scrolls.Glyph, resource string) {
 	for _, attr := range []string{"version", "hold"} {
 		if _, ok := g.Attrs[attr]; ok {
-			l.addProblem(g, attr, "Not of a name that others provide", fmt.Sprintf(
+			l.addProblem(g, attr, "Argument is not allowed for a virtual package", fmt.Sprintf(
 				"%s is provided by %s, and has no %s of its own. Name %s itself.", argumentsOf(g.Attrs).name, resource, attr, resource))
 			return
 		}
@@ -296,7 +296,7 @@ func (l *locator) checkPinned(glyphs []*scrolls.Glyph) error {
 		}
 		if !provides {
 			name, _, _ := strings.Cut(argumentsOf(g.Attrs).name, ":")
-			l.addConflict(g, pin, "name", "Not provided in the version that is declared", fmt.Sprintf(
+			l.addConflict(g, pin, "name", "Declared version does not provide the package", fmt.Sprintf(
 				"%s would provide %s, but not in version %s, which is declared of it.", resource, name, wish))
 		}
 	}

@@ -37,7 +37,7 @@ func (b *batch) keepNeeded() error {
 		}
 		for _, resource := range slices.Sorted(maps.Keys(blocked)) {
 			if t := turnOn(b.turns, resource); len(t.Set) > 0 {
-				return b.at(t, &port.AttrError{Attr: "ensure", Summary: "Package is needed", Err: fmt.Errorf(
+				return b.at(t, &port.AttrError{Attr: "ensure", Summary: "Another package depends on this package", Err: fmt.Errorf(
 					"the package %s needs %s; to remove both, declare %[1]s absent before it", blocked[resource], resource)})
 			}
 		}

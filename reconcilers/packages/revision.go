@@ -34,7 +34,7 @@ func (t *turn) revisionVersion(wish string) (string, error) {
 		t.allowDowngrade = true
 		return had, t.checkChange(had)
 	case wish == latest && t.now.Installed():
-		return "", unavailable(&port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: fmt.Errorf(
+		return "", unavailable(&port.AttrError{Attr: "version", Summary: "Version is not available", Err: fmt.Errorf(
 			"the revision had %s %s, which neither an archive nor the journal has; %s is installed. Roll back the rest with --exclude %s",
 			t.Resource, had, t.now.Version, t.key())}, t.Set)
 	}

@@ -44,7 +44,7 @@ func hasSource(g *scrolls.Glyph) bool { return argumentsOf(g.Attrs).hasSource }
 func (v view) source(g *scrolls.Glyph) (*source, error) {
 	s, err := v.readSource(g)
 	if own := namedBy(v.db, g); err == nil && s.name != own {
-		return nil, &port.AttrError{Attr: "source", Summary: "File of another package", Err: fmt.Errorf(
+		return nil, &port.AttrError{Attr: "source", Summary: "File contains a different package", Err: fmt.Errorf(
 			"%s has the package %s, not %s", host.Quoted(fetch.Shown(g.Attrs)), s.name, own)}
 	}
 	return s, err
@@ -123,7 +123,7 @@ func (t *turn) sourceVersion() (string, error) {
 		return version, t.checkChange(version)
 	}
 	if own && was.Blob != t.from.Blob {
-		return "", &port.AttrError{Attr: "source", Summary: "Two files of one version", Err: fmt.Errorf(
+		return "", &port.AttrError{Attr: "source", Summary: "Version is already installed from another file", Err: fmt.Errorf(
 			"%s %s is installed, from another file. apt tells packages apart by their version: give the new one another", t.Resource, version)}
 	}
 	return version, nil
@@ -160,14 +160,14 @@ func checkSourceArgs(a scrolls.Attrs) []scrolls.Problem {
 	args := argumentsOf(a)
 	if !args.hasSource {
 		if args.hasSHA256 {
-			return []scrolls.Problem{{Attr: "sha256", Summary: "Argument means nothing here", Detail: "It is the checksum of a source. Write the source, too."}}
+			return []scrolls.Problem{{Attr: "sha256", Summary: "Argument does not apply here", Detail: "It is the checksum of a source. Write the source, too."}}
 		}
 		return nil
 	}
 	problems := fetch.Check(a, args.sha256, args.hasSHA256, "Package")
 	if _, written := a["version"]; written {
 		problems = append(problems, scrolls.Problem{
-			Attr: "version", Summary: "Argument means nothing here", Detail: "The file has a version of its own. Remove one of the two.",
+			Attr: "version", Summary: "Argument does not apply here", Detail: "The file has a version of its own. Remove one of the two.",
 		})
 	}
 	return problems

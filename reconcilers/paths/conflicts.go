@@ -55,7 +55,7 @@ type removal struct {
 
 var (
 	conflictOverLine = scrolls.Problem{
-		Summary: "Two glyphs at odds",
+		Summary: "Conflicting edits",
 		Detail: "Both are about one file on this host: one puts a line there that the other takes out. Remove one of the two, " +
 			"or confine each to its own section with after and before.",
 	}

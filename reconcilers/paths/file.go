@@ -93,15 +93,15 @@ func checkFile(a scrolls.Attrs) []scrolls.Problem {
 				`group, to change only that; or ensure = "absent".`,
 		})
 	case len(given) == 0 && args.hasValidate:
-		problems.Add("validate", "Argument without effect", "It checks new content, and this file has none. Remove it, or write the content.")
+		problems.Add("validate", "Argument has no effect", "It checks new content, and this file has none. Remove it, or write the content.")
 	case len(given) == 0 && isInitial(a):
-		problems.Add("overwrite", "Argument without effect",
+		problems.Add("overwrite", "Argument has no effect",
 			"It is about the content, and this file has none. Remove it, or write the content.")
 	case len(given) > 1:
 		problems.Addf(given[1], "Content given twice", "Both %s and %s say what is in the file. Keep one.", given[0], given[1])
 	}
 	if args.hasDiff && args.diff != "full" && args.diff != "brief" {
-		problems.Addf("diff", "Unknown word", `%q is not valid. Write "full" or "brief".`, args.diff)
+		problems.Addf("diff", "Invalid value", `%q is not valid. Write "full" or "brief".`, args.diff)
 	}
 	if args.hasBase64 {
 		if _, err := base64.StdEncoding.DecodeString(args.contentBase64); err != nil {

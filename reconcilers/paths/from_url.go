@@ -22,7 +22,7 @@ const unknownSize = -1
 func checkURL(a scrolls.Attrs, args arguments) []scrolls.Problem {
 	switch {
 	case !args.hasSource && args.hasSHA256:
-		return []scrolls.Problem{{Attr: "sha256", Summary: "Argument means nothing here", Detail: "It is the checksum of a source. Write the source, too."}}
+		return []scrolls.Problem{{Attr: "sha256", Summary: "Argument does not apply here", Detail: "It is the checksum of a source. Write the source, too."}}
 	case !args.hasSHA256 && !args.sourceIsURL:
 		return nil
 	}

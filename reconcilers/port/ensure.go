@@ -29,13 +29,13 @@ func CheckEnsure(a scrolls.Attrs, name string, also ...string) []scrolls.Problem
 	case !written || ensure == "present":
 		return nil
 	case ensure != "absent":
-		return []scrolls.Problem{{Attr: "ensure", Summary: "Unknown word", Detail: fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", ensure)}}
+		return []scrolls.Problem{{Attr: "ensure", Summary: "Invalid value", Detail: fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", ensure)}}
 	}
 	var problems []scrolls.Problem
 	for _, attr := range slices.Sorted(maps.Keys(a)) {
 		if attr != name && attr != "ensure" && !slices.Contains(also, attr) {
 			problems = append(problems, scrolls.Problem{
-				Attr: attr, Summary: "Argument without effect", Detail: fmt.Sprintf("%q says nothing of what is to be absent. Remove it, or ensure.", attr),
+				Attr: attr, Summary: "Argument has no effect", Detail: fmt.Sprintf("%q says nothing of what is to be absent. Remove it, or ensure.", attr),
 			})
 		}
 	}

@@ -122,14 +122,14 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	if args.hasRestart && !slices.Contains(restartWords, args.restart) {
-		problems.Addf("restart", "Unknown restart", "%q is none of %s.", args.restart, strings.Join(restartWords, ", "))
+		problems.Addf("restart", "Invalid value for restart", "%q is none of %s.", args.restart, strings.Join(restartWords, ", "))
 	}
 	if args.hasSchedule && strings.TrimSpace(args.schedule) == "" {
 		problems.Addf("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
 	}
 	for _, arg := range []struct{ name, value string }{{"schedule", args.schedule}, {"user", args.user}, {"dir", args.dir}} {
 		if why := systemd.Unwritable(arg.value); why != "" {
-			problems.Addf(arg.name, "Text does not fit into a unit", "%q %s.", arg.value, why)
+			problems.Addf(arg.name, "Text cannot be written to a systemd unit", "%q %s.", arg.value, why)
 		}
 	}
 	if args.hasState && args.state != "running" && args.state != "stopped" {
@@ -137,14 +137,14 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	}
 	limits := args.limits
 	if text, ok := limits["memory"].(string); ok && !memorySize().MatchString(text) {
-		problems.Addf("limits", "Not an amount of memory", "%q is not an amount of memory, like \"512M\".", text)
+		problems.Addf("limits", "Invalid memory limit", "%q is not an amount of memory, like \"512M\".", text)
 	}
 	if text, ok := limits["cpu"].(string); ok && !cpuShare().MatchString(text) {
-		problems.Addf("limits", "Not a share of processors", "%q is not a share of one processor, like \"50%%\" or \"200%%\".", text)
+		problems.Addf("limits", "Invalid CPU limit", "%q is not a share of one processor, like \"50%%\" or \"200%%\".", text)
 	}
 	if n, ok := limits["tasks"].(json.Number); ok {
 		if count, err := n.Int64(); err != nil || count < 1 {
-			problems.Addf("limits", "Not a number of tasks", "%s is not a whole number above zero.", n)
+			problems.Addf("limits", "Invalid task limit", "%s is not a whole number above zero.", n)
 		}
 	}
 	for _, pattern := range args.restartOn {
@@ -226,7 +226,7 @@ func checkSettings(args arguments) []scrolls.Problem {
 	}
 	settings := args.settings
 	if settings == nil {
-		return one("Not settings", "Write a map, like { PrivateTmp = \"yes\" }.")
+		return one("Settings are not a map", "Write a map, like { PrivateTmp = \"yes\" }.")
 	}
 	own := map[string]string{
 		"ExecStart": "command", "User": "user", "Restart": "restart", "Environment": "env", "MemoryMax": "limits", "CPUQuota": "limits", "TasksMax": "limits",
@@ -239,7 +239,7 @@ func checkSettings(args arguments) []scrolls.Problem {
 			return one("Not a setting's name", "%q is not a setting of a unit, like \"PrivateTmp\".", name)
 		}
 		if own[name] != "" {
-			return one("Setting is golem's", "%s is written by golem from the process's own arguments. Write %s instead.", name, own[name])
+			return one("Setting is managed by golem", "%s is written by golem from the process's own arguments. Write %s instead.", name, own[name])
 		}
 		for _, value := range settingValues(settings[name]) {
 			if value == "\x00" {

@@ -145,7 +145,7 @@ func (t *turn) refuse(ctx context.Context, w *port.World, v single.View[State]) 
 func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 	taken := func(what string) error {
 		return &port.AttrError{
-			Attr: "name", Summary: "Something is there already",
+			Attr: "name", Summary: "Path or name is already in use",
 			Err: fmt.Errorf("%s is there already, and not golem's. A process makes its own; choose another name, or move that away", what),
 		}
 	}
@@ -198,7 +198,7 @@ func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) erro
 	for _, s := range t.replacements {
 		if n, ok := w.Planned(s.Path); ok && !host.SameNode(n, s.From) {
 			return &port.AttrError{
-				Attr: "name", Summary: "Declared twice",
+				Attr: "name", Summary: "Path is declared twice",
 				Err: fmt.Errorf("%s belongs to the process, and another glyph of this run makes it too", host.Quoted(s.Path)),
 			}
 		}

@@ -20,7 +20,7 @@ func checkKey(args arguments) []scrolls.Problem {
 	}
 	if args.key == "" {
 		if args.hasFingerprint {
-			return wrong("fingerprint", "Argument means nothing here", "It is the fingerprint of a key. Write the key, too.")
+			return wrong("fingerprint", "Argument does not apply here", "It is the fingerprint of a key. Write the key, too.")
 		}
 		return nil
 	}

@@ -114,10 +114,10 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	var problems problem.List
 	args := argumentsOf(a)
 	if !sourceName().MatchString(args.name) {
-		problems.Addf("name", "Not a source's name", "%q can be no file's name that apt reads: write letters, digits, \"-\", \"_\" and \".\".", args.name)
+		problems.Addf("name", "Invalid repository name", "%q can be no file's name that apt reads: write letters, digits, \"-\", \"_\" and \".\".", args.name)
 	}
 	if !oneWord().MatchString(args.url) || !strings.Contains(args.url, ":") {
-		problems.Addf("url", "Not an archive's URL", "%q is no URL, like \"https://deb.debian.org/debian\".", args.url)
+		problems.Addf("url", "Invalid repository URL", "%q is no URL, like \"https://deb.debian.org/debian\".", args.url)
 	}
 	suites, components := args.suites, args.components
 	flat := slices.ContainsFunc(suites, func(s string) bool { return strings.HasSuffix(s, "/") })
@@ -125,7 +125,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	case len(suites) == 0 || slices.ContainsFunc(slices.Concat(suites, components), func(s string) bool { return !oneWord().MatchString(s) }):
 		problems.Addf("suites", "Not a suite", "Write at least one suite, and each suite and component as one word.")
 	case flat && len(components) > 0:
-		problems.Addf("components", "Argument means nothing here", "A suite that is a directory has no components.")
+		problems.Addf("components", "Argument does not apply here", "A suite that is a directory has no components.")
 	case !flat && len(components) == 0:
 		problems.Addf("components", "Missing argument", "Write the archive's components, like [\"main\"].")
 	}
@@ -133,11 +133,11 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		value := args.options[name]
 		isOneLine := strings.TrimSpace(value) != "" && !strings.Contains(value, "\n")
 		if !fieldName().MatchString(name) || slices.Contains(own, name) || !isOneLine {
-			problems.Addf("options", "Not a field of a source", "%q = %q is none that can be set here.", name, value)
+			problems.Addf("options", "Invalid repository option", "%q = %q is none that can be set here.", name, value)
 		}
 	}
 	if types := typesOf(args); !slices.Contains([]string{"deb", "deb-src", "deb deb-src", "deb-src deb"}, types) {
-		problems.Addf("options", "Not a field of a source", "Types = %q must be \"deb\", \"deb-src\" or \"deb deb-src\".", types)
+		problems.Addf("options", "Invalid repository option", "Types = %q must be \"deb\", \"deb-src\" or \"deb deb-src\".", types)
 	}
 	return append(problems, checkKey(args)...)
 }

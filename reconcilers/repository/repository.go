@@ -128,7 +128,7 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 		err = errors.Join(err, v.Now.auth().Refuse(w, authFile(name), v.Glyph.Key))
 	}
 	if err != nil {
-		return single.Target[Archive]{}, &port.AttrError{Attr: "name", Summary: "Source cannot be written", Err: err}
+		return single.Target[Archive]{}, &port.AttrError{Attr: "name", Summary: "Repository cannot be written", Err: err}
 	}
 	reason := args.url + " " + strings.Join(args.suites, " ")
 	if auth == "" && v.Now.Auth.There() {

@@ -18,7 +18,7 @@ func (t *turn) decide() error {
 	u := t.unit
 	isBetweenStates := u.Known() && u.Changing() && !u.Loops()
 	if t.want.state != "" && isBetweenStates {
-		return refusal("state", "Unit is between two states", "%s is %s (%s) and did not finish in %s; see what it waits for with: systemctl status %s",
+		return refusal("state", "Unit is still starting or stopping", "%s is %s (%s) and did not finish in %s; see what it waits for with: systemctl status %s",
 			u.ID, u.Active, u.Sub, systemd.ChangeTime, u.ID)
 	}
 	if t.found != nil {

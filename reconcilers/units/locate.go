@@ -139,7 +139,7 @@ func contradictions(glyphs []*scrolls.Glyph, units map[*scrolls.Glyph]*systemd.U
 		for _, id := range allOf(u.TriggeredBy, startedBy[u.ID]) {
 			if other := running[id]; other != nil {
 				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
-					Attr: "state", Summary: "Stopped, and started by another",
+					Attr: "state", Summary: "Stopped unit would be started by another unit",
 					Detail: fmt.Sprintf("%s is declared stopped, but %s is declared running, and starts it again. Stop both, or neither.", u.ID, id),
 				}})
 			}

@@ -128,10 +128,10 @@ func (t *turn) refuseHere() error {
 			id, host.Quoted(t.unit.Fragment), host.Quoted(systemd.Dir+"/"+id))
 	}
 	if key := systemd.RemovedWith(w, id); key != "" {
-		return refusal("unit", "Unit goes", "this run takes %s away, which brings %s", key, id)
+		return refusal("unit", "Unit is removed in this run", "this run takes %s away, which brings %s", key, id)
 	}
 	if gone := removedFileOf(w, t.unit); gone != "" {
-		return refusal("unit", "Unit goes", "this run takes %s away, which is the file of %s", host.Quoted(gone), id)
+		return refusal("unit", "Unit is removed in this run", "this run takes %s away, which is the file of %s", host.Quoted(gone), id)
 	}
 	if t.does("mask") {
 		p := systemd.Dir + "/" + id
@@ -146,7 +146,7 @@ func (t *turn) refuseHere() error {
 	}
 	for _, served := range t.serves {
 		if t.does("start") && !t.unit.Running() && willRun(w, served) {
-			return refusal("state", "Socket of a running service",
+			return refusal("state", "Socket cannot start while its service runs",
 				"%s cannot be started while %s runs, which gets its sockets when it starts; stop that first, and let the socket start it", id, served.ID)
 		}
 	}

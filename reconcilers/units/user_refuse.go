@@ -44,7 +44,7 @@ func refuseLostFile(w *port.World, c single.Change[userUnit]) error {
 			}
 		}
 	}
-	return &port.AttrError{Attr: "unit", Summary: "Unit goes", Err: fmt.Errorf(
+	return &port.AttrError{Attr: "unit", Summary: "Unit is removed in this run", Err: fmt.Errorf(
 		"this run removes %s, which is the file of %s. Keep that file, or remove this glyph, too", host.Quoted(gone), shownName(c.Resource))}
 }
 

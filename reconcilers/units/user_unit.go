@@ -171,7 +171,7 @@ func (u *userUnit) readLinks(w *port.World, m *systemd.Manager) error {
 			return err
 		}
 		if n.Type == host.Link {
-			u.unfollowed = &port.AttrError{Attr: "user", Summary: "Link in a home", Err: fmt.Errorf(
+			u.unfollowed = &port.AttrError{Attr: "user", Summary: "Symbolic link in a home directory", Err: fmt.Errorf(
 				"%s is a link, and golem follows none in a user's home. Make it a directory, or declare only state", host.Quoted(dir))}
 			return nil
 		}

@@ -136,7 +136,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	}
 	for _, name := range args.files {
 		if !filepath.IsLocal(name) || strings.ContainsAny(name, ":,$\n") {
-			problems.Addf("files", "Not a file of the project", "%q must be a plain path inside the project, like \"compose.prod.yaml\".", name)
+			problems.Addf("files", "Invalid path for a compose file", "%q must be a plain path inside the project, like \"compose.prod.yaml\".", name)
 		}
 	}
 	for _, name := range args.profiles {

@@ -185,7 +185,7 @@ func checkDatabase(a scrolls.Attrs) []scrolls.Problem {
 	args, database := databaseArgumentsOf(a), databaseAt(a).Name
 	checkName(&p, "name", engine, database, maxMariaDBDatabase)
 	if args.hasOwner && engine == mariadb {
-		p.Addf("owner", "Argument without effect", "A MariaDB database has no owner. Write grants = { %q = \"all\" } in its database_user.", database)
+		p.Addf("owner", "Argument has no effect", "A MariaDB database has no owner. Write grants = { %q = \"all\" } in its database_user.", database)
 	} else if args.hasOwner {
 		checkName(&p, "owner", engine, args.owner, 0)
 	}
@@ -195,7 +195,7 @@ func checkDatabase(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	if len(args.extensions) > 0 && engine == mariadb {
-		p.Addf("extensions", "Argument without effect", "Only PostgreSQL has extensions. Remove the argument.")
+		p.Addf("extensions", "Argument has no effect", "Only PostgreSQL has extensions. Remove the argument.")
 		return p
 	}
 	for i, name := range args.extensions {
@@ -219,7 +219,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 		p.Addf("name", "Name is reserved", "%q is reserved for the roles of PostgreSQL or golem. Choose another name.", name)
 	}
 	if text, ok := a["host"].(string); ok && engine == postgresql {
-		p.Addf("host", "Argument without effect", "Only a MariaDB user has a host. For PostgreSQL, add a line to pg_hba.conf.")
+		p.Addf("host", "Argument has no effect", "Only a MariaDB user has a host. For PostgreSQL, add a line to pg_hba.conf.")
 	} else if ok && !hostForm().MatchString(text) {
 		p.Addf("host", "Not a host", "%q is no host name, address or pattern, like \"localhost\" or \"10.0.0.%%\".", text)
 	}
@@ -234,7 +234,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	if args.requireTLS && engine == postgresql {
-		p.Addf("require_tls", "Argument without effect", "Only a MariaDB user has this setting. For PostgreSQL, write hostssl in pg_hba.conf.")
+		p.Addf("require_tls", "Argument has no effect", "Only a MariaDB user has this setting. For PostgreSQL, write hostssl in pg_hba.conf.")
 	}
 	checkRoles(&p, engine, name, args.memberOf)
 	return p
@@ -250,7 +250,7 @@ func checkRoles(p *problem.List, engine, user string, roles []string) {
 		case engine == postgresql && role == user:
 			p.Addf("member_of", "Not a role", "%q cannot be a member of itself. Remove it.", role)
 		case engine == postgresql && isGroup(role):
-			p.Addf("member_of", "Role is golem's own", "golem manages the members of %q. Write grants instead.", role)
+			p.Addf("member_of", "Role is managed by golem", "golem manages the members of %q. Write grants instead.", role)
 		}
 	}
 }

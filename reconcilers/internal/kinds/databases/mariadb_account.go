@@ -51,7 +51,7 @@ func (mariaEngine) withPassword(c *catalog, user address, now []method, password
 	case slices.Contains(now, want) && len(others) == len(now)-1:
 		return now, nil
 	case user.Name+"@"+user.Host == c.Admin && !slices.Contains(now, method{Plugin: socketPlugin}):
-		return nil, attrError("password", "Password is golem's own",
+		return nil, attrError("password", "golem logs in with this password",
 			"golem logs in as this user with its password, and could not undo a change. Change it by hand, and in /root/.my.cnf")
 	}
 	at := slices.IndexFunc(now, isPassword)

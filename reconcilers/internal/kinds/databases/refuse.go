@@ -48,7 +48,7 @@ func checkOwner(w *port.World, s *server, v databaseView, to Database) (missing,
 	user := declared(w, userKind, to.At.sibling(owner))
 	switch {
 	case user != nil && w.Before(v.Glyph.Key, user.Key):
-		return nil, attrError("owner", "Owner comes too late", "%s is declared after this database. Move it before the database", user.Key)
+		return nil, attrError("owner", "Owner is declared after its database", "%s is declared after this database. Move it before the database", user.Key)
 	case s == nil, user != nil && slices.ContainsFunc(w.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == user.Key }):
 		return nil, nil
 	}
@@ -108,7 +108,7 @@ func checkExtensions(ctx context.Context, w *port.World, s *server, now, to Data
 	}
 	for i, name := range added {
 		if first := without(requires[name], slices.Concat(present, added[:i])); len(first) > 0 {
-			return attrError("extensions", "Extension needs another", "%q requires %s. List that before it", name, port.NounNames("extension", first)), nil
+			return attrError("extensions", "Extension requires another extension", "%q requires %s. List that before it", name, port.NounNames("extension", first)), nil
 		}
 	}
 	return nil, nil

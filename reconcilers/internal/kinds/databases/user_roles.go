@@ -50,7 +50,7 @@ func (u *User) setRoles(w *port.World, s *server, g *scrolls.Glyph) (missing, er
 		case u.At.Engine == mariadb || !isInScroll:
 			unknown = append(unknown, fmt.Sprintf("%q", role))
 		case w.Before(g.Key, other.Key):
-			return nil, attrError("member_of", "Role comes too late", "%s is declared after this user. Move it before this user", other.Key)
+			return nil, attrError("member_of", "Role is declared after its member", "%s is declared after this user. Move it before this user", other.Key)
 		}
 	}
 	if len(unknown) == 0 {

@@ -51,15 +51,15 @@ func TestConformance(t *testing.T) {
 func TestADatasetThatCouldNotBeRestoredIsRefused(t *testing.T) {
 	paths := []any{"/srv/a"}
 	for want, attrs := range map[string]scrolls.Attrs{
-		"Dataset names no data":       {},
-		"Not a dataset's name":        {"name": "../a", "paths": paths},
-		"Name is taken":               {"name": "undeclared", "paths": paths},
-		"Dump cannot be restored":     {"dump": []any{"slapcat"}},
-		"Not a path":                  {"paths": []any{"/srv/a\nload reboot"}},
-		"Path is the system's":        {"paths": []any{"/etc/"}},
-		"Path is a database server's": {"paths": []any{"/var/lib/postgresql/15/main"}},
-		"Path lies in another":        {"paths": []any{"/srv", "/srv/a"}},
-		"Not a pattern":               {"paths": paths, "exclude": []any{"[a"}},
+		"Dataset has nothing to back up":             {},
+		"Not a dataset's name":                       {"name": "../a", "paths": paths},
+		"Name is taken":                              {"name": "undeclared", "paths": paths},
+		"Dump cannot be restored":                    {"dump": []any{"slapcat"}},
+		"Not a path":                                 {"paths": []any{"/srv/a\nload reboot"}},
+		"System directory cannot be a dataset":       {"paths": []any{"/etc/"}},
+		"Path belongs to a database server":          {"paths": []any{"/var/lib/postgresql/15/main"}},
+		"Path is inside another path of the dataset": {"paths": []any{"/srv", "/srv/a"}},
+		"Not a pattern":                              {"paths": paths, "exclude": []any{"[a"}},
 	} {
 		if attrs["name"] == nil {
 			attrs["name"] = "a"

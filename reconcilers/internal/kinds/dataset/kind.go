@@ -116,11 +116,11 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	case args.name == pending.Undeclared && !isEmpty:
 		problems.Addf("name", "Name is taken", "The module restic uses the name %q. Choose another.", args.name)
 	case args.name != pending.Undeclared && isEmpty:
-		problems.Addf("", "Dataset names no data", "Write paths, or dump and load.")
+		problems.Addf("", "Dataset has nothing to back up", "Write paths, or dump and load.")
 	case len(args.dump) > 0 && len(args.load) == 0:
 		problems.Addf("dump", "Dump cannot be restored", "Write load, too: the command that gets the dump's path.")
 	case len(args.load) > 0 && len(args.dump) == 0:
-		problems.Addf("load", "Nothing to load", "Write dump, too: the command that prints the data.")
+		problems.Addf("load", "load needs a dump command", "Write dump, too: the command that prints the data.")
 	}
 	problems = slices.Concat(problems, checkPaths("paths", args.paths), checkPaths("ignore", args.ignore), checkPaths("code", args.code), checkRestorable(args.paths))
 	for _, text := range args.exclude {
@@ -152,11 +152,11 @@ func checkRestorable(paths []string) (problems problem.List) {
 	for _, p := range paths {
 		switch {
 		case p == "/" || systemPath().MatchString(p):
-			problems.Addf("paths", "Path is the system's", `A restore of %s would break a new host. Name the data in it, like "/etc/wireguard".`, p)
+			problems.Addf("paths", "System directory cannot be a dataset", `A restore of %s would break a new host. Name the data in it, like "/etc/wireguard".`, p)
 		case serverPath().MatchString(p):
-			problems.Addf("paths", "Path is a database server's", "A copy of %s would not work. Remove it from paths: each backup has a dump of every database.", p)
+			problems.Addf("paths", "Path belongs to a database server", "A copy of %s would not work. Remove it from paths: each backup has a dump of every database.", p)
 		case slices.ContainsFunc(paths, func(outer string) bool { return outer != "" && host.Beneath(p, outer) }):
-			problems.Addf("paths", "Path lies in another", "%s is saved with the directory around it. Name only the outer one.", p)
+			problems.Addf("paths", "Path is inside another path of the dataset", "%s is saved with the directory around it. Name only the outer one.", p)
 		}
 	}
 	return problems

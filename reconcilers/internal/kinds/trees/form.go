@@ -96,9 +96,9 @@ func Check(a scrolls.Attrs) []scrolls.Problem {
 	case !args.hasFileMode:
 		return nil
 	case !args.recursive:
-		return one("file_mode", "Argument without effect", "It is for the files beneath a directory with recursive = true. Remove it, or write that.")
+		return one("file_mode", "Argument has no effect", "It is for the files beneath a directory with recursive = true. Remove it, or write that.")
 	case !isMode:
-		return one("file_mode", "Not a mode for files", fmt.Sprintf(
+		return one("file_mode", "Invalid file mode", fmt.Sprintf(
 			"%q must be octal digits in quotes, like \"0644\", without a setuid, setgid or sticky bit.", args.fileMode))
 	}
 	return nil

@@ -41,7 +41,7 @@ func plannedID(w *port.World, g *scrolls.Glyph, attr, sort, name string, id int,
 	}
 	if maker != nil && port.Absent(maker.Attrs) && !w.Applying {
 		return 0, &port.AttrError{
-			Glyph: g, Attr: attr, Other: maker, Summary: "It is declared absent",
+			Glyph: g, Attr: attr, Other: maker, Summary: "User or group is declared absent",
 			Err: fmt.Errorf("%s declares that there is no %s %s: name another one here, or remove that", maker.Key, sort, name),
 		}
 	}
@@ -90,7 +90,7 @@ func checkStays(w *port.World, g *scrolls.Glyph, attr, sort, name string) error 
 		return nil
 	}
 	return &port.AttrError{
-		Glyph: g, Attr: attr, Summary: "It goes in this run",
+		Glyph: g, Attr: attr, Summary: "User or group is removed in this run",
 		Err: fmt.Errorf(`golem created the %s %s, and this run removes it. `+
 			`Declare %s again, or apply it once with on_undeclare = "leave" so that it stays`, sort, name, made.Key),
 	}
@@ -129,7 +129,7 @@ func checkMadeBefore(w *port.World, g *scrolls.Glyph, attr, what, name string, m
 		return nil
 	}
 	return &port.AttrError{
-		Glyph: g, Attr: attr, Other: maker, Summary: "Created too late",
+		Glyph: g, Attr: attr, Other: maker, Summary: "Glyphs are in the wrong order",
 		Err: fmt.Errorf("there is no %s %q here yet, and %s, which creates it, comes after this. golem applies glyphs in the order "+
 			"written: move %s up, above this", what, name, maker.Key, maker.Key),
 	}
@@ -178,7 +178,7 @@ func checkPathOrder(w *port.World, g *scrolls.Glyph, attr, p string) error {
 			continue
 		}
 		return &port.AttrError{
-			Glyph: g, Attr: attr, Other: w.InForce(key), Summary: "Created too late",
+			Glyph: g, Attr: attr, Other: w.InForce(key), Summary: "Glyphs are in the wrong order",
 			Err: fmt.Errorf("nothing is at %s yet, and %s, which creates it, comes after this. golem applies glyphs in the order written: "+
 				"move %s up, above this", host.Quoted(at.Real), key, key),
 		}

@@ -21,7 +21,7 @@ func RunAs(ctx context.Context, w *port.World, name string) (*host.Credentials, 
 		return nil, nil, nil
 	}
 	wrong := func(format string, args ...any) (*host.Credentials, []string, error) {
-		return nil, nil, &port.AttrError{Attr: "user", Summary: "Cannot be run by this user", Err: fmt.Errorf(format, args...)}
+		return nil, nil, &port.AttrError{Attr: "user", Summary: "Program cannot be run as this user", Err: fmt.Errorf(format, args...)}
 	}
 	out, err := w.Host.Query(ctx, 10*time.Second, "getent", "--", "passwd", name)
 	part := strings.Split(strings.TrimSpace(string(out.Stdout)), ":")

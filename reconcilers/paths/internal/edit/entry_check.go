@@ -35,15 +35,15 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 	if why != "" {
 		problems.Add("key", "Key cannot be read", why)
 	} else if len(steps) == 0 && !args.hasMember {
-		problems.Add("key", "Key has no steps", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
+		problems.Add("key", "Key selects the whole file", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
 	}
 	problems = append(problems, checkWish(a, args)...)
 	if args.absent && len(steps) > 0 && steps[len(steps)-1].Place {
-		problems.Add("key", "A place in a list cannot be absent", "The members behind it would move up, and the next run would take away one more.")
+		problems.Add("key", "List element cannot be removed by its index", "The members behind it would move up, and the next run would take away one more.")
 	}
 	switch {
 	case args.document < 0:
-		problems.Add("document", "Document is no whole number", "The documents of a stream are numbered from 0.")
+		problems.Add("document", "Invalid document number", "The documents of a stream are numbered from 0.")
 	case args.document > 0 && format != "yaml":
 		problems.Add("document", "Only YAML has documents", "A file of another format is one document.")
 	}
@@ -51,7 +51,7 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 		editor, _ := editorOf(a)
 		if checker, ok := editor.(entry.Checker); ok {
 			if attr, detail := checker.Check(EntrySetting(a)); detail != "" {
-				problems.Add(attr, "The format cannot hold it", detail)
+				problems.Add(attr, "Value cannot be written in this file format", detail)
 			}
 		}
 	}
@@ -73,23 +73,23 @@ func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 	isSeveralWords := strings.ContainsAny(args.word, " \t\r\n\x00") || (args.separator != "" && strings.Contains(args.word, args.separator))
 	switch {
 	case args.hasWord && (args.word == "" || isSeveralWords):
-		problems.Add("word", "Not one word", "A word is not empty, and holds no blank and nothing that separates words.")
+		problems.Add("word", "Value is not a single word", "A word is not empty, and holds no blank and nothing that separates words.")
 	case args.hasSeparator && (!args.hasWord || args.separator == ""):
-		problems.Add("separator", "Argument means nothing here", "It says what stands between the words of a text; write a word too.")
+		problems.Add("separator", "Argument does not apply here", "It says what stands between the words of a text; write a word too.")
 	}
 	switch {
 	case len(given) == 0:
 		problems.Add("", "Entry without a value", "Write value = …, member = … for a member of a list, word = … for a word in a text, or absent = true.")
 	case len(given) > 1:
-		problems.Add(given[1], "Entry says two things", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
+		problems.Add(given[1], "Entry has conflicting arguments", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
 	}
 	switch {
 	case args.hasBefore && args.hasAfter:
-		problems.Add("after", "Place given twice", "Both before and after say where the member is put. Keep one.")
+		problems.Add("after", "Both before and after are set", "Both before and after say where the member is put. Keep one.")
 	case args.hasBefore && !args.hasMember:
-		problems.Add("before", "Only a member has a place", "before says where a new member of a list is put; this entry has none.")
+		problems.Add("before", "before and after need a member", "before says where a new member of a list is put; this entry has none.")
 	case args.hasAfter && !args.hasMember:
-		problems.Add("after", "Only a member has a place", "after says where a new member of a list is put; this entry has none.")
+		problems.Add("after", "before and after need a member", "after says where a new member of a list is put; this entry has none.")
 	}
 	return problems
 }

@@ -63,13 +63,13 @@ func checkFstab(a scrolls.Attrs) []scrolls.Problem {
 	}
 	switch {
 	case swap && source != "":
-		problems.Add("source", "Argument means nothing here", "Swap space is mounted on no directory: its target is the device or file itself.")
+		problems.Add("source", "Argument does not apply here", "Swap space is mounted on no directory: its target is the device or file itself.")
 	case !swap && (strings.TrimSpace(source) == "" || strings.ContainsAny(source, "\n\x00")):
 		problems.Add("source", "Missing argument", "Say what is mounted, as /etc/fstab has it, like source = \"LABEL=data\".")
 	}
 	for _, attr := range []string{"type", "options"} {
 		if text, ok := a[attr].(string); ok && !oneWord().MatchString(text) {
-			problems.Add(attr, "Not one word", fmt.Sprintf("%q must be one word, as in /etc/fstab.", text))
+			problems.Add(attr, "Value is not a single word", fmt.Sprintf("%q must be one word, as in /etc/fstab.", text))
 		}
 	}
 	return problems

@@ -95,19 +95,19 @@ func checkLine(a scrolls.Attrs) []scrolls.Problem {
 func checkLineWords(args lineArguments) []scrolls.Problem {
 	var problems problem.List
 	if args.hasEnsure && args.ensure != "present" && args.ensure != "absent" {
-		problems.Add("ensure", "Unknown word", fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", args.ensure))
+		problems.Add("ensure", "Invalid value", fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", args.ensure))
 	}
 	if args.hasOnMany && !slices.Contains([]string{"error", "first", "last", "all"}, args.onMany) {
-		problems.Add("on_many", "Unknown word", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", args.onMany))
+		problems.Add("on_many", "Invalid value", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", args.onMany))
 	}
 	switch {
 	case args.hasOnMany && args.absent:
-		problems.Add("on_many", "Argument means nothing here", "Where a line is to be absent, every one goes.")
+		problems.Add("on_many", "Argument does not apply here", "Where a line is to be absent, every one goes.")
 	case args.hasOnMany && !args.hasMatch:
-		problems.Add("on_many", "Argument means nothing here", "It says which of several matches is meant; write a match too.")
+		problems.Add("on_many", "Argument does not apply here", "It says which of several matches is meant; write a match too.")
 	}
 	if attr, _ := args.soleAnchor(); attr != "" && args.absent {
-		problems.Add(attr, "Argument means nothing here", "A line that is to be absent has no place.")
+		problems.Add(attr, "Argument does not apply here", "A line that is to be absent has no place.")
 	}
 	return problems
 }

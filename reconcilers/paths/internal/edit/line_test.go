@@ -176,14 +176,14 @@ func TestInvalidLineArgumentsAreRejected(t *testing.T) {
 		{scrolls.Attrs{"line": "a", "before": "[z-a]"}, "before", "Not a regular expression"},
 		{scrolls.Attrs{"line": "a", "after": "*"}, "after", "Not a regular expression"},
 		{scrolls.Attrs{"line": "a", "match": ""}, "match", "Regular expression is empty"},
-		{scrolls.Attrs{"line": "a", "on_many": "first"}, "on_many", "Argument means nothing here"},
-		{scrolls.Attrs{"line": "a", "match": "a", "on_many": "none"}, "on_many", "Unknown word"},
-		{scrolls.Attrs{"line": "a", "ensure": "gone"}, "ensure", "Unknown word"},
-		{scrolls.Attrs{"line": "a", "ensure": "absent", "match": "a", "on_many": "all"}, "on_many", "Argument means nothing here"},
-		{scrolls.Attrs{"line": "a", "ensure": "absent", "after": "b"}, "after", "Argument means nothing here"},
+		{scrolls.Attrs{"line": "a", "on_many": "first"}, "on_many", "Argument does not apply here"},
+		{scrolls.Attrs{"line": "a", "match": "a", "on_many": "none"}, "on_many", "Invalid value"},
+		{scrolls.Attrs{"line": "a", "ensure": "gone"}, "ensure", "Invalid value"},
+		{scrolls.Attrs{"line": "a", "ensure": "absent", "match": "a", "on_many": "all"}, "on_many", "Argument does not apply here"},
+		{scrolls.Attrs{"line": "a", "ensure": "absent", "after": "b"}, "after", "Argument does not apply here"},
 		{scrolls.Attrs{"line": "a", "validate": []any{}}, "validate", "Command is empty"},
-		{scrolls.Attrs{"line": "a", "validate": []any{"sshd", "-t"}}, "validate", "Command does not look at the new file"},
-		{scrolls.Attrs{"line": "a", "validate": []any{"%s"}}, "validate", "Command is the new file"},
+		{scrolls.Attrs{"line": "a", "validate": []any{"sshd", "-t"}}, "validate", "Validation command does not name the new file"},
+		{scrolls.Attrs{"line": "a", "validate": []any{"%s"}}, "validate", "Validation command has no program"},
 	} {
 		c.a["path"] = "/p"
 		problems := checkLine(c.a)

@@ -61,7 +61,7 @@ func checkRegion(a scrolls.Attrs) []scrolls.Problem {
 	args := regionArgumentsOf(a)
 	problems := problem.List(append(host.CheckPath("path", args.path), checkRegexps(a, "before", "after")...))
 	if args.isBetween() {
-		problems.Add("before", "Place given twice", "Both before and after say where it goes. Keep one.")
+		problems.Add("before", "Both before and after are set", "Both before and after say where it goes. Keep one.")
 	}
 	problems = append(problems, CheckValidate(a)...)
 	problems = append(problems, checkMarkers(a, args)...)
@@ -100,7 +100,7 @@ func checkMarkers(a scrolls.Attrs, args regionArguments) []scrolls.Problem {
 	case ends && !begins:
 		problems.Add("marker_end", "Only one marker", "Write marker_begin too.")
 	case begins && args.hasComment:
-		problems.Add("comment", "Argument means nothing here", "marker_begin and marker_end are the whole lines.")
+		problems.Add("comment", "Argument does not apply here", "marker_begin and marker_end are the whole lines.")
 	case begins && strings.Trim(args.markerBegin, " \t") == strings.Trim(args.markerEnd, " \t"):
 		problems.Add("marker_end", "Markers are the same", "Where the block begins cannot be told from where it ends.")
 	case !begins && !args.hasComment && commentStyle(args.path) == "":
@@ -108,7 +108,7 @@ func checkMarkers(a scrolls.Attrs, args regionArguments) []scrolls.Problem {
 			"A file of this type holds none that could mark a block. Use an entry, declare the whole file, or write comment or the markers.")
 	case !begins:
 		if _, last := commentParts(args); last != "" && strings.Contains(args.name, last) {
-			problems.Add("name", "Marker ends too soon", fmt.Sprintf("It holds %q, which ends the comment.", last))
+			problems.Add("name", "Marker would end its comment", fmt.Sprintf("It holds %q, which ends the comment.", last))
 		}
 	}
 	if strings.Trim(args.indent, " \t") != "" {

@@ -122,7 +122,7 @@ func TestInvalidRegionArgumentsAreRejected(t *testing.T) {
 		{scrolls.Attrs{"content": "# BEGIN golem web"}, "content", "Content holds a marker"},
 		{scrolls.Attrs{"content": "a\x00"}, "content", "Content holds a NUL byte"},
 		{scrolls.Attrs{"path": "/etc/docker/daemon.json"}, "path", "File type has no comments"},
-		{scrolls.Attrs{"name": "a --> b", "comment": "<!-- -->"}, "name", "Marker ends too soon"},
+		{scrolls.Attrs{"name": "a --> b", "comment": "<!-- -->"}, "name", "Marker would end its comment"},
 		{scrolls.Attrs{"indent": "x"}, "indent", "Not an indentation"},
 		{scrolls.Attrs{"before": "("}, "before", "Not a regular expression"},
 		{scrolls.Attrs{"path": "relative"}, "path", "Path is not absolute"},

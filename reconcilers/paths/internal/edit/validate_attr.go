@@ -36,9 +36,9 @@ func CheckValidate(a scrolls.Attrs) []scrolls.Problem {
 	case strings.Contains(strings.Join(argv, ""), "\x00"):
 		return wrong("Command holds a NUL byte", "No word of a command can hold one.")
 	case strings.Contains(argv[0], host.CandidateWord):
-		return wrong("Command is the new file", `The first word is the program that looks at the file, like "sshd" in ["sshd", "-t", "-f", "%s"].`)
+		return wrong("Validation command has no program", `The first word is the program that looks at the file, like "sshd" in ["sshd", "-t", "-f", "%s"].`)
 	case !slices.ContainsFunc(argv, func(word string) bool { return strings.Contains(word, host.CandidateWord) }):
-		return wrong("Command does not look at the new file", `Write %s where the new file's path is to stand: ["sshd", "-t", "-f", "%s"].`)
+		return wrong("Validation command does not name the new file", `Write %s where the new file's path is to stand: ["sshd", "-t", "-f", "%s"].`)
 	}
 	return nil
 }

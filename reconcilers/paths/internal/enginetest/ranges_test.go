@@ -63,7 +63,7 @@ func TestALineThatComesAndGoesInOverlappingRangesIsRefused(t *testing.T) {
 			remover, adder := func() *scrolls.Glyph { return lineIn(c.from, "absent") }, func() *scrolls.Glyph { return lineIn(c.to, "present") }
 			inEachOrder(t, remover, adder, func(t *testing.T, s *scrolls.Scroll) {
 				h := applytest.HostWith(t, map[string]string{"/etc/conf": c.found})
-				if _, err := h.Apply(s, "run"); !strings.Contains(fmt.Sprint(err), "Two glyphs at odds") {
+				if _, err := h.Apply(s, "run"); !strings.Contains(fmt.Sprint(err), "Conflicting edits") {
 					t.Errorf("the apply ends with %v", err)
 				}
 				h.Content(t, "/etc/conf", c.found)

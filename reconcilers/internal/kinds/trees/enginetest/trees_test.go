@@ -270,8 +270,8 @@ func TestARecursiveDirectoryRejectsSystemPathsAndInvalidArguments(t *testing.T) 
 		`"/etc" {`:         "Path is protected",
 		`"/srv/via/bin" {`: "a directory that the system needs",
 		`"/srv/app" {`:     "holds golem's own journal",
-		"\"/srv/outside\" {\nfile_mode = \"4755\"": "Not a mode for files",
-		"\"/srv/outside\" {\nfile_mode = \"rw\"":   "Not a mode for files",
+		"\"/srv/outside\" {\nfile_mode = \"4755\"": "Invalid file mode",
+		"\"/srv/outside\" {\nfile_mode = \"rw\"":   "Invalid file mode",
 		"\"/srv/outside\" {\ngroup = \"nobody's\"": "Unknown group",
 	} {
 		scroll, err := s.load("directory " + body + "\nowner = \"9\"\nrecursive = true\n}\n")
@@ -283,7 +283,7 @@ func TestARecursiveDirectoryRejectsSystemPathsAndInvalidArguments(t *testing.T) 
 			t.Errorf("%s: %v, want only %q", body, err, want)
 		}
 	}
-	if _, err := s.load(`directory "/srv/x" { file_mode = "0644" }`); err == nil || !strings.Contains(err.Error(), "Argument without effect") {
+	if _, err := s.load(`directory "/srv/x" { file_mode = "0644" }`); err == nil || !strings.Contains(err.Error(), "Argument has no effect") {
 		t.Errorf("file_mode alone: %v", err)
 	}
 	s.same("after the refusals", was)
