@@ -312,7 +312,7 @@ func (f Failure) writeText(out *plan.Printer, b *strings.Builder) {
 		}
 		write(textIndent, heading)
 		for _, line := range lines {
-			write(textIndent+2, line)
+			write(textIndent+2, strings.ReplaceAll(line, "\t", "    "))
 		}
 	}
 	if f.Hint != "" {
