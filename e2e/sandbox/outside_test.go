@@ -49,7 +49,7 @@ scroll "last" {
 `
 
 const productionInventory = `host "web1" {
-  address   = "ssh://MOCK"
+  address   = "ssh://web1.example:PORT"
   var_files = ["shop.age"]
   before    = ["git", "ls-remote", "http://MOCK/drain"]
   after     = ["git", "ls-remote", "http://MOCK/ready"]
@@ -66,7 +66,10 @@ func TestATestReachesNothingOutside(t *testing.T) {
 		}
 	}
 	mock.Start()
-	withMock := strings.NewReplacer("MOCK", mock.Listener.Addr().String()).Replace
+	_, port, err := net.SplitHostPort(mock.Listener.Addr().String())
+	w.Check(err)
+	w.Sh("echo " + machine.WorkstationAddress + " web1.example >>/etc/hosts") // the container would own an IP address of its host
+	withMock := strings.NewReplacer("MOCK", mock.Listener.Addr().String(), "PORT", port).Replace
 	w.MustAsDev("for name in certificate restic pull; do golem add $name; done")
 	w.declare(withMock(production))
 	w.write("golem.hosts.hcl", withMock(productionInventory))

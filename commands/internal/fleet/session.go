@@ -17,6 +17,13 @@ type Session struct {
 	Close func()
 }
 
+// HostOfAddress returns the host's name or IP address in an inventory's address, like "ssh://root@web1:2222". It returns ""
+// for a wrong address.
+func HostOfAddress(text string) string {
+	a, _ := parseAddress(text)
+	return a.host
+}
+
 // OpenSession returns a session with the first host. The first command connects.
 func (f *Fleet) OpenSession() *Session {
 	end := f.setUp()
@@ -55,10 +62,10 @@ type Result struct {
 }
 
 // Run runs a command of golem with the scroll that load returns. load is nil if the command needs no scroll.
+// Without a terminal, it logs the progress of a run.
 func (s *Session) Run(ctx context.Context, load LoadFunc, word string, flags ...string) Result {
 	f, t := s.fleet, s.target
 	f.LoadScroll, t.command, t.scroll, t.firstOutcome = load, f.Command.withOtherCommand(word, flags...), nil, nil
-	t.command.Quiet = true // no log lines
 	if t.err = f.dialer.connect(ctx, t, false); t.err == nil {
 		c := t.conn
 		c.hasScroll = false

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The container's first process, at each start: boot.sh HOSTNAME ADDRESS [UNIT]...
+# The container's first process, at each start: boot.sh HOSTNAME ADDRESS [own=IP]... [other=IP]... [UNIT]...
 # ADDRESS is empty in a container with a network. The units cannot run in a container.
 hostname=$1 address=$2
 shift 2
@@ -11,7 +11,18 @@ fi
 
 # host.test is true wherever this file exists.
 : >/run/golem-test
+
+# The addresses of the inventory. An IPv6 address fails on a kernel without IPv6, which must not stop the boot.
+for word; do
+  case $word in
+  own=*:*) echo "address replace ${word#*=} dev lo nodad" ;;
+  own=*) echo "address replace ${word#*=} dev lo" ;;
+  other=*) [ -z "$address" ] || echo "route replace unreachable ${word#*=}" ;;
+  esac
+done | ip -force -batch - || echo "the container lacks an address of its host"
+
 for unit; do
+  case $unit in *=*) continue ;; esac
   mkdir -p "/run/systemd/system/$unit.d"
   printf '[Unit]\nConditionPathExists=!/run/golem-test\n' >"/run/systemd/system/$unit.d/golem-test.conf"
 done
@@ -46,7 +57,7 @@ if [ ! -e /var/lib/golem-test-booted ]; then
 fi
 
 if [ -n "$address" ] && command -v ip >/dev/null; then
-  ip address add "$address/32" dev lo
+  ip address replace "$address/32" dev lo
   # A firewall's rules may name this interface. It stays down, and its peer is in this container, too.
   ip link add eth0 type veth peer name eth0-peer || echo "this kernel has no veth, so the container has no eth0"
 fi

@@ -5,6 +5,7 @@ import (
 	_ "embed" // boot.sh
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -75,9 +76,30 @@ func (c *Container) ExecCommand() []string {
 
 var notInHostname = pattern.Of(`[^A-Za-z0-9.-]`)
 
+// An Identity describes the host that a container stands in for.
+type Identity struct {
+	Hostname string
+	// Own are the host's addresses. The container has them, so no connection to one of them leaves it.
+	Own []netip.Addr
+	// Others are the addresses of the other hosts. Without a network, a connection to one of them fails with "No route to
+	// host", and to any other address with "Network is unreachable".
+	Others []netip.Addr
+}
+
+// arguments returns the addresses as boot.sh takes them.
+func (id Identity) arguments() (args []string) {
+	for _, ip := range id.Own {
+		args = append(args, "own="+ip.String())
+	}
+	for _, ip := range id.Others {
+		args = append(args, "other="+ip.String())
+	}
+	return args
+}
+
 // Boot starts the container, and waits for the end of its boot.
-func (c *Container) Boot(ctx context.Context, hostname string) error {
-	hostname = fmt.Sprintf("%.63s", notInHostname().ReplaceAllString(hostname, "-"))
+func (c *Container) Boot(ctx context.Context, id Identity) error {
+	hostname := fmt.Sprintf("%.63s", notInHostname().ReplaceAllString(id.Hostname, "-"))
 	network, address := "none", OfflineAddress
 	if c.hasNetwork {
 		network, address = "private", ""
@@ -87,7 +109,7 @@ func (c *Container) Boot(ctx context.Context, hostname string) error {
 		"--network", network, "--http-proxy=" + strconv.FormatBool(c.hasNetwork),
 		"--volume", c.volume + ":" + packagesDir + ":ro",
 		c.image, "-ec", bootScript, "sh", hostname, address,
-	}, UnavailableUnits)
+	}, id.arguments(), UnavailableUnits)
 	_, err := c.podman.run(context.WithoutCancel(ctx), args...) // a killed podman can leave half a container
 	if err == nil {
 		c.failedAtBoot, err = c.start(ctx)

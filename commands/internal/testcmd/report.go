@@ -1,6 +1,7 @@
 package testcmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"golem/commands/internal/ui"
 	"golem/plan"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
 )
 
 // A report is the result of one test. Without --json, it prints each part at once.
@@ -23,9 +23,11 @@ type report struct {
 	Steps     []stepReport `json:"steps"`
 	Skipped   []skipped    `json:"skipped"`
 	Container string       `json:"container,omitempty"` // set with --keep
+	LeftOut   bool         `json:"left_out,omitempty"`  // --target and --exclude select nothing in the scroll
+	Error     string       `json:"error,omitempty"`     // why the scroll could not be tested
+	Hint      string       `json:"hint,omitempty"`
 
-	ui         *ui.UI
-	hasNetwork bool
+	ui *ui.UI
 }
 
 // A stepReport is the result of a step. Only a failed step has the fields from Result on.
@@ -38,26 +40,11 @@ type stepReport struct {
 	Error        string          `json:"error,omitempty"`
 	Hint         string          `json:"hint,omitempty"`
 	NeedsNetwork bool            `json:"needs_network,omitempty"`
-}
-
-// networkErrors matches the messages of libc, Go, apt, git, curl, wget, pip, npm, nginx and Java on a host without a network.
-var networkErrors = pattern.Of(`(?i)network is unreachable|temporary failure (in name resolution|resolving)|(could not|couldn't) resolve|resolve host address|` +
-	`lookup \S+( on \S+)?: |name or service not known|EAI_AGAIN|ENETUNREACH|host not found in|UnknownHostException|from versions: none|unable to locate package`)
-
-// failedConnection matches curl's and git's message for an address, which names no cause.
-var failedConnection = pattern.Of(`Failed to connect to (\S+) port`)
-
-// lacksNetwork reports whether the output of a failed step shows an attempt to reach another machine.
-func lacksNetwork(output string) bool {
-	output = strings.Join(strings.Fields(output), " ") // a report wraps its lines
-	isRemote := func(match []string) bool {
-		return !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, match[1])
-	}
-	return networkErrors().MatchString(output) || slices.ContainsFunc(failedConnection().FindAllStringSubmatch(output, -1), isRemote)
+	Advice       string          `json:"advice,omitempty"` // about a limit of the test that may be the cause
 }
 
 func newReport(u *ui.UI, v *version) *report {
-	r := &report{Name: v.name, Skipped: []skipped{}, ui: u, hasNetwork: v.hasNetwork}
+	r := &report{Name: cmp.Or(v.name, v.path), Steps: []stepReport{}, Skipped: []skipped{}, ui: u}
 	if v.member != nil {
 		r.Host = v.member.Name
 	}
@@ -77,13 +64,13 @@ func (r *report) begin() error {
 }
 
 // add records a step, and prints its line. A failed step is followed by its command's report.
-func (r *report) add(name string, o outcome, took time.Duration) error {
+func (r *report) add(name string, o outcome, took time.Duration, advice string) error {
 	s := stepReport{Name: name, Passed: o.Succeeded, Summary: o.summary, Elapsed: took.Round(time.Millisecond).Seconds()}
 	if o.Err != nil {
 		s.Error, s.Hint = r.ui.Redactor().RedactMessage(o.Err.Error()), r.ui.Redactor().RedactMessage(port.HintOf(o.Err))
 	}
 	if !s.Passed {
-		s.Result, s.NeedsNetwork = o.JSON, !r.hasNetwork && lacksNetwork(o.Text+string(o.JSON)+s.Error)
+		s.Result, s.Advice, s.NeedsNetwork = o.JSON, advice, advice == networkAdvice
 	}
 	r.Steps, r.Passed = append(r.Steps, s), s.Passed
 	if r.ui.JSON {
@@ -103,10 +90,28 @@ func (r *report) add(name string, o outcome, took time.Duration) error {
 	if strings.Contains(o.Text, "hint: ") || s.Hint != "" {
 		err = errors.Join(err, out.Say("%s", out.Faint("A command in a hint is meant for the container, not for this machine.")))
 	}
-	if s.NeedsNetwork {
-		err = errors.Join(err, out.Printf("\n"), out.Say("This step needs a network, and the test has none. Add --network, or leave that part out with: when = !host.test"))
+	if advice != "" {
+		err = errors.Join(err, out.Printf("\n"), out.Say("%s", advice))
 	}
 	return err
+}
+
+// abandon records and prints why the scroll cannot be tested.
+func (r *report) abandon(err error) {
+	r.Passed, r.Error = false, r.ui.Redactor().RedactMessage(err.Error())
+	r.Hint = r.ui.Redactor().RedactMessage(port.HintOf(err))
+	if !r.ui.JSON {
+		r.ui.PrintError(err)
+	}
+}
+
+// leaveOut ends the report of a scroll in which --target and --exclude select nothing.
+func (r *report) leaveOut() error {
+	r.LeftOut = true
+	if r.ui.JSON {
+		return nil
+	}
+	return r.ui.Printer().Printf("\n")
 }
 
 // finish records and prints the skipped parts, and the commands for a kept container.
@@ -153,15 +158,23 @@ func conclude(u *ui.UI, reports []*report) (err error) {
 			err = errors.Join(err, r.printVerdict())
 		}
 	}
-	if err == nil && !allPassed {
+	switch {
+	case err != nil || allPassed:
+		return err
+	case slices.ContainsFunc(reports, func(r *report) bool { return !r.Passed && r.Error == "" }):
 		return command.ExitPartial
 	}
-	return err
+	return command.ExitFailure
 }
 
 func (r *report) printVerdict() error {
 	out := r.ui.Printer()
+	if r.Error != "" {
+		return out.Say("%s: %s, because of the error above.", out.Bad("Not tested"), r.title())
+	}
 	switch last := r.Steps[len(r.Steps)-1]; {
+	case r.LeftOut:
+		return out.Say("%s: %s, because --target and --exclude select nothing in it.", out.Warn("Skipped"), r.title())
 	case r.Passed && len(r.Skipped) == 0:
 		return out.Say("%s: %s.", out.Good("Passed"), r.title())
 	case r.Passed:

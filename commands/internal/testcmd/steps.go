@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golem/commands/internal/command"
@@ -17,6 +18,7 @@ import (
 	"golem/commands/internal/sandbox"
 	"golem/plan"
 	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -28,6 +30,7 @@ type test struct {
 	commit   fleet.Commit // zero without --from
 	untested []skipped    // the other hosts with this scroll
 	earlier  *version     // nil without --from
+	err      error        // why this scroll cannot be tested; the other tests go on
 
 	container *sandbox.Container
 	session   *fleet.Session
@@ -77,28 +80,28 @@ func (t *test) steps() []step {
 	return slices.Concat(setUp, change, []step{{"destroy", t.destroy}})
 }
 
-// run runs the test, and removes or keeps its container.
+// run runs the test, and removes or keeps its container. An error means that no test can run.
 func (t *test) run(ctx context.Context, podman *sandbox.Podman) (err error) {
 	if t.container, err = podman.NewContainer(ctx, t.opts.network); err != nil {
 		return err
 	}
-	t.report = newReport(t.env.UI, t.current)
 	if t.opts.from.IsSet {
-		t.earlier, err = t.current.atCommit(ctx, t.commit, t.container.TempDir())
+		t.earlier, t.err = t.current.atCommit(ctx, t.commit, t.container.TempDir())
 	}
-	if err == nil {
+	if t.err == nil {
 		err = t.runSteps(ctx)
 	}
-	if err == nil && t.opts.keep {
+	hasRun := err == nil && t.err == nil && !t.report.LeftOut
+	if hasRun && t.opts.keep {
 		t.report.Container = t.container.Name
 		err = t.container.Keep(ctx)
 	} else {
 		err = errors.Join(err, t.container.Remove(ctx))
 	}
-	if err != nil {
-		return err
+	if err != nil || !hasRun {
+		return cmp.Or(err, ctx.Err())
 	}
-	return t.report.finish(slices.Concat(t.current.skipped, t.untested))
+	return t.report.finish(slices.Concat(t.current.skipped, t.current.part.skipped, t.untested))
 }
 
 // runSteps stops at the first step that fails.
@@ -119,14 +122,36 @@ func (t *test) runSteps(ctx context.Context) error {
 		start, stopProgress := time.Now(), t.session.ShowProgress(s.name)
 		o, err := s.run(ctx)
 		stopProgress()
-		if err := cmp.Or(ctx.Err(), err); err != nil {
+		if err := cmp.Or(ctx.Err(), err); err != nil || t.err != nil {
 			return err
 		}
-		if err := t.report.add(s.name, o, time.Since(start)); err != nil || !o.Succeeded {
+		if t.current.part.isEmpty {
+			return t.report.leaveOut()
+		}
+		if err := t.report.add(s.name, o, time.Since(start), t.adviceFor(o)); err != nil || !o.Succeeded {
 			return err
 		}
 	}
 	return nil
+}
+
+// adviceFor returns the advice for a step that may have failed because of the test's limits, or "".
+func (t *test) adviceFor(o outcome) string {
+	if o.Succeeded {
+		return ""
+	}
+	if advice := connectionAdvice(fmt.Sprintln(o.Text, string(o.JSON), o.Err), t.current.inventoryHosts()); advice != "" && !t.opts.network {
+		return advice
+	}
+	return t.current.secrets.advice()
+}
+
+// versions returns the versions that the container runs, the current one first.
+func (t *test) versions() []*version {
+	if t.earlier == nil {
+		return []*version{t.current}
+	}
+	return []*version{t.current, t.earlier}
 }
 
 func (t *test) prepareImage(ctx context.Context) (outcome, error) {
@@ -139,34 +164,25 @@ func (t *test) prepareImage(ctx context.Context) (outcome, error) {
 }
 
 func (t *test) boot(ctx context.Context) (outcome, error) {
-	err := t.container.Boot(ctx, t.current.hostName())
+	id, summary := identityOf(t.versions()), "without a network"
 	if t.opts.network {
-		return passed("with a network"), err
+		summary = "with a network"
 	}
-	return passed("without a network"), err
+	var own []string
+	for _, ip := range id.Own {
+		own = append(own, ip.String())
+	}
+	if len(own) > 0 {
+		summary += ", as " + port.AndList(own)
+	}
+	return passed(summary), t.container.Boot(ctx, id)
 }
 
-// providePackages loads both versions with the container's facts, and downloads their packages.
+// providePackages downloads the packages of both versions.
 func (t *test) providePackages(ctx context.Context) (outcome, error) {
 	var requests []sandbox.Request
-	for _, v := range []*version{t.current, t.earlier} {
-		if v == nil {
-			continue
-		}
-		scroll, err := t.session.Load(ctx, v.load)
-		if err == nil {
-			err = t.container.MakeDirs(ctx, v.mountPoints) // a plain directory stands in for each skipped mount
-		}
-		if err != nil {
-			return outcome{}, err
-		}
-		for _, g := range scroll.Glyphs() {
-			more, err := t.requestsFor(ctx, g)
-			if err != nil {
-				return outcome{}, fmt.Errorf("read the package of %s: %w", g.Key, err)
-			}
-			requests = append(requests, more...)
-		}
+	if requests, t.err = t.listPackages(ctx); t.err != nil || t.current.part.isEmpty {
+		return outcome{}, nil
 	}
 	requests = slices.Compact(slices.Sorted(slices.Values(requests)))
 	origin, err := t.container.ProvidePackages(ctx, requests)
@@ -174,6 +190,33 @@ func (t *test) providePackages(ctx context.Context) (outcome, error) {
 		return passed("none"), err
 	}
 	return passed(fmt.Sprintf("%d, %s", len(requests), origin)), err
+}
+
+// listPackages loads both versions with the container's facts, and returns the downloads that they need.
+func (t *test) listPackages(ctx context.Context) (requests []sandbox.Request, err error) {
+	for _, v := range t.versions() {
+		scroll, err := t.session.Load(ctx, v.load)
+		if err == nil && v == t.current {
+			err = t.opts.selection.checkAll(scroll)
+		}
+		if err != nil || t.current.part.isEmpty {
+			return nil, err
+		}
+		if v.part.isEmpty {
+			return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: --target and --exclude select nothing in it", t.commit.ID), "leave out --from to test a new part")
+		}
+		if err := t.container.MakeDirs(ctx, v.mountPoints); err != nil { // a plain directory stands in for each skipped mount
+			return nil, err
+		}
+		for _, g := range v.part.picks.Of(scroll.Glyphs()) {
+			more, err := t.requestsFor(ctx, g)
+			if err != nil {
+				return nil, fmt.Errorf("read the package of %s: %w", g.Key, err)
+			}
+			requests = append(requests, more...)
+		}
+	}
+	return requests, nil
 }
 
 // requestsFor returns the downloads that a glyph needs.
@@ -200,14 +243,14 @@ func changes(r fleet.Result) string { return plan.Count(r.Run.Changes, "change",
 
 // applyEarlier accepts a change that is not in effect, since the tested change may be its mend.
 func (t *test) applyEarlier(ctx context.Context) (outcome, error) {
-	r := t.session.Run(ctx, t.earlier.load, "apply", "--auto-approve")
+	r := t.session.Run(ctx, t.earlier.load, "apply", t.earlier.withSelection("--auto-approve")...)
 	t.earlierRevision = r.Run.Revision
 	commit := fmt.Sprintf("commit %.8s", t.commit.ID)
 	return judge(r, commit+", "+changes(r), commit+" does not apply"), nil
 }
 
 func (t *test) apply(ctx context.Context) (outcome, error) {
-	r := t.session.Run(ctx, t.current.load, "apply", "--auto-approve")
+	r := t.session.Run(ctx, t.current.load, "apply", t.current.withSelection("--auto-approve")...)
 	t.revision = r.Run.Revision
 	if r.Succeeded && r.NotInEffect {
 		r.Succeeded = false
@@ -218,7 +261,7 @@ func (t *test) apply(ctx context.Context) (outcome, error) {
 
 func (t *test) wantEmptyPlan(v *version, otherwise string) func(context.Context) (outcome, error) {
 	return func(ctx context.Context) (outcome, error) {
-		r := t.session.Run(ctx, v.load, "plan", "--detailed-exitcode", "--no-cache")
+		r := t.session.Run(ctx, v.load, "plan", v.withSelection("--detailed-exitcode", "--no-cache")...)
 		if r.Err != nil {
 			return outcome{r, "the scroll cannot be planned"}, nil
 		}
@@ -235,7 +278,7 @@ func (t *test) restart(ctx context.Context) (outcome, error) {
 	for _, unit := range failed {
 		if !checks.IsIgnored(t.current.ignoredChecks, "unit:"+unit) {
 			log, logErr := t.container.UnitLog(ctx, unit)
-			err = errors.Join(err, fmt.Errorf("start %s: the unit has failed, or keeps crashing\n%s", unit, log), logErr)
+			err = errors.Join(err, fmt.Errorf("start %s: the unit has failed, or keeps crashing\n%s", unit, strings.ReplaceAll(log, "\t", "    ")), logErr)
 		}
 	}
 	return judge(fleet.Result{Succeeded: err == nil, Err: err}, "no unit has failed", "a unit does not survive the restart"), nil

@@ -4,6 +4,8 @@
 //   - steps.go has the steps of one test, and report.go prints them.
 //   - version.go loads the scroll as it is now, or as it was in the commit of --from.
 //   - skip.go removes the parts that a container cannot hold, and modules.go knows the modules that talk to other servers.
+//   - selection.go applies --target and --exclude, and addresses.go finds the inventory's addresses.
+//   - advice.go tells whether a step has failed for lack of a network, another host or a secret.
 package testcmd
 
 import (
@@ -22,6 +24,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
 	"golem/commands/internal/sandbox"
+	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -30,6 +33,7 @@ import (
 type options struct {
 	host, from, image command.Optional[string]
 	network, keep     bool
+	selection         selection
 }
 
 // Command defines golem test.
@@ -44,6 +48,8 @@ func Command() *command.Spec {
 			command.OptionalFlag(&opts.host, "host", "take scroll and variables of the inventory's host `NAME`"),
 			command.OptionalFlag(&opts.from, "from", "apply `COMMIT` first, and test the rollback to it"),
 			command.OptionalFlag(&opts.image, "image", "start from podman's `IMAGE`, not from Debian 12"),
+			command.StringsFlag(&opts.selection.targets, "target", "include only `WHAT`: a key, a pattern of keys, or a leaf"),
+			command.StringsFlag(&opts.selection.excludes, "exclude", "leave out `WHAT`; both flags may be repeated"),
 			command.BoolFlag(&opts.network, "network", "give the container a network"),
 			command.BoolFlag(&opts.keep, "keep", "keep the container, and print how to enter it"),
 			command.JSONFlag(),
@@ -92,17 +98,31 @@ func (opts *options) run(ctx context.Context, env *command.Env) (err error) {
 	defer signal.Stop(interrupts)
 	var reports []*report
 	for _, t := range tests {
-		if err := t.run(ctx, podman); err != nil {
-			return err
+		t.report = newReport(env.UI, t.current)
+		if t.err == nil {
+			if err := t.run(ctx, podman); err != nil {
+				return err
+			}
+		}
+		if t.err != nil && len(tests) == 1 {
+			return t.err
+		}
+		if t.err != nil {
+			t.report.abandon(t.err)
 		}
 		reports = append(reports, t.report)
+	}
+	if !slices.ContainsFunc(reports, func(r *report) bool { return !r.LeftOut }) {
+		return errNothingSelected
 	}
 	return conclude(env.UI, reports)
 }
 
-// planTests returns a test for each selected scroll. It reports the mistakes that can be found without podman.
+// planTests returns a test for each selected scroll. A test has the mistakes in its scroll that can be found without
+// podman. If all tests have such mistakes, planTests returns them.
 func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, error) {
 	loader := load.New(env)
+	loader.Choice = plan.MakeChoice(opts.selection.targets, opts.selection.excludes)
 	members, err := opts.selectHosts(ctx, loader)
 	if err == nil {
 		err = loader.BufferPipes()
@@ -112,25 +132,43 @@ func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, 
 	}
 	var tests []*test
 	for _, member := range members {
-		current, err := newVersion(loader, member, opts.network)
-		if err != nil {
-			return nil, err
-		}
-		if i := slices.IndexFunc(tests, func(t *test) bool { return t.current.path == current.path }); i >= 0 {
+		current, err := newVersion(loader, member, opts.network, &opts.selection)
+		if i := slices.IndexFunc(tests, func(t *test) bool { return t.current.path == current.path }); i >= 0 && err == nil {
 			tests[i].untested = append(tests[i].untested, skipped{"host " + member.Name, "other hosts of the scroll are tested only with --host"})
 			continue
 		}
-		t := &test{env: env, opts: opts, current: current}
-		err = current.validate(ctx)
-		if err == nil && opts.from.IsSet {
-			t.commit, err = fleet.FindCommit(ctx, fleet.ScrollDir(current.path), opts.from.Value)
-		}
-		if err != nil {
-			return nil, err
-		}
-		tests = append(tests, t)
+		tests = append(tests, &test{env: env, opts: opts, current: current, err: err})
 	}
-	return tests, nil
+	opts.selection.unloaded = len(tests)
+	return tests, opts.validate(ctx, tests)
+}
+
+// validate sets the error of each test whose scroll has a mistake. It fails if no test is left, or for a mistake in a flag.
+func (opts *options) validate(ctx context.Context, tests []*test) error {
+	var scroll *scrolls.Scroll
+	var mistakes []error
+	for _, t := range tests {
+		if t.err == nil {
+			scroll, t.err = t.current.validate(ctx)
+		}
+		if t.err == nil && opts.from.IsSet {
+			t.commit, t.err = fleet.FindCommit(ctx, fleet.ScrollDir(t.current.path), opts.from.Value)
+		}
+		if t.err != nil {
+			mistakes = append(mistakes, t.err)
+		}
+	}
+	switch len(mistakes) {
+	case 0:
+		return opts.selection.checkLeaves(scroll)
+	case len(tests):
+		mistakes = slices.CompactFunc(mistakes, func(a, b error) bool { return a.Error() == b.Error() })
+		if len(mistakes) == 1 {
+			return mistakes[0]
+		}
+		return errors.Join(mistakes...)
+	}
+	return ctx.Err()
 }
 
 // selectHosts returns the host of --host, or else the inventory's hosts that may use the scroll. If there are none, the

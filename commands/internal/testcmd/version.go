@@ -25,6 +25,7 @@ type version struct {
 	member     *scrolls.Member // nil without an inventory
 	path       string
 	hasNetwork bool
+	selection  *selection
 	// successor is the version in the working directory, if this one comes from a commit.
 	successor *version
 	// keepsProtect is false where a glyph's protect would stop the test's own rollback or destroy.
@@ -32,6 +33,8 @@ type version struct {
 
 	// The latest load sets these fields.
 	summary
+	secrets missingSecrets
+	part    part
 	skipped []skipped
 }
 
@@ -62,12 +65,12 @@ func summarize(scroll *scrolls.Scroll) summary {
 	return s
 }
 
-func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool) (*version, error) {
+func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool, s *selection) (*version, error) {
 	if hasNetwork && loader.Inventory != nil {
 		loader.Inventory.ReplaceSensitive(placeholder) // ansible-inventory has decrypted the vaults
 	}
 	path, err := loader.ScrollPathFor(member)
-	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork}, err
+	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork, selection: s}, err
 }
 
 // placeholder returns the value of a secret that the test does not have. It contains no name, which reports would redact.
@@ -83,17 +86,22 @@ func (v *version) hostName() string {
 	return v.member.Name
 }
 
+// withSelection adds --target and --exclude, as far as they concern this version, to the flags of a plan or an apply.
+func (v *version) withSelection(flags ...string) []string { return append(flags, v.part.flags...) }
+
 // validate loads the scroll without a container, as golem validate does.
-func (v *version) validate(ctx context.Context) error {
+func (v *version) validate(ctx context.Context) (*scrolls.Scroll, error) {
 	o := v.loader.OfflineOptions(ctx, v.member)
 	o.Facts["test"] = true
+	v.secrets.useIn(&o, v.path)
 	scroll, err := scrolls.Load(v.path, o)
 	if err != nil {
-		return v.loader.AddHint(err)
+		return nil, v.secrets.explain(v.loader.AddHint(err))
 	}
 	v.name = scroll.Name
+	v.selection.note(scroll)
 	_, err = checkModules(scroll, v.hasNetwork)
-	return err
+	return scroll, err
 }
 
 // load is a fleet.LoadFunc. It returns the part of the scroll that the container can hold.
@@ -104,20 +112,13 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 	if !v.hasNetwork {
 		o.Facts["address"], o.Facts["interface"] = sandbox.OfflineAddress, sandbox.OfflineInterface
 	}
-	var missing []skipped
-	o.Placeholder = func(variable string) string {
-		missing = append(missing, skipped{Name: "var." + variable, Reason: "a placeholder stands in for the secret"})
-		return placeholder(variable)
-	}
+	v.secrets.useIn(&o, v.path)
 	if v.successor != nil {
 		o.Name = v.successor.name
 	}
 	scroll, err := scrolls.Load(v.path, o)
 	if err != nil {
-		return nil, err
-	}
-	if scrolls.CheckKey(v.path, o) != nil {
-		missing = append(missing, skipped{Name: "encrypted variables", Reason: "a test decrypts only with --identity, and never with --network"})
+		return nil, v.secrets.explain(err)
 	}
 	modules, err := checkModules(scroll, v.hasNetwork)
 	if err != nil {
@@ -127,7 +128,9 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 		g.Protect = g.Protect && v.keepsProtect
 	}
 	v.summary = summarize(scroll)
-	v.skipped = slices.Concat(missing, modules, removeUnsupported(scroll))
+	v.selection.note(scroll)
+	v.skipped = slices.Concat(v.secrets.skipped(v.hasNetwork), modules, removeUnsupported(scroll))
+	v.part = v.selection.partOf(scroll)
 	if v.successor != nil { // the host must take both versions for one scroll
 		scroll.Source, scroll.Dir = v.successor.source, v.successor.dir
 	}
@@ -156,12 +159,13 @@ func (v *version) atCommit(ctx context.Context, commit fleet.Commit, temp string
 				"name an older host with --host, or leave out --from")
 		}
 	}
-	earlier, err := newVersion(loader, member, v.hasNetwork)
+	earlier, err := newVersion(loader, member, v.hasNetwork, v.selection)
 	if err != nil {
 		return nil, err
 	}
 	earlier.successor, earlier.keepsProtect = v, true
-	return earlier, earlier.validate(ctx)
+	_, err = earlier.validate(ctx)
+	return earlier, err
 }
 
 // counterpart returns the file below to that corresponds to a path below from, or "" if there is none.

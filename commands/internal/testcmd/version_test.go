@@ -20,7 +20,7 @@ file "/etc/a" { content = "${var.token} ${hosts.web1.vars.db.password} ${var.por
 			t.Fatal(err)
 		}
 		inventory.MarkSensitive(func(name string) bool { return name != "port" })
-		v, err := newVersion(&load.Loader{Inventory: inventory}, inventory.Member("web1"), hasNetwork)
+		v, err := newVersion(&load.Loader{Inventory: inventory}, inventory.Member("web1"), hasNetwork, &selection{})
 		if err != nil {
 			t.Fatal(err)
 		}

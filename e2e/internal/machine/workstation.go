@@ -121,9 +121,22 @@ func (w *Workstation) ImportDebian() {
 // ImportBaseTree is a quicker ImportDebian: the image is the tree of all test hosts, and the mirror is their small archive.
 func (w *Workstation) ImportBaseTree() {
 	w.T.Helper()
+	w.importBaseTree(BaseTree)
+}
+
+// ImportBaseTreeWithServers is ImportBaseTree with the larger archive of ServerHost.
+func (w *Workstation) ImportBaseTreeWithServers() {
+	w.T.Helper()
+	w.importBaseTree(serverTree)
+}
+
+func (w *Workstation) importBaseTree(treeWithArchive func() (string, error)) {
+	w.T.Helper()
 	tree, err := BaseTree()
 	w.Check(err)
-	w.serveMirror(http.FileServer(http.Dir(filepath.Join(tree, "srv/repo"))))
+	archive, err := treeWithArchive()
+	w.Check(err)
+	w.serveMirror(http.FileServer(http.Dir(filepath.Join(archive, "srv/repo"))))
 	dir := w.T.TempDir()
 	w.Check(os.WriteFile(filepath.Join(dir, "source"), []byte("deb [trusted=yes] http://"+mirrorAddress+" ./\n"), 0o644))
 	w.importTar("--exclude=./srv/repo", "--exclude=./etc/apt/sources.list", "--transform=s,^source$,./etc/apt/sources.list,", "-C", tree, ".", "-C", dir, "source")
