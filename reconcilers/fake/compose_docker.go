@@ -70,6 +70,18 @@ func (c *Compose) Run(stdin []byte, argv ...string) (a Answer, ok bool) {
 	return Answer{}, false
 }
 
+// Reboot stops all containers. It then starts those with the restart policy "always" that have run before, as docker does.
+func (c *Compose) Reboot() {
+	for _, k := range c.containers {
+		if k.State.Running {
+			k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 137
+		}
+		if k.HostConfig.RestartPolicy.Name == "always" && k.State.StartedAt != "" {
+			c.start(k)
+		}
+	}
+}
+
 // Print returns a fingerprint of the images, networks and containers, without ids of containers and start times.
 func (c *Compose) Print() string {
 	lines := []string{fmt.Sprintln(c.tags, c.networks)}
@@ -96,6 +108,8 @@ func (c *Compose) docker(flags map[string][]string, words []string) (a Answer) {
 		return c.eachContainer(words[1:], c.start)
 	case "stop":
 		return c.eachContainer(words[1:], func(k *serviceContainer) { k.State.Status, k.State.Running, k.State.ExitCode = "exited", false, 137 })
+	case "update":
+		return c.eachContainer(words[1:], func(k *serviceContainer) { k.HostConfig.RestartPolicy.Name = flags["restart"][0] })
 	case "rm":
 		return c.eachContainer(words[1:], c.remove)
 	case "logs":
@@ -128,11 +142,13 @@ func (c *Compose) docker(flags map[string][]string, words []string) (a Answer) {
 	return a
 }
 
-// list simulates `docker ps`: the ids of a project's containers, or the names of those that run in a network.
+// list simulates `docker ps`: the ids of all containers or of a project's, the projects of some ids, or the names of those that run in a network.
 func (c *Compose) list(flags map[string][]string) (a Answer) {
 	for _, k := range slices.Backward(c.containers) {
 		switch project := k.label("project"); {
-		case slices.Contains(flags["filter"], "label="+composeLabel+"project="+project):
+		case slices.Contains(flags["filter"], "id="+k.ID[:12]):
+			a.Out += project + "\n"
+		case len(flags["filter"]) == 0, slices.Contains(flags["filter"], "label="+composeLabel+"project="+project):
 			a.Out += k.ID + "\n"
 		case k.State.Running && slices.Contains(flags["filter"], "network="+project+"_default"):
 			a.Out += k.Name[1:] + "\n"

@@ -135,6 +135,7 @@ func (s Store) abandon(ctx context.Context, p *pending) error {
 
 // stage does the slow work while the services run, and then stops them.
 func (s Store) stage(ctx context.Context, p *pending) error {
+	defer s.Host.Doing("preparing the checkpoint's data")()
 	m := p.Move
 	for _, kept := range m.Displaced {
 		kept.TakenAt = m.Started

@@ -61,7 +61,6 @@ func (l locator) checkTarget(file string) error {
 // stageFiles copies a part to the file system of its data. A directory that the checkpoint lacks is staged empty, since it
 // may have excluded files, or be a mount point.
 func (s Store) stageFiles(ctx context.Context, t transfer) error {
-	defer s.Host.Doing("preparing the checkpoint's files")()
 	if err := s.ensurePlace(t.present.Work, t.owner); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (s *shop) fails(r *apply.Report, err error) []string {
 
 func TestRepeatingARollbackChangesNothingAndDataFromUndoesIt(t *testing.T) {
 	t.Parallel()
-	s := updatedShop(t)
+	s := updatedShop(t, newUnit)
 	s.succeeds(s.rollBack(0))
 	s.wantState(beforeUpdate)
 	s.write()
@@ -46,7 +46,7 @@ func TestRepeatingARollbackChangesNothingAndDataFromUndoesIt(t *testing.T) {
 
 func TestAPlainRollbackLeavesTheDataAndNamesTheCommandForIt(t *testing.T) {
 	t.Parallel()
-	s := updatedShop(t)
+	s := updatedShop(t, newUnit)
 	r, err := s.run(apply.Options{Back: &apply.Back{}})
 	s.succeeds(r, err)
 	says(t, r.Notes, "run: golem rollback --data]")
@@ -57,9 +57,9 @@ func TestAPlainRollbackLeavesTheDataAndNamesTheCommandForIt(t *testing.T) {
 
 func TestSeveralAttemptsAreListedAndNoneIsChosen(t *testing.T) {
 	t.Parallel()
-	s := newShop(t)
-	says(t, s.fails(s.update("2 "+halfway)), "run: golem rollback --data]")
-	says(t, s.fails(s.update("2 "+halfway)), "run: golem rollback --data-from 2]")
+	s := newShop(t, newUnit)
+	says(t, s.fails(s.update("2-"+halfway)), "run: golem rollback --data]")
+	says(t, s.fails(s.update("2-"+halfway)), "run: golem rollback --data-from 2]")
 	_, err := s.rollBack(0)
 	says(t, err, "several attempts", "--data-from 2  today", "--data-from 3  today")
 	s.succeeds(s.rollBack(2))
@@ -68,8 +68,8 @@ func TestSeveralAttemptsAreListedAndNoneIsChosen(t *testing.T) {
 
 func TestIfTheEarlierCodeFailsThePresentDataAndCodeReturn(t *testing.T) {
 	t.Parallel()
-	s := updatedShop(t)
-	s.WriteFile(t, catalog+"/c2/0/schema", "1 "+halfway)
+	s := updatedShop(t, newUnit)
+	s.WriteFile(t, catalog+"/c2/0/schema", "1-"+halfway)
 	says(t, s.fails(s.rollBack(0)), "golem restored the data and the code from before it")
 	s.wantState(afterUpdate)
 	s.checkNothingIsLost()
@@ -77,7 +77,7 @@ func TestIfTheEarlierCodeFailsThePresentDataAndCodeReturn(t *testing.T) {
 
 func TestTheCheckpointsOfTwoReleasesStayWithTheFirstAndNewestAttemptAndAllDisplacedData(t *testing.T) {
 	t.Parallel()
-	s := updatedShop(t)
+	s := updatedShop(t, newUnit)
 	has := func(want string) {
 		t.Helper()
 		var revisions []int
@@ -90,11 +90,27 @@ func TestTheCheckpointsOfTwoReleasesStayWithTheFirstAndNewestAttemptAndAllDispla
 	}
 	s.succeeds(s.rollBack(0))
 	for range 4 {
-		s.fails(s.update("3 " + broken))
+		s.fails(s.update("3-" + broken))
 	}
 	has("[1 2 3 4 7]")
 	s.mustUpdate("4")
 	has("[2 3 4 7 8]")
 	s.mustUpdate("5")
 	has("[3 8 9]")
+}
+
+func TestAProjectThatStaysOnItsNewImageRollsBackWithItsDataAndForwardAgain(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newProject)
+	s.write()
+	update := s.scrollOf("2")
+	check := applytest.CommandCheck("false")
+	check.Leaf, update.Leaves[0].Checks = update.Leaves[0].Path, append(update.Leaves[0].Checks, check)
+	says(t, s.fails(s.run(apply.Options{Scroll: update})), "run: golem rollback --data]")
+	s.write()
+	s.wantState(afterUpdate)
+	s.succeeds(s.rollBack(0))
+	s.wantState(beforeUpdate)
+	s.succeeds(s.rollBack(3))
+	s.wantState(afterUpdate)
 }

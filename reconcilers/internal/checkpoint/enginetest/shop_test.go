@@ -1,4 +1,4 @@
-// Package enginetest tests checkpoints through whole runs, on a file tree with a simulated systemd.
+// Package enginetest tests checkpoints through whole runs, on a file tree with a simulated systemd or docker.
 package enginetest
 
 import (
@@ -23,54 +23,86 @@ import (
 )
 
 const (
-	unit    = "plain.service"
 	catalog = "/var/checkpoints"
 	// A row is a file in rowsDir and a line in indexFile. The data is whole if both agree.
 	rowsDir    = "/srv/data/rows"
 	indexFile  = "/srv/index"
 	schemaFile = "/srv/data/schema"
 	libraryDir = "/srv/data/library" // outside the checkpoint
-	codeFile   = "/etc/version"
 )
 
-// The flaws of a version. Its text is a number and a flaw, like "3 broken".
+// The flaws of a version. Its text is a number and a flaw, like "3-broken".
 const (
 	broken  = "broken"  // it migrates, and then does not start
 	halfway = "halfway" // its migration fails, and leaves data on which no version starts
-	strict  = "strict"  // it refuses the data of later versions
+	strict  = "strict"  // it refuses the data of later versions, as every image does
 )
 
-// A shop is a host with an application. Its service checks at each start that the data is whole.
+// A service is the shop's application, which checks at each start that the data is whole.
+type service interface {
+	scrollOf(version string) *scrolls.Scroll
+	answer(host.Command) (a fake.Answer, found bool)
+	// version returns the code that is in place.
+	version() string
+	isRunning() bool
+	// couldRun reports whether golem owes the service a start, given the versions of the last run.
+	couldRun(versions ...string) bool
+	isHeld() bool
+	reboot()
+}
+
+// A shop is a host with an application and its data.
 type shop struct {
-	*applytest.UnitHost
+	*applytest.TempHost
+	service
 	t            applytest.Cleaner
 	acknowledged []string
 	stepsLeft    int // until golem is killed; negative for never
 }
 
-func newShop(t applytest.Cleaner) *shop {
-	s := &shop{UnitHost: applytest.NewUnitHost(t), t: t, stepsLeft: -1}
+func newShop(t applytest.Cleaner, newService func(*shop) service) *shop {
+	s := &shop{TempHost: applytest.NewTempHost(t), t: t, stepsLeft: -1}
+	t.Cleanup(s.Remove)
 	for _, file := range []string{indexFile, "/var/empty", libraryDir + "/.keep"} {
 		s.WriteFile(t, file, "")
 	}
 	s.WriteFile(t, schemaFile, "0")
+	s.service = newService(s)
 	s.Arrange = func(h *host.Host) {
-		applytest.RunBySystemd(h, s.Systemd)
-		sleep := h.Sleep
-		suite.Programs(h, s.answer)
-		h.Sleep, h.Checkpoints = sleep, catalog
+		h.Checkpoints = catalog
+		suite.Programs(h, func(c host.Command) (fake.Answer, bool, error) {
+			if c.Changes {
+				s.step()
+			}
+			a, found := s.answer(c)
+			return a, found, nil
+		})
 	}
 	s.mustUpdate("1")
 	return s
 }
 
-func scrollOf(version string) *scrolls.Scroll {
-	data := port.AnyList([]string{"/srv/data", "!" + libraryDir, indexFile})
-	return applytest.Once(
-		applytest.FileGlyph(codeFile, version),
-		applytest.Command("migrate", "run", "migrate", "triggered_by", "file:"+codeFile, "checkpoint", data),
-		applytest.Service(unit, "state", "running", "restart_on", []any{"command:migrate"}),
-	)
+func checkpointList() []any { return port.AnyList([]string{"/srv/data", "!" + libraryDir, indexFile}) }
+
+// migrate brings the data to a version, unless it is newer, and reports whether that worked.
+func (s *shop) migrate(version string) bool {
+	s.checkWhole("a migration")
+	switch schema := s.read(schemaFile); {
+	case numberIn(version) <= numberIn(schema):
+	case strings.HasSuffix(version, halfway) || strings.HasSuffix(schema, halfway):
+		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(version)-1, "-", halfway))
+		return false
+	default:
+		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(version)))
+	}
+	return true
+}
+
+// accepts reports whether a version starts on the live data, after its migration.
+func (s *shop) accepts(version string, isStrict bool) bool {
+	schema := s.read(schemaFile)
+	fits := numberIn(schema) == numberIn(version) || (numberIn(schema) > numberIn(version) && !isStrict)
+	return fits && !strings.HasSuffix(version, broken) && !strings.HasSuffix(schema, halfway)
 }
 
 func (s *shop) read(file string) string {
@@ -79,67 +111,8 @@ func (s *shop) read(file string) string {
 }
 
 func numberIn(text string) int {
-	number, _ := strconv.Atoi(strings.Split(text, " ")[0]) // 0 for a missing file
+	number, _ := strconv.Atoi(strings.Split(text, "-")[0]) // 0 for a missing file
 	return number
-}
-
-// canRun reports whether the code that is in place starts on the live data.
-func (s *shop) canRun() bool {
-	code, schema := s.read(codeFile), s.read(schemaFile)
-	fits := numberIn(schema) == numberIn(code) || (numberIn(schema) > numberIn(code) && !strings.HasSuffix(code, strict))
-	return fits && !strings.HasSuffix(code, broken) && !strings.HasSuffix(schema, halfway)
-}
-
-func (s *shop) isRunning() bool { return s.Active(unit) == "active" }
-
-func (s *shop) isHeld() bool {
-	holds, _ := filepath.Glob(s.RootDir + "/etc/systemd/system/" + unit + ".d/*.conf")
-	_, noPermit := os.Stat(s.RootDir + "/run/golem-data-in-place")
-	return len(holds) > 0 && noPermit != nil
-}
-
-func (s *shop) answer(c host.Command) (fake.Answer, bool, error) {
-	if c.Changes {
-		s.step()
-	}
-	starts := slices.Contains(c.Argv, unit) && (slices.Contains(c.Argv, "start") || slices.Contains(c.Argv, "restart"))
-	switch {
-	case c.Argv[0] == "migrate":
-		return s.migrate(), true, nil
-	case starts && !s.prepareStart():
-		return fake.Answer{}, true, nil
-	}
-	a, ok := s.Run(c.Argv...)
-	return a, ok, nil
-}
-
-// prepareStart reports whether systemd would start the service. It makes that start fail if the code refuses the data.
-func (s *shop) prepareStart() bool {
-	if s.isHeld() {
-		return false
-	}
-	s.checkWhole("a start of the service")
-	program := "/fake/fail"
-	if s.canRun() {
-		program = "/fake/run"
-	}
-	s.WriteFile(s.t, applytest.LibUnits+unit, "[Service]\nType=forking\nExecStart="+program+"\n")
-	s.Ctl("daemon-reload")
-	return true
-}
-
-func (s *shop) migrate() fake.Answer {
-	s.checkWhole("a migration")
-	code := s.read(codeFile)
-	switch {
-	case numberIn(code) <= numberIn(s.read(schemaFile)):
-	case strings.HasSuffix(code, halfway) || strings.HasSuffix(s.read(schemaFile), halfway):
-		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(code)-1, " ", halfway))
-		return fake.Answer{Code: 1, Err: "the migration failed"}
-	default:
-		s.WriteFile(s.t, schemaFile, fmt.Sprint(numberIn(code)))
-	}
-	return fake.Answer{}
 }
 
 func (s *shop) rows() (names []string) {
@@ -188,7 +161,7 @@ func (s *shop) run(o apply.Options) (*apply.Report, error) {
 }
 
 func (s *shop) update(version string) (*apply.Report, error) {
-	o := apply.Options{Scroll: scrollOf(version)}
+	o := apply.Options{Scroll: s.scrollOf(version)}
 	o.Run.Command = "apply"
 	return s.run(o)
 }
@@ -222,17 +195,6 @@ func (s *shop) countSteps(work func()) int {
 	before := s.stepsLeft
 	work()
 	return before - s.stepsLeft
-}
-
-// reboot empties golem's part of /run, and starts the service as a boot does.
-func (s *shop) reboot() {
-	s.Ctl("stop", unit)
-	if err := os.RemoveAll(s.RootDir + "/run/golem-data-in-place"); err != nil {
-		s.t.Fatal(err)
-	}
-	if s.prepareStart() {
-		s.Run("systemctl", "start", unit)
-	}
 }
 
 func (s *shop) recover() (r *apply.Recovered, err error) {
@@ -279,12 +241,12 @@ func (s *shop) checkNothingIsLost() {
 
 // state returns the version, the schema and the rows.
 func (s *shop) state() string {
-	return fmt.Sprintf("code %s, schema %s, %s", s.read(codeFile), s.read(schemaFile), s.rows())
+	return fmt.Sprintf("code %s, schema %s, %s", s.version(), s.read(schemaFile), s.rows())
 }
 
 func (s *shop) wantState(want string) {
 	s.t.Helper()
 	if got := s.state(); got != want || !s.isRunning() {
-		s.t.Fatalf("the shop has %s, want %s; its service is %s", got, want, s.Active(unit))
+		s.t.Fatalf("the shop has %s, want %s; it runs: %t", got, want, s.isRunning())
 	}
 }

@@ -112,8 +112,11 @@ type inspection struct {
 		Labels map[string]string
 	}
 	HostConfig struct {
-		RestartPolicy struct{ Name string }
-		PortBindings  map[string][]struct{ HostIP, HostPort string }
+		RestartPolicy struct {
+			Name              string
+			MaximumRetryCount int
+		}
+		PortBindings map[string][]struct{ HostIP, HostPort string }
 	}
 	Mounts []struct {
 		Type, Name, Source, Destination string

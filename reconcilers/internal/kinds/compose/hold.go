@@ -15,21 +15,16 @@ const noRestart = "no"
 
 // Holds returns a hold for each of a project's containers that has a restart policy, and the unit that starts the others.
 func Holds(ctx context.Context, w *port.World, name string) (holds []string, unit string, _ error) {
-	c := client{w, name}
-	out, err := c.query(ctx, "ps", "--all", "--quiet", "--filter=label="+labelProject+"="+name)
-	if ids := strings.Fields(out); err == nil && len(ids) > 0 {
-		const format = "--format={{.Id}}={{with .HostConfig.RestartPolicy}}{{.Name}}{{if .MaximumRetryCount}}:{{.MaximumRetryCount}}{{end}}{{end}}"
-		out, err = c.query(ctx, append([]string{"container", "inspect", format}, ids...)...)
-	}
-	if err != nil {
-		return nil, "", fmt.Errorf("list the containers of %s: %w", name, err)
-	}
-	for hold := range strings.FieldsSeq(out) {
-		if _, policy, _ := strings.Cut(hold, "="); policy != "" && policy != noRestart {
-			holds = append(holds, hold)
+	now, err := client{w, name}.observe(ctx)
+	for _, k := range now.containers() {
+		switch policy := k.details.HostConfig.RestartPolicy; {
+		case policy.MaximumRetryCount > 0:
+			holds = append(holds, fmt.Sprintf("%s=%s:%d", k.ID, policy.Name, policy.MaximumRetryCount))
+		case policy.Name != "" && policy.Name != noRestart:
+			holds = append(holds, k.ID+"="+policy.Name)
 		}
 	}
-	return holds, unitName(name), nil
+	return holds, unitName(name), err
 }
 
 // Hold takes the restart policies from some containers.
