@@ -94,7 +94,7 @@ QUICK  := -vet=off -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 # The packages start in this order. The first room makes the Debian tree, and that of servers, while the quick packages compile and run.
 # The other long rooms come before the short ones.
 PKG    := ./e2e/databases ./apply/... ./commands/... ./plan/... ./reconcilers/... ./scrolls/... ./state/... \
-	./e2e/compose ./e2e/containers ./e2e/inuse ./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet \
+	./e2e/compose ./e2e/checkpoint ./e2e/containers ./e2e/inuse ./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet \
 	./e2e/adopt ./e2e/files ./e2e/units ./e2e/users ./...
 RUN    :=
 

@@ -101,6 +101,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 			ID: c.ID, Revision: c.Revision, TakenAt: c.TakenAt.UTC().Truncate(time.Second), KeptAs: m.Revision,
 		})
 	}
+	pl.correctCaveats(m)
 	if !isNew {
 		return nil
 	}
@@ -114,6 +115,20 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 		}
 	}
 	return store.Prepare(pl.Context, m)
+}
+
+// correctCaveats keeps the plan from saying that a triggered migration stays, if the move restores its data.
+func (pl *planner) correctCaveats(m *reconcilers.DataMove) {
+	for _, d := range pl.plan.Due {
+		isRestored := slices.ContainsFunc(m.Sources, func(c *reconcilers.Checkpoint) bool { return c.Key == d.Glyph.Key })
+		if !isRestored || d.Effect == nil || !d.runsCommand() {
+			continue
+		}
+		d.Effect.Reason, d.Effect.Caveat = d.reason(), "on the restored data"
+		if d.Glyph.Attrs["onlyif"] != nil {
+			d.Effect.Caveat = "only if needed, on the restored data"
+		}
+	}
 }
 
 // showRestart lists a glyph that needs no change, but stops for a move. The run plans again after the move, and starts it.

@@ -213,3 +213,32 @@ func TestARebootInTheMiddleOfTheMoveStartsNoServiceOnPartialData(t *testing.T) {
 	rollBack(m, 0, "--data-from", newest(m))
 	same(t, "the newer data", m.Sh(rows), "row1 row2 row1 row2 2 2")
 }
+
+func TestAProjectOfAReleasedGolemPlansNoChangeAndGetsACheckpointWithoutARestart(t *testing.T) {
+	machine.NeedReleased(t)
+	machine.NeedCompose(t)
+	t.Parallel()
+	h := photosHost{machine.BootRegistry(t)}
+	declare := func(version int, arguments string) {
+		h.Declare(patient + fmt.Sprintf(`compose "shop" {
+  content = "services: { web: { image: '%s/shop:%d', network_mode: none, volumes: ['db:/data'] } }\nvolumes: { db: {} }"
+  %s
+}`, machine.Registry, version, arguments))
+	}
+	for version := 1; version <= 2; version++ {
+		h.PushImage(fmt.Sprint(machine.Registry, "/shop:", version), fmt.Sprint("schema-", version))
+	}
+	declare(1, "")
+	h.ApplyAsRelease("59baf30f")
+	before := h.starts()
+	h.Settled()
+	declare(1, `checkpoint = ["db"]`)
+	harness.Says(t, h.Apply().Stdout, "No changes")
+	same(t, "the containers", h.starts(), before)
+
+	declare(2, `checkpoint = ["db"]`)
+	h.Apply()
+	harness.SaysAll(t, rollBack(h.Machine, 3), "golem started the new version again", "golem rollback --data")
+	rollBack(h.Machine, 0, "--data")
+	same(t, "the version and the schema", h.Must("docker", "exec", h.container("web"), "cat", "/version", "/data/schema"), "schema-1 1")
+}

@@ -19,7 +19,7 @@ func TestTheGuideToUpdatesWorksAsPasted(t *testing.T) {
 	t.Parallel()
 	m := machine.BootRegistry(t)
 	page := openPage(t, "../../docs/update.md")
-	m.AddModules("app")
+	m.CopyTree(machine.ModulesDir+"/app", machine.Site+"/modules/app")
 	for _, name := range []string{"app", "command"} {
 		m.Declare(page.snippet(name))
 		m.Golem(0, "validate", machine.Site)

@@ -142,8 +142,8 @@ func (s CheckpointServices) reload(ctx context.Context, units []string) error {
 
 // refuseDuringMove fails while a rollback moves data, or was killed meanwhile. A snapshot would have half of each version.
 func refuseDuringMove(sys system) error {
-	sys.rooted.Checkpoints = sys.settings.journal() + checkpoint.CatalogSuffix
-	move, err := checkpoint.Store{Host: sys.rooted}.PendingMove()
+	sys.host.Checkpoints = sys.settings.journal() + checkpoint.CatalogSuffix
+	move, err := checkpoint.Store{Host: sys.host}.PendingMove()
 	if move != nil {
 		return failf("golem rollback --data has not finished moving the data of %s. If it was interrupted, run: golem recover", move.Scroll)
 	}
