@@ -181,7 +181,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := site large upgrades programs packages failures servers chores sandbox qemu debian11 debian13 debian12to13 ubuntu
+PARTS := site large upgrades programs compose packages failures servers chores sandbox qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -207,6 +207,9 @@ release-test-sandbox:  build ; @$(call part,sandbox,Sandbox)
 release-test-qemu:     build ; @$(call part,qemu,Qemu)
 release-test-debian11: build ; @$(call suite,bullseye)
 release-test-debian13: build ; @$(call suite,trixie)
+release-test-compose: build
+	@command -v micromamba >/dev/null || { echo "this part gets docker-compose from conda-forge: install micromamba"; exit 1; }
+	@export GOLEM_RELEASE=compose; .ci/tools && $(RUNNER) -v -run '$(value RUN)' ./e2e/compose -- $(QUICK) -timeout 3h
 release-test-debian12to13: build ; @$(call part,debian12to13,Debian12To13)
 
 # UBUNTU is the hosts' suite: a Debian 13 with Ubuntu's ways, or jammy, noble or resolute from the mirror in GOLEM_MIRROR.

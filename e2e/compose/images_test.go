@@ -13,7 +13,7 @@ func TestABrokenLatestIsRolledBackWhileTheRegistryIsDown(t *testing.T) {
 	const latest = machine.Registry + "/app:latest"
 	tagged := func() string { return h.Must("docker", "images", "--quiet", latest) }
 	h.PushImage(latest, "first")
-	h.writeProject("services:\n  web: { image: \"" + latest + "\", ports: [\"8080:80\"], pull_policy: always, restart: always }\n")
+	h.writeProject("services:\n  web: { image: \"" + latest + "\", ports: [\"8080:80\"], pull_policy: always, restart: always, volumes: [/data] }\n")
 	h.Declare(hurried + shop())
 	h.Apply()
 	first := tagged()
@@ -24,7 +24,8 @@ func TestABrokenLatestIsRolledBackWhileTheRegistryIsDown(t *testing.T) {
 	const stopsRegistry = "command \"outage\" {\nrun = [\"systemctl\", \"stop\", \"docker-registry\"]\n" +
 		"undo = [\"true\"]\n}\n"
 	h.Declare(patient + stopsRegistry + shop())
-	harness.SaysAll(t, h.Golem(3, "apply", "--auto-approve", "--pull", machine.Site).Stdout, "recreate web: a new image", "cannot start: bad input")
+	said := h.Golem(3, "apply", "--auto-approve", "--pull", machine.Site).Stdout
+	harness.SaysAll(t, said, "recreate web: a new image", "cannot start: bad input", "keeps restarting", "rolled back ")
 	h.answers(8080, "first")
 	if tagged() != first {
 		t.Error("the tag has moved")

@@ -1,4 +1,5 @@
 // Package compose tests the kind compose on booted hosts, with Debian's dockerd, compose and registry.
+// In make release-test PARTS=compose, the hosts have conda-forge's newest compose.
 package compose
 
 import (
@@ -11,6 +12,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -31,7 +33,11 @@ func boot(t *testing.T) dockerHost {
 	t.Helper()
 	machine.NeedCompose(t)
 	t.Parallel()
-	return dockerHost{machine.BootRegistry(t)}
+	h := dockerHost{machine.BootRegistry(t)}
+	if steady.Compose.Runs() {
+		h.installNewestCompose()
+	}
+	return h
 }
 
 // shop returns the project's block, with more arguments.

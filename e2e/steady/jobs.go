@@ -23,6 +23,7 @@ const (
 	Chores       Job = "chores"       // twenty chores of the base system, and their undo
 	Sandbox      Job = "sandbox"      // golem test with every module and example, and with twenty mistakes
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
+	Compose      Job = "compose"      // the stories of compose, with conda-forge's newest version
 	Site         Job = "site"         // the manual as web pages, in a browser
 	Upgrades     Job = "upgrades"     // released golems, built from git's history
 	Debian12To13 Job = "debian12to13" // hosts that are upgraded to the next release
@@ -34,7 +35,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Chores, Sandbox, Programs, Site, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, Packages, Servers, Chores, Sandbox, Programs, Compose, Site, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))
