@@ -43,7 +43,7 @@ var order = []string{
 	"golem/reconcilers/internal/checkpoint",
 	"golem/reconcilers/internal/backup/interlock", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/backup/files",
 	"golem/reconcilers/internal/backup/restic", "golem/reconcilers/internal/backup/series",
-	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images",
+	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/engines",
 	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/system/sysctl", "golem/reconcilers/internal/verify/faults",
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",
 	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/sshd", "golem/reconcilers/internal/system/room",

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -49,6 +49,10 @@ var Engines = []string{"podman", "docker"}
 type engine struct {
 	w    *port.World
 	name string
+}
+
+func (e engine) program() engines.Engine {
+	return engines.Engine{Host: e.w.Host, Name: e.name, Timeout: e.w.Timeout}
 }
 
 // splitResource splits a resource name like "podman:web" into the engine and the name within that engine.
@@ -91,8 +95,8 @@ func (e engine) isEmpty(err error) bool {
 
 // ask runs a read-only command of the engine, and returns its output.
 func (e engine) ask(ctx context.Context, args ...string) (string, error) {
-	out, err := e.w.Host.Query(ctx, host.QueryTimeout, append([]string{e.name}, args...)...)
-	return string(out.Stdout), e.explain(err)
+	out, err := e.program().Query(ctx, args...)
+	return out, e.explain(err)
 }
 
 // askJSON runs a cached query, and decodes its JSON output into answer. A decoding error begins "ask podman about <about>".
@@ -184,8 +188,8 @@ func (e engine) do(ctx context.Context, doing string, args ...string) error {
 // change runs a command that changes the engine's state, and returns its output. With secret, errors hide the arguments.
 func (e engine) change(ctx context.Context, secret bool, args ...string) (string, error) {
 	defer e.forget()
-	out, err := e.w.Host.Do(ctx, host.Command{Argv: append([]string{e.name}, args...), Changes: true, Secret: secret, Timeout: e.w.Timeout})
-	return string(out.Stdout), e.explain(err)
+	out, err := e.program().Change(ctx, secret, args...)
+	return out, e.explain(err)
 }
 
 func (e engine) explain(err error) error {

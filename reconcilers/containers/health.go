@@ -3,10 +3,9 @@ package containers
 import (
 	"context"
 	"errors"
-	"os"
 	"time"
 
-	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -19,7 +18,10 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 		return nil
 	}
 	e, name := splitResource(w, resource)
-	if err := e.checkDaemon(ctx); err != nil {
+	switch _, isStopped, err := e.program().Daemon(ctx); {
+	case isStopped:
+		return errors.New(engines.DockerUnit + " does not run")
+	case err != nil:
 		return err
 	}
 	all, err := e.named(ctx, name)
@@ -46,17 +48,4 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 
 func (c *container) facts() faults.Container {
 	return faults.Container{Status: c.State.Status, Health: c.State.Health.Status, StartedAt: c.State.StartedAt, Restarts: c.RestartCount}
-}
-
-// checkDaemon fails if docker's unit is stopped. Any query would start docker through its socket.
-func (e engine) checkDaemon(ctx context.Context) error {
-	const dockerUnit = "docker.service"
-	if e.name != "docker" || !e.w.Host.Systemd() || os.Getenv("DOCKER_HOST") != "" {
-		return nil
-	}
-	unit, err := systemd.Properties(ctx, e.w.Host, dockerUnit, "LoadState", "ActiveState")
-	if active := unit["ActiveState"]; unit["LoadState"] == "loaded" && (active == "inactive" || active == "failed") {
-		return errors.New(dockerUnit + " does not run")
-	}
-	return err
 }

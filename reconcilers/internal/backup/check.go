@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/engines"
 	"golem/scrolls/pattern"
 )
 
@@ -152,8 +153,8 @@ func (c *checker) userOfVolume(ctx context.Context, dir string) string {
 	if volume == nil {
 		return ""
 	}
-	out, err := c.host.Query(ctx, host.QueryTimeout, "docker", "ps", "--all", "--filter", "volume="+volume[1], "--format", "{{.Names}}")
-	if names := linesOf(string(out.Stdout)); err == nil && len(names) > 0 {
+	out, err := engines.Engine{Host: c.host, Name: engines.Docker}.Query(ctx, "ps", "--all", "--filter", "volume="+volume[1], "--format", "{{.Names}}")
+	if names := linesOf(out); err == nil && len(names) > 0 {
 		return " (of the container " + strings.Join(names, ", ") + ")"
 	}
 	return ""

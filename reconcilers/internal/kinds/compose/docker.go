@@ -13,10 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/internal/system/images"
-	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -33,7 +32,7 @@ const (
 	labelOneOff  = "com.docker.compose.oneoff" // "True" for the containers of `compose run`
 )
 
-const dockerUnit = "docker.service"
+const dockerUnit = engines.DockerUnit
 
 var (
 	errNoDocker      = port.WithHint("docker is not installed", `declare apt "docker.io" and apt "docker-compose" above it, or run: golem add compose`)
@@ -46,14 +45,18 @@ type client struct {
 	name string
 }
 
-func (c client) images() images.Store { return images.Store{World: c.w, Engine: "docker"} }
+func (c client) images() images.Store { return images.Store{World: c.w, Engine: engines.Docker} }
+
+func (c client) engine() engines.Engine {
+	return engines.Engine{Host: c.w.Host, Name: engines.Docker, Timeout: c.w.Timeout}
+}
 
 // imageOwner returns "compose.NAME". It is part of the extra tags with which golem keeps old images for a rollback.
 func (c client) imageOwner() string { return Sort + "." + c.name }
 
 func (c client) query(ctx context.Context, args ...string) (string, error) {
-	out, err := c.w.Host.Query(ctx, host.QueryTimeout, append([]string{"docker"}, args...)...)
-	return string(out.Stdout), explainEngineError(err)
+	out, err := c.engine().Query(ctx, args...)
+	return out, explainEngineError(err)
 }
 
 // explainEngineError replaces the error of a missing or stopped engine. Debian 13 can have docker's client without its daemon.
@@ -61,7 +64,7 @@ func explainEngineError(err error) error {
 	if errors.Is(err, exec.ErrNotFound) {
 		return errNoDocker
 	}
-	if failed, ok := errors.AsType[*host.CommandError](err); !ok || !strings.Contains(strings.ToLower(failed.Message), "connect to the docker") {
+	if !engines.Says(err, "connect to the docker") {
 		return err
 	}
 	if strings.Contains(err.Error(), "permission denied") {
@@ -75,18 +78,14 @@ func explainEngineError(err error) error {
 
 // docker runs a docker command that changes the host.
 func (c client) docker(ctx context.Context, args ...string) error {
-	_, err := c.w.Host.Change(ctx, c.w.Timeout, append([]string{"docker"}, args...)...)
+	_, err := c.engine().Change(ctx, false, args...)
 	return err
 }
 
 // checkRunning fails if docker's unit is stopped. A plan asks first, because any query would start docker through its socket.
 func (c client) checkRunning(ctx context.Context) (hasUnit bool, _ error) {
-	if !c.w.Host.Systemd() || os.Getenv("DOCKER_HOST") != "" {
-		return false, nil
-	}
-	unit, err := systemd.Properties(ctx, c.w.Host, dockerUnit, "LoadState", "ActiveState")
-	hasUnit = unit["LoadState"] == "loaded"
-	if hasUnit && slices.Contains([]string{"inactive", "failed"}, unit["ActiveState"]) {
+	hasUnit, isStopped, err := c.engine().Daemon(ctx)
+	if isStopped {
 		return true, errDockerStopped
 	}
 	return hasUnit, err

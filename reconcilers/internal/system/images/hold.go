@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/engines"
 )
 
 // holdRepository is the repository of the tags that golem adds to keep ("hold") images for a rollback. `image prune`
@@ -92,7 +92,7 @@ func (s Store) hold(ctx context.Context, owner string, ids []string, tags map[st
 			continue
 		}
 		err := s.change(ctx, "hold the image "+ShortID(id), "tag", id, tag)
-		if err != nil && !isAnswer(err, "no such image", "image not known") {
+		if err != nil && !engines.Says(err, "no such image", "image not known") {
 			return err
 		}
 		tags[tag] = id
@@ -102,12 +102,12 @@ func (s Store) hold(ctx context.Context, owner string, ids []string, tags map[st
 
 // tags maps every tag in the store to its image's id.
 func (s Store) tags(ctx context.Context) (map[string]string, error) {
-	out, err := s.World.Host.Query(ctx, host.QueryTimeout, s.Engine, "images", "--no-trunc", "--format={{.Repository}}:{{.Tag}} {{.ID}}")
+	out, err := s.program().Query(ctx, "images", "--no-trunc", "--format={{.Repository}}:{{.Tag}} {{.ID}}")
 	if err != nil {
 		return nil, fmt.Errorf("list the images: %w", err)
 	}
 	tags := map[string]string{}
-	for line := range strings.Lines(string(out.Stdout)) {
+	for line := range strings.Lines(out) {
 		if tag, id, _ := strings.Cut(strings.TrimSpace(line), " "); !strings.Contains(tag, "<none>") {
 			tags[tag] = strings.TrimPrefix(id, "sha256:")
 		}

@@ -5,11 +5,10 @@ package images
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
-	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/port"
 )
 
@@ -17,6 +16,10 @@ import (
 type Store struct {
 	World  *port.World
 	Engine string // "docker" or "podman"
+}
+
+func (s Store) program() engines.Engine {
+	return engines.Engine{Host: s.World.Host, Name: s.Engine, Timeout: s.World.Timeout}
 }
 
 // An Image identifies an image independently of its tags. The journal stores it.
@@ -31,8 +34,8 @@ func ShortID(id string) string { return id[:min(len(id), 12)] }
 
 // Inspect returns the image with a name or id, or the zero Image if the engine does not have it.
 func (s Store) Inspect(ctx context.Context, name string) (Image, error) {
-	out, err := s.World.Host.Query(ctx, host.QueryTimeout, s.Engine, "image", "inspect", "--", name)
-	if isAnswer(err, "no such image", "no such object", "image not known") {
+	out, err := s.program().Query(ctx, "image", "inspect", "--", name)
+	if engines.Says(err, "no such image", "no such object", "image not known") {
 		return Image{}, nil
 	}
 	var found [1]struct {
@@ -40,7 +43,7 @@ func (s Store) Inspect(ctx context.Context, name string) (Image, error) {
 		RepoDigests [1]string
 	}
 	if err == nil {
-		err = json.Unmarshal(out.Stdout, &found)
+		err = json.Unmarshal([]byte(out), &found)
 	}
 	if err != nil {
 		return Image{}, fmt.Errorf("inspect the image %s: %w", name, err)
@@ -63,29 +66,15 @@ func (s Store) SetTag(ctx context.Context, name, id string) error {
 // untag removes a tag. Removing an image's last tag deletes the image, which docker and podman refuse while it is in use.
 func (s Store) untag(ctx context.Context, name string) error {
 	err := s.change(ctx, "remove the image "+name, "rmi", "--", name)
-	if isAnswer(err, "conflict", "in use") {
+	if engines.Says(err, "conflict", "in use") {
 		return nil
 	}
 	return err
 }
 
 func (s Store) change(ctx context.Context, doing string, args ...string) error {
-	if _, err := s.World.Host.Change(ctx, s.World.Timeout, append([]string{s.Engine}, args...)...); err != nil {
+	if _, err := s.program().Change(ctx, false, args...); err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
 	}
 	return nil
-}
-
-// isAnswer reports whether the error message of docker or podman contains any of the given lower-case phrases.
-func isAnswer(err error, phrases ...string) bool {
-	failed, ok := errors.AsType[*host.CommandError](err)
-	if !ok {
-		return false
-	}
-	for _, phrase := range phrases {
-		if strings.Contains(strings.ToLower(failed.Message), phrase) {
-			return true
-		}
-	}
-	return false
 }

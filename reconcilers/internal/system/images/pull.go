@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/engines"
 )
 
 // Pull downloads an image. platform may be empty.
@@ -66,13 +67,13 @@ func (e *pullError) Unwrap() error { return e.error }
 
 // Retryable returns false if the registry has answered with a refusal, or the disk is full.
 func (e *pullError) Retryable() bool {
-	return !isAnswer(e.error, "manifest unknown", "not found", "denied", "unauthorized", "no basic auth", "no space left")
+	return !engines.Says(e.error, "manifest unknown", "not found", "denied", "unauthorized", "no basic auth", "no space left")
 }
 
 // Hint returns advice for the user.
 func (e *pullError) Hint() string {
 	switch {
-	case isAnswer(e.error, "no space left"):
+	case engines.Says(e.error, "no space left"):
 		return "free some space; `" + e.engine + " system df` shows how much the images take"
 	case e.Retryable():
 		return "apply again when the host can reach the registry"
