@@ -22,6 +22,8 @@ const (
 	pollInterval = 500 * time.Millisecond
 	// restartGrace is how long a service may go on restarting after its dependencies have passed.
 	restartGrace = time.Minute
+	// refusalTime is how long an earlier image without a health check is watched, because it may refuse migrated data.
+	refusalTime = 10 * time.Second
 )
 
 // A waiter watches a project's containers until some services have met their conditions, or one has failed (ADR 0152).
@@ -32,6 +34,8 @@ type waiter struct {
 	timeout    time.Duration
 	// earlierImages has the id of the previous image of each service that may get time to migrate its data.
 	earlierImages map[string]string
+	// mayRefuse lists the services that are back on an earlier image, after a newer one has run.
+	mayRefuse []string
 
 	start, clock time.Time
 	now          project              // the containers at the last look
@@ -138,6 +142,8 @@ func (w *waiter) examine(name string, c container) finding {
 		return finding{goal: "stay up", until: slices.MaxFunc([]time.Time{w.graceEnd(name), facts.Started().Add(faults.ProvenAfter)}, time.Time.Compare)}
 	case verdict != faults.Up:
 		return waitFor("become healthy", end, late)
+	case facts.Health == "" && slices.Contains(w.mayRefuse, name) && w.clock.Before(w.start.Add(refusalTime)):
+		return finding{goal: "stay up", until: w.start.Add(refusalTime)}
 	}
 	return finding{}
 }

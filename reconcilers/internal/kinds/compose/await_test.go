@@ -39,7 +39,14 @@ func restartsUntil(end int, health string) life {
 	}
 }
 
-func exits(second int) (string, string, int, int) { return "exited", "", 0, 0 }
+func exitsAt(end int) life {
+	return func(second int) (string, string, int, int) {
+		if second < end {
+			return "running", "", 0, 0
+		}
+		return "exited", "", 0, 0
+	}
+}
 
 // watch runs a waiter on a simulated clock. It returns the result like "up after 12s", and the texts of the progress.
 func watch(t *testing.T, lives map[string]life, needs map[string]dependency, migrating ...string) (result, progress string) {
@@ -52,7 +59,8 @@ func watch(t *testing.T, lives map[string]life, needs map[string]dependency, mig
 	defer world.Close()
 	w := waiter{
 		client: client{world, "shop"}, timeout: 10 * time.Minute, conditions: map[string]string{}, earlierImages: map[string]string{},
-		defined: map[string]service{"web": {Needs: needs}, "db": {}},
+		mayRefuse: []string{"earlier"},
+		defined:   map[string]service{"web": {Needs: needs}, "db": {}, "earlier": {}},
 	}
 	for name := range lives {
 		w.conditions[name] = conditionHealthy
@@ -103,11 +111,12 @@ func TestAServiceGetsTimeToMigrateAndToRestart(t *testing.T) {
 	}{
 		{"a migration outlasts its health check", map[string]life{"web": healthyFrom(200)}, nil, []string{"web"}, "up after 3m20s"},
 		{"a migration ends at the timeout", map[string]life{"web": healthyFrom(never)}, nil, []string{"web"}, "web is unhealthy after 10m0s after 10m0s"},
-		{"the same image gets no time", map[string]life{"web": healthyFrom(200)}, nil, nil, "web is unhealthy after 10s"},
+		{"without a new image, it gets no time", map[string]life{"web": healthyFrom(200)}, nil, nil, "web is unhealthy after 10s"},
 		{"a restarted service passes when healthy", map[string]life{"web": restartsUntil(10, "healthy")}, nil, nil, "up after 10s"},
 		{"without a health check, it runs for 30s", map[string]life{"web": restartsUntil(50, "")}, nil, nil, "up after 1m20s"},
 		{"a crash loop fails after a minute", map[string]life{"web": restartsUntil(never, "")}, nil, []string{"web"}, "web keeps restarting after 1m0s"},
-		{"an exit fails at once", map[string]life{"web": exits}, nil, []string{"web"}, "web exited with code 1 after 0s"},
+		{"an earlier image is watched for a while", map[string]life{"earlier": exitsAt(6)}, nil, nil, "earlier exited with code 1 after 5s"},
+		{"an exit fails at once", map[string]life{"web": exitsAt(0)}, nil, []string{"web"}, "web exited with code 1 after 0s"},
 		{
 			"the minute begins when the dependency passes",
 			map[string]life{"db": healthyFrom(200), "web": restartsUntil(never, "")},
@@ -124,14 +133,14 @@ func TestAServiceGetsTimeToMigrateAndToRestart(t *testing.T) {
 		},
 		{
 			"a failure waits for another service's migration",
-			map[string]life{"db": healthyFrom(200), "web": exits},
+			map[string]life{"db": healthyFrom(200), "web": exitsAt(0)},
 			nil,
 			[]string{"db"},
 			"web exited with code 1 after 3m20s",
 		},
 		{
 			"but not for one that needs the failed service",
-			map[string]life{"db": exits, "web": healthyFrom(never)},
+			map[string]life{"db": exitsAt(0), "web": healthyFrom(never)},
 			needsDB,
 			[]string{"web"},
 			"db exited with code 1 after 0s",

@@ -18,8 +18,9 @@ type operator struct {
 	client
 	*change
 	// isUndo makes the operator go on after a service has failed, and collect that in failures.
-	isUndo   bool
-	failures []error
+	isUndo    bool
+	failures  []error
+	mayRefuse []string // see waiter
 	// savedConfig, if set, is read by compose in place of the project's files; see resolved.go.
 	savedConfig []byte
 
@@ -150,7 +151,7 @@ func (o *operator) await(ctx context.Context, conditions map[string]string) erro
 	}
 	w := waiter{
 		client: o.client, defined: o.To.Services, conditions: conditions,
-		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{},
+		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{}, mayRefuse: o.mayRefuse,
 	}
 	for name, a := range o.Actions {
 		mayHaveData := a.Replaced.ID != "" || o.Restores

@@ -127,8 +127,12 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
+	redo := preparedRedos(w)[s.ID]
+	if redo != nil {
+		o.mayRefuse = done.newImages()
+	}
 	err = errors.Join(o.takeDown(ctx), o.bringUp(ctx), o.tolerate(o.awaitStable(ctx)))
-	if redo := preparedRedos(w)[s.ID]; err == nil && redo.isNeededAfter(o.failures) {
+	if err == nil && redo.isNeededAfter(o.failures) {
 		return redo.run(ctx, store, o.failures[0])
 	}
 	if err := errors.Join(err, c.restoreImages(ctx, done)); err != nil {
