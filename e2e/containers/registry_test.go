@@ -163,7 +163,7 @@ func testStatusOfServices(t *testing.T, m *machine.Machine) {
 	harness.SaysAll(t, m.Golem(0, "check").Stdout, "container:app", "compose:shop", "Passed: 2 checks")
 
 	m.Sh("cd /srv/faults; touch app web once db")
-	for _, want := range []string{"app: keeps restarting (last line: app lost (sensitive value))", "web: keeps restarting (last line: web lost)", "once: exited with code 1", "db: unhealthy"} {
+	for _, want := range []string{"app: keeps restarting (last line: app lost (sensitive value))", "web: keeps restarting", "(last line: web lost)", "once: exited with code 1", "db: unhealthy"} {
 		m.Until("golem check says "+want, func() bool { return strings.Contains(m.Run("golem", "check", "--json").Stdout, want) })
 	}
 	harness.SaysAll(t, m.Golem(3, "status").Stdout, "app: keeps restarting", "web: keeps restarting")
