@@ -190,7 +190,7 @@ func foundContainerIsAdopted(m *machine.Machine) {
 
 	// Who has a port is told by the host, and who starts with it by podman: it cannot make way, unless podman can change that.
 	m.Declare("container \"p\" {\n" + image + "  ports = [\"8080:80\"]\n}\n")
-	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "port 8080/tcp of the host is in use. See who listens there with: ss -lntup")
+	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "port 8080/tcp of the host is in use by conmon. See who listens there with: ss -lntup")
 	m.Sh("podman rm --force old >/dev/null; podman create --name boots --restart always " + machine.PodImage + " serve 80 boots >/dev/null")
 	m.Declare("container \"boots\" {\n  adopt   = true\n" + image + "  command = [\"serve\", \"80\", \"mine\"]\n}\n")
 	if machine.Suite == "trixie" {
