@@ -34,6 +34,7 @@ func TestTheBaseModulesSeeTheSettingsOfAHostWithAPast(t *testing.T) {
 	}{
 		{"an admin whom AllowGroups refuses fails the leaf", pastHost.testAllowGroups},
 		{"a new admin never expires, and status names an old one who will", pastHost.testAgeing},
+		{"a new user has the host's ageing only while it has a password", pastHost.testAgeingFollowsPassword},
 		{"no default of sshd loosens the host", pastHost.testSshdDefaults},
 		{"users is the whole list", pastHost.testAllowUsers},
 		{"a broken sshd gets one message, and a doubt refuses nothing", pastHost.testBrokenSshdAndDoubt},
@@ -91,6 +92,15 @@ func (h pastHost) testAgeing() {
 	h.Sh("chage -M -1 -d -1 old")
 	h.desk.logsIn(login{user: "old", key: "old"})
 	h.Golem(0, "check")
+}
+
+func (h pastHost) testAgeingFollowsPassword() {
+	const password, aged, ageless = `password = "$6$salt$hash"`, "7:60:7:30\n", "::7:\n"
+	for _, step := range [][2]string{{password, aged}, {"", ageless}, {password, aged}} {
+		h.Declare(`user "dan" { ` + step[0] + " }")
+		h.Apply()
+		wantOutput(h.Machine, "getent shadow dan | cut -d: -f4-7", step[1])
+	}
 }
 
 func (h pastHost) testSshdDefaults() {

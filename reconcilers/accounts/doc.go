@@ -7,7 +7,7 @@
 //
 //   - user.go declares, reads and validates the arguments.
 //   - state.go reads the user's lines in the account files, and its home.
-//   - want.go plans the state of a declared user, with fields.go, memberships.go, numbers.go, home.go and keys.go.
+//   - want.go plans the state of a declared user, with fields.go, memberships.go, numbers.go, home.go, ageing.go and keys.go.
 //     absent.go plans ensure = "absent", and undeclare.go the removal from the scroll.
 //   - handover.go plans the home once the run's earlier changes are known: earlier glyphs may have created the directory,
 //     and others may still need it.

@@ -121,7 +121,7 @@ func (users) add(ctx context.Context, w *port.World, store port.Store, m userCha
 	if comment := passwd.Field(line, passwd.PasswdComment); comment != "" {
 		argv = append(argv, "--comment", comment)
 	}
-	argv = append(argv, ageingFlags(m)...)
+	argv = append(argv, ageingFlags(w, m)...)
 	if groups := slices.DeleteFunc(groupNames(m.To.In), m.From.in); len(groups) > 0 {
 		argv = append(argv, "--groups", strings.Join(groups, ","))
 	}
@@ -266,15 +266,6 @@ func groupadd(ctx context.Context, w *port.World, g *scrolls.Glyph, line string)
 		return fmt.Errorf("make the group %s: %w", name, err)
 	}
 	return nil
-}
-
-// ageingFlags returns the options of useradd that turn off password ageing for a new user without a password. PAM would
-// refuse that user's keys once the missing password expires. A system user never gets any ageing.
-func ageingFlags(m userChange) []string {
-	if strings.Trim(m.To.field("password"), "!*") != "" || systemFlag(m.Glyph) != nil {
-		return nil
-	}
-	return []string{"--key", "PASS_MAX_DAYS=-1", "--key", "PASS_MIN_DAYS=-1", "--inactive", "-1"}
 }
 
 // systemFlag returns the option of useradd and groupadd that a glyph with system = true needs.

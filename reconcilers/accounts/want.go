@@ -231,7 +231,11 @@ func (t *turn) change() error {
 		t.to.HomeExists, t.to.homeAt = true, len(t.said)
 		t.say("its home %s is created again", host.Quoted(home))
 	}
-	return t.shadow()
+	if err := t.shadow(); err != nil {
+		return err
+	}
+	t.followPassword()
+	return nil
 }
 
 // isMadeHome reports whether a path leads to the home that golem created. /home may be a link.

@@ -168,8 +168,6 @@ func (a *Accounts) useradd(flags map[string]string, name string) (Answer, error)
 	_, system := flags["--system"]
 	if system {
 		aging = ":::::"
-	} else if flags["--inactive"] == "-1" { // golem passes it with the keys that turn ageing off
-		aging = "::7:::"
 	}
 	gid := flags["--gid"]
 	for _, line := range a.lines(group) {
