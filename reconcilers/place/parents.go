@@ -61,7 +61,7 @@ func FindParentsBelowLinks(w *port.World, t *port.Turn) error {
 				return err
 			}
 			if n, err := w.Look(at.Real); err == nil && n.Type == host.Absent {
-				return &port.AttrError{Glyph: g, Summary: "Link leads nowhere", Err: fmt.Errorf(
+				return &port.AttrError{Glyph: g, Summary: "Dangling symbolic link", Err: fmt.Errorf(
 					"%s is a link to %s, which does not exist. Mount its disk, or create that directory", host.Quoted(link), host.Quoted(at.Real))}
 			}
 		}
