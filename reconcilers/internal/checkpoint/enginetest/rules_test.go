@@ -114,3 +114,21 @@ func TestAProjectThatStaysOnItsNewImageRollsBackWithItsDataAndForwardAgain(t *te
 	s.succeeds(s.rollBack(3))
 	s.wantState(afterUpdate)
 }
+
+func TestAnUnattendedRunDoesNotRepeatAnUpdateThatWasRolledBackWithItsData(t *testing.T) {
+	withEachService(t, func(t *testing.T, newService func(*shop) service) {
+		for _, version := range []string{"2", "2-" + broken} {
+			s := newShop(t, newService)
+			s.write()
+			if _, err := s.update(version); err != nil {
+				t.Fatal(err)
+			}
+			s.succeeds(s.rollBack(0))
+			r, err := s.run(apply.Options{Scroll: s.scrollOf(version), Unattended: true, NoRepeat: true})
+			if err == nil && !r.Partial() {
+				t.Errorf("the run has repeated %s", version)
+			}
+			s.wantState(beforeUpdate)
+		}
+	})
+}
