@@ -11,7 +11,7 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// BenchmarkCheckpoint compares a checkpoint of 1 GB with cp -a and sync, in turns. It then adds many files outside the checkpoint.
+// BenchmarkCheckpoint compares a checkpoint of 1 GB with cp -a and sync, and with many files outside the checkpoint, in turns.
 func BenchmarkCheckpoint(b *testing.B) {
 	machine.Need(b)
 	tree, err := machine.BaseTree()
@@ -19,7 +19,7 @@ func BenchmarkCheckpoint(b *testing.B) {
 		b.Fatal(err)
 	}
 	m := machine.BootSyncing(b, tree)
-	m.Sh(`mkdir -p /srv/data/tables /srv/data/library; cd /srv/data/tables
+	m.Sh(`mkdir -p /srv/data/tables /srv/library; cd /srv/library; seq 100000 | xargs touch; cd /srv/data/tables
 head -c 900M /dev/urandom | split --bytes=30M - large; head -c 54M /dev/urandom | split --bytes=32K --suffix-length=4 - small; sync`)
 	took, release := map[string][]time.Duration{}, 0
 	measure := func(name string, run func()) {
@@ -39,14 +39,12 @@ head -c 900M /dev/urandom | split --bytes=30M - large; head -c 54M /dev/urandom 
 	for range rounds {
 		update("golem")
 		measure("hand", func() { m.Sh("cp -a /srv/data/tables /srv/copy; sync") })
-		m.Sh("rm -r /srv/copy; sync")
+		m.Sh("rm -r /srv/copy; mv /srv/library /srv/data; sync")
+		update("beside")
+		m.Sh("mv /srv/data/library /srv; sync")
 	}
 	peak, err := strconv.ParseFloat(strings.Fields(m.Read("/run/peak"))[1], 64)
 	m.Check(err)
-	m.Sh("cd /srv/data/library; seq 100000 | xargs touch; sync")
-	for range rounds {
-		update("beside")
-	}
 	for name, times := range took {
 		b.ReportMetric(float64(slices.Sorted(slices.Values(times))[rounds/2].Milliseconds()), name+"-ms")
 	}

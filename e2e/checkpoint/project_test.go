@@ -238,7 +238,7 @@ func TestAProjectOfAReleasedGolemPlansNoChangeAndGetsACheckpointWithoutARestart(
 
 	declare(2, `checkpoint = ["db"]`)
 	h.Apply()
-	harness.SaysAll(t, rollBack(h.Machine, 3), "golem started the new version again", "golem rollback --data")
+	harness.SaysAll(t, rollBack(h.Machine, 3), "the data has the newer schema 2", "golem rollback --data")
 	rollBack(h.Machine, 0, "--data")
 	same(t, "the version and the schema", h.Must("docker", "exec", h.container("web"), "cat", "/version", "/data/schema"), "schema-1 1")
 }
