@@ -155,11 +155,12 @@ func testConvertedData(t *testing.T, m *machine.Machine) {
 
 func testUnattendedWarning(t *testing.T, m *machine.Machine) {
 	outdated(m, "tool")
-	m.Repo(release("unattended-upgrades", "1"))
 	byHand(m, "install unattended-upgrades")
+	const periodic = "/etc/apt/apt.conf.d/20auto-upgrades" // Debian's package switches itself on in this file
+	withFile(t, m, periodic, "APT::Periodic::Unattended-Upgrade \"0\";\n")
 	patch(m, 0)
 	saysNot(t, unpatch(m, 0), "unattended-upgrades")
-	withFile(t, m, "/etc/apt/apt.conf.d/20auto-upgrades", "APT::Periodic::Unattended-Upgrade \"1\";\n")
+	m.Write(periodic, "APT::Periodic::Unattended-Upgrade \"1\";\n")
 	m.Repo(release("tool", "3"))
 	saysNot(t, patch(m, 0), "unattended-upgrades")
 	harness.SaysAll(t, unpatch(m, 0), "unattended-upgrades is set to run", "apt-mark hold tool")
