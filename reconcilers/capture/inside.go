@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // The file descriptors that the sandbox's init process inherits.
@@ -182,21 +182,15 @@ func serveLog() error {
 
 // running returns the names of the other live processes in the sandbox.
 func running() []string {
-	files, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
+	all, _ := proc.All("/") // the sandbox has mounted /proc
 	var names []string
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil || file == "/proc/1/status" {
-			continue
-		}
-		text := string(data)
-		name, _, _ := strings.Cut(strings.TrimPrefix(text, "Name:\t"), "\n")
-		if !strings.Contains(text, "\nState:\tZ") && !slices.Contains(names, name) {
-			names = append(names, name)
+	for _, p := range all {
+		if stat, exists := p.Stat(); exists && p.PID != 1 && !stat.IsZombie {
+			names = append(names, stat.Name)
 		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // makeCage mounts the overlays, and makes them this process's root directory.

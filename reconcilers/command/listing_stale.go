@@ -3,13 +3,11 @@ package command
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // staleUnits finds running services that the command does not restart, although it replaces or removes their executable.
@@ -21,32 +19,20 @@ func (l *lister) staleUnits() map[string]string {
 		return stale
 	}
 	renewed := unitsWith(l.out.Actions, "start", "restart", "stop")
-	links, _ := filepath.Glob(path.Join(l.h.Root, "/proc/[0-9]*/exe")) // the pattern is valid
-	for _, link := range links {
-		program, err := os.Readlink(link)
-		p := l.own[strings.TrimSuffix(program, " (deleted)")]
+	running, _ := proc.All(l.h.Root) // without the list, the plan only lacks this warning
+	for _, process := range running {
+		p := l.own[strings.TrimSuffix(process.Link("exe"), " (deleted)")]
 		isReplaced := p != nil && !p.Made() && !p.Before.SameContent(p.After)
-		if err != nil || !isReplaced {
-			continue // a process may have exited, and kernel threads have no executable
+		if !isReplaced {
+			continue
 		}
-		groups, err := os.ReadFile(path.Join(path.Dir(link), "cgroup"))
-		if unit := serviceIn(string(groups)); err == nil && unit != "" && !slices.Contains(renewed, unit) {
+		unit := process.Service()
+		isSystemService := unit != "" && !strings.HasPrefix(unit, "user@")
+		if isSystemService && !slices.Contains(renewed, unit) {
 			stale[unit] = string(p.Path)
 		}
 	}
 	return stale
-}
-
-// serviceIn returns the system service named in the content of /proc/PID/cgroup, or "".
-func serviceIn(groups string) string {
-	_, rest, _ := strings.Cut(groups, ":/system.slice/")
-	rest, _, _ = strings.Cut(rest, "\n")
-	for name := range strings.SplitSeq(rest, "/") {
-		if path.Ext(name) == ".service" {
-			return name
-		}
-	}
-	return ""
 }
 
 // writeStale names the services that keep running an old program.

@@ -3,13 +3,13 @@ package facts
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/port"
 )
 
@@ -48,12 +48,6 @@ func NewKernels(h *host.Host, uptime time.Duration) ([]string, error) {
 
 // initStart is the machine's uptime when process 1 started: a container boots later than its kernel.
 func initStart(h *host.Host) time.Duration {
-	const startField, tick = 19, 10 * time.Millisecond // the index of starttime in /proc/PID/stat, counted after the process name, and its unit
-	stat := port.ReadSmall(h, "/proc/1/stat")
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) <= startField {
-		return 0
-	}
-	ticks, _ := strconv.ParseInt(fields[startField], 10, 64) // an error gives 0, the kernel's own start
-	return time.Duration(ticks) * tick
+	stat, _ := proc.ParseStat(port.ReadSmall(h, "/proc/1/stat")) // a failure gives 0, the kernel's own start
+	return stat.StartedAt
 }

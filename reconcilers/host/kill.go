@@ -1,12 +1,9 @@
 package host
 
 import (
-	"bytes"
-	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 	"syscall"
+
+	"golem/reconcilers/internal/system/proc"
 )
 
 // killTree kills a command's process group, and its descendants in other groups and sessions (apt starts dpkg in a new
@@ -33,22 +30,9 @@ func killTree(pid int) error {
 // parents returns the parent of each process on the machine.
 func parents() map[int]int {
 	all := map[int]int{}
-	files, err := filepath.Glob("/proc/[0-9]*/stat")
-	if err != nil {
-		return all
-	}
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			continue // the process has exited
-		}
-		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		var state string
-		var parent int
-		// Parse after the last parenthesis, because the process name may contain any character.
-		if _, serr := fmt.Sscan(string(data[bytes.LastIndexByte(data, ')')+1:]), &state, &parent); err == nil && serr == nil {
-			all[pid] = parent
-		}
+	running, _ := proc.All("/") // without the list, only the command's own process group is killed
+	for _, p := range running {
+		all[p.PID] = p.Parent()
 	}
 	return all
 }

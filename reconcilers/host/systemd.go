@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golem/reconcilers/internal/system/proc"
 )
 
 // QueryTimeout limits a query to systemd or a container engine, which normally answer in milliseconds.
@@ -100,14 +102,5 @@ func ServiceOf(file string) string {
 	if err != nil {
 		return ""
 	}
-	for line := range strings.Lines(string(text)) {
-		if part := strings.SplitN(strings.TrimSpace(line), ":", 3); len(part) == 3 && (part[1] == "" || part[1] == "name=systemd") {
-			for name := range strings.SplitSeq(part[2], "/") {
-				if strings.HasSuffix(name, ".service") {
-					return name
-				}
-			}
-		}
-	}
-	return ""
+	return proc.ServiceIn(string(text))
 }

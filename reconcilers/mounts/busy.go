@@ -6,11 +6,11 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/devices"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 )
@@ -29,18 +29,15 @@ func users(w *port.World, target string, mounted spec) (by string, process bool,
 	if _, others := submounts(w, all, target, mounted); len(others) > 0 {
 		return host.Quoted(others[0]) + " is mounted in it", false, nil
 	}
-	names, err := w.Host.ReadDir("/proc")
-	for _, name := range names {
-		pid, notOne := strconv.Atoi(name)
-		if notOne != nil || !holds(w.Host, name, target) {
+	processes, err := proc.All(w.Host.Root)
+	for _, p := range processes {
+		if !holds(p, target) {
 			continue
 		}
-		dir := path.Join(w.Host.Root, "proc", name)
-		if running, planned := systemd.Planned(w, host.ServiceOf(dir+"/cgroup")); planned && !running {
+		if running, planned := systemd.Planned(w, p.Service()); planned && !running {
 			continue
 		}
-		comm, _ := os.ReadFile(dir + "/comm") // the process may have just exited
-		return fmt.Sprintf("process %d (%s) uses it", pid, host.Quoted(strings.TrimSpace(string(comm)))), true, nil
+		return fmt.Sprintf("process %d (%s) uses it", p.PID, host.Quoted(p.Name())), true, nil
 	}
 	return "", false, err
 }
@@ -62,17 +59,12 @@ func submounts(w *port.World, all map[string]Mount, target string, mounted spec)
 }
 
 // holds reports whether a process has its working directory, root, executable or an open file at or below target.
-func holds(h *host.Host, pid, target string) bool {
-	links := []string{"cwd", "root", "exe"}
-	files, err := os.ReadDir(path.Join(h.Root, "proc", pid, "fd"))
-	if pid == strconv.Itoa(os.Getpid()) {
-		files = nil // golem closes its own directory handles before it unmounts
+func holds(p proc.Process, target string) bool {
+	files := []string{p.Link("cwd"), p.Link("root"), p.Link("exe")}
+	if p.PID != os.Getpid() { // golem closes its own directory handles before it unmounts
+		for _, open := range p.Descriptors(0) {
+			files = append(files, open.Target)
+		}
 	}
-	for _, file := range files {
-		links = append(links, "fd/"+file.Name())
-	}
-	return err == nil && slices.ContainsFunc(links, func(link string) bool {
-		to, err := os.Readlink(path.Join(h.Root, "proc", pid, link))
-		return err == nil && (to == target || host.Beneath(to, target))
-	})
+	return slices.ContainsFunc(files, func(file string) bool { return file == target || (file != "" && host.Beneath(file, target)) })
 }

@@ -3,14 +3,13 @@ package mounts
 import (
 	"context"
 	"path"
-	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -60,18 +59,15 @@ func (e *mounter) undoBoot(line spec) error {
 
 // bornSinceBoot reports whether a directory is known to be younger than process 1.
 func bornSinceBoot(h *host.Host, dir string) bool {
-	const startField, ticksPerSecond = 19, 100 // the start time's index among the fields after the process name; see proc_pid_stat(5)
-	stat := port.ReadSmall(h, "/proc/1/stat")
-	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
+	first, isKnown := proc.ParseStat(port.ReadSmall(h, "/proc/1/stat"))
 	var st linux.Statx_t
 	var uptime unix.Timespec
-	if len(fields) <= startField || isSystems(dir) || unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) != nil {
+	if !isKnown || isSystems(dir) || unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) != nil {
 		return false
 	}
 	if linux.Statx(h.Rootfd, "."+dir, unix.AT_SYMLINK_NOFOLLOW, linux.STATX_BTIME, &st) != nil || st.Mask&linux.STATX_BTIME == 0 {
 		return false
 	}
-	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	started := time.Now().Add(time.Duration(ticks)*time.Second/ticksPerSecond - time.Duration(uptime.Nano()))
-	return err == nil && time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)).After(started)
+	started := time.Now().Add(first.StartedAt - time.Duration(uptime.Nano()))
+	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)).After(started)
 }

@@ -2,9 +2,6 @@ package backup
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -12,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )
@@ -54,19 +52,20 @@ type fileUsers struct {
 // processes that write there, and that golem cannot stop. ignores may be nil.
 func (u fileUsers) find(ctx context.Context, tops []string, ignores func(path string) bool) (services []string, writers []passwd.Process, err error) {
 	own := host.ServiceOf("/proc/self/cgroup")
-	leadsInside := func(link string) bool {
-		file, err := os.Readlink(link)
-		return err == nil && changeset.Within(file, tops...) && (ignores == nil || !ignores(file))
+	isInside := func(file string) bool {
+		isBelow := file != "" && changeset.Within(file, tops...)
+		return isBelow && (ignores == nil || !ignores(file))
 	}
 	for _, process := range passwd.Processes(u.host) {
-		writes := slices.ContainsFunc(writtenDescriptors(process.PID), leadsInside)
+		entry := proc.Of(process.PID)
+		writes := slices.ContainsFunc(entry.Descriptors(0), func(d proc.Descriptor) bool { return isInside(d.Target) && d.IsWritable() })
 		canStop := process.Unit != "" && process.Unit != own && !hostingService().MatchString(process.Unit)
 		switch {
 		case writes && canStop:
 			services = append(services, process.Unit)
 		case writes:
 			writers = append(writers, process)
-		case canStop && (leadsInside(fmt.Sprintf("/proc/%d/cwd", process.PID)) || ownsAny(process, tops)):
+		case canStop && (isInside(entry.Link("cwd")) || ownsAny(process, tops)):
 			pid, err := u.units.mainPID(ctx, process.Unit)
 			if err != nil {
 				return nil, nil, err
@@ -77,15 +76,6 @@ func (u fileUsers) find(ctx context.Context, tops []string, ignores func(path st
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(services))), writers, nil
-}
-
-// writtenDescriptors lists the links in /proc for the files that a process has open for writing.
-func writtenDescriptors(pid int) []string {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
-	return slices.DeleteFunc(links, func(link string) bool {
-		info, err := os.Lstat(link)
-		return err != nil || info.Mode()&0o200 == 0
-	})
 }
 
 // ownsAny reports whether a process runs as a server's own account, like redis, that owns one of some paths.

@@ -35,7 +35,7 @@ func isAwaitedBy(ctx context.Context, h *host.Host, runs []int) bool {
 		if at < 0 {
 			return false
 		}
-		names := startedBy(proc.Arguments(clients[at].PID))
+		names := startedBy(proc.Of(clients[at].PID).Arguments())
 		if slices.Contains(names, anyTransient) {
 			names = transientServices(h, all, proc.Start(clients[at].PID))
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 )
@@ -40,8 +40,8 @@ func runningClusters(w *port.World) map[int]string {
 	const portLine, socketLine = 3, 4 // of postmaster.pid
 	for _, file := range glob(w, postgresRuntime+"/*.pid") {
 		pid, _ := strconv.Atoi(strings.TrimSpace(port.ReadSmall(w.Host, file))) // an error gives 0, which matches no process
-		data, gone := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
-		if gone != nil {
+		data := proc.Of(pid).Link("cwd")
+		if data == "" {
 			continue
 		}
 		lines := strings.Split(port.ReadSmall(w.Host, data+"/postmaster.pid"), "\n")

@@ -1,13 +1,11 @@
 package passwd
 
 import (
-	"os"
-	"path"
-	"slices"
 	"strconv"
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // An ID is the number of a user, or of a group.
@@ -30,24 +28,14 @@ type Process struct {
 // Processes lists the running processes, sorted by pid. It skips processes that exit meanwhile, and processes in containers,
 // whose ids refer to the container's accounts.
 func Processes(h *host.Host) (all []Process) {
-	names, _ := h.ReadDir("/proc") // a directory tree without /proc has no processes
-	own, _ := os.Readlink(path.Join(h.Root, "proc/self/ns/pid"))
-	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
-			continue
-		}
-		dir := path.Join(h.Root, "proc", name)
-		status, err := os.ReadFile(dir + "/status")
-		theirs, _ := os.Readlink(dir + "/ns/pid") // only root can read this link for another user's process
-		contained := own != "" && theirs != "" && own != theirs
-		if err == nil && !contained {
-			p := parseStatus(string(status))
-			p.PID, p.Unit = pid, host.ServiceOf(dir+"/cgroup")
+	running, _ := proc.All(h.Root) // processes that golem may not list count as none
+	for _, one := range running {
+		if status := one.Read("status"); status != "" && !one.IsInContainer() {
+			p := parseStatus(status)
+			p.PID, p.Unit = one.PID, one.Service()
 			all = append(all, p)
 		}
 	}
-	slices.SortFunc(all, func(a, b Process) int { return a.PID - b.PID })
 	return all
 }
 

@@ -126,12 +126,12 @@ func (j judge) decide(ctx context.Context, id string, users map[int]string) (_ S
 func (j judge) whyBusy(id string) string {
 	unit := j.units[id]
 	ending := slices.DeleteFunc(slices.Clone(j.running[id]), func(p process) bool {
-		return unit["KillMode"] == "process" && unit["MainPID"] != "0" && unit["MainPID"] != strconv.Itoa(p.pid)
+		return unit["KillMode"] == "process" && unit["MainPID"] != "0" && unit["MainPID"] != strconv.Itoa(p.PID)
 	})
 	switch {
 	case unit["Transient"] == "yes":
 		return "it is transient, so a restart would repeat its job"
-	case slices.ContainsFunc(ending, func(p process) bool { return p.pid == os.Getpid() }):
+	case slices.ContainsFunc(ending, func(p process) bool { return p.PID == os.Getpid() }):
 		return "golem runs in it"
 	case isNamed(id, j.AlwaysRestart):
 		return ""

@@ -1,23 +1,21 @@
 package restart
 
 import (
-	"bytes"
-	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/swap"
 )
 
 // A process belongs to a service, or is systemd itself. A process that exits while it is inspected uses no files.
 type process struct {
-	pid     int
+	proc.Process
 	unit    string
 	started int64 // in nanoseconds
 	// isGuest is set if the process runs in a container, whose paths are not the host's.
@@ -27,68 +25,30 @@ type process struct {
 // manager is the unit of process 1.
 const manager = "init.scope"
 
-func (p process) read(name string) []byte {
-	text, _ := os.ReadFile(path.Join("/proc", strconv.Itoa(p.pid), name))
-	return text
-}
-
 // listProcesses returns the processes of each service. It returns nil with --root, since /proc describes another system.
 func listProcesses(h *host.Host) (map[string][]process, error) {
 	if h.Root != "/" {
 		return nil, nil
 	}
-	entries, err := os.ReadDir("/proc")
+	running, err := proc.All(h.Root)
 	if err != nil {
 		return nil, host.Wrap(err, "list", "/proc")
 	}
-	uptime, err := os.ReadFile("/proc/uptime")
+	booted, err := proc.Booted()
 	if err != nil {
 		return nil, host.Wrap(err, "read", "/proc/uptime")
 	}
-	seconds, _, _ := strings.Cut(string(uptime), " ")
-	up, err := time.ParseDuration(seconds + "s")
-	if err != nil {
-		return nil, host.Wrap(err, "read", "/proc/uptime")
-	}
-	booted := time.Now().Add(-up).UnixNano()
-	ownSpace, _ := os.Readlink("/proc/self/ns/pid") // a kernel without namespaces has no containers
 	all := map[string][]process{}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
+	for _, one := range running {
+		unit := one.Service()
+		if one.PID == 1 {
+			unit = manager
 		}
-		p := process{pid: pid}
-		stat := p.read("stat")
-		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-		const startField, tick = 19, int64(10 * time.Millisecond)
-		if p.unit = unitOf(string(p.read("cgroup"))); pid == 1 {
-			p.unit = manager
+		if stat, exists := one.Stat(); exists && unit != "" {
+			all[unit] = append(all[unit], process{one, unit, booted.Add(stat.StartedAt).UnixNano(), one.IsInContainer()})
 		}
-		if p.unit == "" || len(fields) <= startField {
-			continue
-		}
-		ticks, _ := strconv.ParseInt(string(fields[startField]), 10, 64) // the kernel writes a number
-		space, err := os.Readlink(path.Join("/proc", e.Name(), "ns/pid"))
-		p.started, p.isGuest = booted+ticks*tick, err == nil && space != ownSpace
-		all[p.unit] = append(all[p.unit], p)
 	}
 	return all, nil
-}
-
-// unitOf returns the system service in the content of /proc/PID/cgroup, or "".
-func unitOf(cgroups string) string {
-	for line := range strings.Lines(cgroups) {
-		if !strings.HasPrefix(line, "0::") && !strings.Contains(line, ":name=systemd:") {
-			continue
-		}
-		for name := range strings.SplitSeq(strings.TrimSpace(line), "/") {
-			if strings.HasSuffix(name, ".service") {
-				return name
-			}
-		}
-	}
-	return ""
 }
 
 // A use is a program, library or script that a process executes.
@@ -99,13 +59,13 @@ type use struct {
 
 // uses lists the programs and libraries that a process has mapped, and the scripts on its command line.
 func (p process) uses() (all []use) {
-	for line := range strings.Lines(string(p.read("maps"))) {
+	for line := range strings.Lines(p.Read("maps")) {
 		if at := strings.IndexByte(line, '/'); at >= 0 && strings.Contains(strings.Fields(line)[1], "x") {
 			file, deleted := strings.CutSuffix(strings.TrimSuffix(line[at:], "\n"), " (deleted)")
 			all = append(all, use{strings.TrimSuffix(strings.TrimSuffix(file, ".dpkg-new"), ".dpkg-tmp"), deleted})
 		}
 	}
-	for arg := range strings.SplitSeq(string(p.read("cmdline")), "\x00") {
+	for _, arg := range p.Arguments() {
 		if path.IsAbs(arg) && !host.Beneath(arg, "/etc") {
 			all = append(all, use{file: arg}, use{file: "/usr" + arg}) // /bin may lead to /usr/bin
 		}

@@ -68,7 +68,7 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 				if users[unit] == nil {
 					users[unit] = map[int]string{}
 				}
-				users[unit][p.pid] = file
+				users[unit][p.PID] = file
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/port"
 )
 
@@ -94,7 +95,7 @@ func (a account) running() (all []Use) {
 }
 
 func (v *view) procFile(p passwd.Process, name string) string {
-	return path.Join(v.w.Host.Root, "proc", strconv.Itoa(p.PID), name)
+	return proc.Under(v.w.Host.Root, p.PID).Path(name)
 }
 
 // inFiles finds the files, changed after the given time, that the account owns or that name it in an ACL. If the

@@ -8,19 +8,19 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // A process is a watched thread, by its id.
 type process int
 
-func (p process) file(name string) string { return "/proc/" + strconv.Itoa(int(p)) + "/" + name }
+func (p process) file(name string) string { return proc.Of(int(p)).Path(name) }
 
 // read fills buf from the process's memory, as far as that is mapped.
 func (p process) read(at uint64, buf []byte) ([]byte, error) {
@@ -148,24 +148,18 @@ func (p process) isHook(top process) bool {
 }
 
 // parent returns the parent of the process; 0 if it has ended.
-func (p process) parent() (parent process) {
-	stat, _ := os.ReadFile(p.file("stat"))
-	if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > 1 {
-		pid, _ := strconv.Atoi(string(fields[1]))
-		parent = process(pid)
-	}
-	return parent
-}
+func (p process) parent() process { return process(proc.Of(int(p)).Parent()) }
 
 // withVariable returns the name and PID of each process whose environment has name=value.
 func withVariable(name, value string) []string {
 	var names []string
-	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
-	for _, dir := range dirs {
-		if pid, err := strconv.Atoi(path.Base(dir)); err == nil && process(pid).variable(name) == value {
-			if program, err := os.ReadFile(dir + "/comm"); err == nil {
-				names = append(names, fmt.Sprintf("%s (process %d)", host.Quoted(strings.TrimSpace(string(program))), pid))
-			}
+	all, _ := proc.All("/") // the watcher does not start without /proc
+	for _, p := range all {
+		if process(p.PID).variable(name) != value {
+			continue
+		}
+		if program := p.Name(); program != "" {
+			names = append(names, fmt.Sprintf("%s (process %d)", host.Quoted(program), p.PID))
 		}
 	}
 	return names

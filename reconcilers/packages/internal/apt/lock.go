@@ -1,10 +1,8 @@
 package apt
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // A LockedError means that another program holds a lock of apt or dpkg.
@@ -143,9 +142,9 @@ func holderOf(h *host.Host, path string) *LockedError {
 
 // commandOf returns a process's command line; "" if it cannot be read.
 func commandOf(pid int) string {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	if pid == 0 || err != nil {
+	arguments := proc.Of(pid).Arguments()
+	if len(arguments) == 0 {
 		return ""
 	}
-	return host.Quoted(strings.TrimSpace(string(bytes.ReplaceAll(data, []byte{0}, []byte{' '}))))
+	return host.Quoted(strings.TrimSpace(strings.Join(arguments, " ")))
 }
