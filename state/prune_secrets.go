@@ -51,7 +51,8 @@ func (s *secretPurge) dropRevisions(c *conn, stay map[int64]bool) error {
 			return err
 		}
 		declared, err := decodeDeclaredIDs(c, body)
-		if hasNewest[lineage] && (isCut[lineage] || tried[run] || s.isDeclaredIn(declared)) {
+		mustGo := isCut[lineage] || tried[run] || s.isDeclaredIn(declared)
+		if hasNewest[lineage] && mustGo {
 			isCut[lineage] = true
 			delete(stay, run)
 		}

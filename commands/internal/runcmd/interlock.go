@@ -118,7 +118,9 @@ func interruptBackup(ctx context.Context, env *command.Env, lockTimeout time.Dur
 // waitForBackup says why the run waits, even with --quiet. Under --on, the controller shows that beside the host's name.
 func waitForBackup(ctx context.Context, env *command.Env, lock *reconcilers.Interlock, isUrgent bool, lockTimeout time.Duration) error {
 	return lock.Wait(ctx, env.Host, isUrgent, lockTimeout, func(text string) {
-		if job := env.Job; job != nil && (job.SendProgress || job.SendEventLog) && !job.StreamStdout {
+		job := env.Job
+		sendsToController := job != nil && (job.SendProgress || job.SendEventLog)
+		if sendsToController && !job.StreamStdout {
 			job.SendActivity(apply.Activity{What: strings.TrimSuffix(text, ".")})
 			job.LogLine(text)
 			return

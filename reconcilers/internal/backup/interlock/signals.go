@@ -82,7 +82,10 @@ func (s *signals) isRaised(sig signal) bool { return len(s.raisedBy(sig)) > 0 }
 func (s *signals) lockedBytes(start, end int64) []int64 {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Start: start, Len: end - start}
 	// The query fails only on a file system without locks, where raise has failed before.
-	if start >= end || unix.FcntlFlock(s.dir.Fd(), getLock, &lock) != nil || lock.Type == unix.F_UNLCK || lock.Len != 1 {
+	if start >= end || unix.FcntlFlock(s.dir.Fd(), getLock, &lock) != nil {
+		return nil
+	}
+	if lock.Type == unix.F_UNLCK || lock.Len != 1 {
 		return nil
 	}
 	return append(append(s.lockedBytes(start, lock.Start), lock.Start), s.lockedBytes(lock.Start+1, end)...)

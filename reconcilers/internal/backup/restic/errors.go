@@ -127,7 +127,10 @@ func IsRefusedBySFTP(err error) bool { return says(err, "ssh_fx_failure") }
 
 // MayBeFull reports whether some disk may have lacked space.
 func MayBeFull(err error) bool {
-	return err != nil && (room.IsLacking(err) || saysFull(err.Error()) || IsRefusedBySFTP(err))
+	if err == nil {
+		return false
+	}
+	return room.IsLacking(err) || saysFull(err.Error()) || IsRefusedBySFTP(err)
 }
 
 // IsRepositoryFull reports whether a backup surely lacked space in the repository, and not in restic's cache or temporary files.

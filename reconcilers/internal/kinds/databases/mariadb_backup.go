@@ -131,8 +131,8 @@ func (now innoDBTables) changedSince(before innoDBTables, dumpFailed bool) (chan
 		isRenamed := slices.ContainsFunc(table.ids, func(id uint64) bool { return cmp.Or(earlierName[id], name) != name })
 		isRedefined := existed && table.defined != was.defined
 		isRebuilt := existed && !slices.Equal(table.ids, was.ids)
-		rebuildCounts := dumpFailed || table.defined == 0
-		if isRenamed || isRedefined || (isRebuilt && rebuildCounts) {
+		rebuildCounts := isRebuilt && (dumpFailed || table.defined == 0)
+		if isRenamed || isRedefined || rebuildCounts {
 			changed = append(changed, name)
 		}
 	}

@@ -29,7 +29,9 @@ func IsProtected(w *port.World, file string, nodes ...host.Node) bool {
 
 func keepsOthersOut(n host.Node) bool {
 	const othersMayEnter = 0o001
-	return (n.Type == host.File && !n.WorldReadable()) || (n.Type == host.Dir && n.Mode&othersMayEnter == 0)
+	isPrivateFile := n.Type == host.File && !n.WorldReadable()
+	isPrivateDir := n.Type == host.Dir && n.Mode&othersMayEnter == 0
+	return isPrivateFile || isPrivateDir
 }
 
 // A Filter decides which lines of one file a plan shows (ADR 0023). Every kind that shows a file's diff uses it.
