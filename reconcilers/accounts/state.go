@@ -181,6 +181,9 @@ func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, too
 	if len(glyphs) == 0 {
 		return nil, nil
 	}
+	if _, err := swap.Program(tool); err == nil {
+		return nil, nil // finding the tool is faster than starting it
+	}
 	if _, err := w.Host.Query(ctx, host.QueryTimeout, tool, "--help"); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
