@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
 )
 
 // hostsMarker is in files of the host, and in no scroll.
@@ -135,5 +136,40 @@ archive "/opt/tree" { source = "tree" }
 	harness.SaysAll(t, said, "+# the site's key +(8 lines of a private key are hidden)", "(1 line of a private key is hidden)")
 	if at := strings.Index(said, "KeyBody"); at >= 0 {
 		t.Errorf("the key shows: …%s", said[max(0, at-400):at+20])
+	}
+}
+
+// A captured command and a process show diffs, too, but only on a booted host.
+func TestNoPlanOfACommandOrAProcessShowsALineThatOnlyAProtectedFileHas(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	const scroll = `
+command "edit" {
+  run     = ["sed", "-i", "s/^PW=/PASSWORD=/", "/etc/closed.conf", "/etc/closed.d/conf"]
+  capture = true
+}
+process "worker" { command = ["sleep", "%d"] }
+`
+	everyPlanAndApply := func(text string) (said string) {
+		m.Declare(text)
+		for _, flag := range []string{"--verbose", "--json", "--markdown", "--html"} {
+			said += m.Golem(0, "plan", flag, machine.Site).Stdout
+		}
+		run := m.Golem(0, "apply", "--auto-approve", "--verbose", machine.Site)
+		return said + run.Stdout + run.Stderr + m.Golem(0, "history", "--json").Stdout + m.Golem(0, "show", "--json").Stdout
+	}
+	m.Sh("mkdir -m 750 /etc/closed.d; echo PW=" + hostsMarker + " | tee /etc/closed.conf >/etc/closed.d/conf; chmod 640 /etc/closed.conf")
+	first := everyPlanAndApply(fmt.Sprintf(scroll, 1000))
+	harness.SaysAll(t, first, "/etc/closed.conf", "/etc/closed.d/conf")
+	harness.Says(t, m.Read("/etc/closed.conf"), "PASSWORD="+hostsMarker)
+
+	const unit = "/etc/systemd/system/worker.service"
+	m.Sh("sed -i '/^ExecStart=/a Environment=PW=" + hostsMarker + "' " + unit + "; chmod 600 " + unit + "; systemctl daemon-reload")
+	second := everyPlanAndApply(fmt.Sprintf(scroll, 2000))
+	harness.Says(t, second, "sleep 2000")
+
+	said := first + second + everyPlanAndApply("policy { max_removes = 9 }\n")
+	if at := strings.Index(said, hostsMarker); at >= 0 {
+		t.Errorf("the host's line shows: …%s", said[max(0, at-400):at+len(hostsMarker)])
 	}
 }
