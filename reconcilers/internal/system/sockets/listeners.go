@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/rootfs"
 )
 
@@ -53,20 +54,18 @@ func Listeners(h *host.Host, isWanted func(Listener) bool) []Listener {
 	if len(all) == 0 {
 		return nil
 	}
-	root := rootfs.Root(h.Root)
-	processes := root.Glob("/proc/[0-9]*")
-	slices.SortStableFunc(processes, func(a, b string) int { return len(a) - len(b) })
-	holders := map[string]string{}
+	processes, _ := proc.All(h.Root) // without the list, no program is known
+	holders := map[string]proc.Process{}
 	for _, process := range slices.Backward(processes) {
-		for _, fd := range root.List(process + "/fd") {
-			if _, inode, isSocket := strings.Cut(root.Link(process+"/fd/"+fd.Name()), "socket:["); isSocket {
+		for _, open := range process.Descriptors(0) {
+			if inode, isSocket := strings.CutPrefix(open.Target, "socket:["); isSocket {
 				holders[strings.TrimSuffix(inode, "]")] = process
 			}
 		}
 	}
 	for i, l := range all {
-		if process := holders[l.inode]; process != "" {
-			all[i].Program = strings.TrimSpace(root.Read(process + "/comm"))
+		if process, isKnown := holders[l.inode]; isKnown {
+			all[i].Program = process.Name()
 		}
 	}
 	return all
