@@ -1,7 +1,6 @@
 package sshd
 
 import (
-	"fmt"
 	"os"
 	"os/user"
 	"slices"
@@ -17,8 +16,7 @@ type Client struct{ Address, ServerAddress, ServerPort string }
 // environment, so OwnClient also reads that of the parent processes.
 func OwnClient() Client {
 	for _, pid := range append([]int{os.Getpid()}, proc.Ancestors(os.Getpid())...) {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // only root reads that of another user
-		for variable := range strings.SplitSeq(string(text), "\x00") {
+		for variable := range strings.SplitSeq(proc.Of(pid).Read("environ"), "\x00") {
 			value, isConnection := strings.CutPrefix(variable, "SSH_CONNECTION=")
 			if words := strings.Fields(value); isConnection && len(words) == 4 {
 				return Client{Address: words[0], ServerAddress: words[2], ServerPort: words[3]}
@@ -33,8 +31,8 @@ func OwnUsers() (names []string) {
 	if name := os.Getenv("SUDO_USER"); name != "" {
 		names = append(names, name)
 	}
-	uid, _ := os.ReadFile("/proc/self/loginuid") // a kernel without auditing has no such file
-	if loggedIn, err := user.LookupId(string(uid)); err == nil {
+	uid := proc.Of(os.Getpid()).Read("loginuid") // a kernel without auditing has no such file
+	if loggedIn, err := user.LookupId(uid); err == nil {
 		names = append(names, loggedIn.Username)
 	}
 	if len(names) == 0 {
