@@ -20,7 +20,15 @@ func (e *CommandError) Error() string {
 	if said == "" {
 		said = e.Err.Error()
 	}
-	return fmt.Sprintf("run %s: %s", e.Argv[0], said)
+	return fmt.Sprintf("run %s: %s", e.program(), said)
+}
+
+// program returns the name of the failed program. The modules call golem itself by its link in /proc.
+func (e *CommandError) program() string {
+	if e.Argv[0] == "/proc/self/exe" {
+		return "golem"
+	}
+	return e.Argv[0]
 }
 
 func (e *CommandError) Unwrap() error { return e.Err }

@@ -65,7 +65,7 @@ func (e *CommandError) Diagnose() (cause string, found []Diagnostic) {
 		return cause, nil
 	}
 	if len(lines) > 1 {
-		cause = fmt.Sprintf("run %s: %s", e.Argv[0], e.Err)
+		cause = fmt.Sprintf("run %s: %s", e.program(), e.Err)
 	}
 	return cause, []Diagnostic{{"stderr", e.Brief(), lines}}
 }
