@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
-
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -98,8 +96,11 @@ func (s *missingSecrets) explain(err error) error {
 	if !ok {
 		return err
 	}
-	i := slices.IndexFunc(diags.All, func(d *hcl.Diagnostic) bool { return d.Severity == hcl.DiagError })
-	if i < 0 {
+	i := 0
+	for i < len(diags.All) && !diags.All[i:i+1].HasErrors() { // skip the warnings
+		i++
+	}
+	if i == len(diags.All) {
 		return err
 	}
 	first := *diags.All[i] // the parse cache shares its diagnostics among loads
