@@ -48,13 +48,14 @@ var order = []string{
 	"golem/reconcilers/internal/system/restart", "golem/reconcilers/internal/undo/changeset", "golem/reconcilers/internal/undo/uses",
 	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/sshd", "golem/reconcilers/internal/system/room",
 	"golem/reconcilers/internal/system/passwd", "golem/reconcilers/internal/system/systemd", "golem/reconcilers/internal/installed",
-	"golem/reconcilers/internal/backup/stopped", "golem/reconcilers/internal/backup/pending", "golem/reconcilers/internal/system/proc",
+	"golem/reconcilers/internal/backup/stopped", "golem/reconcilers/internal/backup/pending",
 	"golem/reconcilers/internal/verify/configtest", "golem/reconcilers/internal/system/dpkg",
 	"golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
+	"golem/reconcilers/internal/system/proc",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/scrolls/internal/usage", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 }
 
