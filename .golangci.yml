@@ -25,6 +25,7 @@ linters:
         - (*os.Root).Close
         - (io.Closer).Close
         - (io.ReadCloser).Close
+        - (net.Conn).Close
         - (*golem/state.Journal).Close # closed a second time on the way out of an error
         - (*golem/state.Reader).Close # it only read
         - (*golem/state.conn).close # a database in memory, to compare with

@@ -64,7 +64,7 @@ func TestADirectoryHasTheSameTarInEveryClone(t *testing.T) {
 		}
 		const stored = "98e35a5adb34502d44050781ce1aca93719530f4b4f6c25e3ca70c96add5dd1c" // content ids in journals depend on it
 		if a, err := hashDirectory(dir, "", func(string) {}); err != nil || a.Files[0].SHA256 != stored {
-			t.Errorf("umask %03o: the hash is %s (%v), want %s", umask, a.Files, err, stored)
+			t.Errorf("umask %03o: the hashes are %v (%v), want %s", umask, a.Files, err, stored)
 		}
 	}
 }
