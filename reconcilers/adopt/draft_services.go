@@ -232,10 +232,10 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 	return reload, restart
 }
 
-// readAtStart matches files whose changes need a restart. PostgreSQL's reload succeeds, but ignores settings like
-// listen_addresses.
+// readAtStart matches files whose changes need a restart. The reloads of PostgreSQL and Postfix succeed, but ignore
+// settings like listen_addresses and inet_protocols.
 var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$|` +
-	`^/etc/postgresql/.*/(postgresql|conf\.d/.*)\.conf$`)
+	`^/etc/postgresql/.*/(postgresql|conf\.d/.*)\.conf$|^/etc/postfix/main\.cf$`)
 
 // isReadAtStart reports whether a change of the item needs a restart, as for a unit, an environment file or a program.
 func isReadAtStart(it *item) bool {
