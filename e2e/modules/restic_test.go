@@ -185,6 +185,10 @@ func TestAComposeProjectsVolumeComesBack(t *testing.T) {
 
 	m := boot("new", takingOver)
 	m.Sh("useradd --uid 1234 bystander")
+	const image = "/srv/repo/image.tar" // each host has imported an image of its own, and a registry would give both the same
+	old.Must("docker", "save", "--output", image, machine.PodImage)
+	m.CopyIn(old.Inside(image), image)
+	m.Must("docker", "load", "--input", image)
 	copyStore(old, m)
 	restoreByTwoApplies(m)
 	wantOutput(m, list, old.Sh(list))
