@@ -59,7 +59,8 @@ func (h checkpointHistory) takenBy(revision int) []*reconcilers.Checkpoint {
 // their data is restored already.
 func (h checkpointHistory) takenAfter(earlier, from int) []*reconcilers.Checkpoint {
 	return h.matching(func(c *reconcilers.Checkpoint) bool {
-		return !c.IsDisplaced && c.Revision > earlier && c.Revision <= from && h.lastMoveOf(c) < c.Revision
+		isOfUndoneRelease := !c.IsDisplaced && c.Revision > earlier && c.Revision <= from
+		return isOfUndoneRelease && h.lastMoveOf(c) < c.Revision
 	})
 }
 
@@ -93,7 +94,8 @@ func (h checkpointHistory) firstAttempt(c *reconcilers.Checkpoint) *reconcilers.
 	for _, earlier := range slices.Backward(own) {
 		isBetween := func(revision int) bool { return revision > earlier.Revision && revision < c.Revision }
 		wasUndone := slices.ContainsFunc(h.all, func(rev *state.Revision) bool {
-			return isBetween(rev.Number) && rev.Run.GoesBack() && rev.Run.Target < earlier.Revision && !failedEntirely(rev)
+			undoesEarlier := rev.Run.GoesBack() && rev.Run.Target < earlier.Revision
+			return isBetween(rev.Number) && undoesEarlier && !failedEntirely(rev)
 		})
 		wasRestored := earlier.IsDisplaced || slices.ContainsFunc(own, func(other *reconcilers.Checkpoint) bool { return isBetween(other.RestoredBy) })
 		if wasRestored || (h.hasSucceeded(earlier) && !wasUndone) {

@@ -379,8 +379,10 @@ func hashLeaves(p *plan.Plan, scroll *scrolls.Scroll, leaves []string, stays []s
 // failedAttempts returns this run's failed attempts, and the recent earlier ones whose leaves this run did not retry.
 func (e *engine) failedAttempts(earlier []failedAttempt) (all []failedAttempt, err error) {
 	r := e.report
-	wasTried := func(leaf string) bool { // a rollback of the data is no retry
-		return e.mover == nil && r.leafByPath[leaf] != nil && r.leafByPath[leaf].hasActivity() && r.leafByPath[leaf].Outcome != Skipped
+	wasTried := func(leaf string) bool {
+		l := r.leafByPath[leaf]
+		hasRun := l != nil && l.hasActivity() && l.Outcome != Skipped
+		return hasRun && e.mover == nil // a rollback of the data is no retry
 	}
 	all = slices.DeleteFunc(earlier, func(a failedAttempt) bool {
 		return !a.isRecent(e.Now()) || slices.ContainsFunc(a.leavesIn(e.Scroll), wasTried)

@@ -247,10 +247,14 @@ func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) 
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// NeedsAttention reports whether the recovery left broken checks, or kept an unchecked upgrade. r may be nil.
+// NeedsAttention reports whether the recovery left broken checks, kept an unchecked upgrade, or finished a rollback
+// of data that failed. r may be nil.
 func (r *Recovered) NeedsAttention() bool {
+	if r == nil {
+		return false
+	}
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
-	return r != nil && (len(r.Worse) > 0 || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked))
+	return len(r.Worse) > 0 || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked)
 }
 
 // Sentence describes the recovery for users.

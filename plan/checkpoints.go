@@ -39,7 +39,8 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	ctx, w, key := pl.Context, pl.World, t.Set[0].Key
 	isTriggered := slices.ContainsFunc(pl.plan.Due, func(d Due) bool { return d.Glyph.Key == key && d.runsCommand() })
 	isListed := slices.ContainsFunc(pl.plan.Checkpoints, func(c port.CheckpointChange) bool { return c.Key == key })
-	if isIdle := !t.Acts && !isTriggered && pl.editedGlyphs[key] == nil && t.Step == nil; isIdle || isListed || w.Host.SkipsCheckpoints {
+	isIdle := !t.Acts && !isTriggered && pl.editedGlyphs[key] == nil && t.Step == nil
+	if isIdle || isListed || w.Host.SkipsCheckpoints {
 		return nil
 	}
 	set, mayMigrate, err := reconcilers.DataOf(ctx, w, t)
@@ -217,7 +218,8 @@ func DescribeAge(at, now time.Time) string {
 // noteUnfinishedMove says in Plan.Recovers that the run first ends the work of a killed checkpoint or move.
 func (pl *planner) noteUnfinishedMove() error {
 	store := reconcilers.CheckpointsOn(pl.World.Host)
-	if isOwnMove := pl.Back != nil && pl.Back.Move != nil && pl.Back.Move.Phase != ""; isOwnMove || pl.snap.Busy != nil || !store.HasPending() {
+	isOwnMove := pl.Back != nil && pl.Back.Move != nil && pl.Back.Move.Phase != ""
+	if isOwnMove || pl.snap.Busy != nil || !store.HasPending() {
 		return nil
 	}
 	pl.World.Host.Trace.Lose(errors.New("a checkpoint is unfinished"))

@@ -40,7 +40,8 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 	// Podman has no state "restarting": between two starts, its container has exited.
 	isBetweenStarts := verdict == faults.Stopped && c.State.ExitCode != 0 && c.RestartCount > 0 && time.Since(c.facts().Started()).Abs() < faults.ProvenAfter
 	hasEndedCleanly := !c.up() && c.State.ExitCode == 0
-	if isLooping := verdict == faults.Restarting || isBetweenStarts; err != nil || hasEndedCleanly || !isLooping {
+	isLooping := verdict == faults.Restarting || isBetweenStarts
+	if err != nil || hasEndedCleanly || !isLooping {
 		return err
 	}
 	return faults.Join(faults.Fault{Name: name, Problem: string(faults.Restarting), Lines: e.lastLines(ctx, c, g)})

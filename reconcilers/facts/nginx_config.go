@@ -28,7 +28,8 @@ type nginxConfig struct {
 // defaultAt returns the listener that gets an address's requests for unknown names, or nil if no server listens there.
 func (c nginxConfig) defaultAt(address string) (found *listener) {
 	for i, l := range c.listeners {
-		if l.address == address && (found == nil || (l.isDefault && !found.isDefault)) {
+		takesPrecedence := found == nil || (l.isDefault && !found.isDefault)
+		if l.address == address && takesPrecedence {
 			found = &c.listeners[i]
 		}
 	}

@@ -90,7 +90,10 @@ func (o *Outcome) isMendedBy(now apply.HealthComparison) bool {
 
 // isOnlyWorse reports whether a run made all its changes, and failed only because it broke a check.
 func (o *Outcome) isOnlyWorse() bool {
-	return o != nil && o.OnlyWorse && o.Code == exitPartial && len(o.Faults) == 0
+	if o == nil {
+		return false
+	}
+	return o.OnlyWorse && o.Code == exitPartial && len(o.Faults) == 0
 }
 
 // requestHealth sends a request to a host. A host that cannot answer is not checked, and does not fail for that.
@@ -132,7 +135,7 @@ func withoutChecks(failures, others []checks.Failure) []checks.Failure {
 	})
 }
 
-// updateSummary adds the broken checks to the summary of a host's run, in the words of a local run.
+// updateSummary adds the broken checks to the summary of a host's run, with the same messages as a run without --on.
 func (h *dependentHealth) updateSummary(run *apply.HostRun) {
 	var first []apply.HostFailure
 	for _, f := range h.worse {

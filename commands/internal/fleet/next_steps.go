@@ -52,7 +52,8 @@ func (t *target) undoArgs(c Command) string {
 	switch {
 	case c.Words[0] == "rollback":
 		isBack := t.applyOutcome.isComplete() && !t.isUndone
-		if hasWork := t.hasStarted || t.hasPendingPlan() || t.hasFailed(); isBack || !hasWork {
+		hasWork := t.hasStarted || t.hasPendingPlan() || t.hasFailed()
+		if isBack || !hasWork {
 			return ""
 		}
 		words := slices.Concat(t.command.Words, t.command.repeatableFlags())

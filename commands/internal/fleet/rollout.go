@@ -92,7 +92,8 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	f.showResults()
 	notDone := f.filterTargets(func(t *target) bool {
 		lacksSources := t.applyOutcome != nil && t.applyOutcome.LacksSources
-		return t.hasFailed() || t.wasSkipped() || lacksSources || t.health.hasFailed()
+		isBroken := t.hasFailed() || t.health.hasFailed()
+		return isBroken || t.wasSkipped() || lacksSources
 	})
 	switch {
 	case ctx.Err() == nil && (len(notDone) == 0 || f.release.needsNoHost):

@@ -68,7 +68,8 @@ func Check(a scrolls.Attrs, dir string) (problems problem.List) {
 	list, isProject := ListOf(a, dir), dir != ""
 	for _, e := range list {
 		isInside := func(other Entry) bool {
-			return !other.IsExcluded && other.Path != "" && other.Volume == e.Volume && e.Path != other.Path && changeset.Within(e.Path, other.Path)
+			isCopiedPath := !other.IsExcluded && other.Path != "" && other.Volume == e.Volume
+			return isCopiedPath && e.Path != other.Path && changeset.Within(e.Path, other.Path)
 		}
 		isPath := e.Volume == "" && e.Text != ""
 		switch {

@@ -17,7 +17,7 @@ type Move struct {
 	Revision int       `json:"revision"`
 	Code     int       `json:"code"`
 	Started  time.Time `json:"started"`
-	// IsReturn marks the move that undoes a failed rollback. Its own failure is not undone.
+	// IsReturn marks the move that undoes a failed rollback. If such a move fails, too, golem makes no third one.
 	IsReturn bool `json:"return,omitempty"`
 	// Services has the names of the services that use the data.
 	Services []string `json:"services"`

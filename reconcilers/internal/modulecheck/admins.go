@@ -23,7 +23,8 @@ func newAdmins(h *host.Host, names []string) admins { return admins{h, sshd.New(
 // settings that the module sshd may change further down, and the state of an account, which a rollback would not mend.
 func (a admins) checkAdmitted(ctx context.Context) error {
 	return a.check(ctx, func(l sshd.Login) bool {
-		return l.Verdict == sshd.Refused && l.Setting != "" && l.Setting != "AllowUsers" && l.Setting != "PermitRootLogin"
+		isHostsOwnSetting := l.Setting != "" && l.Setting != "AllowUsers" && l.Setting != "PermitRootLogin"
+		return l.Verdict == sshd.Refused && isHostsOwnSetting
 	})
 }
 

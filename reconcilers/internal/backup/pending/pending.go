@@ -124,7 +124,8 @@ func ReadFile(ctx context.Context, w *port.World, item, file string) (text strin
 
 // MayBeQueued reports whether this run sets up the module restic, which may then queue restores that the plan cannot see.
 func MayBeQueued(w *port.World) bool {
-	return w.Host.Booted && !w.Applying && w.InForce(ProgramKey) != nil && !exists(w, StateDir+"/series")
+	isPlanningOnHost := w.Host.Booted && !w.Applying
+	return isPlanningOnHost && w.InForce(ProgramKey) != nil && !exists(w, StateDir+"/series")
 }
 
 // HasOwnStep reports whether a dataset, or a command of a released module, restores the item. Both declare its file.

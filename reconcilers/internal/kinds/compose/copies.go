@@ -81,7 +81,8 @@ func (t *turn) rollBackUndeclared(declared map[string]host.Node) error {
 		}
 		isAsEarlier := now.Type == earlier[p].Type && now.Hash == earlier[p].Hash
 		isPlain := now.Type == host.File || now.Type == host.Absent
-		if isAsEarlier || !isPlain || declared[p].Type != "" || t.inputs.belongsToOtherGlyph(p) {
+		isDeclared := declared[p].Type != "" || t.inputs.belongsToOtherGlyph(p)
+		if isAsEarlier || !isPlain || isDeclared {
 			continue
 		}
 		if now.Type == host.File {
@@ -107,7 +108,8 @@ func (t *turn) fetchUndeclared(paths []string, declared map[string]host.Node) (h
 		if err != nil {
 			return false, err
 		}
-		if n.Type != host.Absent || t.seen[p].Type != host.Absent || t.left.manages(p) || t.inputs.belongsToOtherGlyph(p) {
+		exists := n.Type != host.Absent || t.seen[p].Type != host.Absent
+		if exists || t.left.manages(p) || t.inputs.belongsToOtherGlyph(p) {
 			continue
 		}
 		text, isSaved, err := pending.ReadFile(t.ctx, t.w, backupItemName(t.name), t.declaredPath(p))

@@ -155,7 +155,8 @@ func (o *operator) await(ctx context.Context, conditions map[string]string) erro
 	}
 	for name, a := range o.Actions {
 		mayHaveData := a.Replaced.ID != "" || o.Restores
-		if mayHaveData && o.creates(name) && !o.isUndo && !o.w.RollsBack {
+		isUpdate := !o.isUndo && !o.w.RollsBack
+		if mayHaveData && o.creates(name) && isUpdate {
 			w.earlierImages[name] = a.Replaced.ID
 		}
 	}

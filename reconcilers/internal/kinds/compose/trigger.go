@@ -87,7 +87,8 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 		}
 	}
 	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
-	if builds && len(t.args.checkpoint) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints {
+	takesCheckpoint := len(t.args.checkpoint) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints
+	if builds && takesCheckpoint {
 		parts = append(parts, "first stops all services for a checkpoint")
 	}
 	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil

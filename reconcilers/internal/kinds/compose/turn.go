@@ -237,7 +237,8 @@ func (t *turn) isDeclaredAsBefore() bool { return Kind.Same(t.OnlyLayer(), t.gly
 // slow.
 func (t *turn) isUnchanged() (bool, error) {
 	mayChangeImages := t.w.Host.PullsImages || len(t.w.StepsSince(Sort, t.name)) > 0
-	if !t.isDeclaredAsBefore() || mayChangeImages || t.left.HasSkippedFiles || len(t.left.Unfinished) > 0 {
+	hasWorkLeft := t.left.HasSkippedFiles || len(t.left.Unfinished) > 0
+	if !t.isDeclaredAsBefore() || mayChangeImages || hasWorkLeft {
 		return false, nil
 	}
 	for name, left := range t.left.Services {
