@@ -8,13 +8,12 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 func TestACopyOfAModuleKeepsItsLineEndingsInACloneThatConvertsThem(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
+	steady.NeedPrograms(t, "git")
 	b := harness.NewBox(t)
 	in := harness.Call{Dir: b.Dir}
 	b.Write("repo/main.hcl", "name = \"db\"\n"+in.Must(t, 0, "add", "postgresql", "repo").Stdout)
