@@ -87,7 +87,9 @@ func TestAServerThatAsksForARestartOrRejectsAReloadIsUnderstood(t *testing.T) {
 		`LOG:  parameter "shared_buffers" cannot be changed without restarting the server`: "restart",
 		`option x requires a restart`:                                                      "restart",
 		`10.0.0.1 "GET /restart required HTTP/1.1"`:                                        "",
+
 		`worker 7 restarted`: "",
+
 		`level=error msg="Error reloading config" err="error parsing config file: no field"`: "rejected",
 		`ERROR: configuration reload failed`:                                                 "rejected",
 		`error: cannot load config /etc/other.conf`:                                          "",
