@@ -24,8 +24,11 @@ func BenchmarkBackupStop(b *testing.B) {
 		declare(`stop = ["mail"]`)
 		m.SQL("postgresql", "shop", "CREATE TABLE orders AS SELECT n, md5(n::text) FROM generate_series(1, 500000) n")
 		m.Sh(`for n in $(seq 50); do mkdir -p /srv/mail/$n; head -c 20000000 /dev/urandom | split -b 200000 - /srv/mail/$n/; done
-chmod +x /root/released; systemctl start mail; cp -a /mnt/store/prod /root/empty; sync -f /srv/mail`)
-		const emptyRepository = "rm -rf /mnt/store/prod /var/cache/golem-restic; cp -a /root/empty /mnt/store/prod; sync -f /mnt/store"
+chmod +x /root/released; systemctl start mail
+cp -a /mnt/store/prod /root/empty; cp -a /var/lib/golem-restic /root/state; sync -f /srv/mail`)
+		// The backup's state is reset with the repository. Otherwise golem would report that snapshots have vanished.
+		const emptyRepository = `rm -rf /mnt/store/prod /var/cache/golem-restic /var/lib/golem-restic
+cp -a /root/empty /mnt/store/prod; cp -a /root/state /var/lib/golem-restic; sync -f /mnt/store`
 		for _, golem := range [][2]string{{"stop-released-ms", "/root/released restic run"}, {"stop-golem-ms", "golem-restic run"}} {
 			m.Sh(golem[1] + "; " + emptyRepository)
 			stop, err := strconv.ParseFloat(strings.TrimSpace(m.Sh("echo $(($(cat /run/started) - $(cat /run/stopped)))")), 64)
