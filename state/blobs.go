@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"crypto/sha256"
@@ -181,11 +180,7 @@ func (j *Journal) PutStream(src io.Reader) (hash string, size int64, err error) 
 	if err != nil {
 		return "", 0, j.wrapPutError("", err)
 	}
-	h := sha256.New()
-	w := bufio.NewWriterSize(io.MultiWriter(h, tmp), 1<<20) // src may return only a few bytes for each read
-	size, err = w.ReadFrom(src)
-	err = errors.Join(err, w.Flush())
-	hash = hex.EncodeToString(h.Sum(nil))
+	hash, size, err = copyAndHash(tmp, src)
 	return hash, size, j.wrapPutError("", j.putTempFile(tmp, hash, size, err))
 }
 

@@ -14,3 +14,5 @@ func cloneFile(_, _ *os.File) error { return errors.ErrUnsupported }
 func syncFileSystem(*os.File) error { return errors.ErrUnsupported }
 
 func tryAllocate(string, int64) error { return errors.ErrUnsupported }
+
+func startWriteback(_ *os.File, _, _ int64) {}
