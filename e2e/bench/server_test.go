@@ -32,10 +32,13 @@ func TestTheTableOfDebiansListsJudgesByTheClock(t *testing.T) {
 }
 
 func TestTheDailyTableComparesWithTheReleaseAndWithSSH(t *testing.T) {
-	text := dailyText(`BenchmarkAgainstRelease-2 1 200 released-ms/change 2000 released-ms/first 140 today-ms/change 1800 today-ms/first
+	text := dailyText(`BenchmarkAgainstRelease-2 1 200 1.1.0-ms/change 175 1.3.0-ms/change 2000 1.1.0-ms/first 140 today-ms/change 1800 today-ms/first
 BenchmarkOnAHost-2 41 1.400 on/ssh-true
 `)
-	for _, row := range []string{"| first apply | 2000 | 0.90 | ≤ 1 | yes |", "reload | 200 | 0.70 | ≤ 0.6 | no |", "| 1.40 | ≤ 1.5 | yes |"} {
+	for _, row := range []string{
+		"| first apply | 2000 | 0.90 | ≤ 1 | yes |", "reload | 200 | 0.70 | ≤ 0.6 | no |", "| 1.40 | ≤ 1.5 | yes |",
+		"0.80 of the time of 1.3.0 (59baf30f). The goal is at most 0.75; reached: no",
+	} {
 		if !strings.Contains(text, row) {
 			t.Errorf("no %q in:\n%s", row, text)
 		}

@@ -2,6 +2,7 @@ package packages
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -197,14 +198,14 @@ func (tool serverTool) measure(b *testing.B, m *machine.Machine) {
 	}
 }
 
-// BenchmarkAgainstRelease times the same runs for today's golem and for 1.1.0, each on a machine of its own. The two take
-// turns, so that a change in the machine's speed affects both.
+// BenchmarkAgainstRelease times the same runs for today's golem, 1.1.0 and 1.3.0, each on a machine of its own. They take
+// turns, so that a change in the machine's speed affects all.
 func BenchmarkAgainstRelease(b *testing.B) {
-	released := machine.ReleasedGolem(b, "3ab9d3d7")
 	today, err := harness.Binary()
 	harness.NoError(b, err)
 	machines := map[string]*machine.Machine{}
-	for name, binary := range map[string]string{"released": released, "today": today} {
+	binaries := map[string]string{"1.1.0": machine.ReleasedGolem(b, "3ab9d3d7"), "1.3.0": machine.ReleasedGolem(b, "59baf30f"), "today": today}
+	for name, binary := range binaries {
 		m := bootServer(b, "golem")
 		m.CopyIn(binary, "/root/golem")
 		m.Must("chmod", "+x", "/root/golem")
@@ -218,7 +219,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 		took := map[string][]float64{}
 		for range run.repeats {
 			version++
-			names := []string{"released", "today"}
+			names := slices.Collect(maps.Keys(binaries))
 			rand.Shuffle(len(names), reflect.Swapper(names))
 			for _, name := range names {
 				if run.name == "first" || run.name == "change" {
