@@ -108,6 +108,7 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 		timeout = max(timeout, scrolls.PolicyAt(pl.Scroll.Policies, g.Leaf).Timeout)
 	}
 	w.Timeout = cmp.Or(timeout, w.Timeout)
+	defer reconcilers.PrefetchUnits(ctx, w, declared, snap)()
 	if pl.Refreshed {
 		return reconcilers.Download(ctx, w, declared)
 	}

@@ -8,7 +8,14 @@ import (
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/units"
+	"golem/scrolls"
+	"golem/state"
 )
+
+// PrefetchUnits asks systemd about the declared units in the background. Call the returned function before planning.
+func PrefetchUnits(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) (wait func()) {
+	return units.Prefetch(ctx, w, declared, snap)
+}
 
 // AwaitStarted verifies that the units in w.Started stay up for w.UpTime, minus the time already waited. If a unit
 // stops, it returns that unit and an error.

@@ -96,6 +96,23 @@ func TestFiftyUnitsCostOneQuery(t *testing.T) {
 	}
 }
 
+func TestOneChangedFileCostsTwoQueriesOfUnitsBeforeTheReload(t *testing.T) {
+	t.Parallel()
+	m := bootServer(t, "golem")
+	serverScroll(m, 0)
+	m.Apply()
+	serverScroll(m, 1)
+	calls := counted(m, "systemctl", "useradd")
+	m.Must("golem", "apply", "--auto-approve", machine.Site)
+	var verbs []string
+	for _, call := range calls() {
+		verbs = append(verbs, strings.Fields(strings.Replace(call, "--no-ask-password", "", 1))[1])
+	}
+	if got, want := strings.Join(verbs, " "), "show list-units show reload show list-units"; got != want {
+		t.Errorf("golem ran systemctl for %q, want %q", got, want)
+	}
+}
+
 // often times a command inside the machine, many times over, so that entering the
 // machine does not count.
 func often(m *machine.Machine, b *testing.B, command string) time.Duration {

@@ -5,7 +5,7 @@
 // A run passes through these files:
 //
 //   - kind.go declares and validates the arguments, and args.go reads them.
-//   - locate.go finds each glyph's unit.
+//   - locate.go finds each glyph's unit. prefetch.go asks systemd about the units while other kinds get ready to plan.
 //   - turn.go reads the unit and its record, and decide.go computes the actions. refuse.go rejects impossible ones.
 //   - step.go builds the journal's step, and text.go the plan's text.
 //   - prepare.go checks the change against the run's earlier changes. ledger.go records the other units that start or stop.

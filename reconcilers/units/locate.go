@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// Locate finds each glyph's unit. It queries systemd twice: for the run's units, and then for their related units.
+// Locate finds each glyph's unit. Unless Prefetch has cached them, it queries the run's units, and then their related units.
 func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs)+len(gone) == 0 {
 		return nil, nil, nil

@@ -116,13 +116,18 @@ func spareNeeded(find lookup, unneeded map[string]*systemd.Unit, goesOn func(*sy
 	return nil
 }
 
+// isTrigger reports whether a unit is of a type that starts another unit on demand.
+func isTrigger(id string) bool {
+	return slices.Contains([]string{"socket", "timer", "path"}, systemd.Suffix(id))
+}
+
 // startOrder sorts units for starting: first sockets, timers and paths, then the unit named by id, then its dependents.
 func startOrder(ids []string, id string) []string {
 	rank := func(name string) int {
 		switch {
 		case name == id:
 			return 1
-		case slices.Contains([]string{"socket", "timer", "path"}, systemd.Suffix(name)):
+		case isTrigger(name):
 			return 0
 		}
 		return 2
