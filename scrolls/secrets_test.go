@@ -49,6 +49,36 @@ func TestASecretIsHiddenInEveryEncoding(t *testing.T) {
 	}
 }
 
+// curl -v prints the base64 of "user:password".
+func TestASecretIsHiddenInTheBase64OfALongerText(t *testing.T) {
+	const pw = "hunter???~~~22-Staple"
+	s := storedSecrets(t, pw, "var.pw")
+	for _, user := range []string{"al:", "bob:", "anna:"} {
+		plain := []byte(user + pw + "\n")
+		standard := base64.StdEncoding.EncodeToString(plain)
+		for _, form := range []string{standard, base64.URLEncoding.EncodeToString(plain), standard[:16] + "\n" + standard[16:]} {
+			shown := strings.ReplaceAll(s.RedactMessage(form), Hidden, "")
+			if hidden := len(form) - len(shown); hidden < len(pw)*4/3-1 {
+				t.Errorf("%q is shown as %q", form, shown)
+			}
+		}
+	}
+}
+
+func TestASecretIsHiddenInHTMLAndInNestedQuotes(t *testing.T) {
+	s := storedSecrets(t, `Zq7"hu<nt'er\n2ö2`, "var.pw")
+	for printer, form := range map[string]string{
+		"Python's html.escape": `Zq7&quot;hu&lt;nt&#x27;er\n2ö2`,
+		"PHP's htmlentities":   `Zq7&quot;hu&lt;nt&#039;er\n2&ouml;2`,
+		"JSON":                 `Zq7\"hu\u003cnt'er\\n2\u00f62`,
+		"JSON inside JSON":     `Zq7\\\"hu\\u003cnt'er\\\\n2\\u00f62`,
+	} {
+		if got := s.RedactMessage("a & b; " + form + " &"); got != "a & b; "+Hidden+" &" {
+			t.Errorf("%s: %q", printer, got)
+		}
+	}
+}
+
 func TestAValueThatIsComputedFromASecretIsHidden(t *testing.T) {
 	for _, content := range []string{`"a ${jsondecode(var.pw).db} b"`, `format("a %s b", sensitive("hunter22"))`} {
 		if got := storedSecrets(t, `{"db":"hunter22"}`, content).Redact("is hunter22"); got != "is "+Hidden {

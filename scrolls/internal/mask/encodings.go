@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // encodedForms returns a value and its common quoted and encoded forms.
@@ -21,6 +22,17 @@ func encodedForms(value string) []string {
 		all = append(all, encoded, encoded[:len(value)*4/3], hex.EncodeToString([]byte(value)))
 	}
 	return all
+}
+
+// embeddedBase64 returns the letters that stand for a value in the base64 of a longer text, like "user:password". They
+// depend on the value's offset, so there are three forms. Letters that also encode a neighbouring byte are left out.
+func embeddedBase64(value string) (forms []string) {
+	for offset := range 3 {
+		padded := append(make([]byte, offset), value...)
+		from, to := (offset*4+2)/3, len(padded)*4/3
+		forms = append(forms, base64.RawStdEncoding.EncodeToString(padded)[from:to])
+	}
+	return forms
 }
 
 // normalize returns the ASCII letters and digits of text in lower case, and the position of each in text. It drops
@@ -49,8 +61,16 @@ func unescape(text string) (c byte, size int) {
 			return b[0], 3
 		}
 	case '\\':
-		if r, _, rest, err := strconv.UnquoteChar(text, '"'); err == nil {
+		backslashes := len(text) - len(strings.TrimLeft(text, `\`)) // each layer of quoting doubles them
+		if r, _, rest, err := strconv.UnquoteChar(text[backslashes-1:], '"'); err == nil {
 			return string(r)[0], len(text) - len(rest)
+		}
+		return '\\', backslashes
+	case '&':
+		const maxEntityLen = len("&#x10FFFF;")
+		entity := text[:strings.IndexByte(text[:min(len(text), maxEntityLen)], ';')+1]
+		if decoded := html.UnescapeString(entity); utf8.RuneCountInString(decoded) == 1 {
+			return decoded[0], len(entity)
 		}
 	}
 	return text[0], 1

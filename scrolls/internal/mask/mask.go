@@ -32,8 +32,8 @@ func (s *Set) AddLiteral(text string) {
 	}
 }
 
-// AddWhole adds a secret that is also found when quoted or escaped. A long one is even found line-wrapped or in another
-// letter case.
+// AddWhole adds a secret that is also found when quoted or escaped. A long one is even found line-wrapped, in another
+// letter case, or inside base64.
 func (s *Set) AddWhole(value string) {
 	if !s.values.Add(value) {
 		return
@@ -42,9 +42,18 @@ func (s *Set) AddWhole(value string) {
 		s.AddLiteral(form)
 	}
 	for _, decode := range []bool{false, true} { // the secret may itself look like an escape
-		if letters, _ := normalize(value, decode); len(letters) >= longSecretLen {
-			s.normalized.Add(letters)
+		s.addNormalized(value, decode)
+	}
+	if len(value) >= longSecretLen {
+		for _, form := range embeddedBase64(value) {
+			s.addNormalized(form, false)
 		}
+	}
+}
+
+func (s *Set) addNormalized(form string, decode bool) {
+	if letters, _ := normalize(form, decode); len(letters) >= longSecretLen {
+		s.normalized.Add(letters)
 	}
 }
 
