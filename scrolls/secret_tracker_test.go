@@ -63,6 +63,7 @@ func TestTheValuesInsideASensitiveTextAreHidden(t *testing.T) {
 	for _, text := range []string{
 		"\uFEFFDEBUG=true\r\nENV=production\r\nHOST=localhost\r\nIP=127.0.0.1\r\nPORT=8080\r\nLOG=info\r\nUSE_KEY=true\r\nN=1\r\n" +
 			"export DB_PASS='sun$hine' # old\r\nA=\"Zq\\\"7-x\"\r\nPIN=4711\r\nURL=db://u:s3same@h/x\r\n",
+		"//npm.example.org:8443/:_authToken=sun$hine\n'a' => 'Zq\"7-x',\n\"pin\": 4711\n\"url\" = \"db://u:s3same@h/x\"\n'debug' => true,\n",
 		`{"debug": true, "env": "production", "port": 8080, "db": {"pass": "sun$hine", "pin": 4711}, "a": ["Zq\"7-x"], "url": "db://u:s3same@h/x"}`,
 	} {
 		for _, content := range []string{"var.pw", `base64encode(var.pw)`, `"A=${replace(var.pw, "/[\"$\\\\]/", "\\$0")}\n"`} {

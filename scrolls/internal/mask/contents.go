@@ -17,8 +17,9 @@ const (
 )
 
 var (
-	// setting matches a line like NAME=value, or like "name: value" in YAML.
-	setting = pattern.Of(`^(?:export\s+|- )?([A-Za-z_][\w.-]*)\s*(?:=|:\s)\s*(.+)`)
+	// setting matches a line like NAME=value, or like "name: value" in YAML. The name may be in quotes, as in PHP's
+	// 'name' => value, or begin with a registry's address, as in .npmrc.
+	setting = pattern.Of(`^(?:export\s+|- |//[^\s=]+:)?["']?([A-Za-z_][\w.-]*)["']?\s*(?:=>\s|=|:\s)\s*(.+)`)
 	// quotedValue matches a value in quotes, or one without quotes up to a comment.
 	quotedValue = pattern.Of(`^(?:"((?:[^"\\]|\\.)*)"?|'([^']*)'?|(.*?)(?:\s+#.*)?$)`)
 	// inlinePassword matches the password in a connection string, like "host=db password=x".
