@@ -83,6 +83,23 @@ func TestLawNoPlanShowsALineThatOnlyAProtectedFileHas(t *testing.T) {
 	}
 }
 
+func TestNoPlanShowsTheLinesOfACopyOfAProtectedFile(t *testing.T) {
+	t.Parallel()
+	for closed, mode := range map[string]os.FileMode{"vault/conf": 0o600, "vault": 0o700} {
+		s := harness.NewStage(t)
+		s.Declare(t, fmt.Sprintf("name = \"web\"\nfile \"/etc/copy\" {\nsource = %q\nmode = \"0600\"\n}\n", filepath.Join(s.Root, "vault/conf")))
+		said := ""
+		for version := range 2 {
+			s.Write(t, "vault/conf", fmt.Sprintf("PW=%s\nVERSION=%d\n", hostsMarker, version))
+			chmod(t, filepath.Join(s.Root, closed), mode)
+			harness.Says(t, s.Run(t, 0, "plan", "--show-sensitive").Stdout, hostsMarker)
+			said += everyPlanAndRun(t, s, 0)
+		}
+		s.Declare(t, "name = \"web\"\npolicy { max_removes = 9 }\n")
+		harness.Hides(t, hostsMarker, said+everyPlanAndRun(t, s, 0))
+	}
+}
+
 func TestAProtectedFileShowsGolemsLinesAndCountsTheOthers(t *testing.T) {
 	t.Parallel()
 	s := harness.NewStage(t)

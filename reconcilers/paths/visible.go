@@ -72,14 +72,21 @@ func copiesPrivateFile(g *scrolls.Glyph) bool {
 	if !filepath.IsAbs(source) {
 		return false
 	}
-	const othersMayRead = 0o004
-	info, err := os.Stat(source) // a source is read from this machine, even with --root
-	return err != nil || info.Mode()&othersMayRead == 0
+	const othersMayRead, othersMayEnter = 0o004, 0o001
+	isClosed := func(dir string) bool { return lacksPermission(dir, othersMayEnter) }
+	resolved, err := filepath.EvalSymlinks(source) // a source is read from this machine, even with --root
+	return err != nil || lacksPermission(resolved, othersMayRead) || slices.ContainsFunc(host.Ancestors(resolved), isClosed)
 }
 
-// isAsDeclaredWhole reports whether golem wrote the whole file, and nobody has changed it since.
+// lacksPermission reports whether the mode of a path on this machine lacks a bit, or cannot be read.
+func lacksPermission(path string, bit os.FileMode) bool {
+	info, err := os.Stat(path)
+	return err != nil || info.Mode()&bit == 0
+}
+
+// isAsDeclaredWhole reports whether golem wrote the whole file from the scroll, and nobody has changed it since.
 func (t *turn) isAsDeclaredWhole() bool {
-	return t.surface.base != nil && t.now.SameContent(t.left())
+	return t.surface.base != nil && t.now.SameContent(t.left()) && !copiesPrivateFile(t.surface.base.Glyph)
 }
 
 // allowEdit lets the filter show the lines that an edit declares. It ignores other glyphs.
