@@ -71,8 +71,9 @@ func mergeRanges(all []hiddenRange) []hiddenRange {
 	return out
 }
 
-// alwaysSecretArguments are the arguments that are always sensitive, like a user's password.
-var alwaysSecretArguments = []string{"password", "initial_password"}
+// alwaysSecretArguments are the arguments that are always sensitive: a user's password, and the passwords and keys of
+// golem's modules. A mistake in such an input is found before the module's variables are read.
+var alwaysSecretArguments = []string{"password", "initial_password", "given_password", "basic_auth", "deploy_key", "ssh_key"}
 
 // hideableArguments are the arguments that "sensitive = true" hides: those of a file, a variable and an output.
 var hideableArguments = []string{"content", "content_base64", "default", "value"}

@@ -2,6 +2,7 @@ package scrolls
 
 import (
 	"bytes"
+	"strings"
 
 	"golem/scrolls/pattern"
 )
@@ -12,7 +13,7 @@ type badSyntax struct{}
 
 var (
 	// secretWord matches the words that suggest a sensitive value in a block.
-	secretWord = pattern.Of(`\b(sensitive|password)\b`)
+	secretWord = pattern.Of(`\b(sensitive|` + strings.Join(alwaysSecretArguments, "|") + `)\b`)
 	// blockHeader matches the first line of a locals block, or of a block with labels.
 	blockHeader = pattern.Of(`^[ \t]*(locals|[A-Za-z_][\w-]*([ \t]+("[^"]*"|[\w-]+))+)[ \t]*\{[ \t]*`)
 	// heredocStart matches the end of a line after which a heredoc begins.

@@ -20,6 +20,8 @@ import (
 var secretAs = map[string]string{
 	"string": "var.s", "list(string)": `["/bin/echo", var.s]`, "set(string)": "[var.s]", "map(string)": "{ KEY = var.s }",
 	"list(list(string))": `[["/bin/echo", var.s]]`, "map(list(string))": `{ a = ["/bin/echo", var.s] }`,
+	"any": "{ SyslogIdentifier = var.s }",
+	"map(object({ schedule = string, command = list(string) }))": `{ a = { schedule = "daily", command = ["/bin/echo", var.s] } }`,
 }
 
 // requiredInputs make each module declare its glyphs.
@@ -44,14 +46,7 @@ func TestLawASecretInAnyInputOfAModuleIsHiddenInMessages(t *testing.T) {
 	input := regexp.MustCompile(`(?m)^variable "(\w+)" \{\n(?:  .*\n)*?  type +=\s(.*)`)
 	var taken []string
 	for _, m := range all {
-		dir, source := t.TempDir(), ""
-		for name, text := range m.files {
-			file := filepath.Join(dir, "m", name)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
-				t.Fatal(err)
-			}
-			source += text
-		}
+		dir, source := writeModule(t, m.files)
 		if _, err := loadWithSecret(t, dir, m.Name, "", "", "unused"); err != nil {
 			t.Fatalf("%s does not load with its required inputs: %v", m.Name, err)
 		}
@@ -61,11 +56,82 @@ func TestLawASecretInAnyInputOfAModuleIsHiddenInMessages(t *testing.T) {
 			}
 		}
 	}
-	for _, control := range []string{"app.env", "app.build_env", "app.files", "python-app.env", "restic.env", "restic.password", "compose.env"} {
+	for _, control := range []string{
+		"app.env", "app.build_env", "app.files", "app.jobs", "app.settings", "python-app.env", "restic.env", "restic.password", "compose.env",
+		"postgresql.given_password", "mariadb.given_password",
+	} {
 		if !slices.Contains(taken, control) {
 			t.Errorf("%s takes no secret, only %v", control, taken)
 		}
 	}
+}
+
+func TestLawAMistakeInAModulesPasswordOrKeyShowsNoValue(t *testing.T) {
+	all, err := All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	sensitiveInput := regexp.MustCompile(`(?m)^variable "(\w+)" \{\n(?:  .*\n)*?  sensitive += true`)
+	var tried []string
+	for _, m := range all {
+		dir, source := writeModule(t, m.files)
+		for _, match := range sensitiveInput.FindAllStringSubmatch(source, -1) {
+			if match[1] == "env" { // a limit in SECURITY.md: most arguments of that name are public, and need their snippets
+				continue
+			}
+			tried = append(tried, match[1])
+			for _, mistake := range []string{`MARK`, `"MARK`, `"MARK\q"`, `{ anna = MARK }`, `[["MARK"]]`} {
+				_, err := loadWithSecret(t, dir, m.Name, match[1], mistake, "unused")
+				diagnostics, ok := errors.AsType[*scrolls.Diagnostics](err)
+				if !ok {
+					t.Fatalf("%s.%s = %s: %v", m.Name, match[1], mistake, err)
+				}
+				var shown strings.Builder
+				if err := diagnostics.Write(&shown, 120, false); err != nil || strings.Contains(shown.String(), "MARK") {
+					t.Errorf("%s.%s: %v\n%s", m.Name, match[1], err, &shown)
+				}
+			}
+		}
+	}
+	if !slices.Contains(tried, "basic_auth") {
+		t.Errorf("only %v were tried", tried)
+	}
+}
+
+func TestAHostGetsOnlyTheHashOfASitesPassword(t *testing.T) {
+	all, err := All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var dir string
+	for _, m := range all {
+		if m.Name == "site" {
+			dir, _ = writeModule(t, m.files)
+		}
+	}
+	scroll, err := loadWithSecret(t, dir, "site", "basic_auth", "{ anna = var.s }", `Zq$7"MARK<1`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sent, _, err := scroll.Pack()
+	if err != nil || strings.Contains(string(sent), "MARK") || !strings.Contains(string(sent), "anna:") {
+		t.Errorf("the host gets %s: %v", sent, err)
+	}
+}
+
+// writeModule writes a module's files into dir/m. source is the text of its HCL files.
+func writeModule(t *testing.T, files map[string]string) (dir, source string) {
+	dir = t.TempDir()
+	for name, text := range files {
+		file := filepath.Join(dir, "m", name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		if filepath.Ext(name) == ".hcl" {
+			source += text
+		}
+	}
+	return dir, source
 }
 
 // takesAndHidesSecrets reports whether a secret in an input reaches a glyph, and then wants it hidden.
