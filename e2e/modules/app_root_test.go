@@ -109,6 +109,13 @@ AmbientCapabilities = "CAP_NET_BIND_SERVICE", ExecStartPre = "/bin/touch /var/li
 		harness.Says(t, ofWorker("status"), fmt.Sprintf("CapEff:\t%016x", 1<<10))
 		harness.SaysAll(t, h.Must("systemctl", "show", "shop"), "ProtectKernelLogs=no", "MemoryMax=1073741824", "/release link")
 		h.Must("test", "-e", "/var/lib/shop/shop", "-a", "-e", "/var/lib/shop/shop-mail")
+		harness.Says(t, ofWorker("status"), "NoNewPrivs:\t1")
+	})
+	h.rule("NoNewPrivileges = false lets setuid programs work", func(t *testing.T) {
+		declare(`settings = { NoNewPrivileges = false }`)
+		h.Apply()
+		harness.SaysAll(t, ofWorker("status"), "NoNewPrivs:\t0", strings.TrimSpace(h.Sh("grep CapBnd /proc/1/status")))
+		harness.Says(t, ofWorker("mountinfo"), readOnlyEtc)
 	})
 }
 

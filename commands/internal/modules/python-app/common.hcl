@@ -35,15 +35,19 @@ locals {
   # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
   link = "-+${local.release} link"
 
-  protections = {
+  # Each of these settings breaks setuid programs like sendmail: systemd turns NoNewPrivileges on for the kernel's protections.
+  no_setuid = {
     NoNewPrivileges       = "yes"
     CapabilityBoundingSet = try(coalesce(var.settings.AmbientCapabilities), "")
-    ProtectSystem         = "full"
-    ProtectControlGroups  = "yes"
     ProtectKernelLogs     = "yes"
     ProtectKernelModules  = "yes"
     ProtectKernelTunables = "yes"
   }
+  allows_setuid = try(contains(["no", "false", "off", "0"], lower(coalesce(var.settings.NoNewPrivileges, "no"))), false)
+  protections = merge(
+    { ProtectSystem = "full", ProtectControlGroups = "yes" },
+    { for name, value in local.no_setuid : name => value if !local.allows_setuid },
+  )
 
   # systemd opens the file as root, and the script "start" reads it as the application.
   job     = merge(local.protections, { StandardInput = "file:${local.current}/env" })
