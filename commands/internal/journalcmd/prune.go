@@ -98,7 +98,7 @@ func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (p
 	deleted, busy, err1 := modules.DeleteOldReleases(env.Host.Root, snap.Applied)
 	backups, err2 := journal.KeptList()
 	checkpoints, err3 := reconcilers.CheckpointsOn(env.Host).List()
-	places := placesThatStay(env.JournalPath, len(backups), pruned.Owed, busy)
+	places := placesThatStay(env.JournalPath, len(backups), pruned.Owed, busy, modules.ReusedBuilds(snap.Applied))
 	if n := len(checkpoints); n > 0 {
 		places = slices.Insert(places, 1, plan.Count(n, "checkpoint", "checkpoints")+" of applications' data: see golem backups list, and golem backups delete")
 	}
@@ -106,7 +106,7 @@ func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (p
 }
 
 // placesThatStay lists the places that may hold an old secret after a prune, each with the way to clear it.
-func placesThatStay(journal string, backups, pendingUndos int, busyReleases []string) []string {
+func placesThatStay(journal string, backups, pendingUndos int, busyReleases, reusedBuilds []string) []string {
 	places := []string{"originals: files as they were before golem, which an undo restores"}
 	if backups > 0 {
 		places = append(places, plan.Count(backups, "backup", "backups")+" in the journal: see golem backups list, and golem backups delete")
@@ -116,6 +116,9 @@ func placesThatStay(journal string, backups, pendingUndos int, busyReleases []st
 	}
 	for _, release := range busyReleases {
 		places = append(places, host.Quoted(release)+": end the program that runs there, and run this command again")
+	}
+	for _, release := range reusedBuilds {
+		places = append(places, host.Quoted(release)+", if its build saved a value of env: release a new commit, and run this command again")
 	}
 	for _, file := range state.EarlierCopies(journal) {
 		places = append(places, host.Quoted(file)+", an earlier state of the journal: delete it")
@@ -127,7 +130,7 @@ func (r pruneResult) print(out *plan.Printer) error {
 	if r.Secrets == nil {
 		return out.Say("%s", r.Sentence())
 	}
-	lines := []string{"The journal's history has no old secret now."}
+	lines := []string{"The journal's history has no old sensitive value now. To drop a secret that was never marked as sensitive, add --keep 0s."}
 	if r.Revisions > 0 {
 		lines[0] = r.Sentence()
 	}

@@ -45,6 +45,17 @@ func DeleteOldReleases(root string, applied []state.Applied) (deleted, busy []st
 	return deleted, busy, nil
 }
 
+// ReusedBuilds returns the running release of each python-app. That module builds nothing for a new env, so the files
+// that its build wrote may have values of an earlier one.
+func ReusedBuilds(applied []state.Applied) (releases []string) {
+	for _, a := range applied {
+		if match := releaseScript().FindStringSubmatch(string(a.Key)); match != nil && match[1] == "python-app" {
+			releases = append(releases, filepath.Join(filepath.Dir(a.Resource), "current"))
+		}
+	}
+	return releases
+}
+
 // oldReleases returns the names of an application's releases, except those that the links current and next lead to.
 func oldReleases(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(filepath.Join(dir, "releases"))
