@@ -87,8 +87,9 @@ func (c *mariaClient) fillScratch(ctx context.Context, l *loading) error {
 		_, err := splitMariaFile(l.Dump, feed)
 		feed.CloseWithError(err)
 	}()
-	// No CHECK may refuse a row that the database once took.
-	cmd := c.loader(io.MultiReader(strings.NewReader(mariaDumpSession+"SET check_constraint_checks = 0;\nUSE "+l.scratch+";\n"), tables))
+	// The server must not refuse a row or a wide table that the database once took.
+	const lenient = "SET check_constraint_checks = 0, innodb_strict_mode = 0;\n"
+	cmd := c.loader(io.MultiReader(strings.NewReader(mariaDumpSession+lenient+"USE "+l.scratch+";\n"), tables))
 	cmd.Timeout, cmd.Changes = restoreTimeout, false // an interrupt need not wait for the scratch database
 	return c.runLoader(ctx, cmd, outline.size)
 }
