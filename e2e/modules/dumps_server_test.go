@@ -28,4 +28,30 @@ func TestARestoreCopesWithTheServersSettingsAndOtherDatabases(t *testing.T) {
 		m.Sh(restore)
 		harness.Says(t, m.SQL("mariadb", "blog", "SELECT note FROM wide"), "kept")
 	})
+	siteRule(t, m, "the foreign keys of another database refer to the restored tables, or are named", func(t *testing.T) {
+		withoutUsers := dump("mariadb", "blog")
+		m.SQL("mariadb", "blog", `CREATE TABLE users (site int, id int, PRIMARY KEY (site, id)); INSERT INTO users VALUES (1, 7); CREATE DATABASE forum;
+CREATE TABLE forum.posts (id int, site int, CONSTRAINT author FOREIGN KEY (site, id) REFERENCES blog.users (site, id) ON DELETE CASCADE)`)
+		const showPosts = "mariadb forum -e 'SHOW CREATE TABLE posts'"
+		restore, before := dump("mariadb", "blog"), m.Sh(showPosts)
+		m.SQL("mariadb", "blog", "INSERT INTO users VALUES (1, 8); INSERT INTO forum.posts VALUES (7, 1), (8, 1)")
+		harness.Says(t, m.Sh(restore), "Check the table forum.posts")
+		wantOutput(m, showPosts, before)
+		m.SQL("mariadb", "blog", "INSERT INTO users VALUES (1, 9); INSERT INTO forum.posts VALUES (9, 1)")
+		harness.Says(t, m.SQL("mariadb", "forum", "SELECT group_concat(id ORDER BY id) FROM posts"), "7,8,9")
+		wantNoScratch(m)
+
+		harness.SaysAll(t, m.Sh("! "+withoutUsers+" 2>&1"), "but not the foreign key constraint author on forum.posts", "stays on the server")
+		m.SQL("mariadb", "forum", "INSERT INTO posts VALUES (9, 1)")
+	})
+	siteRule(t, m, "a subscription stops no second attempt of a load, and is named", func(t *testing.T) {
+		m.SQL("postgresql", "shop", createOrders+`; CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1';
+CREATE FUNCTION needs_path() RETURNS int LANGUAGE sql AS 'SELECT one()'; CREATE MATERIALIZED VIEW ones AS SELECT needs_path();
+CREATE SUBSCRIPTION prices CONNECTION 'dbname=postgres' PUBLICATION prices WITH (connect = false)`)
+		restore := dump("postgresql", "shop")
+		m.SQL("postgresql", "shop", "DELETE FROM orders")
+		harness.SaysAll(t, m.Sh("! "+restore+" 2>&1"), "shop is restored", "no changes through the subscription prices", "stays on the server")
+		harness.Says(t, m.SQL("postgresql", "shop", "SELECT count(*) FROM orders, ones"), "100")
+		harness.Says(t, m.SQL("postgresql", "shop", "SELECT count(subslotname) || ' slots' FROM pg_subscription"), "2 slots")
+	})
 }

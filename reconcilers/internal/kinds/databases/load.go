@@ -65,6 +65,9 @@ type loadClient interface {
 	swap(ctx context.Context, l *loading) (unchanged bool, err error)
 	// loadPostponed tries the postponed objects in the swapped database, and returns those that are still missing.
 	loadPostponed(ctx context.Context, l *loading) ([]Missing, error)
+	// relink handles the links with other databases, which the swap has left with the earlier data. It can be repeated. It
+	// returns sentences for the user, and the objects that still need the earlier data.
+	relink(ctx context.Context, l *loading) (notes []string, stuck []Missing, err error)
 	// saveAside dumps the earlier data, and returns the file's path.
 	saveAside(ctx context.Context, l *loading) (string, error)
 }

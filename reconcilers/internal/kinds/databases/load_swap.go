@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -80,20 +81,27 @@ func (st *Staged) finish(ctx context.Context) (loaded Loaded, err error) {
 	if err := st.loadPostponed(ctx); err != nil {
 		return loaded, err
 	}
-	loaded.Missing, loaded.Notes = l.Missing, l.definers.describe(l.Name)
 	if err := s.client.cover(ctx, l.Name); err != nil {
 		return loaded, failed(err, "apply the grants")
 	}
+	notes, stuck, err := s.client.relink(context.WithoutCancel(ctx), l)
+	if err != nil {
+		return loaded, err
+	}
+	loaded.Missing, loaded.Notes = slices.Concat(l.Missing, stuck), append(l.definers.describe(l.Name), notes...)
 	now, err := s.client.catalog(ctx)
 	if err != nil {
 		return loaded, err
 	}
-	if now.database(l.aside()) != nil {
+	switch {
+	case len(stuck) > 0:
+		loaded.Kept, loaded.KeptWhy = l.aside(), printable(stuck[0].Object)+" still refers to that database"
+	case now.database(l.aside()) != nil:
 		// An error only leaves that database on the server: damage to it may be the reason for the restore.
 		if loaded.Saved, err = s.retireAside(ctx, l); err != nil {
 			loaded.Saved, loaded.Kept, loaded.KeptWhy = "", l.aside(), inOneLine(err).Error()
 		}
-	} else if l.HadData {
+	case l.HadData:
 		loaded.Saved = l.dir // an earlier attempt has saved it
 	}
 	var created []string

@@ -23,7 +23,16 @@ func (c *postgresClient) saveAside(ctx context.Context, l *loading) (string, err
 }
 
 func (c *postgresClient) dropScratch(ctx context.Context, name string) error {
-	return c.change(ctx, c.adminDatabase, "DROP DATABASE IF EXISTS "+quoteName(name)+" WITH (FORCE)")
+	drop := "DROP DATABASE IF EXISTS " + quoteName(name) + " WITH (FORCE)"
+	err := c.change(ctx, c.adminDatabase, drop)
+	hasSubscription := err != nil && strings.Contains(err.Error(), "logical replication subscription")
+	if !hasSubscription || !strings.HasPrefix(name, scratchPrefix) { // a subscription of the earlier data may be in use
+		return err
+	}
+	if err := c.change(ctx, name, postgresDropSubscriptions); err != nil {
+		return err
+	}
+	return c.change(ctx, c.adminDatabase, drop)
 }
 
 // restoreOptions returns the options of pg_restore. A server without tablespaces stores all tables in the default one.
