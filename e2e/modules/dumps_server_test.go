@@ -54,4 +54,19 @@ CREATE SUBSCRIPTION prices CONNECTION 'dbname=postgres' PUBLICATION prices WITH 
 		harness.Says(t, m.SQL("postgresql", "shop", "SELECT count(*) FROM orders, ones"), "100")
 		harness.Says(t, m.SQL("postgresql", "shop", "SELECT count(subslotname) || ' slots' FROM pg_subscription"), "2 slots")
 	})
+	siteRule(t, m, "a server with a binary log gets its functions back, and keeps its setting", func(t *testing.T) {
+		m.SQL("mariadb", "blog", "CREATE TABLE notes AS SELECT 'kept' note; CREATE FUNCTION answer() RETURNS int RETURN 42; "+
+			"CREATE DATABASE other; CREATE TABLE other.tags (n int); CREATE VIEW tags AS SELECT * FROM other.tags")
+		m.Write("/etc/mysql/conf.d/log.cnf", "[mysqld]\nlog_bin\n")
+		m.Must("systemctl", "restart", "mariadb")
+		const state = "SELECT concat_ws(' ', note, answer(), @@log_bin + 0, @@log_bin_trust_function_creators + 0) FROM notes"
+		restore := dump("mariadb", "blog")
+		m.SQL("mariadb", "blog", "DELETE FROM notes")
+		m.Sh(restore)
+		harness.Says(t, m.SQL("mariadb", "blog", state), "kept 42 1 0")
+
+		m.SQL("mariadb", "blog", "UPDATE notes SET note = 'live'; DROP VIEW tags; DROP DATABASE other")
+		harness.Says(t, m.Sh("! "+restore+" 2>&1"), "blog is as it was")
+		harness.Says(t, m.SQL("mariadb", "blog", state), "live 42 1 0")
+	})
 }

@@ -146,10 +146,30 @@ func (c *mariaClient) runExchange(ctx context.Context, e exchange) error {
 	}
 	// Objects take the database's collation, and their SQL may change it.
 	alter := "ALTER DATABASE " + name + e.definition.options() + ";\n"
+	return c.runTrustingFunctions(ctx, mariaDumpSession+strings.Join(statements, ";\n")+";\n"+alter+e.objects+mariaDumpSession+alter)
+}
+
+// runTrustingFunctions runs a script that may create functions. A server with a binary log refuses a function that is not
+// declared deterministic, even one that the script has just dropped. Only a global setting lifts that rule.
+func (c *mariaClient) runTrustingFunctions(ctx context.Context, script string) error {
+	const trust, distrust = "SET GLOBAL log_bin_trust_function_creators = 1", "SET GLOBAL log_bin_trust_function_creators = 0"
+	needsTrust := false
+	if strings.Contains(script, " FUNCTION ") {
+		if err := c.queryJSON(ctx, "SELECT IF(@@log_bin AND NOT @@log_bin_trust_function_creators, 'true', 'false')", &needsTrust); err != nil {
+			return err
+		}
+	}
+	if needsTrust {
+		script = trust + ";\n" + script + distrust + ";\n"
+	}
 	cmd := c.loader(nil)
-	cmd.Stdin = []byte(mariaDumpSession + strings.Join(statements, ";\n") + ";\n" + alter + e.objects + mariaDumpSession + alter)
-	cmd.StdinIsFile, cmd.Timeout = true, restoreTimeout
-	_, err = c.do(ctx, cmd)
+	cmd.Stdin, cmd.StdinIsFile, cmd.Timeout = []byte(script), true, restoreTimeout
+	_, err := c.do(ctx, cmd)
+	if err != nil && needsTrust {
+		if resetErr := c.change(ctx, distrust); troubleOf(resetErr) == nil { // a server that is down resets the setting when it starts
+			return errors.Join(explainMaria(err), resetErr)
+		}
+	}
 	return explainMaria(err)
 }
 
