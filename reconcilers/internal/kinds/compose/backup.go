@@ -31,7 +31,7 @@ func (t *turn) addBackupItem(l layout) {
 		"unit " + string(t.glyph.Key),
 	}
 	for _, p := range slices.Sorted(maps.Keys(l.nodes)) {
-		if l.nodes[p].Type != host.Dir && !t.isShared(p, l.nodes[p]) {
+		if l.nodes[p].Type != host.Dir && !t.filePlanner.isShared(p, l.nodes[p]) {
 			lines = append(lines, "declared "+p)
 		}
 	}

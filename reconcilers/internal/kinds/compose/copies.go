@@ -88,16 +88,16 @@ func (t *turn) rollBackUndeclared(declared map[string]host.Node) error {
 		if now.Type == host.File {
 			t.Displaces = append(t.Displaces, port.KeptNote(p, now, "the project's file from before the rollback"))
 		}
-		t.planUndeclared(p, now, earlier[p])
+		t.filePlanner.planUndeclared(p, now, earlier[p])
 	}
 	return nil
 }
 
 // planUndeclared makes planFiles write a version of a file as the host's own. planFiles does that for the original of each
 // path that golem no longer wants.
-func (t *turn) planUndeclared(p string, now, version host.Node) {
-	t.left.Files = slices.DeleteFunc(t.left.Files, func(f managedFile) bool { return string(f.Path) == p })
-	t.left.Files = append(t.left.Files, managedFile{Path: host.Bytes(p), Written: host.Stored(now), Original: host.Stored(version)})
+func (fp *filePlanner) planUndeclared(p string, now, version host.Node) {
+	fp.left.Files = slices.DeleteFunc(fp.left.Files, func(f managedFile) bool { return string(f.Path) == p })
+	fp.left.Files = append(fp.left.Files, managedFile{Path: host.Bytes(p), Written: host.Stored(now), Original: host.Stored(version)})
 }
 
 // fetchUndeclared plans to write those of some files that the host lacks and the project's pending snapshot has. It reports
@@ -121,7 +121,7 @@ func (t *turn) fetchUndeclared(paths []string, declared map[string]host.Node) (h
 			isSaved = isSaved && text != ""
 		}
 		if isSaved && declared[p].Type == "" {
-			t.planUndeclared(p, n, textNode(text, privateMode)) // the restore then brings its owner and mode
+			t.filePlanner.planUndeclared(p, n, textNode(text, privateMode)) // the restore then brings its owner and mode
 			hasFetched = true
 		}
 	}

@@ -29,8 +29,10 @@ func (t *turn) finish() (err error) {
 		Effect: port.EffectWrite, Reason: t.reason(), Services: t.serviceChanges(), There: len(t.From.Services) > 0,
 		Before: t.From.shown(), After: t.shownResult(), KeptData: t.keptData(), Irreversible: t.listIrreversible(),
 	}
-	if c.Diff, err = t.listing(); err != nil {
-		return err
+	if !t.NoDiff {
+		if c.Diff, err = t.listing().text(); err != nil {
+			return err
+		}
 	}
 	c.IsListing = c.Diff != ""
 	if isDeclared {
@@ -120,7 +122,7 @@ func (t *turn) reason() string {
 	if t.Record == nil && len(t.From.Services) > 0 {
 		parts = append(parts, "takes over the running project")
 	}
-	if files := t.listedFiles(); len(files) > 0 && !t.hasListing() {
+	if files := t.listing().listedFiles(); len(files) > 0 && !t.listing().isShown() {
 		parts = append(parts, port.Counted(len(files), "file")+" in "+host.Quoted(t.args.dir))
 	}
 	var drifted []string
@@ -280,11 +282,11 @@ func (t *turn) listIrreversible() []string {
 }
 
 func (t *turn) warnOfSkippedFiles() {
-	if len(t.skipped) == 0 {
+	if len(t.filePlanner.skipped) == 0 {
 		return
 	}
 	var names []string
-	for _, p := range t.skipped {
+	for _, p := range t.filePlanner.skipped {
 		names = append(names, host.Quoted(p))
 	}
 	const most = 10

@@ -8,14 +8,14 @@
 //   - kind.go declares the arguments, and state.go the types that the journal stores.
 //   - reconciler.go implements port.Reconciler. turn.go plans a declared project, and removal.go a removed one.
 //   - docker.go lists the containers. A discovery (found.go) finds the definitions with which they were created.
-//   - source.go, layout.go and env.go compute the project's files, and files.go compares them with the host.
+//   - source.go, layout.go and env.go compute the project's files, and a filePlanner (files.go) compares them with the host.
 //   - A view (view.go) shows the files after the planned changes. loaded.go lists those that compose loads.
 //   - The inputs (inputs.go) are the files of others that the project reads. undeclared.go tracks those of no glyph, copies.go
 //     brings them back in a rollback or a rebuild, and writers.go finds those that another user controls.
 //   - stage.go shows the future files to compose, which program.go runs. model.go parses the answer.
 //   - A comparison (compare.go) chooses each service's action, services.go adds the actions that follow from it, and an
 //     imageChooser (images.go) chooses the images.
-//   - guards.go and ports.go refuse harmful changes. describe.go and listing.go write the plan's text.
+//   - guards.go and ports.go refuse harmful changes. describe.go and a fileListing (listing.go) write the plan's text.
 //   - adopt.go writes the glyph for a running project.
 //
 // # Applying
@@ -25,7 +25,8 @@
 //   - forward.go applies a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
-//   - checkpoint.go names the data to copy before an update, and hold.go keeps containers stopped while that data moves.
+//   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates. hold.go keeps containers
+//     stopped while that data moves.
 //   - released.go takes over from the module of golem 1.2.
 //
 // # Invariants

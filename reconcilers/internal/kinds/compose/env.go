@@ -27,14 +27,14 @@ func withAddedLines(env, added string) string {
 
 // followHostsEnv preserves manual edits of a .env that existed before golem added its block of lines. It copies the text
 // outside that block into the saved version that an undo restores.
-func (t *turn) followHostsEnv(declared map[string]host.Node) error {
-	p := path.Join(t.dir, envName)
-	at := slices.IndexFunc(t.left.Files, func(f managedFile) bool { return string(f.Path) == p && f.Original.Type == host.File })
+func (fp *filePlanner) followHostsEnv(declared map[string]host.Node) error {
+	p := path.Join(fp.dir, envName)
+	at := slices.IndexFunc(fp.left.Files, func(f managedFile) bool { return string(f.Path) == p && f.Original.Type == host.File })
 	if _, isInSource := declared[p]; isInSource || at < 0 {
 		return nil
 	}
-	f := &t.left.Files[at]
-	now, err := t.look(p)
+	f := &fp.left.Files[at]
+	now, err := fp.look(p)
 	above, rest, hasBegin := strings.Cut(string(now.Data), envBegin)
 	_, below, hasEnd := strings.Cut(rest, envEnd)
 	if hasBegin && hasEnd && !now.SameContent(f.Written) {

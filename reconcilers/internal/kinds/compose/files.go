@@ -12,40 +12,49 @@ import (
 	"golem/reconcilers/swap"
 )
 
+// A filePlanner compares the wanted files with the host and the last apply. It writes the result to the change and the view.
+type filePlanner struct {
+	*view
+	*change
+	left        *project  // after the last apply
+	secretFiles *[]string // see port.Turn.SecretFiles
+	skipped     []string  // paths that golem does not write, because a container may have
+}
+
 // planFiles plans to write the wanted files, and to restore the project's other managed paths to their state before
 // golem. Each call replaces the result of the previous call.
-func (t *turn) planFiles(wanted map[string]host.Node) error {
-	t.Files, t.To.Files, t.skipped, t.future = nil, nil, nil, map[string]host.Node{}
+func (fp *filePlanner) planFiles(wanted map[string]host.Node) error {
+	fp.Files, fp.To.Files, fp.skipped, fp.future = nil, nil, nil, map[string]host.Node{}
 	managed := map[string]*managedFile{}
-	for i, f := range t.left.Files {
-		managed[string(f.Path)] = &t.left.Files[i]
+	for i, f := range fp.left.Files {
+		managed[string(f.Path)] = &fp.left.Files[i]
 	}
 	paths := slices.AppendSeq(slices.Collect(maps.Keys(wanted)), maps.Keys(managed))
 	slices.Sort(paths)
 	for _, p := range slices.Compact(paths) {
-		if slices.ContainsFunc(t.skipped, func(dir string) bool { return host.Beneath(p, dir) }) {
+		if slices.ContainsFunc(fp.skipped, func(dir string) bool { return host.Beneath(p, dir) }) {
 			continue
 		}
-		now, err := t.look(p)
+		now, err := fp.look(p)
 		if err != nil {
 			return err
 		}
 		if want, isWanted := wanted[p]; !isWanted {
-			t.planRestore(*managed[p], now)
-		} else if err := t.planWrite(p, managed[p], now, want); err != nil {
+			fp.planRestore(*managed[p], now)
+		} else if err := fp.planWrite(p, managed[p], now, want); err != nil {
 			return err
 		}
 	}
-	t.To.HasSkippedFiles = len(t.skipped) > 0
+	fp.To.HasSkippedFiles = len(fp.skipped) > 0
 	return nil
 }
 
 // planWrite plans a wanted path. old is nil if golem does not manage the path yet.
-func (t *turn) planWrite(p string, old *managedFile, now, want host.Node) error {
-	if keys := t.w.Claims(p); len(keys) > 0 && want.Type != host.Dir {
+func (fp *filePlanner) planWrite(p string, old *managedFile, now, want host.Node) error {
+	if keys := fp.world.Claims(p); len(keys) > 0 && want.Type != host.Dir {
 		return port.WithHint(fmt.Sprintf("%s declares %s, too", keys[0], host.Quoted(p)), "keep one of the two; variables for .env belong in `env`")
 	}
-	want = t.keepClosed(p, old, now, want)
+	want = fp.keepClosed(p, old, now, want)
 	f := managedFile{Path: host.Bytes(p), Written: want, Original: host.Stored(now)}
 	if old != nil {
 		f.Original = old.Original
@@ -54,9 +63,9 @@ func (t *turn) planWrite(p string, old *managedFile, now, want host.Node) error 
 	isForeign := now.Type != host.Absent && !isOwn && !now.SameContent(want)
 	isDeclaredAsBefore := old != nil && host.Differs(old.Written, want) == ""
 	switch {
-	case matches(now, want), isDeclaredAsBefore && !t.hasDrifted(*old, now):
-	case isForeign && (t.isShared(p, want) || want.Type == host.Dir):
-		t.skipped = append(t.skipped, p)
+	case matches(now, want), isDeclaredAsBefore && !fp.hasDrifted(*old, now):
+	case isForeign && (fp.isShared(p, want) || want.Type == host.Dir):
+		fp.skipped = append(fp.skipped, p)
 		if old == nil {
 			return nil
 		}
@@ -64,30 +73,30 @@ func (t *turn) planWrite(p string, old *managedFile, now, want host.Node) error 
 	case isForeign && !swap.Keepable(now.Type):
 		return port.WithHint(fmt.Sprintf("%s is %s, and the project has a file there", host.Quoted(p), now.Type.Noun()), "move it away first")
 	default:
-		t.addFileChange(p, now, withMetadataOf(now, want), old != nil && host.Differs(now, old.Written) != "")
+		fp.addFileChange(p, now, withMetadataOf(now, want), old != nil && host.Differs(now, old.Written) != "")
 	}
-	t.To.Files = append(t.To.Files, f)
+	fp.To.Files = append(fp.To.Files, f)
 	return nil
 }
 
 // planRestore plans a path that golem no longer wants.
-func (t *turn) planRestore(old managedFile, now host.Node) {
+func (fp *filePlanner) planRestore(old managedFile, now host.Node) {
 	p := string(old.Path)
 	wasNeverChanged := matches(old.Original, old.Written)
 	isEdited := now.Type != host.Absent && !now.SameContent(old.Written)
-	mayHoldData := t.isShared(p, old.Written) || !swap.Keepable(now.Type) || old.Written.Type == host.Dir
+	mayHoldData := fp.isShared(p, old.Written) || !swap.Keepable(now.Type) || old.Written.Type == host.Dir
 	switch {
-	case wasNeverChanged || matches(now, old.Original) || t.w.HasPathRecord(p):
+	case wasNeverChanged || matches(now, old.Original) || fp.world.HasPathRecord(p):
 	case isEdited && mayHoldData:
-		t.skipped = append(t.skipped, p)
+		fp.skipped = append(fp.skipped, p)
 	default:
-		t.addFileChange(p, now, old.Original.Whole(), isEdited)
+		fp.addFileChange(p, now, old.Original.Whole(), isEdited)
 	}
 }
 
-func (t *turn) addFileChange(p string, now, to host.Node, isDrift bool) {
-	t.future[p] = to
-	t.Files = append(t.Files, fileChange{Path: host.Bytes(p), Before: host.Stored(now), After: to, IsShared: t.isShared(p, to), isDrift: isDrift})
+func (fp *filePlanner) addFileChange(p string, now, to host.Node, isDrift bool) {
+	fp.future[p] = to
+	fp.Files = append(fp.Files, fileChange{Path: host.Bytes(p), Before: host.Stored(now), After: to, IsShared: fp.isShared(p, to), isDrift: isDrift})
 }
 
 // matches reports whether a path needs no change. An existing directory keeps its mode.
@@ -97,8 +106,8 @@ func matches(now, want host.Node) bool {
 
 // hasDrifted reports whether a path differs from the version that golem wrote. Edits in a container's writable mount do
 // not count, but a deletion does.
-func (t *turn) hasDrifted(f managedFile, now host.Node) bool {
-	return !matches(now, f.Written) && (now.Type == host.Absent || !t.isShared(string(f.Path), f.Written))
+func (fp *filePlanner) hasDrifted(f managedFile, now host.Node) bool {
+	return !matches(now, f.Written) && (now.Type == host.Absent || !fp.isShared(string(f.Path), f.Written))
 }
 
 // withMetadataOf returns a new version of a file, with the present owner and attributes: containers often need
@@ -120,14 +129,14 @@ func withMetadataOf(now, want host.Node) host.Node {
 // isShared reports whether a container may write path p, because p is inside a writable bind mount before or after the
 // change. A mount of the single file counts only if the file is large, binary, or declared empty (like Traefik's
 // acme.json).
-func (t *turn) isShared(p string, declared host.Node) bool {
-	if t.isForCompose(t.view, p) {
+func (fp *filePlanner) isShared(p string, declared host.Node) bool {
+	if fp.isForCompose(fp.view, p) {
 		return false
 	}
-	now := t.seen[p]
+	now := fp.seen[p]
 	isPlaceholder := declared.Type == host.File && declared.Size <= int64(len("{}\r\n"))
 	isData := isPlaceholder || now.Size > host.InlineSize || slices.Contains(now.Data, 0)
-	for _, version := range []project{t.left, t.From, t.To} {
+	for _, version := range []project{*fp.left, fp.From, fp.To} {
 		for _, s := range version.Services {
 			if slices.ContainsFunc(s.Writes, func(source string) bool { return host.Beneath(p, source) || (isData && p == source) }) {
 				return true

@@ -46,7 +46,7 @@ func (t *turn) planLayout() (l layout, err error) {
 	} else if err := t.addContent(l.nodes); err != nil {
 		return l, err
 	}
-	if err := cmp.Or(t.followHostsEnv(l.nodes), t.rollBackUndeclared(l.nodes)); err != nil {
+	if err := cmp.Or(t.filePlanner.followHostsEnv(l.nodes), t.rollBackUndeclared(l.nodes)); err != nil {
 		return l, err
 	}
 	loaded, err := t.selectFiles(&l)
@@ -69,14 +69,14 @@ func (t *turn) planLayout() (l layout, err error) {
 		}
 	}
 	l.profiles = envList(l.env, "COMPOSE_PROFILES", ',')
-	return l, t.planFiles(l.nodes)
+	return l, t.filePlanner.planFiles(l.nodes)
 }
 
 // selectFiles chooses the compose files, reads .env without golem's lines, and returns all files that compose loads. On a
 // rebuilt host, it fetches the missing ones from the snapshot, and each of those may name more.
 func (t *turn) selectFiles(l *layout) (loaded loadedFiles, err error) {
 	for hasFetched := true; hasFetched; {
-		if err := t.planFiles(l.nodes); err != nil { // so that the reads below see the files without golem's earlier additions
+		if err := t.filePlanner.planFiles(l.nodes); err != nil { // so that the reads below see the files without golem's earlier additions
 			return loaded, err
 		}
 		base, err := t.futureText(path.Join(t.dir, envName))

@@ -127,7 +127,7 @@ func (v *view) presentFiles(in invocation) (loadedFiles, error) {
 
 // keepClosed returns the wanted version of a file with secrets, without the rights of group and others that the present
 // version lacks. The modes in `source` rarely say what their author wants: git checks files out as 0644.
-func (t *turn) keepClosed(p string, old *managedFile, now, want host.Node) host.Node {
+func (fp *filePlanner) keepClosed(p string, old *managedFile, now, want host.Node) host.Node {
 	const groupAndOthers = 0o077
 	if now.Type == host.Absent && old != nil {
 		now = old.Written
@@ -137,7 +137,7 @@ func (t *turn) keepClosed(p string, old *managedFile, now, want host.Node) host.
 	if !replacesFile || gained == 0 {
 		return want
 	}
-	if slices.Contains(t.SecretFiles, p) || len(scrolls.PrivateKeyLines(string(now.Data))) > 0 {
+	if slices.Contains(*fp.secretFiles, p) || len(scrolls.PrivateKeyLines(string(now.Data))) > 0 {
 		want.Mode &^= gained
 	}
 	return want

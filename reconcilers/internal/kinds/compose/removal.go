@@ -24,18 +24,18 @@ func (t *turn) planRemoval() error {
 	case t.isModules:
 		t.summary, t.To = "the module's earlier version takes the running containers over", t.From
 		t.leaveUnitLink()
-		return t.planFiles(nil)
+		return t.filePlanner.planFiles(nil)
 	case wasFound && t.w.RollsBack:
 		return t.planReturnToFound()
 	case wasFound:
 		t.summary, t.To = "it ran before golem, so it keeps running as it is, with its files", t.From
 		t.leaveFiles()
-		return t.planFiles(nil)
+		return t.filePlanner.planFiles(nil)
 	}
 	for name := range t.From.Services {
 		t.act(name, verbRemove, "the project is removed")
 	}
-	if err := t.planFiles(nil); err != nil {
+	if err := t.filePlanner.planFiles(nil); err != nil {
 		return err
 	}
 	return t.chooser.planImages()
@@ -55,7 +55,7 @@ func (t *turn) leaveFiles() {
 // planReturnToFound plans the rollback of the run that took a project over. It changes only the services that golem has changed.
 func (t *turn) planReturnToFound() error {
 	t.summary, t.To = "back to the project as it ran before golem", t.found
-	if err := t.planFiles(nil); err != nil {
+	if err := t.filePlanner.planFiles(nil); err != nil {
 		return err
 	}
 	past, err := t.chooser.undoneActions()

@@ -26,10 +26,10 @@ type turn struct {
 	found, left project // the project before golem, and after the last apply
 	approved    *turn   // during an apply, this project's part of the approved plan
 
-	inputs  *inputs
-	chooser *imageChooser
+	inputs      *inputs
+	chooser     *imageChooser
+	filePlanner *filePlanner
 
-	skipped []string // paths that golem does not write, because a container may have
 	model   *model   // the output of `compose config`, before golem adds log limits
 	orphans []string // running services that their own compose files no longer define
 
@@ -63,6 +63,7 @@ func newTurn(ctx context.Context, w *port.World, r port.Request) (_ *turn, err e
 func (t *turn) useWorld(w *port.World) {
 	t.client, t.view = client{w, t.Resource}, newView(w, t.args.dir)
 	t.inputs = &inputs{view: t.view, writers: writerSearch{w: w}}
+	t.filePlanner = &filePlanner{view: t.view, change: &t.change, left: &t.left, secretFiles: &t.SecretFiles}
 	t.chooser = &imageChooser{client: t.client, change: &t.change, ctx: t.ctx, left: &t.left}
 }
 
@@ -223,7 +224,7 @@ func (t *turn) planProject() (*model, error) {
 	}
 	t.addBackupItem(l)
 	t.addUnit(l, m)
-	if err := t.planFiles(l.nodes); err != nil {
+	if err := t.filePlanner.planFiles(l.nodes); err != nil {
 		return nil, err
 	}
 	t.inheritUnitLink()
@@ -249,7 +250,7 @@ func (t *turn) isUnchanged() (bool, error) {
 		}
 	}
 	for _, f := range t.left.Files {
-		if now, err := t.look(string(f.Path)); err != nil || t.hasDrifted(f, now) {
+		if now, err := t.look(string(f.Path)); err != nil || t.filePlanner.hasDrifted(f, now) {
 			return false, err
 		}
 	}
