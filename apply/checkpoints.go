@@ -128,7 +128,7 @@ func (e *engine) useCheckpoints(x *executor) error {
 	if x.mover = e.mover; x.mover != nil {
 		return x.ensureBegun() // the move needs a revision, even if the code is in place
 	}
-	if e.Back == nil && e.Scroll != nil && !e.Host.SkipsCheckpoints {
+	if e.Back == nil && e.Scroll != nil {
 		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: reconcilers.CheckpointsIn(x.world)}
 		x.world.Checkpoint = x.checkpoints.take
 	}

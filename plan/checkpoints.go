@@ -25,7 +25,7 @@ func (pl *planner) listCheckpoints() {
 	}
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			if len(t.Set) == 0 || !reconcilers.HasCheckpoint(t.Set[0]) {
+			if len(t.Set) == 0 || !reconcilers.WantsCheckpoint(pl.World, t.Set[0]) {
 				continue
 			}
 			if err := pl.listCheckpoint(leaf.Path, t); err != nil {
@@ -40,7 +40,7 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	isTriggered := slices.ContainsFunc(pl.plan.Due, func(d Due) bool { return d.Glyph.Key == key && d.runsCommand() })
 	isListed := slices.ContainsFunc(pl.plan.Checkpoints, func(c port.CheckpointChange) bool { return c.Key == key })
 	isIdle := !t.Acts && !isTriggered && pl.editedGlyphs[key] == nil && t.Step == nil
-	if isIdle || isListed || w.Host.SkipsCheckpoints {
+	if isIdle || isListed {
 		return nil
 	}
 	set, mayMigrate, err := reconcilers.DataOf(ctx, w, t)

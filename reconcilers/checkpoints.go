@@ -46,13 +46,13 @@ func ExpiredCheckpoints(all []*Checkpoint, hasSucceeded func(*Checkpoint) bool) 
 	return checkpoint.Expired(all, hasSucceeded)
 }
 
-// HasCheckpoint reports whether a glyph names data to copy.
-func HasCheckpoint(g *scrolls.Glyph) bool { return len(port.Strings(g.Attrs, checkpoint.Argument)) > 0 }
+// WantsCheckpoint reports whether a run copies a glyph's data before a migration.
+func WantsCheckpoint(w *port.World, g *scrolls.Glyph) bool { return checkpoint.IsWanted(w, g) }
 
-// DataOf calls the hook port.Checkpointer, if t declares a glyph with a checkpoint. Otherwise the set has no key.
+// DataOf calls the hook port.Checkpointer, if t declares a glyph that wants a checkpoint. Otherwise the set has no key.
 func DataOf(ctx context.Context, w *port.World, t *port.Turn) (set port.DataSet, mayMigrate bool, _ error) {
 	own, ok := Reconcilers[t.Sort].(port.Checkpointer)
-	if !ok || len(t.Set) == 0 || !HasCheckpoint(t.Set[0]) {
+	if !ok || len(t.Set) == 0 || !WantsCheckpoint(w, t.Set[0]) {
 		return set, false, nil
 	}
 	return own.DataOf(ctx, w, t)

@@ -38,7 +38,7 @@ func dataSetOf(w *port.World, g *scrolls.Glyph) port.DataSet {
 
 // takeCheckpoint is for a command that a trigger runs.
 func takeCheckpoint(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
-	if w.Checkpoint == nil || len(port.Strings(g.Attrs, checkpoint.Argument)) == 0 {
+	if w.Checkpoint == nil || !checkpoint.IsWanted(w, g) {
 		return nil
 	}
 	return w.Checkpoint(ctx, dataSetOf(w, g))

@@ -16,6 +16,11 @@ import (
 // Argument is the name of the argument that lists a glyph's data.
 const Argument = "checkpoint"
 
+// IsWanted reports whether a run copies a glyph's data before a migration. A rollback and --no-checkpoint make no copy.
+func IsWanted(w *port.World, g *scrolls.Glyph) bool {
+	return len(port.Strings(g.Attrs, Argument)) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints
+}
+
 // An Entry is one element of the argument. It names a path, a database, or a volume with a path inside it.
 type Entry struct {
 	Text       string // as written, without the "!"

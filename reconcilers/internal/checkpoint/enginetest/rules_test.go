@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/reconcilers/host"
 	"golem/reconcilers/suite/applytest"
 )
 
@@ -129,6 +130,22 @@ func TestAnUnattendedRunDoesNotRepeatAnUpdateThatWasRolledBackWithItsData(t *tes
 				t.Errorf("the run has repeated %s", version)
 			}
 			s.wantState(beforeUpdate)
+		}
+	})
+}
+
+func TestNoCheckpointNeitherPlansNorMakesACopy(t *testing.T) {
+	withEachService(t, func(t *testing.T, newService func(*shop) service) {
+		s := newShop(t, newService)
+		before, arrange := len(s.checkpoints()), s.Arrange
+		s.Arrange = func(h *host.Host) {
+			arrange(h)
+			h.SkipsCheckpoints = true
+		}
+		r, err := s.update("2")
+		s.succeeds(r, err)
+		if made := len(s.checkpoints()) - before; made > 0 || len(r.Plan.Checkpoints) > 0 {
+			t.Errorf("the run has planned %v, and made %d", r.Plan.Checkpoints, made)
 		}
 	})
 }

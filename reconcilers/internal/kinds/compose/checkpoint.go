@@ -27,7 +27,7 @@ func (t *turn) planCheckpoint() {
 	case t.w.RollsBack:
 		old := t.OnlyLayer()
 		t.HasCheckpoint = old != nil && len(argumentsOf(old.Glyph.Attrs).checkpoint) > 0
-	case len(t.args.checkpoint) == 0 || t.w.Host.SkipsCheckpoints:
+	case !checkpoint.IsWanted(t.w, t.glyph):
 		t.warnOfDatabase()
 	default:
 		t.HasCheckpoint = true

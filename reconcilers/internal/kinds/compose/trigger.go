@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -87,8 +88,7 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, name, _ string) (*po
 		}
 	}
 	builds := slices.ContainsFunc(t.services(), func(name string) bool { return t.Actions[name].Build })
-	takesCheckpoint := len(t.args.checkpoint) > 0 && !w.RollsBack && !w.Host.SkipsCheckpoints
-	if builds && takesCheckpoint {
+	if builds && checkpoint.IsWanted(w, g) {
 		parts = append(parts, "first stops all services for a checkpoint")
 	}
 	return &port.UnitEffect{Do: string(verbRestart), Reason: strings.Join(parts, "; ")}, nil
