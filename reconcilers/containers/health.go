@@ -29,7 +29,7 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 	if err != nil || c == nil {
 		return err
 	}
-	verdict, err := faults.Watch(ctx, w.Host, c.facts(), func() (faults.Container, error) {
+	verdict, err := faults.Watch(ctx, w.Host, c.facts(), faults.Launch(c.Created), func() (faults.Container, error) {
 		e.forget()
 		all, err := e.named(ctx, name)
 		if now := byName(all, name); now != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golem/reconcilers/port"
 )
@@ -19,6 +20,7 @@ type container struct {
 	Image string // an id
 	// RestartCount counts the automatic restarts since the last manual start.
 	RestartCount int
+	Created      time.Time
 
 	Config struct {
 		Image  string

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/faults"
@@ -33,7 +34,7 @@ func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Gly
 		if c.isPrunedJob(ctx, name, left, now) {
 			continue
 		}
-		problem, lines, err := c.findFault(ctx, now.Services[name], left.Services[name].Replicas)
+		problem, lines, err := c.findFault(ctx, now.Services[name], left.Services[name].Replicas, now.lastLaunch())
 		if err != nil {
 			return err
 		}
@@ -44,10 +45,22 @@ func (Reconciler) CheckHealth(ctx context.Context, w *port.World, _ *scrolls.Gly
 	return faults.Join(all...)
 }
 
+// lastLaunch returns when a container of an observed project was last started other than by its restart policy.
+func (p project) lastLaunch() time.Time {
+	var starts []time.Time
+	for _, k := range p.containers() {
+		starts = append(starts, k.details.Created)
+		if k.details.RestartCount == 0 {
+			starts = append(starts, k.details.facts().Started())
+		}
+	}
+	return faults.Launch(starts...)
+}
+
 // findFault returns an observed service's problem with its last lines, or "" if the service works.
-func (c client) findFault(ctx context.Context, s service, replicas int) (problem string, lines []string, _ error) {
+func (c client) findFault(ctx context.Context, s service, replicas int, launch time.Time) (problem string, lines []string, _ error) {
 	for _, k := range s.Containers {
-		verdict, err := faults.Watch(ctx, c.w.Host, k.details.facts(), func() (faults.Container, error) {
+		verdict, err := faults.Watch(ctx, c.w.Host, k.details.facts(), launch, func() (faults.Container, error) {
 			now, err := c.observe(ctx)
 			all := now.containers()
 			if at := slices.IndexFunc(all, func(other container) bool { return other.ID == k.ID }); at >= 0 {

@@ -49,8 +49,28 @@ func TestOnlyARisingCountOfRestartsIsACrashLoop(t *testing.T) {
 		Restarting: {Status: "running", Restarts: 2, StartedAt: first.StartedAt},
 		Up:         {Status: "running", Restarts: 1, Health: "healthy"},
 	} {
-		if got, err := Watch(t.Context(), h, first, func() (Container, error) { return later, nil }); got != want || err != nil {
+		if got, err := Watch(t.Context(), h, first, time.Now(), func() (Container, error) { return later, nil }); got != want || err != nil {
 			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
+	}
+}
+
+func TestASlowCrashLoopIsReportedBetweenTwoCrashes(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		restarts                int
+		sinceStart, sinceLaunch time.Duration
+		want                    State
+	}{
+		"a crash every few minutes": {20, 2 * time.Minute, time.Hour, Restarting},
+		"a single crash":            {1, time.Minute, time.Hour, Up},
+		"a loop that has ended":     {20, 6 * time.Minute, time.Hour, Up},
+		"a wait for the database":   {8, time.Minute, 2 * time.Minute, Up},
+	} {
+		seen := Container{Status: "running", Health: "healthy", Restarts: c.restarts, StartedAt: now.Add(-c.sinceStart).Format(time.RFC3339Nano)}
+		got, err := Watch(t.Context(), &host.Host{}, seen, now.Add(-c.sinceLaunch), func() (Container, error) { return seen, nil })
+		if got != c.want || err != nil {
+			t.Errorf("%s: got %q and %v, want %q", name, got, err, c.want)
 		}
 	}
 }

@@ -2,9 +2,11 @@ package faults
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 )
 
 // ProvenAfter is how long a container without a health check must run after a restart, to count as up.
@@ -62,10 +64,25 @@ func (c Container) Started() time.Time {
 	return started
 }
 
+// Launch returns the latest of the host's boot and some other times at which a container or its dependencies were started.
+func Launch(starts ...time.Time) time.Time {
+	return slices.MaxFunc(append(starts, proc.Start(1)), time.Time.Compare)
+}
+
+// isInSlowLoop reports whether a container has restarted often, and again lately, although it may be up between two crashes.
+// The restarts soon after its launch are no loop: a server often exits until its database is ready.
+func (c Container) isInSlowLoop(launch, now time.Time) bool {
+	const fewRestarts, lately, startUp = 3, 5 * time.Minute, 2 * time.Minute
+	return c.Restarts > fewRestarts && now.Sub(c.Started()).Abs() < lately && c.Started().Sub(launch) > startUp
+}
+
 // Watch judges a container for `golem status`. It watches an Unproven container until that restarts again or has stayed up,
-// which takes at most ProvenAfter. inspect returns the container's present state.
-func Watch(ctx context.Context, h *host.Host, first Container, inspect func() (Container, error)) (State, error) {
+// which takes at most ProvenAfter. launch comes from Launch, and inspect returns the container's present state.
+func Watch(ctx context.Context, h *host.Host, first Container, launch time.Time, inspect func() (Container, error)) (State, error) {
 	const interval = time.Second
+	if first.Status == "running" && first.isInSlowLoop(launch, time.Now()) {
+		return Restarting, nil
+	}
 	verdict := Judge(first, time.Now())
 	for waited := time.Duration(0); verdict == Unproven && waited <= ProvenAfter; waited += interval {
 		if err := h.Wait(ctx, interval); err != nil {
