@@ -8,6 +8,7 @@
 //   - checkpoint.go has the stored types, and store.go their directory.
 //   - survey.go finds and measures the data, and places.go chooses the directories for its copies.
 //   - take.go makes a checkpoint. move.go restores one, and move_files.go has its work on files.
+//   - writers.go detects the programs that write to the data although its services are stopped.
 //   - pending.go records the work that a recovery must finish.
 //   - retention.go chooses the checkpoints that expire.
 //

@@ -76,7 +76,7 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 	if err := s.checkRoom(needed); err != nil {
 		return port.WrapWithHint(err, "free some room there; golem backups list shows the checkpoints")
 	}
-	return nil
+	return s.refuseOtherWriters(ctx, m)
 }
 
 // surveyPresent checks the copy of a part, and measures the present data that it replaces.
@@ -169,6 +169,9 @@ func (s Store) stage(ctx context.Context, p *pending) error {
 		return nil
 	})
 	if err != nil {
+		return err
+	}
+	if err := s.refuseOtherWriters(ctx, m); err != nil { // one may have started since the plan, or outlived its service
 		return err
 	}
 	return s.enter(p, swapping)

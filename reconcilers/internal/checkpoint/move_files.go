@@ -115,6 +115,9 @@ func (s Store) moveIn(t transfer) error { return s.withPlacement(t, files.Placem
 
 // keepDisplaced completes the checkpoints of the present data.
 func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
+	if err := s.noteLateWriters(m); err != nil {
+		return err
+	}
 	err := m.eachPath(func(t transfer) (err error) {
 		if err := files.HandOver(s.Host, t.aside); err != nil {
 			return err

@@ -41,12 +41,19 @@ func (s Store) fill(ctx context.Context, c *Checkpoint) (notes []string, _ error
 			return nil, err
 		}
 	}
+	before, err := s.stampOf(c)
+	if err != nil {
+		return nil, err
+	}
 	for i := range c.Parts {
 		more, err := s.copyPart(ctx, c, i)
 		if err != nil {
 			return nil, err
 		}
 		notes = append(notes, more...)
+	}
+	if err := s.checkUnchanged(c, before); err != nil {
+		return nil, err
 	}
 	return notes, s.sync(c)
 }
