@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/git"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -29,7 +30,7 @@ type redos struct {
 func prepareRedos(ctx context.Context, w *port.World, store port.Store, steps []*state.Step) redos {
 	all := redos{unprepared: map[*state.Step]error{}}
 	for _, s := range steps {
-		if redo, err := compose.PrepareRedo(ctx, w, store, s, steps); err != nil {
+		if redo, err := compose.PrepareRedo(ctx, w, store, s, steps, git.Reconciler); err != nil {
 			all.unprepared[s] = err
 		} else if redo != nil {
 			all.prepared = append(all.prepared, redo)

@@ -363,6 +363,16 @@ func (t *turn) hasArchiveBytes(p *plannedPath, n host.Node) bool {
 	return matchesEntry && t.held[p.oldGlyph.Key].Blob != ""
 }
 
+// PathsBefore returns the earlier state of each path that a step has changed.
+func PathsBefore(s *state.Step) (map[string]host.Node, error) {
+	before, _, err := readStep(s)
+	paths := map[string]host.Node{}
+	for _, p := range before.Paths {
+		paths[string(p.Path)] = p.Node
+	}
+	return paths, err
+}
+
 // readStep decodes the states before and after a step.
 func readStep(s *state.Step) (before, after stepState, err error) {
 	err = errors.Join(json.Unmarshal(s.Inverse, &before), json.Unmarshal(s.Expect, &after))

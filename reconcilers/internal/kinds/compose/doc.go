@@ -22,7 +22,7 @@
 //
 //   - enact.go applies a change, and undo.go and resolved.go undo one. Both change containers through an operator
 //     (operator.go), whose waiter (await.go) watches the services come up.
-//   - forward.go applies a change again if its earlier image does not come up in the undo.
+//   - forward.go and forward_files.go apply a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
 //   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates. hold.go keeps containers

@@ -5,12 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -26,13 +24,15 @@ type Redo struct {
 	note redoNote
 	// others are the other steps that are undone with the project's.
 	others []*state.Step
+	// checkouts is the reconciler of the kind git.
+	checkouts port.Reconciler
 }
 
 // A redoNote holds what an undo destroys of the new version. The journal stores it before the undo begins.
 type redoNote struct {
 	// Paths has the project's changed files, the files of other glyphs that it reads, and the directories above them.
 	Paths map[string]host.Node `json:"paths"`
-	// Steps are the ids of the steps that wrote those files of other glyphs.
+	// Steps are the ids of the steps that wrote those files of other glyphs, or moved a checkout that the project reads.
 	Steps      []int64                `json:"steps,omitempty"`
 	Containers map[string][]container `json:"containers"`
 	// WasWorking is true if no service of the new version showed a fault.
@@ -86,7 +86,7 @@ func preparedRedos(w *port.World) map[int64]*Redo {
 
 // PrepareRedo saves a project's new version, before any of the given steps is undone. Undo then uses the result. PrepareRedo
 // returns nil if s is not the first step of a project, or has given no service another image.
-func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.Step, all []*state.Step) (*Redo, error) {
+func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.Step, all []*state.Step, checkouts port.Reconciler) (*Redo, error) {
 	isFirst := s.Sort == Sort && all[slices.IndexFunc(all, func(other *state.Step) bool { return isOnSameProject(s, other) })] == s
 	if !isFirst || s.After == nil || len(s.Expect) == 0 || !w.Host.Booted {
 		return nil, nil
@@ -96,7 +96,7 @@ func PrepareRedo(ctx context.Context, w *port.World, store port.Store, s *state.
 	if err != nil || len(done.newImages()) == 0 {
 		return nil, err
 	}
-	r := &Redo{client: client{w, s.Resource}, step: s, done: done}
+	r := &Redo{client: client{w, s.Resource}, step: s, done: done, checkouts: checkouts}
 	r.others = slices.DeleteFunc(slices.Clone(all), func(other *state.Step) bool { return other == s })
 	text, err := store.UndoNote(s.ID)
 	if err != nil {
@@ -148,56 +148,6 @@ func (r *Redo) saveNewVersion(ctx context.Context, store port.Store) error {
 	return store.NoteUndo(r.step.ID, string(host.Encode(r.note)))
 }
 
-// saveFiles saves the project's changed files, and the files that it needs of the other steps.
-func (r *Redo) saveFiles(store port.Store) error {
-	files := newView(r.w, r.done.To.Dir)
-	loaded, err := files.presentFiles(r.done.To.invocation)
-	if err != nil {
-		return err
-	}
-	var paths []string
-	for _, f := range r.done.Files {
-		paths = append(paths, string(f.Path))
-	}
-	for _, s := range r.others {
-		isLoaded := slices.ContainsFunc(loaded.all(), func(file string) bool { return changeset.Within(file, s.Resource) })
-		if s.Sort != port.PathSort || len(s.Glyphs) == 0 || (!isLoaded && !r.done.To.reads(s.Resource)) {
-			continue
-		}
-		now, err := files.look(s.Resource)
-		if err != nil {
-			return err
-		}
-		before := nodeBefore(s)
-		isRemovedDir := before.Type == host.Dir && now.Type != host.Dir
-		if host.Differs(now, before) != "" && !isRemovedDir {
-			paths, r.note.Steps = append(paths, s.Resource), append(r.note.Steps, s.ID)
-		}
-	}
-	for _, file := range paths {
-		for _, p := range append(host.Ancestors(file), file) {
-			n, err := files.look(p)
-			if err == nil {
-				err = r.w.StoreNode(store, p, n)
-			}
-			if err != nil {
-				return err
-			}
-			r.note.Paths[p] = host.Stored(n)
-		}
-	}
-	return nil
-}
-
-// nodeBefore returns a path's state before its step, or an absent node if the step did not record that.
-func nodeBefore(s *state.Step) host.Node {
-	before := host.Nothing()
-	if json.Unmarshal(s.Inverse, &before) != nil {
-		return host.Nothing()
-	}
-	return before.Whole()
-}
-
 // Awaits reports whether a step must be undone after the project's, because the step created a network or a tree that only
 // the new version uses. Unlike a file, neither could be created again.
 func (r *Redo) Awaits(s *state.Step) bool {
@@ -236,7 +186,10 @@ func (r *Redo) run(ctx context.Context, store port.Store, cause error) error {
 	defer r.w.Host.Doing("starting the new version again, because the earlier image does not come up")()
 	delete(haltedSteps(r.w), r.step.ID)
 	r.w.Forget()
-	o, err := r.newOperator(ctx)
+	if err := r.redoCheckouts(ctx, store); err != nil {
+		return err
+	}
+	o, err := r.newOperator(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -266,7 +219,7 @@ func (r *Redo) steps() []*state.Step {
 }
 
 // newOperator returns an operator that takes the project from its undone state to the new version.
-func (r *Redo) newOperator(ctx context.Context) (*operator, error) {
+func (r *Redo) newOperator(ctx context.Context, store port.Store) (*operator, error) {
 	now, err := r.observe(ctx)
 	if err != nil {
 		return nil, err
@@ -292,36 +245,6 @@ func (r *Redo) newOperator(ctx context.Context) (*operator, error) {
 		a.earlier, a.Replaced, a.FreesPort = r.note.Containers[name], first.Replaced, first.FreesPort
 		a.ImageID = cmp.Or(service{Containers: a.earlier}.first().ImageID, first.ImageID)
 	}
-	again.Files, err = r.fileChanges()
+	again.Files, err = r.fileChanges(store)
 	return &operator{client: r.client, change: again}, err
-}
-
-// fileChanges compares the saved paths with the host.
-func (r *Redo) fileChanges() (changes []fileChange, _ error) {
-	undone := map[string]host.Node{} // the state in which the undo leaves each path
-	for _, f := range r.done.Files {
-		undone[string(f.Path)] = f.Before
-	}
-	for _, s := range slices.Backward(r.others) {
-		if slices.Contains(r.note.Steps, s.ID) {
-			undone[s.Resource] = nodeBefore(s)
-		}
-	}
-	for _, p := range slices.Sorted(maps.Keys(r.note.Paths)) {
-		want := r.note.Paths[p].Whole()
-		now, err := r.w.Host.Observe(r.w.Dirs, p, 0)
-		if err != nil {
-			return nil, err
-		}
-		before, wasUndone := undone[p]
-		isMissingDir := want.Type == host.Dir && now.Type == host.Absent
-		if (!wasUndone && !isMissingDir) || host.Differs(now, want) == "" {
-			continue
-		}
-		if now.SameContent(before) { // the journal has that content, so it needs no backup
-			now = host.Stored(now)
-		}
-		changes = append(changes, fileChange{Path: host.Bytes(p), Before: now, After: want})
-	}
-	return changes, nil
 }

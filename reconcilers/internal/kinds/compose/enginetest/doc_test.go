@@ -37,6 +37,9 @@ func newShopHost(t *testing.T) *shopHost {
 			if c.Argv[0] == "false" {
 				return fake.Answer{Code: 1}, true, nil
 			}
+			if c.Argv[0] == "git" {
+				return fake.Git(h.RootDir+c.Dir, c.Argv[1:]), true, nil
+			}
 			a, found := h.docker.Run(c.Stdin, c.Argv...)
 			return a, found, nil
 		})

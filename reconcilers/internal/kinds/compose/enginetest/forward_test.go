@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/reconcilers/fake"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -120,4 +121,39 @@ func TestALeafPullsForAllItsProjectsBeforeItStopsAny(t *testing.T) {
 	corrected := applytest.Once(project("shop", "web: {image: 'app:2'}"), project("blog", "db: {image: 'db:2'}"))
 	h.MustApply(t, corrected)
 	h.wantSettled(corrected)
+}
+
+func TestAChangedArchiveStaysWithTheProjectThatMountsIt(t *testing.T) {
+	declare := func(version, archive string) *scrolls.Scroll {
+		return applytest.Once(applytest.Archive("/srv/code", archive, nil), project("shop", "web: {image: 'app:"+version+"', volumes: ['/srv/code:/code:ro']}"))
+	}
+	for _, archive := range []string{"app-2.tar.gz", "app-3.zip"} {
+		h := newShopHost(t)
+		h.MustApply(t, declare("1", "app-1.tar"))
+		applytest.Says(t, h.fails(apply.Options{Scroll: failingCheck(declare("2", archive))}), "the project shop needs it")
+		h.wantRunning("app:2")
+		h.wantSettled(declare("2", archive))
+		h.MustApply(t, nil)
+		h.wantAbsent("/srv/code")
+		if backups := h.Backups(t); len(backups) > 0 {
+			t.Errorf("the runs have made the backups %q", backups)
+		}
+	}
+}
+
+func TestAChangedCheckoutStaysWithTheProjectThatMountsIt(t *testing.T) {
+	declare := func(version, commit string) *scrolls.Scroll {
+		checkout := applytest.Glyph("git", scrolls.Attrs{"path": "/srv/code", "source": "/repo", "version": commit})
+		return applytest.Once(checkout, project("shop", "web: {image: 'app:"+version+"', volumes: ['/srv/code:/code:ro']}"))
+	}
+	h := newShopHost(t)
+	h.MustApply(t, declare("1", fake.OlderCommit))
+	h.crashes = "app:2"
+	h.fails(apply.Options{Scroll: declare("2", "main")})
+	h.wantSettled(declare("1", fake.OlderCommit))
+
+	h.crashes = ""
+	applytest.Says(t, h.fails(apply.Options{Scroll: failingCheck(declare("2", "main"))}), "the project shop needs it")
+	h.wantRunning("app:2")
+	h.wantSettled(declare("2", "main"))
 }
