@@ -1,10 +1,10 @@
 package archives
 
 import (
-	"fmt"
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/listing"
 	"golem/reconcilers/port"
 )
 
@@ -20,13 +20,8 @@ func (t *turn) lostAccessWarnings() (all []port.Warning) {
 		if len(lost) == 0 {
 			continue
 		}
-		paths := fmt.Sprintf("%s (%04o → %04o)", host.Quoted(lost[0].abs), lost[0].now.Mode, lost[0].to.Mode)
-		if more := len(lost) - 1; more > 0 {
-			paths += " and " + number(more, "more path", "more paths")
-		}
-		all = append(all, port.Warning{Key: g.Key, Argument: "source", Message: fmt.Sprintf(
-			"Fewer users will be able to read %s, so a web server may no longer serve the files. golem copies the modes of the source, "+
-				"which depend on the umask of its checkout. If you did not mean this, clone again with umask 022.", paths)})
+		message := listing.LostAccessWarning(lost[0].abs, lost[0].now.Mode, lost[0].to.Mode, len(lost)-1)
+		all = append(all, port.Warning{Key: g.Key, Argument: "source", Message: message})
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/listing"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -144,6 +145,22 @@ func (fp *filePlanner) isShared(p string, declared host.Node) bool {
 		}
 	}
 	return false
+}
+
+// lostAccessWarning warns of the files that a service reads, and that the group or others can no longer read; "" if there
+// are none. Secrets do not count, nor does the repair of a mode that somebody changed on the host.
+func (fp *filePlanner) lostAccessWarning() string {
+	const othersRead = 0o044
+	lost := slices.DeleteFunc(slices.Clone(fp.Files), func(f fileChange) bool {
+		p := string(f.Path)
+		losesReaders := f.Before.Type == host.File && f.After.Type == host.File && f.Before.Mode&othersRead&^f.After.Mode != 0
+		isForService := fp.To.reads(p) && !slices.Contains(*fp.secretFiles, p)
+		return !losesReaders || !isForService || f.isDrift
+	})
+	if len(lost) == 0 {
+		return ""
+	}
+	return listing.LostAccessWarning(string(lost[0].Path), lost[0].Before.Mode, lost[0].After.Mode, len(lost)-1)
 }
 
 // isForCompose reports whether a path is a compose file or .env. Editing such a file does not restart or rebuild a

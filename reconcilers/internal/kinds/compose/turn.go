@@ -137,6 +137,9 @@ func (t *turn) planDeclared() error {
 	t.planCheckpoint()
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
+	if warning := t.filePlanner.lostAccessWarning(); warning != "" && t.args.hasSource && !t.w.RollsBack {
+		t.warn("source", "%s", warning)
+	}
 	return cmp.Or(t.checkOtherProjects(), t.checkVariables(m), t.checkMounts(m), t.checkPorts(m), t.checkNetworks(), t.checkExternalNetworks(m))
 }
 
