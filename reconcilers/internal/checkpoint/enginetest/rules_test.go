@@ -149,3 +149,21 @@ func TestNoCheckpointNeitherPlansNorMakesACopy(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUpdateAfterDownAndPruneTakesACheckpoint(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newProject)
+	s.write()
+	docker := s.service.(project).docker
+	docker.Run(nil, "docker", "rm", "--force", "shop-web-1")
+	tags, _ := docker.Run(nil, "docker", "images")
+	for line := range strings.Lines(tags.Out) {
+		docker.Run(nil, "docker", "rmi", strings.Fields(line)[0])
+	}
+	r, err := s.update("2")
+	s.succeeds(r, err)
+	says(t, applytest.PlanText(t, r.Plan), "its container is gone; app:1 → app:2", "takes a checkpoint first")
+	r, err = s.rollBack(0)
+	s.succeeds(r, err)
+	s.wantState(beforeUpdate)
+}

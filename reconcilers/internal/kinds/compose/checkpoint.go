@@ -16,8 +16,13 @@ import (
 // mayMigrate reports whether the change gives a service another image, or replaces a service by one of another name.
 func (c *change) mayMigrate() bool {
 	isNew := func(name string) bool { return c.creates(name) && c.Actions[name].Replaced.ID == "" }
-	return len(c.newImages()) > 0 || (len(c.services(verbRemove)) > 0 && slices.ContainsFunc(c.services(), isNew))
+	renamesService := len(c.services(verbRemove)) > 0 && slices.ContainsFunc(c.services(), isNew)
+	replacesPruned := slices.ContainsFunc(c.services(), func(name string) bool { return c.Actions[name].replacesPrunedImage() })
+	return len(c.newImages()) > 0 || renamesService || replacesPruned
 }
+
+// replacesPrunedImage reports whether the service has run before, and both its containers and their image are gone.
+func (a *action) replacesPrunedImage() bool { return a.Replaced.ID == "" && len(a.earlier) > 0 }
 
 // planCheckpoint restarts each running service that the change would otherwise spare, since all stop for the copy.
 // Without a checkpoint, it warns of a database.

@@ -31,6 +31,9 @@ func (c *comparison) compareServices(matched []string) {
 		switch {
 		case !now.exists() && wasManaged:
 			c.act(name, verbStart, "its container is gone").isDrift = true
+			if newImage := settingsChange(left, c.To.Services[name], nil); newImage != "" {
+				c.act(name, verbStart, newImage)
+			}
 			continue
 		case !now.exists():
 			c.act(name, verbStart, "new")

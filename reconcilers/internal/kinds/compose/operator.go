@@ -154,7 +154,7 @@ func (o *operator) await(ctx context.Context, conditions map[string]string) erro
 		timeout: cmp.Or(o.patience, o.w.Timeout), earlierImages: map[string]string{}, mayRefuse: o.mayRefuse,
 	}
 	for name, a := range o.Actions {
-		mayHaveData := a.Replaced.ID != "" || o.Restores
+		mayHaveData := a.Replaced.ID != "" || a.replacesPrunedImage() || o.Restores
 		isUpdate := !o.isUndo && !o.w.RollsBack
 		if mayHaveData && o.creates(name) && isUpdate {
 			w.earlierImages[name] = a.Replaced.ID
