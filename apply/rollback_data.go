@@ -58,7 +58,23 @@ func (h checkpointHistory) newMove(revision int) (m *reconcilers.DataMove, note 
 	case m.Code == 0: // the first run has failed, and its undo has restored the code
 		m.Code = first.Revision
 	}
+	m.Caveats = h.describeOtherUpdates(m)
 	return m, "", nil
+}
+
+// describeOtherUpdates returns a sentence for each glyph whose later update a move undoes without the data, newest first.
+func (h checkpointHistory) describeOtherUpdates(m *reconcilers.DataMove) (sentences []string) {
+	seen := slices.Clone(m.Sources)
+	for _, c := range h.takenAfter(m.Code, h.newest()) {
+		if slices.ContainsFunc(seen, func(other *reconcilers.Checkpoint) bool { return other.Key == c.Key }) {
+			continue
+		}
+		seen = append(seen, c)
+		sentences = append(sentences, fmt.Sprintf("This rollback also undoes the update of %s, but leaves its data, which may be migrated. To restore that data, too, first run: %s",
+			c.Key, h.command(fmt.Sprint("--data-from ", c.Revision))))
+	}
+	slices.Reverse(sentences)
+	return sentences
 }
 
 // A dataMover has the state of a run whose data has moved.

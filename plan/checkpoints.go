@@ -106,6 +106,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 	if !isNew {
 		return nil
 	}
+	pl.World.Notes = append(pl.World.Notes, m.Caveats...)
 	m.Services = slices.Compact(slices.Sorted(slices.Values(names)))
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {

@@ -21,6 +21,8 @@ type Move struct {
 	IsReturn bool `json:"return,omitempty"`
 	// Services has the names of the services that use the data.
 	Services []string `json:"services"`
+	// Caveats are sentences for the plan.
+	Caveats []string `json:"-"`
 
 	// Sources are restored. Displaced has a checkpoint for the present data of each, with the same parts.
 	Sources   []*Checkpoint `json:"sources"`

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/suite/applytest"
 )
@@ -166,4 +167,28 @@ func TestAnUpdateAfterDownAndPruneTakesACheckpoint(t *testing.T) {
 	r, err = s.rollBack(0)
 	s.succeeds(r, err)
 	s.wantState(beforeUpdate)
+}
+
+func TestThePlanNamesALaterUpdateThatIsUndoneWithoutItsData(t *testing.T) {
+	t.Parallel()
+	const caveat = "also undoes the update of command:wiki, but leaves its data"
+	s := updatedShop(t, newUnit)
+	s.WriteFile(t, "/srv/wiki/pages", "")
+	wiki := applytest.Command("wiki", "run", "migrate", "checkpoint", []any{"/srv/wiki"})
+	s.succeeds(s.run(apply.Options{Scroll: applytest.Once(append(s.scrollOf("2").Leaves[0].Glyphs, wiki)...)}))
+	planText := func() (text string) {
+		_, err := s.run(apply.Options{Back: &apply.Back{WithData: true, DataFrom: 2}, Approve: func(p *plan.Plan) (bool, error) {
+			text = strings.Join(strings.Fields(applytest.PlanText(t, p)), " ")
+			return false, nil
+		}})
+		if text == "" {
+			t.Fatalf("there is no plan: %v", err)
+		}
+		return text
+	}
+	says(t, planText(), caveat, "first run: golem rollback --data-from 3")
+	s.succeeds(s.rollBack(3))
+	if text := planText(); strings.Contains(text, caveat) {
+		t.Errorf("the plan warns of restored data: %s", text)
+	}
 }
