@@ -107,6 +107,10 @@ func newProject(s *shop) service {
 
 func (p project) scrollOf(version string) *scrolls.Scroll {
 	p.docker.Registry = append(p.docker.Registry, "app:"+version)
+	return projectScroll(version)
+}
+
+func projectScroll(version string) *scrolls.Scroll {
 	content := "services: {web: {image: 'app:" + version + "', restart: always, volumes: ['/srv/data:/data', '" + indexFile + ":/index']}}"
 	return applytest.Once(applytest.Glyph("compose", scrolls.Attrs{"name": "shop", "content": content, "checkpoint": checkpointList()}))
 }

@@ -47,11 +47,12 @@ func (in *inputs) belongsToOtherGlyph(p string) bool {
 	return isInTree || in.isInReleasedTree(p) || len(in.world.Claims(p)) > 0
 }
 
-// copiesBefore returns the earlier version of each undeclared file whose edit was applied by one of some steps.
+// copiesBefore returns the earlier version of each undeclared file whose edit was applied by one of some steps. A step
+// that failed counts, too, because its undo has left the edit in the file.
 func copiesBefore(steps []*state.Step) (map[string]host.Node, error) {
 	earlier := map[string]host.Node{}
 	for _, s := range slices.Backward(steps) { // so that the oldest step wins
-		if s.Status != state.Done || len(s.Inverse) == 0 {
+		if len(s.Inverse) == 0 {
 			continue
 		}
 		c, err := changeOf(s)

@@ -40,12 +40,16 @@ type pastService struct {
 func (c *imageChooser) undoneActions() (past, error) {
 	p := past{services: map[string]pastService{}, tags: map[string]string{}}
 	for _, s := range slices.Backward(c.w.StepsSince(Sort, c.name)) { // so that the oldest step wins
-		if s.Status != state.Done || len(s.Inverse) == 0 {
+		if len(s.Inverse) == 0 {
 			continue
 		}
 		done, err := changeOf(s)
 		if err != nil {
 			return p, err
+		}
+		if s.Status != state.Done {
+			p.addUndone(done)
+			continue
 		}
 		for name, a := range done.Actions {
 			was := p.services[name]
@@ -62,6 +66,17 @@ func (c *imageChooser) undoneActions() (past, error) {
 		}
 	}
 	return p, nil
+}
+
+// addUndone adds the earlier images of the services that had no container before an undone step. The undo has created none,
+// and their tags may still name the images that failed.
+func (p past) addUndone(undone *change) {
+	for name, a := range undone.Actions {
+		if was := p.services[name]; a.Replaced.ID != "" && !undone.From.Services[name].exists() {
+			was.image = a.Replaced
+			p.services[name] = was
+		}
+	}
 }
 
 // planImageChanges recreates the services whose tag stays, but whose image changes: by a rollback, or by --pull.
@@ -201,7 +216,9 @@ func (c *imageChooser) restoreImage(name string, was pastService) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	a.earlier = was.containers
+	if len(was.containers) > 0 {
+		a.earlier = was.containers
+	}
 	switch short := images.ShortID(was.image.ID); {
 	case held.ID != "":
 	case was.image.Digest != "":
