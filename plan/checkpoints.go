@@ -133,9 +133,9 @@ func (pl *planner) correctCaveats(m *reconcilers.DataMove) {
 	}
 }
 
-// showRestart lists a glyph that needs no change, but stops for a move. The run plans again after the move, and starts it.
+// showRestart lists the services of a glyph that stops for a move, even if they need no change.
 func (pl *planner) showRestart(t *port.Turn) {
-	if len(t.Set) != 1 || len(t.Noops) != 1 {
+	if len(t.Set) != 1 {
 		return
 	}
 	g := t.Set[0]
@@ -143,9 +143,7 @@ func (pl *planner) showRestart(t *port.Turn) {
 		return slices.ContainsFunc(reconcilers.ServiceNames(g), func(name string) bool { return slices.Contains(c.Stops, name) })
 	}
 	if slices.ContainsFunc(pl.plan.Checkpoints, isStopped) {
-		t.Noops, t.Changes = nil, []port.Change{{
-			Key: g.Key, Kind: g.Kind, Op: state.Repair, Effect: port.EffectWrite, Verb: "restart", Reason: "it stops while the data moves",
-		}}
+		reconcilers.ShowRestart(t)
 	}
 }
 

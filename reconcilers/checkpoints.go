@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/processes"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
+	"golem/state"
 )
 
 // The types of package checkpoint that the engine and the commands use (ADR 0153).
@@ -119,4 +120,15 @@ func FetchEarlierCode(ctx context.Context, w *port.World, t *port.Turn) error {
 		return nil
 	}
 	return compose.FetchImages(ctx, w, t)
+}
+
+// ShowRestart makes the plan of a glyph say that its services stop for a move. The run plans again after the move, and starts them.
+func ShowRestart(t *port.Turn) {
+	const reason = "it stops while the data moves"
+	switch g := t.Set[0]; {
+	case len(t.Noops) == 1:
+		t.Noops, t.Changes = nil, []port.Change{{Key: g.Key, Kind: g.Kind, Op: state.Repair, Effect: port.EffectWrite, Verb: "restart", Reason: reason}}
+	case t.Sort == compose.Sort:
+		compose.ShowRestarts(t, reason)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/plan"
 	"golem/reconcilers/suite/applytest"
 )
 
@@ -41,4 +42,17 @@ func TestARollbackAfterDownAndPullStartsTheEarlierImageOfTheTag(t *testing.T) {
 	if got := imageID(); got != earlier || got == "" {
 		t.Errorf("the service has the image %q, want %q", got, earlier)
 	}
+}
+
+func TestThePlanOfARollbackNamesEachServiceThatStopsForTheMove(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newProject)
+	s.fails(s.update("1-" + broken))
+	s.WriteFile(t, "/srv/shop/docker-compose.yml", s.read("/srv/shop/docker-compose.yml")+"\n# a comment\n")
+	var text string
+	s.succeeds(s.run(apply.Options{Back: &apply.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
+		text = applytest.PlanText(t, p)
+		return true, nil
+	}}))
+	says(t, text, "1 service", "restart web: it stops while the data moves")
 }

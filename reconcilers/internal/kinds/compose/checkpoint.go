@@ -36,11 +36,25 @@ func (t *turn) planCheckpoint() {
 		t.warnOfDatabase()
 	default:
 		t.HasCheckpoint = true
-		for _, name := range t.To.names() {
-			if t.Actions[name] == nil && t.From.Services[name].has(statusUp) {
-				t.act(name, verbRestart, "it stops for the checkpoint")
-			}
+		t.restartOthers("it stops for the checkpoint")
+	}
+}
+
+// restartOthers restarts each running service that has no action yet.
+func (c *change) restartOthers(reason string) {
+	for _, name := range c.To.names() {
+		if c.Actions[name] == nil && c.From.Services[name].has(statusUp) {
+			c.act(name, verbRestart, reason)
 		}
+	}
+}
+
+// ShowRestarts adds the project's other running services to a planned change, for a rollback that stops them all.
+func ShowRestarts(planned *port.Turn, reason string) {
+	t := planned.Work.(*turn)
+	t.restartOthers(reason)
+	for i := range t.Changes {
+		t.Changes[i].Reason, t.Changes[i].Services = t.reason(), t.serviceChanges()
 	}
 }
 
