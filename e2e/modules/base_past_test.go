@@ -37,6 +37,7 @@ func TestTheBaseModulesSeeTheSettingsOfAHostWithAPast(t *testing.T) {
 		{"a new user has the host's ageing only while it has a password", pastHost.testAgeingFollowsPassword},
 		{"no default of sshd loosens the host", pastHost.testSshdDefaults},
 		{"users is the whole list", pastHost.testAllowUsers},
+		{"the plan names who else is locked out, and a second factor stays", pastHost.testOtherLogins},
 		{"a broken sshd gets one message, and a doubt refuses nothing", pastHost.testBrokenSshdAndDoubt},
 		{"the plan names what the firewall and ufw close", pastHost.testFirewall},
 		{"an update of the released copies keeps each login, and warns", pastHost.testUpdate},
@@ -132,6 +133,18 @@ func (h pastHost) testAllowUsers() {
 	awaitSshd(h.Machine, 22)
 	h.desk.logsIn(login{user: "ops", key: "ops"})
 	h.desk.isLockedOut(login{user: "old", key: "old"}, "Permission denied")
+}
+
+func (h pastHost) testOtherLogins() {
+	h.Sh("useradd --groups sshusers scanner; echo 'scanner:" + loginPassword + "' | chpasswd")
+	defer h.Must("userdel", "scanner")
+	h.Sh("printf 'AllowUsers me@192.0.2.* old scanner\\nMatch User me\\nPasswordAuthentication yes\\n' >>" + sshdConfig)
+	h.Declare(hurried + useModule("sshd", `users = ["me", "scanner"]`))
+	harness.SaysAll(h.T, h.warnings(), "lock out scanner: they log in with a password", "in a Match block.", "admits me from every address")
+
+	h.Sh("sed -i '/^AllowUsers/d; s/^KbdInteractiveAuthentication no/AuthenticationMethods publickey,keyboard-interactive/' " + sshdConfig)
+	h.Apply()
+	harness.SaysAll(h.T, h.Must("sshd", "-T"), "kbdinteractiveauthentication yes", "passwordauthentication no")
 }
 
 func (h pastHost) testBrokenSshdAndDoubt() {

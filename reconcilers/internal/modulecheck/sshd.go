@@ -73,13 +73,20 @@ func (d *dropIn) foresee(ctx context.Context, isRootLoginUnset bool) (lines []st
 	if err := d.checkOtherUsers(); err != nil && !d.changesUsers() {
 		lines = append(lines, warning("%v", err))
 	}
+	lines = append(lines, d.warnOfLiftedAddresses()...)
 	if d.text == d.root.Read(dropInFile) || !d.now.IsInstalled() {
 		return lines, nil
 	}
+	lines = append(lines, d.warnOfMatchBlocks()...)
 	if d.host.UID != 0 || d.root.Lacks("/run/sshd") {
 		return append(lines, warning("The plan cannot tell whether you can still log in, because sshd -T needs root and the directory /run/sshd. "+
 			"The apply asks before sshd reads the new file.")), nil
 	}
+	lost, err := d.warnOfLostLogins(ctx)
+	if err != nil {
+		return nil, err
+	}
+	lines = append(lines, lost...)
 	err = d.checkNew(ctx)
 	switch o, isObjection := errors.AsType[*objection](err); {
 	case isObjection && o.isOfInputs:

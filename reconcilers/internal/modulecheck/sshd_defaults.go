@@ -13,7 +13,7 @@ import (
 // graceTime is the LoginGraceTime of the module sshd.
 const graceTime = 30 * time.Second
 
-// stricterSettings returns the keywords that the module sshd leaves out, because its default would loosen the host.
+// stricterSettings returns the keywords that the module sshd leaves out, because the host is stricter than its default.
 // A drop-in that lets root in already goes on doing so: somebody may rely on that login.
 func stricterSettings(h *host.Host) (keywords []string) {
 	s := sshd.New(h)
@@ -24,7 +24,17 @@ func stricterSettings(h *host.Host) (keywords []string) {
 	if line, isSet := hostSetting(s, "LoginGraceTime"); isSet && isShorter(line.Words[0], graceTime) {
 		keywords = append(keywords, "LoginGraceTime")
 	}
+	if line, isSet := hostSetting(s, "AuthenticationMethods"); isSet && promptsOnlyWithKey(line.Words) {
+		keywords = append(keywords, "KbdInteractiveAuthentication")
+	}
 	return keywords
+}
+
+// promptsOnlyWithKey reports whether the lists of AuthenticationMethods use PAM's prompt, and only as a second factor.
+func promptsOnlyWithKey(lists []string) bool {
+	prompts := func(list string) bool { return strings.Contains(list, "keyboard-interactive") }
+	promptsWithoutKey := func(list string) bool { return prompts(list) && !strings.Contains(list, "publickey") }
+	return slices.ContainsFunc(lists, prompts) && !slices.ContainsFunc(lists, promptsWithoutKey)
 }
 
 // hostSetting returns the line that would decide a setting without the module.

@@ -17,6 +17,8 @@ type account struct {
 	groups            []string
 	// shadow is the user's line in shadow(5). It is "" for a user of a directory service, and without root.
 	shadow string
+	// needsNoShell makes a forced command or SFTP count as a login.
+	needsNoShell bool
 }
 
 func accountOf(line string) account {

@@ -42,11 +42,11 @@ type Grant struct {
 // cloudInitRefusal begins the forced command with which cloud-init makes a key useless for root.
 const cloudInitRefusal = `command="echo 'Please login as the user `
 
-// shellKeys returns the keys without a forced command in some lines of authorized_keys.
-func shellKeys(lines []string) []Key {
+// loginKeys returns the keys that give the account a login, in some lines of authorized_keys.
+func (a account) loginKeys(lines []string) []Key {
 	return KeysIn(slices.DeleteFunc(lines, func(line string) bool {
 		options, _ := parseLine(line)
-		return strings.Contains(options, "command=")
+		return strings.Contains(options, cloudInitRefusal) || (!a.needsNoShell && strings.Contains(options, "command="))
 	}))
 }
 

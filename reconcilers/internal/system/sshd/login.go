@@ -41,6 +41,33 @@ func doubt(format string, args ...any) Login {
 // Login answers whether a user can log in from a client, or from anywhere if the client is the zero value. It does not
 // know who holds the private keys, nor PAM's own rules. Its only error is that of a cancelled context.
 func (s *Server) Login(ctx context.Context, user string, from Client) (Login, error) {
+	return s.login(ctx, user, from, false)
+}
+
+// LostWith returns the local users who can log in now, and whom a changed server refuses. A login for a forced command or
+// for SFTP counts, too. Its only error is that of a cancelled context.
+func (s *Server) LostWith(ctx context.Context, changed *Server) (map[string]Login, error) {
+	lost := map[string]Login{}
+	for _, a := range s.accounts() {
+		before, err := s.login(ctx, a.name, Client{}, true)
+		if err != nil {
+			return nil, err
+		}
+		if before.Verdict != Possible {
+			continue
+		}
+		after, err := changed.login(ctx, a.name, Client{}, true)
+		if err != nil {
+			return nil, err
+		}
+		if after.Verdict == Refused {
+			lost[a.name] = after
+		}
+	}
+	return lost, nil
+}
+
+func (s *Server) login(ctx context.Context, user string, from Client, needsNoShell bool) (Login, error) {
 	config, err := s.settingsFor(ctx, user, from)
 	if err != nil {
 		return doubt("sshd -T fails: %v", err), ctx.Err()
@@ -49,6 +76,7 @@ func (s *Server) Login(ctx context.Context, user string, from Client) (Login, er
 	if err != nil {
 		return doubt("%v", err), ctx.Err()
 	}
+	a.needsNoShell = needsNoShell
 	login := s.admission(a, config, from)
 	if login.Verdict == Possible {
 		login = s.authentication(a, config)
@@ -69,7 +97,7 @@ func (s *Server) mayDifferByClient(l Login) bool {
 // admission judges all that does not depend on the way of authentication.
 func (s *Server) admission(a account, config Settings, from Client) Login {
 	setting := config.refusingSetting(a, from)
-	if a.uid == 0 && config.Is("permitrootlogin", "forced-commands-only") {
+	if a.uid == 0 && config.Is("permitrootlogin", "forced-commands-only") && !a.needsNoShell {
 		setting = "PermitRootLogin"
 	}
 	now := time.Now()
@@ -82,6 +110,7 @@ func (s *Server) admission(a account, config Settings, from Client) Login {
 		return refusal("", "that user's account has expired")
 	case config.Is("usepam", "yes") && !a.hasPassword() && a.passwordExpiresBy(now):
 		return refusal("", "PAM demands a new password, and that user has no old one")
+	case a.needsNoShell && config.Is("forcecommand", "internal-sftp"): // sshd starts no shell
 	case slices.Contains([]string{"nologin", "false"}, path.Base(a.shell)) || (a.shell != "" && s.root.Lacks(a.shell)):
 		return refusal("", "that user's shell is %s", host.Quoted(a.shell))
 	}
@@ -135,7 +164,7 @@ func (s *Server) byKey(a account, config Settings) Login {
 	}
 	login := refusal("", noKey)
 	for _, file := range keyFiles(a, config) {
-		if len(s.withoutRevoked(config, shellKeys(s.linesOf(file)))) == 0 {
+		if len(s.withoutRevoked(config, a.loginKeys(s.linesOf(file)))) == 0 {
 			continue
 		}
 		unsafe := UnsafePath(s.root, file, a.name, a.uid, a.home)

@@ -126,3 +126,24 @@ func TestADropInTakesItsPlaceAmongTheOthersAndNoHiddenFileCounts(t *testing.T) {
 		t.Errorf("included: %t and %t, as\n%s", isIncluded, isOtherIncluded, with.candidate)
 	}
 }
+
+func TestAChangeLosesTheLoginsThatWorkOnlyBeforeIt(t *testing.T) {
+	const passwords, sftp, shadow = "passwordauthentication yes\n", "forcecommand internal-sftp\n", "ada:$6$a$b:20000::::::\n"
+	withoutShell := map[string]string{"/etc/shadow": shadow, adasKeys: "", "/etc/passwd": "ada:x:1:7::/home/ada:/usr/sbin/nologin\n"}
+	for _, c := range []struct {
+		rule, before, after string
+		files               map[string]string
+		isLost              bool
+	}{
+		{"a key stays", passwords, "", map[string]string{"/etc/shadow": shadow}, false},
+		{"only a password", passwords, "", map[string]string{"/etc/shadow": shadow, adasKeys: ""}, true},
+		{"SFTP without a shell", passwords + sftp, sftp, withoutShell, true},
+		{"no login before", passwords, "", withoutShell, false},
+		{"a forced command", "", "allowusers bob", map[string]string{adasKeys: `command="borg serve" ` + adasKey}, true},
+	} {
+		lost, err := newServer(t, c.before, c.files).LostWith(t.Context(), newServer(t, c.after, c.files))
+		if _, isLost := lost["ada"]; err != nil || isLost != c.isLost {
+			t.Errorf("%s: got %v, %v", c.rule, lost, err)
+		}
+	}
+}
