@@ -19,6 +19,7 @@ func TestAdminsHaveSudoAndALeaverIsLockedOut(t *testing.T) {
 	m.Declare(useModule("admins", d.admins("ada", "bob", "cy", "dan")))
 	m.Apply()
 	m.Settled()
+	harness.Says(t, m.Golem(0, "check").Stdout, "sudo asks no admin")
 	harness.Says(t, m.Must(d.ssh(bob, "sudo -n id -un; echo notes >notes")...), "root")
 
 	// Each adds a key of their own, and cy stays logged in.

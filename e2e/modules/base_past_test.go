@@ -35,6 +35,7 @@ func TestTheBaseModulesSeeTheSettingsOfAHostWithAPast(t *testing.T) {
 		{"an admin whom AllowGroups refuses fails the leaf", pastHost.testAllowGroups},
 		{"a new admin never expires, and status names an old one who will", pastHost.testAgeing},
 		{"a new user has the host's ageing only while it has a password", pastHost.testAgeingFollowsPassword},
+		{"a later rule of sudo that asks for a missing password is named", pastHost.testLaterSudoRule},
 		{"no default of sshd loosens the host", pastHost.testSshdDefaults},
 		{"users is the whole list", pastHost.testAllowUsers},
 		{"the plan names who else is locked out, and a second factor stays", pastHost.testOtherLogins},
@@ -102,6 +103,16 @@ func (h pastHost) testAgeingFollowsPassword() {
 		h.Apply()
 		wantOutput(h.Machine, "getent shadow dan | cut -d: -f4-7", step[1])
 	}
+}
+
+func (h pastHost) testLaterSudoRule() {
+	h.Write("/etc/sudoers.d/99-hardening", "%sudo ALL=(ALL) ALL\n")
+	defer h.Must("rm", "/etc/sudoers.d/99-hardening")
+	h.Declare(useModule("admins", h.desk.admins("eve"), sshGroups))
+	h.Apply()
+	harness.Says(h.T, oneLine(h.Golem(3, "check").Stdout), `sudo asks eve for a password, and eve has none: the rule "(ALL) ALL"`)
+	h.Sh("echo 'eve:" + loginPassword + "' | chpasswd")
+	h.Golem(0, "check")
 }
 
 func (h pastHost) testSshdDefaults() {

@@ -20,6 +20,8 @@ func Run(ctx context.Context, h *host.Host, module, verb string, args []string, 
 		return newAdmins(h, args).checkAdmitted(ctx)
 	case command == "admins can-log-in":
 		return newAdmins(h, args).checkLogins(ctx)
+	case command == "admins can-use-sudo":
+		return newAdmins(h, args).checkSudo(ctx)
 	case command == "sshd stricter":
 		return printLines(stdout, stricterSettings(h))
 	case command == "sshd foresee" && len(args) == 2:

@@ -88,3 +88,12 @@ check "command" {
   run     = concat(["/proc/self/exe", "for-module", "admins", "can-log-in"], local.with_keys)
   monitor = true
 }
+
+# sudo takes the last rule that matches. A rollback would not remove a later rule, so this check must not fail the leaf.
+check "command" {
+  description = "sudo asks no admin for a missing password"
+
+  when    = length(var.admins) > 0
+  run     = concat(["/proc/self/exe", "for-module", "admins", "can-use-sudo"], keys(var.admins))
+  monitor = true
+}

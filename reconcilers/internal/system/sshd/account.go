@@ -89,3 +89,9 @@ func (a account) hasPassword() bool {
 	hash := passwd.Field(a.shadow, passwd.ShadowHash)
 	return a.shadow == "" || (hash != "" && hash[0] != '!' && hash[0] != '*')
 }
+
+// HasPassword reports whether a user can type a password. It assumes so if it cannot read the user's line in shadow(5).
+func (s *Server) HasPassword(user string) bool {
+	a, _ := s.localAccount(user)
+	return a.hasPassword()
+}
