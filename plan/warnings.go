@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -67,7 +68,7 @@ func (pl *planner) warnOfNewSecrets() {
 	}
 }
 
-// warnOfDefaultServers shows the warning of each data block "nginx" whose file the plan changes.
+// warnOfDefaultServers shows the warnings of each data block "nginx" whose file the plan changes.
 func (pl *planner) warnOfDefaultServers() {
 	for _, d := range pl.Scroll.Data {
 		if d.Glyph.Kind != facts.NginxKind || d.Values["warning"] == "" {
@@ -78,8 +79,11 @@ func (pl *planner) warnOfDefaultServers() {
 			return t.Acts && slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Key == key })
 		}
 		for _, leaf := range pl.plan.Leaves {
-			if slices.ContainsFunc(leaf.Turns, writesFile) {
-				pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf.Path, string(key), "path", validUTF8(d.Values["warning"])})
+			if !slices.ContainsFunc(leaf.Turns, writesFile) {
+				continue
+			}
+			for message := range strings.SplitSeq(d.Values["warning"], "\n") {
+				pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf.Path, string(key), "path", validUTF8(message)})
 			}
 		}
 	}

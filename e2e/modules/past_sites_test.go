@@ -56,6 +56,10 @@ func stagingSite(inputs ...string) string {
 const withOwnCertificate = "certificate = scroll.certificate.files"
 
 func testOwnNames(t *testing.T, h *machine.HostWithPast) {
+	ordered := useModule("certificate", `domains = ["staging.test"]`, `acme = "https://127.0.0.1:14000/dir"`)
+	h.Declare(ordered)
+	harness.Says(t, oneLine(h.Plan()), "sites-enabled/wiki listens only on IPv4")
+
 	// At first the wiki is marked as the default of port 80, so only the new port moves the site's file.
 	const wiki = "/etc/nginx/sites-available/wiki"
 	h.Sh("sed -i 's/listen 80;/listen 80 default_server;/' " + wiki)
@@ -72,6 +76,8 @@ func testOwnNames(t *testing.T, h *machine.HostWithPast) {
 
 	h.Sh("cd /etc/nginx/sites-enabled; mv wiki zzz")
 	defer h.Sh("cd /etc/nginx/sites-enabled; mv zzz wiki")
+	harness.SaysAll(t, h.ApplyFails(1), "/etc/nginx/sites-enabled/zzz", "Add default_server")
+	h.Declare(ordered)
 	harness.SaysAll(t, h.ApplyFails(1), "/etc/nginx/sites-enabled/zzz", "Add default_server")
 }
 
@@ -109,25 +115,31 @@ func testAccess(t *testing.T, h *machine.HostWithPast) {
 	h.Check(err)
 	const url, chosen = "http://staging.example.org", `pä$$ "word" #1`
 	recipe := harness.Snippet(t, harness.ReadPage(t, machine.ModulesDir+"/site/README.md"), "private")
-	recipe = strings.Replace(recipe, "value }", fmt.Sprintf("value, bob = %q, cyd = %q }", hash, chosen), 1)
+	recipe = strings.Replace(recipe, "value }", fmt.Sprintf("value, bob = %q, cyd = %q, dan = \"dan:%[1]s\" }", hash, chosen), 1)
+	recipe = strings.Replace(recipe, "  allow ", "  extra = \"set_real_ip_from 127.0.0.1;\"\n  allow ", 1)
+	// The packages of nginx.org have another user than Debian's.
+	h.Sh("sed -i 's/^user www-data;/user proxy;/' /etc/nginx/nginx.conf")
+	defer h.Sh("sed -i 's/^user proxy;/user www-data;/' /etc/nginx/nginx.conf")
 	h.Declare(hurried + recipe)
 	said := h.Apply("--verbose").Stdout + h.Golem(0, "show", "--json").Stdout + h.Sh("cat /etc/nginx/golem-*")
 	h.Settled()
 	generated := strings.TrimSpace(h.Golem(0, "secret", "anna").Stdout)
 	harness.Hides(t, generated, said)
 	harness.Hides(t, chosen, said)
-	harness.Says(t, h.Sh("stat -c '%a %G' /etc/nginx/golem-*"), "640 www-data")
-	for _, user := range []string{"anna:" + generated, "bob:bobs own", "cyd:" + chosen} {
+	harness.Says(t, h.Sh("stat -c '%a %G' /etc/nginx/golem-*"), "640 proxy")
+	for _, user := range []string{"anna:" + generated, "bob:bobs own", "cyd:" + chosen, "dan:bobs own"} {
 		harness.Says(t, visit(h, "--user", user, url), "the staging site")
 	}
 	harness.Says(t, visit(h, url), "401 Unauthorized")
 	harness.Says(t, visit(h, "--user", "anna:wrong", url), "401 Unauthorized")
 
-	fromHost := func(address, path string) string {
-		return h.Must("curl", "-si", "--interface", address, "--connect-to", "::127.0.0.1:", url+path)
+	fromHost := func(address, path string, flags ...string) string {
+		return h.Must(append([]string{"curl", "-si", "--interface", address, "--connect-to", "::127.0.0.1:", url + path}, flags...)...)
 	}
 	harness.Says(t, fromHost("127.0.0.1", "/"), "403 Forbidden")
 	harness.Says(t, fromHost("127.0.0.71", "/index.html"), "403 Forbidden")
+	harness.Says(t, fromHost("127.0.0.1", "/", "--header", "X-Real-IP: 127.0.0.71"), "403 Forbidden")
+	harness.Says(t, fromHost("127.0.0.71", "/", "--request", "POST"), "403 Forbidden")
 	harness.Says(t, fromHost("127.0.0.71", "/"), "the staging site")
 
 	// The health check gets past both, and so sees that the application is down.

@@ -17,11 +17,13 @@ import (
 // NginxKind is the kind of data block that finds the place for a site's file.
 const NginxKind = "nginx"
 
-var nginxData = scrolls.DataKind{Gives: []string{"path", "conflict", "warning"}, Kind: scrolls.Kind{
+var nginxData = scrolls.DataKind{Gives: []string{"path", "conflict", "warning", "group"}, Kind: scrolls.Kind{
 	Name: NginxKind, Version: 1, Doc: "The path for the file of an nginx site at which the site replaces no default server.",
 	Attrs: []scrolls.Attr{
 		{Name: "name", Type: cty.String, Required: true, Doc: "The site's name, which is part of the file's name."},
 		{Name: "listen", Type: cty.List(cty.String), Required: true, Doc: "The addresses of the site's listen directives, like `80` and `[::]:443`."},
+		{Name: "domains", Type: cty.List(cty.String), Doc: "The site's names. The warning names another server that has one of them."},
+		{Name: "path", Type: cty.String, Doc: "The only path that the file may have. By default, golem chooses one."},
 	},
 	Identity: noIdentity,
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -37,19 +39,25 @@ var nginxData = scrolls.DataKind{Gives: []string{"path", "conflict", "warning"},
 type nginxSite struct {
 	root      rootfs.Root
 	addresses []string
+	domains   []string
 	places    []string    // the paths that the file may have, from the one that nginx reads first
 	now       nginxConfig // the host's present configuration
 }
 
 func readNginxData(h *host.Host, a scrolls.Attrs) map[string]string {
 	name, root := port.Str(a, "name"), rootfs.Root(h.Root)
-	s := nginxSite{root: root, now: readNginx(root, nil), places: []string{
+	s := nginxSite{root: root, domains: port.Strings(a, "domains"), now: readNginx(root, nil), places: []string{
 		nginxDir + "/conf.d/" + name + ".conf", nginxDir + "/conf.d/zz-site-" + name + ".conf", nginxDir + "/sites-enabled/zz-site-" + name,
 	}}
+	if file := port.Str(a, "path"); file != "" {
+		s.places = []string{file}
+	}
 	for _, address := range port.Strings(a, "listen") {
 		s.addresses = append(s.addresses, listenAddress(address))
 	}
-	return s.place()
+	values := s.place()
+	values["group"] = s.now.group
+	return values
 }
 
 // place returns the data block's values. A file that exists stays where it is, unless a new address moves it further back.
@@ -61,7 +69,7 @@ func (s nginxSite) place() map[string]string {
 			after := s.configWith(file)
 			isRead := file == s.places[first] || slices.Contains(after.files, file)
 			if isRead && s.displaced(after, mayYield) == nil {
-				return map[string]string{"path": file, "warning": s.warning(after, file)}
+				return map[string]string{"path": file, "warning": s.warnings(after, file)}
 			}
 		}
 	}
@@ -93,18 +101,6 @@ func (s nginxSite) displaced(after nginxConfig, mayYield func(listener) bool) *l
 		}
 	}
 	return nil
-}
-
-// warning returns a message if the site is a default server only because nginx reads it before somebody else's server.
-func (s nginxSite) warning(after nginxConfig, file string) string {
-	for _, other := range after.listeners {
-		isBehindSite := other.file != file && after.defaultAt(other.address).file == file
-		if isBehindSite && !s.isGolems(other) {
-			return fmt.Sprintf("This site stays nginx's default server at %s, so requests for unknown names do not reach the server in %s. "+
-				"If they should, add default_server to that server's listen directive.", other.address, other.file)
-		}
-	}
-	return ""
 }
 
 // isGolems reports whether one of the modules site and certificate wrote a server.

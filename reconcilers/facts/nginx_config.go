@@ -17,12 +17,14 @@ type listener struct {
 	address   string // like *:80 or [::]:443
 	isDefault bool   // it has default_server
 	isTLS     bool
+	names     []string // the server's server_name
 }
 
 // An nginxConfig has the listeners of nginx's configuration, in the order in which nginx reads them.
 type nginxConfig struct {
 	files     []string
 	listeners []listener
+	group     string // the group of the worker processes, or ""
 }
 
 // defaultAt returns the listener that gets an address's requests for unknown names, or nil if no server listens there.
@@ -42,10 +44,11 @@ type nginxParser struct {
 	replaced map[string]string // texts to assume in place of the host's files
 	config   nginxConfig
 
-	reading    []string // the files that are being read, which ends a circle of includes
-	blocks     []string // the names of the open blocks
-	serverFile string
-	hasListen  bool
+	reading     []string // the files that are being read, which ends a circle of includes
+	blocks      []string // the names of the open blocks
+	serverFile  string
+	serverNames []string
+	serverStart int // the index of the open server's first listener
 }
 
 // readNginx reads nginx's configuration as it would be with some files replaced or added.
@@ -92,13 +95,18 @@ func (p *nginxParser) isInServer() bool { return slices.Equal(p.blocks, []string
 func (p *nginxParser) openBlock(file string, words []string) {
 	p.blocks = append(p.blocks, strings.Join(words, " "))
 	if p.isInServer() {
-		p.serverFile, p.hasListen = file, false
+		p.serverFile, p.serverNames, p.serverStart = file, nil, len(p.config.listeners)
 	}
 }
 
 func (p *nginxParser) closeBlock() {
-	if p.isInServer() && !p.hasListen {
-		p.directive([]string{"listen", "80"})
+	if p.isInServer() {
+		if len(p.config.listeners) == p.serverStart {
+			p.directive([]string{"listen", "80"})
+		}
+		for i := p.serverStart; i < len(p.config.listeners); i++ {
+			p.config.listeners[i].names = p.serverNames
+		}
 	}
 	p.blocks = p.blocks[:max(0, len(p.blocks)-1)]
 }
@@ -108,8 +116,11 @@ func (p *nginxParser) directive(words []string) {
 	case len(words) < 2:
 	case words[0] == "include":
 		p.include(words[1])
+	case words[0] == "user" && len(p.blocks) == 0: // without a second word, the group has the user's name
+		p.config.group = words[len(words)-1]
+	case words[0] == "server_name" && p.isInServer():
+		p.serverNames = append(p.serverNames, words[1:]...)
 	case words[0] == "listen" && p.isInServer():
-		p.hasListen = true
 		p.config.listeners = append(p.config.listeners, listener{
 			file: p.serverFile, address: listenAddress(words[1]), isTLS: slices.Contains(words, "ssl"),
 			isDefault: slices.Contains(words, "default_server") || slices.Contains(words, "default"),

@@ -36,7 +36,11 @@ func TestASiteIsPlacedWhereItReplacesNoDefaultServer(t *testing.T) {
 		{"a default for one port is not enough", files{"sites-enabled/a": "server { listen 80 default_server; }", "sites-enabled/wiki": wiki}, last, "", ""},
 		{"a server without listen has port 80", files{"sites-enabled/wiki": "server { root /a; }"}, last, "", ""},
 		{"another spelling, in an include", files{"sites-enabled/wiki": "server { include a; }", "a": "listen '0.0.0.0:443' ssl;\r\n"}, last, "", ""},
-		{"other ports and addresses", files{"sites-enabled/wiki": "server { listen 8080; listen 10.0.0.1; listen [::]:80; }"}, early, "", ""},
+		{"other ports and addresses", files{"sites-enabled/wiki": "server { listen 8080; listen 127.0.0.2; listen 10.0.0.1:81; listen [::]:80; }"}, early, "", ""},
+		{"an address that another server binds", files{"sites-enabled/wiki": "server { listen 10.0.0.1; }"}, early, "", "No request to 10.0.0.1:80"},
+		{"a name that the site takes", files{"sites-enabled/a": "server { listen 80 default_server; server_name a Shop.test; }"}, early, "", "loses those"},
+		{"a name that the site does not get", files{"conf.d/a.conf": "server { server_name shop.test; listen 443; }"}, early, "", "*:443, and keeps"},
+		{"the same name at another port", files{"conf.d/a.conf": "server { listen 81; server_name shop.test; } server { }"}, early, "", ""},
 		{"comments, texts and upstreams", files{"sites-enabled/a": "# server { }\nupstream a { server b; }\nmap $a $b { a \"server { }\"; }"}, early, "", ""},
 		{"a hidden file is not read", files{"sites-enabled/.wiki.swp": wiki}, early, "", ""},
 		{"a broken file and a circle", files{"sites-enabled/wiki": wiki + " include sites-enabled/*; } } ; \""}, last, "", ""},
@@ -50,15 +54,9 @@ func TestASiteIsPlacedWhereItReplacesNoDefaultServer(t *testing.T) {
 		{"the server for challenges yields", files{"sites-enabled/zz-acme-shop": "server { listen 80; }"}, early, "", ""},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
-			root, all := t.TempDir(), files{"nginx.conf": debian}
+			all := files{"nginx.conf": debian}
 			maps.Copy(all, c.files)
-			for name, text := range all {
-				file := filepath.Join(root, nginxDir, name)
-				if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			got := readNginxData(&host.Host{Root: root}, scrolls.Attrs{"name": "shop", "listen": []any{"80", "443"}})
+			got := readNginxData(hostWithNginx(t, all), scrolls.Attrs{"name": "shop", "listen": []any{"80", "443"}, "domains": []any{"shop.test"}})
 			for name, want := range map[string]string{"path": nginxDir + "/" + c.path, "conflict": c.conflict, "warning": c.warning} {
 				if !strings.Contains(got[name], want) || (want == "" && got[name] != "") {
 					t.Errorf("%s is %q, want %q", name, got[name], want)
@@ -66,4 +64,35 @@ func TestASiteIsPlacedWhereItReplacesNoDefaultServer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASiteWarnsIfItOpensIPv6BesideAServerWithoutIt(t *testing.T) {
+	for listen, warns := range map[string]bool{"listen 80;": true, "listen 80; listen [::]:80;": false, "listen 81;": false} {
+		h := hostWithNginx(t, map[string]string{"nginx.conf": "http { server { " + listen + " } include conf.d/*; }"})
+		got := readNginxData(h, scrolls.Attrs{"name": "shop", "listen": []any{"80", "[::]:80"}})["warning"]
+		if strings.Contains(got, "only on IPv4") != warns {
+			t.Errorf("%s: the warning is %q", listen, got)
+		}
+	}
+}
+
+func TestTheGroupIsThatOfNginxsWorkers(t *testing.T) {
+	for config, want := range map[string]string{"user nginx;": "nginx", "user www web;": "web", "http { map $a $b { user c; } }": ""} {
+		if got := readNginxData(hostWithNginx(t, map[string]string{"nginx.conf": config}), scrolls.Attrs{"name": "shop"})["group"]; got != want {
+			t.Errorf("%s: got %q, want %q", config, got, want)
+		}
+	}
+}
+
+// hostWithNginx returns a host with some files, by their paths below /etc/nginx.
+func hostWithNginx(t *testing.T, all map[string]string) *host.Host {
+	t.Helper()
+	root := t.TempDir()
+	for name, text := range all {
+		file := filepath.Join(root, nginxDir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return &host.Host{Root: root}
 }

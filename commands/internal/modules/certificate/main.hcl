@@ -7,6 +7,19 @@ data "command" "read-only" {
   default = ""
 }
 
+# The server for challenges must take no requests for unknown names from another server.
+data "nginx" "challenge" {
+  name    = local.name
+  path    = local.conf
+  listen  = local.by_nginx ? compact(["80", var.ipv6 ? "[::]:80" : ""]) : []
+  default = local.conf
+}
+
+precondition {
+  condition     = data.nginx.challenge.conflict == ""
+  error_message = data.nginx.challenge.conflict
+}
+
 locals {
   name   = coalesce(var.name, replace(var.domains[0], "*", "wildcard"))
   dir    = "/etc/certificates/${local.name}"

@@ -19,8 +19,9 @@ locals {
     ]), base64encode(local.salts[user]))
   }
 
-  crypt_hash = "^\\$(2[aby]|5|6|y|apr1)\\$[\\w./=$]{22,}$" # as from htpasswd -B or mkpasswd
+  crypt_hash = "^\\$(?:2[aby]|5|6|y|apr1)\\$[\\w./=$]{22,}$" # as from htpasswd -B or mkpasswd
   password_lines = join("", [
-    for user, password in local.passwords : "${user}:${can(regex(local.crypt_hash, password)) ? password : local.hashes[user]}\n"
+    for user, password in local.passwords : # htpasswd prints the user's name before the hash
+    "${user}:${try(regex(local.crypt_hash, trimprefix(password, "${user}:")), local.hashes[user])}\n"
   ])
 }

@@ -1,6 +1,7 @@
 # nginx gives unknown names to a port's first server. So the site's file goes behind a server that gets them today.
 data "nginx" "site" {
   name    = local.name
+  domains = var.domains
   listen  = [for pair in setproduct(local.addresses, distinct([var.port, local.public_port])) : "${pair[0]}${pair[1]}"]
   default = "/etc/nginx/conf.d/${local.name}.conf"
 }
@@ -139,7 +140,7 @@ file "passwords" {
   when    = local.has_passwords
   path    = local.password_file
   content = local.password_lines
-  group   = "www-data"
+  group   = coalesce(data.nginx.site.group, "www-data")
   mode    = "0640"
 
   remove_early = false # nginx reads it at each request
