@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"net/http"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -33,8 +34,18 @@ func TestUpdatesInstallThemselves(t *testing.T) {
 	for _, name := range []string{"tool", "tool.d", "tool-d", "kept-15"} {
 		m.Repo(machine.Package{Name: name, Version: "2.0"})
 	}
+	moveArchiveBehindProxy(m)
 	m.Sh("systemctl start apt-daily.service; systemctl start apt-daily-upgrade.service") // as their timers do
 	m.Has("tool=2.0", "tool-d=2.0", "tool.d=1.0", "kept-15=1.0")
+}
+
+// moveArchiveBehindProxy makes the proxy in /etc/environment the only way to the machine's packages.
+func moveArchiveBehindProxy(m *machine.Machine) {
+	m.T.Helper()
+	m.StartProxy()
+	m.ServerAt("127.0.0.1:7082", http.FileServer(http.Dir(m.Inside("/srv/repo"))).ServeHTTP).Start()
+	m.Write("/etc/environment", `http_proxy="`+machine.ProxyURL+"\"\n")
+	m.Sh("sed -i 's|file:/srv/repo|http://apt." + machine.OutsideDomain + ":7082|' $(grep -rl file:/srv/repo /etc/apt)")
 }
 
 func TestAnUpdateReachesTheServicesThatRunItsCode(t *testing.T) {
