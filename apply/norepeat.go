@@ -113,6 +113,9 @@ const allLeaves = "/"
 // CoversScroll reports whether exactly this version of the scroll was rolled back, so that all its leaves are blocked.
 func (b Blocks) CoversScroll() bool { return b[allLeaves] != "" }
 
+// CoverScroll blocks all leaves.
+func (b Blocks) CoverScroll(reason string) { b[allLeaves] = reason }
+
 // FindBlocks returns the Blocks that a run of the plan would report. It only reads the journal. The scroll's commit
 // is taken from p.Checkout.
 func FindBlocks(j *state.Reader, scroll *scrolls.Scroll, p *plan.Plan, now time.Time) (Blocks, error) {

@@ -76,8 +76,7 @@ func blockManualRollbacks(j historyReader, all []*state.Revision) (blocks []Bar)
 		ofSources.undone = nil // only the commit or image is blocked, not this version of the scroll
 		ofSources.repeatingLeaves = func(pl *planner) ([]string, error) { return leavesWithUndoneSource(pl.plan, j, back) }
 		if isUndoneForOtherHost(back, undone) {
-			commit := undone[0].Run.Checkout.Commit
-			ofScroll, ofSources = limitToCommit(ofScroll, back, commit), limitToCommit(ofSources, back, commit)
+			ofScroll, ofSources = limitToCommit(ofScroll, back, undone[0]), limitToCommit(ofSources, back, undone[0])
 		}
 		blocks = append(blocks, ofScroll, ofSources)
 	}
@@ -92,9 +91,16 @@ func isUndoneForOtherHost(back *state.Revision, undone []*state.Revision) bool {
 	return isAutoRollback(back) && len(undone) == 1 && !slices.ContainsFunc(undone[0].Leaves, isAtFault)
 }
 
+// A Retry is a run that repeats a version which --rollback-all undid for another host's sake. Only the commit is new, so
+// a rollout looks for a correction on its other hosts (ADR 0166).
+type Retry struct {
+	Revision int    // the revision of the rollback
+	Broke    string // the rollback's state.Origin.Broke
+}
+
 // limitToCommit makes a Bar end as soon as the scroll comes from another commit, which may mend another host's scroll.
 // The Bar holds if the scroll has no commit.
-func limitToCommit(b Bar, back *state.Revision, undoneCommit string) Bar {
+func limitToCommit(b Bar, back, undone *state.Revision) Bar {
 	b.Reason = fmt.Sprintf("--rollback-all undid this version at %s (%s@%d) for another host's sake, so --no-repeat waits for a new commit",
 		formatTime(back.At), back.Lineage, back.Number)
 	b.hint = "commit a correction, or apply it with --again"
@@ -105,10 +111,13 @@ func limitToCommit(b Bar, back *state.Revision, undoneCommit string) Bar {
 			return leaves, err
 		}
 		commit, err := pl.Commit()
-		if isOther := commit != "" && commit != undoneCommit; isOther || err != nil {
-			return nil, err
+		if isOther := commit != "" && commit != undone.Run.Checkout.Commit; !isOther || err != nil {
+			return leaves, err
 		}
-		return leaves, nil
+		if pl.Run.Digest == undone.Run.Digest { // the newest rollback comes first
+			pl.report.Retry = cmp.Or(pl.report.Retry, &Retry{Revision: back.Number, Broke: back.Run.Origin.Broke})
+		}
+		return nil, nil
 	}
 	return b
 }
@@ -148,7 +157,11 @@ func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string
 		wanted[g.Key] += reconcilers.CID(g)
 	}
 	declares := func(rev *state.Revision) bool { return maps.Equal(contentIDs(rev), wanted) }
-	was, err := findRevision(j, undone, func(rev *state.Revision) bool { return (digest != "" && rev.Run.Digest == digest) || declares(rev) })
+	was, err := findRevision(j, undone, func(rev *state.Revision) bool {
+		// A revision lacks the changes of its failed leaves. So it declares the same as a scroll that reverts only the mistake.
+		isUndoneForFailedLeaf := isAutoRollback(since[0]) && slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == RolledBack })
+		return (digest != "" && rev.Run.Digest == digest) || (declares(rev) && !isUndoneForFailedLeaf)
+	})
 	if was == nil {
 		return false, err
 	}

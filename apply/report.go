@@ -47,6 +47,7 @@ type Report struct {
 	Recovered     *Recovered    `json:"recovered"`
 	Notes         []string      `json:"notes,omitempty"` // remarks for the user
 	Blocks        Blocks        `json:"-"`
+	Retry         *Retry        `json:"-"`
 	Kept          []state.Kept  `json:"-"`
 
 	// Worse has the checks that passed before the run, and fail at its very end.

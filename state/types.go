@@ -166,6 +166,7 @@ type Origin struct {
 	By     string `json:"by"`               // USER@MACHINE
 	Commit string `json:"commit,omitempty"` // the scroll's git commit, with "-dirty" if files differ from it
 	Undoes string `json:"undoes,omitempty"` // the id of the run that it rolls back
+	Broke  string `json:"broke,omitempty"`  // another host that the rolled-back run broke through this host alone
 }
 
 // GoesBack reports whether the run is a manual or automatic rollback. A plain rollback never targets such a run's

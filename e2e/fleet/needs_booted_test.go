@@ -9,6 +9,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // A neededPair is a booted web1 that needs a booted db1. No network joins them: after each change of db1, the inventory's
@@ -130,6 +131,7 @@ func TestARolloutIsJudgedByTheHostsThatNeedIt(t *testing.T) {
 		{"ACheckThatFailsOnlyInBetweenFailsNothing", testACheckThatFailsOnlyInBetweenFailsNothing},
 		{"AnUndoThatOnlyBreaksACheckHoldsNoHost", testAnUndoThatOnlyBreaksACheckHoldsNoHost},
 		{"AnUncheckedHostIsNamedAndCausesNoRollback", testAnUncheckedHostIsNamedAndCausesNoRollback},
+		{"OnlyACorrectionRepeatsAChangeThatBrokeAHost", testOnlyACorrectionRepeatsAChangeThatBrokeAHost},
 		{"OnWorseIgnoreIsNotChecked", testOnWorseIgnoreIsNotChecked},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
@@ -223,6 +225,23 @@ func testAnUncheckedHostIsNamedAndCausesNoRollback(p neededPair) {
 	harness.SaysAll(p.t, p.apply(0, "away", "old", "--rollback-all", "--parallel", "1").Stdout, unchecked, "No route to host")
 	p.hosts["db1"].Holds("/etc/password", "away")
 	harness.NoError(p.t, os.Remove(p.Dir+"/web1-is-away"))
+	p.apply(0, "old", "old")
+}
+
+func testOnlyACorrectionRepeatsAChangeThatBrokeAHost(p neededPair) {
+	steady.NeedPrograms(p.t, "git")
+	defer os.RemoveAll(p.Dir + "/.git")
+	merge := func(code int, ofWeb string) string {
+		p.write("db-password", "rotated")
+		p.write("web-password", ofWeb)
+		p.shell("git init -q && git add . && git -c user.name=ada -c user.email=ada@example.org commit -qm next --allow-empty", 0)
+		return p.on(code, "@all", "apply", "--auto-approve", "--no-repeat", "--rollback-all").Stdout
+	}
+	harness.Says(p.t, merge(3, "old"), "Rolled back, because the run broke web1: db1.")
+	said := merge(3, "old")
+	harness.Says(p.t, said, "the new commit corrects nothing on this host or on web1")
+	saysNot(p.t, said, "Rolled back")
+	merge(0, "rotated")
 	p.apply(0, "old", "old")
 }
 

@@ -151,6 +151,19 @@ func TestAHostThatWasUndoneForAnotherIsBarredForThatCommitAlone(t *testing.T) {
 	o.has("db1,web1", "etc/password", "new")
 }
 
+func TestAnUnrelatedCommitChangesNoHostBeneathOneThatIsStillBarred(t *testing.T) {
+	o := coupledPair(t)
+	o.Write("hosts/web1/lenient", "")
+	o.commit("password", "new", "web/staging", "typo")
+	o.merge(3)
+	o.commit("README", "unrelated")
+	harness.Says(t, o.merge(3).Stdout, "the new commit corrects nothing on this host or on web1")
+	o.has("db1,web1", "etc/password", "old")
+	o.commit("web/staging", "good") // reverts only the typo
+	o.merge(0)
+	o.has("db1,web1", "etc/password", "new")
+}
+
 func TestAPlanNamesTheHostsThatNeedAChangedHostAndAreNotSelected(t *testing.T) {
 	o := coupledPair(t)
 	const named = "--on does not select them, so golem does not check them: web1."

@@ -269,7 +269,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.Run, o.Ran, o.AwaitsConfirmation = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	o.LacksSources, o.NotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0
-	o.Scroll, o.Blocks, o.OnlyBlocked = r.Name, r.Blocks, r.IsOnlyBlocked()
+	o.Scroll, o.Blocks, o.Retry, o.OnlyBlocked = r.Name, r.Blocks, r.Retry, r.IsOnlyBlocked()
 	if o.Ran {
 		o.OnlyWorse, o.Expected = r.IsOnlyWorse(), r.ExpectedEffects()
 	}

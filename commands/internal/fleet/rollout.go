@@ -146,28 +146,6 @@ func (f *Fleet) planHost(ctx context.Context, t *target) {
 	}
 }
 
-// shareBlocks replans hosts to skip the leaves that --no-repeat skips on any other host with the same scroll. Otherwise
-// a host that missed a bad release would receive it after other hosts had rolled it back.
-func (f *Fleet) shareBlocks(ctx context.Context) {
-	pending := f.filterTargets((*target).hasPendingPlan)
-	for _, t := range pending {
-		t.blocked = apply.Blocks{}
-		for _, other := range f.targets {
-			if other.firstOutcome == nil || other.firstOutcome.Scroll != t.firstOutcome.Scroll {
-				continue
-			}
-			for leaf, reason := range other.firstOutcome.Blocks {
-				if t.firstOutcome.Blocks[leaf] == "" && t.blocked[leaf] == "" {
-					t.blocked[leaf] = "on " + other.Name + ", " + reason
-				}
-			}
-		}
-	}
-	f.forEachParallel(ctx, pending, func(t *target) bool { return len(t.blocked) > 0 }, func(t *target) {
-		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{StopAfterPlan: true, ApprovedPlan: t.firstOutcome.Shown}), "planning")
-	})
-}
-
 func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int) error {
 	if err := newOverview(f).showOverview(batches); err != nil {
 		return err

@@ -13,7 +13,10 @@ import (
 )
 
 // Undo implements rollout.Hosts, for --rollback-all.
-func (r *hostRunner) Undo(ctx context.Context, t *target) bool {
+func (r *hostRunner) Undo(ctx context.Context, t, broke *target) bool {
+	if broke != nil {
+		t.origin.Broke = broke.Name
+	}
 	r.atWork.Store(t, true)
 	defer r.atWork.Delete(t)
 	switch {

@@ -207,6 +207,7 @@ type Outcome struct {
 	// those skipped leaves are the only failure.
 	Scroll      string       `json:",omitempty"`
 	Blocks      apply.Blocks `json:",omitempty"`
+	Retry       *apply.Retry `json:",omitempty"`
 	OnlyBlocked bool         `json:",omitempty"`
 	// OnlyWorse is true if the run made all its changes, and broke a check. Expected has the effects that its plan announced.
 	OnlyWorse bool            `json:",omitempty"`

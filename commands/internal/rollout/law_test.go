@@ -29,6 +29,10 @@ type simHost struct {
 	status                  Status
 	isNew, hasRun, recorded bool
 	checkRuns               int
+
+	isBarred  bool     // --no-repeat skips the host's scroll
+	wasBroken bool     // the check failed before an undo
+	broke     *simHost // the argument of Undo
 }
 
 func (h *simHost) String() string { return h.name }
@@ -90,17 +94,21 @@ func (f *simFleet) works(h *simHost) bool {
 	})
 }
 
+func (f *simFleet) order() *Order[*simHost] {
+	return NewOrder(f.hosts, func(h *simHost) Member { return h.Member }, f.direction)
+}
+
 // run plans and rolls out, and reports whether golem would exit 0.
 func (f *simFleet) run(size BatchSize, maxFailures int, rollbackAll bool) (held Held[*simHost], isDone bool) {
 	for _, h := range f.hosts {
 		h.status, h.hasRun, h.recorded = Done, false, false
-		if h.isPaused {
+		if h.isPaused || h.isBarred {
 			h.status = Paused
 		} else if h.changes && h.isNew != (f.direction == Forward) {
 			h.status = Pending
 		}
 	}
-	order := NewOrder(f.hosts, func(h *simHost) Member { return h.Member }, f.direction)
+	order := f.order()
 	r := Rollout[*simHost]{
 		Order: order, Hosts: f, Batches: order.Batches(size, func(h *simHost) bool { return h.status != Done }),
 		IsBatched: size.IsSet(), MaxFailures: maxFailures, RollbackAll: rollbackAll,
@@ -143,7 +151,10 @@ func (f *simFleet) Apply(_ context.Context, h *simHost) {
 	}
 }
 
-func (f *simFleet) Undo(_ context.Context, h *simHost) bool { return f.restoreOld(h) }
+func (f *simFleet) Undo(_ context.Context, h, broke *simHost) bool {
+	h.broke = broke
+	return f.restoreOld(h)
+}
 
 func (f *simFleet) restoreOld(h *simHost) bool {
 	for _, stuck := range f.stuck {
@@ -168,11 +179,11 @@ func (f *simFleet) RecordChecks(_ context.Context, h *simHost) {
 	h.recorded = !h.isPaused && !h.isAway && f.works(h)
 }
 
-func (f *simFleet) CompareChecks(_ context.Context, h *simHost, _ bool) {
+func (f *simFleet) CompareChecks(_ context.Context, h *simHost, isAfterUndo bool) {
 	h.checkRuns++
 	switch {
 	case h.recorded && !f.works(h):
-		h.status = Failed
+		h.status, h.wasBroken = Failed, h.wasBroken || !isAfterUndo
 	case h.recorded && h.status == Worse:
 		h.status = Done
 	}
@@ -233,22 +244,6 @@ func TestLawNoRunIsDoneIfAHostIsWorseThroughOneThatItNeeds(t *testing.T) {
 			if !f.works(h) && !h.isAway && !h.isPaused && !hasFailed {
 				t.Fatalf("%s is worse, and has not failed", h)
 			}
-		}
-	})
-}
-
-// The first rollout may end in any state. The second has no mistake, but coupled hosts still fail between their changes.
-func TestLawAMendedReleaseReachesAllHostsWhateverFailsBeforeOrInBetween(t *testing.T) {
-	t.Cleanup(steady.Cases(2000, 50000))
-	rapid.Check(t, func(t *rapid.T) {
-		f := drawFleet(t, Forward)
-		f.runDrawn(true)
-		for _, h := range f.hosts {
-			h.breaksOthers, h.applyFails, h.isPaused = false, false, false
-		}
-		_, isDone := f.runDrawn(true)
-		if old := filter(f.hosts, func(h *simHost) bool { return h.changes && !h.isNew }); !isDone || len(old) > 0 {
-			t.Fatalf("done: %v; on the old release: %s", isDone, old)
 		}
 	})
 }

@@ -2,7 +2,7 @@
 // and which is rolled back (ADR 0159). It does no I/O. Package fleet does the work on the hosts, and prints the results.
 //
 // order.go sorts the hosts into stages and batches. rollout.go has the steps of a rollout, and pass.go the loop that both
-// the changes and their undo go through.
+// the changes and their undo go through. retry.go decides whether a new commit may repeat an undone change.
 package rollout
 
 import (

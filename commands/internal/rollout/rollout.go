@@ -30,8 +30,9 @@ type Hosts[H comparable] interface {
 	Apply(context.Context, H)
 	// MayHaveChanged reports whether Apply began to change the host.
 	MayHaveChanged(H) bool
-	// Undo takes Apply's changes off the host. It returns false if any of them stay.
-	Undo(context.Context, H) bool
+	// Undo takes Apply's changes off the host. It returns false if any of them stay. broke is an unchanged host that
+	// these changes alone have broken, or the zero value.
+	Undo(ctx context.Context, host, broke H) bool
 	// IsHalted reports whether Apply may start on no further host.
 	IsHalted() bool
 	// RecordChecks notes which of a host's checks pass.
@@ -60,6 +61,7 @@ func (r *Rollout[H]) Run(ctx context.Context) Held[H] {
 	if r.RollbackAll && r.hasStatus(Failed) {
 		return nil // every change would be rolled back anyway
 	}
+	idle := filter(r.Order.hosts, func(h H) bool { return r.Hosts.Status(h) == Done })
 	pending := filter(r.Order.hosts, func(h H) bool { return r.Hosts.Status(h) == Pending })
 	r.Hosts.Each(ctx, r.Order.Dependents(pending), nil, func(h H) { r.Hosts.RecordChecks(ctx, h) })
 
@@ -71,7 +73,7 @@ func (r *Rollout[H]) Run(ctx context.Context) Held[H] {
 		r.compareChecks(ctx, false)
 	}
 	if r.RollbackAll && r.hasStatus(Failed, Worse) {
-		held = r.undo(ctx)
+		held = r.undo(ctx, filter(idle, func(h H) bool { return r.Hosts.Status(h) == Failed }))
 		r.compareChecks(ctx, true)
 	}
 	return held
@@ -92,8 +94,10 @@ func (r *Rollout[H]) apply(ctx context.Context) Held[H] {
 	})
 }
 
-// undo goes through the changed hosts in the opposite order. No number of failures stops it.
-func (r *Rollout[H]) undo(ctx context.Context) Held[H] {
+// undo goes through the changed hosts in the opposite order. No number of failures stops it. The broken hosts had nothing
+// to do, and have become worse.
+func (r *Rollout[H]) undo(ctx context.Context, broken []H) Held[H] {
+	broke := r.Order.soleCauses(filter(r.Order.hosts, r.Hosts.MayHaveChanged), broken)
 	var batches [][]H
 	for _, batch := range slices.Backward(r.Batches) {
 		changed := filter(batch, r.Hosts.MayHaveChanged)
@@ -102,7 +106,7 @@ func (r *Rollout[H]) undo(ctx context.Context) Held[H] {
 	}
 	p := &pass[H]{order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction == Forward, maxFailures: -1}
 	return p.run(ctx, batches, func(H) Status { return Pending }, func(h H) Status {
-		if r.Hosts.Undo(ctx, h) {
+		if r.Hosts.Undo(ctx, h, broke[h]) {
 			return Done
 		}
 		return Failed
