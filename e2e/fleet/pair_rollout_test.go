@@ -51,6 +51,7 @@ func testANewPasswordBesideATypoLeavesTheSiteUp(p bootedPair) {
 	p.shell(`echo 'shop_password = "second-password"' | age -a -R recipients.txt -o secrets/shop.age`, 0)
 	said := p.rollOut(3)
 	harness.Says(p.t, said, "Not rolled back, because the undo failed on web1: db1.")
+	harness.Says(p.t, said, "password authentication failed")
 	p.siteAnswers("second-password")
 	p.runPrinted(said, "To roll back")
 	p.siteAnswers(old)
