@@ -80,6 +80,11 @@ func TestPostgreSQLAdmitsOnlyItsClients(t *testing.T) {
 		m.Settled()
 		harness.Says(t, connect(machine.ClientAddress, ""), "in as shop")
 	})
+	siteRule(t, m, "clients need TLS again in the run that removes ssl = off", func(t *testing.T) {
+		declareClients(m, "postgresql", `"192.0.2.2"`)
+		m.Apply()
+		harness.Says(t, connect(machine.ClientAddress, "sslmode=disable"), "pg_hba.conf rejects connection")
+	})
 	siteRule(t, m, "a server that would not listen fails the leaf", func(t *testing.T) {
 		declareClients(m, "postgresql", `"192.0.2.2"`, `start_settings = { listen_addresses = "localhost" }`)
 		harness.Says(t, m.ApplyFails(3), "the server listens only on this host")

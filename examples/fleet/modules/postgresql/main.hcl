@@ -4,7 +4,7 @@ data "secret" "password" {
 }
 
 data "command" "cluster" {
-  run     = ["sh", "-c", file("cluster.sh"), "golem-postgresql-cluster", local.dir]
+  run     = ["sh", "-c", file("cluster.sh"), "golem-postgresql-cluster", local.dir, local.conf]
   default = ""
 }
 
