@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golem/plan"
@@ -33,6 +34,9 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	x.report.markFailedGlyph(leaf.Path, failure)
 	u := x.undoLeafSteps(ctx, leaf.Path, steps, len(done), failure)
 	err := x.refireLeaf(ctx, leaf.Path, u, refusedSteps(failed, failure))
+	if err == nil {
+		err = x.retryUnavailableUndos(ctx, u)
+	}
 	x.report.addUndoResult(u)
 	if err != nil {
 		x.report.addFailure(leaf.Path, fmt.Errorf("after undoing it: %w", err))
@@ -55,6 +59,37 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	x.paths.keep(leaf.Turns)
 	x.endLeaf(leaf.Path, RolledBack)
 	return nil
+}
+
+// retryUnavailableUndos repeats the undos that failed because their server was down, and updates u. A server that refused
+// the leaf's settings runs again once the triggers have fired on the restored files.
+func (x *executor) retryUnavailableUndos(ctx context.Context, u *undoRequest) error {
+	again := &undoRequest{cause: u.cause, failure: u.failure}
+	for i, s := range u.steps {
+		if errors.As(u.failed[s], new(*port.UnavailableError)) {
+			again.steps = append(again.steps, s)
+			if u.isFinished(i) {
+				again.finishedSteps++
+			}
+		}
+	}
+	if len(again.steps) == 0 {
+		return nil
+	}
+	if err := x.writer.commit(noExtraWrite); err != nil { // the queued result of the first undo reads u
+		return err
+	}
+	err := x.undoer.undoSteps(ctx, again)
+	for _, s := range again.steps {
+		if again.failed[s] == nil {
+			delete(u.failed, s)
+			delete(x.blockedResources, host.RecordKey(s.Sort, s.Resource))
+		}
+	}
+	maps.Copy(u.failed, again.failed)
+	maps.Copy(u.irreversible, again.irreversible)
+	maps.Copy(u.leftovers, again.leftovers)
+	return err
 }
 
 // refusedSteps returns the end of a failed batch, from the file that a validate command refused. None of these files

@@ -162,6 +162,12 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert
 		m.Settled()
 		harness.Says(t, connect(thirdAddress), "in as shop@"+thirdAddress)
 	})
+	siteRule(t, m, "the accounts are undone after a setting has kept the server from starting", func(t *testing.T) {
+		declareClients(m, "mariadb", `"192.0.2.2"`, `settings = { ssl_cert = "/etc/mysql/typo.pem" }`)
+		harness.Says(t, m.ApplyFails(3), "its changes were undone")
+		harness.Says(t, connect(thirdAddress), "in as shop@"+thirdAddress)
+		harness.Says(t, connect(machine.ClientAddress), "Access denied")
+	})
 }
 
 func TestNewCopiesOfTheDatabaseModulesKeepTheServersAndTheURLs(t *testing.T) {

@@ -103,7 +103,7 @@ func (r reconciler[S]) Halt(ctx context.Context, w *port.World, s *state.Step) e
 	if !declares(s) {
 		return nil
 	}
-	return goneWithServer(r.Reconciler.Undo(ctx, w, nil, s), s)
+	return markUndoError(r.Reconciler.Undo(ctx, w, nil, s), s)
 }
 
 // Undo implements port.Reconciler.
@@ -112,12 +112,17 @@ func (r reconciler[S]) Undo(ctx context.Context, w *port.World, store port.Store
 	if why := troubleOf(err); declares(s) && why != nil && why.isNotRunning() {
 		return nil // Halt has already undone the step
 	}
-	return goneWithServer(err, s)
+	return markUndoError(err, s)
 }
 
-// goneWithServer lets an undo count as done if somebody has uninstalled the server.
-func goneWithServer(err error, s *state.Step) error {
-	if why := troubleOf(err); why != nil && why.trouble == notInstalled {
+// markUndoError lets an undo count as done if somebody has uninstalled the server. It marks the error of a server that
+// is down, so that the undo is repeated after the server's restart.
+func markUndoError(err error, s *state.Step) error {
+	switch why := troubleOf(err); {
+	case why == nil:
+	case why.trouble == down:
+		return &port.UnavailableError{Err: err}
+	case why.trouble == notInstalled:
 		return &port.GoneError{What: fmt.Sprintf("connect to the server of %s", s.Resource)}
 	}
 	return err
