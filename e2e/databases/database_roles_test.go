@@ -18,7 +18,10 @@ var roleRules = []dbRule{
 }
 
 func TestMembershipsOnPostgreSQL(t *testing.T) {
-	tryOnPostgreSQL(t, roleRules, []dbRule{{"AUserGoesWithItsLastMember", testAUserGoesWithItsLastMember}})
+	tryOnPostgreSQL(t, roleRules, []dbRule{
+		{"AUserGoesWithItsLastMember", testAUserGoesWithItsLastMember},
+		{"ThePlanNamesAnUnknownRoleDespiteEarlierChanges", testThePlanNamesAnUnknownRoleDespiteEarlierChanges},
+	})
 }
 
 func TestMembershipsOnMariaDB(t *testing.T) { tryOnMariaDB(t, roleRules) }
@@ -84,7 +87,7 @@ func testOnlyGolemsMembershipsAreRevoked(t *testing.T, h dbHost) {
 func testAnUnknownRoleGetsOneMessageBeforeAnyChange(t *testing.T, h dbHost) {
 	const user = "database_user \"bob\" {\nmember_of = [\"satff\", \"auidt\"]\n}\n"
 	found := h.Catalogs()
-	h.scroll("file \"/srv/touched\" { content = \"\" }\n" + user)
+	h.scroll("file \"/srv/touched\" { content = \"\" }\nprocess \"idle\" { command = [\"sleep\", \"9999\"] }\n" + user)
 	said := h.Golem(1, machine.ApplySite...).Stderr
 	harness.Says(t, said, `does not have the roles "auidt" and "satff". Check the name`)
 	if strings.Count(said, "Error:") != 1 || h.Exists("/srv/touched") {
@@ -96,7 +99,7 @@ func testAnUnknownRoleGetsOneMessageBeforeAnyChange(t *testing.T, h dbHost) {
 	client := h.of(`"runuser", "-u", "postgres", "--", "psql", "-c"`, `"mariadb", "-e"`)
 	h.scroll(fmt.Sprintf("command \"role\" {\nrun = [%s, \"CREATE ROLE made\"]\nundo = [%[1]s, \"DROP ROLE made\"]\n}\n", client) +
 		"database_user \"bob\" {\nmember_of = [\"made\"]\n}\n")
-	h.Apply()
+	harness.Says(t, h.Apply().Stdout, `golem has not found the role "made"`)
 	h.hasMembers("after the command", "bob:made")
 	h.Destroy()
 	h.sameCatalog("after destroy", found)
@@ -167,4 +170,19 @@ func testAUserGoesWithItsLastMember(t *testing.T, h dbHost) {
 	h.Apply()
 	h.admin("CREATE ROLE eve IN ROLE shop")
 	harness.Says(t, h.Destroy().Stdout, "it stays, and cannot log in, because it has the member eve")
+}
+
+func testThePlanNamesAnUnknownRoleDespiteEarlierChanges(t *testing.T, h dbHost) {
+	const command = "command \"first\" { run = [\"true\"] }\n"
+	h.scroll(command + "database_user \"bob\" {\nmember_of = [\"pg_monitr\"]\n}\n")
+	harness.Says(t, h.Golem(1, "plan", machine.Site).Stderr, `does not have the role "pg_monitr"`)
+
+	unit := machine.ServerUnit(h.engine)
+	h.Must("systemctl", "stop", unit)
+	defer h.Must("systemctl", "start", unit)
+	const shop, member = "database_user \"shop\" {\n}\n", "database_user \"bob\" {\nmember_of = [\"pg_monitor\", \"shop\", \"satff\"]\n}\n"
+	h.scroll(command + shop + member)
+	harness.Says(t, h.Plan(), `golem has not found the role "satff".`)
+	h.scroll(command + member + shop)
+	harness.Says(t, h.Golem(1, "plan", machine.Site).Stderr, "database_user:shop is declared after this user")
 }

@@ -249,6 +249,8 @@ func checkRoles(p *problem.List, engine, user string, roles []string) {
 			p.Addf("member_of", "Not a role", "Every user has the rights of %q. Remove it.", role)
 		case engine == postgresql && role == user:
 			p.Addf("member_of", "Not a role", "%q cannot be a member of itself. Remove it.", role)
+		case engine == postgresql && role == "pg_database_owner":
+			p.Addf("member_of", "Not a role", "%q takes no members. Name the database's owner instead.", role)
 		case engine == postgresql && isGroup(role):
 			p.Addf("member_of", "Role is managed by golem", "golem manages the members of %q. Write grants instead.", role)
 		}

@@ -34,6 +34,7 @@ func TestInvalidArgumentsAreRejectedWithoutAHost(t *testing.T) {
 		{&UserKind, scrolls.Attrs{"member_of": []any{""}}, "Not a name"},
 		{&UserKind, scrolls.Attrs{"member_of": []any{"shop"}}, "Not a role"},
 		{&UserKind, scrolls.Attrs{"member_of": []any{"public"}}, "Not a role"},
+		{&UserKind, scrolls.Attrs{"member_of": []any{"pg_database_owner"}}, "Not a role"},
 		{&UserKind, scrolls.Attrs{"member_of": []any{"golem_read_shop"}}, "Role is managed by golem"},
 		{&UserKind, scrolls.Attrs{"require_tls": true}, "Argument has no effect"},
 	} {

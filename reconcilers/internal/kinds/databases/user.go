@@ -172,7 +172,11 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 				return userTarget{}, err
 			}
 		}
-		return unknownTarget(to, p.At, v.First(), describeNewUser(args, to)), nil
+		t := unknownTarget(to, p.At, v.First(), describeNewUser(args, to))
+		if v.First() {
+			err = requireRoles(w, nil, v.Glyph, &t)
+		}
+		return t, err
 	}
 	t := userTarget{Effect: port.EffectWrite, SawBeyond: true}
 	if !v.Now.Exists || v.Now.Closed {
@@ -205,6 +209,9 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		t.Warnings = expiryWarnings(s.user(p.At), to)
 	}
 	t.To, t.Reason = to, describeUserChange(v.Now, to)
+	if err := requireRoles(w, s, v.Glyph, &t); err != nil {
+		return t, err
+	}
 	if len(v.Now.Gaps) > 0 { // an earlier step on the same database completes the grants of all its users
 		t.Unknown = &port.Unknown{Subject: "gap", From: func(earlier *port.Turn) bool { return earlier.Sort == userKind || earlier.Sort == databaseKind }}
 	}
@@ -218,7 +225,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 }
 
 // setDeclared plans the user's password, its need of TLS, its grants and its memberships. The first result names a
-// database or role that an earlier change in the run may still create.
+// database that an earlier change in the run may still create.
 func (u *User) setDeclared(w *port.World, s *server, g *scrolls.Glyph) (missing, err error) {
 	args := userArgumentsOf(g.Attrs)
 	if err := u.setPassword(w, s, args.password); err != nil {
@@ -226,12 +233,8 @@ func (u *User) setDeclared(w *port.World, s *server, g *scrolls.Glyph) (missing,
 	}
 	u.setTLS(args.requireTLS && s.HasTLS)
 	u.revokeGiven()
-	noDatabase, err := u.setGrants(w, s)
-	if err != nil {
-		return nil, err
-	}
-	noRole, err := u.setRoles(w, s, g)
-	return cmp.Or(noRole, noDatabase), err
+	u.setRoles(args.memberOf)
+	return u.setGrants(w, s)
 }
 
 // setPassword plans the user's password. An empty password restores the credentials from before golem.

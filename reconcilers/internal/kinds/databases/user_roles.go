@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -33,46 +35,80 @@ func (u *User) readRoles(entry *userEntry, declared, joined []string) {
 	}))
 }
 
-// setRoles plans the declared memberships, after revokeGiven has removed golem's earlier ones. A missing role is reported
-// in the first result, because an earlier change in the run may still create it.
-func (u *User) setRoles(w *port.World, s *server, g *scrolls.Glyph) (missing, err error) {
-	roles := userArgumentsOf(g.Attrs).memberOf
+// setRoles plans the declared memberships, after revokeGiven has removed golem's earlier ones.
+func (u *User) setRoles(roles []string) {
 	u.Joined = union(without(roles, u.Roles))
 	u.Roles = union(u.Roles, roles)
-	var unknown []string
-	for _, role := range u.Joined {
-		if s.user(address{Name: role}) != nil {
-			continue
+}
+
+// isPredefined reports whether a role has a name that only PostgreSQL itself may use.
+func isPredefined(role address) bool {
+	return role.Engine == postgresql && strings.HasPrefix(role.Name, "pg_")
+}
+
+// unknownRoles returns the roles in a glyph's member_of that neither the server has nor the scroll declares. s is nil if the
+// server does not answer yet.
+func unknownRoles(w *port.World, s *server, user address, g *scrolls.Glyph) (unknown []string, err error) {
+	for _, role := range userArgumentsOf(g.Attrs).memberOf {
+		exists := isPredefined(user.sibling(role))
+		if s != nil {
+			exists = s.user(address{Name: role}) != nil
 		}
-		other := declared(w, userKind, u.At.sibling(role))
+		other := declared(w, userKind, user.sibling(role))
 		isInScroll := other != nil && slices.ContainsFunc(w.Glyphs, func(one *scrolls.Glyph) bool { return one.Key == other.Key })
 		switch {
-		case u.At.Engine == mariadb || !isInScroll:
-			unknown = append(unknown, fmt.Sprintf("%q", role))
+		case exists:
+		case user.Engine == mariadb || !isInScroll:
+			unknown = append(unknown, role)
 		case w.Before(g.Key, other.Key):
 			return nil, attrError("member_of", "Role is declared after its member", "%s is declared after this user. Move it before this user", other.Key)
 		}
 	}
+	return unknown, nil
+}
+
+// requireRoles makes a target depend on the unknown roles of a glyph. Prepare refuses the target unless an earlier change may
+// create those roles, and the plan then has the warning.
+func requireRoles(w *port.World, s *server, g *scrolls.Glyph, t *userTarget) error {
+	user := t.To.At
+	unknown, err := unknownRoles(w, s, user, g)
 	if len(unknown) == 0 {
-		return nil, nil
+		return err
 	}
-	cure := "declare it as a database_user before this one"
-	if u.At.Engine == mariadb {
-		cure = "create it with CREATE ROLE"
+	var quoted []string
+	for _, role := range unknown {
+		quoted = append(quoted, strconv.Quote(role))
 	}
-	return attrError("member_of", "Role does not exist", "%s does not have %s. Check the name, or %s",
-		engineNames[u.At.Engine], port.NounNames("role", unknown), cure), nil
+	roles := port.NounNames("role", quoted)
+	t.Warnings = append(t.Warnings, port.Warning{Argument: "member_of", Message: fmt.Sprintf(
+		"golem has not found %s. This leaf fails if a role is still missing after the earlier changes. Check the name.", roles)})
+	if s == nil {
+		return nil
+	}
+	refusal := func(cure string) error {
+		return attrError("member_of", "Role does not exist", "%s does not have %s. Check the name, %s", engineNames[user.Engine], roles, cure)
+	}
+	switch {
+	case slices.ContainsFunc(unknown, func(role string) bool { return isPredefined(user.sibling(role)) }):
+		return refusal("and the server's version") // no earlier change can create such a role
+	case user.Engine == mariadb:
+		t.Missing = refusal("or create it with CREATE ROLE")
+	default:
+		t.Missing = refusal("or declare it as a database_user before this one")
+	}
+	return nil
 }
 
 // mayProvide returns a function that reports whether an earlier change may provide the missing prerequisite of t.
-// For a role, only a restore counts, or a program in t's leaf or in a leaf that it needs. So the plan refuses a typo.
+// For a role, only a restore counts, or a command or package in t's leaf or in a leaf that it needs.
 func mayProvide(w *port.World, t *port.Turn, missing error) func(earlier *port.Turn) bool {
 	if bad, ok := errors.AsType[*port.AttrError](missing); !ok || bad.Attr != "member_of" {
 		return isForeign
 	}
 	return func(earlier *port.Turn) bool {
 		isRelated := earlier.Leaf == t.Leaf || w.LeafNeeds(t.Leaf, earlier.Leaf) || earlier.Sort == databaseKind
-		return isRelated && earlier.RunsPrograms && earlier.Sort != port.UnitSort
+		mayCreateRoles := len(earlier.Set) > 0 && slices.Contains([]string{"command", "dataset", port.PackageSort, databaseKind}, earlier.Sort)
+		return isRelated && earlier.RunsPrograms && mayCreateRoles
 	}
 }
 
