@@ -168,6 +168,20 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert
 		harness.Says(t, connect(thirdAddress), "in as shop@"+thirdAddress)
 		harness.Says(t, connect(machine.ClientAddress), "Access denied")
 	})
+	siteRule(t, m, "the accounts follow a change of TLS in the same run, and in its rollback", func(t *testing.T) {
+		declareClients(m, "mariadb", `"`+thirdAddress+`"`, withTLS)
+		m.Apply()
+		m.Settled()
+		declareClients(m, "mariadb", `"`+thirdAddress+`"`, `settings = { ssl = "off" }`)
+		harness.Says(t, m.Apply().Stdout, "no longer requires TLS")
+		harness.Says(t, connect(thirdAddress, "--skip-ssl"), "in as shop@")
+		m.Golem(0, "rollback", "--auto-approve", machine.Site)
+		harness.Says(t, connect(thirdAddress, "--skip-ssl"), "Access denied")
+		harness.Says(t, connect(thirdAddress, "--ssl"), "in as shop@")
+		declareClients(m, "mariadb", `"`+thirdAddress+`"`)
+		m.Apply()
+		harness.Says(t, connect(thirdAddress), "in as shop@")
+	})
 }
 
 func TestNewCopiesOfTheDatabaseModulesKeepTheServersAndTheURLs(t *testing.T) {

@@ -34,7 +34,8 @@ type User struct {
 	TLS   bool     `json:"tls,omitempty"` // MariaDB refuses the user's connections without TLS
 	userBookkeeping
 
-	holds []hold // the obstacles to dropping the user; Settle evaluates them
+	holds []hold    // the obstacles to dropping the user; Settle evaluates them
+	tls   serverTLS // set if the glyph has require_tls
 }
 
 // userBookkeeping records golem's changes to a user, for their undo.
@@ -199,6 +200,9 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		found.revokeGiven()
 		t.Found, t.Marked = &found, true
 	}
+	if args.requireTLS {
+		to.tls = tlsOf(w, s, v)
+	}
 	if t.Missing, err = to.setDeclared(w, s, v.Glyph); err != nil {
 		return t, err
 	}
@@ -231,7 +235,7 @@ func (u *User) setDeclared(w *port.World, s *server, g *scrolls.Glyph) (missing,
 	if err := u.setPassword(w, s, args.password); err != nil {
 		return nil, err
 	}
-	u.setTLS(args.requireTLS && s.HasTLS)
+	u.setTLS(u.tls.isOffered)
 	u.revokeGiven()
 	u.setRoles(args.memberOf)
 	return u.setGrants(w, s)

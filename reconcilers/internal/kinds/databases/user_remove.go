@@ -100,9 +100,12 @@ func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, er
 }
 
 // Settle disables a user instead of dropping it if the user still has objects, grants or settings after the earlier steps.
-// A run never drops a user that the approved plan only disables.
+// A run never drops a user that the approved plan only disables. For a declared user, Settle calls followRestart.
 func (users) Settle(w *port.World, v userView, target userTarget, planned *userTarget) (userTarget, error) {
-	drops := len(v.Set) == 0 && !target.Forget && !target.To.Exists
+	if len(v.Set) > 0 {
+		return followRestart(w, v, target, planned)
+	}
+	drops := !target.Forget && !target.To.Exists
 	if !drops || !v.Now.Exists {
 		return target, nil
 	}
