@@ -48,7 +48,7 @@ func (h checkpointHistory) newMove(revision int) (m *reconcilers.DataMove, note 
 		return nil, "", err
 	}
 	first := sources[0]
-	m = &reconcilers.DataMove{Scroll: h.lineage, Revision: h.newest() + 1, Code: first.Code(), Sources: sources}
+	m = &reconcilers.DataMove{Scroll: h.lineage, Revision: h.newest() + 1, Code: first.Code(), Sources: sources, NeedsName: h.hasOthers}
 	switch {
 	case isDone:
 		m.Code = h.newest()
@@ -195,7 +195,7 @@ func (e *engine) endMove(ctx context.Context, runErr error) error {
 	case hasFailed && !m.IsReturn:
 		return e.returnToPresentData(ctx, runErr)
 	case !hasFailed:
-		e.report.Notes = append(e.report.Notes, fmt.Sprintf("The data is restored. To undo that, run: golem rollback --data-from %d", m.Revision))
+		e.report.Notes = append(e.report.Notes, "The data is restored. To undo that, run: "+m.UndoCommand())
 	}
 	if err := errors.Join(runErr, store.Finish(ctx, e.report.Revision, m.keepOff)); err != nil {
 		return &TouchedError{err}
@@ -212,7 +212,8 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 		}
 	}
 	back := &reconcilers.DataMove{
-		Scroll: e.Lineage, Revision: max(e.report.Revision+1, first.Revision), Code: first.Revision - 1, Sources: first.Displaced, IsReturn: true,
+		Scroll: e.Lineage, Revision: max(e.report.Revision+1, first.Revision), Code: first.Revision - 1, Sources: first.Displaced,
+		IsReturn: true, NeedsName: first.NeedsName,
 	}
 	report, err := runMove(ctx, e.Options, e.events, back)
 	if err == nil && back.Revision == first.Revision { // the first rollback has no revision, so its checkpoints have no number

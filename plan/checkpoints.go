@@ -102,6 +102,7 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 			ID: c.ID, Revision: c.Revision, TakenAt: c.TakenAt.UTC().Truncate(time.Second), KeptAs: m.Revision,
 		})
 	}
+	pl.plan.DataUndo = m.UndoCommand()
 	pl.correctCaveats(m)
 	if !isNew {
 		return nil
@@ -160,26 +161,26 @@ func (p *Plan) checkpointPrints() (all []string) {
 	return all
 }
 
-func (out *Printer) writeCheckpoints(b *strings.Builder, all []port.CheckpointChange) {
+func (out *Printer) writeCheckpoints(b *strings.Builder, all []port.CheckpointChange, undoCommand string) {
 	const indent = 6
 	var lines []string
 	for _, c := range all {
 		lines = append(lines, "  "+Printable(string(c.Key)))
-		for _, text := range describeCheckpoint(c, time.Now()) {
+		for _, text := range describeCheckpoint(c, undoCommand, time.Now()) {
 			lines = append(lines, strings.Repeat(" ", indent)+out.width.HangingIndent(Printable(text), indent, indent+2))
 		}
 	}
 	layout.Section(b, out.Bold("Checkpoints"), lines)
 }
 
-func describeCheckpoint(c port.CheckpointChange, now time.Time) (lines []string) {
+func describeCheckpoint(c port.CheckpointChange, undoCommand string, now time.Time) (lines []string) {
 	switch data := port.DescribeData(c.Data); {
 	case c.Action == port.CheckpointRestore:
 		lines = []string{fmt.Sprintf("data goes back to %s: %s", DescribeAge(c.TakenAt, now), data)}
 		if len(c.Stays) > 0 {
 			lines = append(lines, "data stays as it is: "+port.AndList(c.Stays))
 		}
-		lines = append(lines, fmt.Sprintf("the present data is kept: golem rollback --data-from %d brings it back", c.KeptAs))
+		lines = append(lines, "the present data is kept: "+undoCommand+" brings it back")
 	case data == "":
 		lines = []string{"takes a checkpoint first; its size is known during the run"}
 	default:

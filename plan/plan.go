@@ -47,6 +47,8 @@ type Head struct {
 	Warnings []Warning `json:"Warnings,omitempty"`
 	// Checkpoints lists the checkpoints that the run takes, or else those that it restores.
 	Checkpoints []port.CheckpointChange `json:"Checkpoints,omitempty"`
+	// DataUndo is the command that brings back the data which the restored checkpoints displace.
+	DataUndo string `json:"DataUndo,omitempty"`
 	// NotInEffect lists the changed files that no service will load, or that the program they configure ignores.
 	NotInEffect []reconcilers.NotInEffect `json:"NotInEffect,omitempty"`
 }

@@ -116,7 +116,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 			}
 		}
 	}
-	out.writeCheckpoints(b, v.Checkpoints)
+	out.writeCheckpoints(b, v.Checkpoints, v.DataUndo)
 	out.writeByProducts(b, v.ByProducts)
 	out.writeKeptBack(b, v.Upgrade)
 	out.writeRuns(b, v.Runs)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -19,6 +21,8 @@ type Move struct {
 	Started  time.Time `json:"started"`
 	// IsReturn marks the move that undoes a failed rollback. If such a move fails, too, golem makes no third one.
 	IsReturn bool `json:"return,omitempty"`
+	// NeedsName is true if the journal has other scrolls, so that a command must name this one.
+	NeedsName bool `json:"needs_name,omitempty"`
 	// Services has the names of the services that use the data.
 	Services []string `json:"services"`
 	// Caveats are sentences for the plan.
@@ -30,6 +34,15 @@ type Move struct {
 	Phase     phase         `json:"phase"`
 	Swapped   int           `json:"swapped"` // the number of databases that are in place
 	Notes     []string      `json:"notes,omitempty"`
+}
+
+// UndoCommand returns the command that brings the displaced data back.
+func (m *Move) UndoCommand() string {
+	argv := []string{"golem", "rollback", "--data-from", strconv.Itoa(m.Revision)}
+	if m.NeedsName {
+		argv = append(argv, "--name", m.Scroll)
+	}
+	return host.CommandText(argv)
 }
 
 // A phase is the step that a move is at.

@@ -192,3 +192,16 @@ func TestThePlanNamesALaterUpdateThatIsUndoneWithoutItsData(t *testing.T) {
 		t.Errorf("the plan warns of restored data: %s", text)
 	}
 }
+
+func TestTheCommandThatUndoesARollbackNamesOneOfSeveralScrolls(t *testing.T) {
+	t.Parallel()
+	const undo = "golem rollback --data-from 3 --name run"
+	s := updatedShop(t, newUnit)
+	s.succeeds(s.Apply(applytest.Once(applytest.FileGlyph("/srv/other", "x")), "other"))
+	report, err := s.run(apply.Options{Back: &apply.Back{WithData: true}, Approve: func(p *plan.Plan) (bool, error) {
+		says(t, strings.Join(strings.Fields(applytest.PlanText(t, p)), " "), undo)
+		return true, nil
+	}})
+	s.succeeds(report, err)
+	says(t, report.Notes, undo)
+}
