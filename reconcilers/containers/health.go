@@ -33,6 +33,7 @@ func (reconciler) CheckHealth(ctx context.Context, w *port.World, g *scrolls.Gly
 		e.forget()
 		all, err := e.named(ctx, name)
 		if now := byName(all, name); now != nil {
+			c = now // the exit code below must be that of the latest look
 			return now.facts(), err
 		}
 		return faults.Container{}, err
