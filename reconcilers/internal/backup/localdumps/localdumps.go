@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -94,14 +95,28 @@ func (d dumpsDir) writeUnfinished(write func(*os.File) error) error {
 // dumpName's groups are the mark of a partial dump, and the extension.
 var dumpName = pattern.Of(`^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}Z(\.partial)?(\..*)$`)
 
+// freeName returns the path for a new dump. Names count whole seconds, so a second dump within a second takes the next one.
+func (d dumpsDir) freeName(now time.Time, isWhole bool) (string, error) {
+	suffix := d.extension
+	if !isWhole {
+		suffix = ".partial" + suffix
+	}
+	for at := now.UTC(); ; at = at.Add(time.Second) {
+		file := filepath.Join(d.path, at.Format("2006-01-02T150405Z")+suffix)
+		if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+			return file, nil
+		} else if err != nil {
+			return "", err
+		}
+	}
+}
+
 // keep gives the unfinished dump its name, and deletes all but the newest count dumps of its sort. A whole dump also
 // replaces the partial ones. The new dump stays, even if the clock was set back.
 func (d dumpsDir) keep(now time.Time, isWhole bool, count int) (file string, err error) {
-	name := now.UTC().Format("2006-01-02T150405Z")
-	if !isWhole {
-		name += ".partial"
+	if file, err = d.freeName(now, isWhole); err != nil {
+		return "", err
 	}
-	file = filepath.Join(d.path, name+d.extension)
 	if err := os.Rename(d.unfinished(), file); err != nil {
 		return "", err
 	}

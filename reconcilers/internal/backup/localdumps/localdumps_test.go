@@ -40,3 +40,24 @@ func TestAPartialDumpDeletesNoWholeOne(t *testing.T) {
 		}
 	}
 }
+
+func TestDumpsOfOneSecondDoNotReplaceEachOther(t *testing.T) {
+	dir, now := dumpsDir{t.TempDir(), ".dump"}, time.Now()
+	for _, text := range []string{"first ", "second ", "third"} {
+		if err := os.WriteFile(dir.unfinished(), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := dir.keep(now, true, 3); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got []byte
+	files, _ := filepath.Glob(dir.path + "/*")
+	for _, file := range files {
+		text, _ := os.ReadFile(file)
+		got = append(got, text...)
+	}
+	if string(got) != "first second third" {
+		t.Errorf("in the order of their names, the dumps hold %q", got)
+	}
+}
