@@ -146,7 +146,7 @@ func testLateFaults(t *testing.T, m *machine.Machine) {
 		{line("/etc/postfix/main.cf", "message_size_limit = 25M"), "bad numerical configuration"},
 		{line("/etc/fstab", "tmpfs /mnt tmpfs rw,nosuid,size=1M,uid=alice,x-systemd.after=a,noaouto 0 0"), `tmpfs has no option "noaouto"`},
 		{`directory "/var/lib` + cluster + `" { mode = "0755" }`, "has invalid permissions"},
-		{`directory "/home/alice" { mode = "0777" }`, "bad ownership or modes for /home/alice"},
+		{`directory "/home/alice" { mode = "0777" }`, "bad ownership or modes for /srv/home/alice"}, // /home is a link, and sshd names the real path
 		{`file "/usr/bin/sudo" { mode = "0755" }`, "setuid bit"},
 	} {
 		declare(m, c[0])
