@@ -103,6 +103,8 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 			d.Detail += ` A backslash itself is written twice, as in "\\d+".`
 		case "Invalid single-argument block definition":
 			d.Detail = "A block on one line takes one argument. Write each on a line of its own."
+		case "Unterminated template string":
+			d.Detail += unclosedHeredocHint(src)
 		}
 	}
 	diags = explainSequence(explainHeredoc(diags, src), src)
@@ -145,33 +147,6 @@ func dropRepeatedQuoteErrors(diags hcl.Diagnostics) hcl.Diagnostics {
 		found = found || d.Summary == "Invalid multi-line string"
 		return again
 	})
-}
-
-// heredocWithRest matches the rest of a line that begins a heredoc, if a blank or a comment follows the marker.
-var heredocWithRest = pattern.Of(`^(<<-?[\pL_][\pL\d_-]*)((?:[ \t]+(?:#.*|//.*)?|#.*))(?:\n|$)`)
-
-// explainHeredoc rewrites the error for a blank or comment after a heredoc's opening marker. It drops the later
-// diagnostics, because the parser read the heredoc's text as HCL.
-func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
-	for _, d := range diags {
-		if d.Subject == nil || d.Subject.Start.Byte >= len(src) {
-			continue
-		}
-		found := heredocWithRest().FindSubmatch(src[d.Subject.Start.Byte:])
-		if found == nil {
-			continue
-		}
-		rest := "a blank"
-		if len(bytes.TrimSpace(found[2])) > 0 {
-			rest = "a comment"
-		}
-		d.Summary = "Heredoc marker does not end its line"
-		d.Detail = fmt.Sprintf("There is %s after %s. Remove it: the line must end right after the marker.", rest, found[1])
-		return slices.DeleteFunc(diags, func(other *hcl.Diagnostic) bool {
-			return other != d && (other.Subject == nil || other.Subject.Start.Byte >= d.Subject.Start.Byte)
-		})
-	}
-	return diags
 }
 
 // explainLabels rewrites the error for an interpolation in a block label.

@@ -1,0 +1,2 @@
+# with var-file:heredoc.vars
+variable "motd" {}

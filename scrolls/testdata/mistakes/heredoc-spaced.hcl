@@ -1,0 +1,5 @@
+file "/a" {
+  content = << EOF
+echo hello
+EOF
+}

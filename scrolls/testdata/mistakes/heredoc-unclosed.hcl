@@ -1,0 +1,11 @@
+file "/a" {
+  content = <<ONE
+a
+ONE
+}
+
+file "/b" {
+  content = <<-EOF
+    b
+  EOT
+}
