@@ -156,6 +156,8 @@ func (m *moduleLoader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, 
 	case strings.HasPrefix(name, "./"), strings.HasPrefix(name, "../"), name == ".", name == "..", filepath.IsAbs(name):
 	case strings.Contains(name, "://"), strings.Contains(name, "::"), strings.Contains(name, "@"):
 		return wrong("Source is not a directory", "%q is not on this host, and golem fetches no modules: put the directory beside the scroll, and name it as \"./modules/NAME\".", name)
+	case strings.Contains(name, `\`):
+		return wrong("Source is not a directory", `Write the path with forward slashes, like "./modules/db".`)
 	case strings.Contains(name, "/") && !isDir(m.exprs.absPath(name)):
 		return wrong("Source is not a directory", "There is no directory %q here, and golem fetches no modules: put the directory beside the scroll, and name it as \"./modules/NAME\".", name)
 	default:

@@ -1,0 +1,3 @@
+scroll "db" {
+  source = ".\\modules\\db"
+}
