@@ -170,6 +170,9 @@ func (e *evaluator) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, tr
 	switch whole, diags := hcl.AbsTraversalForExpr(expr); {
 	case len(traversal) == 1 && isInterpolated(traversal, expr):
 		return d.Detail + escapeHint(root)
+	case root == "each" && e.module.parent != nil:
+		return "This block has no for_each, and a module does not see the for_each of the scroll block that uses it. " +
+			"Declare a variable in the module, and set it in that scroll block, like site = each.key."
 	case root == "each":
 		return "There is no for_each in this block, nor in a scroll block around it: each stands for one of its keys and values."
 	case referenceHints[root] != "":
@@ -234,13 +237,16 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 		return ""
 	}
 	const most = 12
-	there := slices.Sorted(maps.Keys(of.AsValueMap()))
+	members := of.AsValueMap()
+	there := slices.Sorted(maps.Keys(members))
 	text := fmt.Sprintf("There is no %q in %s", name, formatReference(traversal[:at]))
 	switch meant := didYouMean(name, there); {
 	case len(there) == 0:
 		return text + ", which is empty."
 	case meant != "":
 		return text + "." + meant
+	case members[there[0]].Type().IsObjectType() && members[there[0]].Type().HasAttribute(name): // like a module with for_each
+		return fmt.Sprintf("%s. Choose one of its keys first, as in %s[%q].%s.", text, formatReference(traversal[:at]), there[0], name)
 	case len(there) > most:
 		return fmt.Sprintf("%s, which has %s and %d more.", text, strings.Join(there[:most], ", "), len(there)-most)
 	}

@@ -68,7 +68,7 @@ func (e *evaluator) evalForEach(attr *hclsyntax.Attribute) []instance {
 	case t.IsTupleType() || t.IsListType():
 		return wrong("It is a list, which has no keys that stay when it changes. Make it a set with toset(…), or a map.")
 	case t.IsSetType() && t.ElementType() != cty.String && value.LengthInt() > 0, !t.IsSetType() && !t.IsMapType() && !t.IsObjectType():
-		return wrong("It is a map, an object or a set of strings; %s is given.", describeType(t))
+		return wrong("It must be a map, an object or a set of strings, but it is %s.", describeType(t))
 	}
 	if !e.budget.countDeclared(value.LengthInt(), attr.Expr.Range()) {
 		return nil

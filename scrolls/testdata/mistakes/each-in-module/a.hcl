@@ -1,0 +1,4 @@
+scroll "sites" {
+  for_each = toset(["shop"])
+  source   = "./site"
+}
