@@ -1,14 +1,13 @@
 package effect
 
 import (
-	"os"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/unitfiles"
 	"golem/scrolls/pattern"
@@ -46,8 +45,8 @@ func listServices(h *host.Host) (all []*service) {
 		}
 		s := &service{Unit: u}
 		argv, env := index.Command(u)
-		if pids := processesOf(root, u.ID); len(pids) > 0 {
-			s.hasProcess, argv = true, append(argv, root.Head("/proc/"+pids[0]+"/cmdline", 8<<10))
+		if processes := processesOf(root, u.ID); len(processes) > 0 {
+			s.hasProcess, argv = true, append(argv, processes[0].Arguments()...)
 		}
 		if text := strings.Join(append(argv, env...), " "); strings.Contains(text, "/etc/") {
 			for _, match := range etcPath().FindAllStringSubmatch(text, -1) {
@@ -79,8 +78,8 @@ func splitUnit(unit string) (name, instance string) {
 	return name, instance
 }
 
-// processesOf returns up to 32 process IDs from a unit's control group. It supports cgroup v1 and v2.
-func processesOf(root rootfs.Root, unit string) []string {
+// processesOf returns up to 32 processes from a unit's control group. It supports cgroup v1 and v2.
+func processesOf(root rootfs.Root, unit string) (all []proc.Process) {
 	const maxProcesses = 32
 	name, instance := splitUnit(unit)
 	slice := "/system.slice/"
@@ -92,11 +91,20 @@ func processesOf(root rootfs.Root, unit string) []string {
 		if root.Lacks(dir) { // the unit may set Slice=
 			dir = append(root.Glob(mount+"/*.slice/"+unit), dir)[0]
 		}
-		if pids := strings.Fields(root.Read(dir + "/cgroup.procs")); len(pids) > 0 {
-			return pids[:min(len(pids), maxProcesses)]
+		pids := strings.Fields(root.Read(dir + "/cgroup.procs"))
+		for _, pid := range pids[:min(len(pids), maxProcesses)] {
+			all = append(all, processOf(root, pid))
+		}
+		if len(all) > 0 {
+			break
 		}
 	}
-	return nil
+	return all
+}
+
+func processOf(root rootfs.Root, pid string) proc.Process {
+	number, _ := strconv.Atoi(pid) // a failure gives 0, which no process has
+	return proc.Under(string(root), number)
 }
 
 // openFiles maps the files and sockets that a unit has open to their links in /proc. It reads only the lowest
@@ -104,17 +112,10 @@ func processesOf(root rootfs.Root, unit string) []string {
 func openFiles(root rootfs.Root, unit string) map[string]string {
 	const maxPerProcess = 256
 	links := map[string]string{}
-	for _, pid := range processesOf(root, unit) {
-		dir, err := os.Open(root.Path("/proc/" + pid + "/fd"))
-		if err != nil {
-			continue
-		}
-		names, _ := dir.Readdirnames(maxPerProcess) // a process that has ended has no files
-		dir.Close()
-		for _, name := range names {
-			link := path.Join(dir.Name(), name)
-			if target, err := os.Readlink(link); err == nil && links[target] == "" {
-				links[target] = link
+	for _, p := range processesOf(root, unit) {
+		for _, open := range p.Descriptors(maxPerProcess) {
+			if links[open.Target] == "" {
+				links[open.Target] = open.Link
 			}
 		}
 	}
@@ -124,18 +125,19 @@ func openFiles(root rootfs.Root, unit string) map[string]string {
 // workersReplacedAt returns when a server replaced all of its workers at once, or 0. That is the only trace of a
 // reload that bypasses systemd, like `nginx -s reload`.
 func workersReplacedAt(root rootfs.Root, unit, mainPID string) time.Duration {
-	const name, parent, session, startTime, tick = 1, 3, 5, 21, 10 * time.Millisecond // see proc_pid_stat(5)
-	main := strings.Fields(root.Read("/proc/" + mainPID + "/stat"))
+	master := processOf(root, mainPID)
+	main, isRunning := master.Stat()
+	if !isRunning {
+		return 0
+	}
 	var starts []time.Duration
 	hasWorkerTitle := false
-	for _, pid := range processesOf(root, unit) {
-		stat, title := strings.Fields(root.Read("/proc/"+pid+"/stat")), root.Head("/proc/"+pid+"/cmdline", 100)
-		if min(len(stat), len(main)) <= startTime || strings.Contains(title, "shutting down") {
-			continue
-		}
-		isWorker := stat[parent] == mainPID && stat[name] == main[name] && stat[session] == main[session]
-		if ticks, err := strconv.Atoi(stat[startTime]); isWorker && err == nil {
-			starts = append(starts, time.Duration(ticks)*tick)
+	for _, p := range processesOf(root, unit) {
+		stat, _ := p.Stat() // a process that has ended has no parent
+		title := strings.Join(p.Arguments(), " ")
+		isWorker := stat.Parent == master.PID && stat.Name == main.Name && stat.Session == main.Session
+		if isWorker && !strings.Contains(title, "shutting down") {
+			starts = append(starts, stat.StartedAt)
 			hasWorkerTitle = hasWorkerTitle || strings.Contains(title, "worker process")
 		}
 	}
