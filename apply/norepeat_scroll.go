@@ -160,7 +160,8 @@ func repeatsUndoneVersion(j historyReader, scroll *scrolls.Scroll, digest string
 	was, err := findRevision(j, undone, func(rev *state.Revision) bool {
 		// A revision lacks the changes of its failed leaves. So it declares the same as a scroll that reverts only the mistake.
 		isUndoneForFailedLeaf := isAutoRollback(since[0]) && slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == RolledBack })
-		return (digest != "" && rev.Run.Digest == digest) || (declares(rev) && !isUndoneForFailedLeaf)
+		hasSameDigest := digest != "" && rev.Run.Digest == digest
+		return hasSameDigest || (declares(rev) && !isUndoneForFailedLeaf)
 	})
 	if was == nil {
 		return false, err
