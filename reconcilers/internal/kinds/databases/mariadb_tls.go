@@ -46,7 +46,8 @@ type serverTLS struct {
 	switches  bool // the run restarts the server with options that turn TLS on or off
 }
 
-// tlsOf describes a user's server. A step is read back before the server restarts, so the step's own decision counts then.
+// tlsOf returns whether a user's server offers TLS. golem verifies a changed user before it restarts the server, so that
+// verification takes the TLS setting for which the user was changed, and not the running server's.
 func tlsOf(w *port.World, s *server, v userView) serverTLS {
 	if isReadBack := w.Applying && v.Planned == nil && v.Left.Exists; isReadBack {
 		return serverTLS{version: s.Version, isOffered: v.Left.TLS}
