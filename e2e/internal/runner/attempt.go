@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -72,6 +73,16 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	// A test that did not end has no seconds in the report.
 	a.seconds = max(0, cmp.Or(a.report.seconds[s.name()], took.Seconds())-a.noteTrees(output))
 	return a
+}
+
+// skipsAny reports whether the attempt skipped one of these tests or subtests.
+func (a attempt) skipsAny(tests []string) bool {
+	for _, skipped := range a.report.skipped {
+		if slices.ContainsFunc(skipped, func(name string) bool { return slices.Contains(tests, name) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // testMarker begins the lines of a test's output that are meant for test2json.

@@ -119,12 +119,16 @@ func (j job) compile(r *report, selected []selection, dir string) ([]testBinary,
 
 func (run *storyRun) attempt(ctx context.Context, s story) bool {
 	run.mu.Lock()
-	_, isSecond := run.attempts[s]
+	first, isSecond := run.attempts[s]
 	run.mu.Unlock()
 	if isSecond {
 		run.report.printf("once more, alone: %s\n", s.name())
 	}
 	a := run.binaries[s.path].try(ctx, run.test2json, s, run.subtests, run.report.verbose)
+	if isSecond && a.passed && a.skipsAny(append([]string{s.name()}, first.report.failed...)) {
+		run.report.printf("the second attempt skipped, so the failure stands: %s\n", s.name())
+		return false
+	}
 	hasRun := a.report.counts["pass"] > 0
 	switch {
 	case !a.passed && ctx.Err() != nil && !errors.Is(context.Cause(ctx), errHangs):

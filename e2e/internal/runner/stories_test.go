@@ -27,6 +27,12 @@ func TestRules(t *testing.T)  { t.Run("good", func(*testing.T) {}); t.Run("bad",
 func TestFlaky(t *testing.T) {
 	if os.Mkdir("tried", 0o755) == nil { t.Fatal("bad luck") }
 }
+func TestGivesUp(t *testing.T) {
+	t.Run("rule", func(t *testing.T) {
+		if os.Mkdir("gave up", 0o755) == nil { t.Fatal("the disk is full") }
+		t.Skip("no host")
+	})
+}
 func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
 `
 
@@ -128,4 +134,9 @@ func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
 		t.Error("the story has passed")
 	}
 	wantText(t, out.String(), []string{"--- HANGS: m TestHangs was ended", "m.TestHangs("}, nil)
+}
+
+func TestASkipAtTheSecondAttemptExcusesNoFailure(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).run(t, true, "Good|GivesUp"), []string{"Failed:\n  m TestGivesUp\n"}, []string{"Flaky"})
 }
