@@ -54,6 +54,9 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	if errors.Is(err, exec.ErrWaitDelay) { // the test itself has passed
 		err = nil
 	}
+	if err == nil && !bytes.Contains(output, []byte(testMarker+"PASS\n")) {
+		err = errors.New("the test's process ended without a result")
+	}
 	took := time.Since(began)
 
 	var log strings.Builder

@@ -140,3 +140,10 @@ func TestASkipAtTheSecondAttemptExcusesNoFailure(t *testing.T) {
 	t.Parallel()
 	wantText(t, newStoryModule(t).run(t, true, "Good|GivesUp"), []string{"Failed:\n  m TestGivesUp\n"}, []string{"Flaky"})
 }
+
+func TestAProcessThatEndsWithoutAResultHasNotPassed(t *testing.T) {
+	t.Parallel()
+	m := newStoryModule(t)
+	m.write(t, "main_test.go", `package m; import "testing"; func TestMain(*testing.M) {}`)
+	wantText(t, m.run(t, true, "Good"), []string{"ended without a result", "Failed:\n  m TestGood\n"}, nil)
+}
