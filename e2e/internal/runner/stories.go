@@ -130,8 +130,9 @@ func (run *storyRun) attempt(ctx context.Context, s story) bool {
 		return false
 	}
 	hasRun := a.report.counts["pass"] > 0
+	isCutOff := !a.passed && ctx.Err() != nil && !errors.Is(context.Cause(ctx), errHangs)
 	switch {
-	case !a.passed && ctx.Err() != nil && !errors.Is(context.Cause(ctx), errHangs):
+	case isCutOff && len(a.report.failed) == 0:
 		run.report.printf("cut off at the end of the job: %s\n", s.name())
 		return false
 	case !a.passed:
@@ -156,19 +157,19 @@ func (run *storyRun) attempt(ctx context.Context, s story) bool {
 func (run *storyRun) sumUp(stories []story, verdicts map[story]verdict) {
 	r := run.report
 	for _, s := range stories {
-		if verdicts[s] == notRun {
+		a, hasResult := run.attempts[s]
+		if !hasResult {
 			r.notRun = append(r.notRun, s.name())
 			continue
 		}
-		a := run.attempts[s]
 		r.addTests(a.report)
 		r.seconds[s.name()] = a.seconds
 		switch verdicts[s] {
-		case failed:
+		case failed, notRun: // a story that was cut off has a result only if one of its rules had failed
 			r.failed = append(r.failed, s.name())
 		case flaky:
 			r.flaky = append(r.flaky, s.name())
-		case passed, notRun:
+		case passed:
 		}
 	}
 }

@@ -33,6 +33,10 @@ func TestGivesUp(t *testing.T) {
 		t.Skip("no host")
 	})
 }
+func TestFailsEarly(t *testing.T) {
+	t.Run("rule", func(t *testing.T) { t.Fatal("the undo lost a file") })
+	TestHangs(t)
+}
 func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
 `
 
@@ -114,10 +118,10 @@ func TestTheTimesOfStoriesThatPassAndOfTreesAreWritten(t *testing.T) {
 	}
 }
 
-func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
-	t.Parallel()
-	dir := string(newStoryModule(t))
-	j := job{dir: dir, patterns: []string{"."}, run: regexp.MustCompile("Hangs"), flags: quickBuild, stories: "times"}
+// interrupt runs a story until it hangs, ends the job for a cause, and returns the report.
+func (m storyModule) interrupt(t *testing.T, test string, cause error) string {
+	t.Helper()
+	j := job{dir: string(m), patterns: []string{"."}, run: regexp.MustCompile(test), flags: quickBuild, stories: "times"}
 	selected, err := j.selectTests(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -129,11 +133,25 @@ func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
-	context.AfterFunc(steady.UntilExists(t, filepath.Join(dir, "hangs")), func() { cancel(errHangs) })
-	if run.attempt(ctx, story{path: "m", test: "TestHangs"}) {
+	context.AfterFunc(steady.UntilExists(t, filepath.Join(j.dir, "hangs")), func() { cancel(cause) })
+	stories := run.times.storiesOf(selected)
+	run.sumUp(stories, schedule{workers: 1, attempt: run.attempt}.run(ctx, stories))
+	if run.report.finish() == nil {
 		t.Error("the story has passed")
 	}
-	wantText(t, out.String(), []string{"--- HANGS: m TestHangs was ended", "m.TestHangs("}, nil)
+	return out.String()
+}
+
+func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).interrupt(t, "TestHangs", errHangs), []string{"--- HANGS: m TestHangs was ended", "m.TestHangs("}, nil)
+}
+
+func TestAStoryThatIsCutOffFailsOnlyIfOneOfItsRulesHasFailed(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).interrupt(t, "TestFailsEarly", context.DeadlineExceeded),
+		[]string{"the undo lost a file", "Failed:\n  m TestFailsEarly\n"}, []string{"Not run"})
+	wantText(t, newStoryModule(t).interrupt(t, "TestHangs", context.DeadlineExceeded), []string{"Not run"}, []string{"Failed:"})
 }
 
 func TestASkipAtTheSecondAttemptExcusesNoFailure(t *testing.T) {
