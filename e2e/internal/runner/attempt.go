@@ -41,6 +41,7 @@ const lastWords = 5 * time.Second
 func (b testBinary) try(ctx context.Context, test2json string, s story, subtests string, verbose bool) attempt {
 	cmd := exec.CommandContext(ctx, b.file, "-test.v=test2json", "-test.paniconexit0", "-test.run="+anyOf([]string{s.test})+subtests)
 	cmd.Dir = b.dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	hangs := func() bool { return errors.Is(context.Cause(ctx), errHangs) }
 	cmd.Cancel = func() error {
 		if hangs() {
@@ -51,6 +52,9 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	cmd.WaitDelay = lastWords
 	began := time.Now()
 	output, err := cmd.CombinedOutput()
+	if cmd.Process != nil {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if the story left no child
+	}
 	if errors.Is(err, exec.ErrWaitDelay) { // the test itself has passed
 		err = nil
 	}

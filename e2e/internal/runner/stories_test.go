@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,7 +19,7 @@ import (
 // plantedStories has a story for each way to end.
 const plantedStories = `package m
 
-import ("fmt"; "os"; "testing"; "time")
+import ("fmt"; "os"; "os/exec"; "testing"; "time")
 
 func TestGood(t *testing.T)   { fmt.Println("made the tree podman: 1m30s") }
 func TestBroken(t *testing.T) { t.Fatal("the server is down") }
@@ -37,6 +39,7 @@ func TestFailsEarly(t *testing.T) {
 	t.Run("rule", func(t *testing.T) { t.Fatal("the undo lost a file") })
 	TestHangs(t)
 }
+func TestWaitsForAChild(t *testing.T) { exec.Command("sh", "-c", "exec 3>pipe; mkdir hangs; sleep 20; echo alive >&3").Run() }
 func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
 `
 
@@ -164,4 +167,22 @@ func TestAProcessThatEndsWithoutAResultHasNotPassed(t *testing.T) {
 	m := newStoryModule(t)
 	m.write(t, "main_test.go", `package m; import "testing"; func TestMain(*testing.M) {}`)
 	wantText(t, m.run(t, true, "Good"), []string{"ended without a result", "Failed:\n  m TestGood\n"}, nil)
+}
+
+func TestTheChildrenOfAStoryThatHangsEndWithIt(t *testing.T) {
+	t.Parallel()
+	m := newStoryModule(t)
+	path := filepath.Join(string(m), "pipe")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	pipe, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipe.Close()
+	m.interrupt(t, "TestWaitsForAChild", errHangs)
+	if said, err := io.ReadAll(pipe); err != nil || len(said) > 0 {
+		t.Errorf("after the story's end, its child says %q, %v", said, err)
+	}
 }
