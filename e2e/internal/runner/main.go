@@ -95,7 +95,13 @@ func run(dir string, args []string, out io.Writer) error {
 	default:
 		err = j.test(r)
 	}
-	return errors.Join(r.finish(), err)
+	if err := errors.Join(r.finish(), err); err != nil {
+		return err
+	}
+	if pattern := j.run.String() + j.subtests; strings.Contains(pattern, "/") && r.subtests == 0 {
+		return fmt.Errorf("select tests: no subtest matches %q\nhint: check the part of RUN after the slash", pattern)
+	}
+	return nil
 }
 
 // test runs the job's tests once.

@@ -41,6 +41,7 @@ type report struct {
 	skipped map[string][]string // tests by reason
 	seconds map[string]float64  // by test function
 
+	subtests    int      // how many have ended
 	passedWhole []string // the test functions without a skip or a failure, in packages that passed
 }
 
@@ -59,6 +60,7 @@ func (r *report) printf(format string, args ...any) {
 
 // addTests adds the counts and the skipped tests of another report.
 func (r *report) addTests(other *report) {
+	r.subtests += other.subtests
 	for action, count := range other.counts {
 		r.counts[action] += count
 	}
@@ -176,7 +178,10 @@ func (p *packageRun) endTest(e event, t *testRun) {
 		output += "    a saved case was not replayed: delete its lines that begin with #, or search for it again\n"
 	}
 	p.tests++
-	function, _, _ := strings.Cut(e.Test, "/")
+	function, _, isSubtest := strings.Cut(e.Test, "/")
+	if isSubtest {
+		p.subtests++
+	}
 	p.partial[function] = p.partial[function] || action != "pass"
 	p.counts[action]++
 	switch {

@@ -84,6 +84,9 @@ func (j job) selectTests(passed []string) ([]selection, error) {
 			selected = append(selected, selection{p.ImportPath, p.Dir, tests})
 		}
 	}
+	if len(selected) == 0 && len(j.using) == 0 {
+		return nil, fmt.Errorf("select tests: none matches %q\nhint: check RUN and PKG", j.run)
+	}
 	if len(selected) == 0 {
 		return nil, fmt.Errorf("select tests: none in %v matches %q and uses one of %v", j.patterns, j.run, j.using)
 	}

@@ -186,3 +186,8 @@ func TestTheChildrenOfAStoryThatHangsEndWithIt(t *testing.T) {
 		t.Errorf("after the story's end, its child says %q, %v", said, err)
 	}
 }
+
+func TestATypoInTheNameOfARuleFailsTheJob(t *testing.T) {
+	t.Parallel()
+	newStoryModule(t).run(t, true, "TestRules/godo")
+}
