@@ -109,7 +109,7 @@ func TestTheStoriesForWhichCIHasNoTimeArePrinted(t *testing.T) {
 func TestTheTimesOfStoriesThatPassAndOfTreesAreWritten(t *testing.T) {
 	t.Parallel()
 	m := newStoryModule(t)
-	m.write(t, "times", "# by hand\r\n 7 m TestRenamed\r\n\r\n8.5 m TestHangs\r\n")
+	m.write(t, "times", "\ufeff# by hand\r\n 7 m TestRenamed\r\n\r\n8.5 m TestHangs\r\n")
 	m.run(t, true, "Good|Broken|Skips", "-write-times")
 	text, err := os.ReadFile(filepath.Join(string(m), "times"))
 	if want := timesHeader + "    0.1 m TestGood\n    8.5 m TestHangs\n   90.0 tree podman\n"; err != nil || string(text) != want {

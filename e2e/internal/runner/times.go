@@ -16,8 +16,9 @@ import (
 type times map[string]time.Duration
 
 const (
-	treePrefix  = "tree "
-	timesHeader = "# The seconds of each story and Debian tree, beside other stories on two cores. make times writes this file.\n"
+	byteOrderMark = "\ufeff"
+	treePrefix    = "tree "
+	timesHeader   = "# The seconds of each story and Debian tree, beside other stories on two cores. make times writes this file.\n"
 )
 
 // readTimes reads a file with lines like "12.5 PACKAGE TEST". A file that is missing has no times.
@@ -27,7 +28,7 @@ func readTimes(file string) (times, error) {
 		return nil, fmt.Errorf("read the times: %w", err)
 	}
 	all := times{}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(strings.TrimPrefix(string(text), byteOrderMark)) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
