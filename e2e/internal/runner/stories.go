@@ -61,17 +61,34 @@ func (j job) runStories(r *report) error {
 }
 
 // commitNumber returns how many commits the history has. Without a clock every story runs, so no history is needed.
+// A shallow clone has the same count at every commit, so there the commit's time stands in for the count.
 func (j job) commitNumber() (int, error) {
 	if j.began.IsZero() {
 		return 0, nil
 	}
-	cmd := exec.Command("git", "-c", "safe.directory=*", "rev-list", "--count", "HEAD")
+	shallow, err := j.askHistory("rev-parse", "--is-shallow-repository")
+	if err != nil {
+		return 0, err
+	}
+	question := []string{"rev-list", "--count", "HEAD"}
+	if shallow == "true" {
+		question = []string{"log", "-1", "--no-show-signature", "--format=%ct"}
+	}
+	number, err := j.askHistory(question...)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(number)
+}
+
+func (j job) askHistory(args ...string) (string, error) {
+	cmd := exec.Command("git", append([]string{"-c", "safe.directory=*"}, args...)...)
 	cmd.Dir = j.dir
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		return 0, fmt.Errorf("count the commits, by which the stories rotate: %w: %s\nhint: run .ci/run in a git clone", err, out)
+		return "", fmt.Errorf("count the commits, by which the stories rotate: %w: %s\nhint: run .ci/run in a git clone", err, out)
 	}
-	return strconv.Atoi(strings.TrimSpace(string(out)))
+	return strings.TrimSpace(string(out)), nil
 }
 
 func (j job) newStoryRun(r *report, selected []selection, dir string) (*storyRun, error) {

@@ -191,3 +191,26 @@ func TestATypoInTheNameOfARuleFailsTheJob(t *testing.T) {
 	t.Parallel()
 	newStoryModule(t).run(t, true, "TestRules/godo")
 }
+
+func TestTheStoriesRotateInAShallowClone(t *testing.T) {
+	t.Parallel()
+	steady.NeedPrograms(t, "git")
+	dir, groups := t.TempDir(), map[int]bool{}
+	for n := range rotation {
+		clone := exec.Command("sh", "-ec", `git init -q
+			GIT_COMMITTER_DATE="170000000$0 +0000" git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m next
+			git clone -q --depth=1 "file://$PWD" "$0"`, strconv.Itoa(n))
+		clone.Dir = dir
+		if out, err := clone.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		number, err := job{dir: filepath.Join(dir, strconv.Itoa(n)), began: time.Now()}.commitNumber()
+		if err != nil {
+			t.Fatal(err)
+		}
+		groups[number%rotation] = true
+	}
+	if len(groups) != rotation {
+		t.Errorf("the commits begin only with the groups %v", groups)
+	}
+}
