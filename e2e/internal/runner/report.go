@@ -37,6 +37,7 @@ type report struct {
 	counts  map[string]int // by the action that ended a test; subtests count
 	failed  []string
 	flaky   []string            // the stories that passed at their second attempt
+	causes  map[string]string   // the log of the last failure, for each name in failed and flaky
 	notRun  []string            // the stories for which CI had no time
 	skipped map[string][]string // tests by reason
 	seconds map[string]float64  // by test function
@@ -48,7 +49,7 @@ type report struct {
 func newReport(out io.Writer, verbose bool) *report {
 	return &report{
 		out: out, verbose: verbose, began: time.Now(),
-		counts: map[string]int{}, skipped: map[string][]string{}, seconds: map[string]float64{},
+		counts: map[string]int{}, skipped: map[string][]string{}, seconds: map[string]float64{}, causes: map[string]string{},
 	}
 }
 
@@ -187,6 +188,7 @@ func (p *packageRun) endTest(e event, t *testRun) {
 	switch {
 	case action == "fail":
 		p.failed = append(p.failed, name)
+		p.causes[name] = output
 		fmt.Fprintf(p.out, "--- FAIL: %s (%.1fs)\n%s", name, e.Elapsed, output)
 	case action == "skip":
 		messages := logPlace.Split(output, -1)
@@ -231,9 +233,11 @@ func (p *packageRun) endPackage(e event) {
 		for _, name := range slices.Sorted(maps.Keys(p.open)) { // after a panic, an exit or a timeout
 			if output := p.open[name].output.String(); output != "" {
 				fmt.Fprintf(p.out, "--- DID NOT END: %s %s\n%s", p.path, name, output)
+				p.causes[p.path] += output
 			}
 		}
 		p.failed = append(p.failed, p.path)
+		p.causes[p.path] += p.output.String()
 		fmt.Fprintf(p.out, "%sFAIL %6.1fs %5d tests  %s\n", p.output.String(), e.Elapsed, p.tests, p.path)
 	case e.Action == "pass" && !p.quiet:
 		fmt.Fprintf(p.out, "ok   %6.1fs %5d tests  %s\n", e.Elapsed, p.tests, p.path)
@@ -264,8 +268,7 @@ func (r *report) finish() error {
 		r.printf("  %6.1fs  %s\n", r.seconds[name], name)
 	}
 	r.list("Not run, because the time was over", r.notRun)
-	r.list("Flaky: these failed, and then passed alone. Mend the cause", r.flaky)
-	r.list("Failed", r.failed)
+	r.listFailures()
 	r.printf("\n%d test functions in %s. With their subtests: %d passed, %d failed, %d skipped.\n",
 		len(names), time.Since(r.began).Round(time.Second), r.counts["pass"], r.counts["fail"], r.counts["skip"])
 	switch {

@@ -160,6 +160,9 @@ func (run *storyRun) attempt(ctx context.Context, s story) bool {
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	run.attempts[s] = a
+	if !a.passed {
+		run.report.causes[s.name()] = a.log
+	}
 	if run.timesFile != "" && a.passed && hasRun {
 		run.times.set(s.name(), a.seconds)
 		for tree, seconds := range a.trees {

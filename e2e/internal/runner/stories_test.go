@@ -40,6 +40,7 @@ func TestFailsEarly(t *testing.T) {
 	TestHangs(t)
 }
 func TestWaitsForAChild(t *testing.T) { exec.Command("sh", "-c", "exec 3>pipe; mkdir hangs; sleep 20; echo alive >&3").Run() }
+func TestPanics(t *testing.T) { go panic("no such unit"); time.Sleep(time.Hour) }
 func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
 `
 
