@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golem/e2e/steady"
@@ -19,18 +20,24 @@ cat "$1"
 exit 2
 `
 
+// ciWith returns the command of a copy of .ci/run, for which a script stands in for make.
+func (m storyModule) ciWith(t *testing.T, script string) *exec.Cmd {
+	t.Helper()
+	steady.NeedPrograms(t, "bash", "timeout")
+	m.write(t, "make.sh", script)
+	ci := exec.Command("sh", "-ec", `install -D "$0" "$1/.ci/run"; install "$1/make.sh" "$1/make"; "$1/.ci/run"`, filepath.Join(root, ".ci/run"), string(m))
+	ci.Env = append(os.Environ(), "PATH="+string(m)+":"+os.Getenv("PATH"))
+	return ci
+}
+
 // endOfCI returns the last 40 lines of a run of .ci/run in which some targets of make fail, each with its output.
 func endOfCI(t *testing.T, failures map[string]string) string {
 	t.Helper()
-	steady.NeedPrograms(t, "bash", "timeout")
 	m := storyModule(t.TempDir())
-	m.write(t, "make.sh", talkativeMake)
 	for target, output := range failures {
 		m.write(t, target, output)
 	}
-	ci := exec.Command("sh", "-ec", `install -D "$0" "$1/.ci/run"; install "$1/make.sh" "$1/make"; "$1/.ci/run"`, filepath.Join(root, ".ci/run"), string(m))
-	ci.Env = append(os.Environ(), "PATH="+string(m)+":"+os.Getenv("PATH"))
-	out, err := ci.CombinedOutput()
+	out, err := m.ciWith(t, talkativeMake).CombinedOutput()
 	if (err != nil) != (len(failures) > 0) {
 		t.Errorf("CI ends with %v\n%s", err, out)
 	}
@@ -66,4 +73,25 @@ func TestTheEndOfCIHasRoomForManyLongFailures(t *testing.T) {
 func TestTheEndOfCIBlamesNothingIfAllJobsPass(t *testing.T) {
 	t.Parallel()
 	wantText(t, endOfCI(t, nil), nil, []string{"failed", "== make"})
+}
+
+func TestASignalToCIEndsItsJob(t *testing.T) {
+	t.Parallel()
+	m := storyModule(t.TempDir())
+	ci := m.ciWith(t, `#!/bin/sh
+		[ "$1" = test ] || exit 0
+		trap 'echo interrupted; exit 1' TERM
+		sleep 20 & mkdir began; wait`)
+	var out strings.Builder
+	ci.Stdout, ci.SysProcAttr = &out, &syscall.SysProcAttr{Setpgid: true}
+	if err := ci.Start(); err != nil {
+		t.Fatal(err)
+	}
+	<-steady.UntilExists(t, filepath.Join(string(m), "began")).Done()
+	if err := syscall.Kill(-ci.Process.Pid, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if err := ci.Wait(); err == nil || !strings.Contains(out.String(), "interrupted") {
+		t.Errorf("CI ends with %v, after %q", err, out.String())
+	}
 }
