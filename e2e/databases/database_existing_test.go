@@ -17,8 +17,6 @@ var (
 	postgresPastRules = []dbRule{
 		{"AClosedDatabaseStopsItsLeafAtPlan", testAClosedDatabaseStopsItsLeafAtPlan},
 		{"APoolerIsNoCluster", testAPoolerIsNoCluster},
-	}
-	longPostgresPastRules = []dbRule{
 		{"AServerIsFoundWhereverItListens", testAServerIsFoundWhereverItListens},
 		{"ThePlanWarnsOfADatabaseThatLosesItsLocale", testThePlanWarnsOfADatabaseThatLosesItsLocale},
 	}

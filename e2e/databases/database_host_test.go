@@ -28,9 +28,9 @@ func tryOnPostgreSQL(t *testing.T, rules ...[]dbRule) {
 }
 
 // tryOnMariaDB tests rules on a host of their own.
-func tryOnMariaDB(t *testing.T, rules []dbRule) {
+func tryOnMariaDB(t *testing.T, rules ...[]dbRule) {
 	t.Parallel()
-	dbHost{machine.BootServers(t), "mariadb"}.try(rules)
+	dbHost{machine.BootServers(t), "mariadb"}.try(slices.Concat(rules...))
 }
 
 // try starts the server and tests rules one after the other.

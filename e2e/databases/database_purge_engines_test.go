@@ -14,8 +14,6 @@ var (
 	postgresPurgeRules = []dbRule{
 		{"AFailedLeafOnlyRenamesTheDatabase", testAFailedLeafOnlyRenamesTheDatabase},
 		{"ASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo", testASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo},
-	}
-	longPostgresPurgeRules = []dbRule{
 		{"TheDumpIsTakenWithTheServersOwnProgram", testTheDumpIsTakenWithTheServersOwnProgram},
 		{"TheProofReachesNoOtherDatabaseAndNoReplica", testTheProofReachesNoOtherDatabaseAndNoReplica},
 		{"WhatNoDumpHoldsKeepsTheDatabase", testWhatNoDumpHoldsKeepsAPostgreSQLDatabase},

@@ -11,30 +11,26 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// These rules are about a purge and its way back. Only the long run has longPurgeRules, and MariaDB.
-var (
-	purgeRules = []dbRule{
-		{"ARollbackBringsAPurgedDatabaseBack", testARollbackBringsAPurgedDatabaseBack},
-		{"APurgedDatabaseIsThereOrComesBack", testAPurgedDatabaseIsThereOrComesBack},
-	}
-	longPurgeRules = []dbRule{
-		{"ARestoredBackupIsADatabaseThatItsOwnerCanUse", testARestoredBackupIsADatabaseThatItsOwnerCanUse},
-		{"ADumpThatDoesNotLoadKeepsTheDatabase", testADumpThatDoesNotLoadKeepsTheDatabase},
-		{"ARollbackOverwritesNothingAndNamesADeletedBackup", testARollbackOverwritesNothingAndNamesADeletedBackup},
-		{"AClientThatComesMeanwhileKeepsTheDatabase", testAClientThatComesMeanwhileKeepsTheDatabase},
-		{"NoRoomKeepsTheDatabase", testNoRoomKeepsTheDatabase},
-		{"AServerThatStopsHalfWayKeepsTheDatabase", testAServerThatStopsHalfWayKeepsTheDatabase},
-		{"AKilledProofLeavesNothing", testAKilledProofLeavesNothing},
-		{"AServerThatMovesKeepsItsDatabases", testAServerThatMovesKeepsItsDatabases},
-	}
-)
+// purgeRules are about a purge and its way back.
+var purgeRules = []dbRule{
+	{"ARollbackBringsAPurgedDatabaseBack", testARollbackBringsAPurgedDatabaseBack},
+	{"APurgedDatabaseIsThereOrComesBack", testAPurgedDatabaseIsThereOrComesBack},
+	{"ARestoredBackupIsADatabaseThatItsOwnerCanUse", testARestoredBackupIsADatabaseThatItsOwnerCanUse},
+	{"ADumpThatDoesNotLoadKeepsTheDatabase", testADumpThatDoesNotLoadKeepsTheDatabase},
+	{"ARollbackOverwritesNothingAndNamesADeletedBackup", testARollbackOverwritesNothingAndNamesADeletedBackup},
+	{"AClientThatComesMeanwhileKeepsTheDatabase", testAClientThatComesMeanwhileKeepsTheDatabase},
+	{"NoRoomKeepsTheDatabase", testNoRoomKeepsTheDatabase},
+	{"AServerThatStopsHalfWayKeepsTheDatabase", testAServerThatStopsHalfWayKeepsTheDatabase},
+	{"AKilledProofLeavesNothing", testAKilledProofLeavesNothing},
+	{"AServerThatMovesKeepsItsDatabases", testAServerThatMovesKeepsItsDatabases},
+}
 
 func TestPurgeOnPostgreSQL(t *testing.T) {
-	tryOnPostgreSQL(t, slices.Concat(purgeRules, postgresPurgeRules), slices.Concat(longPurgeRules, longPostgresPurgeRules))
+	tryOnPostgreSQL(t, purgeRules, postgresPurgeRules)
 }
 
 func TestPurgeOnMariaDB(t *testing.T) {
-	tryOnMariaDB(t, slices.Concat(purgeRules, longPurgeRules, mariaPurgeRules))
+	tryOnMariaDB(t, purgeRules, mariaPurgeRules)
 }
 
 // purgedShop is a database with purge, between its owner and a reader.

@@ -2,7 +2,6 @@ package databases
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -10,14 +9,12 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// These rules are about what a user can do. Only the long run has longRightsRules, and MariaDB.
+// These rules are about what a user can do.
 var (
 	rightsRules = []dbRule{
 		{"AUserCanDoWhatTheLastPlanSaid", testAUserCanDoWhatTheLastPlanSaid},
 		{"APlanWithoutChangesNamesRightsBeyondTheDeclared", testAPlanWithoutChangesNamesRightsBeyondTheDeclared},
 		{"ALowerLevelIsTrueAfterALostJournal", testALowerLevelIsTrueAfterALostJournal},
-	}
-	longRightsRules = []dbRule{
 		{"AClosedUsersViewsAndTriggersKeepWorking", testAClosedUsersViewsAndTriggersKeepWorking},
 		{"AMarkedDatabaseWarnsOfANewSecretAfterALostJournal", testAMarkedDatabaseWarnsOfANewSecretAfterALostJournal},
 		{"AUserGoesInTheRunThatPurgesItsObjects", testAUserGoesInTheRunThatPurgesItsObjects},
@@ -33,11 +30,11 @@ var (
 )
 
 func TestRightsOnPostgreSQL(t *testing.T) {
-	tryOnPostgreSQL(t, rightsRules, slices.Concat(longRightsRules, postgresRightsRules))
+	tryOnPostgreSQL(t, rightsRules, postgresRightsRules)
 }
 
 func TestRightsOnMariaDB(t *testing.T) {
-	tryOnMariaDB(t, slices.Concat(rightsRules, longRightsRules, mariaRightsRules))
+	tryOnMariaDB(t, rightsRules, mariaRightsRules)
 }
 
 // userWith declares a user with a level on shop; "" is none.

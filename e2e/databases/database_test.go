@@ -2,7 +2,6 @@ package databases
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,22 +17,17 @@ var dbRules = []dbRule{
 	{"NamesAndPasswordsStayText", testNamesAndPasswordsStayText},
 	{"FiftyUsersCostOneQuery", testFiftyUsersCostOneQuery},
 	{"AdoptDeclaresWhatIsThere", testAdoptDeclaresADatabaseAndItsUser},
-}
-
-// longDBRules hold for both engines, too. They restart the server or drop many databases, so only the long run has them.
-var longDBRules = []dbRule{
 	{"PurgeSavesADumpAndAFailedLeafLoadsIt", testPurgeSavesADumpAndAFailedLeafLoadsIt},
 	{"DataOfAFailedLeafStays", testDataOfAFailedLeafStays},
 	{"AServerInTroubleStopsOnlyItsLeaf", testAServerInTroubleStopsOnlyItsLeaf},
 }
 
 func TestPostgreSQL(t *testing.T) {
-	tryOnPostgreSQL(t, slices.Concat(dbRules, postgresRules, pastRules, postgresPastRules),
-		slices.Concat(longDBRules, longPostgresPastRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}}))
+	tryOnPostgreSQL(t, dbRules, postgresRules, pastRules, postgresPastRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
 }
 
 func TestMariaDB(t *testing.T) {
-	tryOnMariaDB(t, slices.Concat(dbRules, longDBRules, mariaRules, pastRules, mariaPastRules))
+	tryOnMariaDB(t, dbRules, mariaRules, pastRules, mariaPastRules)
 }
 
 // shopScroll is a scroll with two users and their database.
