@@ -100,7 +100,7 @@ func (h dbHost) scroll(text string) {
 // as runs a statement as an application does: with a password.
 func (h dbHost) as(user, password, database, statement string) harness.Answer {
 	if h.engine == "postgresql" {
-		return h.Run("env", "PGUSER="+user, "PGPASSWORD="+password, "PGDATABASE="+database, "psql", "-XwqAt", "-h", "127.0.0.1", "-c", statement)
+		return h.Run("env", "PGUSER="+user, "PGPASSWORD="+password, "PGDATABASE="+database, h.Psql(), "-XwqAt", "-h", "127.0.0.1", "-c", statement)
 	}
 	return h.Run("env", "MYSQL_PWD="+password, "mariadb", "-BN", "--default-character-set=utf8mb4", "--user="+user, "--database="+database, "-e", statement)
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 )
 
+// postgresSocket is where PostgreSQL listens by default.
+const postgresSocket = "/run/postgresql/.s.PGSQL.5432"
+
 // databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.
 func databaseServers() (packages, units []string) {
 	return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
@@ -52,12 +55,24 @@ func BootServers(t testing.TB) *Machine {
 	return BootOver(t, tree)
 }
 
+// Psql returns the path of psql itself. Debian's /usr/bin/psql is a Perl script, which takes longer than a query.
+// With several versions or another port, that script is needed to find the server.
+func (m *Machine) Psql() string {
+	m.T.Helper()
+	programs, err := filepath.Glob(m.Inside("/usr/lib/postgresql/*/bin/psql"))
+	m.Check(err)
+	if len(programs) != 1 || !m.Exists(postgresSocket) {
+		return "psql"
+	}
+	return strings.TrimPrefix(programs[0], m.Inside("/"))
+}
+
 // SQL runs statements as the administrator of a server, and returns the rows.
 func (m *Machine) SQL(engine, database, text string) string {
 	m.T.Helper()
 	argv := []string{"mariadb", "--batch", "--skip-column-names", "--raw", "--binary-mode", "--default-character-set=utf8mb4", "--database=" + database}
 	if engine == "postgresql" {
-		argv = []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "PGDATABASE=" + database, "psql", "-XqAt", "-v", "ON_ERROR_STOP=1"}
+		argv = []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "PGDATABASE=" + database, m.Psql(), "-XqAt", "-v", "ON_ERROR_STOP=1"}
 	}
 	cmd := m.Command(argv...)
 	cmd.Stdin = strings.NewReader(text)
@@ -93,7 +108,7 @@ func (m *Machine) StartServer(engine string) {
 func (m *Machine) Catalogs() []string {
 	m.T.Helper()
 	dump := ""
-	if m.Exists("/run/postgresql/.s.PGSQL.5432") {
+	if m.Exists(postgresSocket) {
 		dump += m.Sh(`cd /; setpriv --reuid=postgres --regid=postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin)/pg_dumpall --schema-only | grep -v '^\\\(un\)\?restrict\|^--\|^$'`)
 	}
 	if m.Exists("/run/mysqld/mysqld.pid") {
