@@ -2,9 +2,7 @@ package checks
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"golem/reconcilers/host"
@@ -41,11 +39,7 @@ func Reboot(ctx context.Context, h *host.Host) error {
 }
 
 // IsShuttingDown reports whether systemd is stopping the host.
-func IsShuttingDown(ctx context.Context, h *host.Host) bool {
-	out, err := systemd.Query(ctx, h, "is-system-running") // exits non-zero for every state but "running"
-	isAnswer := err == nil || errors.As(err, new(*host.CommandError))
-	return isAnswer && strings.TrimSpace(string(out.Stdout)) == "stopping"
-}
+func IsShuttingDown(ctx context.Context, h *host.Host) bool { return systemd.IsShuttingDown(ctx, h) }
 
 // AwaitBoot waits until the boot has ended, or for bootTime.
 func AwaitBoot(ctx context.Context, h *host.Host) error {

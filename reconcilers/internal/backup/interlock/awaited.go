@@ -108,9 +108,5 @@ func withEarlierJobs(ctx context.Context, h *host.Host, names []string) (ids []s
 }
 
 func isShuttingDown(ctx context.Context, h *host.Host) bool {
-	if !h.Systemd() {
-		return false
-	}
-	out, _ := systemd.Query(ctx, h, "is-system-running") // it fails for every state but "running"
-	return strings.TrimSpace(string(out.Stdout)) == "stopping"
+	return h.Systemd() && systemd.IsShuttingDown(ctx, h)
 }
