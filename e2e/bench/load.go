@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+const fileBlock = "file \"/srv/f%[1]d\" {\n  content = \"file %[1]d\\n\"\n  mode    = \"0644\"\n}\n"
+
 // A validation is one golem, and the scroll that it validates for some hosts.
 type validation struct {
 	golem, scroll string
@@ -16,7 +18,7 @@ type validation struct {
 
 // loadTable measures the processor time of loading long heredocs, and of loading one large scroll for many hosts.
 func loadTable(golem string) (string, error) {
-	released, err := releasedGolem()
+	released, err := releasedGolem("30cfcca3")
 	if err != nil {
 		return "", err
 	}
@@ -24,7 +26,7 @@ func loadTable(golem string) (string, error) {
 		return validation{golem, "file \"/a\" {\n  content = <<-END\n" + numbered("    "+line+"\n", n) + "  END\n}\n", 1}
 	}
 	const plain, rewrite = "10.0.0.1 host%d.example.org", "rewrite ^/old%%20page/%d/(.*)$ /new%%20page/$1?$args permanent;"
-	files := numbered("file \"/srv/f%[1]d\" {\n  content = \"file %[1]d\\n\"\n  mode    = \"0644\"\n}\n", 5000)
+	files := numbered(fileBlock, 5000)
 	var goals []goal
 	for _, row := range []struct {
 		what         string
@@ -39,20 +41,48 @@ func loadTable(golem string) (string, error) {
 			goals = append(goals, goal{what: row.what, most: row.most, needs: "git's history"})
 			continue
 		}
-		var took [2]runs
-		for range 3 {
-			for i, v := range []validation{row.this, row.beside} {
-				r, err := v.measure()
-				if err != nil {
-					return "", err
-				}
-				took[i] = append(took[i], r)
-			}
+		took, err := measureInTurns(row.this, row.beside)
+		if err != nil {
+			return "", err
 		}
 		what := fmt.Sprintf("%s (%.0f ms / %.0f ms)", row.what, took[0].cpu(), took[1].cpu())
 		goals = append(goals, goal{what: what, is: took[0].cpu() / took[1].cpu(), most: row.most})
 	}
-	return goalsText(goals), nil
+	largest, err := largestScrollGoals(golem)
+	return goalsText(append(goals, largest...)), err
+}
+
+// largestScrollGoals compares the time and the memory for 100,000 files with those of golem 1.3.0.
+func largestScrollGoals(golem string) ([]goal, error) {
+	const what, most = "`validate` of 100,000 files / in 1.3.0", 1.05
+	released, err := releasedGolem("59baf30f")
+	if err != nil || released == "" {
+		return []goal{{what: what, most: most, needs: "git's history"}}, err
+	}
+	files := numbered(fileBlock, many)
+	took, err := measureInTurns(validation{golem, files, 1}, validation{released, files, 1})
+	if err != nil {
+		return nil, err
+	}
+	now, was := took[0], took[1]
+	return []goal{
+		{what: fmt.Sprintf("%s (%.0f ms / %.0f ms)", what, now.cpu(), was.cpu()), is: now.cpu() / was.cpu(), most: most},
+		{what: fmt.Sprintf("its memory (%.0f MiB / %.0f MiB)", now.memory()/1024, was.memory()/1024), is: now.memory() / was.memory(), most: most},
+	}, nil
+}
+
+// measureInTurns alternates between two validations, so that a change of the machine's speed affects both.
+func measureInTurns(this, beside validation) (took [2]runs, _ error) {
+	for range 3 {
+		for i, v := range []validation{this, beside} {
+			r, err := v.measure()
+			if err != nil {
+				return took, err
+			}
+			took[i] = append(took[i], r)
+		}
+	}
+	return took, nil
 }
 
 func (v validation) measure() (run, error) {

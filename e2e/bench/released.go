@@ -5,10 +5,10 @@ import (
 	"regexp"
 )
 
-// releasedGolem returns the path of golem 1.2.0 (30cfcca3); "" if git's history lacks that commit. The tests build and cache it.
+// releasedGolem returns the path of a released commit's golem; "" if git's history lacks that commit. The tests build and cache it.
 // This program does not import their packages, because it is also the limit, and must start fast.
-func releasedGolem() (string, error) {
-	said, err := goTool("test", "golem/e2e/released", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBuildOfRelease$", "-benchtime", "1x")
+func releasedGolem(commit string) (string, error) {
+	said, err := goTool("test", "golem/e2e/released", "-vet=off", "-run", "^$", "-bench", "^BenchmarkBuildOfRelease$/"+commit, "-benchtime", "1x")
 	if err != nil {
 		return "", fmt.Errorf("build the released golem: %w", err)
 	}

@@ -6,7 +6,9 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// BenchmarkBuildOfRelease gives e2e/bench the binary that it compares golem with.
+// BenchmarkBuildOfRelease gives e2e/bench the binaries that it compares golem with.
 func BenchmarkBuildOfRelease(b *testing.B) {
-	b.Log("released golem: " + machine.ReleasedGolem(b, "30cfcca3"))
+	for _, commit := range []string{"30cfcca3", "59baf30f"} {
+		b.Run(commit, func(b *testing.B) { b.Log("released golem: " + machine.ReleasedGolem(b, commit)) })
+	}
 }
