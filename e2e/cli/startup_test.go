@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -26,30 +27,48 @@ const (
 	allSetUp  = 600 << 10
 )
 
-// TestLittleIsSetUpAtEachStart holds golem to what it takes today before its first command, which cron and every test pay for.
-func TestLittleIsSetUpAtEachStart(t *testing.T) {
+// measureSetUp returns the bytes that each package allocates at golem's start. It takes the median of five starts, because
+// a single start on a busy machine can count a few kilobytes more.
+func measureSetUp(t *testing.T) map[string]int {
+	t.Helper()
 	golem, err := harness.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(golem, "version")
-	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	if err := cmd.Run(); err != nil {
-		t.Fatal(err)
-	}
-	all, seen := 0, 0
-	for _, m := range regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes, \d+ allocs$`).FindAllStringSubmatch(said.String(), -1) {
-		took, err := strconv.Atoi(m[2])
-		if err != nil {
+	samples := map[string][]int{}
+	for range 5 {
+		cmd := exec.Command(golem, "version")
+		cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+		var said bytes.Buffer
+		cmd.Stderr = &said
+		if err := cmd.Run(); err != nil {
 			t.Fatal(err)
 		}
+		for _, m := range regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes, \d+ allocs$`).FindAllStringSubmatch(said.String(), -1) {
+			took, err := strconv.Atoi(m[2])
+			if err != nil {
+				t.Fatal(err)
+			}
+			samples[m[1]] = append(samples[m[1]], took)
+		}
+	}
+	medians := map[string]int{}
+	for name, all := range samples {
+		slices.Sort(all)
+		medians[name] = all[len(all)/2]
+	}
+	return medians
+}
+
+// TestLittleIsSetUpAtEachStart holds golem to what it takes today before its first command, which cron and every test pay for.
+func TestLittleIsSetUpAtEachStart(t *testing.T) {
+	all, seen := 0, 0
+	for name, took := range measureSetUp(t) {
 		all += took
-		if setUp[m[1]] != "" {
+		if setUp[name] != "" {
 			seen++
 		} else if took > muchSetUp {
-			t.Errorf("%s takes %d bytes at each start; make its tables and patterns at their first use", m[1], took)
+			t.Errorf("%s takes %d bytes at each start; make its tables and patterns at their first use", name, took)
 		}
 	}
 	if all > allSetUp && testing.CoverMode() == "" { // the binary of make cover also sets up its counters
