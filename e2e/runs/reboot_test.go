@@ -114,15 +114,37 @@ func TestALockThatBlocksAShutdownPostponesTheReboot(t *testing.T) {
 	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
 }
 
-func TestTheSignalsOfItsOwnRebootDoNotKillGolem(t *testing.T) {
-	t.Parallel()
+// bootWithSwiftShutdown boots a host that wants a reboot, and whose systemctl reboot only sends golem the signals of a shutdown.
+// A real shutdown is only now and then faster than golem's exit.
+func bootWithSwiftShutdown(t *testing.T) *machine.Machine {
+	t.Helper()
 	m := machine.Boot(t)
-	// A real shutdown is only now and then faster than golem's exit.
 	m.Write("/usr/local/bin/systemctl", `#!/bin/sh
 case "$*" in *' reboot') for signal in TERM HUP TERM; do kill -$signal $PPID; sleep 0.2; done; exit 0 ;; esac
 exec /bin/systemctl "$@"
 `)
 	m.Sh("chmod 755 /usr/local/bin/systemctl; touch /run/reboot-required")
+	return m
+}
+
+func TestOnFailureHearsOfAFailedJobBeforeTheReboot(t *testing.T) {
+	t.Parallel()
+	m := bootWithSwiftShutdown(t)
+	m.Write("/etc/golem/golem.hcl", `on_failure = ["sh", "-c", "cat >>/root/heard"]`)
+	m.Declare("process \"job\" {\n  command = [\"/bin/false\"]\n  schedule = \"yearly\"\n}\n")
+	m.Apply()
+	m.Run("systemctl", "start", "job")
+	if said := m.Golem(0, applyAndReboot...).Stderr; strings.Contains(said, "on_failure") {
+		t.Errorf("golem complained:\n%s", said)
+	}
+	if heard := m.Read("/root/heard"); strings.Count(heard, `"failed_units":["job.service"]`) != 1 {
+		t.Errorf("on_failure should hear of the job once, and heard:\n%s", heard)
+	}
+}
+
+func TestTheSignalsOfItsOwnRebootDoNotKillGolem(t *testing.T) {
+	t.Parallel()
+	m := bootWithSwiftShutdown(t)
 	m.Declare(motd("one"))
 	m.Golem(0, applyAndReboot...)
 	harness.Says(t, rebootUnits(m), "golem-reboot-")

@@ -106,11 +106,13 @@ func newErrorLine(env *command.Env, err error) errorLine {
 }
 
 // notifyFailedUnits runs the on_failure hook for the failed systemd units of the scroll just applied. A failed
-// scheduled job would otherwise go unreported: it is not drift, so the apply succeeds.
+// scheduled job would otherwise go unreported: it is not drift, so the apply succeeds. Only the first call acts.
 func (r *runner) notifyFailedUnits(ctx context.Context) error {
-	if !r.opts.appliesScroll() || r.report == nil || !r.env.Host.Systemd() {
+	hasApplied := r.opts.appliesScroll() && r.report != nil
+	if !hasApplied || r.hasToldOfUnits || !r.env.Host.Systemd() {
 		return nil
 	}
+	r.hasToldOfUnits = true
 	settings, err := r.env.HostSettings()
 	if err != nil || settings.OnFailure == nil {
 		return err

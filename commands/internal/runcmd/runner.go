@@ -32,6 +32,7 @@ type runner struct {
 	isPlainRollback bool          // a rollback for which the user gave no --to
 	report          *apply.Report // nil if the run ended before apply.Run
 	outdated        string        // see approval.whyOutdated
+	hasToldOfUnits  bool          // see notifyFailedUnits
 }
 
 func newRunner(env *command.Env, opts *runOptions) *runner {
@@ -229,6 +230,9 @@ func (r *runner) finish(ctx context.Context, reboot *reboot) error {
 	}
 	if r.report.LacksOnlySources() {
 		return r.finishIncompleteUpgrade(ctx, reboot)
+	}
+	if len(reboot.reasons) > 0 {
+		r.notifyFailureHook(ctx, nil) // the shutdown would end the hook, and after the boot no unit counts as failed
 	}
 	return reboot.startIfDue(ctx)
 }
