@@ -319,15 +319,10 @@ func (o *operation) ended(ctx context.Context, c *container, why string) error {
 
 // lastLines returns the end of a container's log, or nil if the engine cannot read it.
 func (e engine) lastLines(ctx context.Context, c *container, g *scrolls.Glyph) []string {
-	argv := []string{e.name, "logs", fmt.Sprintf("--tail=%d", host.MaxDiagnosticLines)}
-	if e.name == "podman" {
-		argv = append(argv, "--log-level=error") // podman's own warnings would pass for the container's last lines
-	}
-	out, err := e.w.Host.Query(ctx, host.QueryTimeout, append(argv, c.ID)...)
+	text, err := e.program().LogTail(ctx, c.ID)
 	if err != nil {
 		return nil
 	}
-	text := string(out.Stdout) + string(out.Stderr)
 	if slices.Contains(g.Secret, "command") {
 		text = "(its command is sensitive: what it said is not shown)"
 	}

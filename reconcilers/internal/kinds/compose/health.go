@@ -112,8 +112,8 @@ func (c client) diagnose(ctx context.Context, of container) (found []host.Diagno
 		}
 	}
 	// If the logging driver cannot be read, docker's own message takes the place of the log.
-	out, _ := c.w.Host.Query(ctx, host.QueryTimeout, "docker", "logs", fmt.Sprint("--tail=", host.MaxDiagnosticLines), of.ID)
-	add("log", string(out.Stdout)+string(out.Stderr))
+	log, _ := c.engine().LogTail(ctx, of.ID)
+	add("log", log)
 	if health := of.details.State.Health; health.Status == "unhealthy" && len(health.Log) > 0 {
 		add("status", health.Log[len(health.Log)-1].Output)
 	}

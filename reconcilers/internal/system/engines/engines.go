@@ -5,6 +5,7 @@ package engines
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -37,6 +38,16 @@ func (e Engine) Query(ctx context.Context, args ...string) (string, error) {
 func (e Engine) Change(ctx context.Context, isSecret bool, args ...string) (string, error) {
 	out, err := e.Host.Do(ctx, host.Command{Argv: append([]string{e.Name}, args...), Changes: true, Secret: isSecret, Timeout: e.Timeout})
 	return string(out.Stdout), err
+}
+
+// LogTail returns the end of a container's log. If the engine cannot read the log, the text is the engine's own message.
+func (e Engine) LogTail(ctx context.Context, id string) (string, error) {
+	argv := []string{e.Name, "logs", fmt.Sprintf("--tail=%d", host.MaxDiagnosticLines)}
+	if e.Name != Docker {
+		argv = append(argv, "--log-level=error") // podman's own warnings would pass for the container's last lines
+	}
+	out, err := e.Host.Query(ctx, host.QueryTimeout, append(argv, id)...)
+	return string(out.Stdout) + string(out.Stderr), err
 }
 
 // Daemon reports whether the engine is a unit of systemd, and whether that unit is stopped. Ask this first, because any query
