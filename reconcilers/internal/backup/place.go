@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
@@ -102,7 +104,7 @@ func (p *placer) asideOf(d download) string {
 func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 	for _, d := range p.job.downloads() {
 		one := files.Placement{
-			Host: p.host, Aside: p.asideOf(d), Replaces: p.job.mode() == replaceMode,
+			Host: p.host, Aside: p.asideOf(d), Replaces: p.job.mode() == replaceMode, KeepsExtraChildren: p.restoresCertificates(),
 			ClaimOn: func(file string) files.Claim { return p.claimOn(d, file) }, Spares: p.spares,
 		}
 		err := p.withFetched(d, d.source, func(restored files.Entry) error {
@@ -116,6 +118,13 @@ func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 		}
 	}
 	return nil
+}
+
+// restoresCertificates reports whether the job is that of the module certificate, whose directories have an entry for each
+// certificate. A certificate that the snapshot lacks must stay, since a server cannot start without it.
+func (p *placer) restoresCertificates() bool {
+	isModulesDir := func(saved savedPath) bool { return saved.Path == path.Join(p.state.dirs.root, "/etc/certificates") }
+	return p.job.name == "certificates" && slices.ContainsFunc(p.job.paths, isModulesDir)
 }
 
 // withFetched calls use for a path of the snapshot, if the scratch directory has that path.

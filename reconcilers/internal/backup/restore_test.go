@@ -48,6 +48,22 @@ func TestRestoreAllReplacesEachDeclaredItemOfAHostInUseAtOnce(t *testing.T) {
 	r.says(r.run("run"), "Backup 2 is whole")
 }
 
+func TestARestoreKeepsTheCertificatesThatItsSnapshotLacks(t *testing.T) {
+	r := newRig(t)
+	r.declare("certificates", "path ROOT/etc/certificates", "path ROOT/etc/letsencrypt/renewal")
+	r.write("/etc/certificates/old.example/key", "saved")
+	r.write("/etc/letsencrypt/renewal/old.conf", "saved")
+	r.run("run")
+	saved := r.tree("/etc/certificates/old.example")
+	for _, file := range []string{"old.example/key", "old.example/later", "new.example/key", "../letsencrypt/renewal/new.conf"} {
+		r.write("/etc/certificates/"+file, "live")
+	}
+	r.run("restore", "latest", "certificates")
+	r.same("the saved certificate", r.tree("/etc/certificates/old.example"), saved)
+	r.holds("/etc/certificates/new.example/key", "live")
+	r.holds("/etc/letsencrypt/renewal/new.conf", "live")
+}
+
 func TestARestoreThatCannotFitIsRefusedBeforeItFetches(t *testing.T) {
 	for item, field := range map[string]string{"shop": `"allocated":{"ROOT/srv/shop":1000000000000000000}`, "postgresql-shop": `"counts":{"postgresql-shop":{"bytes":1000000000000000000}}`} {
 		r := newShop(t)

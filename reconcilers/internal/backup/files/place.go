@@ -29,6 +29,8 @@ type Placement struct {
 	Aside string
 	// Replaces moves all present files aside, and not only those that the snapshot has, too.
 	Replaces bool
+	// KeepsExtraChildren exempts from Replaces each entry directly in the target that the snapshot lacks.
+	KeepsExtraChildren bool
 	// ClaimOn returns the properties of a present path that stay as they are.
 	ClaimOn func(path string) Claim
 	// Spares reports whether MakeRoom must leave a present path alone, like a mount point.
@@ -96,6 +98,11 @@ func (p Placement) makeRoomAt(dir int, file string, inSnapshot func(string) (Ent
 	present, err := At(dir, file)
 	if err != nil || !present.Exists() {
 		return err
+	}
+	if p.KeepsExtraChildren && path.Dir(file) == p.Target.Path {
+		if restored, err := inSnapshot(file); err != nil || !restored.Exists() {
+			return err
+		}
 	}
 	if !present.IsDir() {
 		if p.Replaces || isStaleJournal {
