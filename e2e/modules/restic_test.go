@@ -194,5 +194,8 @@ func TestAComposeProjectsVolumeComesBack(t *testing.T) {
 	wantOutput(m, list, old.Sh(list))
 	m.Sh("rm /var/lib/docker/volumes/shop_rows/_data/row; golem-restic restore latest compose-shop")
 	wantOutput(m, list, old.Sh(list))
+	m.Sh("rm /var/lib/docker/volumes/shop_rows/_data/row; golem-restic restore latest --all")
+	harness.Says(t, oneLine(m.Apply().Stdout), "all its services stop meanwhile")
+	wantOutput(m, list, old.Sh(list))
 	m.Settled()
 }

@@ -152,6 +152,8 @@ func (t *turn) serviceCount() string {
 	switch {
 	case t.Deferred != nil:
 		return t.Deferred.Text()
+	case t.Restores && len(t.From.Services) > 0:
+		return "all its services stop meanwhile"
 	case len(t.Actions) == 0:
 		return "no service is touched"
 	case len(t.Actions) == all:
