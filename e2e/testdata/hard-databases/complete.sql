@@ -16,9 +16,12 @@ CREATE TABLE people (
   sorted text GENERATED ALWAYS AS (plain(name)) STORED, lat float8, lon float8);
 COMMENT ON CONSTRAINT named ON people IS 'it''s a rule';
 INSERT INTO people (name, tags, zone, lat, lon) VALUES ('Zoë', '{a}', 'north', 1, 2), (E'René\n\\.\n', '{b}', 'north', 3, 4);
+-- PostgreSQL 17 builds these only with a search path. Without one, they are as in a database from an earlier version.
+ALTER FUNCTION plain SET search_path = public;
 CREATE INDEX ON people (plain(name));
 CREATE INDEX ON people USING gist (ll_to_earth(lat, lon));
 CREATE MATERIALIZED VIEW initials AS SELECT left(plain(name), 1) FROM people;
+ALTER FUNCTION plain RESET search_path;
 CREATE TABLE visits (day int CHECK (day > 0)) PARTITION BY RANGE (day);
 CREATE TABLE visits_rest PARTITION OF visits DEFAULT;
 INSERT INTO visits VALUES (1);
