@@ -172,6 +172,8 @@ openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert
 		declareClients(m, "mariadb", `"`+thirdAddress+`"`, withTLS)
 		m.Apply()
 		m.Settled()
+		// Without TLS, the start script of Debian 13 would log errors. golem does not read this file.
+		m.Sh(`printf '[client]\nskip-ssl-verify-server-cert\n' >>/etc/mysql/debian.cnf`)
 		declareClients(m, "mariadb", `"`+thirdAddress+`"`, `settings = { ssl = "off" }`)
 		harness.Says(t, m.Apply().Stdout, "no longer requires TLS")
 		harness.Says(t, connect(thirdAddress, "--skip-ssl"), "in as shop@")

@@ -139,7 +139,10 @@ check "command" {
   description = "MariaDB admits the clients of ${var.name}, and no other host"
 
   when = length(local.clients) > 0
-  run  = ["env", "HOME=/root", "mariadb", "--delimiter=//", "--execute", join(" ", [for line in split("\n", local.clients_hold) : trimspace(line)])]
+  run = [
+    "env", "HOME=/root", "mariadb", "--protocol=socket", "--host=localhost", "--skip-ssl-verify-server-cert", "--delimiter=//",
+    "--execute", join(" ", [for line in split("\n", local.clients_hold) : trimspace(line)]),
+  ]
 }
 
 check "command" {

@@ -135,6 +135,8 @@ func (c *mariaClient) socket() string { return mariadb + c.path }
 func (c *mariaClient) command(program string, args ...string) host.Command {
 	cmd := host.Command{Argv: append([]string{program, "--no-defaults"}, c.login.options...), Dir: "/", Timeout: c.w.Timeout}
 	cmd.Argv = append(cmd.Argv, "--protocol=socket", "--host=localhost", "--default-character-set=utf8mb4")
+	// Since 11.4, a client that verifies the certificate refuses a server without TLS, even on the local socket.
+	cmd.Argv = append(cmd.Argv, "--skip-ssl-verify-server-cert")
 	if c.path != "" {
 		cmd.Argv = append(cmd.Argv, "--socket="+c.path)
 	}
