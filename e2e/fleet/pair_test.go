@@ -46,6 +46,7 @@ func bootPair(t *testing.T) bootedPair {
 		m.Write("/etc/golem/golem.hcl", "policy {\n  stays_up = \"0s\"\n  retry { max_attempts = 2 }\n}\n")
 	}
 	web1.Repo(machine.Package{Name: "postgresql-client", Depends: "postgresql-client-common"}) // the tree has only the versioned one
+	web1.Sh("command -v python3 || apt-get install -y -qq --no-install-recommends python3 2>&1")
 	web1.Write("/srv/site.py", pairSite)
 	web1.Must("systemd-run", "--quiet", "--unit=site", "--uid=www-data", "python3", "/srv/site.py")
 	web1.Until("the site listens", func() bool { return web1.Run("bash", "-c", machine.PageOf(8080)).Code == 0 })

@@ -46,7 +46,8 @@ CREATE TABLE forum.posts (id int, site int, CONSTRAINT author FOREIGN KEY (site,
 	})
 	siteRule(t, m, "a subscription stops no second attempt of a load, and is named", func(t *testing.T) {
 		m.SQL("postgresql", "shop", createOrders+`; CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1';
-CREATE FUNCTION needs_path() RETURNS int LANGUAGE sql AS 'SELECT one()'; CREATE MATERIALIZED VIEW ones AS SELECT needs_path();
+CREATE FUNCTION needs_path() RETURNS int LANGUAGE sql SET search_path = public AS 'SELECT one()';
+CREATE MATERIALIZED VIEW ones AS SELECT needs_path(); ALTER FUNCTION needs_path RESET search_path;
 CREATE SUBSCRIPTION prices CONNECTION 'dbname=postgres' PUBLICATION prices WITH (connect = false)`)
 		restore := dump("postgresql", "shop")
 		m.SQL("postgresql", "shop", "DELETE FROM orders")

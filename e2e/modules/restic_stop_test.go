@@ -144,7 +144,7 @@ services:
 volumes: { rows: {} }
 `, machine.PodImage))
 	m.Declare(hurried + "scroll \"shop\" {\ncompose \"shop\" {\nsource = \"shop\"\nstop_for_backup = true\n}\n}\n" +
-		use(m.Machine, "backup", "restic", inDirectory, withPassword, `ignore = ["/srv/repo", "/var/lib/postgresql"]`))
+		use(m.Machine, "backup", "restic", inDirectory, withPassword, `ignore = ["/srv/repo", "/var/lib/postgresql", "/var/lib/mysql"]`))
 	m.Apply()
 	m.Must("golem-restic", "run")
 
