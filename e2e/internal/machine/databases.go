@@ -27,6 +27,11 @@ func installDatabases(tree string, packages []string) error {
 	if err := os.WriteFile(policy, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
 		return err
 	}
+	if HasRustTools { // MariaDB's preinst would use mkdir -Z, which Debian's Rust coreutils lack
+		if err := InTree(tree)("mkdir", "-p", "/var/lib/mysql"); err != nil {
+			return err
+		}
+	}
 	err := InTree(tree)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, packages...)...)
 	if err := errors.Join(err, os.Remove(policy)); err != nil {
 		return err
