@@ -153,7 +153,7 @@ func (h pastHost) testOtherLogins() {
 	h.Declare(hurried + useModule("sshd", `users = ["me", "scanner"]`))
 	harness.SaysAll(h.T, h.warnings(), "lock out scanner: they log in with a password", "in a Match block.", "admits me from every address")
 
-	h.Sh("sed -i '/^AllowUsers/d; s/^KbdInteractiveAuthentication no/AuthenticationMethods publickey,keyboard-interactive/' " + sshdConfig)
+	h.Sh("sed -Ei '/^AllowUsers/d; s/^(KbdInteractive|ChallengeResponse)Authentication no/AuthenticationMethods publickey,keyboard-interactive/' " + sshdConfig)
 	h.Apply()
 	harness.SaysAll(h.T, h.Must("sshd", "-T"), "kbdinteractiveauthentication yes", "passwordauthentication no")
 }

@@ -110,7 +110,9 @@ func TestMariaDBAdmitsOnlyItsClients(t *testing.T) {
 	accounts := func() string {
 		return strings.Join(strings.Fields(m.SQL("mariadb", "mysql", "SELECT Host FROM global_priv WHERE User = 'shop' ORDER BY 1")), " ")
 	}
-	m.Must("systemctl", "disable", "--now", "mariadb.socket") // it listens on all addresses, whatever bind-address says
+	if m.Exists("/usr/lib/systemd/system/mariadb.socket") {
+		m.Must("systemctl", "disable", "--now", "mariadb.socket") // it listens on all addresses, whatever bind-address says
+	}
 	m.Sh(`cd /etc/mysql; printf '[mariadbd]\nskip-name-resolve\n' >conf.d/quick.cnf
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout key.pem -out cert.pem 2>&1; chown mysql key.pem`)
 	const withTLS = `settings = { ssl_cert = "/etc/mysql/cert.pem", ssl_key = "/etc/mysql/key.pem" }`

@@ -97,7 +97,11 @@ func TestRestoredDataIsMigratedButNotByTheTimerAndTheGuidesWaysBackWork(t *testi
 	pasteFromGuide(prod, "keep")
 	harness.Says(t, prod.Must("golem-restic", "list"), "  keep\n")
 	createCheapRepository(t, prod.Inside("/mnt/store/offsite"))
-	pasteFromGuide(prod, "copy")
+	if machine.Suite == "bullseye" { // the guide's commands need restic 0.14
+		prod.Must("golem-restic", "restic", "copy", "--tag=whole", "--repo2=/mnt/store/offsite", "--password-file2=/etc/golem-restic/password")
+	} else {
+		pasteFromGuide(prod, "copy")
+	}
 	staging := bootMigratingShop(t, "/mnt/store/offsite", "read_only = true")
 	copyStore(prod, staging)
 	prod.Cut()
