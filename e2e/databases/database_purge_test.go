@@ -198,7 +198,8 @@ func testARestoredBackupIsADatabaseThatItsOwnerCanUse(t *testing.T, h dbHost) {
 
 func testADumpThatDoesNotLoadKeepsTheDatabase(t *testing.T, h dbHost) {
 	h.fillShop(h.of(`CREATE EXTENSION unaccent;
-CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT unaccent($1)'; CREATE INDEX ON orders (plain(item))`,
+CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql SET search_path = public AS 'SELECT unaccent($1)';
+CREATE INDEX ON orders (plain(item)); ALTER FUNCTION plain RESET search_path`,
 		`CREATE TABLE counts (n int CHECK (n > 0)); SET check_constraint_checks = 0; INSERT INTO counts VALUES (0)`))
 	was := h.shopPrint()
 	harness.SaysAll(t, h.shown(h.Golem(3, machine.DestroySite...).Stdout), "it stays, because its dump does not load",
