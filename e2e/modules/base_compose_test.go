@@ -92,6 +92,7 @@ func TestComposeProjectsComeChangeAndGo(t *testing.T) {
 	}
 
 	m.Reboot()
+	m.MountTmp()
 	answers(8080, "two")
 	if now, _ := database(m, "shop"); now != id {
 		t.Error("the reboot replaced the database's container, and so its anonymous volume")
