@@ -106,7 +106,7 @@ func newErrorLine(env *command.Env, err error) errorLine {
 }
 
 // notifyFailedUnits runs the on_failure hook for the failed systemd units of the scroll just applied. A failed
-// scheduled job would otherwise go unreported: it is not drift, so the apply succeeds. Only the first call acts.
+// scheduled job would otherwise go unreported: it is not drift, so the apply succeeds. A second call does nothing.
 func (r *runner) notifyFailedUnits(ctx context.Context) error {
 	hasApplied := r.opts.appliesScroll() && r.report != nil
 	if !hasApplied || r.hasToldOfUnits || !r.env.Host.Systemd() {

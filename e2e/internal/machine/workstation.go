@@ -15,7 +15,8 @@ import (
 	"golem/e2e/internal/harness"
 )
 
-// InstallRootless is a script that installs podman for ordinary users. podman 5 needs passt, which Debian 11 lacks.
+// InstallRootless is a script that installs podman for ordinary users.
+// podman 5 needs passt. The pattern lets apt skip that package on Debian 11, which lacks it.
 const InstallRootless = `apt-get install --yes --no-install-recommends podman runc uidmap slirp4netns git '?exact-name(passt)'
 rm -f /etc/systemd/system/*.wants/podman*`
 

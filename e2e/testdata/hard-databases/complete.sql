@@ -16,7 +16,7 @@ CREATE TABLE people (
   sorted text GENERATED ALWAYS AS (plain(name)) STORED, lat float8, lon float8);
 COMMENT ON CONSTRAINT named ON people IS 'it''s a rule';
 INSERT INTO people (name, tags, zone, lat, lon) VALUES ('Zoë', '{a}', 'north', 1, 2), (E'René\n\\.\n', '{b}', 'north', 3, 4);
--- PostgreSQL 17 builds these only with a search path. Without one, they are as in a database from an earlier version.
+-- PostgreSQL 17 builds the index and the view only while plain has a search path. The RESET imitates an upgraded database.
 ALTER FUNCTION plain SET search_path = public;
 CREATE INDEX ON people (plain(name));
 CREATE INDEX ON people USING gist (ll_to_earth(lat, lon));

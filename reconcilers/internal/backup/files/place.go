@@ -29,7 +29,7 @@ type Placement struct {
 	Aside string
 	// Replaces moves all present files aside, and not only those that the snapshot has, too.
 	Replaces bool
-	// KeepsExtraChildren exempts from Replaces each entry directly in the target that the snapshot lacks.
+	// KeepsExtraChildren leaves a direct child of Target in place if the snapshot lacks that child, even with Replaces.
 	KeepsExtraChildren bool
 	// ClaimOn returns the properties of a present path that stay as they are.
 	ClaimOn func(path string) Claim
