@@ -14,7 +14,7 @@ var djangoTree = sync.OnceValues(func() (string, error) {
 	}
 	install := []string{
 		"apt-get", "install", "--yes", "--no-install-recommends", "-o", "APT::Cache-HashTableSize=196613",
-		"git", "python3-venv", "python3-django", "python3-gunicorn", "python3-psycopg2",
+		"git", "python3-venv", "python3-setuptools", "python3-django", "python3-gunicorn", "python3-psycopg2",
 	}
 	fill := func(_, tree string) error {
 		return TreeOver(servers, tree, func(tree, mirror string) error {
