@@ -17,6 +17,7 @@ func TestPackageScriptsAreUndone(t *testing.T) {
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "OthersWorkDuringAndAfterAnInstallationStays", Test: testOthersWorkDuringAndAfterAnInstallationStays},
 		machine.Rule{Name: "APurgeDeletesNothingForGood", Test: testAPurgeDeletesNothingForGood},
+		machine.Rule{Name: "AnOldPathThatAScriptRecreatedOutlivesThePurge", Test: testAnOldPathThatAScriptRecreatedOutlivesThePurge},
 		machine.Rule{Name: "PackagesThatShareAFileGoInAnyOrder", Test: testPackagesThatShareAFileGoInAnyOrder},
 		machine.Rule{Name: "WhatOthersNeedOfAPackageStaysAndIsNamed", Test: testWhatOthersNeedOfAPackageStaysAndIsNamed},
 		machine.Rule{Name: "AnUpgradeIsUndoneOutsideData", Test: testAnUpgradeIsUndoneOutsideData},
@@ -92,6 +93,34 @@ func testAPurgeDeletesNothingForGood(t *testing.T, m *machine.Machine) {
 		m.BackedUp(file, text)
 	}
 	m.Sh("rm -r /srv/empty /srv/shared; userdel older")
+}
+
+// On Debian 13, the scripts of locales treat the link /etc/default/locale like this.
+func testAnOldPathThatAScriptRecreatedOutlivesThePurge(t *testing.T, m *machine.Machine) {
+	m.Repo(machine.Package{
+		Name:     "app",
+		Postinst: "ln -sf nowhere /etc/old.link; sed -i s/absent/other/ /etc/old.conf\n",
+		Postrm:   "[ \"$1\" = purge ] || exit 0\nrm -f /etc/old.link /etc/old.conf\n",
+	})
+	const create = "ln -sf nowhere /etc/old.link; echo mine >/etc/old.conf; sleep 0.05"
+	m.Sh(create)
+	found := m.Print()
+	m.Declare(aptBlock("app", false))
+	m.Apply()
+	m.Destroy()
+	m.Same("after destroy", found)
+
+	m.Golem(0, "rollback", "--auto-approve", machine.Site)
+	m.Has("app=1.0")
+	m.Destroy()
+	m.Same("after a rollback and another destroy", found)
+
+	m.Sh(create)
+	found = m.Print()
+	m.Declare(unmadeLeaf("false", aptBlock("app", false)))
+	m.Golem(3, "apply", "--auto-approve", machine.Site)
+	m.Same("after a failed leaf", found)
+	m.Sh("rm /etc/old.link /etc/old.conf")
 }
 
 func testPackagesThatShareAFileGoInAnyOrder(t *testing.T, m *machine.Machine) {

@@ -22,6 +22,9 @@ type layer struct {
 	// Times holds the old mtimes of all files that the transaction rewrote. An undo that restores a file's content also
 	// restores its mtime.
 	Times []stamp `json:"times,omitempty"`
+	// Births holds the old creation times of the symlinks that the scripts recreated with the same target, as
+	// ln -sf does. Such a symlink is missing from Paths, and would seem to be newer than the package.
+	Births []birth `json:"births,omitempty"`
 	// Gaps describes the changes that could not be recorded.
 	Gaps []string `json:"gaps,omitempty"`
 	// Summary is a readable list of the changes.
@@ -36,6 +39,12 @@ type stamp struct {
 	Path  host.Bytes `json:"path"`
 	Hash  string     `json:"hash"`
 	Mtime int64      `json:"mtime"`
+}
+
+// A birth records when a symlink was created.
+type birth struct {
+	Path host.Bytes `json:"path"`
+	Born int64      `json:"born"`
 }
 
 // setPaths replaces the recorded file changes with set, and stores their contents in the journal.
@@ -77,6 +86,17 @@ func stampsOf(changes []watch.Change) []stamp {
 	for _, s := range spansOf(changes) {
 		if s.Before.Type == host.File && !pathclass.IsPassing(s.Path) {
 			all = append(all, stamp{host.Bytes(s.Path), s.Before.Hash, s.Before.Mtime})
+		}
+	}
+	return all
+}
+
+// birthsOf returns the creation time that each symlink had before its first change.
+func birthsOf(changes []watch.Change) []birth {
+	var all []birth
+	for _, s := range spansOf(changes) {
+		if s.Before.Type == host.Link && !pathclass.IsPassing(s.Path) {
+			all = append(all, birth{host.Bytes(s.Path), s.Born})
 		}
 	}
 	return all

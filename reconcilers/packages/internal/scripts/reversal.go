@@ -23,6 +23,8 @@ type undoing struct {
 	group map[string]bool
 	set   []changeset.Path
 	times []stamp
+	// births holds the old creation times of the symlinks that the scripts recreated with the same target.
+	births []birth
 	// since is when the oldest of the changes began.
 	since int64
 	// purges is set if at least one package is purged. Otherwise all are downgraded.
@@ -176,7 +178,13 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 	// A directory's creation time is unreliable. But if golem installed the current version and did not see dpkg create
 	// the directory, the directory must be older than the package.
 	cameInto := slices.ContainsFunc(r.shipped.Shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
-	return s.Born < r.since || (s.Before.Type == host.Dir && cameInto)
+	return r.isOlder(s) || (s.Before.Type == host.Dir && cameInto)
+}
+
+// isOlder reports whether a path existed before the script changes that are being undone.
+func (r *reversal) isOlder(s *span) bool {
+	wasRecreated := func(b birth) bool { return string(b.Path) == s.Path && b.Born < r.since }
+	return s.Born < r.since || slices.ContainsFunc(r.births, wasRecreated)
 }
 
 // isInHome reports whether a resolved path is under /home or /root. Either may be a symlink to another disk.

@@ -135,7 +135,7 @@ func (t *stepUndo) prepareReversal(log *watch.Log) error {
 	if err != nil {
 		return err
 	}
-	u := undoing{group: group, since: log.Began, times: stampsOf(log.Changes), asLeft: t.arrived}
+	u := undoing{group: group, since: log.Began, times: stampsOf(log.Changes), births: birthsOf(log.Others), asLeft: t.arrived}
 	u.purges = len(t.arrived) > 0
 	u.isAlone = !slices.ContainsFunc(t.tx.Effects, func(e txn.Effect) bool { return !u.group[e.Resource] })
 	by := attribution{t.tx.Effects, &shipment{}, t.before, s.histories}.sort(log.Changes)

@@ -184,6 +184,9 @@ func (t *transaction) prepareReversal(s *survey) error {
 		return err
 	}
 	u.set, u.since, u.times = compose(t.w, append(set, upgrades...)), beganOf(layers), timesOf(layers)
+	for _, l := range layers {
+		u.births = append(u.births, l.Births...)
+	}
 	r := s.newReversal(t.watcher, u, nil)
 	r.protected = dataPaths(t.verdict.stays)
 	r.rules, err = s.withCommands(r.rules, gone, set)
@@ -316,7 +319,12 @@ func (t *transaction) addLayer(e txn.Effect, log *watch.Log, changes []watch.Cha
 			return err
 		}
 	}
-	l := layer{From: e.From.InstalledVersion(), To: e.To.InstalledVersion(), Began: t.began, Times: stampsOf(log.Changes), Gaps: log.Gaps}
+	name, _ := t.db.Split(e.Resource)
+	unchanged := slices.DeleteFunc(slices.Clone(log.Others), func(c watch.Change) bool { return c.Author != name })
+	l := layer{
+		From: e.From.InstalledVersion(), To: e.To.InstalledVersion(), Began: t.began,
+		Times: stampsOf(log.Changes), Births: birthsOf(unchanged), Gaps: log.Gaps,
+	}
 	if err := t.addChanges(&l, e.Resource, changes); err != nil {
 		return err
 	}
