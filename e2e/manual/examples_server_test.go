@@ -46,7 +46,7 @@ var dearModules = []module{{
 	example: "postgresql", first: `database = "shop"`, changed: `database = "shop"` + "\nsettings = { work_mem = \"9MB\" }",
 	steady: "postgresql@*-main.service",
 	ask:    []string{"runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", "SHOW work_mem", "shop"}, answers: [2]string{"8MB", "9MB"},
-	named: []string{"Data that stays /var/lib/postgresql", "postgresql-15", "the configuration stays: it belongs to the data"},
+	named: []string{"Data that stays /var/lib/postgresql", "postgresql-" + machine.PostgreSQLVersion(), "the configuration stays: it belongs to the data"},
 	stays: `dpkg-query --show --showformat '${db:Status-Abbrev} ${Package}\n' | sed -n 's/^rc *//p' | DEBIAN_FRONTEND=noninteractive xargs dpkg --purge >/dev/null 2>&1
 userdel postgres; groupdel ssl-cert; rm -f /run/adduser`, // the lock of adduser stays with the accounts
 }}

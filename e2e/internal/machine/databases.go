@@ -88,11 +88,16 @@ func (m *Machine) SQL(engine, database, text string) string {
 	return strings.TrimSpace(a.Stdout)
 }
 
+// PostgreSQLVersion returns the major version of PostgreSQL in the hosts' suite.
+func PostgreSQLVersion() string {
+	versions := map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17", "jammy": "14", "noble": "16", "resolute": "18"}
+	return versions[Suite]
+}
+
 // ServerUnit returns the unit of an engine's own process.
 func ServerUnit(engine string) string {
 	if engine == "postgresql" {
-		versions := map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17", "jammy": "14", "noble": "16", "resolute": "18"}
-		return "postgresql@" + versions[Suite] + "-main.service"
+		return "postgresql@" + PostgreSQLVersion() + "-main.service"
 	}
 	return "mariadb.service"
 }
