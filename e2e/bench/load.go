@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -41,7 +42,7 @@ func loadTable(golem string) (string, error) {
 			goals = append(goals, goal{what: row.what, most: row.most, needs: "git's history"})
 			continue
 		}
-		took, err := measureInTurns(row.this, row.beside)
+		took, err := measureInTurns(3, row.this, row.beside)
 		if err != nil {
 			return "", err
 		}
@@ -60,20 +61,33 @@ func largestScrollGoals(golem string) ([]goal, error) {
 		return []goal{{what: what, most: most, needs: "git's history"}}, err
 	}
 	files := numbered(fileBlock, many)
-	took, err := measureInTurns(validation{golem, files, 1}, validation{released, files, 1})
+	// The peak memory of one binary varies by two fifths from run to run, so a comparison needs many rounds.
+	took, err := measureInTurns(15, validation{golem, files, 1}, validation{released, files, 1})
 	if err != nil {
 		return nil, err
 	}
 	now, was := took[0], took[1]
+	memoryNow, spreadNow := medianMemory(now)
+	memoryWas, spreadWas := medianMemory(was)
 	return []goal{
 		{what: fmt.Sprintf("%s (%.0f ms / %.0f ms)", what, now.cpu(), was.cpu()), is: now.cpu() / was.cpu(), most: most},
-		{what: fmt.Sprintf("its memory (%.0f MiB / %.0f MiB)", now.memory()/1024, was.memory()/1024), is: now.memory() / was.memory(), most: most},
+		{what: fmt.Sprintf("its median memory (%s / %s)", spreadNow, spreadWas), is: memoryNow / memoryWas, most: most},
 	}, nil
 }
 
+// medianMemory returns the median of the runs' peak memory in MiB, and a text with the lowest and the highest peak.
+func medianMemory(all runs) (median float64, spread string) {
+	var peaks []int64
+	for _, r := range all {
+		peaks = append(peaks, r.memory>>20)
+	}
+	slices.Sort(peaks)
+	return float64(peaks[len(peaks)/2]), fmt.Sprintf("%d to %d MiB", peaks[0], peaks[len(peaks)-1])
+}
+
 // measureInTurns alternates between two validations, so that a change of the machine's speed affects both.
-func measureInTurns(this, beside validation) (took [2]runs, _ error) {
-	for range 3 {
+func measureInTurns(rounds int, this, beside validation) (took [2]runs, _ error) {
+	for range rounds {
 		for i, v := range []validation{this, beside} {
 			r, err := v.measure()
 			if err != nil {
