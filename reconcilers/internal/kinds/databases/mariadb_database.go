@@ -67,11 +67,16 @@ func (c *mariaClient) dropDatabase(ctx context.Context, name string, proved chec
 		comparisons = append(comparisons, fmt.Sprintf("SET @changed = @changed OR (%s) <> %s", t.checksum(), quoteMariaText(proved[t.key()])))
 	}
 	refusal := "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = " + quoteMariaText(changed)
-	return c.change(ctx, slices.Concat(
+	err = c.change(ctx, slices.Concat(
 		[]string{mariaChecksumSession, "SET @changed = 0, foreign_key_checks = 0", "LOCK TABLES " + strings.Join(names, " WRITE, ") + " WRITE"},
 		comparisons,
 		[]string{executeIf("@changed", refusal), "DROP TABLE " + strings.Join(names, ", "), "UNLOCK TABLES", drop},
 	)...)
+	// MariaDB 10.5 cannot prepare SIGNAL, so the refusal stops the session with another message.
+	if err != nil && strings.Contains(err.Error(), "not supported in the prepared statement protocol") {
+		return errors.New(changed)
+	}
+	return err
 }
 
 // executeIf returns a statement that runs another one if a condition holds.
