@@ -151,6 +151,9 @@ func testTheDefinerOfAViewStays(t *testing.T, h dbHost) {
 }
 
 func testAPlanDoesNotStartTheServerThroughItsSocket(t *testing.T, h dbHost) {
+	if machine.Suite == "bullseye" {
+		t.Skip("the MariaDB of Debian 11 has no socket unit")
+	}
 	h.Sh("systemctl stop mariadb.service; systemctl start mariadb.socket")
 	defer h.StartServer(h.engine)
 	h.scroll("service \"mariadb\" { state = \"running\" }\n" + shopScroll("shop", "pw", ""))

@@ -34,8 +34,8 @@ var databaseParts = map[string][]string{
 		`ALTER DATABASE shop CONNECTION LIMIT 9; REVOKE TEMPORARY ON DATABASE shop FROM PUBLIC; ALTER ROLE postgres IN DATABASE shop SET work_mem = '5MB'`,
 	},
 	"mariadb": {
-		`CREATE DEFINER = shop@localhost FUNCTION one() RETURNS int RETURN /* kept */ 1;
-		 CREATE DEFINER = shop@localhost VIEW menu AS SELECT item, one() AS n FROM orders; CREATE VIEW a_menu AS SELECT * FROM menu`,
+		`CREATE DEFINER = shop@localhost FUNCTION first_id() RETURNS int RETURN /* kept */ 1;
+		 CREATE DEFINER = shop@localhost VIEW menu AS SELECT item, first_id() AS n FROM orders; CREATE VIEW a_menu AS SELECT * FROM menu`,
 		`CREATE DEFINER = shop@localhost TRIGGER loud BEFORE INSERT ON orders FOR EACH ROW SET NEW.item = UPPER(NEW.item)`,
 		`CREATE PROCEDURE tidy() DELETE FROM orders; CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL tidy()`,
 		"CREATE TABLE odd (d double, f float, t text, l text CHARSET latin1, s timestamp(6) NULL, b bit(3), g point, j json, `é \"t` int INVISIBLE);" +

@@ -268,7 +268,7 @@ func testNoRoomKeepsTheDatabase(t *testing.T, h dbHost) {
 func testAServerThatStopsHalfWayKeepsTheDatabase(t *testing.T, h dbHost) {
 	h.fillShop("")
 	was := h.shopPrint()
-	said := h.destroyFailsAround(afterDump, func() { h.Sh("systemctl stop " + h.of("", "mariadb.socket ") + machine.ServerUnit(h.engine)) })
+	said := h.destroyFailsAround(afterDump, func() { h.Sh("systemctl stop " + h.of("", "'mariadb*.socket' ") + machine.ServerUnit(h.engine)) })
 	harness.SaysAll(t, said, "purge the database shop", "accept connections", "its changes were undone")
 	h.StartServer(h.engine)
 	h.sameShop("after the server's start", was)

@@ -290,7 +290,7 @@ func (h dbHost) stopsOnlyItsLeaf(message ...string) {
 
 func testAServerInTroubleStopsOnlyItsLeaf(t *testing.T, h dbHost) {
 	found := h.Catalogs()
-	h.Sh("systemctl stop " + h.of("", "mariadb.socket ") + machine.ServerUnit(h.engine))
+	h.Sh("systemctl stop " + h.of("", "'mariadb*.socket' ") + machine.ServerUnit(h.engine))
 	h.stopsOnlyItsLeaf("is not running", `declare service "`+h.engine+`"`)
 
 	// The run that starts the server also uses it, and its undo has the server for as long as it needs it.
