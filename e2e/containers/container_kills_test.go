@@ -14,8 +14,8 @@ import (
 // settles. Other runs try one kill in each of the three.
 func containersSurviveEveryKill(m *machine.Machine) {
 	m.T.Helper()
-	scroll := func(subnet, word string) string {
-		return fmt.Sprintf("network \"lan\" {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [\"lan\"]\n  env      = { WORD = %q }\n}\n", subnet, machine.PodImage, word)
+	scroll := func(network, subnet, word string) string {
+		return fmt.Sprintf("network %q {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [%q]\n  env      = { WORD = %q }\n}\n", network, subnet, machine.PodImage, network, word)
 	}
 	hosts := map[string][]string{} // as each scroll leaves it
 	settle := func(when, scroll string) {
@@ -27,7 +27,11 @@ func containersSurviveEveryKill(m *machine.Machine) {
 		}
 		hosts[scroll] = now
 	}
-	one, two := scroll("10.77.0.0/24", "one"), scroll("10.78.0.0/24", "two")
+	newNetwork := "lan"
+	if machine.Suite == "bullseye" { // with podman 3, golem replaces a network in use only under another name
+		newNetwork = "new-lan"
+	}
+	one, two := scroll("lan", "10.77.0.0/24", "one"), scroll(newNetwork, "10.78.0.0/24", "two")
 	for _, scroll := range []string{one, two, ""} {
 		settle("at first", scroll)
 	}

@@ -23,6 +23,9 @@ const listSecrets = "golem secret wiki; golem secret shop-database"
 var makeReleased = flag.String("make-released", "", "write a backup to testdata/released-restic with the golem of that `COMMIT`")
 
 func TestTheBackupsOfReleasedGolemsAreRestoredWhole(t *testing.T) {
+	if machine.Suite == "bullseye" {
+		t.Skip("the backups were made on Debian 12, in a format that the restic of Debian 11 cannot read")
+	}
 	if *makeReleased != "" {
 		recordBackup(t, *makeReleased)
 	}
