@@ -210,7 +210,7 @@ func networkWithOthersStays(m *machine.Machine) {
 	m.Apply()
 	m.Declare(lan("10.78.0.0/24"))
 	if machine.Suite == "bullseye" { // with podman 3
-		harness.SaysAll(t, m.Golem(1, "plan", machine.Site).Stderr, "takes no container off one for good", "Remove its containers from the scroll first")
+		harness.SaysAll(t, m.Golem(1, "plan", machine.Site).Stderr, "cannot disconnect a container permanently", "Remove its containers from the scroll first")
 		m.Declare("network \"lan\" {\n  subnet = \"10.77.0.0/24\"\n}\n")
 		m.Apply()
 		m.Declare(lan("10.78.0.0/24"))

@@ -160,7 +160,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	case !nameForm().MatchString(name):
 		p.add("name", "Not a container's name", "%q must be letters, digits, \"_\", \".\" and \"-\".", name)
 	case len(name) == 1 && args.engine == "docker":
-		p.add("name", "Name is too short", "docker takes no name of one character.")
+		p.add("name", "Name is too short", "docker needs a name of at least two characters.")
 	}
 	image := args.image
 	switch scheme, file, archive := archiveOf(image); {

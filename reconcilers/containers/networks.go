@@ -189,13 +189,13 @@ func (networks) Want(ctx context.Context, w *port.World, v networkView) (network
 			return to, err
 		}
 		if others := strangers(ends); others != "" {
-			return to, refuse("name", "Network is in use", "the network %s cannot be changed, only made anew, and golem did not make %s on it. "+
-				"Take that off it first", host.Quoted(name), others)
+			return to, refuse("name", "Network is in use", "the network %s has to be recreated for this change, but golem did not make %s on it. "+
+				"Disconnect each such container from the network first", host.Quoted(name), others)
 		}
 		if r, err := e.version(ctx); err != nil {
 			return to, err
 		} else if e.name == "podman" && r.before(4, 0) && len(ends) > 0 {
-			return to, refuse("name", "Network is in use", "the network %s cannot be changed, only made anew, and podman %d.%d takes no container off one for good. "+
+			return to, refuse("name", "Network is in use", "the network %s has to be recreated for this change, but podman %d.%d cannot disconnect a container permanently. "+
 				"Remove its containers from the scroll first, or give the new network another name", host.Quoted(name), r.major, r.minor)
 		}
 		to.Reason = strings.TrimSuffix("golem removes it and creates it again, because a network cannot be changed: "+made, ": ")
