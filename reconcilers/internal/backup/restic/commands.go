@@ -17,6 +17,15 @@ func (c *Client) quietly(ctx context.Context, args ...string) error {
 	return err
 }
 
+// strictly is quietly for a command that may exit 0 after a failure. A message with the given words counts as that failure.
+func (c *Client) strictly(ctx context.Context, failure string, args ...string) error {
+	out, err := c.run(ctx, call{args: append([]string{"--quiet"}, args...)})
+	if err == nil && containsAny(string(out.Stderr), failure) {
+		return &Error{Lines: messagesIn(string(out.Stderr))}
+	}
+	return err
+}
+
 // Init creates the repository.
 func (c *Client) Init(ctx context.Context) error { return c.quietly(ctx, "init") }
 
@@ -53,20 +62,21 @@ func (c *Client) Check(ctx context.Context, part string) error {
 
 // Forget deletes snapshots, but not yet their data. restic 0.18 exits 0 after a failed deletion, so its messages decide.
 func (c *Client) Forget(ctx context.Context, list series.List) error {
-	args := []string{"--quiet", "forget"}
+	args := []string{"forget"}
 	for _, s := range list {
 		args = append(args, s.ID)
 	}
-	out, err := c.run(ctx, call{args: args})
-	if err == nil && containsAny(string(out.Stderr), "unable to remove") {
-		return &Error{Lines: messagesIn(string(out.Stderr))}
-	}
-	return err
+	return c.strictly(ctx, "unable to remove", args...)
 }
 
 // Prune deletes the data that no snapshot uses. If the repository is full, it first deletes whole packs, which needs no room.
+// restic 0.11 has no option for that step.
 func (c *Client) Prune(ctx context.Context, isFull bool) error {
-	if isFull {
+	v, err := c.version(ctx)
+	if err != nil {
+		return err
+	}
+	if isFull && v.atLeast(0, 12) {
 		if err := c.quietly(ctx, "prune", "--max-repack-size", "0"); err != nil {
 			return err
 		}
@@ -75,16 +85,20 @@ func (c *Client) Prune(ctx context.Context, isFull bool) error {
 }
 
 // Restore writes the files that match the patterns below target, with their whole paths and their owners' old numbers.
+// restic 0.11 writes a damaged file without a word, and exits 0 even if --verify finds the damage.
 func (c *Client) Restore(ctx context.Context, id, target string, include []string) error {
 	args := slices.Concat([]string{"--no-lock", "restore", id, "--target", target}, options("include", include))
-	help, err := c.Host.Query(ctx, listTimeout, "restic", "restore", "--help")
+	v, err := c.version(ctx)
 	if err != nil {
 		return err
 	}
-	if bytes.Contains(help.Stdout, []byte("--sparse")) {
+	if !v.atLeast(0, 14) {
+		args = append(args, "--verify")
+	}
+	if v.atLeast(0, 15) {
 		args = append(args, "--sparse")
 	}
-	return c.quietly(ctx, args...)
+	return c.strictly(ctx, "ignoring error for ", args...)
 }
 
 // Count adds up the files that a snapshot has at or below some paths. It also returns the time of the last change there.

@@ -127,3 +127,45 @@ func TestASnapshotThatResticTagLeftWholeIsReported(t *testing.T) {
 		t.Errorf("without short_id, the list is %v: %v", list, err)
 	}
 }
+
+const versionOfDebian11 = "restic 0.11.0 compiled with go1.15.9 on linux/amd64\n"
+
+func TestADamagedFileFailsTheRestoreThoughAnOldResticExitsZero(t *testing.T) {
+	c := clientWith(t, func(_ context.Context, c host.Command) (out host.Output, _ error) {
+		switch {
+		case slices.Contains(c.Argv, "version"):
+			out.Stdout = []byte(versionOfDebian11)
+		case slices.Contains(c.Argv, "--verify"):
+			out.Stdout = []byte("There were 1 errors\n")
+			out.Stderr = []byte("ignoring error for /src/large: Unexpected contents starting at offset 0\n")
+		}
+		return out, nil
+	})
+	if err := c.Restore(t.Context(), "1a2b3c4d", "/target", nil); fmt.Sprint(err) != "/src/large: Unexpected contents starting at offset 0" {
+		t.Errorf("the restore ends with %v", err)
+	}
+}
+
+func TestEachResticGetsTheOptionsOfItsVersion(t *testing.T) {
+	for version, want := range map[string][]string{
+		versionOfDebian11: {"--verify"},
+		"restic 0.14.0":   {"--max-repack-size"},
+		"restic 0.18.0":   {"--max-repack-size", "--sparse"},
+		"restic 1.0.0":    {"--max-repack-size", "--sparse"},
+		"restic unknown":  {"--verify"},
+	} {
+		var args []string
+		c := clientWith(t, func(_ context.Context, c host.Command) (host.Output, error) {
+			args = append(args, c.Argv...)
+			return host.Output{Stdout: []byte(version)}, nil
+		})
+		if err := errors.Join(c.Prune(t.Context(), true), c.Restore(t.Context(), "1a2b3c4d", "/target", nil)); err != nil {
+			t.Fatal(err)
+		}
+		for _, option := range []string{"--max-repack-size", "--sparse", "--verify"} {
+			if got := slices.Contains(args, option); got != slices.Contains(want, option) {
+				t.Errorf("%q gets %s: %t", version, option, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package restic
+
+import (
+	"context"
+	"fmt"
+)
+
+// A version is a release of restic.
+type version struct{ major, minor int }
+
+func (v version) atLeast(major, minor int) bool {
+	return v.major > major || (v.major == major && v.minor >= minor)
+}
+
+// version asks restic for its release. A build that names none counts as the oldest, whose options every restic has.
+func (c *Client) version(ctx context.Context) (version, error) {
+	out, err := c.Host.Query(ctx, listTimeout, "restic", "version")
+	if err != nil {
+		return version{}, err
+	}
+	return parseVersion(string(out.Stdout)), nil
+}
+
+func parseVersion(text string) (v version) {
+	if _, err := fmt.Sscanf(text, "restic %d.%d", &v.major, &v.minor); err != nil {
+		return version{}
+	}
+	return v
+}
