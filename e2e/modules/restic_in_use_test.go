@@ -1,9 +1,11 @@
 package modules
 
 import (
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
 )
 
 func TestAServerThatItsPackageStartsGetsItsRestoredData(t *testing.T) {
@@ -39,18 +41,26 @@ func TestDatasetsOnAHostInUse(t *testing.T) {
 	m.Unit("second.service", "[Unit]\nRequires=first.service\n[Service]\nExecStart=sleep infinity\n")
 	m.Sh(`systemctl start second; mkdir -p /srv/www/sites/wiki; cd /srv/www; echo saved | tee page sites/other sites/wiki/page /run/rows
 install -D -o www-data page /root/site/uploads/photo`)
-	declareWithBackup(m, datasetLeaf("www", `exclude = ["/srv/*/sites"]`, `stop = ["first", "mistyped"]`)+datasetLeaf("typo")+`scroll "wiki" {
+	scroll := datasetLeaf("www", `exclude = ["/srv/*/sites"]`, `stop = ["first", "mistyped"]`) + datasetLeaf("typo") + `scroll "wiki" {
   dataset "wiki" {
     paths = ["/srv/www/sites/wiki"]
     dump  = ["cat", "/run/rows"]
     load  = ["sh", "-c", "cp \"$0\" /run/rows"]
   }
 }
-`)
+`
+	declareWithBackup(m, scroll)
 	m.Apply()
-	harness.SaysAll(t, m.Must("golem-restic", "run"), "stop names mistyped", "Dumping wiki", "Saving 2 files", " is whole")
+	saving := "Saving 2 files"
+	if machine.Suite == "bullseye" { // restic 0.11 would leave the wiki out
+		resticRefuses(m, "Files of wiki are missing: an exclude covers /srv/www/sites/wiki, and restic makes no exceptions before 0.13. Narrow that exclude.", "run")
+		declareWithBackup(m, strings.Replace(scroll, "/srv/*/sites", "/srv/*/sites/other", 1))
+		m.Apply()
+		saving = "Saving 3 files" // both datasets have the wiki's page now
+	}
+	harness.SaysAll(t, m.Must("golem-restic", "run"), "stop names mistyped", "Dumping wiki", saving, " is whole")
 	for _, rule := range []struct{ name, script, want string }{
-		{"AnExcludeTakesNoFileOfAnotherDataset", "golem-restic restic ls latest | grep /sites/ | xargs", "/srv/www/sites/wiki /srv/www/sites/wiki/page\n"},
+		{"AnExcludeTakesNoFileOfAnotherDataset", "golem-restic restic ls latest | grep ^/srv/www/sites/ | xargs", "/srv/www/sites/wiki /srv/www/sites/wiki/page\n"},
 		{"AUnitThatStoppedWithAnotherStartsAgain", "echo is $(systemctl is-active second)", "is active"},
 		{"UploadsBesideAScrollAreNamed", "! golem-restic check 2>&1; rm -r /root/site/uploads", "/root/site/uploads/photo"},
 		{"AMistypedPathIsNamed", "! golem-restic check 2>&1", "/srv/typo, which does not exist"},

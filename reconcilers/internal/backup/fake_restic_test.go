@@ -55,6 +55,8 @@ type fakeRestic struct {
 	snapshots []*fakeSnapshot
 	// firstPasses are kept apart, as they have none of golem's tags.
 	firstPasses series.List
+	// isOld makes a backup ignore negated patterns, as restic 0.11 does.
+	isOld bool
 	// fails has the error of a method, by its name.
 	fails map[string]error
 	// beforeReading, if set, runs when a backup has counted the files.
@@ -117,10 +119,16 @@ func (f *fakeRestic) Backup(ctx context.Context, b restic.Backup) (id string, un
 		s.Snapshot, _ = series.FromTags(b.Tags)
 		s.ID, s.Time, s.Host = id, time.Now(), "host"
 		f.snapshots = append(f.snapshots, s)
-		return s.read(b.Sources, restic.Parse(b.Exclude))
+		excluded := restic.Parse(b.Exclude)
+		if f.isOld {
+			excluded = excluded.WithoutNegated()
+		}
+		return s.read(b.Sources, excluded)
 	})
 	return id, nil, err
 }
+
+func (f *fakeRestic) IgnoresNegation(context.Context) (bool, error) { return f.isOld, nil }
 
 func (s *fakeSnapshot) read(sources []string, excluded restic.Patterns) (err error) {
 	add := func(file string) (err error) {

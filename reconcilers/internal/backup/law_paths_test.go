@@ -112,3 +112,28 @@ func TestLawARestoreChangesOnlyItsItemsPathsLessTheirExclusions(t *testing.T) {
 		}
 	})
 }
+
+func TestLawAnOldResticsBackupIsWholeOnlyWithAllFiles(t *testing.T) {
+	t.Cleanup(steady.Cases(60, 1000))
+	rapid.Check(t, func(t *rapid.T) {
+		r := newRig(t)
+		r.declare("one", drawItem(t).lines()...)
+		r.declare("other", drawItem(t).lines()...)
+		shuffle(t, r, "saved")
+		r.run("run")
+		complete := r.restic.whole()[0].nodes
+
+		r.restic.isOld = true
+		said, err := r.try("run")
+		newest := r.restic.snapshots[len(r.restic.snapshots)-1]
+		var missing []string
+		for file := range complete {
+			if _, isSaved := newest.nodes[file]; !isSaved && strings.HasPrefix(file, r.root+"/srv") {
+				missing = append(missing, file)
+			}
+		}
+		if hasAll := len(missing) == 0; newest.IsWhole != hasAll || (err == nil) != hasAll {
+			t.Errorf("the snapshot lacks %q, and is whole: %t; %v\n%s", missing, newest.IsWhole, err, said)
+		}
+	})
+}

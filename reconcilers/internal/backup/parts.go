@@ -69,7 +69,7 @@ func (p *parts) inventory() *inventory {
 }
 
 func (p *parts) scanner() *scanner {
-	return &scanner{host: p.host, out: p.out, scope: p.scope, accounts: p.accounts}
+	return &scanner{host: p.host, out: p.out, scope: p.scope, accounts: p.accounts, restic: p.restic}
 }
 
 func (p *parts) stopper(record *folder) *stopper {

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -30,9 +31,11 @@ type scanner struct {
 	out      *output
 	scope    *scope
 	accounts *accounts
+	restic   resticClient
 
-	exclude []string // patterns for restic
-	omitted []string // paths that restic must not read: dead mounts, and the journals of SQLite files
+	exclude []string        // patterns for restic
+	omitted []string        // paths that restic must not read: dead mounts, and the journals of SQLite files
+	unsaved restic.Patterns // match all that an old restic leaves out; nil if restic obeys every pattern
 }
 
 // scanItems finds the items' paths, counts their files, and records their accounts.
@@ -47,6 +50,25 @@ func (s *scanner) findAllPaths(ctx context.Context, copies []*itemCopy) {
 		s.findPaths(ctx, c)
 	}
 	s.exclude, s.omitted = s.allExclusions(copies), nil
+	if err := s.findUnsaved(ctx); err != nil {
+		for _, c := range copies {
+			c.addFaultf("golem cannot tell which files of %s restic leaves out: %s.", c.name, causeOf(err))
+		}
+	}
+}
+
+// findUnsaved prepares for a restic that ignores negated patterns, and so may leave out files that the scan counts.
+func (s *scanner) findUnsaved(ctx context.Context) error {
+	s.unsaved = nil
+	plain := restic.Parse(s.exclude).WithoutNegated()
+	if len(plain) == len(s.exclude) {
+		return nil
+	}
+	isOld, err := s.restic.IgnoresNegation(ctx)
+	if err == nil && isOld {
+		s.unsaved = plain
+	}
+	return err
 }
 
 // countFiles counts the files of some of the items that findAllPaths got, and records their accounts.
@@ -107,7 +129,7 @@ func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
 func (s *scanner) scanItem(ctx context.Context, c *itemCopy, excluded restic.Patterns) {
 	ids := map[files.ID]bool{}
 	for i, saved := range c.paths {
-		one := scan{mounts: s.scope.mounts, copy: c, top: saved, excluded: excluded, ids: ids}
+		one := scan{mounts: s.scope.mounts, copy: c, top: saved, excluded: excluded, unsaved: s.unsaved, ids: ids}
 		err := files.Walker{Skips: one.skips, Unreadable: one.fail, Visit: func(e files.Entry) error {
 			if e.Path == saved.Real {
 				c.paths[i] = s.describePath(c, saved.Path, e)
@@ -157,6 +179,7 @@ type scan struct {
 	copy      *itemCopy
 	top       savedPath
 	excluded  restic.Patterns
+	unsaved   restic.Patterns
 	ids       map[files.ID]bool
 	count     series.Count
 	allocated int64 // the bytes that the files take on the disk
@@ -179,6 +202,9 @@ func (s *scan) skips(file string) bool {
 }
 
 func (s *scan) visit(e files.Entry) {
+	if s.unsaved != nil && s.unsaved.Match(e.Path) {
+		s.fail(fmt.Errorf("an exclude covers %s, and restic makes no exceptions before 0.13. Narrow that exclude", host.Quoted(e.Path)))
+	}
 	hasACL, err := e.AddIDs(s.ids)
 	s.fail(err)
 	s.copy.HasACLs = s.copy.HasACLs || hasACL

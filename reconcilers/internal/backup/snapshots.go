@@ -20,6 +20,7 @@ type resticClient interface {
 	Backup(ctx context.Context, b restic.Backup) (id string, unread []string, err error)
 	FirstPasses(ctx context.Context) (series.List, error)
 	MarkPartial(ctx context.Context, s series.Snapshot) error
+	IgnoresNegation(ctx context.Context) (bool, error)
 	Check(ctx context.Context, part string) error
 	Forget(ctx context.Context, list series.List) error
 	Prune(ctx context.Context, isFull bool) error

@@ -2,6 +2,7 @@
 //
 // client.go builds the command line, commands.go and backup.go have a method for each of restic's commands, watch.go ends a
 // hopeless transfer, errors.go reduces restic's output to one cause, and patterns.go matches paths as restic does.
+// version.go tells restic's releases apart.
 package restic
 
 import (

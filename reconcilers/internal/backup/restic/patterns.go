@@ -2,6 +2,7 @@ package restic
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -42,6 +43,11 @@ func Parse(patterns []string) (all Patterns) {
 		all = append(all, parsedPattern{strings.Split(path.Clean(text), "/"), isNegated})
 	}
 	return all
+}
+
+// WithoutNegated returns the patterns that do not begin with "!".
+func (all Patterns) WithoutNegated() Patterns {
+	return slices.DeleteFunc(slices.Clone(all), func(p parsedPattern) bool { return p.isNegated })
 }
 
 // Match reports whether the patterns exclude an absolute path.

@@ -27,3 +27,9 @@ func parseVersion(text string) (v version) {
 	}
 	return v
 }
+
+// IgnoresNegation reports whether restic passes over the patterns that begin with "!", as it does before 0.13.
+func (c *Client) IgnoresNegation(ctx context.Context) (bool, error) {
+	v, err := c.version(ctx)
+	return !v.atLeast(0, 13), err
+}
