@@ -27,7 +27,11 @@ git config user.name ada; git config user.email ada@example.org; git config gpg.
 // newOpenPGPRepo boots a host on which git signs with gpg.
 func newOpenPGPRepo(t *testing.T) pulledRepo {
 	t.Helper()
-	r := newPulledRepo(machine.BootWhole(t))
+	return newPulledRepo(machine.BootWhole(t)).withOpenPGP()
+}
+
+func (r pulledRepo) withOpenPGP() pulledRepo {
+	r.T.Helper()
 	r.in(`git config gpg.format openpgp
 for name in ada eve; do gpg --batch --passphrase "" --quick-generate-key $name ed25519; done; gpg --export --armor ada >key`)
 	return r

@@ -33,8 +33,8 @@ func TestMariaDBIsDumpedAndRestored(t *testing.T) {
 	}
 	harness.Says(t, sql("SELECT @@max_connections"), "47")
 	sql(`CREATE SEQUENCE numbers NOCACHE; CREATE TABLE orders (id INT PRIMARY KEY DEFAULT NEXTVAL(numbers), text TEXT, data BLOB);
-CREATE TABLE ` + "`order items`" + ` (id INT, FOREIGN KEY (id) REFERENCES orders (id)); CREATE FUNCTION one() RETURNS INT RETURN 1;
-CREATE VIEW texts AS SELECT text, one() FROM orders; CREATE TRIGGER shout BEFORE INSERT ON orders FOR EACH ROW SET NEW.text = UPPER(NEW.text);
+CREATE TABLE ` + "`order items`" + ` (id INT, FOREIGN KEY (id) REFERENCES orders (id)); CREATE FUNCTION unity() RETURNS INT RETURN 1;
+CREATE VIEW texts AS SELECT text, unity() FROM orders; CREATE TRIGGER shout BEFORE INSERT ON orders FOR EACH ROW SET NEW.text = UPPER(NEW.text);
 CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO orders (text, data) VALUES ('first 🙂', 0x00ff0d0a)`)
 	dumped := contents()
 	m.Sh("touch " + dumps + "/2001-01-01T000000Z.sql.gz; systemctl start dump-my-shop; cp " + dumps + "/* /root/dump.gz") // cp wants one file
@@ -81,7 +81,7 @@ CREATE EVENT tidy ON SCHEDULE AT '2037-01-01' DO DELETE FROM orders; INSERT INTO
 		})
 	}
 	siteRule(t, m, "a view keeps a definer who has rights only on its table", func(t *testing.T) {
-		m.Sh(`cd /root; mariadb my-shop -e 'CREATE USER narrow@localhost; GRANT SELECT ON orders TO narrow@localhost; GRANT EXECUTE ON FUNCTION one TO narrow@localhost'
+		m.Sh(`cd /root; mariadb my-shop -e 'CREATE USER narrow@localhost; GRANT SELECT ON orders TO narrow@localhost; GRANT EXECUTE ON FUNCTION unity TO narrow@localhost'
 zcat dump.gz | sed '/50013 DEFINER/s/my-shop/narrow/' >narrow; ` + restore + "narrow")
 		harness.SaysAll(t, sql("SELECT text FROM texts; SHOW CREATE VIEW texts"), "FIRST", "DEFINER=`narrow`@`localhost`")
 	})

@@ -21,6 +21,7 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 		return nil
 	},
 	"compose": func(m *machine.Machine) []string {
+		machine.NeedCompose(m.T)
 		m.StartDocker()
 		return []string{`project = "site"`, composeFile(8080, `serve, "80", one`)}
 	},
@@ -53,7 +54,11 @@ var moduleSetups = map[string]func(m *machine.Machine) []string{
 		}
 	},
 	"pull": func(m *machine.Machine) []string {
-		newPulledRepo(m).commit("1", "-S/root/ada")
+		r, byAda := newPulledRepo(m), "-S/root/ada"
+		if machine.Suite == "bullseye" { // the git of Debian 11 cannot sign with an ssh key
+			r, byAda = r.withOpenPGP(), "-Sada"
+		}
+		r.commit("1", byAda)
 		return []string{`repository = "` + pulledFrom + `"`, `keys = [file("key")]`, `schedule = "2199-01-01"`}
 	},
 }

@@ -73,6 +73,9 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=p
 	-keyout /root/pebble/key.pem -out /usr/local/share/ca-certificates/pebble.crt 2>&1
 cat /usr/local/share/ca-certificates/pebble.crt >>/etc/ssl/certs/ca-certificates.crt
 echo 127.0.0.1 ` + strings.Join(domains, " ") + ` >>/etc/hosts`)
+	if machine.Suite == "bullseye" { // its certbot.service waits for up to eight minutes before a renewal
+		m.Unit("certbot.service.d/at-once.conf", "[Service]\nExecStart=\nExecStart=/usr/bin/certbot -q renew --no-random-sleep-on-renew\n")
+	}
 	m.Unit("pebble.service", `[Service]
 Environment=PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0
 ExecStart=/usr/bin/pebble -config /root/pebble/config.json
