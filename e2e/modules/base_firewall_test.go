@@ -141,6 +141,9 @@ func TestTheFirewallCoversThePublishedPortsOfContainers(t *testing.T) {
 				"podman": func() *machine.Machine { return machine.BootPodman(t) },
 			}
 			m := boot[engine]()
+			if machine.Suite == "bullseye" { // Debian 11 installs the DNS plugin where podman does not look for it
+				m.Must("ln", "-s", "../dnsname", "/usr/lib/cni/dnsname")
+			}
 			m.AddModules("firewall")
 			// The listed port 80 is also the one inside the containers.
 			m.Sh(fmt.Sprintf(`%s network create --subnet 10.77.0.0/24 own

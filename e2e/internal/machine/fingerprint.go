@@ -57,6 +57,7 @@ var moving = []struct {
 	{"/run/containerd/**", nowhere, "what of containers runs"},
 	{"/run/docker/**", nowhere, "what of containers runs"},
 	{"/etc/containers/networks/*.json", presence, "when it was made, and its id"},
+	{"/etc/cni/net.d/*.conflist", presence, "the same for podman 3; Pods compares the rest"},
 	{"/run/runc", nowhere, "made by the first container"},
 	{"/run/runc/**", nowhere, "what of containers runs"},
 	{"/run/netns", nowhere, "made by the first container"},

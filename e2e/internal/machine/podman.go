@@ -62,7 +62,7 @@ func podmanPackages() []string {
 	engines := []string{"podman", "runc", "iptables", "docker.io", "docker-compose", "docker-registry", "busybox-static"}
 	switch Suite {
 	case "bullseye", "jammy":
-		return append(engines, "containernetworking-plugins", "golang-github-containernetworking-plugin-dnsname")
+		return append(engines, "containernetworking-plugins", "golang-github-containernetworking-plugin-dnsname", "dnsmasq-base")
 	case "bookworm", "noble":
 		return append(engines, "netavark", "aardvark-dns")
 	}
