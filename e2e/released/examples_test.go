@@ -108,6 +108,9 @@ func examplesOf(t *testing.T, commit string) string {
 }
 
 func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNeeds) {
+	if name == "server" {
+		machine.NeedCompose(t)
+	}
 	if needs.boot == nil {
 		needs.boot = func(t testing.TB) *machine.Machine { return machine.Boot(t) }
 	}

@@ -35,6 +35,7 @@ var notInExample = []string{"pull", "app", "mariadb", "restic"}
 // module, goes on to today's modules, and destroys all.
 func TestAHostOfTheReleasedModulesIsChangedAndDestroyed(t *testing.T) {
 	machine.NeedReleased(t)
+	machine.NeedCompose(t)
 	t.Parallel()
 	for _, release := range withUpgradesAndModules {
 		t.Run(release, func(t *testing.T) { changeAndDestroyModulesOf(t, release) })
