@@ -58,6 +58,7 @@ func TestARestoreLeavesAnExcludedDirectoryAndItsServiceAlone(t *testing.T) {
 	declareWithBackup(m, datasetLeaf("all", `exclude = ["/srv/all/mail"]`)+"scroll \"mail\" {\ndataset \"mail\" { paths = [\"/srv/all/mail\"] }\n}\n")
 	m.Apply()
 	m.Sh("golem-restic run; cd /srv/all; echo live >page; rm mail/deleted; mv mail/renamed mail/seen; chmod 700 mail; chown daemon .; chmod 750 .")
+	wantOutput(m, "golem-restic restic dump latest /srv/all/mail/deleted", "saved\n")
 	const listMail = "find /srv/all/mail -printf '%p %m %T@\\n' | sort; systemctl show -P MainPID mail"
 	before := m.Sh(listMail)
 	m.Must("golem-restic", "restore", "latest", "all")

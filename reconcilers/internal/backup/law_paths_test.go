@@ -137,3 +137,15 @@ func TestLawAnOldResticsBackupIsWholeOnlyWithAllFiles(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOldResticSavesAnItemWhosePathAnotherItemExcludes(t *testing.T) {
+	r := newRig(t)
+	r.restic.isOld = true
+	r.declare("all", "path ROOT/srv/all", "exclude ROOT/srv/all/mail")
+	r.declare("mail", "path ROOT/srv/all/mail")
+	r.write("/srv/all/mail/letter", "saved")
+	r.run("run")
+	r.write("/srv/all/mail/letter", "lost")
+	r.run("restore", "latest", "mail")
+	r.holds("/srv/all/mail/letter", "saved")
+}
