@@ -35,7 +35,7 @@ type scanner struct {
 
 	exclude []string        // patterns for restic
 	omitted []string        // paths that restic must not read: dead mounts, and the journals of SQLite files
-	unsaved restic.Patterns // match all that an old restic leaves out; nil if restic obeys every pattern
+	unsaved restic.Patterns // exclude without its negated patterns, if restic ignores them; otherwise nil
 }
 
 // scanItems finds the items' paths, counts their files, and records their accounts.
@@ -57,7 +57,8 @@ func (s *scanner) findAllPaths(ctx context.Context, copies []*itemCopy) {
 	}
 }
 
-// findUnsaved prepares for a restic that ignores negated patterns, and so may leave out files that the scan counts.
+// findUnsaved sets s.unsaved if the installed restic ignores negated patterns. The scan then fails at a file that only
+// a negated pattern would have kept in the snapshot.
 func (s *scanner) findUnsaved(ctx context.Context) error {
 	s.unsaved = nil
 	plain := restic.Parse(s.exclude).WithoutNegated()

@@ -97,7 +97,7 @@ func (s *scope) exclusionsOf(it *item, saved []savedPath) (exclusions, error) {
 // joinPatterns makes one list of the patterns of several paths. Inside a path, only its own patterns count.
 func joinPatterns(byPath map[string][]string) (all []string) {
 	for _, dir := range slices.Sorted(maps.Keys(byPath)) {
-		// The negation would cancel a pattern for exactly this path. Deleting the pattern works with an old restic, too.
+		// restic before 0.13 ignores the "!dir" below, so an earlier pattern for exactly dir is deleted, too.
 		all = slices.DeleteFunc(all, func(pattern string) bool { return pattern == restic.Literal(dir) })
 		if len(all) > 0 {
 			all = append(all, "!"+restic.Literal(dir))

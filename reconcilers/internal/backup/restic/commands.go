@@ -17,7 +17,7 @@ func (c *Client) quietly(ctx context.Context, args ...string) error {
 	return err
 }
 
-// strictly is quietly for a command that may exit 0 after a failure. A message with the given words counts as that failure.
+// strictly runs restic with --quiet. It fails if the standard error contains the text failure, even if restic exits 0.
 func (c *Client) strictly(ctx context.Context, failure string, args ...string) error {
 	out, err := c.run(ctx, call{args: append([]string{"--quiet"}, args...)})
 	if err == nil && containsAny(string(out.Stderr), failure) {
@@ -70,7 +70,7 @@ func (c *Client) Forget(ctx context.Context, list series.List) error {
 }
 
 // Prune deletes the data that no snapshot uses. If the repository is full, it first deletes whole packs, which needs no room.
-// restic 0.11 has no option for that step.
+// restic 0.11 lacks --max-repack-size, and so gets only the plain prune.
 func (c *Client) Prune(ctx context.Context, isFull bool) error {
 	v, err := c.version(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *Client) Prune(ctx context.Context, isFull bool) error {
 }
 
 // Restore writes the files that match the patterns below target, with their whole paths and their owners' old numbers.
-// restic 0.11 writes a damaged file without a word, and exits 0 even if --verify finds the damage.
+// restic 0.11 reports no error for a damaged file, and exits 0 even if --verify finds the damage.
 func (c *Client) Restore(ctx context.Context, id, target string, include []string) error {
 	args := slices.Concat([]string{"--no-lock", "restore", id, "--target", target}, options("include", include))
 	v, err := c.version(ctx)

@@ -12,7 +12,7 @@ func (v version) atLeast(major, minor int) bool {
 	return v.major > major || (v.major == major && v.minor >= minor)
 }
 
-// version asks restic for its release. A build that names none counts as the oldest, whose options every restic has.
+// version runs "restic version". An answer without a number gives 0.0, so golem passes only options that every restic has.
 func (c *Client) version(ctx context.Context) (version, error) {
 	out, err := c.Host.Query(ctx, listTimeout, "restic", "version")
 	if err != nil {
