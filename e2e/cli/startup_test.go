@@ -5,8 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -24,21 +24,23 @@ var setUp = map[string]string{
 
 const (
 	muchSetUp = 20 << 10
-	allSetUp  = 600 << 10
+	// ownSetUp limits the sum for golem's own packages. The libraries have no such sum: their sync.Maps are seeded at
+	// random, so the total differs by several hundred bytes between starts.
+	ownSetUp = 112 << 10
 )
 
-// measureSetUp returns the bytes that each package allocates at golem's start. It takes the median of five starts, because
-// a single start on a busy machine can count a few kilobytes more.
+// measureSetUp returns the bytes that each package allocates at golem's start. It takes the lowest of five starts,
+// because the Go runtime fills some caches by chance. With one thread and no collector, nothing else allocates meanwhile.
 func measureSetUp(t *testing.T) map[string]int {
 	t.Helper()
 	golem, err := harness.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	samples := map[string][]int{}
+	lowest := map[string]int{}
 	for range 5 {
 		cmd := exec.Command(golem, "version")
-		cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+		cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1", "GOMAXPROCS=1", "GOGC=off")
 		var said bytes.Buffer
 		cmd.Stderr = &said
 		if err := cmd.Run(); err != nil {
@@ -49,30 +51,32 @@ func measureSetUp(t *testing.T) map[string]int {
 			if err != nil {
 				t.Fatal(err)
 			}
-			samples[m[1]] = append(samples[m[1]], took)
+			if earlier, ok := lowest[m[1]]; !ok || took < earlier {
+				lowest[m[1]] = took
+			}
 		}
 	}
-	medians := map[string]int{}
-	for name, all := range samples {
-		slices.Sort(all)
-		medians[name] = all[len(all)/2]
-	}
-	return medians
+	return lowest
 }
 
-// TestLittleIsSetUpAtEachStart holds golem to what it takes today before its first command, which cron and every test pay for.
+// TestLittleIsSetUpAtEachStart limits the work that golem does before its first command, which cron and every test pay for.
 func TestLittleIsSetUpAtEachStart(t *testing.T) {
-	all, seen := 0, 0
+	own, seen := 0, 0
 	for name, took := range measureSetUp(t) {
-		all += took
+		if strings.HasPrefix(name, "golem/") {
+			own += took
+		}
 		if setUp[name] != "" {
 			seen++
 		} else if took > muchSetUp {
 			t.Errorf("%s takes %d bytes at each start; make its tables and patterns at their first use", name, took)
 		}
 	}
-	if all > allSetUp && testing.CoverMode() == "" { // the binary of make cover also sets up its counters
-		t.Errorf("all packages take %d bytes at each start, %d are allowed", all, allSetUp)
+	if own > ownSetUp && testing.CoverMode() == "" { // the binary of make cover also sets up its counters
+		t.Errorf("golem's own packages take %d bytes at each start, %d are allowed", own, ownSetUp)
+	}
+	if own == 0 {
+		t.Error("the trace names no package of golem's")
 	}
 	if seen != len(setUp) {
 		t.Errorf("%d of %d packages with much to set up are there: take the others off the list", seen, len(setUp))
