@@ -23,7 +23,7 @@ func (n unlistedCounts) String() string {
 		parts = append(parts, Count(n.files, "new file", "new files"))
 	}
 	if n.recorded > 0 {
-		parts = append(parts, Count(n.recorded, "glyph", "glyphs")+" to record")
+		parts = append(parts, Count(n.recorded, "glyph that is", "glyphs that are")+" already correct")
 	}
 	if n.checks > 0 {
 		parts = append(parts, Count(n.checks, "check", "checks"))

@@ -124,15 +124,18 @@ func (t Tally) Done() string {
 	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, v.Done()) })
 }
 
-// Rest summarizes the journal-only changes, like "1 only recorded". It returns "" if there are none.
+// outcomesWithoutChange says in plain words what the journal-only verbs mean for a glyph.
+var outcomesWithoutChange = map[Verb]string{verbRecord: "already correct", verbForget: "left alone"}
+
+// Rest summarizes the journal-only changes, like "1 already correct". It returns "" if there are none.
 func (t Tally) Rest() string {
-	return t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d only %s", n, v.Done()) })
+	return t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, outcomesWithoutChange[v]) })
 }
 
-// unchangedSentence counts the glyphs that do not change the host, like "1 is only recorded, 2 are unchanged".
+// unchangedSentence counts the glyphs that do not change the host, like "1 is already correct, 2 are unchanged".
 func (t Tally) unchangedSentence(unchanged int) string {
 	isAre := func(n int) string { return map[bool]string{true: "is", false: "are"}[n == 1] }
-	text := t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d %s only %s", n, isAre(n), v.Done()) })
+	text := t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d %s %s", n, isAre(n), outcomesWithoutChange[v]) })
 	var parts []string
 	if text != "" {
 		parts = append(parts, text)

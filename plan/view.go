@@ -45,7 +45,7 @@ type ByProductView struct {
 func (p *Plan) View() *View {
 	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
-		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs, leaf.InModule})
+		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, p.withLabels(leaf.Changes()), leaf.Needs, leaf.InModule})
 	}
 	for c := range p.EachChange {
 		v.KeptData = append(v.KeptData, c.KeptData...)
@@ -141,10 +141,8 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	for _, key := range v.Unknown {
 		out.writeNote(b, string(key)+": golem does not know this kind; left as it is")
 	}
-	if v.Updates > 0 && !v.Empty {
-		fmt.Fprintf(b, "\nThe journal also updates %s.\n", Count(v.Updates, "record", "records"))
-	} else if v.Updates > 0 {
-		out.writeNote(b, "The journal updates "+Count(v.Updates, "record", "records")+"; the host does not change.")
+	if v.Updates > 0 {
+		out.writeNote(b, Count(v.Updates, "glyph was", "glyphs were")+" edited or moved in the scroll, with no effect on the host.")
 	}
 	out.writeExcluded(b, v.LeftOut)
 	out.writeUnplanned(b, v.Unplanned)
@@ -208,7 +206,11 @@ func (v *View) summaryLine(out *Printer) string {
 		if v.hasSideEffects() {
 			text = "Plan: no glyph changes."
 		}
-		rest = strings.Replace(strings.Replace(rest, " is ", " glyph is ", 1), " are ", " glyphs are ", 1)
+		if count, others, ok := strings.Cut(rest, " "); ok && count == "1" {
+			rest = "1 glyph " + others
+		} else if ok {
+			rest = count + " glyphs " + others
+		}
 	}
 	if v.restoresData() {
 		text = strings.TrimSuffix("Plan: "+Count(len(v.Checkpoints), "checkpoint", "checkpoints")+" to restore, "+tally.Todo(), ", ") + "."

@@ -203,8 +203,8 @@ func (pl *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []
 		w.Argument = attr.Name
 		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
 		if attr.Exposed == scrolls.InContent && t.ModeFrom != "" {
-			w.Message = validUTF8(fmt.Sprintf("%q is sensitive, and the mode of %s is known only once %s is installed. "+
-				"Declare the file's mode to be sure that not every user can read it.", attr.Name, where, t.ModeFrom))
+			w.Message = validUTF8(fmt.Sprintf("%q is sensitive, and the mode of %s is known only once the packages are installed. "+
+				"Declare the file's mode to be sure that not every user can read it.", attr.Name, where))
 		}
 		pl.warnedAttrs[id] = true
 		pl.plan.Warnings = append(pl.plan.Warnings, w)

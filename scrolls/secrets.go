@@ -70,7 +70,9 @@ func (s *Secrets) Add(g *Glyph) {
 	own.glyphs = append(own.glyphs, g)
 	texts := g.SecretTexts()
 	for _, text := range slices.Concat(texts, g.SecretParts) {
-		own.inDiffs.AddLiteral(text)
+		if !g.isOpenWord(text) {
+			own.inDiffs.AddLiteral(text)
+		}
 	}
 	for _, value := range g.secretValues() {
 		own.inMessages.AddLiteral(value)
@@ -84,6 +86,17 @@ func (s *Secrets) Add(g *Glyph) {
 		s.context.AddWhole(piece)
 	}
 	s.addContext(texts)
+}
+
+// isOpenWord reports whether a text from a sensitive list, like the "sh" of a command line, is no secret itself, and also
+// stands in a list of g that is not sensitive.
+func (g *Glyph) isOpenWord(text string) bool {
+	for name, value := range g.Attrs {
+		if words, isList := value.([]any); isList && !slices.Contains(g.Secret, name) && slices.Contains(words, any(text)) {
+			return !slices.Contains(g.secretValues(), text)
+		}
+	}
+	return false
 }
 
 // AddText registers a text that messages must not quote: whole, line by line, or by its values.

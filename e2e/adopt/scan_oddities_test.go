@@ -59,7 +59,7 @@ md5sum /etc/docs/made.conf >> /var/lib/ucf/hashfile; echo 'docs /etc/docs/made.c
 		}
 	})
 	t.Run("the plan says that a line goes if its package brings it", func(t *testing.T) {
-		if !regexp.MustCompile(`absent:size 1 .* removed if apt:\S+.* brings it`).MatchString(planned) {
+		if !regexp.MustCompile(`absent:size 1 .* removed if a package installs it`).MatchString(planned) {
 			t.Error(planned)
 		}
 		same(t, "cat /etc/tool/tool.conf")

@@ -29,7 +29,7 @@ check "command" { run = ["true"] }
 	isShort := func(output string) {
 		t.Helper()
 		plan, _, _ := strings.Cut(output, "Plan:")
-		harness.SaysAll(t, plan, "file:/etc/replaced change", "file:/etc/settings create", "1 new file, 1 glyph to record and 1 check.")
+		harness.SaysAll(t, plan, "file:/etc/replaced change", "file:/etc/settings create", "1 new file, 1 glyph that is already correct and 1 check.")
 		if regexp.MustCompile("found|helper|data.file|succeeds").MatchString(plan) {
 			t.Errorf("the plan names a minor part:\n%s", plan)
 		}

@@ -50,7 +50,7 @@ database_user "hashed" { password = %q }`, hash))
 	}
 	h.admin(setUp)
 	h.Write("/root/other.hcl", "name = \"other\"\n"+scroll)
-	harness.Says(t, h.Golem(0, "plan", "/root/other.hcl").Stdout, "nothing changes on the host. 8 glyphs are only recorded")
+	harness.Says(t, h.Golem(0, "plan", "/root/other.hcl").Stdout, "nothing changes on the host. 8 glyphs are already correct")
 	h.Write("/root/other.hcl", "name = \"other\"\ndatabase_user \"u0\" { password = \"ªש\" }\n")
 	harness.Says(t, h.Golem(1, "plan", "/root/other.hcl").Stderr, "Password has unusual characters")
 

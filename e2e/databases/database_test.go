@@ -325,7 +325,7 @@ func testAdoptDeclaresADatabaseAndItsUser(t *testing.T, h dbHost) {
 	harness.SaysAll(t, text, h.engine, h.of(`owner = "ann"`, `shop = "all"`), h.of(`"citext"`, `host = "%"`))
 	h.Declare(text)
 	harness.Says(t, h.Apply().Stdout, "No changes.")
-	harness.Says(t, h.Destroy().Stdout, "2 only forgotten")
+	harness.Says(t, h.Destroy().Stdout, "2 left alone")
 	h.sameCatalog("after destroy", found)
 	harness.Says(t, h.Golem(1, "adopt", "--print-only", "database", "nothing").Stderr, "adopt database nothing")
 }

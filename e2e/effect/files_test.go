@@ -56,7 +56,7 @@ func testStatus(t *testing.T, m *machine.Machine) {
 		declare(m, noWatch, changed)
 		apply(m, 0).warns("ssh.service")
 		m.Must("systemctl", "daemon-reload")
-		harness.SaysAll(t, m.Golem(0, "status").Stdout, "effect", "→ systemctl reload ssh.service")
+		harness.SaysAll(t, m.Golem(0, "status").Stdout, "not in effect", "→ systemctl reload ssh.service")
 		m.Sh(reload + "; systemctl daemon-reload")
 		m.Until("status drops the service after "+reload, func() bool { return len(status(m).NotInEffect) == 0 })
 	}

@@ -16,7 +16,7 @@ func TestExampleNginxSiteServesReloadsAndComesBack(t *testing.T) {
 	plan := m.Golem(0, "plan", scroll).Stdout
 	harness.Says(t, plan, "+ apt:nginx-light install version")
 	harness.Says(t, plan, "nginx-common") // pulled in, and named
-	harness.Says(t, plan, "service:nginx.service start comes with apt:nginx-light")
+	harness.Says(t, plan, "service:nginx.service start once it is installed")
 	harness.Says(t, plan, "Units start nginx.service")
 	m.Same("after plan", found)
 	m.Golem(0, "apply", "--auto-approve", scroll)

@@ -59,7 +59,7 @@ func testTheUnitsOfAPackageAreToldTruly(t *testing.T, m *machine.Machine) {
 	// Its scripts start it, and the plan does not say that nothing changes.
 	m.Declare("apt \"aa\" {}\nservice \"aa\" {\n  state   = \"stopped\"\n  enabled = false\n}\n")
 	plan := m.Plan()
-	harness.Says(t, plan, "service:aa.service change comes with apt:aa; set up once it is there")
+	harness.Says(t, plan, "service:aa.service change set up once it is there")
 	harness.Says(t, plan, "stop aa.service declared stopped, in case its package starts it")
 	m.Apply()
 	if m.Active("aa.service") != "inactive" || m.Enabled("aa.service") != "disabled" {

@@ -71,7 +71,7 @@ func TestPlanFilesOnARealHost(t *testing.T) {
 	found := m.Print()
 	const file = "/root/web.plan"
 	m.Declare(savedScroll)
-	harness.SaysAll(t, m.Golem(0, "plan", "--out", file, machine.Site).Stdout, "Plan: 2 to create, 1 to add, 1 to install, 1 to start, 1 to change. 2 are only recorded.", "Saved. To apply this plan, run: golem apply /root/web.plan")
+	harness.SaysAll(t, m.Golem(0, "plan", "--out", file, machine.Site).Stdout, "Plan: 2 to create, 1 to add, 1 to install, 1 to start, 1 to change. 2 are already correct.", "Saved. To apply this plan, run: golem apply /root/web.plan")
 	if got := m.Sh("stat -c %a " + file + "; grep -c s3cr3t-of-golem " + file + " || true"); got != "600\n0\n" {
 		t.Errorf("its mode, and how often the secret is in it: %q", got)
 	}
@@ -103,7 +103,7 @@ func TestPlanFilesOnARealHost(t *testing.T) {
 	// booted anew; and it was once.
 	m.Golem(0, "plan", "--out", file, machine.Site)
 	m.Reboot()
-	harness.SaysAll(t, m.Golem(0, "apply", "--confirm-within", "5m", file).Stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed; 2 only recorded.", "Not confirmed yet: ")
+	harness.SaysAll(t, m.Golem(0, "apply", "--confirm-within", "5m", file).Stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed; 2 already correct.", "Not confirmed yet: ")
 	harness.SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
 	m.Golem(0, "confirm")
 	harness.SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
@@ -121,7 +121,7 @@ func TestPlanFilesOnARealHost(t *testing.T) {
 
 	// A destroy is saved as well.
 	m.Golem(0, "plan", "--destroy", "--out", file, machine.Site)
-	harness.SaysAll(t, m.Golem(0, "apply", file).Stdout, ": 1 stopped, 1 restored, 4 removed; 2 only forgotten.")
+	harness.SaysAll(t, m.Golem(0, "apply", file).Stdout, ": 1 stopped, 1 restored, 4 removed; 2 left alone.")
 	m.Sh("rm -rf /root/web.plan /root/other /root/site")
 	m.Same("after the saved destroy", found)
 }

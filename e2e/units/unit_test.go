@@ -210,7 +210,7 @@ func TestAServicesClientIsNotCutOffByUndeclaringIt(t *testing.T) {
 	alive("before anything")
 	pid := m.PID("ssh")
 	m.Declare("service \"sshd.service\" {\n state = \"running\"\n enabled = true\n}\n")
-	harness.Says(t, m.Apply().Stdout, "1 only recorded")
+	harness.Says(t, m.Apply().Stdout, "1 already correct")
 	alive("declared")
 	m.Declare("")
 	harness.Says(t, m.Apply().Stdout, "ssh.service forgotten: it was running before golem; left as it is")

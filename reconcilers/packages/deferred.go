@@ -135,6 +135,10 @@ func (t *turn) isOpen() bool {
 
 // leaveOpen builds a placeholder transaction when apt cannot simulate yet. It lists the requested packages without dependencies.
 func (b *batch) leaveOpen() {
+	const note = "apt chooses some dependencies only during the run. If it upgrades installed packages for them, those keep their new version."
+	if !slices.Contains(b.w.Notes, note) {
+		b.w.Notes = append(b.w.Notes, note)
+	}
 	b.tx.Open = true
 	for _, t := range b.turns {
 		if t.installs() {

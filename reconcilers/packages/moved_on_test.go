@@ -241,7 +241,7 @@ func TestARunThatOnlyRemovesADependencyDoesNotSayThatNothingChanged(t *testing.T
 	h := watchedHost(t, applytest.Pkg("app", "1.0", "depends lib"), applytest.Pkg("lib", "1.0"))
 	h.MustApply(t, applytest.WantsOf("app"))
 	byHand(t, h, "purge", "app")
-	if said := applytest.ReportText(t, h.MustApply(t, nil)); !strings.Contains(said, "1 only forgotten") || strings.Contains(said, "nothing changed") {
+	if said := applytest.ReportText(t, h.MustApply(t, nil)); !strings.Contains(said, "1 left alone") || strings.Contains(said, "nothing changed") {
 		t.Errorf("lib is removed, and the report says: %s", said)
 	}
 }

@@ -181,7 +181,6 @@ func (t *turn) addSideEffects(out *port.Turn) {
 	c := &out.Changes[0]
 	if t.leads && t.tx.Open {
 		c.Reason += "; what it depends on comes with it"
-		c.Irreversible = append(slices.Clone(c.Irreversible), "other packages that are upgraded with it keep their new version")
 	}
 	names := map[string][]string{}
 	add := func(what, name string) { names[what] = append(names[what], name) }

@@ -13,6 +13,7 @@ import (
 
 // describeInstallers adds a remark to the plan if the path is missing now, but a package may install it earlier in the
 // run. An edit would then change the package's file, and a declared file or directory would keep the package's mode.
+// Which package that is, is a guess, so only --verbose names it.
 func describeInstallers(w *port.World, t *port.Turn) {
 	if w.Applying || t.Replacement == nil || t.Replacement.From.Type != host.Absent {
 		return
@@ -27,7 +28,8 @@ func describeInstallers(w *port.World, t *port.Turn) {
 		c := changeOf(t, g.Key)
 		if (edits(g) || isNothing(g)) && c != nil {
 			if who := installed.MayBring(w, t.Resource, true); who != "" {
-				c.AddNote("removed if " + who + " brings it")
+				c.AddNote("removed if a package installs it")
+				addGuess(c, who+mayBring)
 			}
 			continue
 		}
@@ -36,13 +38,14 @@ func describeInstallers(w *port.World, t *port.Turn) {
 		}
 		usual := map[*port.Kind]int{&FileKind: host.DefaultFileMode, &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
 		if who := installed.MayBring(w, t.Resource, true); who != "" && usual != 0 {
-			c.AddNote(fmt.Sprintf("mode %04o, or as %s brings it", usual, who))
+			addGuess(c, fmt.Sprintf("mode %04o, or as %s brings it", usual, who))
 		}
 	}
 	if who := installed.MayBring(w, t.Resource, false); who != "" {
 		for i := range t.Changes {
 			if c := &t.Changes[i]; c.CreatesFile {
-				c.SetCause(c.Cause + ", unless " + who + " brings it")
+				c.SetCause(c.Cause + " if it is still missing")
+				addGuess(c, who+mayBring)
 			}
 		}
 		for _, g := range t.Set {
@@ -50,10 +53,18 @@ func describeInstallers(w *port.World, t *port.Turn) {
 				continue
 			}
 			if c := changeOf(t, g.Key); c != nil {
-				c.AddNote("original known during the run, if " + who + " brings the file")
+				c.AddNote("original known during the run")
+				addGuess(c, who+mayBring)
 			}
 		}
 	}
+}
+
+const mayBring = " may bring the file"
+
+// addGuess adds a remark that only --verbose and JSON show.
+func addGuess(c *port.Change, guess string) {
+	c.VerboseReason = port.JoinReasons(c.VerboseReason, guess)
 }
 
 // changeOf returns the plan's entry for the glyph with this key, or nil.

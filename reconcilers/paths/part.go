@@ -1,7 +1,6 @@
 package paths
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -138,8 +137,8 @@ func errNoFile(p string, g *scrolls.Glyph) error {
 	}
 }
 
-// awaitFile handles a missing file whose mode or owner is declared. It names in the plan the earlier package or command
-// that may create the file, and fails if there is none.
+// awaitFile handles a missing file whose mode or owner is declared. It says in the plan that an earlier package or command
+// may create the file, and fails if there is none.
 func awaitFile(w *port.World, t *port.Turn) error {
 	if !t.Awaits || t.Step == nil {
 		return nil
@@ -152,9 +151,15 @@ func awaitFile(w *port.World, t *port.Turn) error {
 		}
 		return errNoFile(host.Quoted(t.Resource), after.part.Glyph)
 	}
-	once := ", once " + cmp.Or(who, "a command") + " has put the file there"
+	once := ", once a command has put the file there"
+	if who != "" {
+		once = ", once a package has put the file there"
+	}
 	for i := range t.Changes {
 		c := &t.Changes[i]
+		if who != "" {
+			addGuess(c, who+mayBring)
+		}
 		c.Reason += once
 		if len(c.Notes) > 0 {
 			c.Notes[len(c.Notes)-1] += once

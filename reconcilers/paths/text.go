@@ -56,14 +56,19 @@ func (t *turn) hasContentOf(old *scrolls.Glyph) bool {
 	return t.bare.Hash == host.FileNode([]byte(argumentsOf(old.Attrs).content)).Hash
 }
 
-// hidesHostValues reports whether the diff of an "entry" glyph (one key in a configuration file) may show only
-// declared values. That is so if g itself is not sensitive, but the file has a secret or is not world-readable.
+// hidesHostValues reports whether the diff of an edit that is not sensitive must be made from the scroll alone. That is so
+// for a line or an entry in a file that has a secret, and for an entry in a file that is not world-readable.
 func (t *turn) hidesHostValues(g *scrolls.Glyph) bool {
-	isClearEntry := g.Kind == EntryKind.Name && !port.Secret(g)
-	return isClearEntry && !t.NoDiff && (t.secretNear(g) || t.diffContext() == 0)
+	if t.NoDiff || port.Secret(g) {
+		return false
+	}
+	if g.Kind == LineKind.Name {
+		return t.secretNear(g) && !isRemovalOfLines(g)
+	}
+	return g.Kind == EntryKind.Name && (t.secretNear(g) || t.diffContext() == 0)
 }
 
-// declaredDiff returns the diff between two declarations of a configuration key; either may be nil. It never quotes
+// declaredDiff returns the diff between two declarations of a line or an entry; either may be nil. It never quotes
 // the file, because a secret may be on the same line as the key.
 func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
 	if old != nil && port.Secret(old.Glyph) { // the next value may be the old secret
@@ -74,7 +79,7 @@ func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
 	}
 	var from, to []byte
 	switch {
-	case old != nil && t.hasTextOf(old.Glyph):
+	case old != nil && t.hasTextOf(old.Glyph) && !isRemovalOfLines(old.Glyph):
 		from = spelledAlone(old.Glyph)
 	case next == nil || !t.summary(next).Adds || len(t.peelOf(next.Key).Lost) > 0:
 		from = []byte("(the value on the host is hidden)\n")
@@ -87,12 +92,17 @@ func (t *turn) declaredDiff(old *state.Layer, next *scrolls.Glyph) string {
 	return port.UnifiedWith(0, from, to)
 }
 
+func isRemovalOfLines(g *scrolls.Glyph) bool { return g.Kind == LineKind.Name && edit.OnlyRemoves(g) }
+
 // partDiff returns the diff of an entry that adds or removes one word or list member, without the rest of the value.
 // isPart is false for other entries.
 func partDiff(old *state.Layer, next *scrolls.Glyph) (diff string, isPart bool) {
 	g := next
 	if g == nil {
 		g = old.Glyph
+	}
+	if g.Kind != EntryKind.Name {
+		return "", false
 	}
 	wish := edit.EntrySetting(g.Attrs)
 	part := wish.Word
@@ -105,9 +115,12 @@ func partDiff(old *state.Layer, next *scrolls.Glyph) (diff string, isPart bool) 
 	return port.UnifiedWith(0, nil, []byte(part+"\n")), part != ""
 }
 
-// spelledAlone returns the text that an "entry" glyph would write into an empty file. If that fails, as when the glyph
+// spelledAlone returns the text that a line or an entry would write into an empty file. If that fails, as when an entry
 // addresses the second document of a YAML file, it returns the value as JSON.
 func spelledAlone(g *scrolls.Glyph) []byte {
+	if g.Kind == LineKind.Name {
+		return []byte(port.Str(g.Attrs, "line") + "\n")
+	}
 	put, err := EntryKind.Edit.Put(g, []byte{}, -1)
 	if err != nil {
 		return append(host.Encode(edit.EntrySetting(g.Attrs).Value), '\n')

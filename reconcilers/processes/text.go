@@ -142,7 +142,7 @@ func (t *turn) listUnits(p *port.Turn) {
 		add("stop", unit, reason)
 	}
 	for _, unit := range t.starts() {
-		add("start", unit, "it is golem's own")
+		add("start", unit, "declared as "+string(p.Changes[0].Key))
 	}
 	if t.restart != "" {
 		add("restart", t.restart, "its process changes")

@@ -45,7 +45,8 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 	return t.updateLedger()
 }
 
-// describeProvider adds to the plan's text the package or file that will provide a missing unit.
+// describeProvider adds to the plan's text the package or file that will provide a missing unit. The package is a guess,
+// so only --verbose names it.
 func (t *turn) describeProvider() {
 	if t.glyph == nil {
 		return
@@ -54,19 +55,27 @@ func (t *turn) describeProvider() {
 	if brings == "" { // the unit is declared absent, and does not exist
 		return
 	}
-	by := "comes with " + brings
+	by, isGuess := "comes with "+brings, glyphWriting(t.w, t.unit.ID) == ""
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		if c.Op == state.Remove || t.namesProvider {
 			continue
 		}
-		if c.Effect == port.EffectRecord { // the new unit's initial state is unknown
+		isOpen := c.Effect == port.EffectRecord // the new unit's initial state is unknown
+		if isOpen {
 			c.Reason = "set up once it is there"
 			if t.want != (wish{}) {
 				c.Verb = "change"
 			}
 		}
-		c.Cause, c.Reason = by, port.JoinReasons(by, c.Reason)
+		if !isGuess {
+			c.Cause, c.Reason = by, port.JoinReasons(by, c.Reason)
+			continue
+		}
+		c.Cause, c.VerboseReason = "not installed", port.JoinReasons(c.VerboseReason, by)
+		if !isOpen {
+			c.Reason = port.JoinReasons("once it is installed", c.Reason)
+		}
 	}
 	t.namesProvider = true
 	if t.want.state == "stopped" {
@@ -76,6 +85,14 @@ func (t *turn) describeProvider() {
 
 // providerOf returns the key of the process, file or packages that may provide a missing unit in this run, or "".
 func providerOf(w *port.World, id string) string {
+	if by := glyphWriting(w, id); by != "" {
+		return by
+	}
+	return packagesBringing(w, id)
+}
+
+// glyphWriting returns the key of the process or file that writes a missing unit in this run, or "".
+func glyphWriting(w *port.World, id string) string {
 	if by := systemd.BroughtBy(w, id); by != "" {
 		return by
 	}
@@ -89,7 +106,7 @@ func providerOf(w *port.World, id string) string {
 			}
 		}
 	}
-	return packagesBringing(w, id)
+	return ""
 }
 
 // packagesBringing returns the keys of the packages that this run installs and that may ship a unit. Their files are

@@ -92,7 +92,8 @@ func TestTheModeOfAFileThatAPackageBrings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "mode 0600, once apt:tool has put the file there", "removed if apt:tool brings it")
+	applytest.Says(t, applytest.PlanText(t, p), "mode 0600, once a package has put the file there\n", "removed if a package installs it\n")
+	applytest.Says(t, verbosePlan(t, p), "there; apt:tool may bring the file", "installs it; apt:tool may bring the file")
 	h.MustApply(t, s)
 	if st, err := os.Stat(h.RootDir + "/etc/tool.conf"); err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", st, err)

@@ -1,8 +1,10 @@
 package enginetest
 
 import (
+	"strings"
 	"testing"
 
+	"golem/plan"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -29,7 +31,17 @@ func TestThePlanSaysThatAPackageMayBringAFilesMode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "file:/etc/app/app.conf  create   mode 0644, or as apt:app brings it\n", "file:/etc/other         create\n")
+	applytest.Says(t, applytest.PlanText(t, p), "file:/etc/app/app.conf  create\n", "file:/etc/other         create\n")
+	applytest.Says(t, verbosePlan(t, p), "file:/etc/app/app.conf  create   mode 0644, or as apt:app brings it")
+}
+
+func verbosePlan(t *testing.T, p *plan.Plan) string {
+	t.Helper()
+	var b strings.Builder
+	if err := p.Text(plan.NewPrinter(&b, plan.Style{Verbose: true})); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
 }
 
 func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
@@ -44,7 +56,7 @@ func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "the mode of /etc/app/app.conf is known only once apt:app is installed.",
+	applytest.Says(t, applytest.PlanText(t, p), "the mode of /etc/app/app.conf is known only once the packages are installed.",
 		"/etc/app/open (mode 0644). Give", "/etc/other (mode 0644). Give")
 }
 
@@ -56,7 +68,8 @@ func TestThePlanPromisesNoChangeOfModeToAnEditedFileThatAPackageMayBring(t *test
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "mode 0640; original known during the run, if apt:app brings the file")
+	applytest.Says(t, applytest.PlanText(t, p), "mode 0640; original known during the run\n")
+	applytest.Says(t, verbosePlan(t, p), "original known during the run; apt:app may bring the file")
 }
 
 // apt installs neighbouring packages together, and the plan lists the dependencies of all in one section.
@@ -67,6 +80,6 @@ func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "apt:git                 install  version 1.0\n", "removed\n  + 1 to install: app-common\n",
-		"mode 0644, or as apt:app brings it\n")
+	applytest.Says(t, applytest.PlanText(t, p), "apt:git                 install  version 1.0\n", "removed\n  + 1 to install: app-common\n")
+	applytest.Says(t, verbosePlan(t, p), "mode 0644, or as apt:app brings it")
 }

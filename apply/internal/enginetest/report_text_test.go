@@ -130,13 +130,13 @@ func TestTheReportCountsEachGlyphOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := applytest.ReportText(t, report)
-	applytest.Says(t, text, "kept: it failed; what it had done stays: 1 created; 1 only recorded, 1 unchanged")
+	applytest.Says(t, text, "kept: it failed; what it had done stays: 1 created; 1 already correct, 1 unchanged")
 	if strings.Contains(text, "other leaf") {
 		t.Errorf("it counts a leaf that is gone:\n%s", text)
 	}
 }
 
-const report80 = `done         good:    1 created; 1 only recorded
+const report80 = `done         good:    1 created; 1 already correct
 rolled back  failing: it failed; its changes were undone (2 attempts)
              fail.service: fake: cannot bind to port 80
              start fail.service: it failed (result exit-code, exit status 1)
@@ -162,10 +162,10 @@ Units
   plain.service  started, then stopped again: failing was rolled back
   fail.service   start failed; it is as it was before this run
   false.service  start failed; it is as it was before this run
-Partly applied as revision 2 in TIME: 13 created; 1 only recorded.
+Partly applied as revision 2 in TIME: 13 created; 1 already correct.
 `
 
-const report120 = `done         good:    1 created; 1 only recorded
+const report120 = `done         good:    1 created; 1 already correct
 rolled back  failing: it failed; its changes were undone (2 attempts)
              fail.service: fake: cannot bind to port 80
              start fail.service: it failed (result exit-code, exit status 1)
@@ -188,7 +188,7 @@ Units
   plain.service  started, then stopped again: failing was rolled back
   fail.service   start failed; it is as it was before this run
   false.service  start failed; it is as it was before this run
-Partly applied as revision 2 in TIME: 13 created; 1 only recorded.
+Partly applied as revision 2 in TIME: 13 created; 1 already correct.
 `
 
 // TestTheReportNamesUnitsThatWereReloadedForARolledBackLeaf: what runs was made to read new files, and then the old

@@ -22,7 +22,7 @@ type Problem struct {
 	isOnlyInJSON bool // the text shows a Rollback instead
 }
 
-// A ProblemKind is a category of problems. Its value is also the label in text output.
+// A ProblemKind is a category of problems.
 type ProblemKind string
 
 // The kinds of problems, worst first. NoAnswer through Drift make golem status exit with code 3. With --expect, so do
@@ -65,7 +65,13 @@ func (k ProblemKind) isFailure() bool { return k.rank() <= Drift.rank() }
 
 func (k ProblemKind) isOutdated() bool { return !k.isFailure() && k.rank() <= Differs.rank() }
 
-func (k ProblemKind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
+// label returns the kind's name in text output.
+func (k ProblemKind) label() string {
+	if k == Effect {
+		return "not in effect"
+	}
+	return plan.Printable(strings.ReplaceAll(string(k), "_", " "))
+}
 
 // AddProblem records a problem. scroll is "" if the problem affects the whole host.
 func (h *Host) AddProblem(kind ProblemKind, scroll, text, next string) {

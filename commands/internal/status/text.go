@@ -128,7 +128,7 @@ func showProblems(out *plan.Printer, problems []Problem) error {
 	width := len(NoAnswer) + 2
 	total, shown := map[ProblemKind]int{}, map[ProblemKind]int{}
 	for _, p := range problems {
-		width = max(width, len(p.Kind)+2)
+		width = max(width, len(p.Kind.label())+2)
 		total[p.Kind]++
 	}
 	indent := strings.Repeat(" ", width)

@@ -23,9 +23,9 @@ var (
 	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
 	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
 	// unlistedLine matches the counts of the changes in modules that a plan does not name.
-	unlistedLine = regexp.MustCompile(`(?m)^(?:  |Also in modules .*: )(?:(\d+) new files?)?(?:, | and )?(?:(\d+) glyphs? to record)?`)
+	unlistedLine = regexp.MustCompile(`(?m)^(?:  |Also in modules .*: )(?:(\d+) new files?)?(?:, | and )?(?:(\d+) glyphs? that (?:is|are) already correct)?`)
 	// openResult matches the words with which a plan leaves a result to the run.
-	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|it stays as long as|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
+	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|it stays as long as|apply (asks again|decides)|golem decides|once it is there|removed if a package installs it`)
 )
 
 // Disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output
@@ -111,7 +111,7 @@ func ReportDisagreements(output string) (all []string) {
 			continue
 		}
 		for _, c := range report.Changes {
-			byScript := c.Effect == "start" && strings.HasPrefix(c.Reason, "comes with apt:") // the package may start its unit itself
+			byScript := c.Effect == "start" && strings.Contains(c.Reason, "comes with apt:") // the package may start its unit itself
 			if open[c.Key] = open[c.Key] || c.Open || byScript || openResult.MatchString(c.Reason); c.Leaf == leaf.Leaf && !open[c.Key] {
 				planned = append(planned, fmt.Sprintf("%s %s, changed %t", c.Op, c.Key, c.Effect != "forget" && c.Effect != "record"))
 			}

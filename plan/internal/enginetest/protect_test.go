@@ -34,7 +34,7 @@ func TestProtectIsEnforcedFromTheJournal(t *testing.T) {
 func TestLiftingProtectionTakesARunThatChangesOnlyTheJournal(t *testing.T) {
 	h := newTree(t)
 	h.apply(file("/x", "1", "protect = true"))
-	says(t, printed(t, plan.Style{}, h.plan(file("/x", "1")).Text), "The journal updates 1 record; the host does not change.")
+	says(t, printed(t, plan.Style{}, h.plan(file("/x", "1")).Text), "1 glyph was edited or moved in the scroll, with no effect on the host.")
 	h.apply(file("/x", "1"))
 	equal(t, "the plan", steps(h.plan("")), "web -/x")
 }
@@ -52,7 +52,7 @@ func TestOnUndeclareLeaveChangesNothingOnTheHost(t *testing.T) {
 	h := newTree(t)
 	h.apply(file("/x", "1", `on_undeclare = "leave"`))
 	p := h.plan("")
-	says(t, printed(t, plan.Style{}, p.Text), "file:/x forget", "Plan: nothing changes on the host. 1 glyph is only forgotten.")
+	says(t, printed(t, plan.Style{}, p.Text), "file:/x forget", "Plan: nothing changes on the host. 1 glyph is left alone.")
 	if p.Empty() || p.Leaves[0].Turns[0].Acts {
 		t.Errorf("the turn is %+v", p.Leaves[0].Turns[0])
 	}

@@ -60,12 +60,12 @@ func TestAPlansFirstAndLastLinesSumItUp(t *testing.T) {
 		{
 			"the host and the journal", 3, 0, 2,
 			[]port.Change{creates, records},
-			"revision 3 → 4", "Plan: 1 to create. 1 is only recorded, 2 are unchanged.",
+			"revision 3 → 4", "Plan: 1 to create. 1 is already correct, 2 are unchanged.",
 		},
 		{
 			"only the journal", 3, 0, 0,
 			[]port.Change{records, records},
-			"revision 3 → 4", "Plan: nothing changes on the host. 2 glyphs are only recorded.",
+			"revision 3 → 4", "Plan: nothing changes on the host. 2 glyphs are already correct.",
 		},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestTheSummaryNeverWrapsBetweenANumberAndItsLabel(t *testing.T) {
 	v.Summary.Unchanged = 12
 	for width := 40; width <= 80; width++ {
 		text := printed(t, plan.Style{Width: width}, v.Text)
-		for _, part := range []string{"1 to create,", "1 to stop.", "1 is only recorded,", "12 are unchanged."} {
+		for _, part := range []string{"1 to create,", "1 to stop.", "1 is already correct,", "12 are unchanged."} {
 			if !strings.Contains(text, part) {
 				t.Errorf("at %d columns, %q is torn apart:\n%s", width, part, text)
 			}

@@ -28,7 +28,7 @@ func TestACommandRunsAgainIfItsCommandLineChangesButNotIfItsUndoDoes(t *testing.
 	h.Did(t, "another version", "take /x", "put /x two")
 	applytest.Says(t, apply("run", "put /x two", "undo", "take  /x twice"), "· command:x  record   its undo changes; it is not run again")
 	h.Did(t, "another undo")
-	applytest.Says(t, apply("run", "put /x two", "undo", "take /x twice", "timeout", "1m"), "The journal updates 1 record")
+	applytest.Says(t, apply("run", "put /x two", "undo", "take /x twice", "timeout", "1m"), "1 glyph was edited or moved in the scroll, with no effect on the host")
 	h.Did(t, "another timeout")
 	r := h.MustApply(t, nil)
 	applytest.Says(t, applytest.PlanText(t, r.Plan), "- command:x  undo     runs its undo: take /x twice")
