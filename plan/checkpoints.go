@@ -117,7 +117,11 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 			pl.showRestart(t)
 		}
 	}
-	return store.Prepare(pl.Context, m)
+	err := store.Prepare(pl.Context, m)
+	for i, present := range m.Displaced { // these also name the files that a checkpoint lacks
+		pl.plan.Checkpoints[i].Stays = append([]string{}, present.Stays...)
+	}
+	return err
 }
 
 // correctCaveats keeps the plan from saying that a triggered migration stays, if the move restores its data.

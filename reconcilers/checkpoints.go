@@ -33,7 +33,7 @@ func CheckpointsOn(h *host.Host) CheckpointStore { return CheckpointStore{Host: 
 
 // CheckpointsIn returns a store that can also take and restore checkpoints.
 func CheckpointsIn(w *port.World) CheckpointStore {
-	return CheckpointStore{Host: w.Host, Services: backup.CheckpointServices{World: w}, Databases: databases.Checkpoints{World: w}}
+	return checkpoint.NewStore(w, backup.CheckpointServices{World: w}, databases.Checkpoints{World: w})
 }
 
 // CheckpointsSuffix and the path of a journal make host.Host.Checkpoints.

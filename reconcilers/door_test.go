@@ -31,7 +31,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"internal/checkpoint/store.go internal/checkpoint/pending.go", "os.Remove os.Rename host.ReplaceFile", "the manifests of checkpoints, and the record of a move"},
 	{"internal/checkpoint/move_files.go", "Renameat", "a present file moves to a free name in its checkpoint"},
 	{"internal/selfcopy", "os.Remove os.Rename host.ReplaceFile", "golem's own copies"},
-	{"internal/backup/files/place.go internal/backup/files/aside.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
+	{"internal/backup/files/place.go internal/backup/files/aside.go internal/backup/files/copy.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
 	{"internal/backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},
 	{"packages/rescue.go", "os.Rename", "a step's own copy of a package"},
 	{"packages/internal/upgrade/originals.go", "os.Rename", "golem's logs"},

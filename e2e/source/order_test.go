@@ -53,6 +53,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
+	"golem/reconcilers/internal/claims",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
 	"golem/reconcilers/internal/system/proc",
@@ -87,6 +88,7 @@ var testPackages = map[string][]string{
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {
 		"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls",
+		"golem/reconcilers/internal/claims",
 		"golem/reconcilers/single", // for the faulty kinds of its own tests
 	},
 	"golem/reconcilers/suite/applytest": {

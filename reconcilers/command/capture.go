@@ -11,12 +11,12 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
-	"golem/state"
 )
 
 // This file journals the changes of commands that have `capture`. Such a command runs on a copy of the host before its
@@ -335,55 +335,35 @@ func runOnOverlay(ctx context.Context, w *port.World, resource string, g *scroll
 	return out, err
 }
 
-// managedElsewhere returns an error if a command changed a file or link that another glyph manages as a whole.
+// managedElsewhere returns an error if a command's change of a path contradicts another glyph's claim.
 func managedElsewhere(w *port.World, paths []changeset.Path) error {
 	for _, p := range paths {
-		at := string(p.Path)
-		var holder scrolls.Key
-		if rec := w.Record(port.PathSort, at); rec != nil {
-			for _, l := range rec.Layers {
-				isCompatible := declaresOnlyMetadata(l.Glyph) && p.After.Type == host.File
-				if (l.Glyph.Kind == "file" || l.Glyph.Kind == "link") && !isCompatible {
-					holder = l.Key
-				}
+		isDir := p.Before.Type == host.Dir || p.After.Type == host.Dir
+		removesFile := p.Before.Type == host.File && p.After.Type != host.File
+		for key, c := range claims.Each(w, string(p.Path)) {
+			if c.Content || (c.Absent && !isDir) || (c.Exists && removesFile) {
+				return &capture.RefusedError{Why: fmt.Sprintf("it changes %s, which %s manages", host.Quoted(string(p.Path)), key)}
 			}
-		}
-		for _, h := range w.HoldersOf(at) {
-			if h.Entry.Type != host.Dir {
-				holder = h.Layer.Key
-			}
-		}
-		if holder != "" {
-			return &capture.RefusedError{Why: fmt.Sprintf("it changes %s, which %s manages", host.Quoted(at), holder)}
 		}
 	}
 	return nil
-}
-
-// declaresOnlyMetadata reports whether g is a file glyph that does not manage the file's content.
-func declaresOnlyMetadata(g *scrolls.Glyph) bool {
-	hasContent := slices.ContainsFunc([]string{"content", "content_base64", "source"}, func(attr string) bool { return g.Attrs[attr] != nil })
-	return g.Kind == "file" && !hasContent && !port.Absent(g.Attrs)
 }
 
 // keepDeclaredMetadata preserves the mode, owner and group that a file glyph has set on a file that the command rewrote.
 func keepDeclaredMetadata(w *port.World, set []changeset.Path) {
 	for i := range set {
 		p := &set[i]
-		rec := w.Record(port.PathSort, string(p.Path))
-		if rec == nil || p.Before.Type != host.File || p.After.Type != host.File {
+		if p.Before.Type != host.File || p.After.Type != host.File {
 			continue
 		}
-		declares := func(attr string) bool {
-			return slices.ContainsFunc(rec.Layers, func(l state.Layer) bool { return l.Glyph.Kind == "file" && l.Glyph.Attrs[attr] != nil })
-		}
-		if declares("mode") {
+		claim := claims.At(w, string(p.Path))
+		if claim.Mode {
 			p.After.Mode = p.Before.Mode
 		}
-		if declares("owner") {
+		if claim.Owner {
 			p.After.UID = p.Before.UID
 		}
-		if declares("group") {
+		if claim.Group {
 			p.After.GID = p.Before.GID
 		}
 	}

@@ -142,6 +142,7 @@ var laws = []struct {
 		b.Same("undeclaring did not give the host back", was)
 	}},
 	{"NoFileContentIsLost", checkNoBytesAreLost},
+	{"WrittenPathsAreClaimed", func(b *Bench) { b.Must(checkClaims(b)) }},
 	{"ChangingProgramsAreMarked", func(b *Bench) { b.Must(checkChangesAreMarked(b)) }},
 	{"RootSparesTheMachine", func(b *Bench) { b.Must(checkRootSparesTheMachine(b)) }},
 }

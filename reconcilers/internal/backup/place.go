@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/claims"
 )
 
 // A placer moves the fetched files of one job into place, and the present ones aside.
@@ -105,7 +106,7 @@ func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 	for _, d := range p.job.downloads() {
 		one := files.Placement{
 			Host: p.host, Aside: p.asideOf(d), Replaces: p.job.mode() == replaceMode, KeepsExtraChildren: p.restoresCertificates(),
-			ClaimOn: func(file string) files.Claim { return p.claimOn(d, file) }, Spares: p.spares,
+			ClaimOn: func(file string) claims.Claim { return p.claimOn(d, file) }, Spares: p.spares,
 		}
 		err := p.withFetched(d, d.source, func(restored files.Entry) error {
 			return files.With(p.host, d.target, func(target files.Entry) error {
@@ -144,9 +145,9 @@ func (p *placer) withFetched(d download, source string, use func(files.Entry) er
 func (p *placer) spares(file string) bool { return p.excluded.hasTree(file) || p.kept.Match(file) }
 
 // claimOn returns the properties of a present path that win over the snapshot's. A mount below the target has its own download.
-func (p *placer) claimOn(d download, file string) files.Claim {
+func (p *placer) claimOn(d download, file string) claims.Claim {
 	if file != d.target && p.scope.mounts.Has(file) {
-		return files.Claim{Content: true}
+		return claims.Claim{Content: true}
 	}
 	claim := p.declared.claims[file]
 	if p.job.has(clearedFile) && p.spares(file) && deviceOf(file) == 0 {

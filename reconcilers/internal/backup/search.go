@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
@@ -198,8 +199,8 @@ func (s *search) addScroll(ctx context.Context, dir string) {
 		return // the path is one on the machine of --on
 	}
 	for _, checkout := range append(host.Ancestors(dir), dir) {
-		for _, name := range trackedFiles(ctx, s.host, checkout) {
-			s.shipped[maphash.String(s.seed, path.Join(checkout, name))], s.code[checkout+"/.git"] = true, st.Uid
+		for file := range claims.OfCheckout(ctx, s.host, checkout) {
+			s.shipped[maphash.String(s.seed, file)], s.code[checkout+"/.git"] = true, st.Uid
 		}
 	}
 	if isShared(dir) || homeOf(dir) == dir {

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -39,14 +38,14 @@ type Part struct {
 	port.DataItem
 	Bytes  int64    `json:"bytes"` // absent if there was no such data
 	Except []string `json:"except,omitempty"`
+	// Dirs has golem's directories. The copy lacks those without data, and a move removes none.
+	Dirs []string `json:"dirs,omitempty"`
 	// Home has the copy. Work is on the data's own file system, and has the files during a move. Usually they are the same.
 	Home string `json:"home"`
 	Work string `json:"work"`
 }
 
 const absent = -1
-
-func (p Part) skips(file string) bool { return changeset.Within(file, p.Except...) }
 
 // copyOf returns the path of a part's copy. For a database, that is a directory with the dump.
 func (c *Checkpoint) copyOf(i int) string { return path.Join(c.Parts[i].Home, c.ID, strconv.Itoa(i)) }

@@ -7,6 +7,7 @@
 //   - list.go parses the argument `checkpoint`.
 //   - checkpoint.go has the stored types, and store.go their directory.
 //   - survey.go finds and measures the data, and places.go chooses the directories for its copies.
+//   - declared.go keeps the files that golem writes out of the copies and the moves.
 //   - take.go makes a checkpoint. move.go restores one, and move_files.go has its work on files.
 //   - writers.go detects the programs that write to the data although its services are stopped.
 //   - pending.go records the work that a recovery must finish.

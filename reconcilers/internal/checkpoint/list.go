@@ -66,6 +66,15 @@ func (e Entry) Add(set *port.DataSet, at string) {
 	}
 }
 
+// DataSetOf returns the paths and databases that a glyph names, unless it is a project. The engine adds the services of its leaf.
+func DataSetOf(g *scrolls.Glyph) port.DataSet {
+	set := port.DataSet{Key: g.Key}
+	for _, e := range ListOf(g.Attrs, "") {
+		e.Add(&set, e.Path)
+	}
+	return set
+}
+
 var volumeName = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
 // Check validates a glyph's argument without a host. dir is as for ListOf.

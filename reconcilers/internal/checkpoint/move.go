@@ -76,8 +76,12 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 		kept.Parts = slices.Clone(source.Parts)
 		for i, p := range source.Parts {
 			present := &kept.Parts[i]
-			if err := l.surveyPresent(ctx, source, i, present); err != nil {
+			lacking, err := l.surveyPresent(ctx, source, i, present)
+			if err != nil {
 				return err
+			}
+			if len(lacking) > 0 {
+				kept.Stays, m.Notes = slices.Concat(kept.Stays, lacking), union(m.Notes, []string{describeLacking(lacking)})
 			}
 			if p.Database == "" {
 				needed.add(present.Work, p)
@@ -94,28 +98,32 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 	return s.refuseOtherWriters(ctx, m)
 }
 
-// surveyPresent checks the copy of a part, and measures the present data that it replaces.
-func (l locator) surveyPresent(ctx context.Context, source *Checkpoint, i int, present *Part) error {
+// surveyPresent checks the copy of a part, and measures the present data that it replaces. It returns the files of
+// spareDeclared.
+func (l locator) surveyPresent(ctx context.Context, source *Checkpoint, i int, present *Part) (lacking []string, _ error) {
 	hasCopy, err := l.exists(source.copyOf(i))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !hasCopy && present.Bytes != absent {
-		return port.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, source.copyOf(i)), "mount its disk, or choose another one from golem backups list")
+		return nil, port.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, source.copyOf(i)), "mount its disk, or choose another one from golem backups list")
 	}
 	l.place(present)
 	if present.Database != "" {
 		present.Bytes, err = l.Databases.Size(ctx, present.Database)
 		if err == nil && present.Bytes == absent {
-			return port.WithHint(fmt.Sprintf("there is no %s on this host", present.Database), "golem apply creates it")
+			return nil, port.WithHint(fmt.Sprintf("there is no %s on this host", present.Database), "golem apply creates it")
 		}
-		return err
+		return nil, err
 	}
 	if err := l.checkTarget(present.Path); err != nil {
-		return err
+		return nil, err
+	}
+	if lacking, err = l.spareDeclared(ctx, source, i, present); err != nil {
+		return nil, err
 	}
 	_, err = l.measure(present)
-	return err
+	return lacking, err
 }
 
 // Begin makes a prepared move. It stops and holds the services, and leaves them so for Finish. After an error, either

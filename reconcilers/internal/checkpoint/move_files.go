@@ -6,11 +6,13 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/port"
 )
 
@@ -21,6 +23,11 @@ type transfer struct {
 	source  string // the copy that is restored
 	// A copy of source waits in staged. The present files move to aside, and end in kept. Usually those two are the same.
 	staged, aside, kept string
+}
+
+// byPresentPath turns a test of the present paths into one of the paths in source.
+func (t transfer) byPresentPath(test func(string) bool) func(string) bool {
+	return func(file string) bool { return test(t.present.Path + strings.TrimPrefix(file, t.source)) }
 }
 
 func (m *Move) eachPart(work func(transfer) error) error {
@@ -69,23 +76,25 @@ func (s Store) stageFiles(ctx context.Context, t transfer) error {
 		return err
 	}
 	if hasCopy {
-		return s.copyTree(ctx, t.source, t.staged, nil)
+		copier := files.Copier{Skips: t.byPresentPath(t.present.skipper()), OmitsIfEmpty: t.byPresentPath(memberOf(t.present.Dirs))}
+		return s.copyTree(ctx, t.source, t.staged, copier)
 	}
 	return files.With(s.Host, t.present.Path, func(present files.Entry) error {
 		if !present.IsDir() {
 			return nil
 		}
-		return s.copyTree(ctx, t.present.Path, t.staged, func(string) bool { return true })
+		return s.copyTree(ctx, t.present.Path, t.staged, files.Copier{Skips: func(string) bool { return true }})
 	})
 }
 
 // withPlacement calls use with the staged and the present files of a part.
 func (s Store) withPlacement(t transfer, use func(files.Placement) error) error {
+	skips, isGolemsDir := t.present.skipper(), memberOf(t.present.Dirs)
 	return s.withOwn(t.staged, func(staged files.Entry) error {
 		return files.With(s.Host, t.present.Path, func(present files.Entry) error {
 			return use(files.Placement{
-				Host: s.Host, Restored: staged, Target: present, Aside: t.aside, Replaces: true, Spares: t.present.skips,
-				ClaimOn: func(file string) files.Claim { return files.Claim{Content: t.present.skips(file)} },
+				Host: s.Host, Restored: staged, Target: present, Aside: t.aside, Replaces: true, Spares: skips,
+				ClaimOn: func(file string) claims.Claim { return claims.Claim{Content: skips(file), Exists: isGolemsDir(file)} },
 			})
 		})
 	})
@@ -123,7 +132,7 @@ func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
 			return err
 		}
 		if t.aside != t.kept {
-			if err := s.copyTree(ctx, t.aside, t.kept, nil); err != nil {
+			if err := s.copyTree(ctx, t.aside, t.kept, files.Copier{}); err != nil {
 				return err
 			}
 		}

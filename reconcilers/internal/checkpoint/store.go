@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/port"
 )
 
 // The catalog is the directory host.Host.Checkpoints. It has these files, and a directory for each checkpoint.
@@ -36,6 +37,13 @@ type Store struct {
 	Host      *host.Host
 	Services  Services
 	Databases Databases
+
+	world *port.World // has the journal's records; nil in a store that only lists and deletes
+}
+
+// NewStore returns a store that can take and restore checkpoints.
+func NewStore(w *port.World, services Services, databases Databases) Store {
+	return Store{Host: w.Host, Services: services, Databases: databases, world: w}
 }
 
 // IsID reports whether a text has the form of a checkpoint's id, like "c7".

@@ -69,6 +69,11 @@ func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem,
 	if l.isTop(p.Path) {
 		p.Except = append(p.Except, path.Join(p.Path, PlaceName), path.Join(p.Path, "lost+found"))
 	}
+	claimed, err := l.claimsBeneath(ctx, &p)
+	if err != nil {
+		return err
+	}
+	l.leaveOut(&p, claimed, func(string) bool { return false })
 	parts := []Part{p}
 	for _, suffix := range files.JournalSuffixes {
 		if !isDir {
@@ -90,8 +95,9 @@ func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem,
 func (l locator) measure(p *Part) (mounted []string, err error) {
 	p.Bytes = absent
 	var device uint64
+	isExcepted := p.skipper()
 	skips := func(file string) bool {
-		if p.skips(file) {
+		if isExcepted(file) {
 			return true
 		}
 		isMount := file != p.Path && l.mounts.Has(l.real(file))

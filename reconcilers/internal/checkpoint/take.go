@@ -69,7 +69,7 @@ func (s Store) copyPart(ctx context.Context, c *Checkpoint, i int) (notes []stri
 	if p.Database != "" {
 		return s.Databases.Dump(ctx, p.Database, s.real(c.copyOf(i)))
 	}
-	if err := s.copyTree(ctx, p.Path, c.copyOf(i), p.skips); err != nil {
+	if err := s.copyTree(ctx, p.Path, c.copyOf(i), files.Copier{Skips: p.skipper(), OmitsIfEmpty: memberOf(p.Dirs)}); err != nil {
 		return nil, err
 	}
 	p.Bytes, err = s.sizeOf(c.copyOf(i)) // the stop may have changed the data, or deleted SQLite's journal
@@ -77,7 +77,7 @@ func (s Store) copyPart(ctx context.Context, c *Checkpoint, i int) (notes []stri
 }
 
 // copyTree copies a path, if it exists, to one of golem's directories. It stops before the disk is full.
-func (s Store) copyTree(ctx context.Context, from, to string, skips func(string) bool) error {
+func (s Store) copyTree(ctx context.Context, from, to string, copier files.Copier) error {
 	if err := errors.Join(s.Host.MayChange("copy", to), files.RemoveAll(s.Host, to)); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s Store) copyTree(ctx context.Context, from, to string, skips func(string)
 	dir := s.real(path.Dir(to))
 	return s.withOwn(to, func(target files.Entry) error {
 		return files.With(s.Host, from, func(source files.Entry) error {
-			return room.MarginFor(dir).Watch(ctx, dir, func(ctx context.Context) error { return files.Copier{Skips: skips}.Copy(ctx, source, target) })
+			return room.MarginFor(dir).Watch(ctx, dir, func(ctx context.Context) error { return copier.Copy(ctx, source, target) })
 		})
 	})
 }

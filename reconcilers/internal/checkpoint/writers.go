@@ -107,7 +107,7 @@ func (s Store) refuseOtherWriters(ctx context.Context, m *Move) error {
 		return err
 	}
 	return m.eachPath(func(t transfer) error {
-		writers, err := open.writersBelow(s.Host, t.present.Path, t.present.skips)
+		writers, err := open.writersBelow(s.Host, t.present.Path, t.present.skipper())
 		if len(writers) > 0 {
 			return port.WithHint(strings.Join(writers, "; "),
 				"golem does not stop that program, and its writes would miss the restored data; stop it, and roll back again")
@@ -156,7 +156,7 @@ func (s Store) stampOf(c *Checkpoint) (result stamp, _ error) {
 		if p.Path == "" {
 			continue
 		}
-		walker := files.Walker{Skips: p.skips, Visit: visit}
+		walker := files.Walker{Skips: p.skipper(), Visit: visit}
 		if err := walker.Walk(s.Host, p.Path); err != nil {
 			return result, err
 		}

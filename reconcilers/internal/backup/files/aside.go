@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 )
 
 // modelName is an empty directory in Placement.Aside. It keeps the owner and mode of the target until HandOver, because MoveIn
@@ -41,7 +42,7 @@ func (p Placement) openAside(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := CopyMetadata(model, opened, Claim{}); err != nil {
+	if err := CopyMetadata(model, opened, claims.Claim{}); err != nil {
 		return nil, errors.Join(err, opened.Close())
 	}
 	return opened, nil
@@ -82,7 +83,7 @@ func (p Placement) noteModel(top *os.File) error {
 		return err
 	}
 	defer target.Close()
-	return CopyMetadata(target, model, Claim{})
+	return CopyMetadata(target, model, claims.Claim{})
 }
 
 func openModel(top *os.File) (*os.File, error) {
@@ -100,7 +101,7 @@ func (p Placement) mirrorDir(present *os.File) error {
 		return err
 	}
 	defer mirror.Close()
-	return CopyMetadata(present, mirror, Claim{}) // a crash may have come right after its creation
+	return CopyMetadata(present, mirror, claims.Claim{}) // a crash may have come right after its creation
 }
 
 // HandOver gives a Placement's Aside the owner and mode that its target had. Call it once MoveIn is durably done. It can be repeated.
@@ -123,7 +124,7 @@ func HandOver(h *host.Host, aside string) error {
 	defer model.Close()
 	self, err := At(int(top.Fd()), ".")
 	if err == nil && int(self.Stat.Uid) == h.UID { // otherwise, its owner has it already
-		err = CopyMetadata(model, top, Claim{})
+		err = CopyMetadata(model, top, claims.Claim{})
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 )
 
 // A Copier copies a file or a tree like cp -a, with owners, attributes, times, hard links and holes. Where the file system
@@ -20,6 +21,8 @@ import (
 type Copier struct {
 	// Skips is asked before any system call on a path below the top.
 	Skips func(path string) bool
+	// OmitsIfEmpty reports whether the copy lacks a directory from which nothing is copied.
+	OmitsIfEmpty func(path string) bool
 
 	top   Entry             // of the copy
 	links map[uint64]string // by inode, the first copy of each file with hard links, relative to top.Dir
@@ -49,7 +52,7 @@ func (c *Copier) copy(ctx context.Context, from, to Entry) error {
 	default:
 		return nil
 	}
-	if errors.Is(err, errVanished) {
+	if errors.Is(err, errLeftOut) {
 		return nil
 	}
 	if err != nil {
@@ -58,12 +61,13 @@ func (c *Copier) copy(ctx context.Context, from, to Entry) error {
 	return to.SetTimes(from)
 }
 
-var errVanished = errors.New("vanished")
+// errLeftOut is for an entry that has vanished, or that is omitted.
+var errLeftOut = errors.New("left out")
 
 func openOriginal(e Entry) (*os.File, error) {
 	f, err := e.Open()
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errVanished
+		return nil, errLeftOut
 	}
 	return f, err
 }
@@ -96,7 +100,10 @@ func (c *Copier) copyDir(ctx context.Context, from, to Entry) error {
 	if err != nil {
 		return err
 	}
-	return CopyMetadata(source, target, Claim{})
+	if c.OmitsIfEmpty != nil && c.OmitsIfEmpty(from.Path) && unix.Unlinkat(to.Dir, to.Name, unix.AT_REMOVEDIR) == nil {
+		return errLeftOut
+	}
+	return CopyMetadata(source, target, claims.Claim{})
 }
 
 func (c *Copier) copyFile(ctx context.Context, from, to Entry) error {
@@ -122,7 +129,7 @@ func (c *Copier) copyFile(ctx context.Context, from, to Entry) error {
 	}
 	err = host.Wrap(copyContent(ctx, source, target, info.Size()), "copy", from.Path)
 	if err == nil {
-		err = CopyMetadata(source, target, Claim{})
+		err = CopyMetadata(source, target, claims.Claim{})
 	}
 	return errors.Join(err, target.Close())
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 )
 
 // An ID is the number of a user or a group.
@@ -145,15 +146,8 @@ func (r *Renumbering) renumbered(acl host.ACL) host.ACL {
 	return acl
 }
 
-// A Claim lists the properties of a path that a scroll declares. They win over the snapshot's.
-type Claim struct {
-	Exists             bool
-	Content            bool // for a directory: its whole tree
-	Owner, Group, Mode bool
-}
-
 // CopyMetadata gives an open file or directory the owner, mode, ACLs and attributes of another one, except the claimed ones.
-func CopyMetadata(from, to *os.File, except Claim) error {
+func CopyMetadata(from, to *os.File, except claims.Claim) error {
 	var source, present unix.Stat_t
 	fd := int(to.Fd())
 	attrs, err := host.ReadXattrs(host.FdXattrs(from.Fd()))

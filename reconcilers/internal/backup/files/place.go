@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 )
 
 // JournalSuffixes are the suffixes of SQLite's auxiliary files, like the "-wal" of app.db-wal.
@@ -32,7 +33,7 @@ type Placement struct {
 	// KeepsExtraChildren leaves a direct child of Target in place if the snapshot lacks that child, even with Replaces.
 	KeepsExtraChildren bool
 	// ClaimOn returns the properties of a present path that stay as they are.
-	ClaimOn func(path string) Claim
+	ClaimOn func(path string) claims.Claim
 	// Spares reports whether MakeRoom must leave a present path alone, like a mount point.
 	Spares func(path string) bool
 }

@@ -12,6 +12,7 @@ import (
 
 	"golem/e2e/steady"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 )
 
 // drawTree creates random files, directories and links to outside. Each file's content is its first path.
@@ -62,12 +63,12 @@ func TestLawAPlacementThatCrashesAnywhereLosesNoFileAndFollowsNoLink(t *testing.
 		drawTree(r, top+"/target", outside, 2)
 		before, stepsLeft := placesIn(r, top), rapid.IntRange(1, 30).Draw(r, "steps before the crash")
 		p := Placement{Host: h, Aside: top + "/aside", Replaces: rapid.Bool().Draw(r, "replaces"), Spares: func(string) bool { return false }}
-		p.ClaimOn = func(string) Claim {
+		p.ClaimOn = func(string) claims.Claim {
 			stepsLeft--
 			if stepsLeft == 0 {
 				panic("crash")
 			}
-			return Claim{}
+			return claims.Claim{}
 		}
 		for _, phase := range []func(Placement) error{Placement.MakeRoom, Placement.MoveIn} {
 			if err := errors.Join(runUntilCrash(p, top, phase), runUntilCrash(p, top, phase)); err != nil {

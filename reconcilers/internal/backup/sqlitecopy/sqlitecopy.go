@@ -18,6 +18,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/room"
 	"golem/scrolls/pattern"
@@ -130,7 +131,7 @@ func (v *View) checkAndMount(ctx context.Context, copied *os.File, database stri
 			return err
 		}
 		defer original.Close()
-		if err := files.CopyMetadata(original, copied, files.Claim{}); err != nil {
+		if err := files.CopyMetadata(original, copied, claims.Claim{}); err != nil {
 			return err
 		}
 		if err := v.runChild(ctx, checkVerb, copied.Name(), io.Discard); err != nil {

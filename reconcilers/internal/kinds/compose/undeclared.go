@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
-	"golem/scrolls"
 )
 
 // The files that compose loads are a project's inputs, whoever wrote them. The journal has a hash of each, so that an edit
@@ -23,7 +23,7 @@ import (
 func (in *inputs) hashUndeclared(files loadedFiles, isProjects func(string) bool) (map[string]string, error) {
 	hashes := map[string]string{}
 	for _, p := range files.all() {
-		if isProjects(p) || in.isDeclaredWhole(p) {
+		if isProjects(p) || claims.IsCodeAfterRun(in.world, p) {
 			continue
 		}
 		n, err := in.futureNode(p)
@@ -39,18 +39,6 @@ func (in *inputs) hashUndeclared(files loadedFiles, isProjects func(string) bool
 		}
 	}
 	return hashes, nil
-}
-
-// isDeclaredWhole reports whether a file or link glyph declares the path's content, and so repairs a change by hand.
-func (in *inputs) isDeclaredWhole(p string) bool {
-	return slices.ContainsFunc(in.world.Claims(p), func(key scrolls.Key) bool {
-		g := in.world.InForce(key)
-		if g == nil || g.Attrs["overwrite"] == false {
-			return false
-		}
-		hasContent := g.Attrs["content"] != nil || g.Attrs["content_base64"] != nil || g.Attrs["source"] != nil
-		return g.Kind == "link" || (g.Kind == "file" && hasContent)
-	})
 }
 
 // A foreignFile is an undeclared file of a project that is new or changed, and that an untrusted user can write.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -36,12 +37,13 @@ func (pl *planner) isGolemsWork(at string) bool {
 }
 
 // hasOthersContent reports whether a file that golem manages has content that somebody else wrote after the program's
-// installation. Either golem sets only the file's owner and mode, or it saved such content and will restore it.
+// installation. Either golem does not claim the file's content, or it saved such content and will restore it.
 func (pl *planner) hasOthersContent(at string, rec *state.Record) bool {
 	if pl.rules.Mode != Remove {
 		return false
 	}
-	if !slices.ContainsFunc(rec.Layers, setsContent) {
+	// Outside /var, a file with golem's lines is configuration.
+	if claim := claims.At(pl.w, at); !claim.IsCode() && (!claim.Lines || IsState(at)) {
 		now, err := pl.w.Lstat(at)
 		return err == nil && now.Type == host.File && now.Mtime >= pl.rules.Since
 	}
@@ -50,12 +52,6 @@ func (pl *planner) hasOthersContent(at string, rec *state.Record) bool {
 	}
 	found, err := port.FoundAt(at, rec)
 	return err == nil && found.Type == host.File && found.Mtime >= pl.rules.Since
-}
-
-// setsContent reports whether l's glyph may change a file's content or existence, and not only its owner and permissions.
-func setsContent(l state.Layer) bool {
-	isSet := func(name string) bool { return l.Glyph.Attrs[name] != nil }
-	return l.Glyph.Kind != "file" || l.Glyph.Attrs["ensure"] == "absent" || slices.ContainsFunc([]string{"content", "content_base64", "source", "sha256"}, isSet)
 }
 
 // isLeavingDir reports whether golem created dir and no longer needs it. Such a directory is normally deleted at the

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/pathclass"
@@ -112,14 +113,14 @@ func newFinder(w *port.World, going Going, isWanted func(string) bool) *finder {
 	return &finder{view: newView(w, going), isWanted: isWanted, hits: map[string][]string{}, seen: map[string]bool{}, scripts: map[string][]string{}}
 }
 
-// isRemovedLater reports whether a path belongs to a `file` or `process` glyph that this run will remove later.
+// isRemovedLater reports whether a path holds the content of a glyph, or the unit of a process, that this run will remove later.
 func isRemovedLater(w *port.World, at string) bool {
 	record := w.Record(port.PathSort, at)
 	if record == nil && path.Dir(at) == ownUnitDir {
 		record = w.Record("process", strings.TrimSuffix(path.Base(at), ".service"))
 	}
 	return record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool {
-		isWhole := l.Glyph.Kind == "file" || l.Glyph.Kind == "process"
+		isWhole := claims.OfGlyph(l.Glyph).Content || record.Sort == "process"
 		return isWhole && l.Changed && !w.Needed(port.ResourceName(record.Sort, record.Resource))
 	})
 }

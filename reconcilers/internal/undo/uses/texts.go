@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -67,7 +68,7 @@ func (v *view) declaredText(at string) (text string, isChanged bool) {
 		return "", false
 	}
 	old, g := record.Layers[0].Glyph, v.w.InForce(record.Layers[0].Key)
-	if g == nil || g.Kind != "file" || g.Attrs["overwrite"] == false {
+	if !claims.OfGlyph(g).Content {
 		return "", false
 	}
 	text, hasText := g.Attrs["content"].(string)

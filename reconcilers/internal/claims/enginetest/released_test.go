@@ -1,0 +1,52 @@
+package enginetest
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+// golem 1.4.0 left each declared file out of a checkpoint, and so copied a database's journal without the database.
+const releasedManifest = `{"id":"c2","scroll":"run","leaf":"a","key":"command:migrate","revision":2,"taken_at":"2027-01-02T10:00:00Z","whole":true,` +
+	`"parts":[{"name":"/srv/data","path":"/srv/data","bytes":12,"except":["/srv/data/app.db","/srv/data/settings","/srv/data/cache"],` +
+	`"home":"/var/checkpoints","work":"/var/checkpoints"}],"stays":["/srv/data/cache"]}`
+
+func TestACheckpointOfRelease140RestoresAndThePlanNamesTheFilesThatItLacks(t *testing.T) {
+	t.Parallel()
+	h := newAppHost(t, way{file: "app.db", isThere: true}, dataDir)
+	for _, version := range []string{"1", "2"} {
+		database := applytest.Glyph("file", scrolls.Attrs{"path": dataDir + "/app.db", "mode": "0600"})
+		h.MustApply(t, release(version, database, applytest.FileGlyph(dataDir+"/settings", version)))
+	}
+	if err := os.RemoveAll(h.RootDir + catalog + "/c2"); err != nil {
+		t.Fatal(err)
+	}
+	for file, text := range map[string]string{
+		catalog + "/c2/checkpoint.json": releasedManifest, catalog + "/c2/0/rows": "old", catalog + "/c2/0/app.db-wal": "old",
+		dataDir + "/rows": "new", dataDir + "/app.db": "new", dataDir + "/app.db-wal": "new", dataDir + "/cache": "new",
+	} {
+		h.WriteFile(t, file, text)
+	}
+	r := rollBackWithData(t, h)
+	applytest.Says(t, strings.Join(strings.Fields(applytest.PlanText(t, r.Plan)), " "), "data stays as it is: /srv/data/cache and /srv/data/app.db the present")
+	applytest.Says(t, strings.Join(r.Notes, "\n"), "may be migrated, because the checkpoint lacks it: /srv/data/app.db.")
+	for file, want := range map[string]string{"rows": "old", "settings": "1", "app.db": "new", "app.db-wal": "new", "cache": "new"} {
+		h.Content(t, dataDir+"/"+file, want)
+	}
+}
+
+func TestACheckpointHasATrackedFileThatTheApplicationHasChanged(t *testing.T) {
+	t.Parallel()
+	checkout := ways[len(ways)-1]
+	h, file := newAppHost(t, checkout, dataDir), dataDir+"/"+checkout.file
+	h.MustApply(t, release("1", checkout.declare(dataDir)))
+	h.WriteFile(t, file, "ROW=1\n")
+	h.migrate = func() { h.add(t, file, "MIGRATED=1\n") }
+	h.MustApply(t, release("2", checkout.declare(dataDir)))
+	h.migrate = nil
+	rollBackWithData(t, h)
+	h.Content(t, file, "ROW=1\n")
+}

@@ -1,0 +1,29 @@
+package compose
+
+import (
+	"context"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/undo/changeset"
+	"golem/state"
+)
+
+func init() { claims.Register(Kind.Name, claims.Rule{Files: projectPaths}) }
+
+// projectPaths claims the files that golem keeps for a project. A file in a writable mount has only its first content from golem.
+func projectPaths(_ context.Context, _ *host.Host, r *state.Record, _ state.Layer) (claims.Set, error) {
+	_, left, err := readRecord(r)
+	var writable []string
+	for _, s := range left.Services {
+		writable = slices.Concat(writable, s.Writes)
+	}
+	all := claims.Set{}
+	for _, f := range left.Files {
+		if file := string(f.Path); !changeset.Within(file, writable...) {
+			all.Add(file, claims.OfUnpacked(f.Written.Type))
+		}
+	}
+	return all, err
+}
