@@ -13,5 +13,6 @@ var (
 	_ port.Lasting         = Reconciler{}
 	_ port.Teller          = Reconciler{}
 	_ port.ChangeLister    = Reconciler{}
+	_ port.Stayer          = Reconciler{}
 	_ port.Adopter         = Reconciler{}
 )

@@ -89,6 +89,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	return r.startLeft(slices.Concat(exp.Effects, inv.Whole))
 }
 
+// Stays describes the changes that the undo of s left in place. It implements port.Stayer.
+func (Reconciler) Stays(s *state.Step, _ bool) string { return s.Stays }
+
 // A restorer returns packages to their state before an apt transaction, even if that failed or was killed.
 type restorer struct {
 	view

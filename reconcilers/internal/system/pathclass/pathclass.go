@@ -129,8 +129,14 @@ func IsLog(at string) bool {
 	return strings.HasSuffix(name, ".log") || strings.Contains(name, ".log.") || HasElement(path.Dir(at), "_logs")
 }
 
+// DumpsDir is where dbconfig-common dumps a package's database before it migrates it. No program can recreate those files.
+const DumpsDir = "/var/cache/dbconfig-common/backups"
+
 // IsCache reports whether a path is a cache or a runtime file, which its program can recreate.
 func IsCache(at string) bool {
+	if host.Beneath(at, DumpsDir) {
+		return false
+	}
 	return Cache.Has(at) || HasElement(at, ".cache", "_cacache", "__pycache__") ||
 		slices.Contains([]string{".pyc", ".pid", ".sock"}, path.Ext(at))
 }

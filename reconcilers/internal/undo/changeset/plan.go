@@ -28,6 +28,8 @@ type Return struct {
 	// Links lists the symbolic links that somebody left in place of a moved directory. dpkg deletes them with the package.
 	// Each is stored as a deletion, so that passing the list to Undo recreates them.
 	Links []Path
+	// Dumps lists the copies of data that the program made before it changed that data. Stays has them, too.
+	Dumps []string
 	// Stays lists the accounts, lines and paths that the undo keeps, in addition to the data.
 	Stays []Stay
 	// Handed holds corrected undo data for other programs, by journal key. For example, if a later program edited the
@@ -199,6 +201,9 @@ func (pl *planner) undoFiles() error {
 		switch {
 		case pl.followed[at], pl.rules.Regenerated[at]:
 		case IsAccounts(at) || pl.leaves(p):
+		case pl.isDump(p):
+			pl.Dumps = append(pl.Dumps, at)
+			pl.stay(at, "", DumpReason)
 		case isStale(p, now):
 			pl.Stale = append(pl.Stale, swap.PathNode{Path: at, Node: now})
 		case pl.staysAsData(p):

@@ -317,8 +317,12 @@ func (t *stepUndo) Finish() error {
 	t.spareGivenUp()
 	// Protect older data directories entirely, including files that a service added during the transaction.
 	r.protected = append(r.protected, r.foreignData(changes, func(c watch.Change) bool { return c.Born < r.since })...)
-	if _, _, err := r.run(log, changes); err != nil {
+	done, _, err := r.run(log, changes)
+	if err != nil {
 		return err
+	}
+	for _, dump := range done.Dumps {
+		t.step.Stays = port.JoinReasons(t.step.Stays, host.Quoted(dump)+" stays: "+changeset.DumpReason)
 	}
 	if _, err := t.saveOriginals(); err != nil {
 		return err
