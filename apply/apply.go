@@ -80,6 +80,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := e.recover(ctx); err != nil {
 		return e.endEarly(err)
 	}
+	e.sweeper().trimFullDisks()
 	return e.run(ctx)
 }
 

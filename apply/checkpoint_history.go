@@ -1,24 +1,29 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
-// A checkpointHistory has one scroll's checkpoints and revisions, both oldest first. It chooses the data of a rollback.
+// A checkpointHistory chooses the data of a scroll's rollback. Package datahistory has the rule that it follows.
 type checkpointHistory struct {
 	revisionList
-	lineage     string
-	checkpoints []*reconcilers.Checkpoint
-	hasOthers   bool // the journal has other scrolls, so a command needs --name
+	journal   checkpointReader
+	data      *datahistory.History
+	lineage   string
+	hasOthers bool     // the journal has other scrolls, so a command needs --name
+	targets   []string // the values of --target; none selects all leaves
 }
 
 type checkpointReader interface {
@@ -28,10 +33,10 @@ type checkpointReader interface {
 
 // readCheckpointHistory reads no revisions for a scroll without checkpoints.
 func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage string) (checkpointHistory, error) {
-	all, err := reconcilers.CheckpointsOn(on).List()
-	h := checkpointHistory{revisionList: revisionList{historyReader: journal}, lineage: lineage}
-	h.checkpoints = slices.DeleteFunc(all, func(c *reconcilers.Checkpoint) bool { return c.Scroll != lineage })
-	if err != nil || len(h.checkpoints) == 0 {
+	all, err := datahistory.ReadAll(journal, on)
+	data := datahistory.Find(all, lineage)
+	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
+	if err != nil || len(data.Checkpoints) == 0 {
 		return h, err
 	}
 	snap, err := journal.Outline()
@@ -40,198 +45,258 @@ func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage stri
 	}
 	_, severalErr := OnlyLineage(snap)
 	h.hasOthers = severalErr != nil
-	h.all, err = journal.Revisions(lineage)
-	if snap.Dead != nil && snap.Dead.Run.Lineage == lineage {
-		h.all = append(h.all, revisionAfterRecovery(snap.Dead, h.newest()+1))
-	}
-	return h, err
+	return h, nil
 }
 
-func (h checkpointHistory) matching(keep func(*reconcilers.Checkpoint) bool) []*reconcilers.Checkpoint {
-	return slices.DeleteFunc(slices.Clone(h.checkpoints), func(c *reconcilers.Checkpoint) bool { return !keep(c) })
+// limitedTo returns the history as a rollback with some values of --target sees it.
+func (h checkpointHistory) limitedTo(targets ...string) checkpointHistory {
+	h.targets = targets
+	return h
+}
+
+// selects reports whether the rollback includes a leaf.
+func (h checkpointHistory) selects(leaf string) bool {
+	return !plan.MakeChoice(h.targets, nil).LeavesOut(&scrolls.Glyph{Leaf: leaf})
+}
+
+// selected returns those of some checkpoints whose leaves the rollback includes.
+func (h checkpointHistory) selected(all []*reconcilers.Checkpoint) []*reconcilers.Checkpoint {
+	return slices.DeleteFunc(slices.Clone(all), func(c *reconcilers.Checkpoint) bool { return !h.selects(c.Leaf) })
 }
 
 func (h checkpointHistory) takenBy(revision int) []*reconcilers.Checkpoint {
-	return h.matching(func(c *reconcilers.Checkpoint) bool { return c.Revision == revision })
+	return h.selected(h.data.TakenBy(revision))
+}
+
+func (h checkpointHistory) hasSucceeded(c *reconcilers.Checkpoint) bool {
+	return h.data.HasSucceeded(c)
 }
 
 // takenAfter returns the checkpoints of the releases that a rollback from one revision to an earlier one undoes, unless
 // their data is restored already.
 func (h checkpointHistory) takenAfter(earlier, from int) []*reconcilers.Checkpoint {
-	return h.matching(func(c *reconcilers.Checkpoint) bool {
+	return h.selected(h.data.Matching(func(c *reconcilers.Checkpoint) bool {
 		isOfUndoneRelease := !c.IsDisplaced && c.Revision > earlier && c.Revision <= from
-		return isOfUndoneRelease && h.lastMoveOf(c) < c.Revision
-	})
-}
-
-// lastMoveOf returns the newest revision that has restored any data of a checkpoint's glyph, or 0.
-func (h checkpointHistory) lastMoveOf(of *reconcilers.Checkpoint) (revision int) {
-	for _, c := range h.checkpoints {
-		if c.Key == of.Key {
-			revision = max(revision, c.RestoredBy)
-		}
-		if c.Key == of.Key && c.IsDisplaced {
-			revision = max(revision, c.Revision)
-		}
-	}
-	return revision
-}
-
-// hasSucceeded reports whether the leaf that took a checkpoint succeeded, and golem did not roll its run back by itself.
-// A pruned revision counts as a success.
-func (h checkpointHistory) hasSucceeded(c *reconcilers.Checkpoint) bool {
-	rev := h.get(c.Revision)
-	if next := h.get(c.Revision + 1); rev == nil || (next != nil && isAutoRollback(next)) {
-		return rev == nil
-	}
-	return slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == c.Leaf && l.Outcome == Settled && len(l.Worse) == 0 })
-}
-
-// firstAttempt follows a checkpoint back through the earlier ones of its glyph whose migration may still be in its data:
-// their release failed or was undone, and nobody has restored data since.
-func (h checkpointHistory) firstAttempt(c *reconcilers.Checkpoint) *reconcilers.Checkpoint {
-	own := h.matching(func(other *reconcilers.Checkpoint) bool { return other.Key == c.Key && other.Revision < c.Revision })
-	for _, earlier := range slices.Backward(own) {
-		isBetween := func(revision int) bool { return revision > earlier.Revision && revision < c.Revision }
-		wasUndone := slices.ContainsFunc(h.all, func(rev *state.Revision) bool {
-			undoesEarlier := rev.Run.GoesBack() && rev.Run.Target < earlier.Revision
-			return isBetween(rev.Number) && undoesEarlier && !failedEntirely(rev)
-		})
-		wasRestored := earlier.IsDisplaced || slices.ContainsFunc(own, func(other *reconcilers.Checkpoint) bool { return isBetween(other.RestoredBy) })
-		if wasRestored || (h.hasSucceeded(earlier) && !wasUndone) {
-			break
-		}
-		c = earlier
-	}
-	return c
+		return isOfUndoneRelease && h.data.IsKnown(c) && h.data.LastRestore(c.Key, h.newest()+1) < c.Revision
+	}))
 }
 
 // firstRevision returns the revision of the earliest first attempt of some checkpoints.
 func (h checkpointHistory) firstRevision(of []*reconcilers.Checkpoint) int {
 	first := of[0].Revision
 	for _, c := range of {
-		first = min(first, h.firstAttempt(c).Revision)
+		first = min(first, h.data.FirstAttempt(c).Revision)
 	}
 	return first
 }
 
-// newestRelease returns the newest revision that changed the scroll, tried to, or took a checkpoint; 0 if there is none.
+// newestRelease returns the newest revision that changed the selected leaves, tried to, or took a checkpoint; 0 if there is none.
 func (h checkpointHistory) newestRelease() (int, error) {
 	for _, rev := range slices.Backward(h.all) {
 		if rev.Run.GoesBack() {
 			continue
 		}
-		isRelease, err := h.isRelease(rev)
-		if err != nil || isRelease {
+		leaves, err := h.releasedLeaves(rev)
+		if err != nil || slices.ContainsFunc(leaves, h.selects) {
 			return rev.Number, err
 		}
 	}
 	return 0, nil
 }
 
-func (h checkpointHistory) isRelease(rev *state.Revision) (bool, error) {
-	if rev.ChangesScroll() || len(h.takenBy(rev.Number)) > 0 {
-		return true, nil
-	}
-	run, _, err := h.readChanges(rev)
-	if err != nil || run.Changed {
-		return run.Changed, err
+// releasedLeaves returns the leaves that a revision changed, tried to change, or took a checkpoint of. Repairs do not count.
+func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string, _ error) {
+	for _, c := range h.data.TakenBy(rev.Number) {
+		leaves = append(leaves, c.Leaf)
 	}
 	steps, err := h.StepsOf(rev.Run.ID)
-	isEdit := func(g state.StepGlyph) bool { return g.Op != state.Repair && g.Op != state.Noop }
-	return slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, isEdit) }), err
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range steps {
+		for _, g := range s.Glyphs {
+			_, followsSource, err := newVersion(s, g)
+			if err != nil {
+				return nil, fmt.Errorf("read the version of %s: %w", g.Key, err)
+			}
+			if isEdit := g.Op != state.Repair && g.Op != state.Noop; isEdit || followsSource {
+				leaves = append(leaves, cmp.Or(g.Leaf, s.Leaf))
+			}
+		}
+	}
+	return slices.Compact(leaves), nil
 }
 
-// isRestored reports whether some checkpoints were restored, and no release or other rollback has come since.
-func (h checkpointHistory) isRestored(sources []*reconcilers.Checkpoint) (bool, error) {
-	if len(sources) == 0 || slices.ContainsFunc(sources, func(c *reconcilers.Checkpoint) bool { return c.RestoredBy == 0 || c.RestoredBy < h.lastMoveOf(c) }) {
-		return false, nil
-	}
+// isRestored reports whether a checkpoint was restored, and neither a release nor a rollback of its leaf has come since.
+func (h checkpointHistory) isRestored(c *reconcilers.Checkpoint) (bool, error) {
+	by := h.data.RestoredLastBy(c)
 	for _, rev := range h.all {
-		if rev.Number <= sources[0].RestoredBy {
+		if by == 0 || rev.Number <= by {
 			continue
 		}
-		if isRelease, err := h.isRelease(rev); err != nil || isRelease {
+		leaves, err := h.releasedLeaves(rev)
+		isRelease := !rev.Run.GoesBack() && slices.ContainsFunc(leaves, h.selects)
+		if err != nil || isRelease || slices.Contains(leaves, c.Leaf) {
 			return false, err
 		}
 	}
-	return true, nil
+	return by > 0, nil
 }
 
-// choose returns the checkpoints of a revision or, for 0, of the newest release. isDone is true if they are in place already.
-func (h checkpointHistory) choose(revision int) (sources []*reconcilers.Checkpoint, isDone bool, err error) {
-	if len(h.checkpoints) == 0 {
-		return nil, false, &NoTargetError{h.lineage, "it has no checkpoint", "golem rollback restores the code alone; the argument checkpoint makes a copy at each update"}
+// choose returns the checkpoints that a rollback restores. If all are in place already, it returns those, and isDone.
+func (h checkpointHistory) choose(back Back) (sources []*reconcilers.Checkpoint, isDone bool, err error) {
+	all, err := h.findSources(back)
+	if err != nil {
+		return nil, false, err
 	}
-	isChosen := revision != 0
-	if !isChosen {
-		if revision, err = h.newestRelease(); err != nil {
+	var restored []*reconcilers.Checkpoint
+	for _, c := range all {
+		first := c
+		if !back.namesCheckpoint() {
+			first = h.data.FirstAttempt(c)
+		}
+		inPlace, err := h.findRestored(first, c)
+		switch {
+		case err != nil:
 			return nil, false, err
+		case inPlace != nil:
+			restored = append(restored, inPlace)
+		default:
+			sources = append(sources, c)
 		}
 	}
-	switch sources = h.takenBy(revision); {
-	case len(sources) == 0 && isChosen:
-		return nil, false, h.listChoices(fmt.Sprintf("revision %d has no checkpoint, or it was deleted", revision))
-	case len(sources) == 0:
-		return nil, false, h.listChoices(fmt.Sprintf("the newest release, revision %d, has no checkpoint", revision))
+	if len(sources) == 0 {
+		return restored, true, nil
 	}
-	first := revision
-	if !isChosen {
-		first = h.firstRevision(sources)
-	}
-	for attempt := first; attempt <= revision; attempt++ {
-		if isDone, err = h.isRestored(h.takenBy(attempt)); err != nil || isDone {
-			return h.takenBy(attempt), isDone, err
-		}
-	}
-	if first < revision {
+	if first := h.firstRevision(sources); !back.namesCheckpoint() && first < sources[0].Revision {
 		return nil, false, h.listChoices(fmt.Sprintf("the newest release had several attempts, and the later ones may have copied damaged data; the first is revision %d", first))
 	}
-	return sources, false, nil
+	return sources, false, h.refuseSharedData(sources)
 }
 
-// listChoices returns an error that lists the scroll's checkpoints, newest first.
+// findRestored returns the checkpoint from first to last of one glyph whose data is in place, or nil.
+func (h checkpointHistory) findRestored(first, last *reconcilers.Checkpoint) (*reconcilers.Checkpoint, error) {
+	all := h.data.Checkpoints
+	for _, c := range all[slices.Index(all, first) : slices.Index(all, last)+1] {
+		if c != last && (c.Key != last.Key || c.IsDisplaced) {
+			continue
+		}
+		if isRestored, err := h.isRestored(c); err != nil || isRestored {
+			return c, err
+		}
+	}
+	return nil, nil
+}
+
+// findSources returns the selected checkpoints that --data-from names, or else those of the newest release.
+func (h checkpointHistory) findSources(back Back) ([]*reconcilers.Checkpoint, error) {
+	if len(h.data.Checkpoints) == 0 {
+		return nil, &NoTargetError{h.lineage, "it has no checkpoint", "golem rollback restores the code alone; the argument checkpoint makes a copy at each update"}
+	}
+	if target := h.targetWithout(h.data.Checkpoints); target != "" {
+		return nil, h.noCheckpointError(target)
+	}
+	sources := h.selected(h.data.Named(back.DataID, back.DataFrom))
+	subject := cmp.Or(back.DataID, fmt.Sprint("revision ", back.DataFrom))
+	if !back.namesCheckpoint() {
+		revision, err := h.newestRelease()
+		if err != nil {
+			return nil, err
+		}
+		sources, subject = h.takenBy(revision), fmt.Sprintf("the newest release, revision %d,", revision)
+	}
+	switch target := h.targetWithout(sources); {
+	case target != "":
+		return nil, h.listChoices(fmt.Sprintf("%s has no checkpoint of %s", subject, target))
+	case len(sources) > 0:
+		return sources, nil
+	case back.DataID != "":
+		return nil, h.listChoices("it has no checkpoint " + back.DataID)
+	case back.DataFrom != 0:
+		return nil, h.listChoices(subject + " has no checkpoint, or it was deleted")
+	}
+	return nil, h.listChoices(subject + " has no checkpoint")
+}
+
+// targetWithout returns the first value of --target that selects none of some checkpoints, or "".
+func (h checkpointHistory) targetWithout(all []*reconcilers.Checkpoint) string {
+	for _, target := range h.targets {
+		if len(h.limitedTo(target).selected(all)) == 0 {
+			return host.CommandText([]string{"--target", target})
+		}
+	}
+	return ""
+}
+
+func (h checkpointHistory) noCheckpointError(target string) error {
+	return &NoTargetError{
+		h.lineage, target + " names no leaf with a checkpoint",
+		"with --data, --target takes a whole leaf: " + strings.Join(leavesOf(h.data.Checkpoints), " or ") + "; without --data, it restores the code alone",
+	}
+}
+
+// leavesOf returns the sorted leaves of some checkpoints.
+func leavesOf(all []*reconcilers.Checkpoint) (leaves []string) {
+	for _, c := range all {
+		leaves = append(leaves, c.Leaf)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(leaves)))
+}
+
+// refuseSharedData fails if a leaf that --target leaves out uses data of some checkpoints. Its code would be too new for that data.
+func (h checkpointHistory) refuseSharedData(sources []*reconcilers.Checkpoint) error {
+	if len(h.targets) == 0 {
+		return nil
+	}
+	snap, err := h.journal.Outline()
+	if err != nil || snap.Revision(h.lineage) == 0 {
+		return err
+	}
+	present, err := h.Revision(h.lineage, snap.Revision(h.lineage))
+	if err != nil {
+		return err
+	}
+	for _, other := range slices.DeleteFunc(present.Declared, func(d state.Declared) bool { return h.selects(d.Leaf) }) {
+		for _, g := range other.Glyphs {
+			for _, c := range sources {
+				if name := h.data.SharedData(c, g); name != "" {
+					return &NoTargetError{
+						h.lineage, fmt.Sprintf("%s cannot be rolled back alone, because %s of the leaf %s uses %s too", c.Leaf, g.Key, other.Leaf, name),
+						"roll both back together, without --target: " + h.limitedTo().command("--data-from", h.data.NameOf(c)),
+					}
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// listChoices returns an error that lists the selected checkpoints, newest first.
 func (h checkpointHistory) listChoices(why string) error {
 	lines := []string{why + ". The choices are:"}
-	for _, c := range slices.Backward(h.checkpoints) {
+	for _, c := range slices.Backward(h.selected(h.data.Checkpoints)) {
 		before := "a failed release"
 		switch {
 		case c.IsDisplaced:
 			before = "a rollback"
+		case !h.data.IsKnown(c):
+			before = "a run that the journal lacks"
 		case h.hasSucceeded(c):
 			before = "a release"
 		}
-		lines = append(lines, fmt.Sprintf("  --data-from %d  %s, before %s: %s, %s", c.Revision, plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
+		lines = append(lines, fmt.Sprintf("  --data-from %s  %s, before %s: %s, %s", h.data.NameOf(c), plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
 	}
-	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), "choose one with " + h.command("--data-from REV") + ", or restore the code alone with golem rollback"}
+	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), "choose one with " + h.command("--data-from", "REV") + ", or restore the code alone with golem rollback"}
 }
 
-func (h checkpointHistory) command(flag string) string {
+// command returns a rollback of the selected leaves with some flags.
+func (h checkpointHistory) command(flags ...string) string {
+	argv := append([]string{"golem", "rollback"}, flags...)
+	for _, target := range h.targets {
+		argv = append(argv, "--target", target)
+	}
 	if h.hasOthers {
-		flag += " " + host.CommandText([]string{"--name", h.lineage})
+		argv = append(argv, "--name", h.lineage)
 	}
-	return "golem rollback " + flag
-}
-
-// commandFor returns the command that restores the data from before the first of some checkpoints.
-func (h checkpointHistory) commandFor(of []*reconcilers.Checkpoint) string {
-	first := h.firstRevision(of)
-	if sources, _, err := h.choose(0); err == nil && sources[0].Revision == first {
-		return h.command("--data")
-	}
-	return h.command(fmt.Sprint("--data-from ", first))
-}
-
-// describeWayBack returns a sentence with the result of commandFor, or "" for no checkpoints.
-func (h checkpointHistory) describeWayBack(of []*reconcilers.Checkpoint) string {
-	if len(of) == 0 {
-		return ""
-	}
-	var keys []string
-	for _, c := range of {
-		keys = append(keys, string(c.Key))
-	}
-	slices.Sort(keys)
-	return fmt.Sprintf("The data of %s stays as it is, and may be migrated. To restore the earlier code with its data, run: %s",
-		port.AndList(slices.Compact(keys)), h.commandFor(of))
+	return host.CommandText(argv)
 }

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -36,11 +35,9 @@ func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 	set.Services = reconcilers.ServicesFor(set.Key, plan.GlyphsOfLeaf(ct.scroll, leaf))
 	x.changes.recordProgram()
 	defer x.beginHostWrite()()
-	c, err := ct.store.Survey(ctx, set)
-	var notes []string
-	if err == nil {
-		c.Scroll, c.Leaf, c.Revision, c.TakenAt = x.record.Lineage, leaf, x.plan.Revision+1, x.record.now()
-		notes, err = ct.store.Take(ctx, c)
+	c, notes, err := ct.copyData(ctx, set)
+	for x.retrier.makeRoomAfter(err) {
+		c, notes, err = ct.copyData(ctx, set)
 	}
 	if err != nil {
 		return &checkpointError{set.Key, err}
@@ -50,6 +47,16 @@ func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 	}
 	ct.taken, x.report.Notes = append(ct.taken, c), append(x.report.Notes, notes...)
 	return nil
+}
+
+func (ct *checkpointTaker) copyData(ctx context.Context, set port.DataSet) (c *reconcilers.Checkpoint, notes []string, err error) {
+	x := ct.x
+	if c, err = ct.store.Survey(ctx, set); err != nil {
+		return nil, nil, err
+	}
+	c.Scroll, c.Leaf, c.Revision, c.RunStarted, c.TakenAt = x.record.Lineage, x.retrier.leaf, x.plan.Revision+1, x.record.Started, x.record.now()
+	notes, err = ct.store.Take(ctx, c)
+	return c, notes, err
 }
 
 // A checkpointError fails a leaf before anything has migrated.
@@ -128,6 +135,7 @@ func (e *engine) useCheckpoints(x *executor) error {
 	if x.mover = e.mover; x.mover != nil {
 		return x.ensureBegun() // the move needs a revision, even if the code is in place
 	}
+	x.retrier.makeRoom = e.sweeper().makeRoomAfter
 	if e.Back == nil && e.Scroll != nil {
 		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: reconcilers.CheckpointsIn(x.world)}
 		x.world.Checkpoint = x.checkpoints.take
@@ -135,51 +143,18 @@ func (e *engine) useCheckpoints(x *executor) error {
 	return nil
 }
 
-// reviewCheckpoints runs after the commit. It names the way back for the checkpoints of failed leaves, and deletes the
-// checkpoints that have expired.
+// reviewCheckpoints runs after the commit. It deletes the checkpoints that have expired, and names the way back for those of
+// failed leaves.
 func (e *engine) reviewCheckpoints() {
 	if !e.record.hasBegun || e.mover != nil {
 		return
 	}
-	h, err := readCheckpointHistory(e.Journal, e.Host, e.Lineage)
-	if err == nil {
-		e.report.addWayBack(h)
-		for _, c := range reconcilers.ExpiredCheckpoints(h.checkpoints, h.hasSucceeded) {
-			err = errors.Join(err, reconcilers.CheckpointsOn(e.Host).Delete(c))
-		}
-	}
-	if err != nil {
-		e.report.Notes = append(e.report.Notes, "golem could not delete old checkpoints: "+port.Sentence(err))
-	}
-}
-
-// addWayBack prints the command that restores the data, if the run has undone a release that took a checkpoint, or is one
-// and has failed.
-func (r *Report) addWayBack(h checkpointHistory) {
-	own := h.takenBy(r.Plan.Revision + 1)
-	if r.Plan.Back != 0 {
-		own = h.takenAfter(r.Plan.Back, r.Plan.Revision)
+	e.sweeper().trim()
+	if h, err := readCheckpointHistory(e.Journal, e.Host, e.Lineage); err != nil {
+		e.report.Notes = append(e.report.Notes, "golem could not read the checkpoints: "+port.Sentence(err))
 	} else {
-		own = slices.DeleteFunc(own, h.hasSucceeded)
+		e.report.addWayBack(h)
 	}
-	if len(own) == 0 {
-		return
-	}
-	r.Notes = append(r.Notes, h.describeWayBack(own))
-	for _, c := range own {
-		if l := r.leafByPath[c.Leaf]; l != nil && len(l.Failures) > 0 { // a rollout shows a failure's hint, but no notes
-			l.Failures[0].Hint = "to restore the earlier code with its data, run: " + h.commandFor(own)
-		}
-	}
-}
-
-// wayBackAfter returns the sentence of describeWayBack for a revision that a recovery or an automatic rollback has undone, or "".
-func (rc *recoverer) wayBackAfter(lineage string, revision int) string {
-	h, err := readCheckpointHistory(rc.journal, rc.host, lineage)
-	if err != nil {
-		return "golem could not read the checkpoints: " + port.Sentence(err)
-	}
-	return h.describeWayBack(slices.DeleteFunc(h.takenBy(revision), h.hasSucceeded))
 }
 
 // cleanUpCheckpoints deletes the unfinished copies of a killed run, and starts the services that it had stopped for them.

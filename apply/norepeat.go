@@ -53,7 +53,8 @@ func findRepeatBlocks(j journalReader, lineage string, all []*state.Revision, no
 	if lineage == port.UpgradeLineage {
 		return blockLegacyUpgrades(j, all, log.Blameless)
 	}
-	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockFailedLeaves(lineage, all, log.Attempts, now)), nil
+	return slices.Concat(blockAutoRollbacks(all), blockManualRollbacks(j, all), blockRestoredLeaves(lineage, all, log.Restored),
+		blockFailedLeaves(lineage, all, log.Attempts, now)), nil
 }
 
 // repeatBlocks returns the blocks that apply to this run, given its options.
@@ -254,6 +255,7 @@ func (l *LeafReport) isBlocked() bool {
 // A failureLog holds the facts about a lineage's failed runs that their revisions lack.
 type failureLog struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
+	Restored []restoredLeaf  `json:"restored,omitempty"`
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
 	// Blocks lists the package versions that unattended upgrades skip. It survives the pruning of revisions.
@@ -271,13 +273,16 @@ func (e *engine) updateFailureLog() error {
 	if err != nil {
 		return err
 	}
-	needsWrite := len(log.Attempts) > 0
+	needsWrite := len(log.Attempts)+len(log.Restored) > 0
 	if e.plan.Upgrade == nil {
+		if log.Restored, err = e.restoredLeaves(log); err != nil {
+			return err
+		}
 		log.Attempts, err = e.failedAttempts(log.Attempts)
 	} else {
 		needsWrite, err = true, e.logUpgrade(&log)
 	}
-	if needsWrite || len(log.Attempts) > 0 {
+	if needsWrite || len(log.Attempts)+len(log.Restored) > 0 {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.FailuresRow.Of(e.Lineage).Store(tx, log) })
 	}
 	return err
@@ -324,18 +329,25 @@ func blockFailedLeaves(lineage string, all []*state.Revision, attempts []failedA
 			Lineage: lineage, Revision: a.Revision, Leaves: a.Leaves, Until: until,
 			Reason: fmt.Sprintf("this change of %s was rolled back in %s@%d, so --no-repeat waits until %s. It failed with: %s",
 				port.AndList(a.Leaves), lineage, a.Revision, formatTime(until), a.Cause),
-			undone: slices.DeleteFunc(slices.Clone(all), func(rev *state.Revision) bool { return rev.Number != a.Revision }),
-			hint:   "correct the scroll; or mend the host, and apply it with --again",
-			repeatingLeaves: func(pl *planner) ([]string, error) {
-				leaves := a.leavesIn(pl.Scroll)
-				if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves, a.Stays); err != nil || sum != a.Sum || hasNewVersion(pl.plan, a.Stays) {
-					return nil, err
-				}
-				return slices.DeleteFunc(leavesWithWork(pl.plan), func(leaf string) bool { return !slices.Contains(leaves, leaf) }), nil
-			},
+			undone: a.revisionIn(all), repeatingLeaves: a.repeatingLeaves,
+			hint: "correct the scroll; or mend the host, and apply it with --again",
 		})
 	}
 	return blocks
+}
+
+// revisionIn returns the attempt's revision, unless it was pruned.
+func (a failedAttempt) revisionIn(all []*state.Revision) []*state.Revision {
+	return slices.DeleteFunc(slices.Clone(all), func(rev *state.Revision) bool { return rev.Number != a.Revision })
+}
+
+// repeatingLeaves returns the leaves of a plan that would make the same attempt again.
+func (a failedAttempt) repeatingLeaves(pl *planner) ([]string, error) {
+	leaves := a.leavesIn(pl.Scroll)
+	if sum, err := hashLeaves(pl.plan, pl.Scroll, leaves, a.Stays); err != nil || sum != a.Sum || hasNewVersion(pl.plan, a.Stays) {
+		return nil, err
+	}
+	return slices.DeleteFunc(leavesWithWork(pl.plan), func(leaf string) bool { return !slices.Contains(leaves, leaf) }), nil
 }
 
 // hasNewVersion reports whether a plan gives any of some glyphs a version that its declaration does not name, like a new image.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/datahistory"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -200,12 +201,7 @@ func releasedCommit(rev *state.Revision) string {
 	return rev.Run.Checkout.Commit
 }
 
-// isAutoRollback reports whether a revision is a rollback that golem started itself, because of a failed check, a
-// missing confirmation or --rollback-all.
-func isAutoRollback(rev *state.Revision) bool {
-	origin := rev.Run.Origin
-	return rev.Run.Command == state.CommandReturn || (origin.Undoes != "" && origin.Undoes == origin.Run)
-}
+func isAutoRollback(rev *state.Revision) bool { return datahistory.IsAutoRollback(rev) }
 
 // hasFailed reports whether a revision's run failed wholly or partly, or left the host worse.
 func hasFailed(rev *state.Revision) bool {

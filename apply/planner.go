@@ -61,7 +61,9 @@ func (pl *planner) planOnce(ctx context.Context) error {
 	}
 	var target *Target
 	if pl.Back != nil {
-		if target, err = FindTargetOn(pl.Host, pl.Journal, pl.Lineage, *pl.Back, false); err != nil {
+		back := *pl.Back
+		back.Choice = pl.Choice
+		if target, err = FindTargetOn(pl.Host, pl.Journal, pl.Lineage, back, false); err != nil {
 			return err
 		}
 		pl.Scroll, pl.move = target.Scroll, target.move

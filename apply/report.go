@@ -46,6 +46,7 @@ type Report struct {
 	Elapsed       float64       `json:"elapsed"` // seconds since the plan was approved
 	Recovered     *Recovered    `json:"recovered"`
 	Notes         []string      `json:"notes,omitempty"` // remarks for the user
+	Deletions     []string      `json:"-"`               // those of the Notes that name a deleted checkpoint
 	Blocks        Blocks        `json:"-"`
 	Retry         *Retry        `json:"-"`
 	Kept          []state.Kept  `json:"-"`

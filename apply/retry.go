@@ -23,7 +23,12 @@ type retrier struct {
 	policy       scrolls.Retry
 	isExplicit   bool      // the scroll or the host has a retry block
 	firstFailure time.Time // zero until an operation of the leaf fails
+	// makeRoom is checkpointSweeper.makeRoomAfter. It is nil in a recovery, and while data moves.
+	makeRoom func(failure error) bool
 }
+
+// makeRoomAfter reports whether golem has freed the room that an operation lacked. failure may be nil.
+func (r *retrier) makeRoomAfter(failure error) bool { return r.makeRoom != nil && r.makeRoom(failure) }
 
 // usePolicy switches to a leaf's retry policy, clears the time of the first failure, and sets w.Timeout and w.UpTime.
 func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
@@ -53,6 +58,12 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		err := last
 		if last != nil && firstErrors[key] != nil {
 			err = &retriesError{firstErrors[key], last}
+		}
+		if ctx.Err() == nil && r.makeRoomAfter(last) { // this uses up no attempt
+			if cleanUpErr := cleanUp(err); cleanUpErr != nil {
+				return tries, errors.Join(err, cleanUpErr)
+			}
+			continue
 		}
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err

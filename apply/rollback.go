@@ -22,9 +22,15 @@ type Back struct {
 	// checkpoints, or 0 for the newest release.
 	WithData bool
 	DataFrom int
+	// DataID names a checkpoint by its id, in place of DataFrom.
+	DataID string
+	// Choice limits WithData to the leaves of its Targets. Run takes it from Options.Choice.
+	Choice *plan.Choice
 
 	move *reconcilers.DataMove // if set, it is chosen already
 }
+
+func (b Back) namesCheckpoint() bool { return b.DataFrom != 0 || b.DataID != "" }
 
 // A Target is the revision that a rollback restores.
 type Target struct {

@@ -1,11 +1,13 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -19,15 +21,16 @@ import (
 // FindTargetOn is FindTarget for a rollback that may restore data, too.
 func FindTargetOn(on *host.Host, journal checkpointReader, lineage string, back Back, interrupted bool) (*Target, error) {
 	if !back.WithData {
-		return FindTarget(journal, lineage, back, interrupted)
+		return findTargetWithoutData(on, journal, lineage, back, interrupted)
 	}
+	h, err := readCheckpointHistory(journal, on, lineage)
+	if err != nil {
+		return nil, err
+	}
+	h = h.limitedTo(cmp.Or(back.Choice, &plan.Choice{}).Targets...)
 	m, note := back.move, ""
 	if m == nil {
-		h, err := readCheckpointHistory(journal, on, lineage)
-		if err != nil {
-			return nil, err
-		}
-		if m, note, err = h.newMove(back.DataFrom); err != nil {
+		if m, note, err = h.newMove(back); err != nil {
 			return nil, err
 		}
 	}
@@ -35,46 +38,67 @@ func FindTargetOn(on *host.Host, journal checkpointReader, lineage string, back 
 	if err != nil {
 		return nil, err
 	}
-	if t.failureNote = note; note == "" {
-		t.move = m
+	if t.failureNote = note; note != "" {
+		return t, nil
 	}
-	return t, nil
+	if t.move = m; m.Phase != "" {
+		return t, nil
+	}
+	return t, h.listExtras(on, m)
 }
 
-// newMove returns the move for --data-from, or for --data if revision is 0. If there is nothing to do, note says why.
-func (h checkpointHistory) newMove(revision int) (m *reconcilers.DataMove, note string, err error) {
-	sources, isDone, err := h.choose(revision)
+// findTargetWithoutData is FindTarget. After a failed migration it recommends the checkpoint, since older code would not help.
+func findTargetWithoutData(on *host.Host, journal checkpointReader, lineage string, back Back, interrupted bool) (*Target, error) {
+	t, err := FindTarget(journal, lineage, back, interrupted)
+	if err != nil || t.failureNote == "" {
+		return t, err
+	}
+	h, err := readCheckpointHistory(journal, on, lineage)
+	if err != nil {
+		return nil, err
+	}
+	open, err := h.openAttempts()
+	if len(open) > 0 {
+		t.failureNote = "The newest run failed and changed nothing that is declared, so it left no code to roll back. " + h.describeWayBack(open)
+	}
+	return t, err
+}
+
+// newMove returns the move for --data or --data-from. If no data has to move, note says why.
+func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note string, err error) {
+	sources, isDone, err := h.choose(back)
 	if err != nil {
 		return nil, "", err
 	}
 	first := sources[0]
-	m = &reconcilers.DataMove{Scroll: h.lineage, Revision: h.newest() + 1, Code: first.Code(), Sources: sources, NeedsName: h.hasOthers}
+	m = &reconcilers.DataMove{
+		Scroll: h.lineage, Revision: h.newest() + 1, Code: h.data.CodeOf(first), Sources: sources, Targets: h.targets, NeedsName: h.hasOthers,
+	}
 	switch {
+	case isDone && m.Code > 0 && len(h.targets) == 0 && isLimitedRollback(h.get(first.RestoredBy)): // the other leaves' code is left
+		return m, fmt.Sprintf("Revision %d has already restored the data from before revision %d.", first.RestoredBy, first.Revision), nil
 	case isDone:
 		m.Code = h.newest()
 		return m, fmt.Sprintf("Revision %d has already restored the data and the code from before revision %d.", first.RestoredBy, first.Revision), nil
-	case m.Code == 0 && h.hasSucceeded(first):
+	case first.Code() == 0 && m.Code == 0 && !back.namesCheckpoint():
 		return nil, "", NoEarlierRevisionError(h.lineage)
-	case m.Code == 0: // the first run has failed, and its undo has restored the code
-		m.Code = first.Revision
+	case m.Code == 0:
+		m.Code, m.IsDataAlone = h.newest(), true
+		m.Caveats = []string{"The journal has no revision with the code from before this checkpoint, so only the data is restored. The present code may migrate it again."}
+		return m, "", nil
 	}
-	m.Caveats = h.describeOtherUpdates(m)
+	m.Caveats = slices.Concat(h.describeOtherUpdates(m), h.suggestTarget(m))
 	return m, "", nil
 }
 
-// describeOtherUpdates returns a sentence for each glyph whose later update a move undoes without the data, newest first.
-func (h checkpointHistory) describeOtherUpdates(m *reconcilers.DataMove) (sentences []string) {
-	seen := slices.Clone(m.Sources)
-	for _, c := range h.takenAfter(m.Code, h.newest()) {
-		if slices.ContainsFunc(seen, func(other *reconcilers.Checkpoint) bool { return other.Key == c.Key }) {
-			continue
-		}
-		seen = append(seen, c)
-		sentences = append(sentences, fmt.Sprintf("This rollback also undoes the update of %s, but leaves its data, which may be migrated. To restore that data, too, first run: %s",
-			c.Key, h.command(fmt.Sprint("--data-from ", c.Revision))))
-	}
-	slices.Reverse(sentences)
-	return sentences
+// listExtras sets the checkpoints whose room a move may use: all extra ones that the plan neither restores nor recommends.
+func (h checkpointHistory) listExtras(on *host.Host, m *reconcilers.DataMove) error {
+	r, err := datahistory.ReadRetention(h.journal, on)
+	needed := slices.Concat(m.Sources, h.otherUpdates(m))
+	m.Extras = slices.DeleteFunc(r.Extras, func(extra *reconcilers.Checkpoint) bool {
+		return slices.ContainsFunc(needed, func(c *reconcilers.Checkpoint) bool { return c.ID == extra.ID })
+	})
+	return err
 }
 
 // A dataMover has the state of a run whose data has moved.
@@ -99,6 +123,8 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	}
 	ctx = context.WithoutCancel(ctx)
 	e.mover = &dataMover{DataMove: m}
+	e.record.Started = cmp.Or(m.RunStarted, e.record.Started) // the checkpoints know the run by its start
+	e.record.Checkout.Partial = e.record.Checkout.Partial || len(m.Targets) > 0
 	for _, effect := range e.plan.Effects() {
 		if effect.Do == "stop" {
 			e.mover.keepOff = append(e.mover.keepOff, effect.Unit)
@@ -135,7 +161,9 @@ func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
 		}
 	}
 	store := reconcilers.CheckpointsIn(e.world)
+	e.sweeper().sweep(func(r *datahistory.Retention) error { return r.Delete(m.Evicted, datahistory.NeededRoom) })
 	m.Started = e.Now()
+	m.RunStarted = cmp.Or(e.record.Started, m.Started)
 	err := store.Begin(ctx, m)
 	if err == nil {
 		return nil
@@ -194,6 +222,8 @@ func (e *engine) endMove(ctx context.Context, runErr error) error {
 		return unfinishedMoveError(runErr)
 	case hasFailed && !m.IsReturn:
 		return e.returnToPresentData(ctx, runErr)
+	case !hasFailed && m.IsDataAlone:
+		e.report.Notes = append(e.report.Notes, "The data is restored, but not its code. To undo that, run: "+m.UndoCommand())
 	case !hasFailed:
 		e.report.Notes = append(e.report.Notes, "The data is restored. To undo that, run: "+m.UndoCommand())
 	}
@@ -213,9 +243,10 @@ func (e *engine) returnToPresentData(ctx context.Context, runErr error) error {
 	}
 	back := &reconcilers.DataMove{
 		Scroll: e.Lineage, Revision: max(e.report.Revision+1, first.Revision), Code: first.Revision - 1, Sources: first.Displaced,
-		IsReturn: true, NeedsName: first.NeedsName,
+		IsReturn: true, Targets: first.Targets, NeedsName: first.NeedsName,
 	}
 	report, err := runMove(ctx, e.Options, e.events, back)
+	e.report.addDeletions(report.Deletions)
 	if err == nil && back.Revision == first.Revision { // the first rollback has no revision, so its checkpoints have no number
 		for _, c := range first.Displaced {
 			err = errors.Join(err, reconcilers.CheckpointsOn(e.Host).Delete(c))
@@ -243,7 +274,8 @@ func runMove(ctx context.Context, outer Options, events *emitter, m *reconcilers
 	run.Digest, run.Checkout = "", state.Checkout{}
 	e := newEngine(Options{
 		Journal: outer.Journal, Host: outer.Host, HostName: outer.HostName, Policies: outer.Policies, Now: outer.Now, Run: run,
-		Lineage: m.Scroll, Back: &Back{WithData: true, move: m}, Approve: func(*plan.Plan) (bool, error) { return true, nil },
+		Lineage: m.Scroll, Back: &Back{WithData: true, move: m}, Choice: plan.MakeChoice(m.Targets, nil),
+		Approve: func(*plan.Plan) (bool, error) { return true, nil },
 	})
 	e.events = events
 	defer events.mute()()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/datahistory"
 	"golem/plan/internal/layout"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -120,6 +121,9 @@ func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 	err := store.Prepare(pl.Context, m)
 	for i, present := range m.Displaced { // these also name the files that a checkpoint lacks
 		pl.plan.Checkpoints[i].Stays = append([]string{}, present.Stays...)
+	}
+	for _, c := range m.Evicted {
+		pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("To make room, golem first deletes the checkpoint %s.", datahistory.Describe(c)))
 	}
 	return err
 }

@@ -58,6 +58,8 @@ func (o Options) injectFault(op string) error {
 // A Journal is an open journal that only this process may write. It is not safe for concurrent use.
 type Journal struct {
 	store
+	keepsFrom map[string]int // see KeepRevisionsFrom
+
 	c        *conn
 	lock     *lock
 	inTx     bool  // a transaction is open

@@ -23,7 +23,8 @@ type Pruned struct {
 type pruner struct {
 	c               *conn
 	cutoff          time.Time
-	minRevisions    int // how many revisions each lineage keeps, however old they are
+	keepsFrom       map[string]int // see Journal.KeepRevisionsFrom
+	minRevisions    int            // how many revisions each lineage keeps, however old they are
 	now             time.Time
 	runsToDrop      map[int64]bool  // by run id
 	backupsToDrop   map[int64]bool  // by backup id
@@ -40,9 +41,13 @@ type pruner struct {
 //
 // Prune writes a new database, and renames it over the old one.
 func (j *Journal) Prune(before time.Time, newest int) (*Pruned, error) {
-	p, err := j.prune(&pruner{cutoff: before, minRevisions: newest})
+	p, err := j.prune(&pruner{cutoff: before, minRevisions: newest, keepsFrom: j.keepsFrom})
 	return p, wrap(translateError(j.path, err), "prune journal")
 }
+
+// KeepRevisionsFrom makes Prune keep each named lineage's revisions from the given number on, until the journal is closed.
+// PruneSecrets does not keep them: its caller wants old values gone.
+func (j *Journal) KeepRevisionsFrom(oldest map[string]int) { j.keepsFrom = oldest }
 
 // DropKept deletes backups, and their blobs unless something else refers to them. Like Prune, it rewrites the
 // database, so that no deleted bytes remain in free pages.

@@ -1,6 +1,10 @@
 package state
 
-import "database/sql"
+import (
+	"database/sql"
+	"errors"
+	"maps"
+)
 
 // selectRuns selects the runs to delete, and the steps to keep.
 func (p *pruner) selectRuns() error {
@@ -62,7 +66,7 @@ func (p *pruner) hasKeptStep(run int64) (bool, error) {
 }
 
 // runsToKeep returns the runs of the revisions to keep: for each lineage, the revision that was current at the cutoff
-// and all later ones, but at least minRevisions.
+// and all later ones, but at least minRevisions, and those of keepsFrom.
 //
 // Clocks can be wrong, so the revision number decides the order. All revisions after one that is newer than the
 // cutoff are kept. Times in the future are ignored.
@@ -97,6 +101,11 @@ func (p *pruner) runsToKeep() (map[int64]bool, error) {
 		for _, run := range l.all[len(l.all)-min(max(len(l.runs), p.minRevisions), len(l.all)):] {
 			stay[run] = true
 		}
+	}
+	for lineage, oldest := range p.keepsFrom {
+		runs, queryErr := querySet[int64](p.c, "SELECT v.run FROM revisions v JOIN lineages l ON l.id = v.lineage WHERE l.name = ? AND v.number >= ?", lineage, oldest)
+		maps.Copy(stay, runs)
+		err = errors.Join(err, queryErr)
 	}
 	return stay, err
 }

@@ -69,11 +69,11 @@ func listBackups(env *command.Env, r *state.Reader) error {
 	if err != nil {
 		return err
 	}
-	all, err := reconcilers.CheckpointsOn(env.Host).List()
+	checkpoints, err := checkpointRows(env, r)
 	if err != nil {
 		return err
 	}
-	rows, checkpoints, out := plan.KeptRows(backups), checkpointRows(all), env.UI.Printer()
+	rows, out := plan.KeptRows(backups), env.UI.Printer()
 	switch {
 	case len(checkpoints) == 0:
 		return env.UI.PrintResult("kept", rows, func(out *plan.Printer) error { return plan.KeptTable(out, rows) })

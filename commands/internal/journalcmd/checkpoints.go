@@ -1,6 +1,7 @@
 package journalcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"golem/commands/internal/command"
+	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -24,14 +26,25 @@ type checkpointRow struct {
 	Key      scrolls.Key      `json:"key"`
 	Data     []port.SizedData `json:"data"`
 	Expires  bool             `json:"expires"`
+	Leaf     string           `json:"leaf"`
+	// DataFrom is the value of rollback --data-from. HasCode is false if that restores only the data.
+	DataFrom string `json:"data_from"`
+	HasCode  bool   `json:"has_code"`
 }
 
-func checkpointRows(all []*reconcilers.Checkpoint) []checkpointRow {
+// checkpointRows lists the checkpoints of all scrolls, oldest first.
+func checkpointRows(env *command.Env, journal datahistory.Journal) ([]checkpointRow, error) {
+	all, err := datahistory.ReadAll(journal, env.Host)
 	rows := []checkpointRow{}
-	for _, c := range all {
-		rows = append(rows, checkpointRow{c.ID, c.TakenAt.UTC().Truncate(time.Second), c.Scroll, c.Revision, c.Key, c.Data(), !c.IsDisplaced})
+	for _, h := range all {
+		for _, c := range h.Checkpoints {
+			rows = append(rows, checkpointRow{
+				c.ID, c.TakenAt.UTC().Truncate(time.Second), c.Scroll, c.Revision, c.Key, c.Data(), !c.IsDisplaced, c.Leaf, h.NameOf(c), h.CodeOf(c) > 0,
+			})
+		}
 	}
-	return rows
+	slices.SortFunc(rows, func(a, b checkpointRow) int { return cmp.Or(len(a.ID)-len(b.ID), cmp.Compare(a.ID, b.ID)) })
+	return rows, err
 }
 
 func printCheckpoints(out *plan.Printer, all []checkpointRow) error {
@@ -40,6 +53,12 @@ func printCheckpoints(out *plan.Printer, all []checkpointRow) error {
 		text := "checkpoint of " + string(c.Key) + ": " + port.DescribeData(c.Data)
 		if !c.Expires {
 			text += "; replaced by a rollback, never expires"
+		}
+		if c.DataFrom == c.ID {
+			text += "; the journal lacks its run, so write --data-from " + c.ID
+		}
+		if !c.HasCode {
+			text += "; restores only the data"
 		}
 		rows = append(rows, []string{c.ID, c.At.Local().Format("2006-01-02 15:04"), plan.Printable(c.Name) + "@" + strconv.Itoa(c.Revision), plan.Printable(text)})
 	}
@@ -67,7 +86,7 @@ func refuseCheckpoint(env *command.Env, id string) error {
 	if err != nil {
 		return err
 	}
-	return port.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%d restores it", c.Scroll, c.Revision))
+	return port.WithHint(fmt.Sprintf("%s is a checkpoint, and no single file", id), fmt.Sprintf("golem rollback --data-from %s@%s restores it", c.Scroll, c.ID))
 }
 
 func deleteCheckpoints(ctx context.Context, env *command.Env, all []*reconcilers.Checkpoint) error {

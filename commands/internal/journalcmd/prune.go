@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,9 +14,11 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/modules"
 	"golem/commands/internal/runcmd"
+	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -35,6 +38,7 @@ func pruneCommand() *command.Spec {
 			command.JSONFlag(),
 		},
 		Description: "Never drops what an undo needs: what golem manages, and its originals.\n" +
+			"Without --secrets, it also keeps the revisions that checkpoints need.\n" +
 			"--secrets also deletes the old releases of app and python-app.",
 	}
 }
@@ -63,7 +67,7 @@ func (opts *pruneOptions) run(ctx context.Context, env *command.Env) error {
 	if opts.secrets {
 		result, err = pruneSecrets(env, journal, before)
 	} else {
-		result.Pruned, err = apply.Prune(journal, before, 1)
+		result, err = pruneHistory(env, journal, before)
 	}
 	if err == nil && opts.keep.IsSet { // MarkPruned also turns on automatic pruning by golem.hcl's retention block
 		err = runcmd.MarkPruned(journal, command.Now())
@@ -77,6 +81,28 @@ func (opts *pruneOptions) run(ctx context.Context, env *command.Env) error {
 type pruneResult struct {
 	*apply.Pruned
 	Secrets *secretsResult `json:"secrets,omitempty"`
+
+	forCheckpoints []string // the revisions from which old history stays for checkpoints, like "web@3"
+}
+
+func pruneHistory(env *command.Env, journal *state.Journal, before time.Time) (result pruneResult, err error) {
+	oldest, err := datahistory.KeepRevisions(journal, env.Host)
+	if err != nil {
+		return result, err
+	}
+	if result.Pruned, err = apply.Prune(journal, before, 1); err != nil {
+		return result, err
+	}
+	for _, scroll := range slices.Sorted(maps.Keys(oldest)) {
+		next, err := journal.Revision(scroll, oldest[scroll]+1)
+		if err != nil && !errors.Is(err, state.ErrMissing) {
+			return result, err
+		}
+		if next != nil && next.At.Before(before) {
+			result.forCheckpoints = append(result.forCheckpoints, fmt.Sprint(scroll, "@", oldest[scroll]))
+		}
+	}
+	return result, nil
 }
 
 // A secretsResult describes the effects of --secrets, and the places that may still hold an old value.
@@ -102,7 +128,7 @@ func pruneSecrets(env *command.Env, journal *state.Journal, before time.Time) (p
 	if n := len(checkpoints); n > 0 {
 		places = slices.Insert(places, 1, plan.Count(n, "checkpoint", "checkpoints")+" of applications' data: see golem backups list, and golem backups delete")
 	}
-	return pruneResult{pruned, &secretsResult{ended, append([]string{}, deleted...), places}}, errors.Join(err1, err2, err3)
+	return pruneResult{Pruned: pruned, Secrets: &secretsResult{ended, append([]string{}, deleted...), places}}, errors.Join(err1, err2, err3)
 }
 
 // placesThatStay lists the places that may hold an old secret after a prune, each with the way to clear it.
@@ -127,6 +153,9 @@ func placesThatStay(journal string, backups, pendingUndos int, busyReleases, reu
 }
 
 func (r pruneResult) print(out *plan.Printer) error {
+	if len(r.forCheckpoints) > 0 {
+		return out.Say("%s The history since %s stays, because checkpoints need it: see golem backups list.", r.Sentence(), plan.Printable(port.AndList(r.forCheckpoints)))
+	}
 	if r.Secrets == nil {
 		return out.Say("%s", r.Sentence())
 	}

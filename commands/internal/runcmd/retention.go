@@ -7,6 +7,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/internal/datahistory"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -17,7 +18,9 @@ const pruneInterval = 24 * time.Hour
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {
-		err = PruneIfDue(journal, *settings.Retention, command.Now())
+		if _, err = datahistory.KeepRevisions(journal, env.Host); err == nil {
+			err = PruneIfDue(journal, *settings.Retention, command.Now())
+		}
 	}
 	if err != nil {
 		env.UI.PrintError(fmt.Errorf("drop old history: %w", err))

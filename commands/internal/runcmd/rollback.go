@@ -17,6 +17,7 @@ import (
 	"golem/commands/internal/load"
 	"golem/commands/internal/notes"
 	"golem/commands/internal/remote"
+	"golem/reconcilers"
 	"golem/scrolls"
 )
 
@@ -35,12 +36,12 @@ func RollbackCommand() *command.Spec {
 		Description: "Shows the plan and asks for approval first. Without --to it undoes the newest\nrelease, skipping repairs, " +
 			"rollbacks and what they undid. After a failed run\nthat changed nothing, it does so only at a terminal. The scroll is " +
 			"that of\nPATH, of --name, the only one, or that of the current directory. Its files do\nnot change: the next apply of " +
-			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the present\ndata as a new checkpoint.\nExit codes are those of apply.",
+			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the present\ndata as a new checkpoint; with --target LEAF, they restore only that leaf.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
 			command.OptionalFlag(&opts.commit, "commit", "undo only the release of `COMMIT`, like HEAD"),
 			command.BoolFlag(&opts.data, "data", "also restore the checkpoint from before that release"),
-			command.OptionalFlag(&opts.dataFrom, "data-from", "restore the data and the code from before `REV`"),
+			command.OptionalFlag(&opts.dataFrom, "data-from", "restore the data and the code from before `REV`, or of an ID like c7"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
 		}, opts.commonFlags(), opts.reboot.flags()),
 		TakesScroll: true, OnForgottenSudo: command.Warn,
@@ -53,7 +54,7 @@ func (opts *rollbackOptions) restoresData() bool { return opts.data || opts.data
 func (opts *rollbackOptions) checkFlags(env *command.Env) error {
 	if opts.restoresData() {
 		return env.RejectFlags("--data and --data-from do not go with --%s: the data and all its code are restored together",
-			"to", "commit", "upgrade", "target", "exclude", "no-observe", "confirm-within", "reboot", "rollback-all")
+			"to", "commit", "upgrade", "exclude", "no-observe", "confirm-within", "reboot", "rollback-all")
 	}
 	switch {
 	case !opts.commit.IsSet:
@@ -161,7 +162,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	if opts.upgrade.enabled {
 		return opts.upgradeGoalAsRoot(env)
 	}
-	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{WithData: opts.restoresData()}}
+	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{WithData: opts.restoresData(), Choice: opts.choice()}}
 	flag, given, revision := "--to", opts.to, &g.rollbackTo.To
 	if opts.dataFrom.IsSet {
 		flag, given, revision = "--data-from", opts.dataFrom, &g.rollbackTo.DataFrom
@@ -173,7 +174,9 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 		}
 		g.lineage, to = name, rev
 	}
-	if given.IsSet {
+	if opts.dataFrom.IsSet && reconcilers.IsCheckpointID(to) {
+		g.rollbackTo.DataID = to
+	} else if given.IsSet {
 		n, err := strconv.Atoi(to)
 		if err != nil || n < 1 {
 			return g, env.Usagef("%s %q is not a revision: write a number, or NAME@NUMBER", flag, given.Value)

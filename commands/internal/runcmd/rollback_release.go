@@ -44,7 +44,9 @@ func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot strin
 		g.notes = []string{notes.OfferText}
 	case choice.Failed == nil:
 	case r.canOffer() && release.Before > 0:
-		g.notes = []string{choice.FailureNote("")}
+		if g.notes, err = r.withWayBack(g.lineage, choice.FailureNote("")); err != nil {
+			return "", err
+		}
 	case selection.Choice != nil && !choice.Failed[0].IsInterrupted:
 		return choice.FailureNote("golem " + selection.UndoArgs(release)), nil
 	default: // apply.Run recovers the failed run if necessary, and explains why it goes no further
@@ -55,6 +57,17 @@ func (r *runner) chooseRelease(g *goal, selection apply.Selection) (whyNot strin
 	}
 	g.rollbackTo.To, g.chosenAt = release.Before, past.NewestRevision(g.lineage)
 	return "", nil
+}
+
+// withWayBack returns a note, followed by the command that restores the data if a failed migration has left it changed.
+func (r *runner) withWayBack(scroll, note string) ([]string, error) {
+	return command.QueryJournal(r.env, func(journal *state.Reader) ([]string, error) {
+		keys, wayBack, err := apply.FindWayBack(r.env.Host, journal, scroll)
+		if wayBack == "" {
+			return []string{note}, err
+		}
+		return []string{note, fmt.Sprintf("The failed run may have migrated the data of %s, which older code does not mend. To restore that data instead, run: %s", keys, wayBack)}, nil
+	})
 }
 
 // canOffer reports whether a person will approve the plan, so that a rollback may go further than a failed run.

@@ -193,6 +193,11 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 
 // printReport prints the report. Given the run's error, it returns the error or ExitCode that golem should exit with.
 func (r *runner) printReport(events *display.Run, err error) error {
+	if !r.report.Ran() && (r.report.Plan == nil || !events.JSON) { // no report names them
+		for _, sentence := range r.report.Deletions {
+			r.env.UI.Warn("golem: ", plan.Printable(sentence))
+		}
+	}
 	if r.report.Plan == nil {
 		return err
 	}

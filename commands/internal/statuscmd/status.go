@@ -176,6 +176,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 		c.Reboot = append(c.Reboot, why...)
 		c.addUnknown("new kernels", err)
 	}
+	c.addUnknown("the checkpoints", c.addWaysBack())
 	c.addUnknown("the sizes of the journal's files", c.addLargeJournal())
 	return c.addPending()
 }
@@ -249,6 +250,23 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 		}
 	}
 	c.Scrolls = append(c.Scrolls, own)
+	return nil
+}
+
+// addWaysBack names the command that restores the data of each scroll that does not work after a failed or undone migration.
+func (c *collector) addWaysBack() error {
+	for _, s := range c.Scrolls {
+		if len(s.FailingChecks)+len(s.FailedUnits) == 0 {
+			continue
+		}
+		keys, wayBack, err := apply.FindWayBack(c.env.Host, c.journal, s.Name)
+		if err != nil {
+			return err
+		}
+		if wayBack != "" {
+			c.AddProblem(status.Note, s.Name, "an update failed or was undone, and may have left the data of "+keys+" migrated; a checkpoint has the earlier data", wayBack)
+		}
+	}
 	return nil
 }
 

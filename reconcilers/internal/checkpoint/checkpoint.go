@@ -18,12 +18,15 @@ type Checkpoint struct {
 	Leaf   string      `json:"leaf"`
 	Key    scrolls.Key `json:"key"`
 	// Revision is the run that made the checkpoint. The data belongs to the code of the revision before it.
-	Revision int       `json:"revision"`
-	TakenAt  time.Time `json:"taken_at"`
+	Revision int `json:"revision"`
+	// RunStarted identifies that run, since a restored journal uses numbers and ids again. It is zero if golem 1.4.0 ran.
+	RunStarted time.Time `json:"run_started,omitzero"`
+	TakenAt    time.Time `json:"taken_at"`
 	// IsDisplaced marks the data that a rollback has replaced. Such a checkpoint never expires.
 	IsDisplaced bool `json:"displaced,omitempty"`
-	// RestoredBy is the newest revision that has restored the checkpoint, or 0.
-	RestoredBy int `json:"restored_by,omitempty"`
+	// RestoredBy is the newest revision that has restored the checkpoint, or 0. RestoreStarted identifies its run.
+	RestoredBy     int       `json:"restored_by,omitempty"`
+	RestoreStarted time.Time `json:"restore_started,omitzero"`
 	// IsWhole is false while golem writes or deletes the checkpoint.
 	IsWhole bool `json:"whole"`
 

@@ -1,6 +1,7 @@
 // Package checkpoint copies an application's data before an update, and restores it for `golem rollback --data` (ADR 0153).
 //
-// A kind only names the data, as a port.DataSet. Package apply decides when to take, restore and delete a checkpoint.
+// A kind only names the data, as a port.DataSet. Package apply takes and restores checkpoints, and package datahistory
+// decides which of them stay.
 //
 // # Files
 //
@@ -11,7 +12,7 @@
 //   - take.go makes a checkpoint. move.go restores one, and move_files.go has its work on files.
 //   - writers.go detects the programs that write to the data although its services are stopped.
 //   - pending.go records the work that a recovery must finish.
-//   - retention.go chooses the checkpoints that expire.
+//   - disks.go measures the room that checkpoints take.
 //
 // # Invariants
 //

@@ -19,6 +19,12 @@ type Move struct {
 	Revision int       `json:"revision"`
 	Code     int       `json:"code"`
 	Started  time.Time `json:"started"`
+	// RunStarted is the start of the rollback's run. A recovery that finishes the move uses it, too.
+	RunStarted time.Time `json:"run_started,omitzero"`
+	// Targets has the values of --target. Without any, the whole scroll is rolled back.
+	Targets []string `json:"targets,omitempty"`
+	// IsDataAlone is true if the journal lacks the code of the data, so that Code is the present revision.
+	IsDataAlone bool `json:"data_alone,omitempty"`
 	// IsReturn marks the move that undoes a failed rollback. If such a move fails, too, golem makes no third one.
 	IsReturn bool `json:"return,omitempty"`
 	// NeedsName is true if the journal has other scrolls, so that a command must name this one.
@@ -27,6 +33,9 @@ type Move struct {
 	Services []string `json:"services"`
 	// Caveats are sentences for the plan.
 	Caveats []string `json:"-"`
+	// Extras are the checkpoints whose room the move may use. The caller deletes those in Evicted before Begin.
+	Extras  []*Checkpoint `json:"-"`
+	Evicted []*Checkpoint `json:"-"`
 
 	// Sources are restored. Displaced has a checkpoint for the present data of each, with the same parts.
 	Sources   []*Checkpoint `json:"sources"`
@@ -39,6 +48,9 @@ type Move struct {
 // UndoCommand returns the command that brings the displaced data back.
 func (m *Move) UndoCommand() string {
 	argv := []string{"golem", "rollback", "--data-from", strconv.Itoa(m.Revision)}
+	for _, target := range m.Targets {
+		argv = append(argv, "--target", target)
+	}
 	if m.NeedsName {
 		argv = append(argv, "--name", m.Scroll)
 	}
@@ -62,7 +74,7 @@ func (m *Move) displacesTo(c *Checkpoint) bool {
 	return m != nil && slices.ContainsFunc(m.Displaced, func(kept *Checkpoint) bool { return kept.ID == c.ID })
 }
 
-// Prepare checks that a move can work, and sets its Displaced. It changes nothing.
+// Prepare checks that a move can work, and sets its Displaced and Evicted. It changes nothing.
 func (s Store) Prepare(ctx context.Context, m *Move) error {
 	m.Displaced = nil
 	needed := demand{}
@@ -72,7 +84,8 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 			return err
 		}
 		kept := *source
-		kept.ID, kept.Revision, kept.IsDisplaced, kept.IsWhole, kept.RestoredBy = "", m.Revision, true, false, 0
+		kept.ID, kept.Revision, kept.IsDisplaced, kept.IsWhole = "", m.Revision, true, false
+		kept.RestoredBy, kept.RestoreStarted = 0, time.Time{}
 		kept.Parts = slices.Clone(source.Parts)
 		for i, p := range source.Parts {
 			present := &kept.Parts[i]
@@ -92,7 +105,7 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 		}
 		m.Displaced = append(m.Displaced, &kept)
 	}
-	if err := s.checkRoom(needed); err != nil {
+	if err := s.checkRoomForMove(m, needed); err != nil {
 		return port.WrapWithHint(err, "free some room there; golem backups list shows the checkpoints")
 	}
 	return s.refuseOtherWriters(ctx, m)
@@ -161,7 +174,7 @@ func (s Store) stage(ctx context.Context, p *pending) error {
 	defer s.Host.Doing("preparing the checkpoint's data")()
 	m := p.Move
 	for _, kept := range m.Displaced {
-		kept.TakenAt = m.Started
+		kept.TakenAt, kept.RunStarted = m.Started, m.RunStarted
 		if err := s.create(kept); err != nil {
 			return err
 		}
@@ -317,7 +330,7 @@ func (s Store) Finish(ctx context.Context, revision int, except []string) error 
 	all, err := s.List()
 	for _, c := range all {
 		if revision > 0 && slices.ContainsFunc(p.Move.Sources, func(source *Checkpoint) bool { return source.ID == c.ID }) {
-			c.RestoredBy = revision
+			c.RestoredBy, c.RestoreStarted = revision, p.Move.RunStarted
 			err = errors.Join(err, s.save(c))
 		}
 	}

@@ -77,30 +77,6 @@ func TestIfTheEarlierCodeFailsThePresentDataAndCodeReturn(t *testing.T) {
 	s.checkNothingIsLost()
 }
 
-func TestTheCheckpointsOfTwoReleasesStayWithTheFirstAndNewestAttemptAndAllDisplacedData(t *testing.T) {
-	t.Parallel()
-	s := updatedShop(t, newUnit)
-	has := func(want string) {
-		t.Helper()
-		var revisions []int
-		for _, c := range s.checkpoints() {
-			revisions = append(revisions, c.Revision)
-		}
-		if got := fmt.Sprint(revisions); got != want {
-			t.Fatalf("the revisions %s have checkpoints, want %s", got, want)
-		}
-	}
-	s.succeeds(s.rollBack(0))
-	for range 4 {
-		s.fails(s.update("3-" + broken))
-	}
-	has("[1 2 3 4 7]")
-	s.mustUpdate("4")
-	has("[2 3 4 7 8]")
-	s.mustUpdate("5")
-	has("[3 8 9]")
-}
-
 func TestAProjectThatStaysOnItsNewImageRollsBackWithItsDataAndForwardAgain(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, newProject)

@@ -60,7 +60,7 @@ func (u unit) answer(c host.Command) (fake.Answer, bool) {
 	switch {
 	case c.Argv[0] == "migrate" && !u.shop.migrate(u.version()):
 		return fake.Answer{Code: 1, Err: "the migration failed"}, true
-	case c.Argv[0] == "migrate", starts && u.isHeld():
+	case c.Argv[0] == "migrate", c.Argv[0] == "update-wiki", starts && u.isHeld():
 		return fake.Answer{}, true
 	case starts:
 		u.shop.checkWhole("a start of the service")

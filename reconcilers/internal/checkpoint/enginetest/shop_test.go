@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golem/apply"
 	"golem/reconcilers"
@@ -58,6 +59,7 @@ type shop struct {
 	t            applytest.Cleaner
 	acknowledged []string
 	stepsLeft    int // until golem is killed; negative for never
+	clockShift   time.Duration
 }
 
 func newShop(t applytest.Cleaner, newService func(*shop) service) *shop {
@@ -155,8 +157,12 @@ func (s *shop) fault(string, string) error {
 	return nil
 }
 
+func (s *shop) now() time.Time { return time.Now().Add(s.clockShift) }
+
+const day = 24 * time.Hour
+
 func (s *shop) run(o apply.Options) (*apply.Report, error) {
-	o.Lineage = "run"
+	o.Lineage, o.Now, o.Run.Started = "run", s.now, s.now()
 	return s.ApplyAs(context.Background(), o, s.fault)
 }
 
@@ -199,6 +205,7 @@ func (s *shop) countSteps(work func()) int {
 
 func (s *shop) recover() (r *apply.Recovered, err error) {
 	err = s.On(s.fault, func(o apply.Options) (err error) {
+		o.Now, o.Run.Started = s.now, s.now()
 		r, err = apply.Recover(context.Background(), o)
 		return err
 	})

@@ -41,8 +41,11 @@ func MarginFor(dir string) Margin {
 	return Margin(min(Reserve, int64(st.Blocks)*int64(st.Bsize)/5))
 }
 
+// Reserved returns the bytes that golem leaves free.
+func (e *Error) Reserved() int64 { return int64(cmp.Or(e.Margin, Reserve)) }
+
 func (e *Error) Error() string {
-	margin := int64(cmp.Or(e.Margin, Reserve))
+	margin := e.Reserved()
 	free, needed := port.BytesText(e.Free), port.BytesText(e.Size+margin)
 	switch {
 	case e.Dir == "" && e.Size == 0:

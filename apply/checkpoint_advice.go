@@ -1,0 +1,192 @@
+package apply
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// This file prints the way back: the command that restores the data from before a row of attempts.
+
+// commandFor returns the command that restores the data from before the first attempts of some checkpoints. It names their
+// leaves if a rollback of the whole scroll would take other releases along.
+func (h checkpointHistory) commandFor(of []*reconcilers.Checkpoint) string {
+	h = h.limitedTo()
+	first := h.firstRevision(of)
+	if !h.canGoBackAlone(of, first) {
+		return h.commandFrom(first)
+	}
+	leavesByFirst := map[int][]string{}
+	for _, leaf := range leavesOf(of) {
+		own := h.firstRevision(h.limitedTo(leaf).selected(of))
+		leavesByFirst[own] = append(leavesByFirst[own], leaf)
+	}
+	var commands []string
+	for _, revision := range slices.Backward(slices.Sorted(maps.Keys(leavesByFirst))) {
+		commands = append(commands, h.limitedTo(leavesByFirst[revision]...).commandFrom(revision))
+	}
+	return strings.Join(commands, " && ")
+}
+
+// commandFrom returns the shortest command that restores the selected checkpoints of a revision.
+func (h checkpointHistory) commandFrom(revision int) string {
+	if sources, _, err := h.choose(Back{}); err == nil && sources[0].Revision == revision {
+		return h.command("--data")
+	}
+	return h.command("--data-from", fmt.Sprint(revision))
+}
+
+// canGoBackAlone reports whether --target with the leaves of some checkpoints works, and differs from a whole rollback to the
+// state before a revision: by the data of other leaves, or by their later releases. In doubt it reports false, since a whole
+// rollback always works.
+func (h checkpointHistory) canGoBackAlone(of []*reconcilers.Checkpoint, first int) bool {
+	alone := h.limitedTo(leavesOf(of)...)
+	isOther := func(leaf string) bool { return !alone.selects(leaf) }
+	changesOther := func(rev *state.Revision) bool {
+		isWholeRollback := rev.Run.GoesBack() && !isLimitedRollback(rev)
+		if rev.Number <= first || isWholeRollback {
+			return false
+		}
+		leaves, err := h.releasedLeaves(rev)
+		return err == nil && slices.ContainsFunc(leaves, isOther)
+	}
+	beginsLater := func(c *reconcilers.Checkpoint) bool { return h.firstRevision(h.limitedTo(c.Leaf).selected(of)) > first }
+	isTied := func(c *reconcilers.Checkpoint) bool {
+		return h.hasCodeElsewhere(c) || h.limitedTo(c.Leaf).refuseSharedData([]*reconcilers.Checkpoint{c}) != nil
+	}
+	hasOtherData := slices.ContainsFunc(leavesOf(h.data.TakenBy(first)), isOther) || slices.ContainsFunc(of, beginsLater)
+	return (hasOtherData || slices.ContainsFunc(h.all, changesOther)) && !slices.ContainsFunc(of, isTied)
+}
+
+// hasCodeElsewhere reports whether a glyph of another leaf triggers a checkpoint's migration. It also does so in doubt.
+func (h checkpointHistory) hasCodeElsewhere(c *reconcilers.Checkpoint) bool {
+	rev, err := h.Revision(h.lineage, h.data.CodeOf(c))
+	if err != nil {
+		return true
+	}
+	var trigger port.Trigger
+	var others []*scrolls.Glyph
+	for _, d := range rev.Declared {
+		if d.Leaf != c.Leaf {
+			others = append(others, d.Glyphs...)
+		} else if at := slices.IndexFunc(d.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == c.Key }); at >= 0 {
+			trigger.On = port.Strings(d.Glyphs[at].Attrs, "triggered_by")
+		}
+	}
+	return slices.ContainsFunc(others, func(g *scrolls.Glyph) bool { return trigger.Matches(g.Key) })
+}
+
+// describeWayBack returns a sentence with the result of commandFor, or "" for no checkpoints.
+func (h checkpointHistory) describeWayBack(of []*reconcilers.Checkpoint) string {
+	if len(of) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The data of %s stays as it is, and may be migrated. To restore the earlier code with its data, run: %s", listKeysOf(of), h.commandFor(of))
+}
+
+func listKeysOf(all []*reconcilers.Checkpoint) string {
+	var keys []string
+	for _, c := range all {
+		keys = append(keys, string(c.Key))
+	}
+	slices.Sort(keys)
+	return port.AndList(slices.Compact(keys))
+}
+
+// openAttempts returns the newest checkpoint of each open row of attempts, unless its leaf has had a successful release since.
+func (h checkpointHistory) openAttempts() (open []*reconcilers.Checkpoint, _ error) {
+	for _, row := range h.data.OpenRows() {
+		last := row[len(row)-1]
+		revision, err := h.limitedTo(last.Leaf).newestRelease()
+		if err != nil {
+			return nil, err
+		}
+		if hasMovedOn := revision > last.Revision && !hasFailed(h.get(revision)); !hasMovedOn {
+			open = append(open, last)
+		}
+	}
+	return open, nil
+}
+
+// FindWayBack returns the command that restores a scroll's data from before its failed or undone updates, and the glyphs that
+// name the data. Both are "" if the data belongs to the present code.
+func FindWayBack(on *host.Host, journal checkpointReader, lineage string) (keys, command string, err error) {
+	h, err := readCheckpointHistory(journal, on, lineage)
+	if err != nil {
+		return "", "", err
+	}
+	open, err := h.openAttempts()
+	if err != nil || len(open) == 0 {
+		return "", "", err
+	}
+	return listKeysOf(open), h.commandFor(open), nil
+}
+
+// addWayBack prints the command that restores the data, if the run has undone a release that took a checkpoint, or is one
+// and has failed.
+func (r *Report) addWayBack(h checkpointHistory) {
+	own := slices.DeleteFunc(h.takenBy(r.Plan.Revision+1), h.hasSucceeded)
+	if r.Plan.Back != 0 {
+		isLeftOut := func(c *reconcilers.Checkpoint) bool { return r.Plan.LeftOut != nil && r.leafByPath[c.Leaf] == nil }
+		own = slices.DeleteFunc(h.takenAfter(r.Plan.Back, r.Plan.Revision), isLeftOut)
+	}
+	if len(own) == 0 {
+		return
+	}
+	r.Notes = append(r.Notes, h.describeWayBack(own))
+	for _, c := range own {
+		if l := r.leafByPath[c.Leaf]; l != nil && len(l.Failures) > 0 { // a rollout shows a failure's hint, but no notes
+			l.Failures[0].Hint = "to restore the earlier code with its data, run: " + h.commandFor(own)
+		}
+	}
+}
+
+// wayBackAfter returns the sentence of describeWayBack for a revision that a recovery or an automatic rollback has undone, or "".
+func (rc *recoverer) wayBackAfter(lineage string, revision int) string {
+	h, err := readCheckpointHistory(rc.journal, rc.host, lineage)
+	if err != nil {
+		return "golem could not read the checkpoints: " + port.Sentence(err)
+	}
+	return h.describeWayBack(slices.DeleteFunc(h.takenBy(revision), h.hasSucceeded))
+}
+
+// otherUpdates returns the oldest checkpoint of each glyph whose later update a move undoes without the data.
+func (h checkpointHistory) otherUpdates(m *reconcilers.DataMove) []*reconcilers.Checkpoint {
+	seen := slices.Clone(m.Sources)
+	for _, c := range h.takenAfter(m.Code, h.newest()) {
+		if !slices.ContainsFunc(seen, func(other *reconcilers.Checkpoint) bool { return other.Key == c.Key }) {
+			seen = append(seen, c)
+		}
+	}
+	return seen[len(m.Sources):]
+}
+
+// describeOtherUpdates returns a sentence for each of otherUpdates, newest first.
+func (h checkpointHistory) describeOtherUpdates(m *reconcilers.DataMove) (sentences []string) {
+	for _, c := range slices.Backward(h.otherUpdates(m)) {
+		selection := h
+		if len(h.targets) > 0 {
+			selection = h.limitedTo(c.Leaf)
+		}
+		sentences = append(sentences, fmt.Sprintf("This rollback also undoes the update of %s, but leaves its data, which may be migrated. To restore that data, too, first run: %s",
+			c.Key, selection.command("--data-from", fmt.Sprint(c.Revision))))
+	}
+	return sentences
+}
+
+// suggestTarget returns a sentence about --target for a move of the whole scroll that takes several leaves along, or nothing.
+func (h checkpointHistory) suggestTarget(m *reconcilers.DataMove) []string {
+	first := m.Sources[0]
+	if len(h.targets) > 0 || !h.data.IsKnown(first) || !h.canGoBackAlone(m.Sources[:1], first.Revision) {
+		return nil
+	}
+	return []string{fmt.Sprintf("This rolls the whole scroll back. To roll back only one leaf with its data, name it: %s",
+		h.limitedTo(first.Leaf).commandFrom(first.Revision))}
+}
