@@ -93,7 +93,7 @@ func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label st
 	}
 	before := len(r.log.diags)
 	for _, inner := range block.Body.Blocks {
-		r.log.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), hintFor(blockHints, inner.Type)), inner.DefRange())
+		r.log.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), blockHint(inner.Type)), inner.DefRange())
 	}
 	for _, name := range sortedAttrs(block.Body) {
 		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !r.readMetaArgument(g, kind, attr, ctx) {

@@ -11,10 +11,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/othertools"
 	"golem/scrolls/internal/funcs"
 )
 
-// Hints for users who write terraform's or Ansible's names for blocks, arguments, references and functions.
+// Hints for users who write terraform's or Ansible's names for blocks, arguments, references and functions. Package
+// othertools has those for Ansible's modules.
 var (
 	blockHints = map[string]string{
 		"resource":  `A glyph's block begins with its kind: file "/etc/motd" { … }.`,
@@ -27,22 +29,10 @@ var (
 		"ephemeral": "There are no connections or provisioners: use a command, with an undo.",
 		"dynamic":   "Glyphs have no blocks in them: for_each makes several glyphs, and a for expression several members of a list.",
 		"lifecycle": `protect = true is prevent_destroy; on_undeclare = "leave" keeps it when you remove the block; golem ignores what you do not write.`,
-
-		"package":     `Name the package manager: apt "nginx" {}.`,
-		"template":    `A file's content can be a template: file "/etc/app.conf" { content = templatefile("app.conf.tftpl", { port = 80 }) }.`,
-		"copy":        `A file with a source is a copy of it: file "/etc/app.conf" { source = "files/app.conf" }.`,
-		"cron":        `Use a process with schedule = "daily", or a file in /etc/cron.d.`,
-		"lineinfile":  "Use a line, with the path of the file and the line; match finds the line to replace.",
-		"blockinfile": "Use a region, with the path of the file and the content.",
-		"replace":     "Use a line with a match, or an entry, which changes one setting of a file.",
-		"systemd":     `Use a service: service "nginx.service" { state = "running" }.`,
-		"shell":       `Use a command, with run = ["sh", "-c", "…"], and an undo.`,
-		"unarchive":   "Use an archive, with the path of a directory and the source.",
-		"handler":     triggerHint,
 	}
 	argumentHints = map[string]string{
 		"count":      "There is no count. Use for_each for several, or when = … for none or one.",
-		"depends_on": `golem applies glyphs in the order written: put this one after what it needs. A scroll block takes needs = ["code"].`,
+		"depends_on": orderHint,
 		"provider":   blockHints["provider"],
 		"providers":  blockHints["provider"],
 		"version":    "golem fetches no modules, so they have no version: a module is a directory beside the scroll.",
@@ -51,9 +41,13 @@ var (
 		"ssh_keys": "A user's SSH keys are its authorized_keys.",
 		"gid":      "A user's primary group is its group, by name or number.",
 		"retry":    "It is a block: retry { max_attempts = 3 }, on lines of its own.",
-		"notify":   triggerHint,
-		"notifies": triggerHint,
+		"notify":   othertools.TriggerHint,
+		"notifies": othertools.TriggerHint,
 		"register": commandOutputHint,
+
+		"subscribe": othertools.TriggerHint,
+		"require":   orderHint,
+		"requires":  orderHint,
 
 		"prevent_destroy": "Write protect = true.",
 		"ignore_changes":  "golem ignores what you do not write.",
@@ -85,12 +79,20 @@ var (
 const (
 	notRepeatableHint = "It would give another value each time, and a plan must be repeatable."
 	localPathHint     = "It would put the paths of this machine into the scroll. Use path.module or path.root."
-	triggerHint       = `The service names the glyphs that it watches: reload_on = ["file:/etc/app.conf"], or restart_on. A command has triggered_by.`
+	orderHint         = `golem applies glyphs in the order written: put this one after what it needs. A scroll block takes needs = ["code"].`
 	commandOutputHint = `A command glyph has no output. Use a data block: data "command" "NAME" { run = […] } gives data.command.NAME.stdout.`
 )
 
 // hintFor returns the hint for word with a leading space, or "".
 func hintFor(words map[string]string, word string) string { return withLeadingSpace(words[word]) }
+
+// blockHint returns the hint for a block type of another tool with a leading space, or "".
+func blockHint(given string) string {
+	if e, ok := othertools.Find(given); ok {
+		return fmt.Sprintf(" %s More: golem explain %s", e.Hint, e.Topic)
+	}
+	return hintFor(blockHints, given)
+}
 
 // addHint returns d with advice on how to fix the expression, if there is any for this error.
 func (e *evaluator) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {

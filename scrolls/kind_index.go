@@ -58,13 +58,10 @@ func (k kindIndex) isKey(text string) bool {
 
 // suggestKind returns a hint for an unknown block type: the closest match, or the list of kinds.
 func (k kindIndex) suggestKind(given string) string {
-	if instead := blockHints[given]; instead != "" {
-		return hintFor(blockHints, given)
+	if hint := blockHint(given); hint != "" {
+		return hint
 	}
 	kinds := slices.Sorted(maps.Keys(k))
-	if given == "import" {
-		return ` To take over an existing thing, write adopt { key = "file:/etc/motd" }.`
-	}
 	if meant := didYouMean(given, append(kinds, "scroll", "policy", "variable", "locals", "adopt", "precondition")); meant != "" {
 		return meant
 	}

@@ -60,6 +60,7 @@ var order = []string{
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
 	"golem/reconcilers/internal/system/proc",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/scrolls/internal/usage", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
+	"golem/internal/othertools",
 }
 
 // kindEdges has every import of a kind by a kind, with its reason. A kind that only needs to ask the system uses a client in

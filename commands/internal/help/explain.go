@@ -8,6 +8,7 @@ import (
 
 	"golem/commands/internal/modules"
 	"golem/docs"
+	"golem/internal/othertools"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -15,8 +16,27 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// Explain returns the documentation of a kind, keyword, topic, module or function, or "" for any other name.
+// Explain returns the documentation of one of golem's names, or of golem's equivalent for another tool's name. It returns
+// "" for any other name.
 func Explain(name string) (string, error) {
+	text, err := explainOwnName(name)
+	other, isOfOtherTool := othertools.Find(name)
+	switch {
+	case err != nil:
+		return "", err
+	case text == "" && isOfOtherTool:
+		text, err = explainOwnName(other.Topic)
+		return fmt.Sprintf("golem has no kind %q. %s\n\n%s", name, other.Hint, text), err
+	case text == "":
+		return explainOwnName(name[strings.LastIndexByte(name, '.')+1:]) // like ansible.builtin.file
+	case isOfOtherTool:
+		return fmt.Sprintf("%s\ngolem has no kind %q. %s\n", text, name, other.Hint), nil
+	}
+	return text, nil
+}
+
+// explainOwnName returns the documentation of a kind, keyword, topic, module or function, or "".
+func explainOwnName(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
 	}
@@ -92,7 +112,8 @@ func ListKinds(out *plan.Printer, columns int) error {
 	}
 	text := "golem explain KIND explains one of these. It also knows functions, like upper, and the words of the language: " +
 		strings.Join(slices.Sorted(maps.Keys(KeywordHeadings())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") +
-		". The modules of golem add are " + strings.Join(names, ", ") + "."
+		". The modules of golem add are " + strings.Join(names, ", ") +
+		". For a module of Ansible or a type of Puppet, like ini_file or exec, it says what to write instead."
 	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }
 

@@ -25,6 +25,11 @@ func topics() map[string]topic {
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
 		"base-system":     {page: "base-system", title: "The base system"},
+		"alternatives":    {page: "base-system", title: "Alternatives", isSection: true},
+		"apache":          {page: "base-system", title: "Apache modules, htpasswd and ufw", isSection: true},
+		"limits":          {page: "base-system", title: "Limits", isSection: true},
+		"pipx":            {page: "base-system", title: "pipx", isSection: true},
+		"time":            {page: "base-system", title: "Time", isSection: true},
 		"become":          sudo,
 		"copy":            {page: "base-system", title: "Copy a directory", isSection: true},
 		"delegate_to":     rollouts,
