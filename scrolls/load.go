@@ -101,7 +101,8 @@ func (l *loader) buildScroll() *Scroll {
 	s := &Scroll{
 		Source: l.files.source, Dir: l.files.dir, Files: l.files.byName, Digest: l.files.digest.sum(), inputs: l.files.listInputs(),
 		Name: l.tree.name, Defaulted: l.tree.isDefaultName, Leaves: l.tree.leaves, Open: l.tree.openCount,
-		BlankFiles: l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
+		Placeholders: l.variables.placeholders,
+		BlankFiles:   l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
 		Written: l.isWritten, Warnings: l.log.sortedWarnings(), parsed: l.opts.Parsed,
 	}
 	if l.opts.Member != nil {

@@ -57,7 +57,7 @@ type Options struct {
 	// AllowUnset lets variables go without a value, for an editor. Glyphs that use them are checked as far as they are
 	// known.
 	AllowUnset bool
-	// Validating also looks for errors in expressions whose values are unknown.
+	// Validating also looks for errors in expressions whose values are unknown. A sensitive variable may then have no value.
 	Validating bool
 	// Parsed, if set, shares the parsed files with the loads for other hosts.
 	Parsed *ParseCache

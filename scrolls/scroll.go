@@ -156,6 +156,8 @@ type Scroll struct {
 	Skipped []Skipped `json:"Skipped,omitempty"`
 	// BlankFiles lists the variable files that are empty or contain only white space.
 	BlankFiles []string `json:"BlankFiles,omitempty"`
+	// Placeholders lists the sensitive variables that have no value. Only a load that validates goes on without them.
+	Placeholders []string `json:"-"`
 	// Warnings are about written values that nothing reads, or that do not mean what they seem to.
 	Warnings []PlacedProblem `json:"Warnings,omitempty"`
 	// Written is set if the source has a glyph block or a module, even if for_each and when leave no glyphs. It

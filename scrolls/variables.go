@@ -37,6 +37,7 @@ type variableReader struct {
 	exprs   *evaluator
 
 	blankFiles       []string // Scroll.BlankFiles
+	placeholders     []string // Scroll.Placeholders
 	skippedEncrypted bool     // a variable file was not decrypted
 }
 
@@ -260,10 +261,14 @@ func (r *variableReader) inputOrDefault(v *variable, g *variableInput) (value ct
 	if r.opts.Placeholder != nil && mayBeSecret && takesText {
 		return cty.StringVal(r.opts.Placeholder(v.name)), place, true
 	}
+	needsPlaceholder := r.opts.Validating && v.secret && !r.skippedEncrypted
+	if needsPlaceholder && !slices.Contains(r.placeholders, "var."+v.name) {
+		r.placeholders = append(r.placeholders, "var."+v.name)
+	}
 	if r.opts.Offline && mayBeSecret {
 		return value, place, false // offline, a missing secret is an unknown value, not an error
 	}
-	if r.opts.AllowUnset { // for an editor: treat the variable as unknown, like a data block that was not read
+	if r.opts.AllowUnset || needsPlaceholder { // treat the variable as unknown, like a data block that was not read
 		r.unknown.readErrors["var."+v.name] = "it has no value yet"
 		return value, place, false
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -113,6 +114,7 @@ type validationJSON struct {
 	Name          string         `json:"name,omitempty"`
 	Glyphs        *int           `json:"glyphs,omitempty"`
 	Leaves        *int           `json:"leaves,omitempty"`
+	Placeholders  []string       `json:"placeholders,omitempty"`
 	Diagnostics   []scrolls.Told `json:"diagnostics"`
 }
 
@@ -145,7 +147,7 @@ func newValidationJSON(scroll *scrolls.Scroll, warnings *scrolls.Diagnostics, er
 	v := validationJSON{FormatVersion: plan.FormatVersion, Valid: err == nil, Diagnostics: diags.Told()}
 	switch {
 	case err == nil:
-		v.Diagnostics = warnings.Told()
+		v.Diagnostics, v.Placeholders = warnings.Told(), scroll.Placeholders
 		v.Name, v.Glyphs, v.Leaves = scroll.Name, new(len(scroll.Glyphs())+scroll.Open), new(len(scroll.Leaves))
 	case !hasDiags:
 		v.Diagnostics = append(v.Diagnostics, scrolls.Told{Severity: "error", Summary: errorSummary(err), Detail: scrolls.Sentence(err)})
@@ -179,7 +181,19 @@ func (v *validator) printResult(scroll *scrolls.Scroll, err error) error {
 	case warnings != nil:
 		v.env.UI.PrintError(warnings)
 	}
-	return v.env.UI.Printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), summarizeScroll(scroll, "data that only a plan reads"))
+	unknown := "data that only a plan reads"
+	if len(scroll.Placeholders) > 0 {
+		unknown = "values that only a plan has"
+	}
+	err = v.env.UI.Printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), summarizeScroll(scroll, unknown))
+	return errors.Join(err, v.printPlaceholders(scroll.Placeholders))
+}
+
+func (v *validator) printPlaceholders(variables []string) error {
+	if len(variables) == 0 {
+		return nil
+	}
+	return v.env.UI.Printer().Say("Placeholders stand in for sensitive variables without a value: %s.", strings.Join(variables, ", "))
 }
 
 type hostResult struct {
@@ -222,6 +236,7 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 		}
 		own := newValidationJSON(c.scroll, hostWarnings, c.err)
 		own.FormatVersion, own.Host = "", h.Name
+		doc.Placeholders = slices.Compact(slices.Sorted(slices.Values(append(doc.Placeholders, own.Placeholders...))))
 		doc.Hosts, doc.Valid = append(doc.Hosts, own), doc.Valid && own.Valid
 		result := ""
 		if c.err != nil {
@@ -260,6 +275,7 @@ func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) erro
 		for _, result := range results {
 			err = errors.Join(err, v.printHostGroup(result, byResult[result]))
 		}
+		err = errors.Join(err, v.printPlaceholders(doc.Placeholders))
 	}
 	if err == nil && !doc.Valid {
 		return command.ExitFailure
