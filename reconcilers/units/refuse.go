@@ -3,11 +3,14 @@ package units
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // refusal is an error about one argument of a service.
@@ -100,6 +103,27 @@ func (t *turn) awaitsPackage() bool {
 	return !t.w.Applying && t.isMaskWithoutFile() && packagesBringing(t.w, t.unit.ID) != ""
 }
 
+// unknownUnit returns the error for a unit that neither the host nor an earlier glyph has.
+func (t *turn) unknownUnit() error {
+	id := t.unit.ID
+	name, _, _ := strings.Cut(strings.TrimSuffix(id, path.Ext(id)), "@")
+	bringsUnit := func(g *scrolls.Glyph) bool {
+		first := g.Key.Parts()[0]
+		if g.Kind == "apt" {
+			return strings.HasPrefix(first, name) || strings.HasPrefix(name, first)
+		}
+		return g.Kind == "file" && host.HoldsUnits(first) && slices.Contains([]string{id, systemd.TemplateOf(id)}, path.Base(first))
+	}
+	below := t.w.Glyphs[len(t.w.Above(t.glyph)):]
+	if i := slices.IndexFunc(below, bringsUnit); i >= 0 {
+		return refusal("unit", "Unit is declared too early",
+			"systemd knows no unit %s yet. %s may bring it, but comes later, in %s:%d. Move that block above this one: golem applies blocks from "+
+				"top to bottom, and files in the order of their names", id, below[i].Key, path.Base(below[i].At.Filename), below[i].At.Start.Line)
+	}
+	return refusal("unit", "Unknown unit",
+		"systemd knows no unit %s, and nothing declared before it brings one; check the name with: systemctl list-unit-files", id)
+}
+
 // refuseHere returns an error if the unit cannot reach its declared state after the run's earlier changes.
 func (t *turn) refuseHere() error {
 	if t.glyph == nil || t.awaitsPackage() {
@@ -111,8 +135,7 @@ func (t *turn) refuseHere() error {
 	}
 	if !t.unit.Known() {
 		if providerOf(w, id) == "" && !args.absent {
-			return refusal("unit", "Unknown unit",
-				"systemd knows no unit %s, and nothing declared before it brings one; check the name with: systemctl list-unit-files", id)
+			return t.unknownUnit()
 		}
 		return nil
 	}
