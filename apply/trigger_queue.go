@@ -132,7 +132,7 @@ func (q *triggerQueue) journalRequests(tx *state.Tx, steps []*state.Step) error 
 	}
 	for _, t := range q.plan.Triggers {
 		for _, s := range steps {
-			if !slices.ContainsFunc(s.Glyphs, t.Calls) {
+			if !t.IsCalledBy(s) {
 				continue
 			}
 			if err := q.journalDue(tx, dueIDOf(t), s.ID); err != nil {
@@ -144,7 +144,7 @@ func (q *triggerQueue) journalRequests(tx *state.Tx, steps []*state.Step) error 
 }
 
 func isRequestedBy(t plan.Trigger, steps []*state.Step) bool {
-	return slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
+	return slices.ContainsFunc(steps, t.IsCalledBy)
 }
 
 // requestedTriggers returns the triggers that the steps request, and their followers.

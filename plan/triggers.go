@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -42,11 +43,18 @@ func (t Trigger) ID() string {
 // Name identifies the trigger within its leaf, in the journal and in JSON.
 func (t Trigger) Name() string { return string(t.Glyph.Key) + " " + t.Action }
 
-// Calls reports whether a step's change to one glyph sets off the trigger.
-func (t Trigger) Calls(part state.StepGlyph) bool {
-	noticed := part.Changed && !part.Unnoticed
+// Calls reports whether a step's change to one glyph sets off the trigger. It knows only the glyph's own path; IsCalledBy
+// also knows where links led the step, and which files of an archive changed.
+func (t Trigger) Calls(part state.StepGlyph) bool { return t.isCalledByPart(&state.Step{}, part) }
+
+// IsCalledBy reports whether a step sets off the trigger.
+func (t Trigger) IsCalledBy(s *state.Step) bool {
+	return slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool { return t.isCalledByPart(s, part) })
+}
+
+func (t Trigger) isCalledByPart(s *state.Step, part state.StepGlyph) bool {
 	isCheckedElsewhere := part.Leaf != t.Leaf && t.checkingLeaves[part.Leaf]
-	return noticed && !isCheckedElsewhere && part.Key != t.Glyph.Key && t.Matches(part.Key)
+	return !isCheckedElsewhere && part.Key != t.Glyph.Key && triggers.Of(t.Trigger, t.Glyph).IsFiredBy(s, part)
 }
 
 // A Due is a trigger that the run has to fire.
@@ -212,7 +220,7 @@ func (pl *planner) updatePendingTriggers(t *port.Turn) {
 			}
 		}
 		for _, trigger := range pl.plan.Triggers {
-			if trigger.Calls(part) {
+			if trigger.isCalledByPart(t.Step, part) {
 				pl.markPending(trigger, part.Key)
 			}
 		}

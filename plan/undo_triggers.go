@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -72,12 +73,12 @@ func (t Trigger) firesOnUndeclare() bool {
 // a rollback it includes the applied triggers of the glyphs that stay.
 func (pl *planner) appliedTriggers() (all []Trigger) {
 	for i, was := range pl.plan.oldApplied {
-		triggers, key := reconcilers.Triggers(was.Glyph), was.Glyph.Key
-		if len(triggers) == 0 || !pl.selection.Has(key) {
+		declared, key := reconcilers.Triggers(was.Glyph), was.Glyph.Key
+		if len(declared) == 0 || !pl.selection.Has(key) {
 			continue
 		}
 		g, k := pl.newVersionOf(was), pl.plan.sharedKeys[key]
-		for _, t := range triggers {
+		for _, t := range declared {
 			switch {
 			case reconcilers.SuccessorOf(pl.World, was.Glyph) != nil:
 			case g == nil && k != nil && k.Was.HasForeignShare(): // the key stays; see addUndeclaredTriggers
@@ -141,7 +142,7 @@ func (pl *planner) forgottenTriggers() (all []Trigger) {
 			for _, t := range reconcilers.Triggers(part.New) {
 				loaded := port.Trigger{Action: t.Action}
 				for _, a := range pl.plan.oldApplied {
-					if a.Step < s.ID && t.Matches(a.Glyph.Key) {
+					if a.Step < s.ID && triggers.Of(t, part.New).CoversFile(a.Glyph.Key, a.Resource) {
 						loaded.On = append(loaded.On, string(a.Glyph.Key))
 					}
 				}

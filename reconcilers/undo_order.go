@@ -3,6 +3,7 @@ package reconcilers
 import (
 	"slices"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -89,7 +90,7 @@ func (u Undo) Derives() bool {
 func (u Undo) waitsFor(file Undo) bool {
 	return file.Sort == port.PathSort && slices.ContainsFunc(u.Glyphs, func(g *scrolls.Glyph) bool {
 		return len(undoOf(g)) > 0 && slices.ContainsFunc(Triggers(g), func(t port.Trigger) bool {
-			return slices.ContainsFunc(file.Glyphs, func(f *scrolls.Glyph) bool { return t.Matches(f.Key) })
+			return slices.ContainsFunc(file.Glyphs, func(f *scrolls.Glyph) bool { return triggers.Of(t, g).CoversFile(f.Key, file.Resource) })
 		})
 	})
 }

@@ -97,7 +97,8 @@ md5sum /etc/docs/made.conf >> /var/lib/ucf/hashfile; echo 'docs /etc/docs/made.c
 	})
 	t.Run("a unit that is linked from elsewhere is enabled once", func(t *testing.T) {
 		same(t, "systemctl is-active app; systemctl is-enabled app")
-		harness.Says(t, leafOf(t, scroll, "app"), `"file:/opt/app/app.service"`)
+		_, restartOn, _ := strings.Cut(leafOf(t, scroll, "app"), "restart_on")
+		harness.Says(t, restartOn, `"/opt/app/app.service"`)
 		if strings.Contains(scroll, "multi-user.target.wants/app") {
 			t.Error(scroll)
 		}

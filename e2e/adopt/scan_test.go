@@ -118,10 +118,10 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 		harness.Says(t, scroll, onlyMode)
 		for _, text := range []string{strings.Replace(scroll, onlyMode, "", 1), alone} {
 			harness.SaysAll(t, leafOf(t, text, "nginx"), `apt "nginx" {}`, `line "worker_connections"`, `file "/var/www/shop/index.html"`,
-				`link "/etc/nginx/sites-enabled/default" { ensure = "absent" }`, `service "nginx.service"`, `reload_on = ["file:/etc/nginx/**"`)
+				`link "/etc/nginx/sites-enabled/default" { ensure = "absent" }`, `service "nginx.service"`, `reload_on = ["/etc/nginx"`)
 			harness.SaysAll(t, leafOf(t, text, "redis"), `apt "redis-server" {}`, `key = "maxmemory-policy" value = "allkeys-lru"`, `restart_on =`)
 			harness.SaysAll(t, leafOf(t, text, "ssh"), `key = "Port" value = "2222"`, `key = ["Match User ada", "AllowTcpForwarding"]`,
-				`reload_on = ["file:/etc/ssh/**", "entry:/etc/ssh/sshd_config"]`)
+				`reload_on = ["/etc/ssh"]`)
 			harness.SaysAll(t, leafOf(t, text, "ticker"), `file "/opt/ticker/run"`, `file "/etc/systemd/system/ticker.service"`, `service "ticker.service"`)
 			if whole := regexp.MustCompile(`file "/etc/(ssh/sshd_config|redis/redis.conf|nginx/nginx.conf)"`).FindString(text); whole != "" {
 				t.Errorf("the scroll has %s", whole)
@@ -183,7 +183,7 @@ func TestTheScannedScrollStartsAndReloadsServicesOnAFreshHost(t *testing.T) {
 	m.Sh(`useradd -r -m -d /var/lib/own own; chmod 0755 /opt/own/run; sed -i 's/^#Port 22/Port 2222/' /etc/ssh/sshd_config
 systemctl daemon-reload; systemctl enable -q --now own; systemctl restart ssh`)
 	_, scroll := scanInto(m)
-	harness.SaysAll(t, leafOf(t, scroll, "own"), `reload_on = ["file:/etc/words"]`, `restart_on = ["file:/etc/systemd/system/own.service", "file:/opt/own/run"]`)
+	harness.SaysAll(t, leafOf(t, scroll, "own"), `reload_on = ["/etc/words"]`, `restart_on = ["/etc/systemd/system/own.service", "/opt/own/run"]`)
 	works := func(words, port string) {
 		t.Helper()
 		fresh.Until("the services' work", func() bool {

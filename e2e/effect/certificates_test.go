@@ -52,7 +52,7 @@ func TestServersWithCertificates(t *testing.T) {
 
 	// A replaced certificate is not in effect, until the triggers are added.
 	declareAll("new", false)
-	harness.Says(t, plan(m).warns(units...).text, `reload_on = [\"file:/etc/ssl/private/nginx.pem\"]`)
+	harness.Says(t, plan(m).warns(units...).text, `reload_on = [\"/etc/ssl/private/nginx.pem\"]`)
 	apply(m, 0).warns(units...)
 	status(m).warns(units...)
 	declareAll("new", true)

@@ -18,6 +18,7 @@ func TestChangedFiles(t *testing.T) {
 		machine.Rule{Name: "TheLineToAddFiresOnce", Test: testLineToAdd},
 		machine.Rule{Name: "StatusListsAServiceUntilAnybodyReloadsIt", Test: testStatus},
 		machine.Rule{Name: "AnEnvironmentFileNeedsARestart", Test: testEnvironmentFile},
+		machine.Rule{Name: "TheAdviceKeepsReloadsApartFromRestarts", Test: testReloadsApartFromRestarts},
 		machine.Rule{Name: "TheReportGoesByWhatACommandDid", Test: testCommand},
 		machine.Rule{Name: "AReloadThatOpensNoFileIsNamed", Test: testUnopened},
 		machine.Rule{Name: "AnUndoWarnsOnlyIfTheServiceLoadedTheChange", Test: testUndo},
@@ -68,7 +69,7 @@ func testEnvironmentFile(_ *testing.T, m *machine.Machine) {
 	const env = "/etc/settings.env"
 	toy(m, "env", "EnvironmentFile=-"+env)
 	declare(m, noWatch, file(env, "A=1\n"), triggered("env", "reload", env))
-	plan(m).warns(`restart_on = ["file:` + env + `"]`)
+	plan(m).warns(`restart_on = ["` + env + `"]`)
 	apply(m, 0).warns("not restarted")
 	m.Settled()
 	m.Must("systemctl", "reload", "env")
@@ -77,6 +78,20 @@ func testEnvironmentFile(_ *testing.T, m *machine.Machine) {
 	plan(m).warns()
 	apply(m, 0).warns()
 	status(m).warns()
+}
+
+func testReloadsApartFromRestarts(t *testing.T, m *machine.Machine) {
+	const env = "/etc/both/settings.env"
+	conf := toy(m, "both", "EnvironmentFile=-"+env)
+	files := func(version string) string { return file(env, "A="+version+"\n") + "\n" + file(conf, "# "+version) }
+	declare(m, noWatch, files("1"))
+	block := plan(m).warns("both.service").NotInEffect[0].Fix
+	harness.SaysAll(t, block, `reload_on = ["`+conf+`"]`, `restart_on = ["`+env+`"]`)
+	declare(m, noWatch, files("1"), block)
+	apply(m, 0).warns()
+	declare(m, noWatch, file(env, "A=1\n"), file(conf, "# 2"), block)
+	harness.Says(t, m.Plan(), "reload both.service")
+	apply(m, 0).warns()
 }
 
 func testCommand(_ *testing.T, m *machine.Machine) {
@@ -162,6 +177,6 @@ func testTryAndOn(t *testing.T, m *machine.Machine) {
 	m.Sh("mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -qt ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; " +
 		"echo StrictHostKeyChecking accept-new >config")
 	declare(m, noWatch, file(conf, "# 3"))
-	harness.SaysAll(t, m.Apply("--on", "127.0.0.1").Stdout, "does not reload", "was not reloaded", `reload_on = ["file:`+conf)
+	harness.SaysAll(t, m.Apply("--on", "127.0.0.1").Stdout, "does not reload", "was not reloaded", `reload_on = ["`+conf)
 	harness.Says(t, m.Golem(0, "--on", "127.0.0.1", "status").Stdout, "far.service has not been reloaded")
 }

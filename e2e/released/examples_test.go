@@ -123,7 +123,7 @@ func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNe
 		m.Must(slices.Concat([]string{oldGolem, "apply", "--auto-approve"}, args)...)
 	}
 	before := processes(m)
-	m.Golem(0, append([]string{"plan", "--detailed-exitcode"}, args...)...)
+	wantNoUnmatchedTrigger(t, m.Golem(0, append([]string{"plan", "--detailed-exitcode"}, args...)...))
 	harness.Says(t, m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...).Stdout, "No changes.")
 	if now := processes(m); now != before {
 		t.Errorf("the processes were\n%s\nand are\n%s", before, now)

@@ -83,7 +83,7 @@ func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []stri
 		// docs/upgrading.md has this corrected result: that golem left MAINTAIN out of the level "all".
 		harness.SaysAll(t, m.Apply().Stdout, "database_user:admin repair all does not cover all of purged", "Plan: 1 to repair.")
 	}
-	m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
+	wantNoUnmatchedTrigger(t, m.Golem(0, "plan", "--detailed-exitcode", machine.Site))
 	for _, args := range [][]string{
 		{"state", "export"},
 		{"history", "--json"},

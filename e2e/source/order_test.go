@@ -56,6 +56,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
 	"golem/reconcilers/internal/claims",
+	"golem/internal/triggers",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
 	"golem/reconcilers/internal/system/proc",

@@ -43,7 +43,7 @@ process "service" {
   user    = var.service
   command = concat(["/usr/local/bin/${var.service}"], var.arguments)
 
-  restart_on = ["file:/usr/local/bin/${var.service}"]
+  restart_on = ["/usr/local/bin/${var.service}"]
 
   settings = {
     NoNewPrivileges = "yes"

@@ -31,7 +31,7 @@ scroll "kernel" {
     when         = host.init == "systemd"
     run          = ["systemctl", "restart", "systemd-sysctl.service"]
     undo         = ["systemctl", "restart", "systemd-sysctl.service"]
-    triggered_by = ["file:/etc/sysctl.d/60-hardening.conf"]
+    triggered_by = ["/etc/sysctl.d/60-hardening.conf"]
   }
   file "/etc/modprobe.d/blacklist-rare.conf" {
     content = join("", [for m in ["dccp", "sctp", "rds", "tipc"] : "install ${m} /bin/false\n"])
@@ -53,7 +53,7 @@ scroll "ssh" {
   }
   service "ssh.service" {
     when      = host.init == "systemd"
-    reload_on = ["file:/etc/ssh/sshd_config.d/*"]
+    reload_on = ["/etc/ssh/sshd_config.d"]
   }
 }
 

@@ -45,5 +45,5 @@ EOT
 }
 
 service "ssh.service" {
-  reload_on = ["file:/etc/ssh/sshd_config.d/*"]
+  reload_on = ["/etc/ssh/sshd_config.d"]
 }

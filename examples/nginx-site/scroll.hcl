@@ -33,6 +33,6 @@ scroll "site" {
   service "nginx.service" {
     state     = "running"
     enabled   = true
-    reload_on = ["file:/etc/nginx/conf.d/*"]
+    reload_on = ["/etc/nginx"]
   }
 }

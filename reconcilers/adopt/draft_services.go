@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -104,7 +105,7 @@ func (c *drafter) addService(u *systemd.Unit) *item {
 	}
 	if c.managed.has("service", u.Name) {
 		if len(c.watchOf(u.Name, l).paths) > 0 {
-			c.remark("%s: golem manages it already, so add the keys of the leaf %s to its reload_on there", u.Name, l.name)
+			c.remark("%s: golem manages it already, so add the paths of the leaf %s to its reload_on there", u.Name, l.name)
 		}
 		return nil
 	}
@@ -200,33 +201,31 @@ func (c *drafter) remarkOnFailed() error {
 	return err
 }
 
-// triggers returns the keys of a service's reload_on and restart_on.
+// triggers returns the paths and keys of a service's reload_on and restart_on.
 func (w *watch) triggers(items []*item) (reload, restart []string) {
-	add := func(needsRestart bool, key string) {
+	add := func(needsRestart bool, entry string) {
 		list := &reload
 		if needsRestart || !w.canReload {
 			list = &restart
 		}
-		if !slices.Contains(*list, key) {
-			*list = append(*list, key)
+		if !slices.Contains(*list, entry) {
+			*list = append(*list, entry)
 		}
 	}
 	for _, dir := range w.dirs {
-		add(false, "file:"+dir+"/**")
+		if slices.ContainsFunc(items, func(it *item) bool { return host.Beneath(it.path(), dir) }) {
+			add(false, dir)
+		}
 	}
 	for _, it := range items {
 		p := it.path()
 		if (!w.paths[p] && !slices.Contains(w.packages, it)) || it.is("directory") {
 			continue
 		}
-		at := slices.IndexFunc(w.dirs, func(dir string) bool { return host.Beneath(p, dir) })
-		switch {
-		case it.is("entry", "line"):
-			add(isReadAtStart(it), string(scrolls.MakeKey(it.kind.Name, p)))
-		case at >= 0 && !readAtStart().MatchString(p):
-			add(false, it.kind.Name+":"+w.dirs[at]+"/**")
-		default:
-			add(isReadAtStart(it), string(it.key()))
+		isInDir := slices.ContainsFunc(w.dirs, func(dir string) bool { return host.Beneath(p, dir) })
+		needsOwnEntry := !isInDir || (w.canReload && readAtStart().MatchString(p))
+		if needsOwnEntry {
+			add(isReadAtStart(it), triggers.EntryFor(it.key()))
 		}
 	}
 	return reload, restart

@@ -153,7 +153,7 @@ func TestInvalidArgumentsAreReported(t *testing.T) {
 		{"env", map[string]any{"A B": "x"}, "Not a variable's name"},
 		{"user", "", "User is empty"},
 		{"timeout", "soon", "Not a length of time"},
-		{"triggered_by", argv("motd"), "Not a key"},
+		{"triggered_by", argv("motd"), "Not a key or a path"},
 		{"name", "", "Not a command's name"},
 	} {
 		a := scrolls.Attrs{"name": "it", "run": argv("true")}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -14,8 +15,8 @@ import (
 	"golem/state"
 )
 
-// settingsKey matches the keys and key patterns of files in /etc, and of the base system's settings elsewhere.
-var settingsKey = pattern.Of(`^fstab:|^(file|directory|link|line|region|entry|archive|git|\*):(/etc/|` +
+// settingsKey matches the paths, keys and patterns of files in /etc, and of the base system's settings elsewhere.
+var settingsKey = pattern.Of(`^fstab:|^/etc$|^/var/spool/cron$|^((file|directory|link|line|region|entry|archive|git|\*):)?(/etc/|` +
 	`/usr(/local)?/share/ca-certificates(/|$)|/var/spool/cron/|` +
 	`(/run|/lib|/usr(/local)?/lib)/(netplan|sysctl\.d|tmpfiles\.d|systemd/network|systemd/\w+\.conf\.d)(/|$))`)
 
@@ -77,15 +78,12 @@ func WhyRollbackLeaves(ctx context.Context, w *port.World, g *scrolls.Glyph, cha
 		return "its program, directory or user goes with the rollback"
 	}
 	args, why := argumentsOf(g.Attrs), "it has no undo, and none of its files changes"
-	isWatched := func(part state.StepGlyph) bool {
-		return part.Changed && port.Trigger{On: args.triggeredBy}.Matches(part.Key)
-	}
 	for _, t := range changes {
 		isNewFile := t.Replacement != nil && t.Replacement.From.Type == host.Absent
 		if isNewFile && slices.Contains(args.run, t.Resource) {
 			return fmt.Sprintf("it needs %s, which goes with the rollback", host.Quoted(t.Resource))
 		}
-		if slices.ContainsFunc(t.Step.Glyphs, isWatched) {
+		if slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return triggers.OfCommand(g).IsFiredBy(t.Step, part) }) {
 			why = ""
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/port"
@@ -24,7 +25,7 @@ var Kind = port.Kind{
 	Sort: Sort, UsesServices: true,
 	Kind: scrolls.Kind{
 		Name: "command", Local: true, Renames: true, Version: 1, LabelAttr: "name",
-		Doc: "A command that golem runs once, and again when `run`, `stdin`, `env`, `user` or `dir` changes, or a key in `triggered_by` " +
+		Doc: "A command that golem runs once, and again when `run`, `stdin`, `env`, `user` or `dir` changes, or a path or key in `triggered_by` " +
 			"does. When you remove the glyph from the scroll, golem runs `undo`, or undoes the files that `capture` recorded. " +
 			"With neither, the plan warns that the command cannot be undone.",
 		Attrs: []scrolls.Attr{
@@ -71,7 +72,7 @@ var Kind = port.Kind{
 			argvAttr("onlyif", "A command that exits with 0 if there is something to do.", false),
 			{
 				Name: "triggered_by", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
-				Doc: "Keys, or patterns of keys. When one of these glyphs changes, the command runs again, after the leaf's other " +
+				Doc: "Paths, or keys. When a glyph changes one of them, the command runs again, after the leaf's other " +
 					"glyphs. Only the guard `onlyif` applies then. If these files leave the scroll together with the command, `undo` " +
 					"runs after they are gone, unless `undo` names one of them.",
 			},
@@ -179,7 +180,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		wrong("user", "User is empty", "Write a user's name or number, or leave it out.")
 	}
 	for _, pattern := range args.triggeredBy {
-		problems = append(problems, port.CheckTrigger("triggered_by", pattern)...)
+		problems = append(problems, triggers.Check("triggered_by", pattern)...)
 	}
 	if args.hasTimeout {
 		if d, err := time.ParseDuration(args.timeout); err != nil || d < time.Millisecond {

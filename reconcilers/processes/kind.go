@@ -10,6 +10,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -77,7 +78,7 @@ var Kind = port.Kind{
 			{Name: "state", Type: cty.String, Default: "`running`", Doc: "`running` or `stopped`. With a `schedule`, this is the state of the timer."},
 			{
 				Name: "restart_on", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
-				Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem restarts the program, if it runs.",
+				Doc: "Paths, or keys. When a glyph changes one of them, or anything beneath such a path, golem restarts the program, if it runs.",
 			},
 		},
 		NoAdopt:   "golem creates the unit of a process, and never takes over an existing one. Declare an existing unit as a service, and its text as a file.",
@@ -148,7 +149,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	for _, pattern := range args.restartOn {
-		problems = append(problems, port.CheckTrigger("restart_on", pattern)...)
+		problems = append(problems, triggers.Check("restart_on", pattern)...)
 	}
 	return append(problems, checkSettings(args)...)
 }

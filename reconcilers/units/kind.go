@@ -5,6 +5,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -16,7 +17,7 @@ import (
 const Sort = port.UnitSort
 
 // Kind defines the "service" glyph, which starts, stops, enables or masks a systemd unit.
-var Kind = port.Kind{Sort: Sort, Traced: true, Kind: words, Triggers: triggers, Form: formOf}
+var Kind = port.Kind{Sort: Sort, Traced: true, Kind: words, Triggers: triggersOf, Form: formOf}
 
 // formOf returns the kind's variant for a user's unit if the argument user is set, and otherwise nil.
 func formOf(a scrolls.Attrs) *port.Kind {
@@ -53,11 +54,11 @@ var words = scrolls.Kind{
 		port.EnsureAttr("stops and disables the unit. It is no mistake if there is no such unit."),
 		{
 			Name: "reload_on", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
-			Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem reloads the unit, if it runs.",
+			Doc: "Paths like `/etc/nginx`, or keys. When a glyph changes one of them, or anything beneath such a path, golem reloads the unit, if it runs.",
 		},
 		{
 			Name: "restart_on", Type: cty.List(cty.String), Sum: scrolls.AddsUp, Keys: true,
-			Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem restarts the unit, if it runs.",
+			Doc: "As `reload_on`, but golem restarts the unit.",
 		},
 	},
 	Identity: identity,
@@ -79,7 +80,7 @@ func identity(a scrolls.Attrs) []string {
 	return []string{systemd.FullName(args.unit)}
 }
 
-func triggers(g *scrolls.Glyph) []port.Trigger {
+func triggersOf(g *scrolls.Glyph) []port.Trigger {
 	var all []port.Trigger
 	args := argumentsOf(g.Attrs)
 	if len(args.reloadOn) > 0 {
@@ -109,10 +110,10 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 			"%q is not a state. Write \"running\" or \"stopped\", or leave it out: then golem neither starts nor stops the unit.", state)
 	}
 	for _, pattern := range args.reloadOn {
-		problems = append(problems, port.CheckTrigger("reload_on", pattern)...)
+		problems = append(problems, triggers.Check("reload_on", pattern)...)
 	}
 	for _, pattern := range args.restartOn {
-		problems = append(problems, port.CheckTrigger("restart_on", pattern)...)
+		problems = append(problems, triggers.Check("restart_on", pattern)...)
 	}
 	if args.masked != nil && *args.masked {
 		const why = "A masked unit can be neither started nor enabled. Leave out one of the two."

@@ -20,7 +20,7 @@ import (
 const userSort = port.UserUnitSort
 
 // userForm is the variant of the "service" kind for units of `systemctl --user`.
-var userForm = port.Kind{Sort: userSort, Kind: words, Triggers: triggers}
+var userForm = port.Kind{Sort: userSort, Kind: words, Triggers: triggersOf}
 
 // A userUnit is the state of a user's unit before or after a step. The journal stores it.
 type userUnit struct {

@@ -30,6 +30,8 @@ func topics() map[string]topic {
 		"limits":          {page: "base-system", title: "Limits", isSection: true},
 		"pipx":            {page: "base-system", title: "pipx", isSection: true},
 		"time":            {page: "base-system", title: "Time", isSection: true},
+		"triggers":        {page: "language", title: "Triggers", isSection: true},
+		"language":        {page: "language", title: "The language"},
 		"become":          sudo,
 		"copy":            {page: "base-system", title: "Copy a directory", isSection: true},
 		"delegate_to":     rollouts,

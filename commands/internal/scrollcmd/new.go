@@ -202,6 +202,8 @@ func exampleGlyphs(env *command.Env) []string {
 	}
 	if env.Host.InitName() == "systemd" {
 		all = append(all, "process \"greeting\" {\n  command  = [\"/usr/bin/logger\", \"hello from golem\"]\n  schedule = \"daily\"\n}")
+		all = append(all, `file "/etc/systemd/journald.conf.d/size.conf" { content = "[Journal]\nSystemMaxUse=200M\n" }`+"\n"+
+			`service "systemd-journald.service" { restart_on = ["/etc/systemd/journald.conf.d"] }`)
 	}
 	return all
 }

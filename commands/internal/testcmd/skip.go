@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"golem/commands/internal/sandbox"
+	"golem/internal/triggers"
 	"golem/reconcilers/checks"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
 )
@@ -112,7 +112,7 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return bindsJournal
 	case g.Kind == "service" && isUnavailable(g.Key.Parts()[0]):
 		return needsMachine
-	case slices.ContainsFunc(s.keys, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")}.Matches):
+	case slices.ContainsFunc(s.keys, triggers.OfCommand(g).Covers):
 		return needsTrigger
 	case s.incomplete[leaf.Path] && kind.isClient:
 		return needsContainer

@@ -43,7 +43,7 @@ scroll "haproxy" {
   service "haproxy.service" {
     state     = "running"
     enabled   = true
-    reload_on = ["file:/etc/haproxy/haproxy.cfg"]
+    reload_on = ["/etc/haproxy/haproxy.cfg"]
   }
 
   check "tcp" {

@@ -38,6 +38,7 @@ func due(p *plan.Plan) string {
 func TestAChangeSchedulesTriggersAndChecks(t *testing.T) {
 	// Each scroll is applied with 1 for "#", and planned with 2.
 	x, y, k := file("/x", "#"), file("/y", "#"), file("/k", "1")
+	link, edit := block("link", "/d/e/l", `target = "#"`), block("line", "l", `path = "/d/conf"`, `match = "^a"`, `line = "a#"`)
 	reloads := web(`reload_on = ["file:/*"]`)
 	for _, c := range []struct{ rule, scroll, want string }{
 		{"several changes fire once", in("a", x, y, k, reloads), "a reload [file:/x file:/y]"},
@@ -46,6 +47,10 @@ func TestAChangeSchedulesTriggersAndChecks(t *testing.T) {
 		{"an earlier leaf fires in the service's leaf", in("a", x) + in("b", reloads), "b reload [file:/x]"},
 		{"a later leaf fires at the end", in("a", reloads) + in("b", x), "a reload [file:/x] late"},
 		{"a restart meets a reload", in("a", x, y, web(`reload_on = ["file:/x"]`, `restart_on = ["file:/y"]`)), "a restart [file:/y]"},
+		{"a path fires for all kinds beneath it", in("a", link, edit, web(`reload_on = ["/d"]`)), "a reload [link:/d/e/l line:/d/conf:^a]"},
+		{"a file's key fires for its edit", in("a", edit, web(`restart_on = ["file:/d/conf"]`)), "a restart [line:/d/conf:^a]"},
+		{"a named edit only reloads", in("a", edit, web(`restart_on = ["file:/d/conf"]`, `reload_on = ["line:/d/conf"]`)), "a reload [line:/d/conf:^a]"},
+		{"a command fires no path", in("a", command("x", "#"), k, web(`reload_on = ["/x", "/k"]`)), ""},
 		{"only a leaf that changes is checked", in("a", x, check("1")) + in("b", k, check("2")), "a check 1"},
 		{"a trigger has its leaf checked", in("a", x) + in("b", reloads, check("1")), "b reload [file:/x], b check 1"},
 	} {
@@ -55,6 +60,15 @@ func TestAChangeSchedulesTriggersAndChecks(t *testing.T) {
 			equal(t, "due", due(h.plan(strings.ReplaceAll(c.scroll, "#", "2"))), c.want)
 		})
 	}
+}
+
+func TestAUnitThatALaterBlockBringsIsNotCalledATypo(t *testing.T) {
+	h := newBootedTree(t)
+	unit := block("service", "shop", `state = "running"`)
+	_, err := h.make(unit + file("/etc/systemd/system/shop.service", "[Service]\nExecStart=/bin/shop\n"))
+	says(t, fmt.Sprint(err), "file:/etc/systemd/system/shop.service may bring it, but comes later", "Move that block above this one")
+	_, err = h.make(unit)
+	says(t, fmt.Sprint(err), "check the name")
 }
 
 func TestStartingAServiceSatisfiesTheTriggersOfEarlierGlyphs(t *testing.T) {

@@ -29,7 +29,7 @@ file "/etc/nginx/conf.d/shop.conf" {
 service "nginx.service" {
   state     = "running"
   enabled   = true
-  reload_on = ["file:/etc/nginx/conf.d/*"]
+  reload_on = ["/etc/nginx"]
 }
 
 check "http" {

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
@@ -67,7 +68,7 @@ func causesIn(turns []*port.Turn, args arguments) causes {
 			}
 		}
 		for _, part := range other.Step.Glyphs {
-			if part.Changed && !part.Unnoticed && (port.Trigger{On: args.restartOn}).Matches(part.Key) {
+			if triggers.Of(port.Trigger{On: args.restartOn}, nil).IsFiredBy(other.Step, part) {
 				c.restartKeys[part.Key] = other.Resource
 			}
 		}

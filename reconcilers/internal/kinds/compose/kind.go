@@ -9,6 +9,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
@@ -24,7 +25,7 @@ const Sort = "compose"
 // Kind defines the compose block of a scroll.
 var Kind = port.Kind{
 	Sort: Sort, Floats: true, Serves: true, UsesServices: true,
-	Triggers: triggers, Succeeds: succeeds,
+	Triggers: triggersOf, Succeeds: succeeds,
 	Kind: scrolls.Kind{
 		Name: "compose", Version: 1, LabelAttr: "name",
 		Doc: "A docker compose project: its files, containers and images. The host's own compose does the work, version 2 or 1.29. " +
@@ -61,7 +62,7 @@ var Kind = port.Kind{
 			},
 			{
 				Name: "restart_on", Type: cty.List(cty.String), Keys: true, Default: "nothing",
-				Doc: "Keys, or patterns of keys. A change of one restarts the services that mount it, or all if none does.",
+				Doc: "Paths, or keys. A change of one restarts the services that mount it, or all if none does.",
 			},
 			{
 				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
@@ -148,7 +149,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems.Add("log_size", "Not a size", "Write a size with k, m or g, like \"10m\".")
 	}
 	for _, key := range args.restartOn {
-		problems = append(problems, port.CheckTrigger("restart_on", key)...)
+		problems = append(problems, triggers.Check("restart_on", key)...)
 	}
 	return slices.Concat(problems, checkEnv(args.env), checkpoint.Check(a, args.dir))
 }

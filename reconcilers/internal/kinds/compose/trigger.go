@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/port"
@@ -15,14 +16,11 @@ import (
 // Glyphs are applied in the scroll's order. A file declared after a project thus changes when the project is already
 // applied, and needs a trigger to restart the services that read it.
 
-// fileKinds are the kinds whose key begins with the path that they write.
-var fileKinds = []string{"file", "link", "line", "region", "entry", "archive", "git"}
-
-// triggers watches restart_on, and all files in the project's directory.
-func triggers(g *scrolls.Glyph) []port.Trigger {
+// triggersOf watches restart_on, and all files in the project's directory.
+func triggersOf(g *scrolls.Glyph) []port.Trigger {
 	args := argumentsOf(g.Attrs)
 	on := args.restartOn
-	for _, kind := range fileKinds {
+	for _, kind := range triggers.ContentKinds {
 		on = append(on, string(scrolls.MakeKey(kind, args.dir))+"/**")
 	}
 	return []port.Trigger{{Action: string(verbRestart), On: on}}
@@ -57,7 +55,8 @@ func (t *turn) rememberForTriggers() {
 // to that file would need a second apply.
 func (t *turn) warnOfLateFiles() {
 	for _, g := range t.w.Glyphs[len(t.w.Above(t.glyph)):] {
-		if !slices.Contains(fileKinds, g.Kind) || !t.To.reads(g.Key.Parts()[0]) || triggers(t.glyph)[0].Matches(g.Key) {
+		isRead := slices.Contains(triggers.ContentKinds, g.Kind) && t.To.reads(triggers.PathOf(g.Key))
+		if !isRead || triggers.Of(triggersOf(t.glyph)[0], t.glyph).Covers(g.Key) {
 			continue
 		}
 		t.warn("", "A service reads %s, which is declared below the project, so a change of it takes a second apply. Declare it above.", g.Key)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -33,10 +34,10 @@ func plannedOptionFiles(w *port.World) map[string]host.Node {
 	if service == nil {
 		return nil
 	}
-	restart := port.Trigger{On: port.Strings(service.Attrs, "restart_on")}
+	restart := triggers.Of(port.Trigger{Action: "restart", On: port.Strings(service.Attrs, "restart_on")}, service)
 	files := map[string]host.Node{}
 	for _, t := range w.Earlier {
-		if t.Replacement != nil && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return restart.Matches(c.Key) }) {
+		if t.Replacement != nil && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return restart.CoversFile(c.Key, t.Resource) }) {
 			files[t.Resource] = t.Replacement.To
 		}
 	}

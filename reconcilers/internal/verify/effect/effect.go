@@ -39,8 +39,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/configtest"
-	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 // The ways in which a service loads a file. A start counts as a restart.
@@ -148,63 +146,4 @@ func (f Finding) withFix(h *host.Host, instruction, fix string) Finding {
 	f.Fix = h.Secrets.Redact(fix)
 	f.Reason = strings.TrimSpace(h.Secrets.Redact(f.Reason+" "+instruction) + " " + f.Fix)
 	return f
-}
-
-// triggerLine returns the line that makes a scroll reload or restart a unit for some files, and where to write the
-// line. Both are empty if the scroll has that trigger already.
-func triggerLine(w *port.World, files []Pending) (instruction, line string) {
-	g, argument := declaringGlyph(w, files[0].units()), neededAction(files)+"_on"
-	s := files[0].commandSubsystem()
-	if s != nil {
-		g, argument = w.InForce(scrolls.MakeKey("command", s.name)), "triggered_by"
-	}
-	var trigger port.Trigger
-	if g != nil {
-		if g.Kind == "process" {
-			argument = "restart_on" // a process has no reload_on
-		}
-		trigger.On = slices.Clone(port.Strings(g.Attrs, argument))
-	}
-	declared := len(trigger.On)
-	for _, p := range files {
-		if !trigger.Matches(p.Key) {
-			trigger.On = append(trigger.On, triggerPattern(p.Key, len(files) > 3))
-		}
-	}
-	line = argument + " = " + hclList(trigger.On)
-	switch {
-	case len(trigger.On) == declared:
-		return "", ""
-	case g == nil && s != nil:
-		return "Add to the scroll:", s.commandBlock(line)
-	case g == nil:
-		return "Add to the scroll:", fmt.Sprintf("service %q { %s }", files[0].Unit, line)
-	case declared > 0:
-		return fmt.Sprintf("Change %s to:", g.Key), line
-	}
-	return fmt.Sprintf("Add to %s:", g.Key), line
-}
-
-// triggerPattern returns the entry to suggest for reload_on: the shortest spelling of the glyph's key. If wholeDir is
-// set, it may return a pattern like "file:/etc/nginx/*" instead.
-func triggerPattern(key scrolls.Key, wholeDir bool) string {
-	spellings := port.Spellings(key)
-	short := spellings[len(spellings)-1]
-	if dir := path.Dir(short); wholeDir && strings.Contains(dir, ":/etc/") && !strings.HasSuffix(dir, "/default") {
-		return dir + "/*"
-	}
-	return short
-}
-
-// declaringGlyph returns the first service or process glyph that declares any of the units, or nil.
-func declaringGlyph(w *port.World, units []string) *scrolls.Glyph {
-	for _, unit := range units {
-		if g := w.Declares(port.UnitSort, unit); g != nil {
-			return g
-		}
-		if g := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(unit, ".service"))); g != nil {
-			return g
-		}
-	}
-	return nil
 }

@@ -111,7 +111,7 @@ func (l *timeline) advise(w *port.World, pending []Pending, format string, canTr
 	})
 	for _, files := range groupByUnit(pending) {
 		f := describe(files, format)
-		instruction, fix := triggerLine(w, files)
+		instruction, fix := triggerLines(w, files)
 		isOfOtherScroll := slices.ContainsFunc(files[0].units(), func(unit string) bool {
 			record := cmp.Or(w.Record(port.UnitSort, unit), w.Record("process", strings.TrimSuffix(unit, ".service")))
 			return record != nil && len(record.Layers) > 0 && record.Layers[0].Lineage != l.lineage

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -34,8 +35,7 @@ func (l *timeline) addOmissions(t *port.Turn, at time.Duration) {
 	}
 	for _, o := range l.omitted {
 		for _, part := range t.Step.Glyphs {
-			isNoticed := part.Changed && !part.Unnoticed
-			if !isNoticed || part.Key == o.Key || !o.Trigger.Matches(part.Key) {
+			if part.Key == o.Key || !triggers.Of(o.Trigger, nil).IsFiredBy(t.Step, part) {
 				continue
 			}
 			c := change{path: string(part.Key), key: part.Key, step: t.Step, at: at}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/systemd"
@@ -87,7 +88,7 @@ func (p Pending) isLoadedBy(t port.Trigger, g *scrolls.Glyph, resource string) b
 	if g.Kind == "process" {
 		resource = port.ServiceOf(resource)
 	}
-	return slices.Contains(p.units(), resource) && satisfies(t.Action, p.Needs) && t.Matches(p.Key)
+	return slices.Contains(p.units(), resource) && satisfies(t.Action, p.Needs) && triggers.Of(t, g).CoversFile(p.Key, p.Path)
 }
 
 // scroll returns the name of the scroll under which golem status lists p, or "".

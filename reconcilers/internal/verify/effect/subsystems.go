@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/unitfiles"
@@ -110,7 +111,7 @@ func (s *subsystem) hasLoaded(ctx context.Context, h *host.Host, p Pending) bool
 type loader struct {
 	subsystem *subsystem
 	at        time.Duration
-	trigger   port.Trigger
+	trigger   triggers.Watch
 }
 
 // addLoaders records a command glyph for each subsystem whose files it loads.
@@ -118,7 +119,7 @@ func (l *timeline) addLoaders(g *scrolls.Glyph, at time.Duration) {
 	line := strings.Join(port.Strings(g.Attrs, "run"), " ")
 	for _, s := range subsystems {
 		if line != "" && s.loaders().MatchString(line) {
-			l.loaders = append(l.loaders, loader{s, at, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")}})
+			l.loaders = append(l.loaders, loader{s, at, triggers.OfCommand(g)})
 		}
 	}
 }
@@ -129,7 +130,7 @@ func (l *timeline) isLoadedBySubsystem(p Pending) bool {
 	if s == nil {
 		return false
 	}
-	loads := func(c loader) bool { return c.subsystem == s && (c.at > p.At || c.trigger.Matches(p.Key)) }
+	loads := func(c loader) bool { return c.subsystem == s && (c.at > p.At || c.trigger.CoversFile(p.Key, p.Path)) }
 	starts := func(a action) bool { return a.unit == s.unit && a.at > p.At && satisfies(a.verb, restart) }
 	return slices.ContainsFunc(l.loaders, loads) || slices.ContainsFunc(l.actions, starts)
 }

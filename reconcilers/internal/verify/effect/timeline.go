@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -84,7 +85,7 @@ type timeline struct {
 	omitted   []*Omitted
 	omissions []omission
 	// handlers holds the triggered_by lists of commands that reload a server themselves, like `rndc reload`.
-	handlers []port.Trigger
+	handlers []triggers.Watch
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
 	needsNoRestart map[string]bool
 	index          *readerIndex // nil until needed
@@ -111,7 +112,7 @@ func (l *timeline) addHandler(g *scrolls.Glyph, argument string) {
 	line := strings.Join(port.Strings(g.Attrs, argument), " ")
 	isVerifiable := l.isRun && strings.Contains(line, "systemctl re")
 	if line != "" && reloadCommand().MatchString(line) && !isVerifiable {
-		l.handlers = append(l.handlers, port.Trigger{On: port.Strings(g.Attrs, "triggered_by")})
+		l.handlers = append(l.handlers, triggers.OfCommand(g))
 	}
 }
 
@@ -140,7 +141,7 @@ func (l *timeline) isLoaded(p Pending) bool {
 		return isInTime && slices.Contains(p.candidates(), a.unit) && satisfies(a.verb, p.Needs)
 	}
 	return slices.ContainsFunc(l.actions, loads) || l.isLoadedBySubsystem(p) ||
-		slices.ContainsFunc(l.handlers, func(t port.Trigger) bool { return t.Matches(p.Key) })
+		slices.ContainsFunc(l.handlers, func(t triggers.Watch) bool { return t.CoversFile(p.Key, p.Path) })
 }
 
 // pendingFiles pairs each changed file with each service that reads it, whether or not the service has loaded it. It

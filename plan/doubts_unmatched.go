@@ -1,0 +1,180 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/agext/levenshtein"
+
+	"golem/internal/triggers"
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// knownKeys holds the keys that a trigger can watch.
+type knownKeys struct {
+	declared  []scrolls.Key
+	all       []scrolls.Key // the declared keys, and those that any scroll has applied
+	spellings map[string]bool
+	paths     map[string]bool // the paths of all keys, and the directories above them
+	patterns  port.Trigger    // matches the keys that declared patterns may expand to
+	skipped   []scrolls.Skipped
+}
+
+func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
+	k := &knownKeys{spellings: map[string]bool{}, paths: map[string]bool{}, skipped: s.Skipped}
+	for _, leaf := range s.Leaves {
+		k.declared = append(k.declared, leaf.Held...)
+		for _, g := range leaf.Glyphs {
+			k.declared = append(k.declared, g.Key)
+		}
+	}
+	for _, key := range k.declared {
+		k.add(key)
+		if port.IsPattern(string(key)) {
+			k.patterns.On = append(k.patterns.On, string(key))
+		}
+	}
+	for i := range applied {
+		k.add(applied[i].Key)
+		if applied[i].Sort == port.PathSort {
+			k.addPath(applied[i].Resource)
+		}
+	}
+	return k
+}
+
+func (k *knownKeys) add(key scrolls.Key) {
+	if k.spellings[string(key)] {
+		return
+	}
+	k.all = append(k.all, key)
+	for _, spelling := range port.Spellings(key) {
+		k.spellings[spelling] = true
+	}
+	k.addPath(triggers.PathOf(key))
+}
+
+func (k *knownKeys) addPath(p string) {
+	for ; p != "" && !k.paths[p]; p = p[:max(strings.LastIndexByte(p, '/'), 0)] {
+		k.paths[p] = true
+	}
+}
+
+// whyUnmatched returns the warning for an entry of t that matches no glyph, or "".
+func (k *knownKeys) whyUnmatched(t declaredTrigger, text string) string {
+	switch {
+	case !slices.Contains(port.Strings(t.glyph.Attrs, t.Argument()), text): // the kind added this entry
+		return ""
+	case triggers.IsPath(text):
+		return k.whyPathIsUnmatched(t, strings.TrimRight(text, "/"))
+	case port.IsPattern(text):
+		return k.whyPatternIsUnmatched(t, text)
+	case k.mayContain(text):
+		return ""
+	}
+	detail := fmt.Sprintf("No glyph has the key %q, so %s never fires for it.", text, t.Argument())
+	nearest := k.suggestKey(text, t.glyph.Key)
+	if dir := triggers.PathOf(scrolls.Key(text)); k.paths[dir] && triggers.PathOf(scrolls.Key(nearest)) != dir {
+		nearest = dir
+	}
+	if nearest == "" {
+		return detail + " Declare that glyph, or remove the key."
+	}
+	return detail + fmt.Sprintf(" Did you mean %q?", nearest)
+}
+
+// mayContain reports whether text watches a known key, or one that a pattern or a skipped block may declare.
+func (k *knownKeys) mayContain(text string) bool {
+	mayBeKey := func(text string) bool {
+		return k.spellings[text] || k.patterns.Matches(scrolls.Key(text)) ||
+			slices.ContainsFunc(k.skipped, func(s scrolls.Skipped) bool { return s.MayDeclare(text) })
+	}
+	file, isFile := strings.CutPrefix(text, "file:")
+	isEdited := func(kind string) bool { return mayBeKey(kind + ":" + file) }
+	return mayBeKey(text) || (isFile && slices.ContainsFunc(triggers.EditKinds, isEdited))
+}
+
+func (k *knownKeys) whyPathIsUnmatched(t declaredTrigger, watched string) string {
+	watch := triggers.Of(port.Trigger{On: []string{watched}}, nil)
+	mayExpandToIt := func(key string) bool {
+		declared := triggers.PathOf(scrolls.Key(key))
+		return declared != "" && triggers.Contains(declared, watched)
+	}
+	maySkipIt := func(s scrolls.Skipped) bool {
+		if s.Name == "" {
+			return s.Kind == "" || s.Kind == "directory" || slices.Contains(triggers.ContentKinds, s.Kind)
+		}
+		return watch.Covers(scrolls.MakeKey(s.Kind, s.Name))
+	}
+	isTouched := k.paths[watched] || slices.ContainsFunc(k.all, watch.Covers)
+	if isTouched || slices.ContainsFunc(k.patterns.On, mayExpandToIt) || slices.ContainsFunc(k.skipped, maySkipIt) {
+		return ""
+	}
+	detail := fmt.Sprintf("No glyph declares %q or a path beneath it, so %s never fires for it.", watched, t.Argument())
+	if nearest := scrolls.Likeliest(watched, slices.Collect(maps.Keys(k.paths))); nearest != "" {
+		return detail + fmt.Sprintf(" Did you mean %q?", nearest)
+	}
+	return detail + ` Declare a file there. For a package or a command, write its key, like "command:build".`
+}
+
+// whyPatternIsUnmatched warns of a pattern of keys only if the block misses a file in the pattern's directory. Any other
+// pattern may be waiting for glyphs that are yet to be declared.
+func (k *knownKeys) whyPatternIsUnmatched(t declaredTrigger, pattern string) string {
+	_, identity, _ := strings.Cut(pattern, ":")
+	watched, _, _ := strings.Cut(identity, ":")
+	if !triggers.IsPath(watched) || !port.IsPattern(watched) {
+		return ""
+	}
+	own := port.Trigger{On: []string{pattern}}
+	maySkipIt := func(s scrolls.Skipped) bool {
+		return s.Kind == scrolls.Key(pattern).Kind() && (s.Name == "" || own.Matches(scrolls.MakeKey(s.Kind, s.Name)))
+	}
+	if slices.ContainsFunc(k.all, own.Matches) || slices.ContainsFunc(k.skipped, maySkipIt) {
+		return ""
+	}
+	isWholeDir := strings.Trim(path.Base(watched), "*") == ""
+	if dir := path.Dir(watched); dir != "/" && (isWholeDir || !host.Protected[dir]) {
+		watched = dir
+	}
+	for _, key := range k.declared {
+		if slices.Contains(triggers.ContentKinds, key.Kind()) && triggers.Contains(watched, triggers.PathOf(key)) && !isWatchedBy(t.glyph, key) {
+			return fmt.Sprintf("No glyph matches %q, so %s does not fire for %s. Write the path instead: %q.", pattern, t.Argument(), key.Typed(), watched)
+		}
+	}
+	return ""
+}
+
+// isWatchedBy reports whether any trigger of g covers a key.
+func isWatchedBy(g *scrolls.Glyph, key scrolls.Key) bool {
+	return slices.ContainsFunc(reconcilers.Triggers(g), func(t port.Trigger) bool { return triggers.Of(t, g).Covers(key) })
+}
+
+// suggestKey returns the declared key that text probably meant: one that differs only in its kind prefix, or else the
+// most similar key, or "". It skips the key passed as own, which belongs to the glyph that has the trigger.
+func (k *knownKeys) suggestKey(text string, own scrolls.Key) string {
+	kind, identity, _ := strings.Cut(text, ":")
+	best, least := "", 0
+	for _, key := range k.declared {
+		if key == own {
+			continue
+		}
+		for _, spelling := range port.Spellings(key) {
+			if spelling == key.Kind()+":"+identity {
+				return spelling
+			}
+		}
+		distance := levenshtein.Distance(text, key.Typed(), nil)
+		isAlike := key.Kind() == kind || distance <= 2
+		if isAlike && (best == "" || distance < least) {
+			best, least = key.Typed(), distance
+		}
+	}
+	return best
+}
