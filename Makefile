@@ -129,7 +129,7 @@ race: ## the tests of make test in RACY, under the race detector; needs a C comp
 e2e: tools ## only what runs the built binary
 	GOLEM_HOSTS=1 $(GO) test -timeout 60m -v ./e2e/...
 
-api: ## fail if an exported Go name of the last release changed incompatibly
+api: ## fail if an exported Go name of the last release changed incompatibly, and list the new ones
 	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/check
 
 api-baseline: ## record the exported Go names of the release COMMIT, for make api
