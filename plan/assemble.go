@@ -4,6 +4,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -91,6 +92,21 @@ func (pl *planner) describeMoves(t *port.Turn) {
 			c.Op = state.Replace
 			moves := "moves from " + host.Quoted(was.Resource)
 			c.Cause, c.Reason = withPrefix(moves, c.Cause), withPrefix(moves, c.Reason)
+		}
+	}
+}
+
+// markPossibleRuns keeps a command that a trigger may run from being shown as already correct.
+func (pl *planner) markPossibleRuns() {
+	isTriggered := map[scrolls.Key]bool{}
+	for _, d := range pl.plan.Due {
+		isTriggered[d.Glyph.Key] = isTriggered[d.Glyph.Key] || d.runsCommand()
+	}
+	for _, leaf := range pl.plan.Leaves {
+		for c := range leaf.EachChange() {
+			if c.Effect == port.EffectRecord && isTriggered[c.Key] {
+				c.Verb = string(verbMayRun)
+			}
 		}
 	}
 }

@@ -12,14 +12,14 @@ import (
 
 // Expand returns a scroll in which glyphs like package patterns are replaced by the glyphs that they match (ADR 0064).
 // An explicit declaration of a key wins over an expanded one. Expand also sets MovedFrom on the glyphs of renamed
-// blocks.
+// blocks, and on commands that have only moved.
 //
 // Make calls Expand itself. Callers need it only to select glyphs by key before planning.
 func Expand(ctx context.Context, w *port.World, s *scrolls.Scroll, lineage string, snap *state.Snapshot) (*scrolls.Scroll, error) {
 	if s == nil {
 		return nil, nil
 	}
-	s = followRenames(s, lineage, snap)
+	s = followMoves(followRenames(s, lineage, snap), lineage, snap)
 	x := expansion{world: w, scroll: s, lineage: lineage, snap: snap}
 	expanded := *s
 	expanded.Leaves = nil

@@ -131,7 +131,7 @@ func Make(in Input) (*Plan, error) {
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
-		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
+		{pl.markPossibleRuns, pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
 		{pl.listCheckpoints},
 	} {
 		for _, step := range phase {
@@ -149,6 +149,7 @@ func Make(in Input) (*Plan, error) {
 	pl.warnOfMissingInventory()
 	pl.warnOfExposedSecrets()
 	pl.warnOfSelfMoves()
+	pl.suggestMovedFrom()
 	pl.warnOfData()
 	pl.warnOfNewSecrets()
 	pl.warnOfDefaultServers()

@@ -17,17 +17,28 @@ func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scr
 		return s
 	}
 	free := undeclaredKeys(s, lineage, snap)
+	return withMoves(s, func(g *scrolls.Glyph) scrolls.Key {
+		at := slices.IndexFunc(g.FormerKeys, func(key scrolls.Key) bool { return free[key] })
+		if at < 0 {
+			return ""
+		}
+		delete(free, g.FormerKeys[at])
+		return g.FormerKeys[at]
+	})
+}
+
+// withMoves returns a copy of s in which each glyph for which formerKey returns a key has that key as MovedFrom.
+func withMoves(s *scrolls.Scroll, formerKey func(*scrolls.Glyph) scrolls.Key) *scrolls.Scroll {
 	renamed := *s
 	renamed.Leaves = slices.Clone(s.Leaves)
 	for i, leaf := range s.Leaves {
 		own := *leaf
 		own.Glyphs, renamed.Leaves[i] = slices.Clone(leaf.Glyphs), &own
 		for j, g := range leaf.Glyphs {
-			if at := slices.IndexFunc(g.FormerKeys, func(key scrolls.Key) bool { return free[key] }); at >= 0 {
+			if key := formerKey(g); key != "" {
 				moved := *g
-				moved.MovedFrom, moved.FormerKeys = g.FormerKeys[at], nil
+				moved.MovedFrom, moved.FormerKeys = key, nil
 				own.Glyphs[j] = &moved
-				delete(free, moved.MovedFrom)
 			}
 		}
 	}

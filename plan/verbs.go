@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 
 	"golem/reconcilers/port"
@@ -18,6 +19,9 @@ const (
 	verbForget Verb = "forget"
 )
 
+// verbMayRun describes a command that a guard or a trigger may run, as the apply decides.
+const verbMayRun Verb = "may run"
+
 // verbs lists every verb with its past participle and its symbol, in the order of a plan's summary line.
 var verbs = []struct {
 	verb Verb
@@ -28,6 +32,7 @@ var verbs = []struct {
 	{"add", "added", "+"},
 	{"install", "installed", "+"},
 	{"run", "run", "+"},
+	{verbMayRun, "run", "+"},
 	{"start", "started", "+"},
 	{"change", "changed", "~"},
 	{"replace", "replaced", "~"},
@@ -116,11 +121,20 @@ func (t Tally) formatCounts(silent bool, format func(n int, v Verb) string) stri
 
 // Todo summarizes the planned changes to the host, like "1 to create, 2 to stop". It returns "" if there are none.
 func (t Tally) Todo() string {
-	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d to %s", n, v) })
+	return t.formatCounts(false, func(n int, v Verb) string {
+		if v == verbMayRun {
+			return fmt.Sprintf("%d %s", n, v)
+		}
+		return fmt.Sprintf("%d to %s", n, v)
+	})
 }
 
 // Done summarizes the completed changes to the host, like "1 created, 2 stopped". It returns "" if there are none.
 func (t Tally) Done() string {
+	if n := t[verbMayRun]; n > 0 {
+		t = maps.Clone(t)
+		t["run"], t[verbMayRun] = t["run"]+n, 0
+	}
 	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, v.Done()) })
 }
 

@@ -23,7 +23,7 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	declared := len(v.Set) > 0
 	isSkippedByGuard := declared && to.Effect == port.EffectRecord && v.Now.Rest != ""
 	if isSkippedByGuard && w.AfterChanges {
-		to.Reason = "not run: " + v.Now.Rest + "; apply asks again, because what comes before it may change that"
+		to.Verb, to.Reason = "may run", v.Now.Rest+" now; apply asks again, because the changes before it may alter that"
 		if !hasUndo(v.Glyph) && !captures(v.Glyph) {
 			to.Irreversible = []string{"if it runs then, what it does stays, because it has no undo"}
 		}

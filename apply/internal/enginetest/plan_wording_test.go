@@ -18,7 +18,7 @@ func TestThePlanSaysThatACommandsGuardRunsAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applytest.Says(t, applytest.PlanText(t, p), "not run: its `onlyif` fails; apply asks again")
+	applytest.Says(t, applytest.PlanText(t, p), "+ command:x   may run  its `onlyif` fails now; apply asks again", "Plan: 1 to create, 1 may run.")
 	h.MustApply(t, s)
 	h.Content(t, "/x", "one")
 }

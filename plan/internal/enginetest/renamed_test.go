@@ -74,13 +74,6 @@ func TestACommandThatBecomesGlobalKeepsItsRecord(t *testing.T) {
 	}
 }
 
-func TestWithoutMovedFromACommandOfARenamedBlockIsUndone(t *testing.T) {
-	h := newBootedTree(t)
-	source := h.module(command("c", "1"))
-	h.apply(block("scroll", "a", source))
-	equal(t, "the plan", steps(h.plan(block("scroll", "b", source))), "a -command:a/c, b +command:b/c")
-}
-
 func TestARenamedLeafKeepsItsShareOfAKey(t *testing.T) {
 	h := newBootedTree(t)
 	other := in("other", block("directory", "/d"), block("service", "web.service", `enabled = true`))

@@ -153,7 +153,7 @@ func TestATriggerRunsACommandAgain(t *testing.T) {
 		return applytest.Once(append([]*scrolls.Glyph{applytest.FileGlyph("/etc/conf", content), x}, more...)...)
 	}
 	r := h.MustApply(t, s("one", "one"))
-	applytest.Says(t, applytest.PlanText(t, r.Plan), "not run: its `unless` succeeds", "Triggered\n  run command:x  file:/etc/conf changes")
+	applytest.Says(t, applytest.PlanText(t, r.Plan), "may run  its `unless` succeeds now", "Triggered\n  run command:x  file:/etc/conf changes")
 	h.Did(t, "its file came", "put /x one")
 	h.MustApply(t, s("one", "one"))
 	h.Did(t, "nothing changed")
