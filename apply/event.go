@@ -112,7 +112,7 @@ type Activity struct {
 	Since   time.Time
 	// Description is the scroll's own text for Command, or "".
 	Description string
-	// LastLine is the newest line that a command glyph has printed, redacted.
+	// LastLine is the newest line that a command glyph or apt has printed, redacted.
 	LastLine string
 }
 

@@ -21,7 +21,8 @@ func (q *outputQueue) flush(w *journalWriter, run *state.Run) {
 	q.waiting = nil
 }
 
-// logOutput implements Host.Log. It shows a command's output, and queues the output's end for the journal.
+// logOutput implements Host.Log. It shows a command's output, and queues the output's end for the journal. Of a
+// command that belongs to no glyph, like apt-get, it only shows the last line as progress.
 func (e *emitter) logOutput(c host.Command) (stdout, stderr io.Writer, ended func(error)) {
 	secrets, leaf := &e.host.Secrets, e.currentActivity().Leaf
 	recorder := &output.Recorder{
@@ -29,14 +30,14 @@ func (e *emitter) logOutput(c host.Command) (stdout, stderr io.Writer, ended fun
 		Redact:     func(text string) string { return secrets.Redact(secrets.RedactMessage(text, c.LogAs), c.LogAs) },
 		OnLastLine: func(line string) { e.setLastLine(host.ShortenLine(strings.ReplaceAll(line, "\t", " "))) },
 	}
-	if e.host.Shows.All {
+	if e.host.Shows.All && c.LogAs != "" {
 		recorder.OnLines = func(lines string) {
 			e.emit(Event{Type: "output", Leaf: leaf, Key: string(c.LogAs), Description: c.Description, Message: lines})
 		}
 	}
 	return recorder.NewStream(), recorder.NewStream(), func(err error) {
 		text, isCut := recorder.Close()
-		if text == "" {
+		if text == "" || c.LogAs == "" {
 			return
 		}
 		e.outputs.waiting = append(e.outputs.waiting, state.Output{

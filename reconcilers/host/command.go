@@ -159,7 +159,7 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	cmd.Env = append(cmd.Env, c.Env...)
 	out, errs := c.outputs(func() { kill(ErrTooMuchOutput) })
 	cmd.Stdout, cmd.Stderr = out, errs
-	if c.LogAs != "" && h.Log != nil {
+	if (c.LogAs != "" || c.printsProgress()) && h.Log != nil {
 		stdout, stderr, ended := h.Log(c)
 		defer func() { ended(err) }()
 		cmd.Stdout, cmd.Stderr = io.MultiWriter(out, stdout), io.MultiWriter(errs, stderr)
@@ -208,6 +208,11 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 		return done, ctx.Err()
 	}
 	return done, failed
+}
+
+// printsProgress reports whether the command is a long one of apt or dpkg, whose last line of output says how far it is.
+func (c Command) printsProgress() bool {
+	return c.Changes && (c.Argv[0] == "apt-get" || c.Argv[0] == "dpkg")
 }
 
 // connectInput sets cmd's standard input. Call the returned function after the command has ended.

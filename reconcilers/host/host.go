@@ -59,7 +59,7 @@ type Host struct {
 	// Watch, if set, is called when a command starts. The function that it returns is called when the command ends.
 	// Read-only commands may call Watch concurrently.
 	Watch func(Command) (ended func())
-	// Log, if set, is called when a command with LogAs starts. The writers get a copy of the output, and the function
+	// Log, if set, is called when a command with LogAs, or apt, starts. The writers get a copy of the output, and the function
 	// gets the command's result.
 	Log func(Command) (stdout, stderr io.Writer, ended func(error))
 	// Waits, if set, is called when a long wait or task begins. The function that it returns is called at the end.
