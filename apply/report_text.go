@@ -58,6 +58,11 @@ func (r *Report) Text(out *plan.Printer) error {
 	for _, note := range r.Notes {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(note), out.Columns(0)), "\n")))
 	}
+	if r.removedPackagesAgain() {
+		const text = `The rollback removed packages again. To keep them while you mend the scroll, give them a smaller leaf of their own, ` +
+			`or write policy { on_exhaust = "keep" }.`
+		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
+	}
 	if text := r.Reboot.Sentence(); text != "" && r.Reboots == nil {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n")))
 	}
@@ -72,6 +77,29 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
 	}
 	return out.Printf("%s", b.String())
+}
+
+// removedPackagesAgain reports whether a leaf installed a package, and then undid that because another glyph or a check failed.
+func (r *Report) removedPackagesAgain() bool {
+	if len(r.RolledBackFor) > 0 || r.Plan.Back != 0 { // neither depends on the size or the policy of a leaf
+		return false
+	}
+	isUsersChoice := func(f Failure) bool { return Interrupted(f.err) || f.isRejectedByUser() }
+	for _, leaf := range r.Plan.Leaves {
+		l := r.leafByPath[leaf.Path]
+		if l == nil || l.Outcome != RolledBack || slices.ContainsFunc(l.Failures, isUsersChoice) {
+			continue
+		}
+		for _, t := range leaf.Turns {
+			if t.Sort != port.PackageSort || len(t.Changes) == 0 || plan.VerbOf(t.Changes[0]) != "install" {
+				continue
+			}
+			if g := r.glyph(leaf.Path, t.Changes[0].Key); g != nil && g.Outcome == RolledBack {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // writeRemains writes the data that removals left on the host, and then the other things that stay.
