@@ -252,6 +252,7 @@ func (out *Printer) Listing(sentence, listing string) error {
 func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 	var titles []string
 	groups, names := map[string][]port.ByProduct{}, map[port.ByProduct][]string{}
+	roles := map[string]string{} // of the new dependencies that a plan always names, like "kernel"
 	for _, p := range all {
 		if p.IsMinor && !out.style.Verbose {
 			continue
@@ -260,6 +261,9 @@ func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 			titles = append(titles, p.Title)
 		}
 		group := port.ByProduct{Title: p.Title, Op: p.Op, Why: p.Why}
+		if p.Op == state.Install {
+			roles[p.Resource], group.Why = p.Why, ""
+		}
 		if names[group] == nil {
 			groups[p.Title] = append(groups[p.Title], group)
 		}
@@ -268,14 +272,14 @@ func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 	for _, title := range titles {
 		var lines []string
 		for _, group := range groups[title] {
-			lines = append(lines, out.byProductList(group, names[group]))
+			lines = append(lines, out.byProductList(group, names[group], roles))
 		}
 		layout.Section(b, title, lines)
 	}
 }
 
 // byProductList returns a list like "- 2 to remove: a, b", and its reason. The names wrap in a pipe, too.
-func (out *Printer) byProductList(group port.ByProduct, names []string) string {
+func (out *Printer) byProductList(group port.ByProduct, names []string, roles map[string]string) string {
 	const pipeWidth, indent = 80, 6
 	shown := slices.Sorted(slices.Values(names))
 	if !out.style.Verbose {
@@ -284,7 +288,7 @@ func (out *Printer) byProductList(group port.ByProduct, names []string) string {
 	mark, list := out.coloredSymbol(group.Op), Printable(strings.Join(shown, ", "))
 	switch {
 	case group.Op == state.Install && len(names) > maxListedDependencies && !out.style.Verbose:
-		list = fmt.Sprintf("%d to install (--verbose lists them)", len(names))
+		list = fmt.Sprintf("%d to install (--verbose lists them)", len(names)) + Printable(notableText(names, roles))
 	case group.Op == state.Install, group.Op == state.Remove:
 		list = fmt.Sprintf("%d to %s: %s", len(names), group.Op, list)
 	case group.Op == state.Noop:

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"golem/reconcilers/port"
 )
@@ -29,6 +30,20 @@ func (n unlistedCounts) String() string {
 		parts = append(parts, Count(n.checks, "check", "checks"))
 	}
 	return port.AndList(parts)
+}
+
+// notableText names the dependencies that have a role, as in ", among them: grub-pc (boot loader)". It returns "" for none.
+func notableText(names []string, roles map[string]string) string {
+	var notable []string
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if roles[name] != "" {
+			notable = append(notable, name+" ("+roles[name]+")")
+		}
+	}
+	if len(notable) == 0 {
+		return ""
+	}
+	return ", among them: " + strings.Join(notable, ", ")
 }
 
 func (out *Printer) shortens(leaf LeafView) bool { return leaf.InModule && !out.style.Verbose }

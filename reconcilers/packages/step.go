@@ -195,7 +195,7 @@ func (t *turn) addSideEffects(out *port.Turn) {
 			add("restores", e.Resource+" "+e.To.Version)
 		case !e.From.Installed():
 			add("installs", e.Resource+" "+e.To.Version)
-			c.Brings = append(c.Brings, port.ByProduct{Title: byProductsTitle, Name: e.Resource, Op: state.Install})
+			c.Brings = append(c.Brings, port.ByProduct{Title: byProductsTitle, Name: e.Resource, Op: state.Install, Why: t.roleOf(e, t.hasManyNewPackages())})
 		default:
 			what := e.Resource + " " + e.From.Version + " → " + e.To.Version
 			add("upgrades", what)
