@@ -32,7 +32,7 @@ func (pl *planner) forecastOmittedTriggers() {
 		omitted := reconcilers.OmittedTrigger{Trigger: t.Trigger, Key: t.Glyph.Key}
 		switch {
 		case t.runsCommand():
-			omitted.Command = reconcilers.CommandLine(t.Glyph)
+			omitted.Command, omitted.Argv = reconcilers.CommandLine(t.Glyph), port.Strings(t.Glyph.Attrs, "run")
 			pl.plan.forecast.AddOmitted(omitted)
 		case t.Sort == port.UnitSort:
 			effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)

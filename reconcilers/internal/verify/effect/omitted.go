@@ -3,10 +3,12 @@ package effect
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golem/internal/triggers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -15,8 +17,11 @@ import (
 type Omitted struct {
 	Trigger port.Trigger
 	Key     scrolls.Key
-	Unit    string // the running unit; empty for a command
-	Command string // the command line; empty for a unit
+	Unit    string   // the running unit; empty for a command
+	Command string   // the command line; empty for a unit
+	Argv    []string // the program and its arguments
+
+	cannotRun bool // the run removes the program, or a file in its arguments
 }
 
 // An omission is a change that would have fired an omitted trigger.
@@ -34,6 +39,7 @@ func (l *timeline) addOmissions(t *port.Turn, at time.Duration) {
 		return
 	}
 	for _, o := range l.omitted {
+		o.cannotRun = o.cannotRun || o.losesFile(t) || o.losesProgram(l.host, t)
 		for _, part := range t.Step.Glyphs {
 			if part.Key == o.Key || !triggers.Of(o.Trigger, nil).IsFiredBy(t.Step, part) {
 				continue
@@ -45,6 +51,29 @@ func (l *timeline) addOmissions(t *port.Turn, at time.Duration) {
 			l.omissions = append(l.omissions, omission{c, o})
 		}
 	}
+}
+
+// losesFile reports whether t removes a file that the command names, also as in "hash:/etc/aliases".
+func (o *Omitted) losesFile(t *port.Turn) bool {
+	r := t.Replacement
+	isRemoved := t.Acts && t.Sort == port.PathSort && r != nil && r.To.Type == host.Absent
+	return isRemoved && slices.ContainsFunc(o.Argv, func(word string) bool { return word == t.Resource || strings.HasSuffix(word, ":"+t.Resource) })
+}
+
+// losesProgram reports whether t removes the package that ships the command's program.
+func (o *Omitted) losesProgram(h *host.Host, t *port.Turn) bool {
+	after, isPackage := t.Leaves.(dpkg.State)
+	if len(o.Argv) == 0 || !isPackage || after.Installed() {
+		return false
+	}
+	name, _, _ := strings.Cut(t.Resource, ":")
+	files, _ := dpkg.Owners(h, []string{name}) // if the list is unreadable, the advice stays
+	for _, dir := range []string{"", "/usr/bin/", "/usr/sbin/"} {
+		if files[dir+o.Argv[0]] != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // isOmitted reports whether the warning about an omitted trigger covers a changed file.
@@ -65,11 +94,11 @@ func (l *timeline) omittedRestarts() (all []Pending) {
 	return all
 }
 
-// omittedCommands returns a warning for each omitted command whose files change.
+// omittedCommands returns a warning for each omitted command whose files change, unless the command can no longer run.
 func (l *timeline) omittedCommands() (all []Finding) {
 	for _, command := range l.omitted {
 		i := slices.IndexFunc(l.omissions, func(o omission) bool { return o.trigger == command && !isIgnored(l.ignore, "", o.path) })
-		if command.Unit != "" || i < 0 {
+		if command.Unit != "" || command.cannotRun || i < 0 {
 			continue
 		}
 		reason := fmt.Sprintf("It leaves the scroll, so the change of %s does not run it.", host.Quoted(l.omissions[i].path))
