@@ -42,6 +42,7 @@ var order = []string{
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
+	"golem/reconcilers/internal/programs",
 	"golem/reconcilers/internal/checkpoint",
 	"golem/reconcilers/internal/backup/interlock", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/backup/files",
 	"golem/reconcilers/internal/backup/restic", "golem/reconcilers/internal/backup/series",

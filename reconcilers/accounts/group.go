@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/port"
@@ -85,9 +86,13 @@ func (groups) WhyNoTree() string {
 }
 
 // Preload finds the glyphs that cannot be applied on this host.
-func (groups) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	mistakes, err := checkTools(ctx, w, glyphs, "groupadd", "A group")
-	return append(mistakes, duplicateNumbers(glyphs, "gid")...), err
+func (groups) Preload(_ context.Context, _ *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	return duplicateNumbers(glyphs, "gid"), nil
+}
+
+// Prepare refuses a change if the host lacks the tools for groups.
+func (groups) Prepare(w *port.World, t *port.Turn, _ groupChange) error {
+	return programs.Require(w, t, "", "groupadd")
 }
 
 // Look reads the group's lines.

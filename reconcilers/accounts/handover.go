@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -225,6 +226,9 @@ func dirNode(mode, uid, gid int) host.Node {
 
 // Prepare plans the journal entries that track parent directories and disabled users, and adds warnings to the plan.
 func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
+	if err := programs.Require(w, t, "", "useradd"); err != nil {
+		return err
+	}
 	recordClosed(w, t, m)
 	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, t, m), warnOfCronJobs(w, m))
 	for _, up := range m.To.Parents {

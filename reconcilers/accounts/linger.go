@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/problem"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -135,7 +136,10 @@ func (lingers) Want(_ context.Context, w *port.World, v single.View[linger]) (si
 	}
 	module, err := w.Look(pamProfiles + "/systemd")
 	if t.To.On && module.Type == host.Absent && w.DirExists(pamProfiles) {
-		t.Missing = attrError("linger", "The user's systemd cannot start", `it needs the package libpam-systemd. Declare apt "libpam-systemd" {} before this user`)
+		t.Missing = &programs.MissingError{
+			Program: "pam_systemd.so", Packages: []string{"libpam-systemd"},
+			Err: attrError("linger", "The user's systemd cannot start", `it needs the package libpam-systemd. Declare apt "libpam-systemd" {} before this user`),
+		}
 	}
 	return t, err
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host"
-	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -171,26 +169,8 @@ func (users) WhyNoTree() string {
 }
 
 // Preload finds the glyphs that cannot be applied on this host.
-func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
-	mistakes, err := checkTools(ctx, w, glyphs, "useradd", "A user")
-	return slices.Concat(mistakes, duplicateNumbers(glyphs, "uid"), uidsOfReturning(w, glyphs, resources)), err
-}
-
-// checkTools returns a diagnostic for every glyph if the host cannot run the tool that their kind needs.
-func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, tool, what string) ([]port.Mistake, error) {
-	if len(glyphs) == 0 {
-		return nil, nil
-	}
-	if _, err := swap.Program(tool); err == nil {
-		return nil, nil // finding the tool is faster than starting it
-	}
-	if _, err := w.Host.Query(ctx, host.QueryTimeout, tool, "--help"); err != nil {
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		return problem.OfAll(glyphs, "", "Needs "+tool, fmt.Sprintf("%s is made with %s, which does not run here: %v.", what, tool, err)), nil
-	}
-	return nil, nil
+func (users) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
+	return slices.Concat(duplicateNumbers(glyphs, "uid"), uidsOfReturning(w, glyphs, resources)), nil
 }
 
 // Look reads the user's lines from the account files, and the SSH keys from its home.

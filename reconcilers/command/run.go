@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -249,8 +250,10 @@ func missing(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) 
 	args := argumentsOf(g.Attrs)
 	argv := args.argv(attr)
 	if _, err := swap.Program(argv[0]); err != nil {
-		err = fmt.Errorf("nothing on this host is the program %s, and no earlier glyph of this run can bring it", host.CommandText(argv[:1]))
-		return &port.AttrError{Attr: attr, Summary: "Program not found", Err: err}
+		if attr == "undo" { // the program of an undo may come back with any earlier change
+			return programs.NotFound(attr, argv[0]).Err
+		}
+		return programs.NotFound(attr, argv[0])
 	}
 	if args.dir != "" {
 		if st, err := os.Stat(filepath.Join(w.Host.Root, args.dir)); err != nil || !st.IsDir() {

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -87,10 +88,25 @@ func (e engine) willBeInstalled() bool {
 	})
 }
 
-// isEmpty reports whether err means that the engine is missing, but this run will install it. The plan then assumes
-// an engine without containers, networks or images.
+// isEmpty reports whether err means that the engine is missing, but this run may install it. The plan then assumes
+// an engine without containers, networks or images, and require decides whether the engine comes in time.
 func (e engine) isEmpty(err error) bool {
-	return errors.As(err, new(*NoEngineError)) && e.willBeInstalled()
+	return errors.As(err, new(*NoEngineError)) && (e.willBeInstalled() || e.isWanted())
+}
+
+// isWanted reports, during planning, whether the run declares a container or network of this engine.
+func (e engine) isWanted() bool {
+	return slices.ContainsFunc(e.w.Glyphs, func(g *scrolls.Glyph) bool {
+		return (g.Kind == Kind.Name || g.Kind == NetworkKind.Name) && engineName(g) == e.name
+	})
+}
+
+// require refuses t if the engine is missing, and the run cannot install it before t.
+func (e engine) require(ctx context.Context, t *port.Turn) error {
+	if _, err := e.version(ctx); errors.As(err, new(*NoEngineError)) {
+		return programs.Await(e.w, t, programs.Missing(e.name, err))
+	}
+	return nil
 }
 
 // ask runs a read-only command of the engine, and returns its output.

@@ -3,7 +3,6 @@ package containers
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -168,7 +167,7 @@ func (e engine) list(ctx context.Context, i *inventory) error {
 // unavailable wraps a failed query's error in an UnavailableError during planning, so that the plan skips only the leaves
 // that need this engine.
 func (e engine) unavailable(ctx context.Context, err error) error {
-	if e.w.Applying || ctx.Err() != nil || errors.As(err, new(*NoEngineError)) {
+	if e.w.Applying || ctx.Err() != nil {
 		return err
 	}
 	return &port.UnavailableError{Err: err}

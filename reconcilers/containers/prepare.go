@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -24,7 +25,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 	if len(t.Set) == 0 || !makes || c.To.Make == "" {
 		return nil
 	}
-	if err := e.checkVersion(context.Background()); err != nil {
+	if err := cmp.Or(e.require(context.Background(), t), e.checkVersion(context.Background())); err != nil {
 		return err
 	}
 	for _, m := range containerArgumentsOf(c.Glyph.Attrs).mounts {

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -50,7 +51,7 @@ func (networks) Prepare(w *port.World, t *port.Turn, c networkChange) error {
 	}
 	ctx := context.Background()
 	e, _ := splitResource(w, c.Resource)
-	if err := e.checkVersion(ctx); err != nil {
+	if err := cmp.Or(e.require(ctx, t), e.checkVersion(ctx)); err != nil {
 		return err
 	}
 	if err := e.checkDriver(ctx, c.Glyph); err != nil {

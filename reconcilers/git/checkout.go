@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -179,6 +180,9 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 		}
 	}
 	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Unknown: lacks}
+	if lacks != nil && errors.As(lacks.Err, new(*programs.MissingError)) {
+		t.Missing = lacks.Err
+	}
 	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
 	t.FollowsSource = isAsLeft && v.Now.Commit != commit
 	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to))

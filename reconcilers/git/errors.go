@@ -43,7 +43,7 @@ func unreadable(path string, err error) error {
 		fmt.Sprintf("golem leaves it as it is. Repair it (git -C %s fsck), or move it away, then run golem again", host.Quoted(path)),
 	}
 	if errors.Is(err, errNoGit) {
-		e.cause, e.hint = "there is no git on this host", "install git, then run golem again"
+		e.cause, e.hint = "there is no git on this host", `install git, or declare apt "git" {} in an earlier leaf; then run golem again`
 	}
 	return e.stopLeaf("path")
 }

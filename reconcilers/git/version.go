@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -24,8 +25,8 @@ func wantedCommit(ctx context.Context, w *port.World, v view, source string) (st
 	var said *host.CommandError
 	var nobody *port.AttrError
 	switch {
-	case errors.Is(err, errNoGit): // this run may install git
-		u.Err = &port.AttrError{Summary: "No git on this host", Err: err}
+	case errors.Is(err, errNoGit):
+		u.Err = programs.Missing("git", &port.AttrError{Summary: "No git on this host", Err: err})
 	case errors.As(err, &nobody) && nobody.Attr == "user": // this run may create the user
 	case errors.As(err, &said):
 		err = fmt.Errorf("ask %s for its versions: %w", sourceText(v.Glyph, Checkout{Source: source}), err)

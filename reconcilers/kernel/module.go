@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
@@ -150,8 +151,8 @@ func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) err
 	loadsModule := c.To.Loaded && !c.From.Loaded && !c.Reverse
 	if work, ok := t.Work.(*single.Work[Module]); ok && loadsModule {
 		brings, err := needs(w, c.Resource)
-		if err != nil && (w.Applying || len(installed.Pending(w)) == 0) {
-			return &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: err}
+		if err := refuseModule(w, t, err); err != nil {
+			return err
 		}
 		earlier := slices.DeleteFunc(slices.Clone(c.Left.Brought), func(name string) bool { return !isLoaded(w, name) })
 		work.Change.To.Brought = append(earlier, brings...) // dependencies that golem loaded earlier may still be loaded
@@ -161,6 +162,20 @@ func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) err
 	}
 	recordUnloaded(w, c)
 	return ownfile.Change{Path: moduleFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
+}
+
+var errNoModprobe = errors.New(`there is no modprobe on this host. Declare the package before it: apt "kmod" {}`)
+
+// refuseModule returns the plan's error for a module that modprobe cannot find, or nil if the run may mend the cause.
+func refuseModule(w *port.World, t *port.Turn, cause error) error {
+	refusal := &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: cause}
+	switch {
+	case errors.Is(cause, errNoModprobe):
+		return programs.Await(w, t, programs.Missing("modprobe", refusal))
+	case cause != nil && (w.Applying || len(installed.Pending(w)) == 0):
+		return refusal
+	}
+	return nil
 }
 
 // loads returns a flag that is set once the plan loads a kernel module, which may add sysctl parameters.
@@ -174,7 +189,7 @@ func loadsModules(w *port.World) bool { return loads(w).Load() }
 func needs(w *port.World, name string) ([]string, error) {
 	out, err := w.Host.Query(context.Background(), w.Timeout, "modprobe", "--show-depends", name)
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, errors.New("there is no modprobe on this host. Install the package kmod first")
+		return nil, errNoModprobe
 	}
 	if err != nil {
 		return nil, fmt.Errorf("this kernel has no module %s. See that it is spelled right: %w", name, err)

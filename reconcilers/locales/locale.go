@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -92,23 +92,28 @@ func (locales) Undeclare(ctx context.Context, w *port.World, v single.View[Local
 	return t, nil
 }
 
-// Prepare refuses a locale whose source file is missing, unless a package of this run may provide it. For a removal, it
+// Prepare refuses a locale whose source file is missing, unless the run may provide it. For a removal, it
 // adds the backups to the plan.
 func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) error {
 	if !c.To.There && w.Host.Booted {
 		return announceBackups(w, t)
 	}
 	creates := c.To.There && !c.Reverse
-	if !creates || (!w.Applying && len(installed.Pending(w)) > 0) {
+	if !creates {
 		return nil
 	}
+	const dir = "/usr/share/i18n/locales"
 	source := nameOf(c.Resource).source()
-	n, err := w.Look("/usr/share/i18n/locales/" + source)
+	n, err := w.Look(dir + "/" + source)
 	if err != nil || n.Type != host.Absent {
 		return err
 	}
-	return &port.AttrError{Attr: "name", Summary: "Locale cannot be generated", Err: fmt.Errorf(
-		"this host has no description of %s. See that it is spelled right, and declare the package before it: apt \"locales\" {}", source)}
+	missing := &programs.MissingError{Program: dir + "/" + source, Err: &port.AttrError{Attr: "name", Summary: "Locale cannot be generated", Err: fmt.Errorf(
+		"this host has no description of %s. See that it is spelled right, and declare the package before it: apt \"locales\" {}", source)}}
+	if !w.DirExists(dir) {
+		missing.Packages = []string{"locales", "locales-all"}
+	}
+	return programs.Await(w, t, missing)
 }
 
 // Enact creates or removes a locale's directory through a rename, so that a crash never leaves a partial locale.

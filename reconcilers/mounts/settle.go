@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/devices"
 	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/place"
@@ -171,6 +172,11 @@ func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error
 	}
 	if !c.To.is() || c.From.is() {
 		return nil
+	}
+	if !c.Reverse {
+		if err := programs.Require(w, t, "type", specOf(c.Glyph).program()); err != nil {
+			return err
+		}
 	}
 	t.Replacement = &swap.Replacement{Path: inside(c.Resource), From: host.Nothing(), To: host.FileNode(nil)}
 	defer func() { t.Replacement = nil }()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/devices"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/mountinfo"
@@ -237,6 +238,9 @@ func (swaps) Undeclare(_ context.Context, _ *port.World, v single.View[Swap]) (s
 
 // Prepare records the parent directories that golem creates for a swap file, and fails if the disk has no room for the file.
 func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
+	if err := programs.Require(w, t, "", "swapon"); err != nil {
+		return err
+	}
 	if c.To.Size == c.From.Size || c.To.Size == 0 {
 		return nil
 	}

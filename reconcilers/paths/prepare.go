@@ -24,6 +24,9 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if err := awaitPackage(w, t); err != nil {
 		return err
 	}
+	if err := requireValidators(w, t); err != nil {
+		return err
+	}
 	if dist := distOf(t); dist != nil {
 		w.SetPlanned(dist.Path, dist.To)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -46,6 +47,21 @@ func (t *turn) tests() []swap.Test {
 		t.w.Host.Secrets.AddText(t.lineFilter().HiddenLines(t.want.Data))
 	}
 	return tests
+}
+
+// requireValidators refuses a change whose validate command lacks its program.
+func requireValidators(w *port.World, t *port.Turn) error {
+	if len(t.Set) == 0 || !t.Replacement.Tested() {
+		return nil
+	}
+	for _, test := range t.Replacement.Tests {
+		if program := test.Argv[0]; !test.Secret && !strings.Contains(program, host.CandidateWord) {
+			if err := programs.Require(w, t, "validate", program); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // describeTests mentions each validate command in the plan, beside its glyph's change. The commands of unchanged glyphs are

@@ -8,12 +8,14 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
+	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -190,9 +192,34 @@ func checkCalendar(ctx context.Context, w *port.World, when string) error {
 	return ctx.Err()
 }
 
+// requireProgram refuses to start a process whose program is missing. A timer needs its program only later. The bundle,
+// other units and some settings may provide the program in ways that the plan cannot see.
+func (t *turn) requireProgram(w *port.World, p *port.Turn) error {
+	starts := len(t.starts()) > 0 || t.restart != ""
+	if len(p.Set) == 0 || !starts {
+		return nil
+	}
+	args := argumentsOf(p.Set[0].Attrs)
+	program := argv(args)[0]
+	for name := range args.settings {
+		if providingSetting().MatchString(name) {
+			return nil
+		}
+	}
+	if args.hasSchedule || len(args.requires) > 0 || host.Beneath(program, bundleDir) {
+		return nil
+	}
+	return programs.Require(w, p, "command", program)
+}
+
+var providingSetting = pattern.Of(`Root|Bind|Exec|Wants|Requires|Extension|Mount|Condition`)
+
 // Prepare finds missing parent directories and obstacles, and records the planned files and units for the rest of the plan.
 func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) error {
 	t := m.To.turn
+	if err := t.requireProgram(w, p); err != nil {
+		return err
+	}
 	before, after := State{Active: t.before.Active}, State{Active: map[string]string{}, KeepsRunning: t.onlyMovesSettings()}
 	defer func() { p.Replacement = nil }()
 	for _, s := range t.replacements {

@@ -2,8 +2,10 @@ package single
 
 import (
 	"cmp"
+	"errors"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -167,7 +169,11 @@ func checkNeeds[S any](w *port.World, t *port.Turn, k *Work[S]) error {
 	if k.Change.Reverse {
 		may = w.AfterArrivals
 	}
-	if k.Target.Missing != nil && !may {
+	if program, ok := errors.AsType[*programs.MissingError](k.Target.Missing); ok && !k.Change.Reverse {
+		if err := programs.Await(w, t, program); err != nil {
+			return err
+		}
+	} else if k.Target.Missing != nil && !may {
 		return k.Target.Missing
 	}
 	if k.Target.Unknown == nil {

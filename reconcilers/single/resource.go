@@ -134,6 +134,7 @@ type Target[S any] struct {
 	// Volatile means that the observed state changes by itself, so it is neither compared with the plan nor verified.
 	Volatile bool
 	// Missing, if set, names a missing requirement. It rejects the glyph, unless an earlier step may provide it.
+	// For a program, use a programs.MissingError.
 	Missing error
 	// Unknown, if set, is a value that the target needs and the plan cannot determine; see port.World.Defer.
 	Unknown *port.Unknown

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -34,6 +35,19 @@ func (c client) program() []string {
 		}
 	}
 	return []string{"docker-compose"}
+}
+
+// missingPrograms returns the programs that the host lacks, given the first error of planning a project.
+func (c client) missingPrograms(cause error) (all []*programs.MissingError) {
+	lacksDocker := errors.Is(cause, errNoDocker)
+	if lacksDocker {
+		all = append(all, programs.Missing("docker", cause))
+	}
+	lacksBoth := lacksDocker && c.program()[0] != "docker" && programs.Lacks(c.w, "docker-compose")
+	if lacksBoth || errors.Is(cause, errNoCompose) {
+		all = append(all, programs.Missing("docker-compose", errNoCompose))
+	}
+	return all
 }
 
 // versions returns a cache that maps a program's name to true if it is compose v1, which takes half a second to answer.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -278,8 +279,15 @@ func (t *turn) leaveToRun(cause error) error {
 	lacksCompose := errors.Is(cause, errNoCompose) || errors.Is(cause, errOldCompose)
 	switch {
 	case errors.Is(cause, errNoDocker), errors.Is(cause, errDockerStopped), lacksCompose:
+		missing := t.missingPrograms(cause)
+		for _, program := range missing {
+			if err := programs.Await(t.w, t.Turn, program); err != nil {
+				return err
+			}
+		}
 		unknown.From = func(earlier *port.Turn) bool {
-			return earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort || mayWriteAnywhere(earlier)
+			mayBring := slices.ContainsFunc(missing, func(program *programs.MissingError) bool { return program.MayComeWith(earlier) })
+			return mayBring || earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort || mayWriteAnywhere(earlier)
 		}
 	case errors.As(cause, new(*refusedError)):
 		unknown.From, unknown.Err = mayWriteAnywhere, &port.AttrError{Attr: t.sourceAttr(), Summary: "Project is not valid", Err: cause}

@@ -1,11 +1,13 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -58,7 +60,12 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	if why.trouble == busy && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return earlier.RunsPrograms }) {
 		return nil // a command earlier in the run may close the open connections
 	}
-	if w.Defer(t, port.Unknown{Subject: "state", Err: why, From: why.mendedBy}) == nil {
+	refusal := error(&port.AttrError{Attr: "port", Summary: "Database server is not available", Err: why})
+	var missing error
+	if why.trouble == notInstalled && len(t.Set) > 0 {
+		missing = programs.Await(w, t, missingServer(r.addressOf(t.Set[0].Attrs).Engine, refusal))
+	}
+	if missing == nil && w.Defer(t, port.Unknown{Subject: "state", Err: why, From: why.mendedBy}) == nil {
 		for i := range t.Changes {
 			t.Changes[i].AddNote(t.Deferred.Text())
 		}
@@ -69,7 +76,15 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 		return nil // this part of the scroll has already reported the same error
 	}
 	reported[t.Leaf+why.text] = true
-	return &port.UnavailableError{Err: &port.AttrError{Attr: "port", Summary: "Database server is not available", Err: why}}
+	return cmp.Or(missing, error(&port.UnavailableError{Err: refusal}))
+}
+
+// missingServer describes the server of an engine that is not installed.
+func missingServer(engine string, refusal error) *programs.MissingError {
+	if engine != postgresql {
+		return &programs.MissingError{Program: "mariadbd", Packages: []string{"mariadb-server", "*mariadb*server*", "*mysql*server*", "percona-*server*"}, Err: refusal}
+	}
+	return &programs.MissingError{Program: "postgres", Packages: []string{"postgresql", "postgresql-[0-9]*", "postgresql-contrib", "postgresql-all"}, Err: refusal}
 }
 
 // isForeign reports whether a planned change is about neither a database nor a database user.
