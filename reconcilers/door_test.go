@@ -29,7 +29,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"internal/kinds/databases/postgresql_tolerant.go", "os.Remove", "a load's list for pg_restore"},
 	{"internal/kinds/databases/checkpoints.go", "os.Remove os.Rename", "a load's progress; a new dump gets its name in its checkpoint"},
 	{"internal/checkpoint/store.go internal/checkpoint/pending.go", "os.Remove os.Rename host.ReplaceFile", "the manifests of checkpoints, and the record of a move"},
-	{"internal/checkpoint/move_files.go", "Renameat", "a present file moves to a free name in its checkpoint"},
+	{"internal/backup/files/rename.go", "Renameat", "a file moves to a free name, or over an equal one"},
 	{"internal/selfcopy", "os.Remove os.Rename host.ReplaceFile", "golem's own copies"},
 	{"internal/backup/files/place.go internal/backup/files/aside.go internal/backup/files/copy.go", "Renameat Unlinkat", "data is too large for the journal: present files move aside, and only empty directories go"},
 	{"internal/backup", scratchCalls + "os.Rename Renameat2 host.ReplaceFile", "the state, dumps and downloads of golem restic"},

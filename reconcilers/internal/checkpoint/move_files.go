@@ -8,9 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/port"
@@ -60,7 +57,7 @@ func (l locator) checkTarget(file string) error {
 	case resolved != file:
 		return port.WithHint(fmt.Sprintf("%s now leads to %s", file, resolved), "move the data to its earlier place, or mount it there")
 	case !l.stat(path.Dir(file)).IsDir():
-		return port.WithHint(fmt.Sprintf("the directory %s is gone", path.Dir(file)), "golem apply creates a missing volume")
+		return port.WithHint(fmt.Sprintf("the directory %s is gone", path.Dir(file)), "golem apply creates a missing volume, and docker volume create an anonymous one by its name")
 	}
 	return nil
 }
@@ -109,13 +106,10 @@ func (s Store) moveAside(t transfer) error {
 			return p.MakeRoom()
 		}
 		return s.withOwn(t.aside, func(aside files.Entry) error {
-			if aside.Exists() {
+			if aside.Exists() && !files.IsCopyOf(p.Target, aside) {
 				return fmt.Errorf("move aside %s: a program has created it again; stop that program, and move the file away", p.Target.Path)
 			}
-			if err := s.Host.MayChange("rename", p.Target.Path); err != nil {
-				return err
-			}
-			return host.Wrap(unix.Renameat(p.Target.Dir, p.Target.Name, aside.Dir, aside.Name), "move aside", p.Target.Path)
+			return files.MoveOut(s.Host, p.Target, aside)
 		})
 	})
 }

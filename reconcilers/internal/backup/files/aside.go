@@ -42,6 +42,7 @@ func (p Placement) openAside(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	copyFlags(model, opened)
 	if err := CopyMetadata(model, opened, claims.Claim{}); err != nil {
 		return nil, errors.Join(err, opened.Close())
 	}

@@ -16,7 +16,7 @@ import (
 	"golem/reconcilers/internal/claims"
 )
 
-// A Copier copies a file or a tree like cp -a, with owners, attributes, times, hard links and holes. Where the file system
+// A Copier copies a file or a tree like cp -a, with owners, attributes, flags, times, hard links and holes. Where the file system
 // can, the copy shares its blocks with the original. It leaves out sockets.
 type Copier struct {
 	// Skips is asked before any system call on a path below the top.
@@ -86,6 +86,7 @@ func (c *Copier) copyDir(ctx context.Context, from, to Entry) error {
 		return err
 	}
 	defer target.Close()
+	copyFlags(source, target)
 	err = eachName(source, func(name string) error {
 		file := path.Join(from.Path, name)
 		if c.Skips != nil && c.Skips(file) {
@@ -124,6 +125,7 @@ func (c *Copier) copyFile(ctx context.Context, from, to Entry) error {
 		return host.Wrap(err, "create", to.Path)
 	}
 	target := os.NewFile(uintptr(fd), to.Path)
+	copyFlags(source, target)
 	if from.Stat.Nlink > 1 {
 		c.links[from.Stat.Ino] = c.top.Name + strings.TrimPrefix(to.Path, c.top.Path)
 	}
@@ -132,6 +134,12 @@ func (c *Copier) copyFile(ctx context.Context, from, to Entry) error {
 		err = CopyMetadata(source, target, claims.Claim{})
 	}
 	return errors.Join(err, target.Close())
+}
+
+// copyFlags gives a new, empty file or directory the inode flags of another one. btrfs accepts chattr +C only then, and shares
+// blocks only between files that agree in that flag.
+func copyFlags(source, target *os.File) {
+	_ = host.SetFlags(int(target.Fd()), host.ReadFlags(int(source.Fd()))) // the copy's file system may lack a flag
 }
 
 // copyContent copies the parts of a file that are no holes.

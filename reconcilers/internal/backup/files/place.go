@@ -20,7 +20,7 @@ import (
 // JournalSuffixes are the suffixes of SQLite's auxiliary files, like the "-wal" of app.db-wal.
 var JournalSuffixes = []string{"-wal", "-shm", "-journal"}
 
-// A Placement moves a restored file or tree to its target, on one file system. It deletes no present data: files that are
+// A Placement moves a restored file or tree to its target. It deletes no present data: files that are
 // in the way move aside. Call MakeRoom, record that durably, and call MoveIn. Each can be repeated after a crash.
 type Placement struct {
 	Host     *host.Host
@@ -137,16 +137,13 @@ func (p Placement) moveIn(restored Entry, dir int, file string) error {
 	case p.ClaimOn(file).Content:
 		return host.Wrap(os.RemoveAll(host.ProcPath(restored.Dir, restored.Name)), "drop the snapshot's", file)
 	case restored.IsDir() && present.IsDir():
-		return p.mergeDirs(restored, present)
+		return errors.Join(removeTransit(dir), p.mergeDirs(restored, present)) // a crash may have come right after a copy
 	case !haveSameContent(restored, present):
 		if err := p.moveAside(present); err != nil {
 			return err
 		}
 	}
-	if err := p.Host.MayChange("rename", file); err != nil {
-		return err
-	}
-	return host.Wrap(unix.Renameat(restored.Dir, restored.Name, dir, present.Name), "restore", file)
+	return moveRestored(p.Host, restored, present)
 }
 
 // mergeDirs keeps the present directory, since it may be a mount point, or be mounted in a container.
@@ -191,7 +188,7 @@ func haveSameContent(a, b Entry) bool {
 	return firstErr == nil && secondErr == nil && first.SameContent(second)
 }
 
-// moveAside moves a present entry to its place at or below p.Aside. It overwrites nothing there.
+// moveAside moves a present entry to its place at or below p.Aside. It overwrites no other content there.
 func (p Placement) moveAside(e Entry) error {
 	place := p.Aside + strings.TrimPrefix(e.Path, p.Target.Path)
 	dir, err := p.openAside(path.Dir(place))
@@ -200,16 +197,19 @@ func (p Placement) moveAside(e Entry) error {
 	}
 	defer dir.Close()
 	free, err := At(int(dir.Fd()), place)
-	for n := 1; err == nil && free.Exists(); n++ {
+	for n := 1; err == nil && free.Exists() && !IsCopyOf(e, free); n++ {
 		free, err = At(int(dir.Fd()), fmt.Sprintf("%s.~%d~", place, n))
 	}
 	if err != nil {
 		return err
 	}
-	if err := p.Host.MayChange("rename", e.Path); err != nil {
-		return err
-	}
-	return host.Wrap(unix.Renameat(e.Dir, e.Name, free.Dir, free.Name), "move aside", e.Path)
+	return MoveOut(p.Host, e, free)
+}
+
+// IsCopyOf reports whether an entry is the copy of a file that an interrupted MoveOut has made.
+func IsCopyOf(original, e Entry) bool {
+	isAlike := e.Stat.Ino != original.Stat.Ino && e.Stat.Mode == original.Stat.Mode && e.Stat.Mtim == original.Stat.Mtim
+	return isAlike && haveSameContent(original, e)
 }
 
 // OpenDir opens a directory whose path has no links.

@@ -4,6 +4,7 @@
 //   - walk.go visits a tree, and mounts.go resolves a path without hanging on a dead network mount.
 //   - owners.go gives restored files the numbers that their owners have on this host.
 //   - place.go moves a restored tree into place, and present files aside. aside.go makes the directories for those.
+//   - copy.go copies a tree. rename.go moves one entry, by a copy if it must.
 package files
 
 import (
