@@ -197,6 +197,9 @@ func describeCheckpoint(c port.CheckpointChange, undoCommand string, now time.Ti
 	if len(c.Stops) > 0 {
 		lines = append(lines, strings.Replace("stops meanwhile: "+port.AndList(c.Stops), " "+string(c.Key), " all its services", 1))
 	}
+	if c.Action == port.CheckpointTake && len(c.Stays) > 0 {
+		lines = append(lines, "data stays outside it: "+port.AndList(c.Stays))
+	}
 	return lines
 }
 

@@ -90,7 +90,7 @@ var (
 	// accessUnit matches the units without which the host could not be reached or protected. No checkpoint stops them.
 	accessUnit = pattern.Of(`^(sshd?|dropbear|dbus|networking|NetworkManager|dhcpcd|nftables|ufw|firewalld|netfilter-persistent|fail2ban|` +
 		`tailscaled|docker|containerd|(systemd|golem|getty|wg-quick|openvpn)[^.]*)\.|\.(mount|automount|swap|target|slice)$|@\.`)
-	databaseUnit = pattern.Of(`^(postgresql|mariadb|mysql)[.@]`)
+	databaseUnit = pattern.Of(`^(postgresql|mariadb|mysql)[.@]\S*$`) // of the system, and not of a user
 )
 
 // ServiceNames returns the units that a glyph runs, or its compose project, as a checkpoint names them.
@@ -98,6 +98,8 @@ func ServiceNames(g *scrolls.Glyph) (names []string) {
 	switch sort, name := FormOf(g).Sort, g.Key.Parts()[0]; {
 	case sort == compose.Sort:
 		return []string{checkpoint.ProjectPrefix + name}
+	case sort == port.UserUnitSort && !accessUnit().MatchString(systemd.FullName(name)):
+		return []string{checkpoint.UserUnit(systemd.FullName(name), port.Str(g.Attrs, "user"))}
 	case sort == port.UnitSort:
 		names = []string{systemd.FullName(name)}
 	case sort == processes.Sort && g.Attrs["schedule"] != nil:

@@ -27,6 +27,7 @@ func TestUnitsOfUsers(t *testing.T) {
 		machine.Rule{Name: "AUsersUnitStopsWithItsTriggersAndARollbackStartsThem", Test: testAUsersUnitStopsWithItsTriggersAndARollbackStartsThem},
 		machine.Rule{Name: "AUsersSystemdReadsChangedFiles", Test: testAUsersSystemdReadsChangedFiles},
 		machine.Rule{Name: "AUsersUnitSurvivesEveryKill", Test: testAUsersUnitSurvivesEveryKill},
+		machine.Rule{Name: "AUsersServiceStopsForACheckpointAndItsRollback", Test: testAUsersServiceStopsForACheckpointAndItsRollback},
 		machine.Rule{Name: "ANewUsersServiceRunsWithoutALogin", Test: testANewUsersServiceRunsWithoutALogin}, // last, since it reboots
 	)
 }

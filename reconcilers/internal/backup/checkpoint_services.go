@@ -34,14 +34,26 @@ func (s CheckpointServices) units() hostUnits {
 
 // Running implements checkpoint.Services.
 func (s CheckpointServices) Running(ctx context.Context, names []string) ([]string, error) {
-	return (&stopper{units: s.units()}).find(ctx, names)
+	running, err := (&stopper{units: s.units()}).find(ctx, systemsOf(names))
+	ofUsers, usersErr := s.forEachUser(ctx, names, func(u hostUnits, units []string) ([]string, error) {
+		return (&stopper{units: u}).find(ctx, units)
+	})
+	return append(running, ofUsers...), errors.Join(err, usersErr)
 }
 
-// Stop implements checkpoint.Services. The files of a service that had to be killed are as after a crash, which it must bear.
+// Stop implements checkpoint.Services. The users' units stop first, since no unit of the system can need one.
 func (s CheckpointServices) Stop(ctx context.Context, running []string) error {
 	defer s.World.Forget()
-	_, err := s.units().stop(ctx, running)
-	return err
+	ofUsers, usersErr := s.forEachUser(ctx, running, func(u hostUnits, units []string) ([]string, error) { return u.stop(ctx, units) })
+	killed, err := s.units().stop(ctx, systemsOf(running))
+	if err != nil || usersErr != nil || len(killed)+len(ofUsers) == 0 {
+		return errors.Join(usersErr, err)
+	}
+	var sentences checkpoint.KilledError
+	for _, name := range slices.Concat(ofUsers, killed) {
+		sentences = append(sentences, describeKill(name, running))
+	}
+	return sentences
 }
 
 // Start implements checkpoint.Services.
@@ -51,9 +63,14 @@ func (s CheckpointServices) Start(ctx context.Context, names []string) error {
 	}
 	defer s.World.Forget()
 	systemd.Invalidate(s.World)
-	return s.units().start(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return !strings.HasPrefix(name, stopped.ContainerPrefix) && s.units().isUnknown(ctx, name)
-	}))
+	startKnown := func(u hostUnits, names []string) ([]string, error) {
+		return nil, u.start(ctx, slices.DeleteFunc(names, func(name string) bool {
+			return !strings.HasPrefix(name, stopped.ContainerPrefix) && u.isUnknown(ctx, name)
+		}))
+	}
+	_, err := startKnown(s.units(), systemsOf(names))
+	_, usersErr := s.forEachUser(ctx, names, startKnown)
+	return errors.Join(err, usersErr)
 }
 
 // Holds implements checkpoint.Services. A hold is the name of a unit, or a line of compose.Holds.
@@ -75,14 +92,22 @@ func (s CheckpointServices) Holds(ctx context.Context, names, wereRunning []stri
 		units = append(units, unit)
 	}
 	for _, unit := range slices.Compact(slices.Sorted(slices.Values(units))) {
-		if s.World.Host.Systemd() && !s.units().isUnknown(ctx, unit) {
+		_, user := checkpoint.CutUser(unit) // a user's systemd may not run, and so cannot be asked
+		if s.World.Host.Systemd() && (user != "" || !s.units().isUnknown(ctx, unit)) {
 			holds = append(holds, unit)
 		}
 	}
 	return holds, nil
 }
 
-func holdOf(unit string) string { return path.Join(systemd.Dir, unit+".d", holdName) }
+// holdOf returns the drop-in that holds a unit.
+func holdOf(name string) string {
+	unit, user := checkpoint.CutUser(name)
+	if user != "" {
+		return path.Join(sharedUserUnitDir, unit+".d", holdName)
+	}
+	return path.Join(systemd.Dir, unit+".d", holdName)
+}
 
 func (s CheckpointServices) real(file string) string { return path.Join(s.World.Host.Root, file) }
 
@@ -93,7 +118,8 @@ func (s CheckpointServices) Hold(ctx context.Context, holds []string) error {
 		return err
 	}
 	for _, unit := range units {
-		if err := errors.Join(os.MkdirAll(s.real(path.Dir(holdOf(unit))), 0o755), host.SyncDir(s.real(systemd.Dir))); err != nil {
+		dir := s.real(path.Dir(holdOf(unit)))
+		if err := errors.Join(makeOpenDir(dir), host.SyncDir(path.Dir(dir))); err != nil {
 			return err
 		}
 		if err := systemd.WriteFile(s.World.Host, holdOf(unit), holdText); err != nil {
@@ -101,6 +127,14 @@ func (s CheckpointServices) Hold(ctx context.Context, holds []string) error {
 		}
 	}
 	return errors.Join(s.reload(ctx, units), compose.Hold(ctx, s.World, containers), s.World.Host.Sync())
+}
+
+// makeOpenDir creates a missing directory that all can read, whatever golem's umask is. A user's systemd must enter it.
+func makeOpenDir(dir string) error {
+	if _, err := os.Lstat(dir); err == nil {
+		return nil
+	}
+	return errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
 // Permit implements checkpoint.Services.
@@ -137,7 +171,13 @@ func (s CheckpointServices) reload(ctx context.Context, units []string) error {
 		return nil
 	}
 	defer s.World.Forget()
-	return systemd.Change(ctx, s.World, "daemon-reload")
+	_, err := s.forEachUser(ctx, units, func(u hostUnits, _ []string) ([]string, error) {
+		return nil, u.user.Change(ctx, s.World, "daemon-reload")
+	})
+	if len(systemsOf(units)) == 0 {
+		return err
+	}
+	return errors.Join(err, systemd.Change(ctx, s.World, "daemon-reload"))
 }
 
 // refuseDuringMove fails while a rollback moves data, or was killed meanwhile. A snapshot would have half of each version.

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,11 +31,33 @@ type hostUnits struct {
 	world *port.World
 	// projects returns a World with the journal's records, which have the order of each project's services.
 	projects func() *port.World
+	// user, if set, is the systemd of a user. Only runningOf, isUnknown, stop and start can use one.
+	user *systemd.Manager
+}
+
+func (u hostUnits) manager() *systemd.Manager { return cmp.Or(u.user, systemd.System) }
+
+// activityOf returns the present state of some units.
+func (u hostUnits) activityOf(ctx context.Context, names []string) ([]*systemd.Unit, error) {
+	if u.user == nil {
+		return systemd.ShowActivity(ctx, u.world.Host, names)
+	}
+	systemd.Invalidate(u.world)
+	found, err := u.user.FindAll(ctx, u.world, names...)
+	return slices.Collect(maps.Values(found)), err
+}
+
+// followersOf returns the units that stop with a unit.
+func (u hostUnits) followersOf(ctx context.Context, unit *systemd.Unit) ([]string, error) {
+	if u.user != nil {
+		return unit.RequiredBy, nil
+	}
+	return systemd.StopsWith(ctx, u.world, unit)
 }
 
 func newHostUnits(world *port.World, journal string) hostUnits {
 	stopped.Ignore(world.Host)
-	return hostUnits{world, sync.OnceValue(func() *port.World {
+	return hostUnits{world: world, projects: sync.OnceValue(func() *port.World {
 		if reader, err := state.Read(journal, state.Options{}); err == nil { // without the journal, compose knows the order
 			defer reader.Close()
 			if snap, err := reader.Snapshot(); err == nil {
@@ -55,7 +79,7 @@ func (u hostUnits) runningOf(ctx context.Context, name string) (running []string
 	systemd.Invalidate(u.world)
 	seen := []string{host.ServiceOf("/proc/self/cgroup")} // a service may make a backup before it starts
 	for queue := []string{systemd.FullName(name)}; len(queue) > 0; queue = queue[1:] {
-		unit, err := systemd.Find(ctx, u.world, queue[0])
+		unit, err := u.manager().Find(ctx, u.world, queue[0])
 		if err != nil {
 			return running, err
 		}
@@ -71,7 +95,7 @@ func (u hostUnits) runningOf(ctx context.Context, name string) (running []string
 			}
 			continue
 		}
-		followers, err := systemd.StopsWith(ctx, u.world, unit)
+		followers, err := u.followersOf(ctx, unit)
 		if err != nil {
 			return running, err
 		}
@@ -84,7 +108,7 @@ func (u hostUnits) isUnknown(ctx context.Context, name string) bool {
 	if strings.HasPrefix(name, projectPrefix) {
 		return false
 	}
-	unit, err := systemd.Find(ctx, u.world, systemd.FullName(name))
+	unit, err := u.manager().Find(ctx, u.world, systemd.FullName(name))
 	return err == nil && !unit.Known()
 }
 
@@ -110,7 +134,7 @@ func (u hostUnits) stopUnits(ctx context.Context, units []string) (killed []stri
 	triggers, others := splitTriggers(units)
 	// The restores of several datasets may each stop one unit, which would then reach systemd's limit on starts.
 	err := errors.Join(u.systemctl(ctx, units, "reset-failed"), u.systemctl(ctx, triggers, "stop"), u.systemctl(ctx, others, "stop"))
-	now, showErr := systemd.ShowActivity(context.WithoutCancel(ctx), u.world.Host, others)
+	now, showErr := u.activityOf(context.WithoutCancel(ctx), others)
 	for _, unit := range now {
 		if unit.Result == "timeout" {
 			killed = append(killed, unit.ID)
@@ -145,7 +169,7 @@ func (u hostUnits) startUnits(ctx context.Context, units, options []string) erro
 
 // servicesBlocking returns the services that somebody has started without their socket. systemd refuses to start that socket.
 func (u hostUnits) servicesBlocking(ctx context.Context, sockets []string) (services []string, _ error) {
-	now, err := systemd.ShowActivity(ctx, u.world.Host, sockets)
+	now, err := u.activityOf(ctx, sockets)
 	for _, socket := range now {
 		if !socket.Running() {
 			services = append(services, socket.Triggers...)
@@ -155,7 +179,7 @@ func (u hostUnits) servicesBlocking(ctx context.Context, sockets []string) (serv
 		return nil, err
 	}
 	systemd.Invalidate(u.world)
-	return systemd.System.RunningOf(ctx, u.world, services)
+	return u.manager().RunningOf(ctx, u.world, services)
 }
 
 func (u hostUnits) ranSince(ctx context.Context, names []string, since time.Time) (ran []string, err error) {
@@ -233,5 +257,5 @@ func (u hostUnits) systemctl(ctx context.Context, units []string, command ...str
 	if len(units) == 0 {
 		return nil
 	}
-	return systemd.Change(ctx, u.world, slices.Concat(command, []string{"--"}, units)...)
+	return u.manager().Change(ctx, u.world, slices.Concat(command, []string{"--"}, units)...)
 }

@@ -64,13 +64,18 @@ func (s *stopper) stopFound(ctx context.Context, running []string) error {
 	s.out.beginf("Stopping %s", stopped.List(running))
 	killed, err := s.units.stop(ctx, running)
 	for _, name := range killed {
-		setting := "stop_grace_period"
-		if slices.Contains(running, name) {
-			setting = "TimeoutStopSec"
-		}
-		s.out.sayf("%s did not stop in time, and was killed. Its files are as after a crash. Give it a longer %s.", name, setting)
+		s.out.sayf("%s", describeKill(name, running))
 	}
 	return err
+}
+
+// describeKill returns the sentences on a unit or container that had to be killed. Only a unit has its name in running.
+func describeKill(name string, running []string) string {
+	setting := "stop_grace_period"
+	if slices.Contains(running, name) {
+		setting = "TimeoutStopSec"
+	}
+	return name + " did not stop in time, and was killed. Its files are as after a crash. Give it a longer " + setting + "."
 }
 
 // warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.

@@ -79,11 +79,12 @@ func (c *Checkpoint) HasFiles() bool {
 	return false
 }
 
-// Services stops, holds and starts the programs that use some data. A name is a unit, or a project as "compose:NAME".
+// Services stops, holds and starts the programs that use some data. A name is a unit, a UserUnit, or a project as "compose:NAME".
 // The other strings are opaque, and a recovery gets them from the disk.
 type Services interface {
 	// Running returns the running units and containers that stop with some names.
 	Running(ctx context.Context, names []string) ([]string, error)
+	// Stop may return a KilledError.
 	Stop(ctx context.Context, running []string) error
 	// Start skips the units and containers that are gone.
 	Start(ctx context.Context, stopped []string) error

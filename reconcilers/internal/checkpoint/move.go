@@ -215,9 +215,11 @@ func (s Store) stage(ctx context.Context, p *pending) error {
 
 // hold stops the services of a move, and keeps them from starting.
 func (s Store) hold(ctx context.Context, p *pending) error {
-	if err := s.stop(ctx, p, p.Move.Services); err != nil {
+	killed, err := s.stop(ctx, p, p.Move.Services)
+	if err != nil {
 		return err
 	}
+	p.Move.Notes = union(p.Move.Notes, killed)
 	holds, err := s.Services.Holds(ctx, p.Move.Services, p.Stopped)
 	if err != nil {
 		return err
@@ -229,7 +231,9 @@ func (s Store) hold(ctx context.Context, p *pending) error {
 	if err := s.Services.Hold(ctx, p.Holds); err != nil {
 		return err
 	}
-	return s.stop(ctx, p, p.Move.Services) // one may have started just before its hold
+	killed, err = s.stop(ctx, p, p.Move.Services) // one may have started just before its hold
+	p.Move.Notes = union(p.Move.Notes, killed)
+	return err
 }
 
 // enter makes the work so far durable, and records the next phase.

@@ -41,20 +41,25 @@ func (s Store) PendingMove() (*Move, error) {
 }
 
 // stop records and stops the running services of some names. It keeps the records of earlier stops.
-func (s Store) stop(ctx context.Context, p *pending, names []string) error {
+// It returns a sentence for each service that had to be killed.
+func (s Store) stop(ctx context.Context, p *pending, names []string) (notes []string, _ error) {
 	earlier, err := s.readPending()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	running, err := s.Services.Running(ctx, names)
 	if p.Stopped = union(union(p.Stopped, earlier.Stopped), running); err != nil || len(running) == 0 {
-		return err
+		return nil, err
 	}
 	if err := s.write(pendingFile, p); err != nil {
-		return err
+		return nil, err
 	}
 	defer s.Host.Doing("stopping the services that use the data")()
-	return s.Services.Stop(ctx, running)
+	err = s.Services.Stop(ctx, running)
+	if killed, hasKilled := errors.AsType[KilledError](err); hasKilled {
+		return killed, nil
+	}
+	return nil, err
 }
 
 // TryStart starts the services that Take has stopped, and keeps their record. StartStopped then reports those that fail.

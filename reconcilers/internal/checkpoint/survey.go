@@ -48,6 +48,13 @@ func (s Store) Survey(ctx context.Context, set port.DataSet) (*Checkpoint, error
 	return c, nil
 }
 
+// HasData reports whether the paths of a set, which has no databases, hold any bytes of an application. It is true if the survey
+// fails, so that the checkpoint reports the cause.
+func HasData(ctx context.Context, w *port.World, set port.DataSet) bool {
+	c, err := NewStore(w, nil, nil).Survey(ctx, set)
+	return err != nil || slices.ContainsFunc(c.Parts, func(p Part) bool { return p.Bytes > 0 })
+}
+
 func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem, except []string) (err error) {
 	p := Part{DataItem: item}
 	if item.Database != "" {
@@ -171,9 +178,6 @@ func (s Store) RunningOf(ctx context.Context, names []string) ([]string, error) 
 	}
 	return all, nil
 }
-
-// ProjectPrefix begins the name of a compose project among the names of services.
-const ProjectPrefix = "compose:"
 
 // union appends the strings that a list lacks.
 func union(list, more []string) []string {

@@ -12,7 +12,7 @@ import (
 )
 
 // Take fills a checkpoint from Survey. If that has files, it stops the services, and leaves them stopped for StartStopped, also
-// after an error. It returns sentences about the limits of the dumps.
+// after an error. It returns sentences about killed services, and about the limits of the dumps.
 func (s Store) Take(ctx context.Context, c *Checkpoint) (notes []string, err error) {
 	needed := demand{}
 	for _, p := range c.Parts {
@@ -32,12 +32,12 @@ func (s Store) Take(ctx context.Context, c *Checkpoint) (notes []string, err err
 	return notes, err
 }
 
-func (s Store) fill(ctx context.Context, c *Checkpoint) (notes []string, _ error) {
+func (s Store) fill(ctx context.Context, c *Checkpoint) (notes []string, err error) {
 	if err := s.create(c); err != nil {
 		return nil, err
 	}
 	if c.HasFiles() {
-		if err := s.stop(ctx, &pending{}, c.Services); err != nil {
+		if notes, err = s.stop(ctx, &pending{}, c.Services); err != nil {
 			return nil, err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -37,7 +38,7 @@ func (s Store) readOpenFiles(except []string) (openFiles, error) {
 	processes, err := proc.All(s.real("/"))
 	open := openFiles{}
 	for _, p := range processes {
-		if belongsTo(p, except) {
+		if s.belongsTo(p, except) {
 			continue
 		}
 		for _, d := range p.Descriptors(0) {
@@ -50,11 +51,22 @@ func (s Store) readOpenFiles(except []string) (openFiles, error) {
 	return open, host.Wrap(err, "list", "/proc")
 }
 
-func belongsTo(p proc.Process, running stopped.List) bool {
+func (s Store) belongsTo(p proc.Process, running stopped.List) bool {
 	units, containers := running.Split()
 	cgroups := p.Read("cgroup")
 	isInContainer := slices.ContainsFunc(containers, func(id string) bool { return strings.Contains(cgroups, id) })
-	return isInContainer || slices.Contains(units, proc.ServiceIn(cgroups))
+	return isInContainer || slices.ContainsFunc(units, func(name string) bool { return s.isInUnit(cgroups, name) })
+}
+
+// isInUnit reports whether the text of /proc/PID/cgroup is that of a process of a unit, which may be a UserUnit.
+func (s Store) isInUnit(cgroups, name string) bool {
+	unit, user := CutUser(name)
+	if user == "" {
+		return proc.ServiceIn(cgroups) == unit
+	}
+	uid, err := s.Host.UserID(user)
+	isUsers := err == nil && proc.ServiceIn(cgroups) == systemd.UserUnitOf(uid)
+	return isUsers && (strings.Contains(cgroups, "/"+unit+"\n") || strings.Contains(cgroups, "/"+unit+"/"))
 }
 
 // writersBelow returns a clause like "worker (process 7) has /srv/a.db open for writing" for each writer at or below a path.

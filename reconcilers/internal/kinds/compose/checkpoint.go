@@ -29,6 +29,7 @@ func (a *action) replacesPrunedImage() bool { return a.Replaced.ID == "" && len(
 func (t *turn) planCheckpoint() {
 	switch {
 	case !t.mayMigrate():
+		t.HasCheckpoint = t.startsOnData()
 	case t.w.RollsBack:
 		old := t.OnlyLayer()
 		t.HasCheckpoint = old != nil && len(argumentsOf(old.Glyph.Attrs).checkpoint) > 0
@@ -38,6 +39,20 @@ func (t *turn) planCheckpoint() {
 		t.HasCheckpoint = true
 		t.restartOthers("it stops for the checkpoint")
 	}
+}
+
+// startsOnData reports whether a project without containers starts on data that its checkpoint names, as after a destroy.
+// golem then cannot know which version has written that data.
+func (t *turn) startsOnData() bool {
+	startsAfresh := len(t.From.containers()) == 0 && len(t.left.containers()) == 0 && slices.ContainsFunc(t.services(), t.creates)
+	if !startsAfresh || !checkpoint.IsWanted(t.w, t.glyph) {
+		return false
+	}
+	if t.approved != nil && t.approved.Deferred == nil {
+		return t.approved.HasCheckpoint
+	}
+	set, err := t.dataSet(t.ctx)
+	return err == nil && checkpoint.HasData(t.ctx, t.w, set) // DataOf reports the error
 }
 
 // restartOthers restarts each running service that has no action yet.

@@ -41,12 +41,18 @@ func (d dataFinder) complete(ctx context.Context, set port.DataSet) (port.DataSe
 			e.Add(&set, at)
 		}
 	}
+	set.Outside = d.dataOutside()
+	for _, v := range d.anonymousVolumes() {
+		if err := d.addAnonymous(ctx, v, &set); err != nil {
+			return set, err
+		}
+	}
 	for _, f := range d.Files {
 		if f.Before.Type != host.Dir && f.After.Type != host.Dir {
 			set.Declared = append(set.Declared, string(f.Path))
 		}
 	}
-	set.Mounts, set.Outside = slices.Compact(slices.Sorted(slices.Values(set.Mounts))), d.dataOutside()
+	set.Mounts = slices.Compact(slices.Sorted(slices.Values(set.Mounts)))
 	return set, nil
 }
 
@@ -100,14 +106,21 @@ func (c client) volumeDir(ctx context.Context, name string) (string, error) {
 	return "", checkpoint.UnknownDataError(fmt.Errorf("the volume %s is no directory of this host, so golem cannot copy it: leave it out", name))
 }
 
-// dataOutside names the writable volumes and directories that the checkpoint does not have whole.
+// dataOutside names the writable volumes and directories that the checkpoint does not have whole: those of the new
+// definition, and those that docker reports. It leaves the anonymous volumes to addAnonymous.
 func (d dataFinder) dataOutside() (names []string) {
+	var mounts []mount
 	for name := range d.model.Services {
-		for _, one := range d.model.mountsOf(name) {
-			isSystems := !one.IsVolume && (host.Protected[one.Source] || host.IsKernels(one.Source) || pathclass.IsPassing(one.Source))
-			if text, isCovered := d.describeMount(one); one.IsWritable && !isSystems && !isCovered {
-				names = append(names, text)
-			}
+		mounts = append(mounts, d.model.mountsOf(name)...)
+	}
+	for _, k := range d.From.containers() {
+		mounts = append(mounts, k.Mounts...)
+	}
+	for _, one := range mounts {
+		isSystems := !one.IsVolume && (host.Protected[one.Source] || host.IsKernels(one.Source) || pathclass.IsPassing(one.Source))
+		holdsData := one.IsWritable && !isSystems && !one.isAnonymous()
+		if text, isCovered := d.describeMount(one); holdsData && !isCovered {
+			names = append(names, text)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names)))

@@ -136,6 +136,9 @@ func (t *turn) planDeclared() error {
 		t.found = t.From
 	}
 	t.planCheckpoint()
+	if err := t.warnOfDroppedVolumes(m); err != nil {
+		return err
+	}
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
 	if warning := t.filePlanner.lostAccessWarning(); warning != "" && t.args.hasSource && !t.w.RollsBack {
