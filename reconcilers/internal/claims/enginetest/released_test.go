@@ -1,6 +1,9 @@
 package enginetest
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -10,7 +13,7 @@ import (
 )
 
 // golem 1.4.0 left each declared file out of a checkpoint, and so copied a database's journal without the database.
-const releasedManifest = `{"id":"c2","scroll":"run","leaf":"a","key":"command:migrate","revision":2,"taken_at":"2027-01-02T10:00:00Z","whole":true,` +
+const releasedManifest = `{"id":"c2","scroll":"run","leaf":"a","key":"command:migrate","revision":2,"taken_at":%s,"whole":true,` +
 	`"parts":[{"name":"/srv/data","path":"/srv/data","bytes":12,"except":["/srv/data/app.db","/srv/data/settings","/srv/data/cache"],` +
 	`"home":"/var/checkpoints","work":"/var/checkpoints"}],"stays":["/srv/data/cache"]}`
 
@@ -21,11 +24,14 @@ func TestACheckpointOfRelease140RestoresAndThePlanNamesTheFilesThatItLacks(t *te
 		database := applytest.Glyph("file", scrolls.Attrs{"path": dataDir + "/app.db", "mode": "0600"})
 		h.MustApply(t, release(version, database, applytest.FileGlyph(dataDir+"/settings", version)))
 	}
-	if err := os.RemoveAll(h.RootDir + catalog + "/c2"); err != nil {
+	var taken struct {
+		At json.RawMessage `json:"taken_at"`
+	}
+	if err := errors.Join(json.Unmarshal([]byte(h.ReadFile(t, catalog+"/c2/checkpoint.json")), &taken), os.RemoveAll(h.RootDir+catalog+"/c2")); err != nil {
 		t.Fatal(err)
 	}
 	for file, text := range map[string]string{
-		catalog + "/c2/checkpoint.json": releasedManifest, catalog + "/c2/0/rows": "old", catalog + "/c2/0/app.db-wal": "old",
+		catalog + "/c2/checkpoint.json": fmt.Sprintf(releasedManifest, taken.At), catalog + "/c2/0/rows": "old", catalog + "/c2/0/app.db-wal": "old",
 		dataDir + "/rows": "new", dataDir + "/app.db": "new", dataDir + "/app.db-wal": "new", dataDir + "/cache": "new",
 	} {
 		h.WriteFile(t, file, text)
