@@ -62,6 +62,11 @@ func TestAChangeSchedulesTriggersAndChecks(t *testing.T) {
 	}
 }
 
+func TestAPlanWarnsOfAPatternThatMissesTheFilesBeneathItsDirectory(t *testing.T) {
+	p := newBootedTree(t).plan(file("/etc/web/sites/a", "1") + web(`reload_on = ["file:/etc/web/*"]`))
+	says(t, printed(t, plan.Style{}, p.Text), `does not fire for file:/etc/web/sites/a. Write the path instead: "/etc/web".`)
+}
+
 func TestAUnitThatALaterBlockBringsIsNotCalledATypo(t *testing.T) {
 	h := newBootedTree(t)
 	unit := block("service", "shop", `state = "running"`)
