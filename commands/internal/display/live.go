@@ -53,8 +53,9 @@ type liveLeaf struct {
 	done, total int
 	outcome     state.Outcome // "" until the leaf has ended
 	failed      bool
-	attempt     int // attempt number of the current activity
-	batchSize   int // number of glyphs that are being applied together
+	attempt     int    // attempt number of the current activity
+	batchSize   int    // number of glyphs that are being applied together
+	waiting     string // the leaf's wait after its changes, shown while another open leaf has the activity
 	startedAt   time.Time
 	elapsed     time.Duration
 }
@@ -76,7 +77,12 @@ func (v *liveView) handleEvent(ev apply.Event) {
 	if l == nil {
 		return // the event belongs to no started leaf; a leaf with nothing to do never starts
 	}
+	l.waiting = ""
 	switch ev.Type {
+	case "alive":
+		if l.done >= l.total {
+			l.waiting = ev.Message
+		}
 	case "enacting":
 		l.attempt, l.batchSize = 1, ev.Glyphs
 	case "checking", "triggered":
@@ -84,7 +90,7 @@ func (v *liveView) handleEvent(ev apply.Event) {
 	case "enacted":
 		l.done++
 	case "retrying":
-		l.attempt = ev.Attempt + 1
+		l.attempt, l.waiting = ev.Attempt+1, fmt.Sprintf("attempt %d", ev.Attempt+1)
 	case "failed":
 		l.failed = true
 	case "leaf_ended":
@@ -205,15 +211,20 @@ func (v *liveView) renderLine(columns int, mark, text string) string {
 
 // hiddenLeavesText summarizes the leaves that do not fit on the screen.
 func hiddenLeavesText(leaves []*liveLeaf) string {
-	bad := 0
+	bad, open := 0, 0
 	for _, l := range leaves {
 		if l.failed || (l.outcome != "" && l.outcome != apply.Settled) {
 			bad++
+		} else if l.outcome == "" {
+			open++
 		}
 	}
 	text := plan.Count(len(leaves), "leaf", "leaves") + " before"
 	if bad > 0 {
 		text += fmt.Sprintf(", %d of them failed", bad)
+	}
+	if open > 0 {
+		text += fmt.Sprintf(", %d not finished", open)
 	}
 	return text
 }
@@ -240,6 +251,8 @@ func (v *liveView) renderLeaf(l *liveLeaf, width int, current bool) (mark, text 
 		parts = append(parts, formatElapsed(v.now().Sub(v.activity.Since)), v.activityText(l))
 	} else if l.outcome != "" {
 		parts = append(parts, formatElapsed(l.elapsed))
+	} else {
+		parts = append(parts, l.waiting)
 	}
 	parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
 	return mark, strings.Join(parts, "  ")

@@ -244,3 +244,19 @@ func TestProgressShowsADescriptionAndTheLastLineOfOutput(t *testing.T) {
 	v.setActivity(apply.Activity{Leaf: "shop", Key: "command:b", Command: "make", Description: "build shop", LastLine: "50%\x1b[2J", Since: v.now()})
 	v.shows(t, "during a build", "▸ shop  build shop", `  | 50%\u001b[2J`)
 }
+
+func TestTheLiveViewShowsAllOpenLeaves(t *testing.T) {
+	v := liveAt(80, 24)
+	for _, leaf := range []string{"mail", "jobs", "cron"} {
+		v.events(apply.Event{Type: "leaf_started", Leaf: leaf, Glyphs: 1}, apply.Event{Type: "enacted", Leaf: leaf},
+			apply.Event{Type: "alive", Leaf: leaf, Message: "waiting until " + leaf + ".service has stayed up for 3s"})
+	}
+	v.events(apply.Event{Type: "retrying", Leaf: "cron", Attempt: 1})
+	v.begin("mail", "", "", "waiting until mail.service has stayed up for 3s")
+	v.shows(t, "during their watch",
+		"▸ mail  1 of 1  waiting until mail.service has stayed up for 3s",
+		"▸ jobs  1 of 1  waiting until jobs.service has stayed up for 3s",
+		"▸ cron  1 of 1  attempt 2")
+	v.terminalSize = func() (int, int) { return 80, 3 }
+	v.shows(t, "on a small terminal", "· 2 leaves before, 2 not finished", "▸ cron  1 of 1  attempt 2")
+}
