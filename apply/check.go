@@ -9,8 +9,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
-	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 // runChecks runs a leaf's due checks, and waits until the units that it started have stayed up. If a unit had to be
@@ -27,16 +25,23 @@ func (x *executor) runChecks(ctx context.Context, leaf string) error {
 			if err := x.runCheck(ctx, leaf, c); err != nil {
 				return err
 			}
-			if x.report.leaf(leaf).passedChecks++; !x.world.Started.Empty() {
+			x.report.leaf(leaf).passedChecks++
+			x.watch.passed = append(x.watch.passed, c)
+			if !x.world.Started.Empty() {
 				early = append(early, c)
 			}
 		}
 		x.triggers.clearDue(id)
 	}
+	x.scheduler.share()
 	if err := x.awaitUnits(ctx, leaf); err != nil || x.watch.restarts == restarts {
 		return err
 	}
-	for _, c := range early {
+	return x.repeatChecks(ctx, leaf, early)
+}
+
+func (x *executor) repeatChecks(ctx context.Context, leaf string, passed []plan.Check) error {
+	for _, c := range passed {
 		if err := x.runCheck(ctx, leaf, c); err != nil {
 			return err
 		}
@@ -70,12 +75,12 @@ func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) erro
 	defer x.events.beginActivity(Activity{Leaf: leaf, What: "check " + cmp.Or(description, text)})()
 	var unitErr error
 	err := x.retry(ctx, leaf, "", func() error {
-		err := checks.Run(ctx, x.world, c.Glyph)
+		err := x.attemptCheck(ctx, c)
 		if err == nil {
 			x.guard.cached.passed = append(x.guard.cached.passed, c.Glyph)
 			return nil
 		}
-		if !x.world.Started.Empty() {
+		if !x.world.Started.Empty() || !x.watch.apart.isEmpty() {
 			err = &notReadyError{err}
 		}
 		if unitErr = x.awaitUnits(ctx, leaf); unitErr != nil {
@@ -86,77 +91,29 @@ func (x *executor) runCheck(ctx context.Context, leaf string, c plan.Check) erro
 	return cmp.Or(unitErr, err)
 }
 
+// attemptCheck makes one attempt at a check. Just after a start or reload, a check over the network looks again a few
+// times, because the server may not listen yet, or its old workers may still answer. A retry block gets exactly its attempts.
+func (x *executor) attemptCheck(ctx context.Context, c plan.Check) error {
+	const firstPause, longestGrace = 50 * time.Millisecond, 2 * time.Second
+	err := checks.Run(ctx, x.world, c.Glyph)
+	if x.world.Started.Empty() || x.retrier.isExplicit || !slices.Contains(networkChecks, c.Glyph.Kind) {
+		return err
+	}
+	grace := min(x.world.UpTime*2/3, longestGrace)
+	for pause := firstPause; err != nil && x.record.now().Sub(x.watch.lastStart)+pause <= grace; pause *= 2 {
+		isUnitDown := reconcilers.Services.Look(ctx, x.world, x.world.Started.Units)[0].Err != nil
+		if isUnitDown || x.scheduler.sleep(ctx, pause) != nil {
+			break
+		}
+		err = checks.Run(ctx, x.world, c.Glyph)
+	}
+	return err
+}
+
+// networkChecks are the kinds of check that only ask a server, and so are safe to repeat.
+var networkChecks = []string{"http", "tcp", "tls"}
+
 // A notReadyError is the failure of a check while the leaf's units were still starting.
 type notReadyError struct{ error }
 
 func (e *notReadyError) Unwrap() error { return e.error }
-
-// A unitWatch is one waiting period in which all units that a leaf started must stay up (ADR 0060). The units are in
-// World.Started.
-type unitWatch struct {
-	startCount int            // the value of StartedUnits.Added at lastStart
-	lastStart  time.Time      // when the latest unit was started
-	triggers   []plan.Trigger // fired triggers, which stay due until their units have stayed up
-	restarts   int            // counts the units that were started again
-}
-
-// beginUnitWatch lets the leaf continue while its started units are watched. A leaf with on_exhaust = "keep" waits for
-// each unit instead, because changes made after a failing unit would be kept.
-func (x *executor) beginUnitWatch(policy scrolls.Policy) {
-	if policy.OnExhaust != "keep" {
-		x.world.Started, x.watch = &port.StartedUnits{}, unitWatch{}
-	}
-}
-
-// endUnitWatch stops watching started units as a group. Reconcilers then wait for each unit, as an undo requires.
-func (x *executor) endUnitWatch() { x.world.Started, x.watch = nil, unitWatch{} }
-
-// recordUnitStart sets watch.lastStart to now if a unit was started since the last call.
-func (x *executor) recordUnitStart() {
-	if s := x.world.Started; s != nil && s.Added != x.watch.startCount {
-		x.watch.startCount, x.watch.lastStart = s.Added, x.record.now()
-	}
-}
-
-func (x *executor) awaitUnitsIfUsed(ctx context.Context, leaf string, key scrolls.Key) error {
-	if kind := reconcilers.KindOf(key.Kind()); x.world.Started.Empty() || kind == nil || !kind.UsesServices {
-		return nil
-	}
-	return x.awaitUnits(ctx, leaf)
-}
-
-// awaitUnits waits until the units that the leaf has started have stayed up long enough. It restarts a unit that goes
-// down, as often as the leaf's policy allows.
-func (x *executor) awaitUnits(ctx context.Context, leaf string) error {
-	if !x.world.Started.Empty() {
-		defer x.events.beginActivity(Activity{Leaf: leaf})()
-		var down port.StartedUnit
-		tries, err := x.retrier.run(ctx, leaf, func() (_ scrolls.Key, err error) {
-			if down.Unit != "" {
-				x.watch.restarts++
-				if err := x.restartUnit(ctx, down); err != nil {
-					return down.Key, err
-				}
-			}
-			down, err = reconcilers.AwaitStarted(ctx, x.world, max(x.record.now().Sub(x.watch.lastStart), 0))
-			return down.Key, err
-		}, func(error) error { return nil })
-		if r := x.report.leafByPath[leaf]; r != nil {
-			r.recordAttempts(tries)
-		}
-		if err != nil {
-			return &stepError{down.Key, err}
-		}
-	}
-	for _, t := range x.watch.triggers {
-		x.triggers.markFired(t)
-	}
-	x.watch.triggers = nil
-	return nil
-}
-
-func (x *executor) restartUnit(ctx context.Context, u port.StartedUnit) error {
-	defer x.beginHostWrite()()
-	defer x.recordUnitStart()
-	return reconcilers.StartAgain(ctx, x.world, u)
-}

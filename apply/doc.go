@@ -6,6 +6,7 @@
 //
 //   - A plan is approved in engine.approve (apply.go), which calls Options.Approve.
 //   - A leaf is applied in executor.runLeaf (leaf.go), one batch at a time (batch.go).
+//   - Light leaves share their watch: executor.schedule (open_leaves.go) hands them to the scheduler (scheduler.go).
 //   - A failed leaf is undone in executor.undoFailedLeaf (leaf_undo.go).
 //
 // Four types share the work:
@@ -39,11 +40,11 @@
 //
 // # Undoing
 //
-// A failed leaf, a recovery and an automatic rollback all use undoer.undoSteps (undo.go), which needs no scroll and no
-// plan. They then fire the steps' triggers again (undo_triggers.go). If an undo fails, every
-// later run retries it (ADR 0014). In contrast, "golem rollback" is an ordinary run, with a scroll that is rebuilt from
-// an earlier revision (rollback.go). [ChooseRollback] (release.go) chooses that revision,
-// and a [Selection] narrows its choice.
+// A failed leaf, a recovery and an automatic rollback all use the undoer (undo.go), which needs no scroll and no
+// plan. They then fire the steps' triggers again (undo_triggers.go), and watch all units together
+// (shared_watch.go). If an undo fails, every later run retries it (ADR 0014). In contrast, "golem rollback" is an
+// ordinary run, with a scroll that is rebuilt from an earlier revision (rollback.go). [ChooseRollback] (release.go)
+// chooses that revision, and a [Selection] narrows its choice.
 //
 // This package imports no kind of resource. It uses port.Reconciler and the optional interfaces in package port.
 //

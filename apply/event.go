@@ -153,10 +153,7 @@ func (p *activityTracker) beginActivity(d Activity) (end func()) {
 	}
 	d.Since = time.Now()
 	p.activities = append(p.activities, &d)
-	if p.timer == nil && p.onHeartbeat != nil {
-		p.delay = firstHeartbeatDelay
-		p.timer = time.AfterFunc(p.delay, p.sendHeartbeat)
-	}
+	p.startHeartbeat()
 	p.notifyChange()
 	return func() {
 		p.mu.Lock()
@@ -167,6 +164,25 @@ func (p *activityTracker) beginActivity(d Activity) (end func()) {
 			p.timer = nil
 		}
 		p.notifyChange()
+	}
+}
+
+// swapActivities replaces the nested activities with those of another open leaf, and returns the former ones.
+func (p *activityTracker) swapActivities(activities []*Activity) (former []*Activity) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	former, p.activities = p.activities, activities
+	if len(activities) > 0 {
+		p.startHeartbeat()
+		p.notifyChange()
+	}
+	return former
+}
+
+func (p *activityTracker) startHeartbeat() {
+	if p.timer == nil && p.onHeartbeat != nil {
+		p.delay = firstHeartbeatDelay
+		p.timer = time.AfterFunc(p.delay, p.sendHeartbeat)
 	}
 }
 

@@ -13,20 +13,21 @@ import (
 // An executor carries out an approved plan, leaf by leaf, and undoes each leaf that fails.
 type executor struct {
 	planResult
-	record   *runRecord
-	report   *Report
-	events   *emitter
-	guard    *healthGuard
-	monitor  *reconcilers.Monitor
-	store    *store
-	writer   *journalWriter
-	retrier  *retrier
-	undoer   undoer
-	triggers *triggerQueue
-	paths    neededPaths
-	shared   sharedKeys
-	changes  changeTracker
-	watch    unitWatch
+	record    *runRecord
+	report    *Report
+	events    *emitter
+	guard     *healthGuard
+	monitor   *reconcilers.Monitor
+	store     *store
+	writer    *journalWriter
+	retrier   *retrier
+	scheduler *scheduler
+	undoer    undoer
+	triggers  *triggerQueue
+	paths     neededPaths
+	shared    sharedKeys
+	changes   changeTracker
+	watch     unitWatch
 
 	checkpoints *checkpointTaker // nil unless the run may take checkpoints
 	mover       *dataMover       // nil unless the run has moved data
@@ -42,10 +43,10 @@ type executor struct {
 }
 
 func newExecutor(planned planResult, record *runRecord, report *Report, events *emitter, guard *healthGuard, store *store, writer *journalWriter) *executor {
-	retrier := &retrier{host: record.host, events: events, now: record.now}
+	retrier := newRetrier(record.host, events, record.now)
 	x := &executor{
 		planResult: planned, record: record, report: report, events: events, guard: guard,
-		store: store, writer: writer, retrier: retrier, undoer: undoer{planned.world, store, writer, retrier},
+		store: store, writer: writer, retrier: retrier, scheduler: retrier.scheduler, undoer: undoer{planned.world, store, writer, retrier},
 		triggers: newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due, writer)),
 		paths:    neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
 		unfinishedLeaves: map[string]*leafProgress{}, blockedResources: map[string]string{},
@@ -66,22 +67,41 @@ func (x *executor) run(ctx context.Context) error {
 			x.report.leaf(leaf.Path).Outcome = Settled
 		}
 	}
-	for i, leaf := range active {
-		x.world.NeededBy = leavesNeeding(leaf.Path, active[i+1:])
-		if err := x.runOrSkipLeaf(ctx, leaf, i == len(active)-1 && len(x.plan.Wave) == 0); err != nil {
-			return err
-		}
-		x.startStoppedAfter(ctx, leaf.Path)
+	defer x.scheduler.abandon()
+	if err := x.runLeaves(ctx, active); err != nil {
+		return err
 	}
 	if err := x.runCleanup(ctx); err != nil {
 		return err
 	}
-	x.fireLateTriggers(ctx)
+	if err := x.fireLateTriggers(ctx); err != nil {
+		return err
+	}
 	x.startRest(ctx)
 	for _, err := range x.removedUnitErrors {
 		x.failFinishedLeaf(plan.WaveLeaf, err)
 	}
 	return nil
+}
+
+// runLeaves begins and ends the leaves in order. Light leaves share their watch; see open_leaves.go.
+func (x *executor) runLeaves(ctx context.Context, leaves []*plan.Leaf) error {
+	for i, leaf := range leaves {
+		later := leaves[i+1:]
+		isFollowed := func() bool { return len(later) > 0 && x.lightWorkOf(later[0]) != nil }
+		err := x.schedule(ctx, x.lightWorkOf(leaf), isFollowed, func() error {
+			x.world.NeededBy = leavesNeeding(leaf.Path, later)
+			if err := x.runOrSkipLeaf(ctx, leaf, len(later) == 0 && len(x.plan.Wave) == 0); err != nil {
+				return err
+			}
+			x.startStoppedAfter(ctx, leaf.Path)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return x.scheduler.finish(ctx)
 }
 
 func leavesNeeding(needed string, leaves []*plan.Leaf) (paths []string) {

@@ -60,6 +60,11 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 			}
 			hasImages = true
 		}
+		if !onlyWritesOrStops(batch) {
+			if err := x.awaitStops(ctx, leaf.Path); err != nil {
+				return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+			}
+		}
 		if err := x.fireBeforeBatch(ctx, leaf.Path, batch, &done); err != nil {
 			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 		}
@@ -80,6 +85,9 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 				return err
 			}
 		}
+	}
+	if err := x.awaitStops(ctx, leaf.Path); err != nil {
+		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 	}
 	if leaf.GoesOn {
 		return x.commitLeafPart(ctx, leaf, done)
@@ -124,6 +132,9 @@ func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.S
 	err := x.runTriggersAndChecks(ctx, leaf, done)
 	if err == nil {
 		err = x.checkUnitLogs(ctx)
+	}
+	if err == nil {
+		err = x.awaitEarlierLeaves(ctx, leaf)
 	}
 	if err == nil && x.record.hasBegun {
 		err = x.guard.checkAfterLeaf(ctx, leaf)

@@ -21,6 +21,7 @@ import (
 // and failed hold the steps of the finished batches and of the failed batch.
 func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.endUnitWatch()
+	undone := x.scheduler.beginUndo(failure)
 	if why := whyIrreversible(done); why != nil {
 		failure = &irreversibleError{failure, why}
 	}
@@ -32,8 +33,19 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	ctx = context.Background() // an interrupt must not end an undo half way
 	x.report.markUndone(leaf.Path, steps)
 	x.report.markFailedGlyph(leaf.Path, failure)
-	u := x.undoLeafSteps(ctx, leaf.Path, steps, len(done), failure)
+	x.changes.recordLeafOutcome(RolledBack) // a later leaf may be under way
+	u := x.restoreLeafSteps(ctx, leaf.Path, steps, len(done), failure)
+	x.isRefiring = true
 	err := x.refireLeaf(ctx, leaf.Path, u, refusedSteps(failed, failure))
+	undone()
+	x.awaitUndo(ctx, leaf.Path, u)
+	x.isRefiring = false
+	err = errors.Join(err, x.scheduler.awaitTurn(ctx)) // so that no other leaf commits this undo without its end
+	x.finishLeafUndo(ctx, leaf.Path, u)
+	for _, f := range u.failedTriggers {
+		x.triggers.addDue(f.id, 0)
+		err = errors.Join(err, f.err)
+	}
 	if err == nil {
 		err = x.retryUnavailableUndos(ctx, u)
 	}
@@ -106,20 +118,43 @@ func refusedSteps(batch []*state.Step, failure error) []*state.Step {
 
 // undoLeafSteps undoes steps of the running leaf. steps[:finished] had run to completion. The caller reports the result.
 func (x *executor) undoLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
+	u := x.restoreLeafSteps(ctx, leaf, steps, finished, failure)
+	x.finishLeafUndo(ctx, leaf, u)
+	return u
+}
+
+// restoreLeafSteps is undoLeafSteps without the watch. finishLeafUndo must follow.
+func (x *executor) restoreLeafSteps(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undoRequest {
 	if len(steps) > 0 {
 		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
 		x.guard.cached = checkResults{}
 	}
 	x.monitor.Undo(ctx, steps, failure)
 	u := &undoRequest{steps: steps, cause: causeLeafFailed, failure: failure, finishedSteps: finished}
-	err := x.undoer.undoSteps(ctx, u)
-	for s := range u.failed {
-		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
-	}
-	if err != nil {
+	if err := x.undoer.restoreSteps(ctx, u); err != nil {
 		x.report.addFailure(leaf, err)
 	}
 	return u
+}
+
+// awaitUndo waits until the units that a leaf's undo has started have stayed up.
+func (x *executor) awaitUndo(ctx context.Context, leaf string, u *undoRequest) {
+	if !u.watch.isEmpty() {
+		defer x.events.beginActivity(Activity{Leaf: leaf, What: "undoing it"})()
+		u.watch.await(context.WithoutCancel(ctx))
+		x.guard.cached = checkResults{}
+	}
+}
+
+// finishLeafUndo ends the watch of an undo, and queues its result for the journal.
+func (x *executor) finishLeafUndo(ctx context.Context, leaf string, u *undoRequest) {
+	x.awaitUndo(ctx, leaf, u)
+	if err := x.undoer.finish(ctx, u); err != nil {
+		x.report.addFailure(leaf, err)
+	}
+	for s := range u.failed {
+		x.blockedResources[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
+	}
 }
 
 // journalFailedCleanup marks the by-products that the cleanup failed to remove, so that only this lineage's runs retry

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -61,7 +62,7 @@ func newRecoverer(o Options, events *emitter) *recoverer {
 	return &recoverer{
 		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, failedUndos: undoFailures{},
 		writer:  &journalWriter{journal: o.Journal, host: o.Host},
-		retrier: &retrier{host: o.Host, events: events, now: o.clock()},
+		retrier: newRetrier(o.Host, events, o.clock()),
 	}
 }
 
@@ -99,7 +100,7 @@ func (rc *recoverer) finishHealthRollback(r *Recovered) (*Recovered, error) {
 	return r, nil
 }
 
-// recover undoes the leaf that was running when a run crashed, and commits that run as a revision. Finished leaves stay
+// recover undoes the leaves that were open when a run crashed, and commits that run as a revision. Finished leaves stay
 // applied. It then retries the undos that failed in earlier runs. It may itself crash at any point: the next recovery
 // starts over.
 func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
@@ -139,7 +140,7 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 	return r, nil
 }
 
-// recoverCrashedRun undoes the unfinished leaf of a crashed run, and commits the run's revision.
+// recoverCrashedRun undoes the unfinished leaves of a crashed run, and commits the run's revision.
 func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead
 	u := &undoRequest{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
@@ -238,8 +239,12 @@ func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) 
 	}
 	r.Stays = append(r.Stays, u.describeFailedReruns()...)
 	for _, f := range failed {
-		if n := len(r.Leaves); n > 0 {
-			r.Leaves[n-1].Failures = append(r.Leaves[n-1].Failures, "after undoing it: "+f.err.Error())
+		at := len(r.Leaves) - 1
+		if own := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == f.id.leaf }); own >= len(dead.Leaves) {
+			at = own
+		}
+		if at >= 0 {
+			r.Leaves[at].Failures = append(r.Leaves[at].Failures, "after undoing it: "+f.err.Error())
 		}
 	}
 	return r
@@ -263,10 +268,8 @@ func (r *Recovered) Sentence() string {
 	if r.Command == "" && len(r.Owed) > 0 {
 		text = fmt.Sprintf("Undone now, after an earlier run could not: %s.", strings.Join(r.Owed, ", "))
 	}
-	for _, leaf := range r.Leaves {
-		if leaf.Outcome == RolledBack && leaf.Leaf != plan.WaveLeaf {
-			where = " in " + leaf.Leaf
-		}
+	if leaves := r.interruptedLeaves(); len(leaves) > 0 {
+		where = " in " + port.AndList(leaves)
 	}
 	if r.Command != "" {
 		text = fmt.Sprintf("Recovered: the %s of %s was interrupted; %d of its glyphs%s undone, as revision %d of %s.",
@@ -286,6 +289,16 @@ func (r *Recovered) Sentence() string {
 		text += " " + r.rollback.Sentence()
 	}
 	return strings.TrimSpace(text)
+}
+
+// interruptedLeaves returns the leaves that were open at the crash, and that the recovery has undone.
+func (r *Recovered) interruptedLeaves() (paths []string) {
+	for _, leaf := range r.Leaves {
+		if leaf.Outcome == RolledBack && leaf.Leaf != plan.WaveLeaf && slices.Contains(leaf.Failures, WasInterrupted) {
+			paths = append(paths, leaf.Leaf)
+		}
+	}
+	return paths
 }
 
 // undoFailures holds the steps that could not be undone, with their errors.

@@ -30,36 +30,38 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	rc.retrier.usePolicy(w, "", scrolls.BuiltinPolicy)
 
 	undoer := undoer{w, store, rc.writer, rc.retrier}
-	if err := undoer.undoSteps(ctx, u); err != nil {
+	if err := undoer.restoreSteps(ctx, u); err != nil {
+		return nil, err
+	}
+	if err := rc.refire(w, snap, due, u); err != nil {
+		return nil, err
+	}
+	if err := undoer.finish(ctx, u); err != nil {
 		return nil, err
 	}
 	maps.Copy(rc.failedUndos, u.failed)
-	failed, err := rc.refire(w, snap, due, u)
-	if err != nil {
-		return nil, err
-	}
 	ended := u.steps
 	if u.cause.keepsRunPending() {
 		ended = u.undoneSteps() // steps whose undo failed stay applied, so their triggers stay due
 	}
-	rc.writer.enqueue(func(tx *state.Tx) error { return due.journalAfterUndo(tx, ended, failed) })
-	return failed, nil
+	rc.writer.enqueue(func(tx *state.Tx) error { return due.journalAfterUndo(tx, ended, u.failedTriggers) })
+	return u.failedTriggers, nil
 }
 
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.
-func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u *undoRequest) (failed []failedTrigger, _ error) {
+func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u *undoRequest) error {
 	ctx := context.Background()
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
-		failed = append(failed, failedTrigger{err: err})
+		u.failedTriggers = append(u.failedTriggers, failedTrigger{err: err})
 	}
 	if len(u.steps) == 0 || rc.isMovingData() { // a trigger could run the newer code's migration on the restored data
-		return failed, nil
+		return nil
 	}
 	run := u.steps[len(u.steps)-1].Run
 	log, err1 := readTriggerLog(rc.journal, run)
 	steps, err2 := rc.journal.StepsOf(run) // a leaf that is undone already may have had a trigger for these files
 	if err := cmp.Or(err1, err2); err != nil {
-		return nil, err
+		return err
 	}
 	plan.LearnSecrets(&rc.host.Secrets, nil, nil, steps)
 	logged, declared := log.triggersOf(snap, glyphsWithTriggers(snap, due.lineage, steps))
@@ -73,8 +75,13 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 			}
 			return ran, err
 		},
+		retry: func(ctx context.Context, t plan.Trigger, failure error) error {
+			_, err := rc.retrier.fireAgain(ctx, w, t, failure)
+			return err
+		},
 	}
-	return append(failed, again.run()...), nil
+	again.run()
+	return nil
 }
 
 // fire fires a trigger, with retries, and reports whether its action ran.

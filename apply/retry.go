@@ -19,6 +19,7 @@ type retrier struct {
 	host         *host.Host
 	events       *emitter
 	now          func() time.Time
+	scheduler    *scheduler
 	leaf         string
 	policy       scrolls.Retry
 	isExplicit   bool      // the scroll or the host has a retry block
@@ -29,6 +30,10 @@ type retrier struct {
 
 // makeRoomAfter reports whether golem has freed the room that an operation lacked. failure may be nil.
 func (r *retrier) makeRoomAfter(failure error) bool { return r.makeRoom != nil && r.makeRoom(failure) }
+
+func newRetrier(h *host.Host, events *emitter, now func() time.Time) *retrier {
+	return &retrier{host: h, events: events, now: now, scheduler: newScheduler(h, events, now)}
+}
 
 // usePolicy switches to a leaf's retry policy, clears the time of the first failure, and sets w.Timeout and w.UpTime.
 func (r *retrier) usePolicy(w *port.World, leaf string, policy scrolls.Policy) {
@@ -83,7 +88,7 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 				networkDeadline = now.Add(networkTimeout)
 				defer r.host.Waiting("for the network: " + firstLineOf(last))()
 			}
-			if waitErr := r.host.Wait(ctx, networkRetryDelay); waitErr != nil {
+			if waitErr := r.scheduler.sleep(ctx, networkRetryDelay); waitErr != nil {
 				return tries, err
 			}
 			continue
@@ -114,8 +119,9 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 			return tries, errors.Join(err, cleanUpErr)
 		}
 		end := r.events.beginActivity(Activity{Leaf: r.leaf, What: "waiting to try again"})
-		waitErr := r.host.Wait(ctx, delay)
+		heldUp, waitErr := r.scheduler.awaitRetry(ctx, delay, last)
 		end()
+		r.firstFailure = r.firstFailure.Add(heldUp)
 		if waitErr != nil {
 			return tries, err
 		}

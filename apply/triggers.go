@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -34,6 +34,7 @@ func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *
 		return err
 	}
 	x.triggers.repeatChecks(leaf, fire)
+	x.scheduler.awaitServers(ctx, x.world.UpTime)
 	return x.runChecks(ctx, leaf)
 }
 
@@ -85,14 +86,55 @@ func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step
 }
 
 // fire fires one trigger. If it runs as a step (see stepperOf), the caller must journal the returned steps as done.
-func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
-	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
+func (x *executor) fire(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
+	steps, ran, err := x.runTrigger(ctx, t)
+	if err != nil {
 		return nil, err
+	}
+	err = x.queueFollowers(t, ran)
+	x.recordUnitStart()
+	if x.world.Started.Has(t.Glyph.Key) {
+		x.watch.triggers = append(x.watch.triggers, t)
+	} else {
+		x.triggers.markFired(t)
+	}
+	return steps, err
+}
+
+// fireApart fires a trigger whose units cannot fail the running leaf. Unless it returns an error, it calls end with the
+// result of their watch.
+func (x *executor) fireApart(ctx context.Context, t plan.Trigger, end func(error)) (steps []*state.Step, err error) {
+	err = x.watchApart().do(ctx, &watchedAction{
+		key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: end,
+		run: func() (err error) {
+			var ran bool
+			if steps, ran, err = x.runTrigger(ctx, t); err != nil {
+				return err
+			}
+			return x.queueFollowers(t, ran)
+		},
+		retry: func(ctx context.Context, failure error) error { return x.fireAgain(ctx, t, failure) },
+	})
+	return steps, err
+}
+
+// queueFollowers makes the triggers due that are chained to t.
+func (x *executor) queueFollowers(t plan.Trigger, ran bool) error {
+	if !ran && !slices.Contains(x.undoneLeaders, t.Glyph.Key) {
+		return nil
+	}
+	x.triggers.queueFollowers(t)
+	return x.logLeader(t)
+}
+
+// runTrigger runs a trigger's action with retries, and reports whether there was anything to do.
+func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*state.Step, ran bool, err error) {
+	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
+		return nil, false, err
 	}
 	x.changes.recordProgram()
 	defer x.beginHostWrite()()
 	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
-	ran := false
 	if stepper := stepperOf(t); stepper != nil {
 		steps, err = x.fireAsStep(ctx, stepper, t)
 		ran = len(steps) > 0
@@ -104,25 +146,42 @@ func (x *executor) fire(ctx context.Context, t plan.Trigger) (steps []*state.Ste
 		})
 	}
 	if err != nil {
-		return nil, &stepError{t.Glyph.Key, err}
+		return nil, false, &stepError{t.Glyph.Key, err}
 	}
 	if ran {
 		x.monitor.AddTrigger(t.Trigger, t.Glyph, t.Resource)
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
 		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action, Description: reconcilers.Description(t.Glyph)})
 	}
-	leads := ran || slices.Contains(x.undoneLeaders, t.Glyph.Key)
-	if leads && !x.isRefiring { // firing again after an undo must not set off chained triggers
-		x.triggers.queueFollowers(t)
-		err = x.logLeader(t)
+	return steps, ran, nil
+}
+
+// fireAgain continues the attempts of a trigger whose unit did not stay up. If they fail, the trigger counts as not fired.
+func (x *executor) fireAgain(ctx context.Context, t plan.Trigger, failure error) error {
+	defer x.beginHostWrite()()
+	r, key := x.report.leaf(t.Leaf), t.Glyph.Key
+	tries, err := x.retrier.fireAgain(ctx, x.world, t, failure)
+	if !x.isRefiring {
+		r.recordAttempts(tries)
 	}
-	x.recordUnitStart()
-	if x.world.Started.Has(t.Glyph.Key) {
-		x.watch.triggers = append(x.watch.triggers, t)
-	} else {
-		x.triggers.markFired(t)
+	if err == nil {
+		return nil
 	}
-	return steps, err
+	r.fireCounts[key]--
+	if r.fireCounts[key] == 0 {
+		delete(r.fireCounts, key)
+	}
+	return &stepError{key, err}
+}
+
+// fireAgain repeats a trigger after a failure, which counts as the first attempt.
+func (r *retrier) fireAgain(ctx context.Context, w *port.World, t plan.Trigger, failure error) (tries map[scrolls.Key]int, err error) {
+	defer markUnsynced(r.host)()
+	defer r.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	return r.runForKey(ctx, t.Leaf, t.Glyph.Key, afterFailure(failure, func() error {
+		_, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Fire(ctx, w, t.Glyph, t.Resource, t.Action)
+		return err
+	}))
 }
 
 // stepperOf returns the reconciler that fires a trigger as a step; nil for any other trigger.
@@ -145,98 +204,4 @@ func (x *executor) fireAsStep(ctx context.Context, stepper port.TriggerStepper, 
 	}
 	x.report.addUndoResult(x.undoLeafSteps(ctx, t.Leaf, steps, 0, failure))
 	return nil, errors.Join(failure, x.writer.commit(noExtraWrite))
-}
-
-// fireLateTriggers fires the triggers that became due after their own leaf had ended, each under that leaf's policy. A
-// trigger that fails stays due, and its leaf keeps its changes. Triggers of failed leaves are left for the next run.
-func (x *executor) fireLateTriggers(ctx context.Context) {
-	if ctx.Err() != nil {
-		return
-	}
-	x.retrier.usePolicy(x.world, plan.WaveLeaf, x.plan.PolicyAt(""))
-	if err := x.flushReconcilers(ctx, plan.WaveLeaf); err != nil {
-		x.failFinishedLeaf(plan.WaveLeaf, err)
-	}
-	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || x.report.leaf(leaf).Outcome == Settled }
-	fire, redundant := x.plan.Firing(func(name string) bool {
-		return x.triggers.isTriggerDue(name) && settled(x.plan.Trigger(name).Leaf)
-	}, "", true)
-	defer func() { // clear redundant triggers last, because a command glyph fired below may request them again
-		for _, t := range redundant {
-			x.triggers.clearDue(dueIDOf(t))
-		}
-	}()
-	if len(fire) > 0 {
-		if err := x.ensureBegun(); err != nil {
-			x.failFinishedLeaf(plan.WaveLeaf, err)
-			return
-		}
-	}
-	for _, leaf := range append(slices.Clip(x.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt("")}) {
-		own := slices.DeleteFunc(slices.Clone(fire), func(t plan.Trigger) bool { return t.Leaf != leaf.Path })
-		if len(own) == 0 || leaf.GoesOn || !settled(leaf.Path) {
-			continue
-		}
-		x.monitor.BeginLeaf()
-		x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
-		var fired []plan.Trigger
-		for _, t := range own {
-			steps, err := x.fireIfDue(ctx, t)
-			if len(steps) > 0 {
-				err = errors.Join(err, x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, steps) }))
-			}
-			if err != nil {
-				x.failFinishedLeaf(leaf.Path, err)
-				continue
-			}
-			fired = append(fired, t)
-		}
-		if cleanup := x.report.leafByPath[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && cleanup != nil && cleanup.Outcome == Skipped {
-			cleanup.Outcome = Settled // the cleanup had only triggers to fire
-		}
-		if len(fired) == 0 {
-			continue
-		}
-		x.triggers.repeatChecks(leaf.Path, fired)
-		if err := cmp.Or(x.runChecks(ctx, leaf.Path), x.checkUnitLogs(ctx)); err != nil {
-			x.failFinishedLeaf(leaf.Path, err)
-		}
-	}
-	x.retryUnitRepairs(ctx)
-}
-
-// retryUnitRepairs tries once more to start the dependent units that were down before the run. If a unit stays down,
-// its leaf fails. The leaf keeps its changes, because the unit was already broken.
-func (x *executor) retryUnitRepairs(ctx context.Context) {
-	failed := reconcilers.FailedRepairs(x.world)
-	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
-		at := slices.IndexFunc(x.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
-		if at < 0 {
-			continue
-		}
-		r := x.report.Leaves[at]
-		if r.Outcome == RolledBack { // report the unit's error, which may explain the leaf's failure
-			x.report.addFailure(r.Leaf, &stepError{u.Key, failed[u]})
-			continue
-		}
-		x.retrier.usePolicy(x.world, r.Leaf, x.plan.PolicyAt(r.Leaf))
-		done := x.beginHostWrite()
-		err := reconcilers.RepairAgain(ctx, x.world, u)
-		done()
-		if err == nil {
-			delete(failed, u)
-			continue
-		}
-		err = port.WrapWithHint(err, "it was down before this run; fix it and apply again, or mask it if it should not run")
-		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, err})
-		if g := r.byKey[u.Key]; g.Op == state.Repair {
-			g.Outcome, g.Changed = Failed, false
-		}
-	}
-}
-
-// failFinishedLeaf reports a failure in a leaf that had already succeeded. The leaf keeps its changes.
-func (x *executor) failFinishedLeaf(leaf string, err error) {
-	x.events.leafFailed(x.report, leaf, err)
-	x.report.leaf(leaf).Outcome = Kept
 }

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,7 +34,10 @@ type undoRequest struct {
 
 	redone []*state.Step // those of the irreversible steps that the undo applied again, oldest first
 
-	failedReruns []reconcilers.NotInEffect // the removed commands that failed on the restored files
+	failedReruns   []reconcilers.NotInEffect // the removed commands that failed on the restored files
+	failedTriggers []failedTrigger
+
+	watch *sharedWatch // of the units that the undo and its triggers have started
 }
 
 // An undoer undoes steps. The executor uses it for a failed leaf, and the recoverer for earlier runs.
@@ -44,12 +48,27 @@ type undoer struct {
 	retrier *retrier
 }
 
-// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. It ignores cancellation of
-// ctx except during a recovery. A cancelled recovery queues nothing, and the next one starts over.
+// undoSteps undoes steps, newest first, and queues the result for the caller's next commit. To fire triggers within the
+// same watch, call restoreSteps and finish instead.
 func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
-	if u.cause != causeCrash && u.cause != causeEarlierUndoFailed {
-		ctx = context.WithoutCancel(ctx)
+	err := d.restoreSteps(ctx, u)
+	return cmp.Or(d.finish(ctx, u), err)
+}
+
+// finish waits until the restored units have stayed up, and queues the result. A cancelled recovery queues nothing, and
+// the next one starts over.
+func (d *undoer) finish(ctx context.Context, u *undoRequest) error {
+	ctx = u.cause.context(ctx)
+	u.watch.await(ctx)
+	if ctx.Err() == nil && len(u.steps) > 0 {
+		d.writer.enqueue(u.journalResult)
 	}
+	return ctx.Err()
+}
+
+// restoreSteps undoes steps, newest first, and leaves the units that it starts in u.watch.
+func (d *undoer) restoreSteps(ctx context.Context, u *undoRequest) error {
+	ctx, u.watch = u.cause.context(ctx), &sharedWatch{world: d.world, scheduler: d.retrier.scheduler}
 	u.failed, u.irreversible, u.leftovers = map[*state.Step]error{}, map[*state.Step]error{}, map[*state.Step]error{}
 	if len(u.steps) == 0 {
 		return ctx.Err()
@@ -60,15 +79,34 @@ func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
 			u.irreversible[s] = why
 		}
 	}
-	errs := reconcilers.TakeBack(ctx, d.world, d.store, u.undoneSteps(), func(s *state.Step, act func() error) error { return d.undoWithRetries(ctx, u, s, act) })
+	errs := reconcilers.TakeBack(ctx, d.world, d.store, u.undoneSteps(), func(s *state.Step, act func() error) error {
+		return u.watch.do(ctx, d.watchedUndo(ctx, u, s, act))
+	})
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	u.classify(errs)
 	err := d.keepByProducts(u.undoneSteps())
 	d.restoreRecords(u)
-	d.writer.enqueue(u.journalResult)
 	return err
+}
+
+// watchedUndo returns the action for act(), one part of a step's undo. If its unit does not stay up, the undo has failed.
+func (d *undoer) watchedUndo(ctx context.Context, u *undoRequest, s *state.Step, act func() error) *watchedAction {
+	return &watchedAction{
+		key: keyOfStep(s), sort: s.Sort, resource: s.Resource,
+		run: func() error { return d.undoWithRetries(ctx, u, s, act) },
+		retry: func(ctx context.Context, failure error) error {
+			defer markUnsynced(d.world.Host)()
+			return d.undoWithRetries(ctx, u, s, afterFailure(failure, act))
+		},
+		end: func(err error) {
+			if err != nil && !port.IsGone(err) {
+				u.failed[s] = &undoError{s, err}
+				delete(u.leftovers, s)
+			}
+		},
+	}
 }
 
 func (u *undoRequest) isFinished(i int) bool {
@@ -100,7 +138,7 @@ func (u *undoRequest) classify(errs map[*state.Step]error) {
 		err := errs[s]
 		stands, cannotComeBack := errors.AsType[*port.StandsError](err)
 		switch {
-		case u.irreversible[s] != nil:
+		case u.irreversible[s] != nil, u.failed[s] != nil:
 		case errors.As(err, new(*reconcilers.RedoneError)):
 			u.irreversible[s], u.redone = &stepError{keyOfStep(s), err}, append(u.redone, s)
 		case cannotComeBack && !u.isFinished(i):
@@ -323,6 +361,14 @@ func causeOfAutoRollback(rev *state.Revision) undoCause {
 		return causeNotConfirmed
 	}
 	return decodeCause(rev.Leaves[0].Failures[0])
+}
+
+// context returns the context for an undo. Only a recovery may be cancelled.
+func (c undoCause) context(ctx context.Context) context.Context {
+	if c == causeCrash || c == causeEarlierUndoFailed {
+		return ctx
+	}
+	return context.WithoutCancel(ctx)
 }
 
 // isWithinLeaf reports whether the undo happens in the run that made the step, before the step's leaf ends.

@@ -22,6 +22,8 @@ type refiring struct {
 	// ranBefore reports whether the undone run ran a command glyph by its trigger.
 	ranBefore func(scrolls.Key) bool
 	fire      func(plan.Trigger) (ran bool, err error)
+	// retry continues the attempts of a trigger whose unit did not stay up.
+	retry func(ctx context.Context, t plan.Trigger, failure error) error
 }
 
 // A failedTrigger is a trigger that could not be fired, and stays due. An empty id means that reconcilers.Flush failed.
@@ -31,8 +33,9 @@ type failedTrigger struct {
 }
 
 // run fires the requested triggers, and continues after a failure. It skips a trigger that runs as a step, which is
-// undone instead, and one that only follows commands which ran neither before nor after the undo.
-func (r refiring) run() (failed []failedTrigger) {
+// undone instead, and one that only follows commands which ran neither before nor after the undo. The units
+// join the undo's watch, so undo.failedTriggers is complete only after that watch.
+func (r refiring) run() {
 	ranNow := map[scrolls.Key]bool{}
 	for _, t := range requestedTriggers(r.triggers, r.restored) {
 		leaderRan := slices.ContainsFunc(r.triggers, func(leader plan.Trigger) bool {
@@ -42,16 +45,27 @@ func (r refiring) run() (failed []failedTrigger) {
 		if stepperOf(t) != nil || (!leaderRan && !isRequestedBy(t, r.restored)) {
 			continue
 		}
-		ran, err := r.fire(t)
+		recordFailure := func(err error) {
+			if err != nil {
+				r.undo.failedTriggers = append(r.undo.failedTriggers, failedTrigger{dueIDOf(t), err})
+			}
+		}
+		ran := false
+		err := r.undo.watch.do(context.Background(), &watchedAction{
+			key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: recordFailure,
+			run: func() (err error) {
+				ran, err = r.fire(t)
+				return err
+			},
+			retry: func(ctx context.Context, failure error) error { return r.retry(ctx, t, failure) },
+		})
 		ranNow[t.Glyph.Key] = ran && err == nil
-		switch {
-		case t.IsRemovedCommand() && (ran || err != nil):
+		if t.IsRemovedCommand() && (ran || err != nil) {
 			r.undo.recordRerun(t.Glyph, err)
-		case err != nil:
-			failed = append(failed, failedTrigger{dueIDOf(t), err})
+		} else {
+			recordFailure(err)
 		}
 	}
-	return failed
 }
 
 // recordRerun records the result of running a removed command on the restored files, which serves as its undo.
@@ -85,11 +99,9 @@ func isUnmanagedIn(w *port.World) func(plan.Trigger) bool {
 	}
 }
 
-// refireLeaf fires a leaf's triggers after its undo. A trigger that fails stays due. The refused steps, which are the
-// last of u.steps, changed nothing and fire nothing.
+// refireLeaf fires a leaf's triggers after its undo. The refused steps, which are the last of u.steps, changed nothing
+// and fire nothing.
 func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, refused []*state.Step) error {
-	x.isRefiring = true
-	defer func() { x.isRefiring = false }()
 	err := x.flushReconcilers(ctx, leaf)
 	own := slices.DeleteFunc(slices.Clone(x.plan.Triggers), func(t plan.Trigger) bool { return t.Leaf != leaf })
 	hasFired := func(key scrolls.Key) bool { return x.report.leaf(leaf).fireCounts[key] > 0 }
@@ -109,11 +121,15 @@ func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, 
 		undo: u, restored: u.steps[:len(u.steps)-len(refused)], ranBefore: hasFired,
 		triggers: slices.DeleteFunc(plan.UndoTriggers(own, nil, isRemoved), neverRan),
 		fire:     func(t plan.Trigger) (bool, error) { return x.refire(ctx, t) },
+		retry: func(ctx context.Context, t plan.Trigger, failure error) error {
+			err := x.fireAgain(ctx, t, failure)
+			if err != nil {
+				x.report.leaf(leaf).refireCounts[t.Glyph.Key]--
+			}
+			return err
+		},
 	}
-	for _, f := range again.run() {
-		x.triggers.addDue(f.id, 0)
-		err = errors.Join(err, f.err)
-	}
+	again.run()
 	return err
 }
 
@@ -129,11 +145,13 @@ func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err er
 	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
 		return false, nil
 	}
-	_, err = x.fire(ctx, t)
+	_, ran, err = x.runTrigger(ctx, t)
+	if err == nil {
+		x.triggers.markFired(t)
+	}
 	if isConfigRefused(err) { // the service rejects the restored configuration, so it was broken before the run
 		return false, nil
 	}
-	ran = r.fireCounts[key] > before
 	if ran {
 		r.refireCounts[key]++
 	} else if before > 0 && err == nil {
@@ -145,25 +163,27 @@ func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err er
 // fireRemoved fires the trigger of a glyph that the run removes. A failure undoes no leaf, and the trigger is not kept
 // for the next run, because nothing declares it any more.
 func (x *executor) fireRemoved(ctx context.Context, t plan.Trigger) error {
-	var err error
+	report := func(err error) {
+		switch {
+		case err == nil, ctx.Err() != nil:
+		case t.IsRemovedCommand():
+			x.report.addFailedReruns(failedRerun(t.Glyph, err))
+		default:
+			x.removedUnitErrors = append(x.removedUnitErrors, err)
+		}
+	}
 	// The plan omits the trigger of a unit that goes with its package, which may happen only in the cleanup.
 	if t.Leaf == plan.WaveLeaf || slices.ContainsFunc(x.plan.Due, func(d plan.Due) bool { return d.ID() == t.ID() }) {
-		if err := x.awaitUnits(ctx, t.Leaf); err != nil {
+		if err := x.awaitOwnUnits(ctx, t.Leaf); err != nil {
 			return err
 		}
-		watched := x.world.Started
-		x.world.Started = nil // wait for this unit apart from those that can fail the leaf
-		_, err = x.fire(ctx, t)
-		x.world.Started = watched
-	}
-	switch {
-	case err == nil:
-	case ctx.Err() != nil:
-		return err
-	case t.IsRemovedCommand():
-		x.report.addFailedReruns(failedRerun(t.Glyph, err))
-	default:
-		x.removedUnitErrors = append(x.removedUnitErrors, err)
+		_, err := x.fireApart(ctx, t, report)
+		if err == nil {
+			x.triggers.markFired(t)
+		} else if ctx.Err() != nil {
+			return err
+		}
+		report(err)
 	}
 	x.triggers.clearDue(dueIDOf(t))
 	return nil

@@ -30,7 +30,7 @@ type Answer struct {
 //
 //	/fake/run    runs until it is stopped; so does everything not named here
 //	/fake/fail   fails at once
-//	/fake/dies   runs for a second, then fails
+//	/fake/dies   runs for a second, then fails; /fake/dies-after-N runs for N milliseconds
 //	/fake/ends   runs for half a second, then exits with 0
 //	/fake/hangs  never becomes ready
 //	/fake/slow   becomes ready after three seconds

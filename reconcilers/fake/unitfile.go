@@ -63,6 +63,10 @@ func (d definition) installable() bool {
 // lifetime returns how many microseconds a unit's program runs before it exits, or 0 if it never exits.
 func lifetime(d definition) int64 {
 	switch exec := d.one("Service", "ExecStart"); {
+	case strings.HasPrefix(exec, "/fake/dies-after-"):
+		var milliseconds int64
+		_, _ = fmt.Sscanf(exec, "/fake/dies-after-%d", &milliseconds) // without a number, the program never exits
+		return milliseconds * 1000
 	case strings.HasPrefix(exec, "/fake/dies"):
 		return 1_000_000
 	case strings.HasPrefix(exec, "/fake/ends"):

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/services"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -44,7 +45,7 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, _ port.Store, turns 
 	}
 	for i, p := range turns {
 		if t, ok := p.Work.(*turn); ok && t.does("stop") && t.want.state == "stopped" {
-			if err := systemd.StaysDown(ctx, w, t.unit.ID); err != nil {
+			if err := t.watchStop(ctx); err != nil {
 				return i, err
 			}
 		}
@@ -230,6 +231,17 @@ func (t *turn) stop(ctx context.Context) error {
 		return err
 	}
 	return systemd.ForgetFailure(ctx, t.w, t.now.Active, t.unit.ID)
+}
+
+// watchStop verifies that the stopped unit stays down, or leaves that to the leaf's watch.
+func (t *turn) watchStop(ctx context.Context) error {
+	if t.w.Started == nil {
+		_, err := systemd.StaysDown(ctx, t.w, t.unit.ID)
+		return err
+	}
+	pending := services.PendingStops(t.w.Host)
+	*pending = append(*pending, services.Stop{Key: keyOf(t.Step), Unit: t.unit.ID})
+	return nil
 }
 
 // start starts the unit, and the units that golem had stopped with it.

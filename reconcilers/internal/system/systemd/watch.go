@@ -87,9 +87,7 @@ func (m *Manager) await(
 	}
 	ids := idsOf(units)
 	if waited < w.UpTime {
-		have := map[bool]string{true: "has", false: "have"}[len(ids) == 1]
-		long := strings.Replace(w.UpTime.String(), "m0s", "m", 1)
-		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", m.Label(someOf(ids)), have, long))()
+		defer m.AnnounceWatch(w, units)()
 	}
 	for {
 		if waited < w.UpTime {
@@ -110,6 +108,34 @@ func (m *Manager) await(
 		if waited >= w.UpTime {
 			return -1, nil
 		}
+	}
+}
+
+// AnnounceWatch shows that golem waits for units to stay up, until end is called.
+func (m *Manager) AnnounceWatch(w *port.World, units []port.StartedUnit) (end func()) {
+	have := map[bool]string{true: "has", false: "have"}[len(units) == 1]
+	long := strings.Replace(w.UpTime.String(), "m0s", "m", 1)
+	return w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", m.Label(someOf(idsOf(units))), have, long))
+}
+
+// LookAtGroups asks once about groups of watched system units, and calls down for the first unit of each group that has
+// not stayed up. If systemd does not answer, every group fails.
+func LookAtGroups(ctx context.Context, w *port.World, groups [][]port.StartedUnit, down func(group int, unit port.StartedUnit, err error)) {
+	Invalidate(w)
+	found, queryErr := System.showActivity(ctx, w.Host, idsOf(slices.Concat(groups...)))
+	first := 0 // the group's first index in found
+	for group, units := range groups {
+		for i, started := range units {
+			err := queryErr
+			if err == nil {
+				err = System.checkUp(ctx, w, "start", started, found[first+i])
+			}
+			if err != nil {
+				down(group, started, err)
+				break
+			}
+		}
+		first += len(units)
 	}
 }
 
@@ -183,22 +209,27 @@ func WhyDown(u *Unit, restarts int) string {
 	return "it is " + u.Active
 }
 
-// StaysDown returns an error if a stopped unit starts again within downTime.
-func StaysDown(ctx context.Context, w *port.World, id string) error {
+// StaysDown fails if one of the stopped units starts again within downTime. With an error, it returns that unit's index.
+func StaysDown(ctx context.Context, w *port.World, ids ...string) (failed int, err error) {
+	if len(ids) == 0 {
+		return -1, nil
+	}
 	for waited := time.Duration(0); ; {
 		Invalidate(w)
-		u, err := Find(ctx, w, id)
+		found, err := FindAll(ctx, w, ids...)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		if u.Running() || u.Active == "activating" {
-			return fmt.Errorf("stop %s: something started it again%s", id, perhapsBy(u))
+		for i, id := range ids {
+			if u := found[id]; u.Running() || u.Active == "activating" {
+				return i, fmt.Errorf("stop %s: something started it again%s", id, perhapsBy(u))
+			}
 		}
 		if waited >= downTime {
-			return nil
+			return -1, nil
 		}
 		if err := pause(ctx, w, &waited, downTime); err != nil {
-			return err
+			return 0, err
 		}
 	}
 }

@@ -39,15 +39,14 @@ type Monitor struct {
 	earlier        []Pending
 	fired          []func(Pending) bool // one per fired trigger, like reload_on; reports whether that trigger covers a file
 	skipped        []Pending            // the files that a reload did not open, or for which it asked for a restart
-	restored       []Pending            // files that were rolled back after a service had loaded their new version
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
 	accessChanges  []change // the files whose mode or owner changed, and not their content
 	ports          portTracker
 
-	watches       []*watch
-	firstLogSizes map[string]int64 // each log file's size before this run first started or reloaded its service
-	leafErrors    []string         // hashes of the errors about changed files, logged during the current part of the scroll
+	leafState
+	suspended     map[string]leafState // of the open leaves, by path
+	firstLogSizes map[string]int64     // each log file's size before this run first started or reloaded its service
 	// The report prefers the errors that name a changed file.
 	quotesOnChanges, otherQuotes []LoggedError
 }
@@ -61,7 +60,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 			sysctlBefore: f.sysctlBefore,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
-		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{},
+		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
 	}
 	if m.isLive() {
 		systemd.Observe(w.Host, m.beforeAction)
@@ -170,7 +169,7 @@ func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 			u.files = append(u.files, p)
 		}
 	}
-	if m.world.UpTime >= settleTime {
+	if m.world.UpTime >= settleTime && m.suspendedDetectors() < maxOpenDetectors {
 		u.opens = detectOpens(u.pathsToOpen())
 	}
 	return u

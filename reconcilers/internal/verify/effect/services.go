@@ -107,13 +107,14 @@ func processOf(root rootfs.Root, pid string) proc.Process {
 	return proc.Under(string(root), number)
 }
 
-// openFiles maps the files and sockets that a unit has open to their links in /proc. It reads only the lowest
-// descriptors, where a server has its logs and listening sockets.
+// maxDescriptors limits a look at a process to its lowest descriptors, where a server has its logs and listening sockets.
+const maxDescriptors = 256
+
+// openFiles maps the files and sockets that a unit has open to their links in /proc.
 func openFiles(root rootfs.Root, unit string) map[string]string {
-	const maxPerProcess = 256
 	links := map[string]string{}
 	for _, p := range processesOf(root, unit) {
-		for _, open := range p.Descriptors(maxPerProcess) {
+		for _, open := range p.Descriptors(maxDescriptors) {
 			if links[open.Target] == "" {
 				links[open.Target] = open.Link
 			}

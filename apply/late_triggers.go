@@ -1,0 +1,150 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// fireLateTriggers fires the triggers that became due after their own leaf had ended, each under that leaf's policy. A
+// trigger that fails stays due, and its leaf keeps its changes. Triggers of failed leaves are left for the next run.
+func (x *executor) fireLateTriggers(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return nil
+	}
+	x.retrier.usePolicy(x.world, plan.WaveLeaf, x.plan.PolicyAt(""))
+	if err := x.flushReconcilers(ctx, plan.WaveLeaf); err != nil {
+		x.failFinishedLeaf(plan.WaveLeaf, err)
+	}
+	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || x.report.leaf(leaf).Outcome == Settled }
+	fire, redundant := x.plan.Firing(func(name string) bool {
+		return x.triggers.isTriggerDue(name) && settled(x.plan.Trigger(name).Leaf)
+	}, "", true)
+	defer func() { // clear redundant triggers last, because a command glyph fired below may request them again
+		for _, t := range redundant {
+			x.triggers.clearDue(dueIDOf(t))
+		}
+	}()
+	if len(fire) > 0 {
+		if err := x.ensureBegun(); err != nil {
+			x.failFinishedLeaf(plan.WaveLeaf, err)
+			return nil
+		}
+	}
+	triggersOf := map[string][]plan.Trigger{}
+	for _, t := range fire {
+		triggersOf[t.Leaf] = append(triggersOf[t.Leaf], t)
+	}
+	leaves := append(slices.Clone(x.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt("")})
+	leaves = slices.DeleteFunc(leaves, func(l *plan.Leaf) bool { return len(triggersOf[l.Path]) == 0 || l.GoesOn || !settled(l.Path) })
+	for i, leaf := range leaves {
+		own := triggersOf[leaf.Path]
+		err := x.schedule(ctx, x.lightTriggersOf(leaf, own), func() bool { return i < len(leaves)-1 }, func() error {
+			x.fireLateTriggersOf(ctx, leaf, own)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := x.scheduler.finish(ctx); err != nil {
+		return err
+	}
+	x.retryUnitRepairs(ctx)
+	return nil
+}
+
+// fireLateTriggersOf fires one leaf's late triggers, watches their units together, and then repeats the leaf's checks.
+func (x *executor) fireLateTriggersOf(ctx context.Context, leaf *plan.Leaf, triggers []plan.Trigger) {
+	x.monitor.BeginLeaf()
+	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
+	defer x.endUnitWatch()
+	var fired []plan.Trigger
+	for _, t := range triggers {
+		x.fireLate(ctx, t, func(err error) {
+			if err != nil {
+				x.failFinishedLeaf(leaf.Path, err)
+			} else {
+				fired = append(fired, t)
+			}
+		})
+	}
+	x.scheduler.awaitServers(ctx, x.world.UpTime)
+	x.scheduler.share()
+	err := cmp.Or(x.awaitUnits(ctx, leaf.Path), x.scheduler.awaitTurn(context.WithoutCancel(ctx)))
+	if cleanup := x.report.leafByPath[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && cleanup != nil && cleanup.Outcome == Skipped {
+		cleanup.Outcome = Settled // the cleanup had only triggers to fire
+	}
+	if err == nil && len(fired) > 0 {
+		x.triggers.repeatChecks(leaf.Path, fired)
+		err = cmp.Or(x.runChecks(ctx, leaf.Path), x.checkUnitLogs(ctx))
+	}
+	if err != nil {
+		x.failFinishedLeaf(leaf.Path, err)
+	}
+}
+
+// fireLate fires a late trigger if it is due. It calls end with the result, at the latest when the leaf's watch is over.
+func (x *executor) fireLate(ctx context.Context, t plan.Trigger, end func(error)) {
+	if ctx.Err() != nil || t.Removed || !x.triggers.isDue(dueIDOf(t)) {
+		_, err := x.fireIfDue(ctx, t)
+		end(err)
+		return
+	}
+	steps, err := x.fireApart(ctx, t, func(err error) {
+		if err == nil {
+			x.triggers.markFired(t)
+		}
+		end(err)
+	})
+	if len(steps) > 0 {
+		err = errors.Join(err, x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, steps) }))
+	}
+	if err != nil {
+		end(err)
+	}
+}
+
+// retryUnitRepairs tries once more to start the dependent units that were down before the run. If a unit stays down,
+// its leaf fails. The leaf keeps its changes, because the unit was already broken.
+func (x *executor) retryUnitRepairs(ctx context.Context) {
+	failed := reconcilers.FailedRepairs(x.world)
+	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
+		at := slices.IndexFunc(x.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
+		if at < 0 {
+			continue
+		}
+		r := x.report.Leaves[at]
+		if r.Outcome == RolledBack { // report the unit's error, which may explain the leaf's failure
+			x.report.addFailure(r.Leaf, &stepError{u.Key, failed[u]})
+			continue
+		}
+		x.retrier.usePolicy(x.world, r.Leaf, x.plan.PolicyAt(r.Leaf))
+		done := x.beginHostWrite()
+		err := reconcilers.RepairAgain(ctx, x.world, u)
+		done()
+		if err == nil {
+			delete(failed, u)
+			continue
+		}
+		err = port.WrapWithHint(err, "it was down before this run; fix it and apply again, or mask it if it should not run")
+		x.failFinishedLeaf(r.Leaf, &stepError{u.Key, err})
+		if g := r.byKey[u.Key]; g.Op == state.Repair {
+			g.Outcome, g.Changed = Failed, false
+		}
+	}
+}
+
+// failFinishedLeaf reports a failure in a leaf that had already succeeded. The leaf keeps its changes.
+func (x *executor) failFinishedLeaf(leaf string, err error) {
+	x.scheduler.recordFailure(err)
+	x.events.leafFailed(x.report, leaf, err)
+	x.report.leaf(leaf).Outcome = Kept
+}

@@ -1,0 +1,58 @@
+// Package services is the contract through which the engine watches the units of several leaves, or of an undo, together.
+// Package reconcilers implements it for the system's systemd.
+package services
+
+import (
+	"context"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// A Manager answers the engine's questions about running units. It changes nothing.
+type Manager interface {
+	// UnitOf returns the unit that runs a resource. It returns "" for a resource that is no unit of the system.
+	UnitOf(sort, resource string) string
+	// Related returns the real names of units, and the other units that systemd starts, stops or restarts with them.
+	Related(ctx context.Context, w *port.World, units []string) (own, others []string, err error)
+	// ServerOf looks at a unit's processes. It starts no program.
+	ServerOf(h *host.Host, unit string) Server
+	// Look asks once about all units, and returns a result for each group.
+	Look(ctx context.Context, w *port.World, groups ...[]port.StartedUnit) []Down
+	// StayDown fails if one of the stopped units soon runs again. With an error, it returns that unit's index.
+	StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error)
+	// Announce shows that golem waits for the units in w.Started, until end is called.
+	Announce(w *port.World) (end func())
+}
+
+// A Down is the first unit of a group that has not stayed up. Err is nil if all units of the group have.
+type Down struct {
+	Unit port.StartedUnit
+	Err  error
+}
+
+// A Server describes a unit's processes at one moment.
+type Server struct {
+	Unit     string
+	IsDown   bool     // the unit is a service, and has no process
+	Sockets  []string // the ports and Unix sockets on which the unit listens
+	Programs []string // the executables that hold those sockets
+}
+
+// Listens reports whether the unit has a listening socket.
+func (s Server) Listens() bool { return len(s.Sockets) > 0 }
+
+// MayStandIn reports whether s may be the replica that serves while the other unit is not proven. Both listen with the
+// same executable, or the other unit is down, so that its executable is unknown.
+func (s Server) MayStandIn(other Server) bool {
+	if !s.Listens() || s.Unit == other.Unit {
+		return false
+	}
+	return other.IsDown || slices.ContainsFunc(s.Programs, func(p string) bool { return slices.Contains(other.Programs, p) })
+}
+
+// Replaces reports whether s listens on every socket of an earlier server.
+func (s Server) Replaces(earlier Server) bool {
+	return !slices.ContainsFunc(earlier.Sockets, func(address string) bool { return !slices.Contains(s.Sockets, address) })
+}

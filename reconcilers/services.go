@@ -1,0 +1,58 @@
+package reconcilers
+
+import (
+	"context"
+	"slices"
+
+	"golem/internal/services"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/internal/verify/effect"
+	"golem/reconcilers/port"
+	"golem/reconcilers/processes"
+)
+
+// Services answers the engine's questions about the units of services and processes.
+var Services services.Manager = systemServices{}
+
+type systemServices struct{}
+
+func (systemServices) UnitOf(sort, resource string) string {
+	switch sort {
+	case port.UnitSort:
+		return resource
+	case processes.Sort:
+		return port.ServiceOf(resource)
+	}
+	return ""
+}
+
+func (systemServices) Related(ctx context.Context, w *port.World, units []string) (own, others []string, err error) {
+	found, err := systemd.ShowActivity(ctx, w.Host, units)
+	for _, u := range found {
+		own, others = append(own, u.ID), slices.Concat(others, u.Pulls, u.RequiredBy, u.Parts, u.Triggers, u.Rivals())
+	}
+	return own, others, err
+}
+
+func (systemServices) ServerOf(h *host.Host, unit string) services.Server {
+	return effect.ServerOf(h, unit)
+}
+
+func (systemServices) Look(ctx context.Context, w *port.World, groups ...[]port.StartedUnit) []services.Down {
+	defer w.Forget()
+	all := make([]services.Down, len(groups))
+	systemd.LookAtGroups(ctx, w, groups, func(group int, unit port.StartedUnit, err error) {
+		all[group] = services.Down{Unit: unit, Err: err}
+	})
+	return all
+}
+
+func (systemServices) StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error) {
+	defer w.Forget()
+	return systemd.StaysDown(ctx, w, units...)
+}
+
+func (systemServices) Announce(w *port.World) (end func()) {
+	return systemd.System.AnnounceWatch(w, w.Started.Units)
+}
