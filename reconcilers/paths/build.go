@@ -123,6 +123,7 @@ func (t *turn) putEdits() error {
 		if !bytes.Equal(layer.Inverse, put.Inverse) { // keep an equal slice, to share its memory with earlier records
 			layer.Inverse = put.Inverse
 		}
+		t.markStrays(layer)
 	}
 	if missing { // no edit needs the file to exist
 		t.want, t.made = host.Nothing(), made

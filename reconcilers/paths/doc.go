@@ -21,6 +21,8 @@
 //     edited a file, and preserves later changes by others.
 //   - sweep.go removes the parent directories that golem created, once they are no longer needed.
 //
+// drift.go keeps a change by hand to an edit's text from becoming the original.
+//
 // Many turns may edit one file. memo.go caches results for the same content and layers. anchors.go tracks the position
 // of each edit, so that it is reapplied in the same place. revalue.go changes a value without undoing later edits.
 //
@@ -31,9 +33,10 @@
 //
 //   - Peel(Put(content)) is content, whatever others changed elsewhere in the file.
 //   - Undoing a file's edits preserves other people's changes. In a file with a base layer, such changes are drift.
+//   - A repair never changes the original.
 //   - Content that golem did not write is saved in the journal before it is overwritten or deleted.
 //
 // # Tests
 //
-// In internal/enginetest, law_compose_test.go and law_test.go have the property tests of whole turns.
+// In internal/enginetest, law_compose_test.go, law_repair_test.go and law_test.go have the property tests of whole turns.
 package paths

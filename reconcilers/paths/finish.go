@@ -177,11 +177,12 @@ func (t *turn) keepLost() {
 	if t.surface.base != nil {
 		return // displace backs up the whole file
 	}
-	for _, off := range t.peels {
-		if len(off.Lost) == 0 {
+	for i, off := range t.peels {
+		lost := slices.Concat(off.Lost, t.strays[t.surface.edits[i].Key])
+		if len(lost) == 0 {
 			continue
 		}
-		n := lostLines(t.w.Host, off.Lost)
+		n := lostLines(t.w.Host, lost)
 		t.Lost = append(t.Lost, n)
 		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, n, t.noPlaceReason()))
 	}

@@ -295,12 +295,7 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		c.Op, c.Reason = state.Replace, t.misread(*old)
 		wasOther = true
 	case t.Acts && !t.NoObserve && !t.shows(kind, g):
-		c.Op, c.Reason, c.Drift = state.Repair, "removed by hand", true
-		off := t.peelOf(g.Key)
-		hasRemains := off.Tail >= 0 || len(off.Lost) > 0
-		if hasRemains || edit.OnlyRemoves(g) || !t.summary(g).Adds {
-			c.Reason = "changed by hand"
-		}
+		c.Op, c.Reason, c.Drift = state.Repair, t.editDriftText(g), true
 		wasOther = true
 	case t.Acts && !t.keepsOrder(g.Key):
 		c.Op, c.Reason = state.Replace, "its place in the file changes"
@@ -366,10 +361,9 @@ func (t *turn) diffEdit(c *port.Change, kind *port.Kind, g *scrolls.Glyph) {
 	if at < 0 {
 		return
 	}
-	layer := t.surface.edits[at]
 	next := t.want.Data
 	if len(t.surface.edits) > 1 || len(t.edits) > 1 || t.base != nil { // t.want may include the changes of other glyphs
-		off := t.without(layer, kind)
+		off := t.without(at)
 		put, err := kind.Edit.Put(t.spelled(g), off.Content, off.Tail)
 		if err != nil {
 			return

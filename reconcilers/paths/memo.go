@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -80,7 +81,7 @@ func (t *turn) peeled() ([]byte, []port.PeelResult) {
 	}
 	r.record, r.was, r.from = t.surface.record, t.surface.edits, t.now.Data
 	if !t.Shares {
-		r.bare, r.peels = t.surface.peelAll(t.ctx, t.now.Data)
+		r.bare, r.peels = t.peelAll(t.now.Data, t.peelOne)
 		return r.bare, r.peels
 	}
 	r.stay = commonPrefix(t.surface.edits, t.edits)
@@ -112,7 +113,7 @@ func (t *turn) peelOnto(last *memo) {
 			r.bare = host.NonNil(content)
 			return
 		}
-		off := t.surface.peelOne(i-1, content)
+		off := t.peelOne(i-1, content)
 		content, off.Content = off.Content, nil
 		r.peels[i-1] = off
 	}
@@ -192,7 +193,7 @@ func (p *memo) inherit(last *memo) {
 func (t *turn) positions() *anchors {
 	r := memoOf(t.Turn)
 	if r.positions == nil && r.bare != nil {
-		r.positions = t.surface.positions(t.now.Data)
+		r.positions = t.findPositions()
 	}
 	if r.positions == nil {
 		return &anchors{}
@@ -221,12 +222,12 @@ func (p *memo) putsAgain(on host.Node, edits []state.Layer, hints []int) bool {
 	return sameContent && slices.Equal(p.hints, hints) && slices.EqualFunc(p.layer, edits, sameLayer)
 }
 
-// without returns the current content with only the given edit undone.
-func (t *turn) without(layer state.Layer, kind *port.Kind) port.PeelResult {
+// without returns the current content with only the recorded edit with index i undone.
+func (t *turn) without(i int) port.PeelResult {
 	if len(t.surface.edits) == 1 && memoOf(t.Turn).bare != nil {
 		off := t.peels[0]
 		off.Content = memoOf(t.Turn).bare
 		return off
 	}
-	return kind.Edit.Peel(layer.Glyph, layer.Inverse, t.now.Data)
+	return t.peelWith((*edit.Drift).PeelOnly, i, t.now.Data)
 }

@@ -69,7 +69,7 @@ func readContent(w *port.World, path string, n host.Node) ([]byte, error) {
 func (t *turn) findBeneath() {
 	t.bare = t.now
 	if len(t.surface.edits) > 0 && t.now.Type != host.File {
-		_, t.peels = t.surface.peelAll(t.ctx, nil) // collect the lines that the edits had replaced, for a backup
+		_, t.peels = t.peelAll(nil, t.surface.peelOne) // collect the lines that the edits had replaced, for a backup
 	}
 	if len(t.surface.edits) > 0 && t.now.Type == host.File && t.now.Data != nil {
 		var content []byte

@@ -94,7 +94,7 @@ func (t *turn) takeOriginal() {
 		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, t.beneath, "the original; "+t.today.Why))
 	}
 	if t.today.Fate == original.Replaced { // none of golem's edits is in that file, even if it has equal lines
-		_, t.peels = t.surface.peelAll(t.ctx, nil)
+		_, t.peels = t.peelAll(nil, t.surface.peelOne)
 		t.bare = t.now
 		if t.surface.base == nil {
 			t.bare = n

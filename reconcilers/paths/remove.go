@@ -30,7 +30,7 @@ func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
 		}
 		if acts {
 			c.Before = t.pathView()
-			c.Diff = t.peelDiff(layer, kind)
+			c.Diff = t.peelDiff(layer)
 		}
 		acts = acts && c.Effect != port.EffectForget // the file may be changing only because of another edit
 	}
@@ -109,12 +109,12 @@ func (t *turn) removeEdit(layer state.Layer, back string) (effect port.Effect, r
 }
 
 // peelDiff returns the diff that results from undoing only the given edit.
-func (t *turn) peelDiff(layer state.Layer, kind *port.Kind) string {
+func (t *turn) peelDiff(layer state.Layer) string {
 	if t.now.Type != host.File || t.now.Data == nil || t.NoDiff {
 		return ""
 	}
 	if diff, ok := t.lines.PeelDiff(t.diffContext(), layer, t.now.Data); ok {
 		return diff
 	}
-	return t.editDiff(t.now.Data, t.without(layer, kind).Content)
+	return t.editDiff(t.now.Data, t.without(t.was.of(layer.Key, t.surface.edits)).Content)
 }

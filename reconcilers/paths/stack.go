@@ -3,7 +3,6 @@ package paths
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"slices"
 
 	"golem/reconcilers/paths/internal/edit"
@@ -151,24 +150,24 @@ func commonPrefix(a, b []state.Layer) int {
 	return n
 }
 
-// peelAll undoes all edits in content, newest first, and also returns the result for each edit. It stops early if ctx
-// is done.
-func (s *surface) peelAll(ctx context.Context, content []byte) (bare []byte, peels []port.PeelResult) {
-	peels = make([]port.PeelResult, len(s.edits))
-	for i := len(s.edits) - 1; i >= 0 && ctx.Err() == nil; i-- {
-		off := s.peelOne(i, content)
+// peelAll undoes all recorded edits in content with the function peel, newest first, and also returns the result for each
+// edit. It stops early if the run is cancelled.
+func (t *turn) peelAll(content []byte, peel func(i int, content []byte) port.PeelResult) (bare []byte, peels []port.PeelResult) {
+	peels = make([]port.PeelResult, len(t.surface.edits))
+	for i := len(peels) - 1; i >= 0 && t.ctx.Err() == nil; i-- {
+		off := peel(i, content)
 		content, off.Content = off.Content, nil
 		peels[i] = off
 	}
 	return content, peels
 }
 
-// positions returns the positions of the edits in content, so that they can be reapplied in the same places.
-func (s *surface) positions(content []byte) *anchors {
-	all := &anchors{}
-	for i := len(s.edits) - 1; i >= 0; i-- {
-		off := s.peelOne(i, content)
-		all.take(s.edits[i].Key, content, off.Content, off.Tail)
+// findPositions returns the positions of the edits in the file, so that they can be reapplied in the same places.
+func (t *turn) findPositions() *anchors {
+	all, content := &anchors{}, t.now.Data
+	for i := len(t.surface.edits) - 1; i >= 0; i-- {
+		off := t.peelOne(i, content)
+		all.take(t.surface.edits[i].Key, content, off.Content, off.Tail)
 		content = off.Content
 	}
 	return all

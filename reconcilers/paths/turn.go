@@ -62,6 +62,14 @@ type turn struct {
 	secrets *bool
 	// steady is the set of edits that are neither removed nor reordered. It is computed on first use.
 	steady map[scrolls.Key]bool
+	// drift undoes the edits of a file that others have changed. It is created on first use.
+	drift *edit.Drift
+	// originalErr is the error of reading the file's original from the journal.
+	originalErr error
+	// redeclared is the set of the requested glyphs' keys and previous keys. It is computed on first use.
+	redeclared map[scrolls.Key]bool
+	// strays has the lines that somebody added, and that an edit with on_many = "all" now replaces.
+	strays map[scrolls.Key][]byte
 	// parted is true if a glyph moves to another path.
 	parted bool
 	// hidesParent is true if the path is a directory, but is treated as missing: a file or link glyph with ensure =
@@ -146,6 +154,9 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 		return t.Turn, t.leave()
 	}
 	t.findBeneath()
+	if t.originalErr != nil {
+		return nil, t.originalErr
+	}
 	if t.base != nil && t.surface.base == nil {
 		if t.beneath, err = trees.Original(w, r.Resource, t.beneath); err != nil {
 			return nil, err

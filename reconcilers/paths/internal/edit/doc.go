@@ -6,7 +6,9 @@
 // golem/reconcilers/entry.
 //
 // One law holds: Peel(Put(content)) is content, whatever others changed elsewhere in the file. The inverses are stored in
-// journals, so their JSON never changes.
+// journals, so their JSON only ever gains fields.
+//
+// If somebody changed an edit's own text, a Drift (drift*.go) restores that text before it calls Peel.
 //
 // edit_test.go and the corpus tests check this law, also on third-party files.
 package edit

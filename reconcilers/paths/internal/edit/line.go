@@ -133,6 +133,9 @@ type lineInverse struct {
 	Of  int    `json:"of,omitempty"`
 }
 
+// isEmpty reports whether the edit changed nothing, because the file was already correct.
+func (inv lineInverse) isEmpty() bool { return !inv.Added && len(inv.Swaps) == 0 }
+
 var errUTF16 = errors.New("it is UTF-16 text, which has no lines of bytes; declare the whole file instead")
 
 // putLine implements port.Edit.Put: it adds, replaces or removes the declared line in content.
@@ -166,12 +169,12 @@ func peelLine(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.Pe
 	args := lineArgumentsOf(g.Attrs)
 	inv, err := readLineInverse(inverse)
 	switch {
-	case err != nil, len(inv.Swaps) == 0 && !inv.Added:
+	case err != nil, inv.isEmpty():
 		return port.PeelResult{Content: content, Tail: -1}
 	case len(inv.Swaps) > 0 && args.absent:
 		return inv.restoreRemoved(content)
 	case len(inv.Swaps) > 0:
-		return inv.restoreReplaced(content, []byte(args.line))
+		return inv.restoreReplaced(content, []byte(args.line), ForRepair)
 	}
 	text := []byte(args.line)
 	from, to := spanOf(args.placement, content)

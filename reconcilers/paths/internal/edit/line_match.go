@@ -29,6 +29,8 @@ type exchange struct {
 	// Head and Tail are hashes of all text before and after the position. If either still matches, the position is certain.
 	Head string `json:"head"`
 	Tail string `json:"tail"`
+	// Stray is true if somebody added the replaced line after golem had applied the glyph; see line_stray.go.
+	Stray bool `json:"stray,omitempty"`
 }
 
 // seal records hashes by which an undo finds its positions: of the whole edited text, and of the text on either side of
@@ -136,8 +138,8 @@ func replaceRows(content []byte, targets []numberedRow, text []byte) port.PutRes
 func sumText(text []byte) string { return host.FileNode(text).Hash[:32] }
 
 // restoreReplaced restores the lines that golem replaced. If golem's line no longer exists, the old line is returned in
-// Lost.
-func (inv lineInverse) restoreReplaced(content, text []byte) port.PeelResult {
+// Lost. The removal of the glyph deletes the lines that replaced strays.
+func (inv lineInverse) restoreReplaced(content, text []byte, purpose Purpose) port.PeelResult {
 	var places []int // the offset of each line that golem wrote; -1 if it no longer exists
 	if sumText(content) == inv.Sum {
 		for _, s := range inv.Swaps {
@@ -153,8 +155,12 @@ func (inv lineInverse) restoreReplaced(content, text []byte) port.PeelResult {
 			res.Lose(s.Old)
 			continue
 		}
-		res.Content = append(append(res.Content, content[last:places[i]]...), s.Old...)
-		last = places[i] + len(text)
+		res.Content = append(res.Content, content[last:places[i]]...)
+		if s.Stray && purpose == ForRemoval {
+			last = rowAround(content, places[i], places[i]).end
+		} else {
+			res.Content, last = append(res.Content, s.Old...), places[i]+len(text)
+		}
 		res.Tail = len(content) - last
 	}
 	res.Content = append(res.Content, content[last:]...)
@@ -250,12 +256,17 @@ func (inv lineInverse) align(content []byte, equal []numberedRow, pair func(i, c
 // summarizeLine describes an applied line edit and its undo for the plan, like "replaces 2 lines".
 func summarizeLine(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	var inv lineInverse
-	if json.Unmarshal(inverse, &inv) != nil || len(inv.Swaps) == 0 {
+	if json.Unmarshal(inverse, &inv) != nil {
 		return added("line")
 	}
 	n := 0
 	for _, s := range inv.Swaps {
-		n += max(1, bytes.Count([]byte(s.Old), []byte("\n")))
+		if !s.Stray {
+			n += max(1, bytes.Count([]byte(s.Old), []byte("\n")))
+		}
+	}
+	if n == 0 {
+		return added("line")
 	}
 	lines, comes := "1 line", "comes"
 	if n > 1 {
