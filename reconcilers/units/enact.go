@@ -127,7 +127,7 @@ func (t *turn) relink(ctx context.Context, a action, did *effects) error {
 	if err != nil {
 		return err
 	}
-	did.relink(before.Links, after.Links)
+	did.relink(t.withoutDrift(before.Links, after.Links), after.Links)
 	return t.confirm(ctx, a.do)
 }
 

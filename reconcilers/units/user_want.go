@@ -26,6 +26,9 @@ func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userU
 	}
 	want := wishOf(v.Glyph)
 	t.To.declare(want)
+	if v.Found.up() && wishOf(v.Old).state == "running" { // a repair: the unit ran before golem, so an undo leaves it running
+		t.To.Started = t.To.Started && now.Started
+	}
 	t.To.planOthers(w, now, want.state)
 	relinks := t.To.Enabled != now.Enabled || t.To.Masked != now.Masked
 	waits := now.Unknown && waitsForSystemd(w, user, now, want.state)
@@ -70,7 +73,7 @@ func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userU
 	if relinks {
 		t.To.Family = allOf(now.Family, t.To.Family, []string{name})
 		if t.To.Original == nil {
-			t.To.Original = &userUnit{Enabled: now.Enabled, Masked: now.Masked, Links: now.Links, Dirs: now.Dirs}
+			t.To.Original = originalLinks(v)
 		}
 	}
 	t.Effect, t.Reason = describeUserUnit(now, t.To)
