@@ -250,7 +250,7 @@ func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
 			t.SetLedger(w, h.Path, &port.LedgerBody{Made: true, Node: h.Is})
 		}
 	}
-	return nil
+	return noteKeysBackup(w, t, m)
 }
 
 // handoversOf returns the directories whose owner changes, in order: innermost first when the user becomes the owner,

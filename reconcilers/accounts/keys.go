@@ -165,21 +165,15 @@ func (t *turn) authorizedKeys() error {
 	}
 	var added, replaced int
 	for _, key := range want {
-		if !hasKey(t.to.Keys, key) {
-			if old := otherLine(t.to.Keys, key, slices.Concat(want, t.to.AddedKeys)); old != "" {
-				if t.to.ReplacedKeys == nil {
-					t.to.ReplacedKeys = map[string]string{}
-				}
-				t.to.Keys, t.to.ReplacedKeys[key] = withLine(t.to.Keys, old, key), old
-				replaced++
-			} else {
-				t.to.Keys = withKey(t.to.Keys, key)
-			}
-			added++
-			if !slices.Contains(t.to.AddedKeys, key) {
-				t.to.AddedKeys = append(t.to.AddedKeys, key)
-			}
+		if hasKey(t.to.Keys, key) {
+			continue
 		}
+		added++
+		old := otherLine(t.to.Keys, key, slices.Concat(want, t.to.AddedKeys))
+		if old != "" {
+			replaced++
+		}
+		t.addKey(key, old)
 	}
 	if added > 0 {
 		t.say("%s in %s", port.Counted(added, "key"), host.Quoted(file))
@@ -189,6 +183,48 @@ func (t *turn) authorizedKeys() error {
 		t.setKeysTime()
 	}
 	return nil
+}
+
+// addKey adds a declared key to authorized_keys, in place of the line old unless that is "". A repair leaves the undo as it
+// is: a key that was there before golem stays, and a line that somebody wrote by hand goes to a backup.
+func (t *turn) addKey(key, old string) {
+	if old != "" {
+		t.to.Keys = withLine(t.to.Keys, old, key)
+	} else {
+		t.to.Keys = withKey(t.to.Keys, key)
+	}
+	left := t.v.Left
+	wasApplied := slices.Contains(t.oldArgs().keys(), key) && hasKey(left.Keys, key)
+	if wasApplied && left.home() == t.to.home() {
+		t.to.backsUpKeys = t.to.backsUpKeys || old != ""
+		if slices.Equal(sortedLines(*t.to.Keys), sortedLines(*left.Keys)) {
+			t.to.Keys = left.Keys // it has the original order
+		}
+		return
+	}
+	if old != "" {
+		if t.to.ReplacedKeys == nil {
+			t.to.ReplacedKeys = map[string]string{}
+		}
+		t.to.ReplacedKeys[key] = old
+	}
+	if !slices.Contains(t.to.AddedKeys, key) {
+		t.to.AddedKeys = append(t.to.AddedKeys, key)
+	}
+}
+
+func sortedLines(text string) []string { return slices.Sorted(slices.Values(keyLines(text))) }
+
+// noteKeysBackup lists in the plan the backup of an authorized_keys in which a repair replaces a line.
+func noteKeysBackup(w *port.World, t *port.Turn, m userChange) error {
+	if !m.To.backsUpKeys || m.From.Keys == nil {
+		return nil
+	}
+	file, err := keysPath(w, m.To)
+	if err == nil {
+		t.BacksUp = append(t.BacksUp, port.KeptNote(file, host.FileNode([]byte(*m.From.Keys)), "changed by hand since golem wrote it"))
+	}
+	return err
 }
 
 // removeUndeclaredKeys removes the keys that golem added and that the glyph no longer declares.
@@ -255,7 +291,7 @@ func writeKeyFile(ctx context.Context, w *port.World, store port.Store, step *st
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
 	defer b.Close()
 	err = b.Put(ctx, file, swap.TempNameAfter(file), func(s *swap.Replacement) {
-		if now.Keys != nil {
+		if now.Keys != nil && !e.backsUp {
 			s.Known = host.FileNode([]byte(*now.Keys)).Hash // no backup is needed, because the journal already has the old keys
 		}
 		switch {

@@ -23,11 +23,16 @@ func (t *turn) memberships() error {
 	t.leaveGroups(slices.DeleteFunc(slices.Clone(t.to.Joined), declared))
 	t.rejoin(slices.DeleteFunc(slices.Clone(t.to.Left), func(group string) bool { return exclusive && !declared(group) }))
 	for _, group := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		if !t.to.in(group) {
+		if t.to.in(group) {
+			continue
+		}
+		if former, wasMember := placesIn(t.v.Left)[group]; wasMember && slices.Contains(t.oldArgs().groups, group) {
+			t.join(former) // a repair, which leaves the undo as it is
+		} else {
 			t.join(membership{Group: group, At: lastPlace, AtShadow: lastPlace})
 			t.to.Joined = append(t.to.Joined, group)
-			t.say("joins %s", t.w.Host.MarkPlanned(group, t.groupID(group)))
 		}
+		t.say("joins %s", t.w.Host.MarkPlanned(group, t.groupID(group)))
 	}
 	if !exclusive {
 		return nil
@@ -37,16 +42,20 @@ func (t *turn) memberships() error {
 		later = userArgumentsOf(whole.Attrs).groups
 	}
 	for _, m := range slices.Clone(t.to.In) {
-		if !declared(m.Group) && !slices.Contains(later, m.Group) {
-			t.leave(m.Group)
-			t.to.Left = append(t.to.Left, m.Group)
-			t.to.LeftAt = maps.Clone(t.to.LeftAt)
-			if t.to.LeftAt == nil {
-				t.to.LeftAt = map[string]membership{}
-			}
-			t.to.LeftAt[m.Group] = memberBeforeGolem(t.w, t.v.Resource, m)
-			t.say("leaves %s", m.Group)
+		if declared(m.Group) || slices.Contains(later, m.Group) {
+			continue
 		}
+		t.leave(m.Group)
+		t.say("leaves %s", m.Group)
+		if isRepair := t.oldArgs().exclusive && !t.v.Left.in(m.Group); isRepair {
+			continue // somebody added the user by hand, which an undo must not repeat
+		}
+		t.to.Left = append(t.to.Left, m.Group)
+		t.to.LeftAt = maps.Clone(t.to.LeftAt)
+		if t.to.LeftAt == nil {
+			t.to.LeftAt = map[string]membership{}
+		}
+		t.to.LeftAt[m.Group] = memberBeforeGolem(t.w, t.v.Resource, m)
 	}
 	return nil
 }

@@ -104,11 +104,13 @@ type keysEdit struct {
 	time int64
 	// unmakes is true if the .ssh directory that golem created is removed with the file.
 	unmakes bool
+	// backsUp is true if the edit replaces a line that somebody wrote by hand.
+	backsUp bool
 }
 
 // keysEditOf returns the edit of authorized_keys for a user whose home does not change.
 func keysEditOf(m userChange) keysEdit {
-	e := keysEdit{from: m.From.Keys, to: m.To.Keys, time: m.To.KeysTime, unmakes: m.From.MadeSSH && !m.To.MadeSSH}
+	e := keysEdit{from: m.From.Keys, to: m.To.Keys, time: m.To.KeysTime, unmakes: m.From.MadeSSH && !m.To.MadeSSH, backsUp: m.To.backsUpKeys}
 	// When a user's creation is undone, restore the keys that its home already had. m.To lacks them, because it describes
 	// a missing user. Journals written by older releases have these keys only in FoundKeys.
 	if before := cmp.Or(m.From.KeysBefore, m.From.FoundKeys); m.Undo && !m.To.There && before != nil {

@@ -88,6 +88,8 @@ type userState struct {
 
 	// mayStay is true if the apply may disable the user instead of removing it, should the user still be in use by then.
 	mayStay bool
+	// backsUpKeys is true if a repair replaces a line of authorized_keys that somebody wrote by hand.
+	backsUpKeys bool
 
 	// said holds the phrases that describe a new user in the plan; said[homeAt] is about the home. Neither is stored.
 	said   []string

@@ -31,6 +31,14 @@ func newTurn(w *port.World, v userView) *turn {
 // args returns the arguments of the user's glyph.
 func (t *turn) args() userArguments { return userArgumentsOf(t.v.Glyph.Attrs) }
 
+// oldArgs returns the arguments that golem applied last. They are empty for a new glyph.
+func (t *turn) oldArgs() userArguments {
+	if t.v.Old == nil {
+		return userArguments{}
+	}
+	return userArgumentsOf(t.v.Old.Attrs)
+}
+
 func (t *turn) say(format string, args ...any) {
 	t.said = append(t.said, fmt.Sprintf(format, args...))
 }
