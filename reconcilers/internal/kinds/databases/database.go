@@ -148,6 +148,7 @@ func (databases) Want(ctx context.Context, w *port.World, v databaseView) (datab
 	} else {
 		t.To, t.Reason = newDatabase(s, a)
 	}
+	t.To.keepOriginal(v)
 	t.To.place = place{At: p.At, DataDir: p.DataDir, blocked: p.blocked}
 	if s == nil {
 		t = unknownTarget(t.To, p.At, v.First(), t.Reason)

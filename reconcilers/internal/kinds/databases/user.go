@@ -206,6 +206,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 	if t.Missing, err = to.setDeclared(w, s, v.Glyph); err != nil {
 		return t, err
 	}
+	to.keepOriginal(v)
 	if err := checkUserChange(ctx, w, s, v.Now, &to); err != nil {
 		return t, err
 	}
