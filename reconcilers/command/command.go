@@ -29,6 +29,9 @@ type State struct {
 	// Original is the value that an undo restores, as printed by the glyph's `found` program before the command first ran.
 	// It is nil if that program did not run. Only the journal's state from before golem (Record.Found) has it.
 	Original *host.Bytes `json:"original,omitempty"`
+	// Done identifies the version whose result `creates` or `unless` found on the host before golem ever ran the command.
+	// Only Record.Found keeps it.
+	Done string `json:"done,omitempty"`
 	// Held lists the changes that one run or undo of a captured command made. It is only set in the journal's undo data.
 	Held *Held `json:"held,omitempty"`
 	// Rerun is true if the run builds on an earlier run's result, as with a trigger or on_change = "rerun". Its rollback skips
@@ -36,6 +39,9 @@ type State struct {
 	Rerun bool `json:"rerun,omitempty"`
 	// Baseline is the host's state from before a command with `capture = "live"`. It is only set in the journal's undo data.
 	Baseline *capture.Baseline `json:"baseline,omitempty"`
+
+	// isDone is true if `creates` or `unless` skips the command, which has never run. It is not stored.
+	isDone bool
 
 	// The remaining fields describe a planned change. They are only set in the desired state, and are not stored.
 
@@ -126,6 +132,7 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 		now.Asks = said.planText(v.Glyph)
 	case now.Ran == "":
 		now.Rest = said.planText(v.Glyph)
+		now.isDone = said.isDone
 	}
 	return now, nil
 }
@@ -168,7 +175,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	original := v.Found.Original
 	old := withOriginal(v.Old, original)
 	to := target{
-		To: State{Ran: id, runs: true, way: wayOf(w, v)}, Found: &State{Original: original},
+		To: State{Ran: id, runs: true, way: wayOf(w, v)}, Found: &State{Original: original, Done: v.Found.Done},
 		Effect: "run", RunsPrograms: true, ReadsChanges: true, SawBeyond: hasGuards(g),
 	}
 	lacksOriginal := usesOriginal(g) && original == nil
@@ -185,6 +192,9 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		return to, nil
 	case now.Rest != "":
 		to.To, to.Effect, to.Reason = now, port.EffectRecord, "not run: "+now.Rest
+		if v.First() && now.isDone {
+			to.Found.Done = id
+		}
 		return to, nil
 	case now.Ran == id && now.Asks == "" && now.Unsure == "":
 		changed := changedAttrs(v.Old, g, "undo", "found", "creates", "unless", "onlyif", "capture", "reach", "units")
@@ -254,6 +264,8 @@ func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, e
 		return target{To: State{Undone: true}, Effect: port.EffectRestore}, nil
 	case !mayHaveRun(v.Now, g):
 		return target{Forget: true, Reason: "golem did not run it"}, nil
+	case held == nil && onlyRepaired(v):
+		return target{Forget: true, Reason: "it was like this before golem, which only repaired it; left as it is"}, nil
 	case !hasUndo(g) && hasUndo(v.Glyph):
 		return target{Forget: true, Reason: "golem no longer manages it", Irreversible: []string{unknownOriginal + ": what it did stays"}}, nil
 	case !hasUndo(g) && !ran:
@@ -270,6 +282,13 @@ func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, e
 		to.Reason += "; a trigger may have run it"
 	}
 	return to, nil
+}
+
+// onlyRepaired reports whether golem ran a command only to restore a result that the host had before golem. The command's
+// `undo` would take that result away.
+func onlyRepaired(v view) bool {
+	isSameVersion := v.Found.Done != "" && v.Found.Done == v.Now.Ran
+	return isSameVersion && !v.Retires && len(argumentsOf(v.Glyph.Attrs).triggeredBy) == 0
 }
 
 // mayHaveRun reports whether golem may have run a glyph's command. It is always true for a command with `triggered_by`,

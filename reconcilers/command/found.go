@@ -59,7 +59,7 @@ func recordOriginal(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err != nil {
 		return err
 	}
-	t.Step.After.Found = host.Encode(State{Original: &said})
+	t.Step.After.Found = host.Encode(State{Original: &said, Done: before.done})
 	return nil
 }
 
@@ -89,6 +89,7 @@ func runFound(ctx context.Context, w *port.World, g *scrolls.Glyph) (host.Bytes,
 // A past holds the journal's knowledge of a command's earlier runs.
 type past struct {
 	original   *host.Bytes // the output of `found`; nil if it did not run
+	done       string      // see State.Done
 	mayHaveRun bool
 }
 
@@ -105,7 +106,7 @@ func recall(rec *state.Record) past {
 	if len(rec.Layers) > 0 {
 		g = rec.Layers[0].Glyph
 	}
-	return past{found.Original, left.Undone || mayHaveRun(left, g)}
+	return past{found.Original, found.Done, left.Undone || mayHaveRun(left, g)}
 }
 
 // parts returns a change's old and new glyph, each with the output of `found` substituted into its `undo`.

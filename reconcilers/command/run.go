@@ -31,6 +31,8 @@ const guardTime = time.Minute
 type answer struct {
 	// runs is true if `creates`, `unless` and `onlyif` all let the command run.
 	runs bool
+	// isDone is true if `creates` or `unless` shows that the command's result exists.
+	isDone bool
 	// why is a phrase for the plan, like "/x is there". It describes the check that skips the command, or else the first check.
 	why string
 	// unsure is "unless" or "onlyif" if that check cannot run, because its program, directory or user does not exist.
@@ -57,9 +59,6 @@ func hasGuards(g *scrolls.Glyph) bool {
 // askGuards evaluates `creates`, `unless` and `onlyif`, cheapest first, and stops at the first check that skips the command.
 func askGuards(ctx context.Context, w *port.World, g *scrolls.Glyph) (answer, error) {
 	var asks string
-	no := func(format string, args ...any) (answer, error) {
-		return answer{why: fmt.Sprintf(format, args...)}, nil
-	}
 	yes := func(text string) {
 		if asks == "" {
 			asks = text
@@ -76,7 +75,7 @@ func askGuards(ctx context.Context, w *port.World, g *scrolls.Glyph) (answer, er
 		case err != nil:
 			return answer{}, &port.AttrError{Attr: "creates", Summary: "Command's condition cannot be checked", Err: fmt.Errorf("look for what it creates: %w", err)}
 		case there:
-			return no("%s is there", shown)
+			return answer{isDone: true, why: shown + " is there"}, nil
 		}
 		yes(shown + " is not there")
 	}
@@ -99,7 +98,7 @@ func askGuards(ctx context.Context, w *port.World, g *scrolls.Glyph) (answer, er
 			return answer{}, err
 		}
 		if holds != guard.runs {
-			return no("%s", guard.not)
+			return answer{isDone: guard.attr == "unless", why: guard.not}, nil
 		}
 		yes(guard.yes)
 	}

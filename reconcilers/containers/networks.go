@@ -300,6 +300,8 @@ func (networks) Undeclare(ctx context.Context, w *port.World, v networkView) (ne
 		return leave("already gone")
 	case v.Left.Make == "":
 		return leave("it was there before golem; left as it is")
+	case v.Found.There() && v.Found.Make == "":
+		return leave("it was there before golem, which only repaired it; left as it is")
 	case v.Now.Make != v.Left.Make:
 		return leave("golem did not create the network that is there now; left as it is")
 	}

@@ -82,7 +82,11 @@ func (names) Want(_ context.Context, w *port.World, v single.View[State]) (singl
 		return single.Target[State]{}, &port.AttrError{Attr: "name", Summary: "Hostname cannot be written", Err: err}
 	}
 	to := v.Now
-	if v.Now.bootName() != args.Name {
+	switch args.Name {
+	case v.Now.bootName():
+	case v.Found.bootName(): // an undo compares only the names, so it would not restore the file's comments
+		to.File = v.Found.File
+	default:
 		to.File = v.Now.File.With(w, args.Name+"\n")
 	}
 	if w.Host.Booted {

@@ -67,7 +67,11 @@ func TestTheArgumentsCreatesUnlessAndOnlyifDecideWhetherACommandRuns(t *testing.
 				applytest.Says(t, applytest.PlanText(t, h.MustApply(t, g()).Plan), "No changes.")
 			}
 			h.MustApply(t, nil)
-			h.Did(t, "undeclared", "take /x")
+			if c.attr == "onlyif" {
+				h.Did(t, "undeclared", "take /x")
+			} else {
+				h.Did(t, "undeclared after repairs of a result that was there before golem")
+			}
 		})
 	}
 }

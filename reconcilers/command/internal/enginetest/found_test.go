@@ -42,7 +42,7 @@ func TestAValueThatACommandChangedIsRestoredIfTheNextCommandFails(t *testing.T) 
 	h.Content(t, "/name", "old")
 }
 
-func TestASkippedCommandSavesTheValueToRestoreWhenItFirstRuns(t *testing.T) {
+func TestARepairOfASkippedCommandDoesNotMakeTheHandEditTheOriginal(t *testing.T) {
 	h := applytest.NewProgramHost(t)
 	h.WriteFile(t, "/name", "one")
 	guard := []any{"unless", "has /name one"}
@@ -51,7 +51,7 @@ func TestASkippedCommandSavesTheValueToRestoreWhenItFirstRuns(t *testing.T) {
 	h.WriteFile(t, "/name", "by hand")
 	h.MustApply(t, named("one", guard...))
 	h.MustApply(t, nil)
-	h.Content(t, "/name", "by hand")
+	h.Content(t, "/name", "one")
 }
 
 func TestACommandRunOnlyByATriggerStillSavesTheValueToRestore(t *testing.T) {
