@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
@@ -22,7 +24,24 @@ func TestConformance(t *testing.T) {
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"access": sampleAccess},
 		Host:       drawLists,
 		Lost:       []string{"/d"},
+		Drift:      changeGrant,
 	})
+}
+
+// changeGrant takes all permissions from the declared entry of the path's list.
+func changeGrant(b *suite.Bench) string {
+	at, tag := b.Root+port.Str(b.Glyph.Attrs, "path"), uint16(host.ACLUser)
+	if b.Glyph.Attrs["group"] != nil {
+		tag = host.ACLGroup
+	}
+	id, err := strconv.ParseUint(port.Str(b.Glyph.Attrs, "user")+port.Str(b.Glyph.Attrs, "group"), 10, 32)
+	b.Must(err)
+	xattrs, err := host.ReadXattrs(host.LinkXattrs{Path: at})
+	b.Must(err)
+	list, err := host.ParseACL(xattrs[host.ACLAccess])
+	b.Must(err)
+	b.Must(unix.Lsetxattr(at, host.ACLAccess, list.Set(tag, uint32(id), 0).Bytes(), 0))
+	return ""
 }
 
 // sampleAccess draws a grant on what drawLists makes.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,6 +33,7 @@ func TestUsersPassTheReconcilerConformanceSuite(t *testing.T) {
 		Lose:       []string{"userdel", "--", "ada"},
 		Applying:   true,
 		InMemory:   true,
+		Drift:      changeUser,
 	})
 }
 
@@ -43,7 +45,46 @@ func TestGroupsPassTheReconcilerConformanceSuite(t *testing.T) {
 		Host:       drawAccounts,
 		Applying:   true,
 		InMemory:   true,
+		Drift: func(b *suite.Bench) string {
+			if b.Glyph.Attrs["name"] == "sudo" {
+				b.Skip("its members would go with it, and they are not golem's")
+			}
+			b.RunByHand("groupdel", "made")
+			return ""
+		},
 	})
+}
+
+// changeUser changes one of the declared properties of ada.
+func changeUser(b *suite.Bench) string {
+	a := b.Glyph.Attrs
+	declared := slices.DeleteFunc([]string{"comment", "shell", "group", "groups", "exclusive", "password", "authorized_keys"}, func(attr string) bool { return a[attr] == nil })
+	if len(declared) == 0 {
+		b.Skip("the glyph declares only that the user exists")
+	}
+	switch b.OneOf(declared...) {
+	case "comment":
+		b.RunByHand("usermod", "--comment", "by hand", "--", "ada")
+	case "shell":
+		b.RunByHand("usermod", "--shell", "/bin/false", "--", "ada")
+	case "group":
+		b.RunByHand("usermod", "--gid", "0", "--", "ada")
+	case "groups":
+		if !slices.Contains(port.Strings(a, "groups"), "docker") {
+			b.Skip("the glyph does not declare docker")
+		}
+		b.EditByHand("/etc/group", "docker:x:999:bob,ada,zoe", "docker:x:999:bob,zoe")
+		b.EditByHand("/etc/gshadow", "docker:!::bob,ada,zoe", "docker:!::bob,zoe")
+	case "exclusive":
+		b.RunByHand("gpasswd", "--add", "ada", "root")
+	case "password":
+		b.EditByHand("/etc/shadow", "$salt$hash", "$salt$other")
+	case "authorized_keys":
+		line := b.OneOf("", "no-pty "+benchKey+"\n")
+		b.EditByHand("/home/ada/.ssh/authorized_keys", benchKey+"\n", line)
+		return line
+	}
+	return ""
 }
 
 // drawAccounts draws what was there before: ada in some state, or not, and others.

@@ -25,6 +25,14 @@ func TestSystemdLingerPassesTheReconcilerConformanceSuite(t *testing.T) {
 		Lost:     []string{"/etc/passwd"},
 		Applying: true,
 		InMemory: true,
+		Drift: func(b *suite.Bench) string {
+			if b.Glyph.Attrs[lingersAttr] == true {
+				b.RunByHand("loginctl", "--", "disable-linger", "ada")
+			} else {
+				b.RunByHand("loginctl", "--", "enable-linger", "ada")
+			}
+			return ""
+		},
 	})
 }
 

@@ -3,6 +3,7 @@ package archives_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -28,6 +29,22 @@ func TestConformance(t *testing.T) {
 		},
 		Sweepers: []port.Reconciler{paths.Reconciler{}},
 		Lost:     []string{"/d", "/new"},
+		Drift: func(b *suite.Bench) string {
+			dir := b.Root + port.Str(b.Glyph.Attrs, "path")
+			for _, file := range []string{dir + "/dir/it", dir + "/found", dir + "/it"} { // each archive has one of them
+				if _, err := os.Lstat(file); err != nil {
+					continue
+				}
+				if b.OneOf("delete", "overwrite") == "delete" {
+					b.Must(os.Remove(file))
+					return ""
+				}
+				b.Must(os.WriteFile(file, []byte("by hand"), 0o644))
+				return "by hand"
+			}
+			b.Fatalf("%s has no file of the archive", dir)
+			return ""
+		},
 	})
 }
 

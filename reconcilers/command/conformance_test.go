@@ -3,6 +3,7 @@ package command
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -21,6 +22,10 @@ func TestConformance(t *testing.T) {
 		Lost:       []string{"/made"},
 		Unrecorded: []string{"/made"}, // the sample's undo removes it
 		InMemory:   true,
+		Drift: func(b *suite.Bench) string {
+			b.Must(os.RemoveAll(b.Root + "/made"))
+			return ""
+		},
 	})
 }
 
@@ -42,6 +47,8 @@ func sampleCommand(t *rapid.T) scrolls.Attrs {
 	return a
 }
 
+var madeDetails = regexp.MustCompile(`/made \d+ (\S+ ".*") \d+`)
+
 // drawMade draws whether what the command makes is there before, and what a guard looks at.
 func drawMade(b *suite.Bench) func() string {
 	for _, file := range []struct{ name, text string }{{"made", "x"}, {"asks", "yes"}} {
@@ -54,5 +61,6 @@ func drawMade(b *suite.Bench) func() string {
 		a, found := programs.Run(c.Argv...)
 		return a, found, nil
 	})
-	return b.PrintFiles
+	// golem has no copy of a file that was there, and a repair runs the command, so the fingerprint lacks its time and mode.
+	return func() string { return madeDetails.ReplaceAllString(b.PrintFiles(), "/made $1") }
 }

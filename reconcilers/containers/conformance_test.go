@@ -1,7 +1,9 @@
 package containers_test
 
 import (
+	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +26,15 @@ func TestContainersConform(t *testing.T) {
 		Sweepers:   []port.Reconciler{containers.ImageReconciler},
 		Lose:       []string{"podman", "rm", "--force", "web"},
 		InMemory:   true,
+		Drift: func(b *suite.Bench) string {
+			engine := cmp.Or(port.Str(b.Glyph.Attrs, "engine"), "podman")
+			if b.Glyph.Attrs["state"] == "stopped" {
+				b.RunByHand(engine, "start", "web")
+			} else {
+				b.RunByHand(engine, "stop", "web")
+			}
+			return ""
+		},
 	})
 }
 
@@ -32,8 +43,12 @@ func TestNetworksConform(t *testing.T) {
 		Reconciler: containers.NetworkReconciler,
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"network": sampleNetwork},
 		Lose:       []string{"podman", "network", "rm", "--force", "lan"},
-		Host:       bootPods,
+		Host:       bootNetworks,
 		InMemory:   true,
+		Drift: func(b *suite.Bench) string {
+			b.RunByHand(port.Str(b.Glyph.Attrs, "engine"), "network", "rm", port.Str(b.Glyph.Attrs, "name"))
+			return ""
+		},
 	})
 }
 
@@ -80,6 +95,17 @@ func bootPods(b *suite.Bench) func() string {
 		}
 		return strings.TrimSpace(strings.Join(lines, ""))
 	}
+}
+
+var foundNetwork = regexp.MustCompile(`network found \S+ (.*) map\[.*\] map`)
+
+// bootNetworks is bootPods. A repair creates a found network anew, so the fingerprint then lacks its ID and labels.
+func bootNetworks(b *suite.Bench) func() string {
+	fingerprint := bootPods(b)
+	if !strings.Contains(b.Name(), "Repair") {
+		return fingerprint
+	}
+	return func() string { return foundNetwork.ReplaceAllString(fingerprint(), "network found $1 map") }
 }
 
 func sampleContainer(t *rapid.T) scrolls.Attrs {

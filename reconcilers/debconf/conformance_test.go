@@ -19,6 +19,18 @@ const (
 func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: Reconciler, InMemory: true, Lost: []string{answersFile},
+		Drift: func(b *suite.Bench) string {
+			file := answersFile
+			if b.Glyph.Attrs["type"] == "password" {
+				file = secretsFile
+			}
+			if templates, err := os.ReadFile(b.Root + templatesFile); err != nil || len(templates) == 0 {
+				b.Skip("debconf has no question without a template")
+			}
+			question := b.Glyph.Attrs["question"].(string)
+			b.EditByHand(file, question+"\nValue: Satellite system", question+"\nValue: by hand")
+			return "" // an answer is no file's content
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"debconf": func(t *rapid.T) scrolls.Attrs {
 				question := rapid.SampledFrom([]string{"postfix/main_mailer_type", "postfix/destinations", "postfix/root_address", "zabbix/last"}).Draw(t, "question")

@@ -20,6 +20,17 @@ func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: Reconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{"/srv/app"}, InMemory: true,
 		ToolState: []string{"/srv/app/.git/HEAD"},
+		Drift: func(b *suite.Bench) string {
+			switch {
+			case b.OneOf("the commit", "the remote") == "the remote":
+				play(b, "config", "remote.origin.url", "/by-hand")
+			case b.Glyph.Attrs["version"] == fake.OlderCommit:
+				play(b, "checkout", "--quiet", "main", "--")
+			default:
+				play(b, "checkout", "--quiet", fake.OlderCommit, "--")
+			}
+			return ""
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"git": func(t *rapid.T) scrolls.Attrs {
 				a := scrolls.Attrs{"path": "/srv/app", "source": "/repo"}

@@ -22,6 +22,14 @@ func TestConformance(t *testing.T) {
 			},
 		},
 		Lost: []string{"/etc/hostname"},
+		Drift: func(b *suite.Bench) string {
+			if b.OneOf("the running name", "the file") == "the running name" {
+				b.RunByHand("hostname", "by-hand")
+				return ""
+			}
+			b.Must(os.WriteFile(b.Root+"/etc/hostname", []byte("by-hand\n"), 0o644))
+			return "by-hand"
+		},
 		Host: func(b *suite.Bench) func() string {
 			b.Must(os.MkdirAll(b.Root+"/etc", 0o755))
 			if text := rapid.SampledFrom([]string{"none", "old\n", "# ours\r\nold", "", "\xff\n"}).Draw(b.T, "found"); text != "none" {

@@ -40,6 +40,14 @@ func noPrograms(host.Command) (fake.Answer, bool, error) { return fake.Answer{},
 func TestParameterConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: ParameterReconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{"/etc/sysctl.d"}, InMemory: true,
+		Drift: func(b *suite.Bench) string {
+			if b.OneOf("the kernel", "the file") == "the kernel" {
+				write(b, "/proc/sys/vm/swappiness", "33\n")
+				return ""
+			}
+			b.EditByHand(parameterFile("vm.swappiness"), "= 10", "= 33")
+			return "= 33"
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"sysctl": func(t *rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"name": rapid.SampledFrom([]string{"vm.swappiness", "vm/swappiness"}).Draw(t, "name"), "value": "10"}
@@ -63,6 +71,14 @@ func TestParameterConformance(t *testing.T) {
 func TestModuleConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: ModuleReconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{"/etc/modules-load.d"}, InMemory: true,
+		Drift: func(b *suite.Bench) string {
+			if b.OneOf("the kernel", "the file") == "the kernel" {
+				b.EditByHand("/proc/modules", "bridge 1 1 br_netfilter, Live 0x0\nbr_netfilter 1 0 - Live 0x0\n", "bridge 1 0 - Live 0x0\n")
+				return ""
+			}
+			b.EditByHand(moduleFile("br_netfilter"), "\nbr_netfilter", "\n# by hand")
+			return "# by hand"
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"kernel_module": func(t *rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"name": rapid.SampledFrom([]string{"br_netfilter", "br-netfilter", "ext4"}).Draw(t, "name")}

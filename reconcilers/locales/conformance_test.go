@@ -15,6 +15,10 @@ import (
 func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: Reconciler, InMemory: true, Lost: []string{pathOf("de_DE.UTF-8")},
+		Drift: func(b *suite.Bench) string {
+			b.Must(os.RemoveAll(b.Root + pathOf("de_DE.UTF-8")))
+			return ""
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"locale": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{"name": "de_DE.UTF-8"} },
 		},

@@ -48,6 +48,14 @@ func print(b *suite.Bench, kernel string) string {
 func TestMountConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: MountReconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lose: []string{"umount", "/srv/data"}, InMemory: true,
+		Drift: func(b *suite.Bench) string {
+			if b.OneOf("unmount", "remount") == "unmount" {
+				b.RunByHand("umount", "/srv/data")
+			} else {
+				b.EditByHand(fake.MountInfo, "/srv/data rw,", "/srv/data ro,")
+			}
+			return ""
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"mount": func(t *rapid.T) scrolls.Attrs {
 				return scrolls.Attrs{"target": "/srv/data", "source": "tmpfs", "type": "tmpfs", "options": rapid.SampledFrom([]string{"nodev", "defaults"}).Draw(t, "options")}
@@ -84,6 +92,10 @@ func TestInvalidMountArgumentsAreRejected(t *testing.T) {
 func TestSwapConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: SwapReconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, InMemory: true, Lose: []string{"swapoff", "/srv/swap"},
+		Drift: func(b *suite.Bench) string {
+			b.RunByHand("swapoff", "/srv/swap")
+			return ""
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"swap": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{"path": "/srv/swap", "size": "1M"} },
 		},

@@ -25,6 +25,22 @@ func TestConformance(t *testing.T) {
 		InMemory:   true,
 		Lost:       []string{"/etc/it"},
 		Lose:       []string{"apt-get", "-y", "purge", "it"},
+		Drift: func(b *suite.Bench) string {
+			switch b.OneOf("remove", "mark", "hold", "unhold") {
+			case "remove":
+				if b.Glyph.Attrs["version"] != "1.0" && strings.Contains(b.Print(), "installed 1.0\"\npackage lib") {
+					b.Skip("the repair installs the newest version, which is the original from then on")
+				}
+				b.RunByHand("apt-get", "-y", "--allow-change-held-packages", "remove", "it")
+			case "mark":
+				b.RunByHand("apt-mark", "auto", "it")
+			case "hold":
+				b.RunByHand("apt-mark", "hold", "it")
+			case "unhold":
+				b.RunByHand("apt-mark", "unhold", "it")
+			}
+			return ""
+		},
 	})
 }
 

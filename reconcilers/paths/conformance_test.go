@@ -1,12 +1,22 @@
 package paths
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
+	"errors"
 	"os"
+	"path"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"golem/reconcilers/entry"
+	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
+	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
 	"golem/scrolls"
 )
@@ -40,7 +50,8 @@ func TestConformance(t *testing.T) {
 			},
 		},
 		Host: func(b *suite.Bench) func() string {
-			if b.Kind.Name == "entry" { // which takes only what it can read
+			b.World.Host.Exec = func(context.Context, host.Command) (host.Output, error) { return host.Output{}, nil } // a line's validate
+			if b.Kind.Name == "entry" {                                                                                // which takes only what it can read
 				b.DrawFiles("", "{}", `{"found": 1}`, "{\r\n\t\"l\": [\"x\"], // c\r\n\t\"a\": {\"b\": \"\xff\"}\r\n}")
 				return b.PrintFiles
 			}
@@ -55,8 +66,72 @@ func TestConformance(t *testing.T) {
 			}
 			return suite.Files(b)
 		},
-		Lost: []string{"/d", "/etc/fstab"},
+		Lost:  []string{"/d", "/etc/fstab"},
+		Drift: drift,
 	})
+}
+
+// drift changes golem's own part of a path. internal/enginetest has many more changes of edits.
+func drift(b *suite.Bench) string {
+	const byHand = "by hand"
+	a := b.Glyph.Attrs
+	at, match := port.Str(a, "path"), strings.TrimPrefix(port.Str(a, "match"), "^")
+	_, err := os.Stat(b.Root + path.Dir(at))
+	switch kind := b.Kind.Name; {
+	case kind == "fstab":
+		b.EditByHand(host.Fstab, FstabRow(readFile(b, host.Fstab), port.Str(a, "target"), false), "/dev/by-hand "+FstabWords(a)[1]+" ext4 ro")
+		return "by-hand"
+	case err != nil:
+		b.Skip("golem has left no directory")
+	case a["mode"] != nil && b.OneOf("the mode", "the content") == "the mode":
+		b.Must(os.Chmod(b.Root+at, 0o777))
+		return ""
+	case a["overwrite"] == false:
+		b.Skip("the content is not golem's")
+	case kind == "directory" && port.Absent(a):
+		b.Must(os.Mkdir(b.Root+at, 0o755))
+		return ""
+	case kind == "directory":
+		b.Must(os.Remove(b.Root + at))
+		return ""
+	case kind == "link":
+		b.Must(errors.Join(os.Remove(b.Root+at), os.Symlink(byHand, b.Root+at)))
+	case kind == "file":
+		b.Must(os.WriteFile(b.Root+at, []byte(byHand), 0o644))
+	case kind == "region":
+		_, end := edit.RegionMarkers(a)
+		b.EditByHand(at, end, byHand+"\n"+end)
+	case kind == "entry" && a["member"] == nil:
+		wish := edit.EntrySetting(a)
+		wish.Absent, wish.Value = false, byHand
+		text, _, err := entry.Formats["json"].Put(readFile(b, at), wish)
+		if b.Must(err); a["absent"] == true && bytes.Count(text, []byte(":")) == 1 {
+			b.Skip("the braces are not golem's")
+		}
+		b.Must(os.WriteFile(b.Root+at, text, 0o644))
+	case kind == "line" && port.Absent(a):
+		text := readFile(b, at)
+		if !bytes.HasSuffix(text, []byte("\n")) {
+			b.Skip("the ending of the last line is not golem's")
+		}
+		b.Must(os.WriteFile(b.Root+at, append(text, cmp.Or(match, port.Str(a, "line"))+"\n"...), 0o644))
+		return ""
+	case kind == "line" && match != "" && bytes.Count(readFile(b, at), []byte(port.Str(a, "line"))) == 1:
+		b.EditByHand(at, port.Str(a, "line"), match+" "+byHand)
+	default:
+		b.Skip("golem's text cannot be told from the other text")
+	}
+	return byHand
+}
+
+// readFile returns a file's content. It skips the case if golem has left no file.
+func readFile(b *suite.Bench, name string) []byte {
+	data, err := os.ReadFile(b.Root + name)
+	if os.IsNotExist(err) {
+		b.Skip(err)
+	}
+	b.Must(err)
+	return data
 }
 
 func sampleLine(t *rapid.T) scrolls.Attrs {

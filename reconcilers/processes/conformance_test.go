@@ -27,6 +27,14 @@ func TestConformance(t *testing.T) {
 		Lose:       []string{"systemctl", "daemon-reload"},
 		Sweepers:   []port.Reconciler{paths.Reconciler{}},
 		InMemory:   true,
+		Drift: func(b *suite.Bench) string {
+			if b.OneOf("the unit", "the state") == "the state" {
+				b.RunByHand("systemctl", "disable", "--now", "own.service")
+				return ""
+			}
+			b.EditByHand("/etc/systemd/system/own.service", "[Service]\n", "[Service]\nNice=5\n")
+			return "Nice=5"
+		},
 	})
 }
 

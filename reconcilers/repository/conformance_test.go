@@ -42,6 +42,14 @@ func TestConformance(t *testing.T) {
 	key, _ := newKey()
 	suite.Run(t, suite.Subject{
 		Reconciler: Reconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{packages.SourcesDir, keysDir}, InMemory: true,
+		Drift: func(b *suite.Bench) string {
+			if b.Glyph.Attrs["key"] != nil && b.OneOf("the source", "the key") == "the key" {
+				b.Must(os.RemoveAll(b.Root + keysDir))
+				return ""
+			}
+			b.EditByHand(sourceFile("tools"), "main", "by-hand")
+			return "by-hand"
+		},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"repository": func(t *rapid.T) scrolls.Attrs {
 				a := scrolls.Attrs{"name": "tools", "url": "https://example.org/apt", "suites": []any{"stable"}, "components": []any{"main"}}

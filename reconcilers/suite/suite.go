@@ -6,6 +6,7 @@
 //			Reconciler: Reconciler,
 //			Samples:    map[string]func(*rapid.T) scrolls.Attrs{"hostname": sample},
 //			Host:       func(b *suite.Bench) func() string { ... },
+//			Drift:      func(b *suite.Bench) string { ... },
 //		})
 //	}
 //
@@ -43,6 +44,11 @@ type Subject struct {
 	// Lose, if set, is a command to run for the same purpose.
 	Lost []string
 	Lose []string
+	// Drift changes the resource that golem has applied, as an administrator might, so that it needs a repair. It returns a
+	// text that it wrote and that must end up in a backup, or "". It may call b.Skip if the glyph allows every change.
+	Drift func(b *Bench) (displaced string)
+	// NoDrift says why the resource cannot drift. Set it instead of Drift.
+	NoDrift string
 	// ToolState are files and directories in which a fake or a tool keeps its own state. Nobody edits them by hand, and
 	// golem need not save them.
 	ToolState []string
@@ -51,6 +57,8 @@ type Subject struct {
 	// InMemory allows the test host to be in /dev/shm. Set it only if the files need no extended attributes.
 	InMemory bool
 }
+
+const repairLaw = "ARepairNeverChangesTheOriginal"
 
 // laws are the properties that every reconciler must have, for every glyph on every host.
 var laws = []struct {
@@ -141,6 +149,7 @@ var laws = []struct {
 		b.sweep()
 		b.Same("undeclaring did not give the host back", was)
 	}},
+	{repairLaw, checkRepairKeepsTheOriginal},
 	{"NoFileContentIsLost", checkNoBytesAreLost},
 	{"WrittenPathsAreClaimed", func(b *Bench) { b.Must(checkClaims(b)) }},
 	{"ChangingProgramsAreMarked", func(b *Bench) { b.Must(checkChangesAreMarked(b)) }},
@@ -162,7 +171,14 @@ func Run(t *testing.T, s Subject) {
 			if s.Samples[kind.Name] == nil {
 				t.Fatalf("the kind %q has no sample", kind.Name)
 			}
+			if s.Drift == nil && s.NoDrift == "" {
+				t.Fatalf("the kind %q has no Drift", kind.Name)
+			}
 			for _, law := range laws {
+				if law.name == repairLaw && s.Drift == nil {
+					t.Logf("%s does not apply: %s", law.name, s.NoDrift)
+					continue
+				}
 				t.Run(law.name, rapid.MakeCheck(func(t *rapid.T) {
 					b := New(t, s, kind)
 					defer b.Close()

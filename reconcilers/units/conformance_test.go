@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ var subject = suite.Subject{
 	Lost:       []string{"/usr/lib/systemd/system/web.service", "/etc/systemd/system"},
 	Lose:       []string{"systemctl", "daemon-reload"},
 	InMemory:   true,
+	Drift:      driftOf("systemctl"),
 }
 
 func TestConformance(t *testing.T) { suite.Run(t, subject) }
@@ -45,6 +47,30 @@ func drawUnits(b *suite.Bench) func() string {
 	b.World.Host.Sleep = func(_ context.Context, d time.Duration) error { sd.Sleep(d); return nil }
 	drawPast(b, sd, "/usr/lib/systemd/system/")
 	return sd.Print
+}
+
+// driftOf returns a Drift that reverses one declared state of web.service with the given command.
+func driftOf(systemctl ...string) func(b *suite.Bench) string {
+	return func(b *suite.Bench) string {
+		// A stop by hand also stops needs.service, and the repair would start helper.service. No glyph declares those.
+		restartsAlone := !strings.Contains(b.Print(), "needs.service active") && strings.Contains(b.Print(), "helper.service active")
+		var verbs []string
+		for _, reverse := range []struct {
+			attr     string
+			declared any
+			verb     string
+		}{{"state", "running", "stop"}, {"enabled", true, "disable"}, {"enabled", false, "enable"}, {"masked", true, "unmask"}, {"masked", false, "mask"}} {
+			isRefused := reverse.verb == "enable" && b.Glyph.Attrs["masked"] == true
+			if b.Glyph.Attrs[reverse.attr] == reverse.declared && !isRefused && (reverse.verb != "stop" || restartsAlone) {
+				verbs = append(verbs, reverse.verb)
+			}
+		}
+		if len(verbs) == 0 {
+			b.Skip("the glyph declares no state")
+		}
+		b.RunByHand(slices.Concat(systemctl, []string{b.OneOf(verbs...), "web.service"})...)
+		return ""
+	}
 }
 
 // drawPast writes the units into a directory, and draws their states.

@@ -30,6 +30,7 @@ var userSubject = suite.Subject{
 	Lose:       []string{"systemctl", "--user", "daemon-reload"},
 	InMemory:   true,
 	Applying:   true,
+	Drift:      driftOf("systemctl", "--user"),
 }
 
 func TestUserUnitsPassTheConformanceSuite(t *testing.T) { suite.Run(t, userSubject) }

@@ -32,6 +32,14 @@ var subject = suite.Subject{
 	Lost:       []string{projectDir},
 	Lose:       []string{"docker-compose", "--project-name=shop", "down"},
 	InMemory:   true,
+	Drift: func(b *suite.Bench) string {
+		if b.OneOf("a container", "a file") == "a container" {
+			b.RunByHand("docker", "stop", "shop-web-1")
+			return ""
+		}
+		b.EditByHand(projectDir+"/compose.yaml", "services:", "# by hand\nservices:")
+		return "# by hand"
+	},
 }
 
 func TestConformance(t *testing.T) { suite.Run(t, subject) }
@@ -143,7 +151,7 @@ func drawHost(b *suite.Bench) func() string {
 		b.Must(err)
 	}
 	// By design, a removed glyph leaves its pulled images, and leaves a found project as it is.
-	mustGiveBack := strings.HasSuffix(b.Name(), "RemovalRestoresTheOriginal")
+	mustGiveBack := strings.HasSuffix(b.Name(), "TheOriginal")
 	isFound := !mustGiveBack && rapid.Bool().Draw(b.T, "found")
 	for _, image := range docker.Registry {
 		if mustGiveBack || isFound || rapid.Bool().Draw(b.T, "has "+image) {

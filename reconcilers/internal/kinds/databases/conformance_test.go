@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -176,7 +178,8 @@ func drawServer(b *suite.Bench) *memoryServer {
 	m := &memoryServer{h: b.World.Host, Inside: map[string]*contents{
 		"old": {Tables: rapid.IntRange(0, 1).Draw(b.T, "tables"), Extensions: rapid.SampledFrom([][]string{nil, {"citext"}}).Draw(b.T, "extensions")},
 	}}
-	m.Tables = catalog{Port: 5432, Admin: "postgres", Available: []string{"citext", "hstore"}, Databases: []*databaseEntry{{Name: "old", Owner: "postgres", Limit: -1}}}
+	owner := rapid.SampledFrom([]string{"postgres", "old"}).Draw(b.T, "found owner")
+	m.Tables = catalog{Port: 5432, Admin: "postgres", Available: []string{"citext", "hstore"}, Databases: []*databaseEntry{{Name: "old", Owner: owner, Limit: -1}}}
 	m.Tables.Users = []*userEntry{{Name: "postgres"}, {Name: "staff"}, {Name: "pg_monitor"}, {
 		Name: "old", Login: rapid.Bool().Draw(b.T, "login"),
 		credentials: credentials{Methods: rapid.SampledFrom([][]method{nil, {{Hash: "md5old"}}}).Draw(b.T, "methods")},
@@ -198,6 +201,38 @@ func drawHost(b *suite.Bench) func() string {
 	return func() string { return string(host.Encode(m)) }
 }
 
+// changeDatabase changes the declared owner of a database, or drops a declared extension.
+func changeDatabase(b *suite.Bench) string {
+	m, name := engines[postgresql].(*memoryServer), port.Str(b.Glyph.Attrs, "name")
+	switch attr := b.OneOf("owner", "extensions"); {
+	case b.Glyph.Attrs[attr] == nil:
+		b.Skip("the glyph does not declare its " + attr)
+	case attr == "owner":
+		m.Tables.database(name).Owner = "staff"
+	default:
+		b.Must(m.setExtension(b.Context(), name, b.OneOf("citext", "hstore"), false))
+	}
+	return ""
+}
+
+// changeUser changes the declared password of a user, or revokes its declared grant or roles.
+func changeUser(b *suite.Bench) string {
+	user := engines[postgresql].(*memoryServer).Tables.user(address{Name: port.Str(b.Glyph.Attrs, "name")})
+	switch attr := b.OneOf("password", "grants", "member_of"); {
+	case b.Glyph.Attrs[attr] == nil:
+		b.Skip("the glyph does not declare its " + attr)
+	case strings.Contains(fmt.Sprint(user.Privileges), "other"):
+		b.Skip("golem cannot repeat a grant of another grantor")
+	case attr == "password":
+		user.Methods = []method{{Hash: "md5byhand"}}
+	case attr == "grants":
+		maps.DeleteFunc(user.Privileges, func(role string, _ []string) bool { return strings.HasPrefix(role, "golem_") })
+	default:
+		delete(user.Privileges, port.Strings(b.Glyph.Attrs, "member_of")[0])
+	}
+	return ""
+}
+
 // some draws which of the optional arguments a glyph has.
 func some(t *rapid.T, optional scrolls.Attrs) scrolls.Attrs {
 	a := scrolls.Attrs{"name": rapid.SampledFrom([]string{"old", "new"}).Draw(t, "name")}
@@ -211,7 +246,7 @@ func some(t *rapid.T, optional scrolls.Attrs) scrolls.Attrs {
 
 var (
 	databaseSubject = suite.Subject{
-		Reconciler: DatabaseReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"},
+		Reconciler: DatabaseReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeDatabase,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"database": func(t *rapid.T) scrolls.Attrs {
 				return some(t, scrolls.Attrs{"owner": "old", "extensions": []any{"hstore", "citext"}, "purge": true})
@@ -219,7 +254,7 @@ var (
 		},
 	}
 	userSubject = suite.Subject{
-		Reconciler: UserReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"},
+		Reconciler: UserReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"}, Drift: changeUser,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"database_user": func(t *rapid.T) scrolls.Attrs {
 				return some(t, scrolls.Attrs{

@@ -26,6 +26,7 @@ func TestConformance(t *testing.T) {
 			},
 		},
 		Lost:      []string{pending.StateDir},
+		NoDrift:   "a dataset only names data, which belongs to its application",
 		ToolState: []string{pending.StateDir, pending.Program},
 		Host: func(b *suite.Bench) func() string {
 			for _, dir := range []string{pending.Dir + "/mail", pending.FilledDir, path.Dir(pending.Program)} {

@@ -18,6 +18,17 @@ func TestConformance(t *testing.T) {
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"directory": sampleContents},
 		Host:    drawContents,
 		Lost:    []string{"/d/in"},
+		Drift: func(b *suite.Bench) string {
+			switch a := b.Glyph.Attrs; {
+			case a["file_mode"] != nil:
+				b.Must(os.Chmod(b.Root+"/d/it", 0o666))
+			case a["mode"] != nil:
+				b.Must(os.Chmod(b.Root+"/d/in", 0o711))
+			case a["owner"] != nil:
+				b.Must(os.Chown(b.Root+"/d/in", 77, -1))
+			}
+			return ""
+		},
 	})
 }
 
