@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/systemd"
+	"golem/state"
 )
 
 // This file keeps a repair from changing what an undo restores. If somebody disables a unit that was enabled before
@@ -40,6 +41,12 @@ func (t *turn) isReapplied(l systemd.Link) bool {
 	}
 	var left unitState
 	return l.IsMask() || (json.Unmarshal(t.Record.After, &left) == nil && left.File != "")
+}
+
+// repairsAStart reports whether a step stopped a unit that somebody had started although it is declared stopped. A
+// rollback must not repeat that start.
+func repairsAStart(s *state.Step) bool {
+	return slices.ContainsFunc(s.Glyphs, func(g state.StepGlyph) bool { return g.Op == state.Repair && wishOf(g.New).state == "stopped" })
 }
 
 // originalLinks returns the state of a user's unit that an undo restores, when golem first changes its links. That is the

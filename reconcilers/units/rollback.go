@@ -49,6 +49,10 @@ func readHistory(steps []*state.Step) *history {
 		if !expect.Runs {
 			continue
 		}
+		if repairsAStart(s) {
+			note(s.Resource, false)
+			continue
+		}
 		if _, noted := h.ran[s.Resource]; !noted {
 			h.looped[s.Resource] = before.Sub == systemd.AutoRestart
 		}

@@ -22,7 +22,7 @@ type pastStop struct {
 func stoppedSince(w *port.World) (map[string]pastStop, error) {
 	ran, stopped := map[string]bool{}, map[string]pastStop{}
 	for _, s := range w.TakenBack {
-		if s.Sort != userSort || s.Status != state.Done {
+		if s.Sort != userSort || s.Status != state.Done || repairsAStart(s) {
 			continue
 		}
 		undo, _, err := UserReconciler.Inverse(s)

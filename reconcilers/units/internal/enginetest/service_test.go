@@ -134,6 +134,18 @@ func TestRenamingOrMovingAServiceBlockChangesNothing(t *testing.T) {
 	applytest.Says(t, applytest.PlanText(t, r.Plan), "www.service is web.service here")
 }
 
+func TestARollbackDoesNotRepeatAStartByHandThatARepairStopped(t *testing.T) {
+	h := applytest.NewUnitHost(t)
+	h.Declare(applytest.Service("docker", "state", "running"))
+	h.Declare(applytest.Service("docker", "state", "running"), applytest.Service("plain", "state", "stopped"))
+	h.Ctl("start", "plain.service")
+	h.Declare(applytest.Service("docker", "state", "running"), applytest.Service("plain", "state", "stopped"))
+	if r, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil || r.Partial() {
+		t.Fatalf("%v %+v", err, applytest.Failures(r))
+	}
+	h.Is("plain.service", "inactive")
+}
+
 func TestARollbackStartsTheUnitsThatTheRunStopped(t *testing.T) {
 	h := applytest.NewUnitHost(t)
 	for _, unit := range []string{"web.socket", "web.service", "docker.service", "needs.service"} {
