@@ -86,7 +86,11 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 
 // run has the phases of Run after the recovery.
 func (e *engine) run(ctx context.Context) (*Report, error) {
-	if err := e.makePlan(ctx); err != nil {
+	err := e.makePlan(ctx)
+	for e.sweeper().makeRoomForPlan(err) {
+		err = e.makePlan(ctx)
+	}
+	if err != nil {
 		return e.endEarly(err)
 	}
 	defer e.close(ctx)

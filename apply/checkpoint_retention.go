@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"errors"
+
 	"golem/internal/datahistory"
 	"golem/reconcilers/port"
 )
@@ -29,12 +31,23 @@ func (r *Report) addDeletions(sentences []string) {
 	r.Deletions, r.Notes = append(r.Deletions, sentences...), append(r.Notes, sentences...)
 }
 
-// trimFullDisks runs before the plan, which may need room too. A rollback may yet choose an extra checkpoint, and a stale saved
-// plan must change nothing, so both delete none.
+// mayDeleteBeforePlan is false for a rollback, which may yet choose an extra checkpoint, and for a saved plan, which must
+// change nothing if it is stale.
+func (s checkpointSweeper) mayDeleteBeforePlan() bool { return s.Back == nil && s.Saved == nil }
+
+// trimFullDisks runs before the plan, which may need room too.
 func (s checkpointSweeper) trimFullDisks() {
-	if s.Back == nil && s.Saved == nil {
+	if s.mayDeleteBeforePlan() {
 		s.sweep((*datahistory.Retention).TrimFullDisks)
 	}
+}
+
+// makeRoomForPlan is makeRoomAfter for the error of a plan, which may be nil.
+func (s checkpointSweeper) makeRoomForPlan(failure error) bool {
+	if refusal, isRefusal := errors.AsType[*datahistory.PlanError](failure); isRefusal {
+		failure = refusal.Lack
+	}
+	return s.mayDeleteBeforePlan() && s.makeRoomAfter(failure)
 }
 
 // trim runs after the commit.

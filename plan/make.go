@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/datahistory"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -81,6 +82,7 @@ type planner struct {
 
 	diagnostics []scrolls.PlacedProblem
 	otherErrors error // errors without a position in the scroll
+	lackOfRoom  error // the last error that a full disk has caused
 	// errorCount counts the errors found so far, and unavailableCount the temporary ones, like a network failure.
 	// unavailableKeys lists the glyphs that have a temporary error.
 	errorCount, unavailableCount int
@@ -137,7 +139,11 @@ func Make(in Input) (*Plan, error) {
 		for _, step := range phase {
 			step()
 		}
-		if err := pl.combinedError(); err != nil {
+		err := pl.combinedError()
+		if err != nil && pl.lackOfRoom != nil {
+			err = &datahistory.PlanError{Err: err, Lack: pl.lackOfRoom}
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -346,6 +352,9 @@ func (pl *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scr
 // addTurnError records an error from planning r. It becomes a diagnostic at the affected glyph's source position, or a
 // plain error if the scroll does not declare that glyph.
 func (pl *planner) addTurnError(r port.Request, err error) {
+	if datahistory.LacksRoom(err) {
+		pl.lackOfRoom = err
+	}
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys
 		for _, g := range r.Set {

@@ -108,6 +108,12 @@ func LacksRoom(failure error) bool {
 	return errors.As(failure, new(interface{ Reserved() int64 }))
 }
 
+// A PlanError is the error of a plan, whose diagnostics have lost the cause Lack, for which LacksRoom holds.
+type PlanError struct{ Err, Lack error }
+
+func (e *PlanError) Error() string { return e.Err.Error() }
+func (e *PlanError) Unwrap() error { return e.Err }
+
 // MakeRoomAfter deletes extra checkpoints if some work has failed for lack of room on their disk. It reports whether it has
 // deleted any, so that the work may succeed now.
 func (r *Retention) MakeRoomAfter(failure error) (bool, error) {

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/uses"
@@ -244,6 +245,8 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	}
 	if IsHandler(g) {
 		to.Irreversible = append(to.Irreversible, "a rollback runs it again once its files are restored; a destroy does not")
+	} else if !hasUndo(g) && checkpoint.IsWanted(w, g) {
+		to.AddNote(undoneWithData)
 	} else if !hasUndo(g) {
 		to.Irreversible = append(to.Irreversible, "it has no undo, so what it does stays")
 	}

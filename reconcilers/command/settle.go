@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/uses"
@@ -24,7 +25,7 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	isSkippedByGuard := declared && to.Effect == port.EffectRecord && v.Now.Rest != ""
 	if isSkippedByGuard && w.AfterChanges {
 		to.Verb, to.Reason = "may run", v.Now.Rest+" now; apply asks again, because the changes before it may alter that"
-		if !hasUndo(v.Glyph) && !captures(v.Glyph) {
+		if !hasUndo(v.Glyph) && !captures(v.Glyph) && !checkpoint.IsWanted(w, v.Glyph) {
 			to.Irreversible = []string{"if it runs then, what it does stays, because it has no undo"}
 		}
 	}

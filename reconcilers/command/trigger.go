@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -27,6 +28,8 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 	switch {
 	case w.RollsBack && IsHandler(g):
 		more = append(more, "it loads the restored files")
+	case !hasUndo(g) && checkpoint.IsWanted(w, g):
+		more = append(more, undoneWithData)
 	case !hasUndo(g) && !captures(g):
 		more = append(more, "it has no undo: a rollback can only run it again")
 		if len(w.TakenBack) > 0 {
@@ -35,6 +38,9 @@ func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.
 	}
 	return &port.UnitEffect{Do: "run", Reason: strings.Join(more, "; ")}, nil
 }
+
+// undoneWithData is the remark on a command without an undo whose data has a checkpoint.
+const undoneWithData = "golem rollback --data undoes it"
 
 // caveatOf returns the remark that follows the description of a triggered command, or "".
 func caveatOf(w *port.World, g *scrolls.Glyph) string {
@@ -47,6 +53,8 @@ func caveatOf(w *port.World, g *scrolls.Glyph) string {
 		return "only if needed"
 	case canBeUndone:
 		return ""
+	case checkpoint.IsWanted(w, g):
+		return undoneWithData
 	case !isRollback:
 		return "cannot be undone"
 	case isConditional:

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -249,7 +250,8 @@ func roomFor(dir string, size int64) error {
 		return fmt.Errorf("it has %s, more than golem downloads", port.BytesText(size))
 	}
 	if free, known := freeIn(dir); known && free < size {
-		return fmt.Errorf("it has %s, and only %s are free in %s", port.BytesText(size), port.BytesText(free), dir)
+		text := fmt.Sprintf("it has %s, and only %s are free in %s", port.BytesText(size), port.BytesText(free), dir)
+		return &room.Error{Dir: dir, Size: size, Free: free, Text: text}
 	}
 	return nil
 }

@@ -271,7 +271,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.LacksSources, o.NotInEffect = r.LacksOnlySources(), len(r.NotInEffect) > 0
 	o.Scroll, o.Blocks, o.Retry, o.OnlyBlocked = r.Name, r.Blocks, r.Retry, r.IsOnlyBlocked()
 	if o.Ran {
-		o.OnlyWorse, o.Expected = r.IsOnlyWorse(), r.ExpectedEffects()
+		o.OnlyWorse, o.Expected, o.Deletions = r.IsOnlyWorse(), r.ExpectedEffects(), r.Deletions
 	}
 	if held {
 		j.RecordPlanSummary(r.Plan)

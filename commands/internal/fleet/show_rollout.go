@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -28,7 +29,7 @@ func showDecisions(out *plan.Printer, targets []*target) (err error) {
 	for _, g := range groupBy(targets, func(t *target) string { return t.health.notChecked }) {
 		sentences = append(sentences, "Not checked after the changes on the hosts that it needs: "+joinNames(g.targets)+" ("+plan.Printable(g.key)+").")
 	}
-	sentences = append(sentences, healthNotes(targets)...)
+	sentences = slices.Concat(sentences, healthNotes(targets), deletionNotes(targets))
 	for _, sentence := range sentences {
 		err = errors.Join(err, out.Say("%s", sentence))
 	}
@@ -55,6 +56,16 @@ func stopReasons(targets []*target) (sentences []string) {
 	}
 	if skipped := filterTargets(targets, (*target).wasSkipped); len(skipped) > 0 && len(failed) > 0 {
 		sentences = append(sentences, "Skipped, because "+why+": "+joinNames(skipped)+".")
+	}
+	return sentences
+}
+
+// deletionNotes names the checkpoints that the hosts have deleted.
+func deletionNotes(targets []*target) (sentences []string) {
+	for _, t := range targets {
+		for _, sentence := range cmp.Or(t.lastOutcome(), &Outcome{}).Deletions {
+			sentences = append(sentences, plan.Printable(t.Name+": "+sentence))
+		}
 	}
 	return sentences
 }

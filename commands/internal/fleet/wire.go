@@ -203,6 +203,8 @@ type Outcome struct {
 	// LacksSources is true if an upgrade succeeded without some apt sources or packages. The rollout continues, but ends
 	// with exitPartial.
 	LacksSources bool `json:",omitempty"`
+	// Deletions has a sentence for each checkpoint that the run has deleted.
+	Deletions []string `json:",omitempty"`
 	// Scroll is the scroll's name. Blocks lists its leaves that --no-repeat skips on this host. OnlyBlocked is true if
 	// those skipped leaves are the only failure.
 	Scroll      string       `json:",omitempty"`

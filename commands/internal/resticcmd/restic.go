@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -115,7 +116,15 @@ func runProgram(ctx context.Context, env *command.Env, args ...string) error {
 			return func() {}
 		}
 	}
-	err := reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
+	run := func() error {
+		return reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
+	}
+	var err error
+	if needsRoom := slices.Contains([]string{"run", "restore", "verify"}, env.Spec.Name); needsRoom {
+		err = withRoom(env, run)
+	} else {
+		err = run()
+	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && env.Spec.SkipFlagParsing {
 		return command.ExitCode(max(1, exit.ExitCode())) // restic has printed its own message
 	}

@@ -16,7 +16,6 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/load"
-	"golem/internal/datahistory"
 	"golem/plan"
 	"golem/plan/unchanged"
 	"golem/reconcilers"
@@ -42,32 +41,13 @@ func newPlanCache(pl *planner) *planCache { return &planCache{env: pl.env, plann
 // isCacheable reports whether the command line asks for the plain plan of a whole scroll. Only that plan is cached.
 func (opts *plannerOptions) isCacheable(env *command.Env) bool {
 	isWholePlan := opts.appliesScroll() && opts.choice() == nil && !opts.noObserve
-	if env.Host != nil && hasCheckpointWork(env) {
+	if env.Host != nil && (reconcilers.CheckpointsOn(env.Host).HasPending() || env.HasCheckpointOnFullDisk()) {
 		return false
 	}
 	if opts.noCache || !isWholePlan || slices.ContainsFunc(env.Global.VarFiles, load.IsPipe) {
 		return false
 	}
 	return env.Args.Len() <= 1 && !plan.IsSaved(env.Args.First())
-}
-
-// hasCheckpointWork reports whether even an empty plan's run has to finish a checkpoint, or to delete one from a full disk.
-func hasCheckpointWork(env *command.Env) bool {
-	store := reconcilers.CheckpointsOn(env.Host)
-	if store.HasPending() {
-		return true
-	}
-	if all, err := store.List(); err != nil || len(all) == 0 {
-		return false // a user who cannot read the checkpoints cannot delete them
-	}
-	c, err := command.QueryJournal(env, func(journal *state.Reader) (*reconcilers.Checkpoint, error) {
-		r, err := datahistory.ReadRetention(journal, env.Host)
-		if err != nil {
-			return nil, err
-		}
-		return r.OldestOnFullDisk()
-	})
-	return c != nil || err != nil // the run reports the error
 }
 
 // lookup returns the cached empty plan if none of its inputs has changed, and otherwise nil. Even on a miss, it loads

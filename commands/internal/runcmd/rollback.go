@@ -36,12 +36,12 @@ func RollbackCommand() *command.Spec {
 		Description: "Shows the plan and asks for approval first. Without --to it undoes the newest\nrelease, skipping repairs, " +
 			"rollbacks and what they undid. After a failed run\nthat changed nothing, it does so only at a terminal. The scroll is " +
 			"that of\nPATH, of --name, the only one, or that of the current directory. Its files do\nnot change: the next apply of " +
-			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the present\ndata as a new checkpoint; with --target LEAF, they restore only that leaf.\nExit codes are those of apply.",
+			"them brings the newer version back.\nData stays as it is, except with --data or --data-from. Those keep the\npresent data as a new checkpoint, and take only whole leaves in --target.\nExit codes are those of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			command.OptionalFlag(&opts.to, "to", "roll back to `REV`, as golem history has it: 4, or web@4"),
 			command.OptionalFlag(&opts.commit, "commit", "undo only the release of `COMMIT`, like HEAD"),
 			command.BoolFlag(&opts.data, "data", "also restore the checkpoint from before that release"),
-			command.OptionalFlag(&opts.dataFrom, "data-from", "restore the data and the code from before `REV`, or of an ID like c7"),
+			command.OptionalFlag(&opts.dataFrom, "data-from", "restore data and code from before `REV`, like 4 or c7"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "roll back the newest upgrade of packages instead"),
 		}, opts.commonFlags(), opts.reboot.flags()),
 		TakesScroll: true, OnForgottenSudo: command.Warn,

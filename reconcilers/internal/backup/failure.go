@@ -17,6 +17,14 @@ func (f failure) Error() string { return string(f) }
 
 func failf(format string, args ...any) error { return failure(fmt.Sprintf(format, args...)) }
 
+// A roomFailure is a failure that keeps its cause, so that the caller can make room and try again.
+type roomFailure struct {
+	error
+	lack *room.Error
+}
+
+func (f roomFailure) Unwrap() []error { return []error{f.error, f.lack} }
+
 // causeOf returns an error's text as a part of a sentence. Of a failed program, it quotes the line that explains the failure.
 func causeOf(err error) string {
 	text := err.Error()

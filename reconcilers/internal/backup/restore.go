@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/system/room"
 )
 
 // A restore runs one job, in three phases: fetch, loader.load and placer.place.
@@ -47,5 +48,9 @@ func (r *restore) fetch(ctx context.Context) error {
 	if path.Dir(r.job.path) == r.dirs.pending {
 		next += " Apply again. To take another snapshot for it, first run: golem-restic restore ID " + r.job.name
 	}
-	return errors.Join(failf("Nothing of %s was restored: %s.%s", r.job.name, causeOf(err), next), cleanupErr)
+	refusal := failf("Nothing of %s was restored: %s.%s", r.job.name, causeOf(err), next)
+	if lack, isLacking := errors.AsType[*room.Error](err); isLacking {
+		refusal = roomFailure{refusal, lack}
+	}
+	return errors.Join(refusal, cleanupErr)
 }

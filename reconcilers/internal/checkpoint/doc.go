@@ -24,5 +24,6 @@
 //
 // # Tests
 //
-// enginetest/law_test.go draws updates, writes, rollbacks and kills. e2e/checkpoint has the stories with real servers.
+// enginetest/law_test.go draws updates, writes, rollbacks and kills, and history_law_test.go weeks of failures, timer runs,
+// prunes and restored journals. e2e/checkpoint has the stories with real servers.
 package checkpoint

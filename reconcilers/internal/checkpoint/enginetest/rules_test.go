@@ -181,3 +181,23 @@ func TestTheCommandThatUndoesARollbackNamesOneOfSeveralScrolls(t *testing.T) {
 	s.succeeds(report, err)
 	says(t, report.Notes, undo)
 }
+
+func TestThePlanSaysThatAMigrationCannotBeUndoneOnlyWithoutItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newUnit)
+	planOfUpdate := func(version string) string {
+		once := applytest.Command("once"+version, "run", "update-wiki", "checkpoint", []any{indexFile})
+		r, err := s.run(apply.Options{Scroll: applytest.Once(append(s.scrollOf(version).Leaves[0].Glyphs, once)...)})
+		s.succeeds(r, err)
+		return strings.Join(strings.Fields(applytest.PlanText(t, r.Plan)), " ")
+	}
+	if text := planOfUpdate("2"); strings.Contains(text, "no undo") || strings.Count(text, "golem rollback --data undoes it") != 2 {
+		t.Errorf("the plan does not name the way back for both commands: %s", text)
+	}
+	arrange := s.Arrange
+	s.Arrange = func(h *host.Host) {
+		arrange(h)
+		h.SkipsCheckpoints = true
+	}
+	says(t, planOfUpdate("3"), "it has no undo: a rollback can only run it again", "it has no undo, so what it does stays")
+}

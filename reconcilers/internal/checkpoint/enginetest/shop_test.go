@@ -60,6 +60,7 @@ type shop struct {
 	acknowledged []string
 	stepsLeft    int // until golem is killed; negative for never
 	clockShift   time.Duration
+	dataAttrs    []any // of a glyph for schemaFile in each scroll; nil for no such glyph
 }
 
 func newShop(t applytest.Cleaner, newService func(*shop) service) *shop {
@@ -85,6 +86,27 @@ func newShop(t applytest.Cleaner, newService func(*shop) service) *shop {
 }
 
 func checkpointList() []any { return port.AnyList([]string{"/srv/data", "!" + libraryDir, indexFile}) }
+
+// dataDeclarations are the arguments of a glyph for a file of the data. None of them makes its bytes golem's.
+var dataDeclarations = [][]any{nil, {"mode", "0600"}, {"content", "0", "overwrite", false}}
+
+// declareData adds such a glyph to the scroll.
+func (s *shop) declareData(attrs []any) {
+	s.dataAttrs = attrs
+	s.mustUpdate(s.version())
+}
+
+func (s *shop) scrollOf(version string) *scrolls.Scroll {
+	scroll := s.service.scrollOf(version)
+	if s.dataAttrs == nil {
+		return scroll
+	}
+	attrs := scrolls.Attrs{"path": schemaFile}
+	for pair := range slices.Chunk(s.dataAttrs, 2) {
+		attrs[pair[0].(string)] = pair[1]
+	}
+	return applytest.Once(append(scroll.Leaves[0].Glyphs, applytest.Glyph("file", attrs))...)
+}
 
 // migrate brings the data to a version, unless it is newer, and reports whether that worked.
 func (s *shop) migrate(version string) bool {

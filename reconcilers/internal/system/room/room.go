@@ -27,6 +27,8 @@ type Error struct {
 	Free int64
 	// Margin is the room that golem leaves free there; 0 means Reserve.
 	Margin Margin
+	// Text, if set, is the message of a caller that has measured the room itself.
+	Text string
 }
 
 // A Margin is the free space, in bytes, that some work leaves.
@@ -48,6 +50,8 @@ func (e *Error) Error() string {
 	margin := e.Reserved()
 	free, needed := port.BytesText(e.Free), port.BytesText(e.Size+margin)
 	switch {
+	case e.Text != "":
+		return e.Text
 	case e.Dir == "" && e.Size == 0:
 		return "the host ran out of memory"
 	case e.Dir == "":

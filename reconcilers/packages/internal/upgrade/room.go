@@ -16,6 +16,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/port"
 )
@@ -82,9 +83,8 @@ func (k *work) checkRoom(h *host.Host) error {
 		}
 		d := disks[device]
 		if d.dirs, d.need = append(d.dirs, dir), d.need+needs[dir]; d.need > d.free {
-			return port.WithHint(
-				fmt.Sprintf("no room for %s: it needs %s, and %s are free", port.AndList(d.dirs), port.BytesText(d.need), port.BytesText(d.free)),
-				k.roomHint()+", or upgrade fewer packages at a time")
+			text := fmt.Sprintf("no room for %s: it needs %s, and %s are free", port.AndList(d.dirs), port.BytesText(d.need), port.BytesText(d.free))
+			return port.WrapWithHint(&room.Error{Dir: dir, Size: d.need, Free: d.free, Text: text}, k.roomHint()+", or upgrade fewer packages at a time")
 		}
 	}
 	return nil
