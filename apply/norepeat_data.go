@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -19,6 +18,8 @@ type restoredLeaf struct {
 	// Attempts are the leaf's failed attempts, and Commits the git commits that the undone runs tried in it.
 	Attempts []failedAttempt `json:"attempts,omitempty"`
 	Commits  []string        `json:"commits,omitempty"`
+	// Digests has the scrolls of the undone runs that were interrupted in the leaf. Those leave no failedAttempt.
+	Digests []string `json:"digests,omitempty"`
 }
 
 // maxRestoredLeaves limits failureLog.Restored.
@@ -34,8 +35,7 @@ func (e *engine) restoredLeaves(log failureLog) ([]restoredLeaf, error) {
 	for _, leaf := range leavesOf(m.Sources) {
 		r := restoredLeaf{Leaf: leaf, Revision: e.plan.Revision + 1, At: e.Now().Truncate(time.Second)}
 		r.Attempts = slices.DeleteFunc(slices.Clone(log.Attempts), func(a failedAttempt) bool { return !slices.Contains(a.leavesIn(e.Scroll), leaf) })
-		var err error
-		if r.Commits, err = commitsTriedIn(e.Journal, e.Lineage, leaf, m.Sources[0].Revision); err != nil {
+		if err := r.addTriedVersions(e.Journal, e.Lineage, m.Sources[0].Revision); err != nil {
 			return nil, err
 		}
 		all = append(all, r)
@@ -56,11 +56,11 @@ func (e *engine) hasUpdated(leaf string) bool {
 	return false
 }
 
-// commitsTriedIn returns the commits to which the failed runs from some revision on have moved a leaf's checkouts.
-func commitsTriedIn(j historyReader, lineage, leaf string, from int) (commits []string, _ error) {
+// addTriedVersions sets Commits and Digests from the leaf's undone steps, in the runs from some revision on.
+func (r *restoredLeaf) addTriedVersions(j historyReader, lineage string, from int) error {
 	all, err := j.Revisions(lineage)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, rev := range all {
 		if rev.Number < from || rev.Run.GoesBack() {
@@ -68,50 +68,61 @@ func commitsTriedIn(j historyReader, lineage, leaf string, from int) (commits []
 		}
 		steps, err := j.StepsOf(rev.Run.ID)
 		if err != nil {
-			return nil, err
+			return err
+		}
+		steps = slices.DeleteFunc(steps, func(s *state.Step) bool { return s.Leaf != r.Leaf || s.Status != state.Reversed || len(s.Glyphs) == 0 })
+		hasAttempt := slices.ContainsFunc(r.Attempts, func(a failedAttempt) bool { return a.Revision >= rev.Number })
+		if len(steps) > 0 && !hasAttempt && rev.Run.Digest != "" {
+			r.Digests = append(r.Digests, rev.Run.Digest)
 		}
 		for _, s := range steps {
-			if s.Leaf != leaf || s.Status != state.Reversed || keyOfStep(s).Kind() != "git" || len(s.Glyphs) == 0 {
-				continue
-			}
 			commit, err := resolvedVersion(s.Glyphs[0].New, s.After)
 			if err != nil {
-				return nil, fmt.Errorf("read the commit of %s: %w", keyOfStep(s), err)
+				return fmt.Errorf("read the commit of %s: %w", keyOfStep(s), err)
 			}
-			if commit != "" && !slices.Contains(commits, commit) {
-				commits = append(commits, commit)
+			if commit != "" && !slices.Contains(r.Commits, commit) {
+				r.Commits = append(r.Commits, commit)
 			}
 		}
 	}
-	return commits, nil
+	return nil
 }
 
 // blockRestoredLeaves blocks, without a time limit, the failed updates that somebody has rolled back with their data.
 func blockRestoredLeaves(lineage string, all []*state.Revision, restored []restoredLeaf) (blocks []Bar) {
 	for _, r := range slices.Backward(restored) {
-		ofCommits := Bar{
+		ofVersions := Bar{
 			Lineage: lineage, Revision: r.Revision, Leaves: []string{r.Leaf},
 			Reason: fmt.Sprintf("somebody rolled this version of %s back with its data at %s (%s@%d), so --no-repeat does not bring it back",
 				r.Leaf, formatTime(r.At), lineage, r.Revision),
 			hint:            "revert or correct the change, or apply it with --again",
-			repeatingLeaves: func(pl *planner) ([]string, error) { return leavesWithCommit(pl.plan, r.Commits), nil },
+			repeatingLeaves: r.repeatingLeaves,
 		}
 		for _, a := range r.Attempts {
-			ofAttempt := ofCommits
+			ofAttempt := ofVersions
 			ofAttempt.undone, ofAttempt.repeatingLeaves = a.revisionIn(all), a.repeatingLeaves
 			blocks = append(blocks, ofAttempt)
 		}
-		blocks = append(blocks, ofCommits)
+		blocks = append(blocks, ofVersions)
 	}
 	return blocks
 }
 
-// leavesWithCommit lists the leaves whose branch would bring a checkout to one of some commits.
-func leavesWithCommit(p *plan.Plan, commits []string) (leaves []string) {
-	for c := range p.EachChange {
-		if commit, _ := port.Fields(c.After)["commit"].(string); c.FollowsSource && slices.Contains(commits, commit) {
-			leaves = append(leaves, c.Leaf)
+// repeatingLeaves returns the leaf if its branch would bring one of Commits back, or if the scroll is one of Digests and no
+// branch or image of the leaf has moved on.
+func (r restoredLeaf) repeatingLeaves(pl *planner) ([]string, error) {
+	repeats := slices.Contains(r.Digests, pl.Run.Digest) && slices.Contains(editedLeaves(pl.plan), r.Leaf)
+	for c := range pl.plan.EachChange {
+		if c.Leaf != r.Leaf || !c.FollowsSource {
+			continue
 		}
+		if commit, _ := port.Fields(c.After)["commit"].(string); slices.Contains(r.Commits, commit) {
+			return []string{r.Leaf}, nil
+		}
+		repeats = false
 	}
-	return leaves
+	if repeats {
+		return []string{r.Leaf}, nil
+	}
+	return nil, nil
 }

@@ -1,11 +1,14 @@
 package enginetest
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
 	"golem/apply"
+	"golem/reconcilers/host"
+	"golem/reconcilers/suite/applytest"
 )
 
 func TestAfterAWeekTheCheckpointsOfTwoReleasesStayWithTheFirstAndNewestAttemptAndAllDisplacedData(t *testing.T) {
@@ -100,6 +103,33 @@ func TestAfterARollbackWithDataAWeekOfTheTimerDoesNotRepeatTheMigration(t *testi
 			s.wantState("code 3, schema 3, [row000]")
 		}
 	})
+}
+
+func TestTheTimerDoesNotRepeatAKilledMigrationThatWasRolledBackWithItsData(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, newUnit)
+	s.write()
+	arrange := s.Arrange
+	s.Arrange = func(h *host.Host) {
+		arrange(h)
+		exec := h.Exec
+		h.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+			if s.read(schemaFile) == "2" {
+				panic(applytest.Death{})
+			}
+			return exec(ctx, c)
+		}
+	}
+	if !applytest.Dies(func() { s.succeeds(s.runTimer("2")) }) {
+		t.Fatal("the update runs no program after its migration")
+	}
+	s.Arrange = arrange
+	s.succeeds(s.rollBack(0))
+	s.clockShift = day
+	if r, err := s.runTimer("2"); err != nil || !r.IsOnlyBlocked() {
+		t.Fatalf("the timer does not leave the update out: %v, %s", err, s.state())
+	}
+	s.succeeds(s.runTimer("3"))
 }
 
 func TestAfterAFailedMigrationStatusAndAPlainRollbackNameTheWayBack(t *testing.T) {
