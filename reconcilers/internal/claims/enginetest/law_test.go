@@ -14,7 +14,7 @@ import (
 // A program writes some files in its package's directory. Whether a scroll declares their modes or first contents, before or
 // after that, and whether it removes those glyphs with the package or keeps them, the written bytes stay in place.
 func TestLawDeclaringAModeOrAFirstContentLetsNoPurgeDeleteData(t *testing.T) {
-	applytest.TryLaw(t, 6, func(t *rapid.T) {
+	applytest.TryLaw(t, 18, func(t *rapid.T) {
 		h, toy := newPackageHost(t), applytest.WantsOf("toy").Leaves[0].Glyphs[0]
 		defer h.Remove()
 		h.MustApply(t, applytest.Once(toy))
