@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -71,16 +72,16 @@ func (h checkpointHistory) hasCodeElsewhere(c *reconcilers.Checkpoint) bool {
 	if err != nil {
 		return true
 	}
-	var trigger port.Trigger
+	var watch triggers.Watch
 	var others []*scrolls.Glyph
 	for _, d := range rev.Declared {
 		if d.Leaf != c.Leaf {
 			others = append(others, d.Glyphs...)
 		} else if at := slices.IndexFunc(d.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == c.Key }); at >= 0 {
-			trigger.On = port.Strings(d.Glyphs[at].Attrs, "triggered_by")
+			watch = triggers.OfCommand(d.Glyphs[at])
 		}
 	}
-	return slices.ContainsFunc(others, func(g *scrolls.Glyph) bool { return trigger.Matches(g.Key) })
+	return slices.ContainsFunc(others, func(g *scrolls.Glyph) bool { return watch.Covers(g.Key) })
 }
 
 // describeWayBack returns a sentence with the result of commandFor, or "" for no checkpoints.
