@@ -16,7 +16,7 @@ func (t *turn) peelOne(i int, content []byte) port.PeelResult {
 }
 
 // peelWith undoes the recorded edit with index i in content. It calls the given method if the edit may have drifted.
-func (t *turn) peelWith(peel func(*edit.Drift, int, []byte, edit.Purpose) port.PeelResult, i int, content []byte) port.PeelResult {
+func (t *turn) peelWith(peel func(*edit.Drift, int, []byte) port.PeelResult, i int, content []byte) port.PeelResult {
 	layer := &t.surface.edits[i]
 	if isLater(layer) || !t.editsHoldOriginal() {
 		return t.surface.peelOne(i, content)
@@ -27,10 +27,13 @@ func (t *turn) peelWith(peel func(*edit.Drift, int, []byte, edit.Purpose) port.P
 	if _, isIntact := t.lines.Only(layer.Glyph, t.now.Data); isIntact {
 		return t.surface.peelOne(i, content)
 	}
+	if t.purpose(layer) == edit.ForRemoval { // without a repair, a changed line is somebody else's, and stays
+		return edit.Peel(layer, content, edit.ForRemoval)
+	}
 	if t.drift == nil {
 		t.drift = &edit.Drift{Edits: t.surface.edits, Original: t.readOriginal}
 	}
-	return peel(t.drift, i, content, t.purpose(layer))
+	return peel(t.drift, i, content)
 }
 
 // editsHoldOriginal reports whether an undo restores the file from the undo data of its edits. A declared file has its own

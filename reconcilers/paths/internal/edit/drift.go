@@ -10,7 +10,7 @@ import (
 	"golem/state"
 )
 
-// A Drift undoes the edits of a file that somebody may have changed since golem wrote it. If an edit's own text was
+// A Drift undoes the edits of a file for a repair, after somebody may have changed the file. If an edit's own text was
 // changed, Drift first restores that text in memory, and then undoes the edit with the recorded undo data. So a change by
 // hand goes to a backup, and never becomes the original (ADR 0170).
 type Drift struct {
@@ -23,37 +23,36 @@ type Drift struct {
 	replay *replay
 }
 
-// A Purpose says why an edit is undone, and so how much of its text is restored first.
+// A Purpose says why an edit is undone.
 type Purpose int
 
 const (
-	// ForRepair means that the edit is applied again afterwards. Its text is restored in full.
+	// ForRepair means that the edit is applied again afterwards.
 	ForRepair Purpose = iota
-	// ForRemoval means that the glyph was removed from the scroll. Only a line that somebody rewrote is restored: deleted
-	// text stays deleted, and added lines stay.
+	// ForRemoval means that the glyph was removed from the scroll. Lines that somebody added, and a repair took away, stay away.
 	ForRemoval
 )
 
 // Peel undoes the edit with index i in content, from which the newer edits are already undone.
-func (d *Drift) Peel(i int, content []byte, purpose Purpose) port.PeelResult {
-	return d.peel(i, i+1, content, purpose)
+func (d *Drift) Peel(i int, content []byte) port.PeelResult {
+	return d.peel(i, i+1, content)
 }
 
 // PeelOnly undoes the edit with index i in content, which still has all other edits.
-func (d *Drift) PeelOnly(i int, content []byte, purpose Purpose) port.PeelResult {
-	return d.peel(i, len(d.Edits), content, purpose)
+func (d *Drift) PeelOnly(i int, content []byte) port.PeelResult {
+	return d.peel(i, len(d.Edits), content)
 }
 
 // peel undoes the edit with index i in content, which has the given number of edits.
-func (d *Drift) peel(i, applied int, content []byte, purpose Purpose) port.PeelResult {
+func (d *Drift) peel(i, applied int, content []byte) port.PeelResult {
 	layer := &d.Edits[i]
 	e := driftedEdit{
-		glyph: AsPut(layer), inverse: layer.Inverse, purpose: purpose,
+		glyph: AsPut(layer), inverse: layer.Inverse,
 		expected: func() []byte { return d.replayed().textWith(applied) },
 		wasFound: func() bool { return d.replayed().isNoop(i) },
 	}
 	r := e.restore(content)
-	off := Peel(layer, r.content, purpose)
+	off := Peel(layer, r.content, ForRepair)
 	if len(r.displaced) == 0 {
 		if !bytes.Equal(r.content, content) {
 			off.Tail = -1 // somebody had deleted the edit's text
@@ -94,7 +93,6 @@ func (d *Drift) replayed() *replay {
 type driftedEdit struct {
 	glyph   *scrolls.Glyph
 	inverse json.RawMessage
-	purpose Purpose
 	// expected returns the text that the file would have if only golem had ever changed it, or nil if that is unknown.
 	expected func() []byte
 	// wasFound reports whether the original file already satisfied the edit.
@@ -116,9 +114,9 @@ func (e *driftedEdit) restore(content []byte) restored {
 		return e.restoreLine(content)
 	case e.glyph.Kind == FstabKind.Name:
 		return e.restoreFstab(content)
-	case e.glyph.Kind == RegionKind.Name && e.purpose == ForRepair:
+	case e.glyph.Kind == RegionKind.Name:
 		return e.restoreRegion(content)
-	case e.glyph.Kind == EntryKind.Name && e.purpose == ForRepair:
+	case e.glyph.Kind == EntryKind.Name:
 		return e.restoreEntry(content)
 	}
 	return restored{content: content}

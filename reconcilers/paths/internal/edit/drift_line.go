@@ -15,13 +15,10 @@ func (e *driftedEdit) restoreLine(content []byte) restored {
 	if err != nil || lineHolds(e.glyph, content) {
 		return restored{content: content}
 	}
-	if args.absent && e.purpose == ForRemoval {
-		return restored{content: content}
-	}
 	if args.absent {
 		return overwritten(content, e.putAgain(content))
 	}
-	if _, _, err := findTargets(args, content); err != nil && e.purpose == ForRepair {
+	if _, _, err := findTargets(args, content); err != nil {
 		return restored{content: content} // several lines match, and the repair reports that
 	}
 	if args.onMany == "" && args.match == args.line {
@@ -79,9 +76,6 @@ func (e *driftedEdit) newLineSearch(args lineArguments, inv lineInverse, content
 
 // restore returns the content with golem's lines as it left them.
 func (s *lineSearch) restore() restored {
-	if s.purpose == ForRemoval && s.inv.isEmpty() {
-		return restored{content: s.content}
-	}
 	candidates := s.candidates()
 	if s.inv.Added {
 		return s.restoreAdded(candidates)
@@ -99,12 +93,11 @@ func (s *lineSearch) restore() restored {
 	for i, p := range places {
 		rest = slices.DeleteFunc(slices.Clone(rest), func(c numberedRow) bool { return c.start < floor })
 		best := s.bestPosition(o, p, floor, rest, len(places)-i)
-		switch {
-		case !best.isGap():
-			changes, floor = append(changes, lineChange{best.start, best.stop, s.text}), best.end
-		case s.purpose == ForRepair:
-			changes, floor = append(changes, lineChange{best.start, best.start, p.asLines(s.content, best.start, s.text)}), best.end
+		change := lineChange{best.start, best.stop, s.text}
+		if best.isGap() {
+			change = lineChange{best.start, best.start, p.asLines(s.content, best.start, s.text)}
 		}
+		changes, floor = append(changes, change), best.end
 	}
 	return s.apply(changes, candidates)
 }
@@ -214,7 +207,7 @@ func (s *lineSearch) restoreAdded(candidates []numberedRow) restored {
 	if own, found := s.findAdded(candidates); found {
 		return s.apply([]lineChange{{own.start, own.stop, s.text}}, candidates)
 	}
-	if s.inv.Sep != "" && s.purpose == ForRepair { // the undo also removes the line ending that golem added before its line
+	if s.inv.Sep != "" { // the undo also removes the line ending that golem added before its line
 		return restored{content: s.putAgain(s.content)}
 	}
 	return restored{content: s.content}
@@ -269,10 +262,10 @@ type lineChange struct {
 	with     []byte
 }
 
-// apply makes the changes that restore golem's lines. For a repair, it also removes the candidates that the glyph would
+// apply makes the changes that restore golem's lines. It also removes the candidates that the glyph would
 // replace instead of golem's line.
 func (s *lineSearch) apply(changes []lineChange, candidates []numberedRow) restored {
-	if s.purpose == ForRepair && s.args.onMany != "all" {
+	if s.args.onMany != "all" {
 		changes = append(changes, s.rivals(changes, candidates)...)
 		slices.SortStableFunc(changes, func(a, b lineChange) int { return a.from - b.from })
 	}

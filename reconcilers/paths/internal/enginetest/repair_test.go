@@ -64,11 +64,11 @@ func TestAnUndoAfterARepairRestoresTheOriginal(t *testing.T) {
 	}
 }
 
-func TestAnUndoWithoutARepairReplacesOnlyGolemsOwnLine(t *testing.T) {
+func TestAnUndoWithoutARepairRemovesOnlyGolemsOwnLine(t *testing.T) {
 	noSwap, data := scrolls.Attrs{"match": "swap", "ensure": "absent"}, scrolls.Attrs{"match": "^Root", "line": "Root no", "on_many": "all"}
 	for _, e := range []handEdit{
-		{"a changed line", "line", rootLogin, "a\n#Root key\nb\n", "a\nRoot yes\nb\n", "a\n#Root key\nb\n", "Root yes"},
-		{"a changed line that golem added", "line", rootLogin, "a\n", "a\nRoot \"no\"\nb\n", "a\nb\n", `Root "no"`},
+		{"a changed line", "line", rootLogin, "a\n#Root key\nb\n", "a\nRoot yes\nb\n", "a\nRoot yes\nb\n", "#Root key"},
+		{"a changed line that golem added", "line", rootLogin, "a\n", "a\nRoot \"no\"\nb\n", "a\nRoot \"no\"\nb\n", ""},
 		{"a deleted line", "line", rootLogin, "a\n#Root key\nb\n", "a\nb\n", "a\nb\n", "#Root key"},
 		{"a line that golem never changed", "line", rootLogin, "Root no\n", "Root yes\n", "Root yes\n", ""},
 		{"a further match", "line", data, "Root key\na\n", "Root no\na\nRoot yes\n", "Root key\na\nRoot yes\n", ""},
