@@ -167,12 +167,12 @@ func (g *healthGuard) compare(ctx context.Context, all bool) []checks.Failure {
 	return g.cached.broken
 }
 
-// checkAfterLeaf returns an error if the leaf broke a built-in check or, in an upgrade, any scroll's check. It does
-// nothing if on_worse is set, or if other leaves change the host too.
+// checkAfterLeaf returns an error if the leaf broke a built-in check or, in an upgrade, any scroll's check. If
+// on_worse is set, or if other leaves change the host too, it only calls checkDowngrades.
 func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 	upgrade := g.plan.Upgrade
 	if g.onWorse() != failLeafOnWorse || !g.isOnlyChangingLeaf(leaf) {
-		return nil
+		return g.checkDowngrades(ctx, leaf)
 	}
 	defer g.events.beginActivity(Activity{Leaf: leaf, What: "checking that the host still works"})()
 	if upgrade != nil && len(g.plan.Effects()) > 0 {
@@ -189,7 +189,7 @@ func (g *healthGuard) checkAfterLeaf(ctx context.Context, leaf string) error {
 		return &brokenChecksError{worse, fmt.Sprintf(
 			"this worked before the run; if that is meant, add %q to ignore_checks in the scroll's or the host's policy", worse[0].Check)}
 	case upgrade.Back:
-		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
+		return g.judgeUpgradeRollback(worse)
 	}
 	return &brokenChecksError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
 }

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -177,7 +179,7 @@ func blockUpgrade(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedS
 
 // failsWithOldVersions reports whether an upgrade was rolled back for a failure that persists with the old versions.
 func (r *Report) failsWithOldVersions() bool {
-	if len(r.Worse) == 0 {
+	if upgrade := upgradeOf(r.Plan); len(r.Worse) == 0 || len(upgrade.Converts) > 0 {
 		return false
 	}
 	leaf, stillFailing := r.Leaves[0], checkNames(r.Worse)
@@ -185,13 +187,28 @@ func (r *Report) failsWithOldVersions() bool {
 		return false
 	}
 	if failed, is := errors.AsType[*brokenChecksError](leaf.Failures[0].err); is {
-		return isSubset(checkNames(failed.broken), stillFailing)
+		failsAnew := func(f checks.Failure) bool { return stopsOtherwise(f, failed.broken) }
+		return isSubset(checkNames(failed.broken), stillFailing) && !slices.ContainsFunc(r.Worse, failsAnew)
 	}
 	// A package's script failed. Only its output names the unit that it could not restart.
 	return slices.ContainsFunc(stillFailing, func(name string) bool {
-		unit, isUnit := strings.CutPrefix(name, "unit:")
+		unit, isUnit := strings.CutPrefix(name, unitCheckPrefix)
 		return isUnit && strings.Contains(leaf.Failures[0].Message, unit)
 	})
+}
+
+// stopsOtherwise reports whether f is the failure of a unit that ran with the new versions, or logged another error with them.
+// The old version may then refuse data that the new one has migrated.
+func stopsOtherwise(f checks.Failure, withNew []checks.Failure) bool {
+	loggedError := func(f checks.Failure) string {
+		_, line, _ := strings.Cut(f.Cause, "): ")
+		return strings.Join(strings.FieldsFunc(line, unicode.IsDigit), "") // without times and process ids
+	}
+	isAlike := func(other checks.Failure) bool {
+		now, before := loggedError(f), loggedError(other)
+		return other.Check == f.Check && (now == before || now == "" || before == "")
+	}
+	return strings.HasPrefix(f.Check, unitCheckPrefix) && !slices.ContainsFunc(withNew, isAlike)
 }
 
 // failsAfterRollbackToo reports whether all checks that failed after the reboot still failed after the rollback.

@@ -1,6 +1,10 @@
 package apply
 
-import "testing"
+import (
+	"testing"
+
+	"golem/reconcilers/checks"
+)
 
 func TestAFailedRebootBlocksNothingIfTheSameChecksFailAfterTheRollback(t *testing.T) {
 	r := rebootEntry{Reboot: Reboot{Failures: []string{"unit:a.service: it has failed", "unit:b.service: it has failed"}}} // as golem 1.1 stored it
@@ -22,6 +26,21 @@ func TestTheChecksOfARebootAreComparedByTheirWholeNames(t *testing.T) {
 		r.Failures, r.StillFailing = []string{http + ": refused"}, []string{still + ": refused"}
 		if got := r.failsAfterRollbackToo(); got != want {
 			t.Errorf("with %q still failing: got %t, want %t", still, got, want)
+		}
+	}
+}
+
+func TestAHostFailsAlikeOnlyIfTheOldVersionsStopNoServiceForAnotherReason(t *testing.T) {
+	const failed = "it has failed (exit status 1): "
+	withNew := []checks.Failure{{Check: "scroll shop: check http", Cause: "500"}, {Check: "unit:a.service", Cause: failed + "[71] no key"}}
+	for f, want := range map[checks.Failure]bool{
+		{Check: "scroll shop: check http", Cause: "refused"}:      false,
+		{Check: "unit:a.service", Cause: failed + "[98] no key"}:  false,
+		{Check: "unit:a.service", Cause: failed + "data too new"}: true,
+		{Check: "unit:b.service", Cause: failed + "[98] no key"}:  true,
+	} {
+		if got := stopsOtherwise(f, withNew); got != want {
+			t.Errorf("%v: got %t, want %t", f, got, want)
 		}
 	}
 }

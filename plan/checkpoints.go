@@ -78,6 +78,17 @@ func GlyphsOfLeaf(s *scrolls.Scroll, leaf string) []*scrolls.Glyph {
 	return nil
 }
 
+// movedKeys returns the glyphs whose data a rollback restores. b may be nil.
+func (b *Back) movedKeys() (keys []scrolls.Key) {
+	if b == nil || b.Move == nil {
+		return nil
+	}
+	for _, c := range b.Move.Sources {
+		keys = append(keys, c.Key)
+	}
+	return keys
+}
+
 // listRestores describes the move of a rollback, which may be nil. It completes and checks a move that has not begun.
 func (pl *planner) listRestores(m *reconcilers.DataMove) error {
 	if m == nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"golem/internal/datahistory"
+	"golem/internal/migrating"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -112,6 +113,7 @@ func Make(in Input) (*Plan, error) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
+	migrating.SetMovedKeys(in.World.Host, in.Back.movedKeys())
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}

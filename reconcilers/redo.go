@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// A RedoneError means that a step stays applied, because a compose project did not come up without it (ADR 0151).
+// A RedoneError means that a step stays applied, because a compose project or a package does not work without it (ADR 0151, 0178).
 type RedoneError struct{ Err error }
 
 func (e *RedoneError) Error() string { return e.Err.Error() }

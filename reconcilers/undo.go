@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/command"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -40,7 +41,8 @@ func TakeBack(
 		}
 	}
 	var runs []*state.Step // newest first
-	order := slices.Clone(steps)
+	staying, redoPackages := packages.GuardUndo(ctx, w, steps)
+	order := slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return staying[s] != nil })
 	slices.Reverse(order)
 	order = SortUndos(order, undoOfStep)
 	regenerated := map[*state.Step][]string{}
@@ -76,6 +78,11 @@ func TakeBack(
 		do(s, func() error { return OfStep(s).Undo(ctx, w, store, s) })
 	}
 	redone := redos.collect(stuck)
+	maps.Copy(staying, redoPackages())
+	for s, why := range staying {
+		redone[s] = &RedoneError{why}
+		delete(stuck, s)
+	}
 	for _, s := range order {
 		if redos.await(s) && redone[s] == nil {
 			do(s, func() error { return undo(ctx, w, store, s) })

@@ -102,10 +102,12 @@ func testOldVersionDies(t *testing.T, m *machine.Machine) {
 	byHand(m, "install app")
 	m.Repo(daemon("app", "2", "touch /run/new-format\n"+serves("app", "2")))
 	patch(m, 0)
-	harness.SaysAll(t, unpatch(m, 3), "app.service", "the old versions stay")
-	m.Has("app=1")
+	harness.SaysAll(t, unpatch(m, 3), "app.service", "golem ends on the new versions")
+	m.Has("app=2")
+	m.Is("app.service active")
 
-	m.Sh("rm /run/new-format; systemctl restart app")
+	m.Must("rm", "/run/new-format")
+	unpatch(m, 0)
 	m.Repo(daemon("app", "3", "touch /run/new-format; exit 1"))
 	harness.Says(t, patch(m, 3), "it does not run in its old version either")
 }

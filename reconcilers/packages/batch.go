@@ -53,6 +53,8 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 			}
 		case i > 0 && (t.undownloaded != nil || first.undownloaded != nil): // earlier packages may install the certificate that the download needs
 			return i
+		case !t.cleanup && isolatesMigration(turns[:i], turns[i:]):
+			return i
 		case !t.cleanup:
 			endsUninstalled := t.removes() || t.leftovers || t.staysAway()
 			installs = installs || (t.installs() && !t.isOpen())
@@ -98,6 +100,7 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	if err := b.forecast(); err != nil {
 		return err
 	}
+	b.warnOfMigrations()
 	if err := b.recordRunningUnits(); err != nil {
 		return err
 	}

@@ -20,6 +20,8 @@
 // While planning, golem writes the predicted dpkg status to a scratch directory, and apt simulates against that
 // (predicted.go). The apply reuses the results until one of their input files changes (package apt).
 //
+// migration.go, migration_undo.go and migration_guard.go handle the versions that migrate their package's data.
+//
 // journaled.go decodes a package's journal entries. removal.go collects the inputs of package purge, and leftovers.go
 // cleans up after packages that dpkg no longer lists. succession.go handles packages that an upgrade replaced, and
 // overtaken.go original versions that the archive has superseded. Package scripts records and undoes the changes of

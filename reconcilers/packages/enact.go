@@ -67,7 +67,8 @@ func (v view) apply(store port.Store, turns []*port.Turn, lead *port.Turn, tx tx
 	}
 	v.w.Host.ForgetNames()
 	accounts := v.w.Host.Names()
-	err = markRemovalError(v.nameHung(v.transact(&tx)))
+	migrated := v.prepareMigrations(&tx)
+	err = markScriptError(&tx, v.nameHung(v.transact(&tx)))
 	if err == nil {
 		err = v.stopLeft(&tx)
 	}
@@ -75,6 +76,7 @@ func (v view) apply(store port.Store, turns []*port.Turn, lead *port.Turn, tx tx
 	if err != nil {
 		return err
 	}
+	storeMigrated(lead, v.w, migrated)
 	recordAccounts(lead, v.w.Host.Names().AddedSince(accounts))
 	db, err := v.mark(want)
 	if err != nil {
@@ -132,7 +134,7 @@ func (v view) transact(tx *txn.Transaction) error {
 	defer os.RemoveAll(dir)
 	c, err := v.callFor(tx, dir)
 	if err == nil && c.installs {
-		err = v.apt().Install(c.flags, c.install)
+		err = v.apt().Install(slices.Concat(c.flags, tx.Flags), c.install)
 	} else if err == nil && len(c.install) > 0 {
 		err = v.apt().Remove(c.flags, c.remove)
 	}

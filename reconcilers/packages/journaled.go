@@ -126,7 +126,7 @@ func setByProduct(t *port.Turn, w *port.World, resource string, b *byProduct) {
 // byProductsIn returns the sorted names of the packages recorded as installed dependencies, or as removed for a conflict.
 func byProductsIn(ledger map[string]*state.Entry) (resources []string) {
 	for _, entry := range ledger {
-		if _, isHistory := scripts.PackageOf(entry); entry != nil && entry.Sort == port.PackageSort && !isHistory {
+		if entry != nil && entry.Sort == port.PackageSort && !strings.Contains(entry.Resource, "/") { // the other entries of a package have a suffix
 			resources = append(resources, entry.Resource)
 		}
 	}

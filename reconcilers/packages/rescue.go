@@ -148,19 +148,22 @@ func (e *stuckError) Unwrap() error { return e.error }
 // Retryable returns false for a failing script, which was already retried in each round.
 func (e *stuckError) Retryable() bool { return !e.byScript && host.Retryable(e.error) }
 
-// A removalError means that a maintainer script failed during a removal. golem does not retry, because it would have to
-// reinstall the package and start its services before each attempt.
-type removalError struct{ error }
+// A finalError is a failed transaction that golem does not retry. After the script of a removal has failed, golem would have to
+// reinstall the package and start its services before each attempt. A migration would run again on half-migrated data.
+type finalError struct{ error }
 
-func (e *removalError) Unwrap() error { return e.error }
+func (e *finalError) Unwrap() error { return e.error }
 
 // Retryable returns false; see host.Retryable.
-func (*removalError) Retryable() bool { return false }
+func (*finalError) Retryable() bool { return false }
 
-// markRemovalError returns the failure of a removal script as a removalError, and any other error as it is.
-func markRemovalError(err error) error {
-	if refused, ok := errors.AsType[*apt.Error](err); ok && refused.IsRemovalScripts() {
-		return &removalError{err}
+// markScriptError returns a finalError if a removal script has failed, or any script of a transaction that migrates data.
+func markScriptError(tx *txn.Transaction, err error) error {
+	refused, isRefusal := errors.AsType[*apt.Error](err)
+	killed, isCommand := errors.AsType[*host.CommandError](err)
+	mayHaveRunScript := (isRefusal && refused.Script() != "") || (isCommand && killed.Code < 0)
+	if (isRefusal && refused.IsRemovalScripts()) || (mayHaveRunScript && slices.ContainsFunc(tx.Effects, migratesData)) {
+		return &finalError{err}
 	}
 	return err
 }

@@ -72,7 +72,11 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if r.session, err = scripts.For(ctx, w, nil).BeginUndo(store, s, inv.Whole, r.targets); err != nil {
 		return err
 	}
+	r.downgrades = slices.DeleteFunc(slices.Clone(inv.Whole), func(e txn.Effect) bool { return !e.Own || !e.Downgrades() })
 	err = r.rescue(s, r.run())
+	if r.first != nil {
+		err = errors.Join(err, r.restoreSetupScripts())
+	}
 	s.Ledger = append(s.Ledger, r.brought(s)...)
 	if err != nil {
 		return errors.Join(err, r.session.Abort())
@@ -84,6 +88,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 		return err
 	}
 	if err := r.session.Finish(); err != nil {
+		return err
+	}
+	if err := r.finishMigrations(s, inv.Whole); err != nil {
 		return err
 	}
 	return r.startLeft(slices.Concat(exp.Effects, inv.Whole))
@@ -102,6 +109,8 @@ type restorer struct {
 	refused []error        // the distinct errors of apt and dpkg so far
 	last    *apt.Error     // the latest refusal
 	first   *dpkg.Database // the database at the start of the undo
+	// downgrades are the transaction's effects whose undo installs a newer version again.
+	downgrades []txn.Effect
 }
 
 // allowRemovalOfSudo lets golem undo its own installation of sudo. sudo's removal script refuses while root has no
@@ -186,6 +195,7 @@ func (r *restorer) round() error {
 		if err := r.removeNewFiles(tx); err != nil {
 			return err
 		}
+		tx.Flags = r.forwardFlags(tx)
 		return r.try(r.transact(tx))
 	}
 	want := map[string]dpkg.State{}

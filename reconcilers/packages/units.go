@@ -21,7 +21,7 @@ func (b *batch) listUnits() error {
 	for _, out := range b.out {
 		out.Units = nil
 	}
-	for _, e := range b.tx.Effects {
+	for i, e := range b.tx.Effects {
 		if !e.ReplacesFiles() {
 			continue
 		}
@@ -29,6 +29,9 @@ func (b *batch) listUnits() error {
 		running, err := b.runningUnits(e.Resource, key, !e.To.Installed())
 		if err != nil {
 			return err
+		}
+		if e.To.Installed() {
+			b.tx.Effects[i].Services = running
 		}
 		if at := slices.IndexFunc(b.out, func(t *port.Turn) bool { return t.Resource == e.Resource }); at >= 0 {
 			if out = b.out[at]; len(out.Changes) > 0 {

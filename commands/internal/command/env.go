@@ -16,6 +16,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/status"
 	"golem/commands/internal/ui"
+	"golem/internal/migrating"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -98,6 +99,10 @@ func (env *Env) ReopenHost() error {
 func (env *Env) configureHost() {
 	env.UI.Secrets = &env.Host.Secrets
 	env.Host.Shows.All, env.Host.Shows.Protected = env.UI.Verbose, env.parsed.Bool("show-sensitive")
+	migrating.SetPatterns(env.Host, func() []string {
+		settings, _ := env.HostSettings() // an apply reports a broken golem.hcl, which must not block a rollback
+		return settings.Upgrade.ConvertsData
+	})
 	if env.Job != nil {
 		env.Job.Outcome.Hostname = facts.Hostname(env.Host)
 		if env.Job.Terminal != nil {

@@ -104,10 +104,33 @@ func MailAndWebHost(t testing.TB) *Machine {
 // HostWithArchive is ServerHost with the given packages in the archive.
 func HostWithArchive(t testing.TB, names []string, args ...string) *Machine {
 	t.Helper()
+	return bootForServers(t, func() (string, error) { return treeWithArchive(names) }, args)
+}
+
+func treeWithArchive(names []string) (string, error) {
 	fill := func(base, tree string) error {
 		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
 	}
-	return bootForServers(t, func() (string, error) { return CachedOver("archive", fill, names) }, args)
+	return CachedOver("archive", fill, names)
+}
+
+// InstallFromDebian installs packages that the machine's own archive lacks. The machine must have their other dependencies.
+func (m *Machine) InstallFromDebian(names ...string) {
+	m.T.Helper()
+	tree, err := treeWithArchive(names)
+	m.Check(err)
+	argv := []string{"env", "DEBIAN_FRONTEND=noninteractive", "dpkg", "--install"}
+	for _, name := range names {
+		files, err := filepath.Glob(filepath.Join(tree, "srv/repo", name+"_*.deb"))
+		if err != nil || len(files) != 1 {
+			m.T.Fatalf("the files of %s are %q: %v", name, files, err)
+		}
+		deb, err := os.ReadFile(files[0])
+		m.Check(err)
+		argv = append(argv, "/root/"+name+".deb")
+		m.Write(argv[len(argv)-1], string(deb))
+	}
+	m.Must(argv...)
 }
 
 func bootForServers(t testing.TB, cached func() (string, error), args []string) *Machine {

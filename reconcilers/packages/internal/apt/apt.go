@@ -6,6 +6,7 @@
 //   - removal.go and excerpt.go speed apt up: a removal runs without package lists, an installation with filtered ones.
 //   - kept.go caches results until their input files change, so an apply does not repeat the queries of its plan.
 //   - upgrade.go simulates, downloads and runs an upgrade of the whole host.
+//   - migrated.go keeps the script of a package from repeating a migration.
 //   - preview.go lets a plan see the packages of archives that its run will add.
 package apt
 

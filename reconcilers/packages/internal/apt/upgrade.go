@@ -87,10 +87,10 @@ func (c Client) FetchUpgrade(u Upgrade) error {
 	})
 }
 
-// RunUpgrade runs an upgrade.
-func (c Client) RunUpgrade(u Upgrade) error {
+// RunUpgrade runs an upgrade, with further flags for apt-get.
+func (c Client) RunUpgrade(u Upgrade, flags ...string) error {
 	return c.withUpgrade(u, func(args []string) error {
-		command := c.transaction(args)
+		command := c.transaction(slices.Concat(flags, args))
 		command.ClipOutput, command.DefaultUmask = true, true
 		return c.whyFailed(c.runWhenUnlocked(command))
 	})

@@ -22,6 +22,8 @@ type Transaction struct {
 	Open bool
 	// Modes holds the purge mode of each removed package for which golem can search for data.
 	Modes map[string]purge.Mode
+	// Flags are added to the call of apt that installs the packages.
+	Flags []string
 }
 
 var (
@@ -49,6 +51,10 @@ type Effect struct {
 	Unmade purge.Mode `json:"unmade,omitempty"`
 	// Units are the package's systemd units that are running before its removal.
 	Units []string `json:"units,omitempty"`
+	// Services are the package's units that are running before it gets another version.
+	Services []string `json:"services,omitempty"`
+	// Migrates is set if the newer of the two versions may migrate the package's data.
+	Migrates bool `json:"migrates,omitempty"`
 	// Own is set if golem requested this change, and unset for a side effect like a dependency.
 	Own bool `json:"own,omitempty"`
 	// Asked is the purge mode of the glyphs for which the package is installed.
@@ -104,6 +110,15 @@ func (e Effect) NeedsOldDeb() bool { return e.From.Installed() && !e.Stays() }
 func (e Effect) ReplacesFiles() bool {
 	return e.From.Installed() && (!e.To.Installed() || e.To.Version != e.From.Version)
 }
+
+// Upgrades reports whether the effect gives an installed package a newer version. A plan may not know that version yet.
+func (e Effect) Upgrades() bool {
+	isNewer := e.To.Version == "" || dpkg.CompareVersions(e.To.Version, e.From.Version) > 0
+	return e.From.Installed() && e.To.Installed() && isNewer
+}
+
+// Downgrades reports whether the effect gives an installed package an older version.
+func (e Effect) Downgrades() bool { return e.ReplacesFiles() && e.To.Installed() && !e.Upgrades() }
 
 // IsLeftover reports whether the effect only cleans up after a package that dpkg no longer lists.
 func (e Effect) IsLeftover() bool {

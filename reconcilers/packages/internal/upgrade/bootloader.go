@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/migration"
 	"golem/reconcilers/port"
 )
 
@@ -20,10 +21,12 @@ import (
 // loaders keep their new version.
 
 // isGRUB reports whether a package belongs to GRUB. That includes shim, which grub-install copies to the EFI partition.
-func isGRUB(name string) bool { return matches(name, "grub grub-* grub2 grub2-* shim shim-*") }
+func isGRUB(name string) bool {
+	return migration.Matches(name, "grub grub-* grub2 grub2-* shim shim-*")
+}
 
 func isBootLoader(name string) bool {
-	return isGRUB(name) || matches(name, "systemd-boot systemd-boot-* u-boot u-boot-* extlinux syslinux syslinux-* refind lilo")
+	return isGRUB(name) || migration.Matches(name, "systemd-boot systemd-boot-* u-boot u-boot-* extlinux syslinux syslinux-* refind lilo")
 }
 
 func bootLoaderDirs() []string {

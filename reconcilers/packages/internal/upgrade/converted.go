@@ -1,20 +1,25 @@
 package upgrade
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path"
-	"strings"
 
+	"golem/internal/migrating"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/migration"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-// This file backs up small data directories whose format a new server version may convert. It does so before the
+// This file warns of the data that a new version may convert, and backs up small directories of it. It does so before the
 // upgrade, and again before a rollback, because the new version may overwrite the last compatible file when it stops.
 
 // Data beyond these limits is a database, which needs a backup by its own tools.
@@ -25,38 +30,49 @@ const (
 
 const convertedReason = "another version of its server may convert it"
 
-// mayConvert reports whether a package's new version may convert its data. dir is "" if the data's location is unknown.
-func (r *Record) mayConvert(w *port.World, p Package) (dir string, may bool) {
-	if dir = convertsData(w, p); dir != "" {
-		return dir, true
-	}
-	if p.From == "" || p.To == "" || !matches(p.Name, strings.Join(r.Settings.ConvertsData, " ")) {
-		return "", false
-	}
-	if dir = "/var/lib/" + p.Name; holdsData(w, dir) {
-		return dir, true
-	}
-	return "", true
+// riskOf returns nil unless a package's new version may convert its data.
+func (r *Record) riskOf(w *port.World, db *dpkg.Database, p Package) *migration.Risk {
+	return migration.RiskOf(w, migration.Update(p), db.Packages[p.Name], migration.GlyphOf(w, p.Name), r.Settings.ConvertsData)
 }
 
 // describeConversion adds a warning to the record and the plan entry if the package may convert its data.
-func (k *work) describeConversion(w *port.World, p Package, change *port.Change) {
-	place, may := k.record.mayConvert(w, p)
-	if !may {
+func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.Database, p Package, change *port.Change) {
+	risk := k.record.riskOf(w, db, p)
+	if risk == nil {
 		return
 	}
-	if place != "" {
-		place = " in " + place
+	k.record.Converts = append(k.record.Converts, risk.Data())
+	if !risk.HasCheckpoint || w.Host.SkipsCheckpoints {
+		change.Irreversible = append(change.Irreversible, risk.BeforeUpdate())
 	}
-	k.record.Converts = append(k.record.Converts, "the data of "+p.Name+place)
-	change.Irreversible = append(change.Irreversible, "the new version may convert its data"+place+"; back that up first")
+	if m := migration.Recall(ctx, w, p.Name); m != nil {
+		change.AddNote(m.Describe())
+	}
+}
+
+// prepareMigrations returns the flags that keep an upgrade from repeating a migration that the data has had.
+func (k *work) prepareMigrations(ctx context.Context, w *port.World, t *port.Turn) []string {
+	versions := map[string]string{}
+	for _, p := range k.record.Packages {
+		m := migration.Recall(ctx, w, p.Name)
+		if migrating.MovesData(w.Host, txn.KeyOf(p.Name)) {
+			m = &migration.Migrated{Version: p.To}
+		}
+		if m != nil && p.op() == state.Replace {
+			versions[p.Name] = m.Version
+			migration.Store(t, w, p.Name, m.After(p.To))
+		} else {
+			migration.Store(t, w, p.Name, nil)
+		}
+	}
+	return apt.MigratedFlags(versions)
 }
 
 // planDataBackups selects the data files that saveData backs up, and lists them in the plan.
-func (k *work) planDataBackups(w *port.World, upgrade *Record) {
+func (k *work) planDataBackups(w *port.World, db *dpkg.Database, upgrade *Record) {
 	for _, p := range upgrade.Packages {
-		if dir, _ := upgrade.mayConvert(w, p); dir != "" {
-			k.data = append(k.data, smallData(w, dir)...)
+		if risk := upgrade.riskOf(w, db, p); risk != nil && risk.Dir != "" {
+			k.data = append(k.data, smallData(w, risk.Dir)...)
 		}
 	}
 	for _, at := range k.data {

@@ -8,10 +8,11 @@
 //     from risks.go. room.go checks disk space. enact.go runs apt under package watch, and progress.go shows its progress.
 //   - suspects.go attributes a failure to packages, and blocks.go excludes their versions from later upgrades.
 //     unconfigured.go tolerates packages that dpkg cannot configure.
-//   - sources.go tolerates failed sources, kernels.go purges unused kernels, and converted.go backs up small server data.
+//   - sources.go tolerates failed sources, kernels.go purges unused kernels, and converted.go handles data that may migrate.
 //     spared.go requests a reboot for services that are not restarted.
 //   - rollback.go plans and runs a rollback, unless obstacles.go refuses it. moved_on.go skips packages that changed again,
-//     and used.go new packages that are in use. undo.go undoes a failed upgrade or rollback.
+//     and used.go new packages that are in use. undo.go undoes a failed upgrade or rollback, and redo.go then restores the
+//     new version of a service that no longer runs in the old one.
 //   - restore.go restores the files that paths.go, layers.go and data.go select, and dpkg's entries (status.go).
 //     regenerate.go rebuilds generated files. services.go restarts services, and reload.go reloads them.
 //   - bootloader.go decides whether a boot loader is rolled back, and installs the old GRUB.

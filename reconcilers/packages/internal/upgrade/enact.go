@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/system/restart"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
@@ -176,7 +177,7 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 			err = errors.Join(err, w.Logs().Drop(k.record.logName(t.Step.ID)))
 		}
 		return out, err
-	}).RunUpgrade(k.call)
+	}).RunUpgrade(k.call, k.prepareMigrations(ctx, w, t)...)
 	if err != nil && strings.Contains(err.Error(), "No space left on device") {
 		return port.WrapWithHint(err, k.roomHint()+"; then run golem upgrade --again")
 	}
@@ -252,6 +253,9 @@ func (k *work) reportSideEffects(ctx context.Context, w *port.World, t *port.Tur
 		return err
 	}
 	for _, c := range log.Changes {
+		if c.After.Type == host.File && c.Before.Type == host.Absent && host.Beneath(c.Path, pathclass.DumpsDir) {
+			name(c.Path, changeset.DumpReason)
+		}
 		if suffix := path.Ext(c.Path); c.After.Type == host.File && (suffix == distSuffix || suffix == ".ucf-dist") {
 			name(strings.TrimSuffix(c.Path, suffix), "it stays as you have it; the package's new one is "+host.Quoted(c.Path))
 		}

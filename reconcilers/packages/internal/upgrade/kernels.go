@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/migration"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -105,7 +106,7 @@ func (k *work) planKernels(w *port.World, c *chooser) error {
 
 // isPartOfKernel reports whether a package is named after the version of a kernel.
 func isPartOfKernel(name, version string) bool {
-	return matches(name, "linux-* proxmox-* pve-* *-modules-*") && strings.Contains(name+"-", "-"+version+"-")
+	return migration.Matches(name, "linux-* proxmox-* pve-* *-modules-*") && strings.Contains(name+"-", "-"+version+"-")
 }
 
 // isRemovable reports whether removing the named packages breaks no dependency.

@@ -21,7 +21,7 @@ func (r *restorer) checkVersions() error {
 		switch version := is.InstalledVersion(); {
 		case r.whyLoaderStays(r.w.Host, p.Name) != "", isBootLoader(p.Name) && version == p.From:
 			r.leave(p.Name)
-		case version == "" && p.To != "", version == p.From && p.To == "":
+		case version == "" && p.To != "", version == p.From && p.To == "", version == p.From && slices.Contains(r.Undone, p.Name):
 			r.leave(p.Name)
 		case p.To == "" && is.Status == dpkg.NotInstalled && r.status.after.Package(p.Name).Status == dpkg.ConfigFiles:
 			r.leave(p.Name) // somebody has purged it since, so its configuration is gone

@@ -33,6 +33,10 @@ type Record struct {
 	Back bool `json:"back,omitempty"`
 	// Converts describes the data that new server versions may convert, with its location.
 	Converts []string `json:"converts,omitempty"`
+	// WayBack is set for a rollback that leaves such data as it is. It tells how to restore the data first.
+	WayBack string `json:"way_back,omitempty"`
+	// Undone lists the packages that golem has rolled back by itself, while others had to keep their new version.
+	Undone []string `json:"undone,omitempty"`
 	// Unwatched is the reason that golem could not record apt's changes, or "".
 	Unwatched string `json:"unwatched,omitempty"`
 	// GRUB describes where GRUB is installed. It is nil if GRUB cannot be rolled back; GRUBStays then holds the reason.

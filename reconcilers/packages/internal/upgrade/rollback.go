@@ -9,12 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/migrating"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/restart"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/migration"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -116,9 +118,8 @@ func (k *work) planRollback(ctx context.Context, w *port.World) error {
 	if k.turn.Upgrade.RebootLikely {
 		k.turn.Reboot = "it is required for " + port.SomeNames(slices.Clone(k.turn.Upgrade.RebootFor))
 	}
-	first := &k.turn.Changes[0]
-	for _, data := range k.undone.Converts {
-		first.Irreversible = append(first.Irreversible, data+" may be converted, so that the old version cannot read it")
+	if k.record.WayBack != "" {
+		k.addMessage("If the old versions fail on the converted data, golem ends on the new ones.")
 	}
 	for _, left := range r.remains() {
 		k.addMessage("%s stays: %s.", left.Name, left.Why)
@@ -127,7 +128,7 @@ func (k *work) planRollback(ctx context.Context, w *port.World) error {
 		k.addMessage("%s.", note)
 	}
 	k.turn.BacksUp = slices.Concat(r.undo.Backups(), r.undo.StaleBackups())
-	k.planDataBackups(w, &k.undone)
+	k.planDataBackups(w, r.db, &k.undone)
 	for _, b := range r.backups {
 		k.turn.BacksUp = append(k.turn.BacksUp, port.KeptNote(string(b.Path.Path), b.Before, b.why))
 	}
@@ -147,7 +148,12 @@ func (k *work) describeRolledBack(r *restorer, p Package) {
 		return
 	}
 	back := Package{Name: p.Name, From: p.To, To: p.From}
-	k.record.Packages, k.turn.Changes = append(k.record.Packages, back), append(k.turn.Changes, back.change())
+	change := back.change()
+	if risk := r.riskOf(r.w, r.db, p); risk != nil && !migrating.MovesData(r.w.Host, change.Key) {
+		change.Irreversible = []string{risk.BeforeDowngrade()}
+		k.record.WayBack = port.JoinReasons(k.record.WayBack, risk.WayBack(r.w, "golem rollback --upgrade"))
+	}
+	k.record.Packages, k.turn.Changes = append(k.record.Packages, back), append(k.turn.Changes, change)
 	if r.hasBooted && takesEffectAtBoot(p.Name) {
 		k.expectReboot(p.Name)
 	}
@@ -197,6 +203,11 @@ func (k *work) rollBack(ctx context.Context, w *port.World, store port.Store, t 
 	if err != nil {
 		return err
 	}
+	for _, p := range k.record.Packages {
+		if p.op() == state.Replace && k.record.WayBack != "" {
+			migration.Store(t, w, p.Name, migration.Observe(ctx, w, p.Name, p.From))
+		}
+	}
 	var starts []string
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
 		r, err := k.openRollback(w)
@@ -209,14 +220,7 @@ func (k *work) rollBack(ctx context.Context, w *port.World, store port.Store, t 
 		if err != nil {
 			return nil, err
 		}
-		for i := range r.undo.Paths { // set mtimes now: recovery treats a file newer than the log as changed by somebody else
-			if to := &r.undo.Paths[i].After; to.Type == host.File && to.Mtime == 0 {
-				to.Mtime = watch.Now()
-			}
-		}
-		paths := slices.Concat([]string{dpkg.StatusFile}, changeset.Names(r.undo.Paths))
-		options := watch.Options{Unmerged: watchOptions(nil).Unmerged}
-		return r, options.Record(w.Host, log, "", paths, func() error { return r.put(ctx, port.KeeperFor(store, t.Step)) })
+		return r, r.record(log, func() error { return r.put(ctx, port.KeeperFor(store, t.Step)) })
 	})
 	if err != nil {
 		return err
@@ -241,6 +245,17 @@ func (k *work) rollBack(ctx context.Context, w *port.World, store port.Store, t 
 	}
 	setLedger(t, w, k.undone.Number, nil)
 	return askForReboot(w.Host, k.turn.Upgrade.RebootFor)
+}
+
+// record calls put, which executes the planned undo, and saves the files that it replaces in a log.
+func (r *restorer) record(log string, put func() error) error {
+	for i := range r.undo.Paths { // set mtimes now: recovery treats a file newer than the log as changed by somebody else
+		if to := &r.undo.Paths[i].After; to.Type == host.File && to.Mtime == 0 {
+			to.Mtime = watch.Now()
+		}
+	}
+	paths := slices.Concat([]string{dpkg.StatusFile}, changeset.Names(r.undo.Paths))
+	return watch.Options{Unmerged: watchOptions(nil).Unmerged}.Record(r.w.Host, log, "", paths, put)
 }
 
 // underLock calls do while no apt or dpkg can run.

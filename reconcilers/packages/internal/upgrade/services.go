@@ -16,6 +16,7 @@ import (
 	"golem/reconcilers/internal/system/restart"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/packages/internal/migration"
 	"golem/reconcilers/port"
 )
 
@@ -195,7 +196,7 @@ func (r *restorer) restartServices(ctx context.Context, starts []string) (servic
 	if err != nil {
 		return nil, nil, err
 	}
-	notStarted, err := resetAndRestart(ctx, w, starts)
+	notStarted, err := migration.Restart(ctx, w, starts)
 	maps.Copy(failed, notStarted)
 	if err != nil {
 		return nil, nil, err
@@ -203,14 +204,6 @@ func (r *restorer) restartServices(ctx context.Context, starts []string) (servic
 	reconfigured, err := r.reconfigured(ctx, services, starts)
 	r.reload(ctx, reconfigured, failed)
 	return services, failed, err
-}
-
-// resetAndRestart restarts units, even if they have hit systemd's start limit. It returns the error of each unit that failed.
-func resetAndRestart(ctx context.Context, w *port.World, ids []string) (map[string]error, error) {
-	if err := changeset.ForgetFailures(ctx, w, ids); err != nil {
-		return nil, err
-	}
-	return restart.Together(ctx, w, "restart", ids)
 }
 
 // startStopped starts the units again that an upgrade or rollback had stopped, if it ended before changing any file.
@@ -225,7 +218,7 @@ func (r *Record) startStopped(ctx context.Context, w *port.World) error {
 			ids = append(ids, u.Name)
 		}
 	}
-	failed, err := resetAndRestart(ctx, w, ids)
+	failed, err := migration.Restart(ctx, w, ids)
 	return errors.Join(append(slices.Collect(maps.Values(failed)), err)...)
 }
 

@@ -55,7 +55,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 		return err
 	}
 	for _, p := range c.packages {
-		change, err := k.describePackage(w, c, p)
+		change, err := k.describePackage(ctx, w, c, p)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if err := k.planKernels(w, c); err != nil {
 		return err
 	}
-	k.planDataBackups(w, &k.record)
+	k.planDataBackups(w, c.db, &k.record)
 	k.describeRefusal(c)
 	k.describeChecks()
 	files, err := k.shippedFiles(w.Host, c.db)
@@ -155,7 +155,7 @@ func (k *work) planUnits(ctx context.Context, w *port.World, db *dpkg.Database, 
 }
 
 // describePackage returns a package's plan entry, and adds its risks to the plan.
-func (k *work) describePackage(w *port.World, c *chooser, p Package) (port.Change, error) {
+func (k *work) describePackage(ctx context.Context, w *port.World, c *chooser, p Package) (port.Change, error) {
 	change := p.change()
 	if next := c.successors[p.Name]; next != "" {
 		change.AddNote(next + " takes its place")
@@ -173,7 +173,7 @@ func (k *work) describePackage(w *port.World, c *chooser, p Package) (port.Chang
 	if why := k.record.whyLoaderStays(w.Host, p.Name); why != "" {
 		change.Irreversible = append(change.Irreversible, why)
 	}
-	k.describeConversion(w, p, &change)
+	k.describeConversion(ctx, w, c.db, p, &change)
 	if takesEffectAtBoot(p.Name) && p.To != "" {
 		k.expectReboot(p.Name)
 	}

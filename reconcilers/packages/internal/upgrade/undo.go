@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/watch"
+	"golem/reconcilers/packages/internal/migration"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -45,6 +46,7 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 		return err
 	}
 	var overtaken error
+	var again *redo
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
 		log, err := watch.Recover(w.Host, w.Logs(), name)
 		if err != nil {
@@ -64,10 +66,13 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 		if overtaken = r.checkOvertaken(); overtaken != nil {
 			return r, nil
 		}
+		if again, err = r.prepareRedo(ctx, s, keep); err != nil {
+			return nil, err
+		}
 		if err := r.plan(ctx, true); err != nil {
 			return nil, err
 		}
-		return r, r.put(ctx, keep)
+		return r, again.record(func() error { return r.put(ctx, keep) })
 	})
 	switch {
 	case err != nil:
@@ -81,7 +86,12 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 		s.Stays = "the packages stay as dpkg has them, since somebody has gone on from there: " + overtaken.Error()
 		return nil
 	}
-	s.Stays, err = r.finishUndo(ctx)
+	down, err := r.finishUndo(ctx)
+	if err != nil {
+		return err
+	}
+	redone, err := again.runIfNeeded(ctx, down)
+	s.Stays = port.JoinReasons(redone, r.describeRemains(down))
 	return err
 }
 
@@ -94,7 +104,7 @@ func (r *restorer) checkUnconverted(s *state.Step) error {
 	for _, p := range r.Packages {
 		is := r.db.State(p.Name)
 		isSetUp := is.Version == p.To && (is.Installed() || strings.HasPrefix(is.Status, "triggers-"))
-		if _, mayConvert := r.mayConvert(r.w, p); isSetUp && mayConvert {
+		if isSetUp && r.riskOf(r.w, r.db, p) != nil {
 			return port.WithHint(r.WhyItStays().Error(), "to keep the new versions, run dpkg --configure -a, then golem state forget "+s.Resource+
 				"; or run golem rollback --upgrade, and restore that data from your own backup")
 		}
@@ -102,27 +112,26 @@ func (r *restorer) checkUnconverted(s *state.Step) error {
 	return nil
 }
 
-// finishUndo regenerates files and restarts services after the restore. It returns a description of the changes that
-// remain, or "".
-func (r *restorer) finishUndo(ctx context.Context) (stays string, err error) {
+// finishUndo regenerates files and restarts services after the restore. It returns the error of each service that is down.
+func (r *restorer) finishUndo(ctx context.Context) (down map[string]error, err error) {
 	w := r.w
 	if err := r.regenerate(plainApt(ctx, w)); err != nil {
-		return "", err
+		return nil, err
 	}
 	if err := r.installGRUB(plainApt(ctx, w)); err != nil {
-		return "", err
+		return nil, err
 	}
 	w.Host.UnitFilesChanged = true // a killed undo may already have restored unit files
 	if err := systemd.RereadFiles(ctx, w); err != nil {
-		return "", err
+		return nil, err
 	}
 	starts, err := r.toStart(ctx)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	services, failed, err := r.restartServices(ctx, starts)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	for _, s := range services {
 		if s.Spared == "" && !s.IsManager() {
@@ -132,26 +141,20 @@ func (r *restorer) finishUndo(ctx context.Context) (stays string, err error) {
 		}
 	}
 	if err := watchStarted(ctx, w, starts, failed); err != nil {
-		return "", err
+		return nil, err
 	}
 	if name := r.runningKernelPackage(); name != "" {
 		err = askForReboot(w.Host, []string{name})
 	}
-	return r.describeRemains(failed), err
+	return failed, err
 }
 
 // watchStarted waits briefly, and then adds an error to the given map for each unit that has failed or keeps restarting.
 func watchStarted(ctx context.Context, w *port.World, ids []string, failed map[string]error) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	if err := w.Host.Wait(ctx, w.UpTime); err != nil {
-		return err
-	}
-	units, err := systemd.Show(ctx, w.Host, ids)
-	for _, u := range units {
-		if failed[u.Name] == nil && (u.Active == "failed" || u.Loops()) {
-			failed[u.Name] = systemd.Explain(ctx, w, "restart", u.Name, errors.New("it does not run in its old version either"))
+	down, err := migration.Failing(ctx, w, ids)
+	for _, id := range down {
+		if failed[id] == nil {
+			failed[id] = systemd.Explain(ctx, w, "restart", id, errors.New("it does not run in its old version either, which may refuse migrated data"))
 		}
 	}
 	return err
