@@ -114,6 +114,9 @@ func (h checkpointHistory) releasedLeaves(rev *state.Revision) (leaves []string,
 		return nil, err
 	}
 	for _, s := range steps {
+		if upgrade := reconcilers.UpgradeOf(s); upgrade != nil && !upgrade.Back {
+			leaves = append(leaves, s.Leaf)
+		}
 		for _, g := range s.Glyphs {
 			_, followsSource, err := newVersion(s, g)
 			if err != nil {
@@ -191,7 +194,7 @@ func (h checkpointHistory) findRestored(first, last *reconcilers.Checkpoint) (*r
 // findSources returns the selected checkpoints that --data-from names, or else those of the newest release.
 func (h checkpointHistory) findSources(back Back) ([]*reconcilers.Checkpoint, error) {
 	if len(h.data.Checkpoints) == 0 {
-		return nil, &NoTargetError{h.lineage, "it has no checkpoint", "golem rollback restores the code alone; the argument checkpoint makes a copy at each update"}
+		return nil, &NoTargetError{h.lineage, "it has no checkpoint", h.limitedTo().command() + " restores the code alone; the argument checkpoint makes a copy at each update"}
 	}
 	if target := h.targetWithout(h.data.Checkpoints); target != "" {
 		return nil, h.noCheckpointError(target)
@@ -286,11 +289,14 @@ func (h checkpointHistory) listChoices(why string) error {
 		}
 		lines = append(lines, fmt.Sprintf("  --data-from %s  %s, before %s: %s, %s", h.data.NameOf(c), plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
 	}
-	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), "choose one with " + h.command("--data-from", "REV") + ", or restore the code alone with golem rollback"}
+	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), "choose one with " + h.command("--data-from", "REV") + ", or restore the code alone with " + h.limitedTo().command()}
 }
 
 // command returns a rollback of the selected leaves with some flags.
 func (h checkpointHistory) command(flags ...string) string {
+	if h.lineage == port.UpgradeLineage {
+		return host.CommandText(append([]string{"golem", "rollback", "--upgrade"}, flags...))
+	}
 	argv := append([]string{"golem", "rollback"}, flags...)
 	for _, target := range h.targets {
 		argv = append(argv, "--target", target)

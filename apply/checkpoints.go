@@ -32,7 +32,7 @@ func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 		return &journalError{err}
 	}
 	leaf := x.retrier.leaf
-	set.Services = reconcilers.ServicesFor(set.Key, plan.GlyphsOfLeaf(ct.scroll, leaf))
+	set.Services = slices.Concat(set.Services, reconcilers.ServicesFor(set.Key, plan.GlyphsOfLeaf(ct.scroll, leaf)))
 	x.changes.recordProgram()
 	defer x.beginHostWrite()()
 	c, notes, err := ct.copyData(ctx, set)
@@ -55,6 +55,7 @@ func (ct *checkpointTaker) copyData(ctx context.Context, set port.DataSet) (c *r
 		return nil, nil, err
 	}
 	c.Scroll, c.Leaf, c.Revision, c.RunStarted, c.TakenAt = x.record.Lineage, x.retrier.leaf, x.plan.Revision+1, x.record.Started, x.record.now()
+	setVersions(x.plan, c)
 	notes, err = ct.store.Take(ctx, c)
 	return c, notes, err
 }

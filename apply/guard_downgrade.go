@@ -42,7 +42,7 @@ func (g *healthGuard) checkDowngrades(ctx context.Context, leaf string) error {
 	if len(worse) == 0 {
 		return nil
 	}
-	return &brokenChecksError{worse, "the old version may refuse data that the new one has migrated; restore that data, and roll back again"}
+	return &brokenChecksError{broken: worse} // the undo names the way back
 }
 
 // judgeUpgradeRollback returns the error for the checks that the rollback of an upgrade has broken. The old versions stay,
@@ -54,6 +54,6 @@ func (g *healthGuard) judgeUpgradeRollback(worse []checks.Failure) error {
 	if rollback.WayBack == "" && !stopsService && !movesData {
 		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
-	wayBack := cmp.Or(rollback.WayBack, "restore that data from your own backup, and then run golem rollback --upgrade")
+	wayBack := cmp.Or(rollback.WayBack, "stop the service, restore that data from your own backup, and then run golem rollback --upgrade")
 	return &brokenChecksError{worse, "golem ends on the new versions, since the old ones may refuse migrated data; to go back, " + wayBack}
 }

@@ -66,7 +66,10 @@ func (pl *planner) planOnce(ctx context.Context) error {
 		if target, err = FindTargetOn(pl.Host, pl.Journal, pl.Lineage, back, false); err != nil {
 			return err
 		}
-		pl.Scroll, pl.move = target.Scroll, target.move
+		pl.move = target.move
+		if pl.Lineage != port.UpgradeLineage || pl.Scroll == nil {
+			pl.Scroll = target.Scroll
+		}
 		// Skip drift repair if the failed run left nothing to undo: a repair would hide the failure from golem status.
 		pl.NoObserve = pl.NoObserve || target.failureNote != ""
 		if pl.Loaded != nil {

@@ -47,6 +47,9 @@ func (t *Target) Back() *plan.Back {
 	if t == nil {
 		return nil
 	}
+	if t.Scroll.Name == port.UpgradeLineage { // a plan names no revision of upgrades
+		return &plan.Back{Move: t.move}
+	}
 	return &plan.Back{Revision: t.Revision, Since: t.Since, Move: t.move}
 }
 

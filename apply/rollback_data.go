@@ -34,9 +34,11 @@ func FindTargetOn(on *host.Host, journal checkpointReader, lineage string, back 
 			return nil, err
 		}
 	}
-	t, err := FindTarget(journal, lineage, Back{To: m.Code}, interrupted)
-	if err != nil {
-		return nil, err
+	t := upgradeTarget(m)
+	if lineage != port.UpgradeLineage {
+		if t, err = FindTarget(journal, lineage, Back{To: m.Code}, interrupted); err != nil {
+			return nil, err
+		}
 	}
 	if t.failureNote = note; note != "" {
 		return t, nil
@@ -75,6 +77,9 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 		Scroll: h.lineage, Revision: h.newest() + 1, Code: h.data.CodeOf(first), Sources: sources, Targets: h.targets, NeedsName: h.hasOthers,
 	}
 	switch {
+	case !isDone && h.lineage == port.UpgradeLineage: // the checkpoints name their packages' versions
+		m.Code = first.Code()
+		return m, "", nil
 	case isDone && m.Code > 0 && len(h.targets) == 0 && isLimitedRollback(h.get(first.RestoredBy)): // the other leaves' code is left
 		return m, fmt.Sprintf("Revision %d has already restored the data from before revision %d.", first.RestoredBy, first.Revision), nil
 	case isDone:
@@ -162,6 +167,7 @@ func (e *engine) beginMove(ctx context.Context, m *reconcilers.DataMove) error {
 	}
 	store := reconcilers.CheckpointsIn(e.world)
 	e.sweeper().sweep(func(r *datahistory.Retention) error { return r.Delete(m.Evicted, datahistory.NeededRoom) })
+	setVersions(e.plan, m.Displaced...)
 	m.Started = e.Now()
 	m.RunStarted = cmp.Or(e.record.Started, m.Started)
 	err := store.Begin(ctx, m)

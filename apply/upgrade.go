@@ -69,6 +69,9 @@ func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
 	if r.failsWithOldVersions() && !upgrade.Back {
 		r.Notes = append(r.Notes, "The host fails alike with the old versions, so the next upgrade tries the new ones again.")
 	}
+	if upgrade.Back && r.Outcome == RolledBack {
+		r.Remains = r.Remains[:0] // they describe the old versions
+	}
 	if upgrade.Back == (r.Outcome == RolledBack) {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/internal/datahistory"
+	"golem/internal/migrating"
 	"golem/plan/internal/layout"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -26,6 +27,9 @@ func (pl *planner) listCheckpoints() {
 	}
 	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
+			if upgrade, isUpgrade := t.Work.(migrating.Upgrade); isUpgrade {
+				pl.listUpgradeCheckpoints(t, upgrade)
+			}
 			if len(t.Set) == 0 || !reconcilers.WantsCheckpoint(pl.World, t.Set[0]) {
 				continue
 			}
@@ -51,6 +55,13 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 	if err != nil || (!mayMigrate && !isTriggered) {
 		return err
 	}
+	set.Services = append(set.Services, reconcilers.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))...)
+	return pl.listCopy(key, leaf, set)
+}
+
+// listCopy adds the checkpoint of a glyph's data to the plan.
+func (pl *planner) listCopy(key scrolls.Key, leaf string, set port.DataSet) error {
+	ctx, w := pl.Context, pl.World
 	change := port.CheckpointChange{Key: key, Leaf: leaf, Action: port.CheckpointTake, Data: []port.SizedData{}, Stays: []string{}, Stops: []string{}}
 	store := reconcilers.CheckpointsIn(w)
 	c, err := store.Survey(ctx, set)
@@ -62,7 +73,7 @@ func (pl *planner) listCheckpoint(leaf string, t *port.Turn) error {
 		change.Data, change.Stays = c.Data(), append(change.Stays, c.Stays...)
 	}
 	if slices.ContainsFunc(set.Items, func(item port.DataItem) bool { return item.Path != "" }) {
-		if change.Stops, err = store.RunningOf(ctx, reconcilers.ServicesFor(key, GlyphsOfLeaf(pl.Scroll, leaf))); err != nil {
+		if change.Stops, err = store.RunningOf(ctx, set.Services); err != nil {
 			return err
 		}
 	}
@@ -76,17 +87,6 @@ func GlyphsOfLeaf(s *scrolls.Scroll, leaf string) []*scrolls.Glyph {
 		return s.Leaves[at].Glyphs
 	}
 	return nil
-}
-
-// movedKeys returns the glyphs whose data a rollback restores. b may be nil.
-func (b *Back) movedKeys() (keys []scrolls.Key) {
-	if b == nil || b.Move == nil {
-		return nil
-	}
-	for _, c := range b.Move.Sources {
-		keys = append(keys, c.Key)
-	}
-	return keys
 }
 
 // listRestores describes the move of a rollback, which may be nil. It completes and checks a move that has not begun.

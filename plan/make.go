@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"golem/internal/datahistory"
-	"golem/internal/migrating"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -113,7 +112,7 @@ func Make(in Input) (*Plan, error) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
-	migrating.SetMovedKeys(in.World.Host, in.Back.movedKeys())
+	in.announceData()
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}

@@ -14,7 +14,6 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/processes"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -86,19 +85,12 @@ func CheckDatabases(ctx context.Context, w *port.World, set port.DataSet) error 
 	return nil
 }
 
-var (
-	// accessUnit matches the units without which the host could not be reached or protected. No checkpoint stops them.
-	accessUnit = pattern.Of(`^(sshd?|dropbear|dbus|networking|NetworkManager|dhcpcd|nftables|ufw|firewalld|netfilter-persistent|fail2ban|` +
-		`tailscaled|docker|containerd|(systemd|golem|getty|wg-quick|openvpn)[^.]*)\.|\.(mount|automount|swap|target|slice)$|@\.`)
-	databaseUnit = pattern.Of(`^(postgresql|mariadb|mysql)[.@]\S*$`) // of the system, and not of a user
-)
-
 // ServiceNames returns the units that a glyph runs, or its compose project, as a checkpoint names them.
 func ServiceNames(g *scrolls.Glyph) (names []string) {
 	switch sort, name := FormOf(g).Sort, g.Key.Parts()[0]; {
 	case sort == compose.Sort:
 		return []string{checkpoint.ProjectPrefix + name}
-	case sort == port.UserUnitSort && !accessUnit().MatchString(systemd.FullName(name)):
+	case sort == port.UserUnitSort && !checkpoint.IsAccessUnit(systemd.FullName(name)):
 		return []string{checkpoint.UserUnit(systemd.FullName(name), port.Str(g.Attrs, "user"))}
 	case sort == port.UnitSort:
 		names = []string{systemd.FullName(name)}
@@ -107,7 +99,7 @@ func ServiceNames(g *scrolls.Glyph) (names []string) {
 	case sort == processes.Sort:
 		names = []string{name + ".service"}
 	}
-	return slices.DeleteFunc(names, accessUnit().MatchString)
+	return slices.DeleteFunc(names, checkpoint.IsAccessUnit)
 }
 
 // ServicesFor returns the services that stop for a glyph's checkpoint: a project's own, or those of a command's leaf.
@@ -117,7 +109,7 @@ func ServicesFor(key scrolls.Key, leaf []*scrolls.Glyph) (names []string) {
 			names = append(names, ServiceNames(g)...)
 		}
 	}
-	return slices.DeleteFunc(names, databaseUnit().MatchString) // a dump and a load need their server
+	return slices.DeleteFunc(names, checkpoint.IsDatabaseUnit) // a dump and a load need their server
 }
 
 // CheckEarlierCode fails if a rollback's change cannot restore the version that a checkpoint's data belongs to.

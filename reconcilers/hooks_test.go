@@ -62,7 +62,7 @@ var loadProgram = sync.OnceValues(func() (*program, error) {
 
 // Import reads the reconcilers from their source, because compiled packages lack their unexported types.
 func (p *program) Import(path string) (*types.Package, error) {
-	if !strings.HasPrefix(path, "golem/reconcilers") {
+	if !strings.HasPrefix(path, "golem/reconcilers") && !strings.HasPrefix(path, "golem/internal/") { // the latter use the types of port
 		return p.compiled.Import(path)
 	}
 	if pkg := p.packages[path]; pkg != nil {

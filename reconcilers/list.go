@@ -22,6 +22,7 @@ import (
 	"golem/reconcilers/git"
 	"golem/reconcilers/host"
 	"golem/reconcilers/hostname"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/kinds/databases"
@@ -46,7 +47,7 @@ var list = []port.Reconciler{
 	paths.Reconciler{},
 	trees.Reconciler{},
 	packages.Reconciler{},
-	packages.UpgradeReconciler,
+	packages.UpgradeReconciler.(checkpoint.StoreUser).WithStore(CheckpointsIn),
 	repository.Reconciler,
 	units.Reconciler{},
 	units.UserReconciler,

@@ -67,7 +67,7 @@ func TestKindsWithCacheablePlansNeverAccessFilesProgramsOrTheNetworkDirectly(t *
 // needs, uses, which gives the trace up, and trees and upgrades, which are no traced kinds.
 var notTraced = []string{
 	"host", "swap", "fetch", "internal/undo/watch", "internal/verify/configtest", "internal/undo/uses", "internal/kinds/trees", "packages/internal/upgrade",
-	"internal/system/sshd", "internal/system/sockets",
+	"internal/system/sshd", "internal/system/sockets", "internal/system/restart", "internal/checkpoint",
 }
 
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)

@@ -34,6 +34,16 @@ func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
 		paste(m, line)
 		m.Has("tool=" + version)
 	}
+
+	m.Repo(machine.Package{Name: "forgejo", Version: "1"})
+	m.Declare(p.snippet("checkpoint"))
+	m.Apply()
+	m.Write("/var/lib/forgejo/schema", "1\n")
+	m.Repo(machine.Package{Name: "forgejo", Version: "2", Postinst: "echo 2 >/var/lib/forgejo/schema\n"})
+	m.Golem(0, "upgrade", "--auto-approve")
+	harness.Says(t, paste(m, p.snippet("data")), "The data is restored")
+	m.Has("forgejo=1")
+	m.Holds("/var/lib/forgejo/schema", "1\n")
 }
 
 func TestThePagesOnRebootingAndOnANewGolemWorkAsPasted(t *testing.T) {

@@ -20,7 +20,7 @@ func TestTheGuideToUpdatesWorksAsPasted(t *testing.T) {
 	m := machine.BootRegistry(t)
 	page := openPage(t, "../../docs/update.md")
 	m.CopyTree(machine.ModulesDir+"/app", machine.Site+"/modules/app")
-	for _, name := range []string{"app", "command"} {
+	for _, name := range []string{"app", "command", "package"} {
 		m.Declare(page.snippet(name))
 		m.Golem(0, "validate", machine.Site)
 	}

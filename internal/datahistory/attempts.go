@@ -46,6 +46,13 @@ func IsAutoRollback(rev *state.Revision) bool {
 
 // isInPlaceAt reports whether a revision still has the release that took a checkpoint. A rollback may also bring it back.
 func (h *History) isInPlaceAt(c *Checkpoint, number int) bool {
+	// The plain rollback of an upgrade has no target. It shows in a later upgrade from the same version.
+	repeatsUpgrade := func(later *Checkpoint) bool {
+		return later.Version == c.Version && later.Revision > c.Revision && later.Revision <= number+1
+	}
+	if c.Version != "" && slices.ContainsFunc(h.ofReleases(c.Key), repeatsUpgrade) {
+		return false
+	}
 	for number > c.Revision {
 		if rev := h.revision(number); rev != nil && rollsBack(rev, c.Leaf) {
 			number = min(rev.Run.Target, number-1)

@@ -14,5 +14,6 @@ var (
 	_ port.Teller          = Reconciler{}
 	_ port.ChangeLister    = Reconciler{}
 	_ port.Stayer          = Reconciler{}
+	_ port.Checkpointer    = Reconciler{}
 	_ port.Adopter         = Reconciler{}
 )

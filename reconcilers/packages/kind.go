@@ -8,6 +8,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/txn"
@@ -80,6 +81,13 @@ var Kind = port.Kind{
 				Name: "allow_downgrade", Type: cty.Bool, Sum: scrolls.FromTheStart, Default: "`false`",
 				Doc: "Whether golem may install an older version than the current one.",
 			},
+			{
+				Name: checkpoint.Argument, Type: cty.List(cty.String), Default: "none",
+				Doc: "The data that a new version migrates: absolute paths, and databases of this host by their keys, like `\"database:shop\"`. " +
+					"`!` before a path leaves that part out. golem copies the data before an apply or `golem upgrade` gives the package " +
+					"another version, for `golem rollback --data` or `golem rollback --upgrade --data`. While it copies a path, the " +
+					"services of the package and of its leaf stop. Changing it installs nothing.",
+			},
 			port.EnsureAttr("removes the package, but not its data, nor the configuration of one that was there before golem. " +
 				"That one comes back when you remove the glyph from the scroll."),
 		},
@@ -98,7 +106,7 @@ var (
 
 // check validates a glyph's arguments.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := problem.List(slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a)))
+	problems := problem.List(slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a), checkpoint.Check(a, "")))
 	args := argumentsOf(a)
 	if args.hasVersion && !packageVers().MatchString(args.version) {
 		problems.Addf("version", "Not a version",
@@ -146,7 +154,7 @@ func CheckName(full string) []scrolls.Problem {
 // canonical drops the arguments that do not describe the package's state, but only how to install or remove it.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
 	c := maps.Clone(withoutSource(port.WithoutPresent(a)))
-	for _, name := range []string{"purge", "recommends", "allow_removal", "allow_downgrade"} {
+	for _, name := range []string{"purge", "recommends", "allow_removal", "allow_downgrade", checkpoint.Argument} {
 		delete(c, name)
 	}
 	return c

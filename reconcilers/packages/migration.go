@@ -2,6 +2,7 @@ package packages
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 
@@ -17,6 +18,18 @@ import (
 
 // This file plans and applies the changes of version that may migrate data. migration_undo.go undoes them (ADR 0178).
 
+// DataOf implements port.Checkpointer. The first installation of a package has no data yet, and may create its database.
+func (Reconciler) DataOf(_ context.Context, w *port.World, out *port.Turn) (port.DataSet, bool, error) {
+	t, g := out.Work.(*turn), out.Set[0]
+	p := t.db.Packages[t.Resource]
+	changesVersion := t.installs() && t.now.Version != "" && t.now.Version != t.want.Version
+	if p == nil || (!changesVersion && !t.now.Installed()) {
+		return port.DataSet{Key: g.Key}, false, nil
+	}
+	set, err := migration.DataOf(w, g, p)
+	return set, changesVersion, err
+}
+
 // riskOf returns nil unless an effect changes a package's version, and the newer version may migrate data. set has the
 // package's glyphs in this run.
 func (v view) riskOf(e txn.Effect, set []*scrolls.Glyph) *migration.Risk {
@@ -26,11 +39,16 @@ func (v view) riskOf(e txn.Effect, set []*scrolls.Glyph) *migration.Risk {
 	} else if !e.Upgrades() {
 		return nil
 	}
-	g := migration.GlyphOf(v.w, e.Resource)
-	if len(set) > 0 && (e.Upgrades() || g == nil) { // an earlier revision may lack the argument checkpoint
-		g = set[0]
+	hasCheckpoint := slices.ContainsFunc(set, migration.HasCheckpoint) || migration.GlyphOf(v.w, e.Resource) != nil
+	if e.Downgrades() { // an earlier revision may lack the argument
+		hasCheckpoint = hasCheckpoint || migration.HadCheckpoint(v.w, e.Resource)
 	}
-	return migration.RiskOf(v.w, u, v.db.Packages[e.Resource], g, migrating.Patterns(v.w.Host))
+	return migration.RiskOf(v.w, u, v.db.Packages[e.Resource], hasCheckpoint, migrating.Patterns(v.w.Host))
+}
+
+// anyRiskOf is riskOf for a package whose service has shown that it may migrate, even if golem did not know that.
+func (v view) anyRiskOf(e txn.Effect) *migration.Risk {
+	return cmp.Or(v.riskOf(e, nil), &migration.Risk{Update: migration.Update{Name: e.Resource}})
 }
 
 // migratesData reports whether an effect installs a version that may migrate data.

@@ -1,7 +1,6 @@
 package packages
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,8 +100,8 @@ func (u *update) keep(e txn.Effect, others []*state.Step, why string) map[*state
 		if s.Sort != port.PackageSort || s.Resource != e.Resource {
 			continue
 		}
-		reasons[s] = fmt.Errorf("it stays at %s, because %s", e.To.Version, why)
-		risk := cmp.Or(u.riskOf(e, nil), &migration.Risk{Update: migration.Update{Name: e.Resource}})
+		reasons[s] = fmt.Errorf("%s stays at %s, because %s", e.Resource, e.To.Version, why)
+		risk := u.anyRiskOf(e)
 		if !risk.HasCheckpoint { // the engine knows the command that restores a checkpoint
 			reasons[s] = port.WrapWithHint(reasons[s], "mend the host as it is, or "+risk.WayBack(u.w, "golem rollback"))
 		}

@@ -1,10 +1,15 @@
 package packages_test
 
 import (
+	"context"
+	"os"
+	"slices"
+	"sync"
 	"testing"
 
 	"golem/apply"
 	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -46,5 +51,79 @@ func TestNoUndoDeletesADumpThatAPackageMade(t *testing.T) {
 			}
 			h.Content(t, "/var/cache/shop/index", "")
 		})
+	}
+}
+
+func TestOnlyAPackageWithACheckpointMakesAnUpgradeLookAtItsData(t *testing.T) {
+	t.Parallel()
+	// upgrade returns the programs that an upgrade runs, and its plan's checkpoints.
+	upgrade := func(declared *scrolls.Glyph) (programs []string, checkpoints int) {
+		h := applytest.NewUpgradeHost(t, []*fake.Package{applytest.Pkg("shop", "1")}, []*fake.Package{applytest.Pkg("shop", "2")})
+		h.WriteFile(t, "/var/lib/shop/rows", "first\n")
+		h.MustApply(t, applytest.Once(declared))
+		arrange := h.Arrange
+		h.Arrange = func(opened *host.Host) {
+			arrange(opened)
+			opened.Checkpoints = "/checkpoints"
+			exec, mu := opened.Exec, sync.Mutex{}
+			opened.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+				mu.Lock()
+				programs = append(programs, c.Argv[0])
+				mu.Unlock()
+				return exec(ctx, c)
+			}
+		}
+		checkpoints = len(h.MustEnact(applytest.Upgrade()).Plan.Checkpoints)
+		if _, err := os.Stat(h.RootDir + "/checkpoints"); (err == nil) != (checkpoints > 0) {
+			t.Errorf("the plan has %d checkpoints, but their directory: %v", checkpoints, err)
+		}
+		return slices.Sorted(slices.Values(programs)), checkpoints
+	}
+	undeclared, _ := upgrade(applytest.FileGlyph("/etc/motd", "hello\n"))
+	plain, none := upgrade(applytest.Glyph("apt", scrolls.Attrs{"name": "shop"}))
+	_, one := upgrade(applytest.Glyph("apt", scrolls.Attrs{"name": "shop", "checkpoint": []any{"/var/lib/shop"}}))
+	if none != 0 || one != 1 {
+		t.Errorf("the plans have %d and %d checkpoints", none, one)
+	}
+	if len(plain) == 0 || !slices.Equal(plain, undeclared) {
+		t.Errorf("an upgrade without a checkpoint runs %q, not %q", plain, undeclared)
+	}
+}
+
+func TestOnlyThePackageThatMayHaveMigratedStaysWhenItsLeafFails(t *testing.T) {
+	t.Parallel()
+	at := func(version string) []*fake.Package {
+		return []*fake.Package{applytest.Pkg("shop", version, "depends dbconfig-common"), applytest.Pkg("tool", version), applytest.Pkg("dbconfig-common", "1")}
+	}
+	h := applytest.NewUpgradeHost(t, at("1"), slices.Concat(at("1"), at("2")[:2]))
+	h.IsWell = func() bool { return false }
+	s := applytest.Once(applytest.FileGlyph("/etc/motd", "new\n"), shopAt("2"), applytest.Glyph("apt", scrolls.Attrs{"name": "tool", "version": "2"}),
+		applytest.Glyph("command", scrolls.Attrs{"name": "fails", "run": []any{"probe"}, "undo": []any{"ldconfig"}}))
+	r, err := h.Enact(apply.Options{Scroll: s, Lineage: s.Name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	applytest.Says(t, applytest.ReportText(t, r), "shop stays at 2")
+	if is := h.Print(); is["package shop"] != "install installed 2" || is["package tool"] != "install installed 1" {
+		t.Errorf("shop is %q, and tool %q", is["package shop"], is["package tool"])
+	}
+	h.Content(t, "/etc/motd", "")
+	h.CheckJournal(t)
+}
+
+func TestARollbackWarnsOfConvertedDataAtThePackageThatHasIt(t *testing.T) {
+	t.Parallel()
+	h := applytest.NewUpgradeHost(t, []*fake.Package{applytest.Pkg("mariadb-server", "10.11")},
+		[]*fake.Package{applytest.Pkg("mariadb-server", "11.8", "depends libaio1t64"), applytest.Pkg("libaio1t64", "1")})
+	h.WriteFile(t, "/var/lib/mysql/ibdata1", "rows\n")
+	h.MustEnact(applytest.Upgrade())
+	var warned []scrolls.Key
+	for _, c := range h.MustEnact(h.RollbackUpgrade()).Plan.Leaves[0].Turns[0].Changes {
+		if len(c.Irreversible) > 0 {
+			warned = append(warned, c.Key)
+		}
+	}
+	if !slices.Equal(warned, []scrolls.Key{"apt:mariadb-server"}) {
+		t.Errorf("the warnings are at %q", warned)
 	}
 }

@@ -17,6 +17,19 @@ import (
 // The undo of a downgrade installs the newer version again, on data that this version has migrated already. The script that
 // migrates does not run: the undo restores that script's files from its log.
 
+// findDowngrades sets r.downgrades and r.stopped.
+func (r *restorer) findDowngrades(effects []txn.Effect) error {
+	r.downgrades = slices.DeleteFunc(slices.Clone(effects), func(e txn.Effect) bool { return !e.Own || !e.Downgrades() })
+	for _, e := range r.downgrades {
+		failed, err := migration.Failed(r.ctx, r.w, e.Services)
+		if err != nil {
+			return err
+		}
+		r.stopped = append(r.stopped, failed...)
+	}
+	return nil
+}
+
 // forwardFlags returns the flags of apt for one round of an undo. For a package that may not migrate at all, the script runs
 // as for a reinstallation.
 func (r *restorer) forwardFlags(tx *txn.Transaction) []string {
@@ -61,6 +74,8 @@ func (r *restorer) finishMigrations(s *state.Step, effects []txn.Effect) error {
 		}
 		if e.Migrates && e.Downgrades() {
 			services = append(services, e.Services...)
+		} else { // systemd may have refused the script's restart, after too many failed starts
+			services = append(services, slices.DeleteFunc(slices.Clone(e.Services), func(id string) bool { return !slices.Contains(r.stopped, id) })...)
 		}
 		if !migrating.MovesData(r.w.Host, KeyOf(e.Resource)) {
 			s.Stays = port.JoinReasons(s.Stays, r.describeData(e))
@@ -79,16 +94,17 @@ func (r *restorer) finishMigrations(s *state.Step, effects []txn.Effect) error {
 
 // describeData returns a clause on the data of a package whose change of version is undone, or "".
 func (r *restorer) describeData(e txn.Effect) string {
-	risk := r.riskOf(e, nil)
+	hasStopped := slices.ContainsFunc(e.Services, func(id string) bool { return slices.Contains(r.stopped, id) })
 	switch {
-	case !e.Migrates:
+	case !e.Migrates && !hasStopped:
 		return ""
 	case e.Upgrades():
 		return fmt.Sprintf("the data of %s stays as it is, and %s may have migrated a part of it", e.Resource, e.To.Version)
 	}
-	text := fmt.Sprintf("%s is at %s again, since %s may not read the migrated data", e.Resource, e.From.Version, e.To.Version)
-	if risk == nil || risk.HasCheckpoint { // the engine knows the command that restores a checkpoint
+	text := fmt.Sprintf("%s is at %s again, since %s may fail on migrated data", e.Resource, e.From.Version, e.To.Version)
+	risk := r.anyRiskOf(e)
+	if risk.HasCheckpoint { // the engine knows the command that restores a checkpoint
 		return text
 	}
-	return text + "; to go back, " + risk.WayBack(r.w, "the rollback again")
+	return text + "; to go back, " + risk.WayBack(r.w, "this command again")
 }

@@ -72,7 +72,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if r.session, err = scripts.For(ctx, w, nil).BeginUndo(store, s, inv.Whole, r.targets); err != nil {
 		return err
 	}
-	r.downgrades = slices.DeleteFunc(slices.Clone(inv.Whole), func(e txn.Effect) bool { return !e.Own || !e.Downgrades() })
+	if err := r.findDowngrades(inv.Whole); err != nil {
+		return errors.Join(err, r.session.Abort())
+	}
 	err = r.rescue(s, r.run())
 	if r.first != nil {
 		err = errors.Join(err, r.restoreSetupScripts())
@@ -111,6 +113,7 @@ type restorer struct {
 	first   *dpkg.Database // the database at the start of the undo
 	// downgrades are the transaction's effects whose undo installs a newer version again.
 	downgrades []txn.Effect
+	stopped    []string // the services of those packages that do not run in the older version
 }
 
 // allowRemovalOfSudo lets golem undo its own installation of sudo. sudo's removal script refuses while root has no

@@ -27,7 +27,9 @@ type releaseChooser struct {
 // prepareRollback sets each host's command so that all hosts roll back the same release, or nothing (ADR 0136).
 func (c *releaseChooser) prepareRollback(ctx context.Context) error {
 	if c.fleet.Command.IsUpgrade {
-		c.prepareUpgradeRollback(ctx)
+		if c.fleet.Command.UndoesNewestRun { // with --data, the one host chooses by its checkpoints
+			c.prepareUpgradeRollback(ctx)
+		}
 		return nil
 	}
 	if c.fleet.LoadScroll == nil && !c.fleet.Command.UndoesNewestRun {

@@ -18,6 +18,7 @@ import (
 	"golem/commands/internal/notes"
 	"golem/commands/internal/remote"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -53,8 +54,11 @@ func (opts *rollbackOptions) restoresData() bool { return opts.data || opts.data
 
 func (opts *rollbackOptions) checkFlags(env *command.Env) error {
 	if opts.restoresData() {
-		return env.RejectFlags("--data and --data-from do not go with --%s: the data and all its code are restored together",
-			"to", "commit", "upgrade", "exclude", "no-observe", "confirm-within", "reboot", "rollback-all")
+		err := env.RejectFlags("--data and --data-from do not go with --%s: the data and all its code are restored together",
+			"to", "commit", "exclude", "no-observe", "confirm-within", "reboot", "rollback-all")
+		if err != nil {
+			return err
+		}
 	}
 	switch {
 	case !opts.commit.IsSet:
@@ -159,7 +163,8 @@ func isRevision(word string) bool {
 
 // findGoal determines which scroll to roll back, and to which revision.
 func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loader *load.Loader) (goal, error) {
-	if opts.upgrade.enabled {
+	opts.upgrade.restoresData = opts.restoresData()
+	if opts.upgrade.enabled && !opts.restoresData() {
 		return opts.upgradeGoalAsRoot(env)
 	}
 	g := goal{command: "rollback", lineage: env.Global.Name, rollbackTo: &apply.Back{WithData: opts.restoresData(), Choice: opts.choice()}}
@@ -182,6 +187,14 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 			return g, env.Usagef("%s %q is not a revision: write a number, or NAME@NUMBER", flag, given.Value)
 		}
 		*revision = n
+	}
+	if opts.upgrade.enabled {
+		if g.lineage != "" && g.lineage != port.UpgradeLineage {
+			return g, env.Usagef("%s %s is not a revision of an upgrade", flag, given.Value)
+		}
+		upgrade, err := opts.upgradeGoalAsRoot(env)
+		upgrade.rollbackTo = g.rollbackTo
+		return upgrade, err
 	}
 	if env.Args.Present() {
 		if g.lineage != "" {

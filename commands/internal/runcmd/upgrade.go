@@ -19,6 +19,7 @@ import (
 type upgradeOptions struct {
 	enabled                           bool // golem upgrade, or --upgrade
 	security, full, autoremoveKernels bool
+	restoresData                      bool // rollback --upgrade with --data or --data-from
 }
 
 func (opts *upgradeOptions) flags() []cli.Flag {
@@ -38,7 +39,7 @@ func UpgradeCommand() *command.Spec {
 		Description: "Updates apt's lists, shows the plan, asks, and upgrades. Then it restarts the\nservices that use replaced files, and " +
 			"runs all checks. A host that is worse than\nbefore is rolled back. golem rollback --upgrade does that later.\n" +
 			"--target and --exclude take names of packages, with * for any text.\nExit codes are those of apply.",
-		Flags:   slices.Concat(opts.upgrade.flags(), opts.commonFlags(), opts.reboot.flags(), []cli.Flag{opts.againFlag(), opts.noCacheFlag()}),
+		Flags:   slices.Concat(opts.upgrade.flags(), opts.commonFlags(), opts.reboot.flags(), []cli.Flag{opts.againFlag(), opts.noCacheFlag(), opts.noCheckpointFlag()}),
 		Prepare: opts.prepareUpgrade, Run: opts.runUpgrade, RunRemote: opts.applyRemote,
 	}
 }
@@ -92,6 +93,8 @@ func (opts *plannerOptions) upgradeGoal(env *command.Env, withReboot bool) (g go
 	}
 	if opts.rollback {
 		g.command, request.Back, request.OnlyNewest = apply.CommandRollbackUpgrade, true, env.Job != nil
+	}
+	if opts.rollback && !opts.upgrade.restoresData { // with data, the checkpoints decide which upgrade is rolled back
 		if request.Number, err = upgradeToRollBack(env); err != nil {
 			return g, err
 		}

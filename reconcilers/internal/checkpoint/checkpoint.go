@@ -22,6 +22,8 @@ type Checkpoint struct {
 	// RunStarted identifies that run, since a restored journal uses numbers and ids again. It is zero if golem 1.4.0 ran.
 	RunStarted time.Time `json:"run_started,omitzero"`
 	TakenAt    time.Time `json:"taken_at"`
+	// Version is the version of the package that the data belongs to. Only the checkpoints of upgrades have it.
+	Version string `json:"version,omitempty"`
 	// IsDisplaced marks the data that a rollback has replaced. Such a checkpoint never expires.
 	IsDisplaced bool `json:"displaced,omitempty"`
 	// RestoredBy is the newest revision that has restored the checkpoint, or 0. RestoreStarted identifies its run.

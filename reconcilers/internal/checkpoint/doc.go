@@ -11,7 +11,7 @@
 //   - declared.go keeps the files that golem writes out of the copies and the moves.
 //   - take.go makes a checkpoint. move.go restores one, and move_files.go has its work on files.
 //   - writers.go detects the programs that write to the data although its services are stopped.
-//   - services.go has the names of services.
+//   - services.go has the names of services, and the units that no checkpoint stops.
 //   - pending.go records the work that a recovery must finish.
 //   - disks.go measures the room that checkpoints take.
 //

@@ -51,7 +51,9 @@ func (m *Move) UndoCommand() string {
 	for _, target := range m.Targets {
 		argv = append(argv, "--target", target)
 	}
-	if m.NeedsName {
+	if m.Scroll == port.UpgradeLineage {
+		argv = slices.Insert(argv, 2, "--upgrade")
+	} else if m.NeedsName {
 		argv = append(argv, "--name", m.Scroll)
 	}
 	return host.CommandText(argv)

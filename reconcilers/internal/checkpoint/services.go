@@ -2,6 +2,8 @@ package checkpoint
 
 import (
 	"strings"
+
+	"golem/scrolls/pattern"
 )
 
 // ProjectPrefix begins the name of a compose project among the names of services.
@@ -18,6 +20,18 @@ func CutUser(name string) (unit, user string) {
 	unit, user, _ = strings.Cut(name, userInfix)
 	return unit, user
 }
+
+var (
+	accessUnit = pattern.Of(`^(sshd?|dropbear|dbus|networking|NetworkManager|dhcpcd|nftables|ufw|firewalld|netfilter-persistent|fail2ban|` +
+		`tailscaled|docker|containerd|(systemd|golem|getty|wg-quick|openvpn)[^.]*)\.|\.(mount|automount|swap|target|slice)$|@\.`)
+	databaseUnit = pattern.Of(`^(postgresql|mariadb|mysql)[.@]\S*$`) // of the system, and not of a user
+)
+
+// IsAccessUnit reports whether the host could not be reached or protected without a unit. No checkpoint stops such a unit.
+func IsAccessUnit(name string) bool { return accessUnit().MatchString(name) }
+
+// IsDatabaseUnit reports whether a unit is a server that golem needs to dump or load a database.
+func IsDatabaseUnit(name string) bool { return databaseUnit().MatchString(name) }
 
 // A KilledError is the result of a Services.Stop that has stopped all services, but had to kill some. It has a sentence for each.
 type KilledError []string

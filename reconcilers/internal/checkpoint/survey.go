@@ -154,6 +154,17 @@ func (d demand) add(dir string, p Part) {
 	d[dir] += max(0, p.Bytes)
 }
 
+// CheckRoomFor fails if the disks lack room for the copies of some surveyed checkpoints.
+func (s Store) CheckRoomFor(all ...*Checkpoint) error {
+	needed := demand{}
+	for _, c := range all {
+		for _, p := range c.Parts {
+			needed.add(p.Home, p)
+		}
+	}
+	return s.checkRoom(needed)
+}
+
 func (s Store) checkRoom(d demand) error {
 	for _, dir := range slices.Sorted(maps.Keys(d)) {
 		if err := room.MarginFor(s.real(dir)).Check(s.real(dir), d[dir]); err != nil {

@@ -14,11 +14,7 @@ import (
 // Take fills a checkpoint from Survey. If that has files, it stops the services, and leaves them stopped for StartStopped, also
 // after an error. It returns sentences about killed services, and about the limits of the dumps.
 func (s Store) Take(ctx context.Context, c *Checkpoint) (notes []string, err error) {
-	needed := demand{}
-	for _, p := range c.Parts {
-		needed.add(p.Home, p)
-	}
-	if err := s.checkRoom(needed); err != nil {
+	if err := s.CheckRoomFor(c); err != nil {
 		return nil, err
 	}
 	if notes, err = s.fill(ctx, c); err == nil {

@@ -2,16 +2,20 @@
 //
 //   - risk.go decides whether an update may migrate data, and words the warnings. servers.go lists the known servers.
 //   - dbconfig.go finds the dumps of dbconfig-common, and remembers the version of a database whose package was rolled back.
+//   - data.go names the data and the services of a checkpoint.
 //   - services.go finds the services that a change of version has stopped.
 package migration
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // An Update is the change of a package from an older version to a newer one. An empty version means not installed.
@@ -26,13 +30,13 @@ type Risk struct {
 	HasCheckpoint bool
 }
 
-// RiskOf returns nil if golem knows of no migration. installed and declared are the package's entry in dpkg and its glyph, and
-// may be nil. patterns are those of converts_data.
-func RiskOf(w *port.World, u Update, installed *dpkg.Package, declared *scrolls.Glyph, patterns []string) *Risk {
+// RiskOf returns nil if golem knows of no migration. installed is the package's entry in dpkg, and may be nil.
+// patterns are those of converts_data.
+func RiskOf(w *port.World, u Update, installed *dpkg.Package, hasCheckpoint bool, patterns []string) *Risk {
 	r := &Risk{Update: u, Dir: serverData(w, u)}
 	changesVersion := u.From != "" && u.To != ""
 	r.UsesDbconfig = changesVersion && usesDbconfig(installed)
-	r.HasCheckpoint = changesVersion && HasCheckpoint(declared)
+	r.HasCheckpoint = changesVersion && hasCheckpoint
 	isNamed := changesVersion && Matches(u.Name, strings.Join(patterns, " "))
 	if dir := "/var/lib/" + u.Name; r.Dir == "" && isNamed && holdsData(w, dir) {
 		r.Dir = dir
@@ -48,16 +52,21 @@ func HasCheckpoint(g *scrolls.Glyph) bool {
 	return g != nil && len(port.Strings(g.Attrs, checkpoint.Argument)) > 0
 }
 
-// GlyphOf returns the applied glyph that names a package's data, or nil.
+// GlyphOf returns the glyph, of any scroll, that names a package's data, or nil. A recovery knows only the glyphs of the
+// package's last change, and those lack a later edit of the argument checkpoint.
 func GlyphOf(w *port.World, name string) *scrolls.Glyph {
-	if record := w.Record(port.PackageSort, name); record != nil {
-		for _, layer := range record.Layers {
-			if HasCheckpoint(layer.Glyph) {
-				return layer.Glyph
-			}
+	for _, layer := range cmp.Or(w.Record(port.PackageSort, name), &state.Record{}).Layers {
+		if g := cmp.Or(w.InForce(layer.Key), layer.Glyph); HasCheckpoint(g) {
+			return g
 		}
 	}
 	return nil
+}
+
+// HadCheckpoint reports whether a glyph named a package's data at the package's last change.
+func HadCheckpoint(w *port.World, name string) bool {
+	record := w.Record(port.PackageSort, name)
+	return record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool { return HasCheckpoint(l.Glyph) })
 }
 
 func (r *Risk) place() string {
@@ -89,9 +98,8 @@ func (r *Risk) BeforeDowngrade() string {
 
 // WayBack tells how to run the older version again without a checkpoint. command restores that version's code.
 func (r *Risk) WayBack(w *port.World, command string) string {
-	source := "your own backup"
 	if dumps := dumpsOf(w.Host, r.Update); r.UsesDbconfig && len(dumps) > 0 {
-		source = "the dump " + port.SomeNames(dumps)
+		return "restore " + r.Data() + " from the dump " + port.SomeNames(dumps) + ", and then run " + command
 	}
-	return "restore " + r.Data() + " from " + source + ", and then run " + command
+	return "stop its services, restore " + r.Data() + " from your own backup, and then run " + command
 }

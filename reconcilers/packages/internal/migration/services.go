@@ -16,7 +16,7 @@ func Running(ctx context.Context, w *port.World, ids []string) ([]string, error)
 	return filter(ctx, w, ids, func(u *systemd.Unit) bool { return u.Running() && u.Sub == "running" })
 }
 
-// Failing waits as after a start, and returns those of some services that have failed or keep restarting.
+// Failing is Failed after the wait that follows a start.
 func Failing(ctx context.Context, w *port.World, ids []string) ([]string, error) {
 	if len(ids) == 0 {
 		return nil, nil
@@ -24,6 +24,11 @@ func Failing(ctx context.Context, w *port.World, ids []string) ([]string, error)
 	if err := w.Host.Wait(ctx, w.UpTime); err != nil {
 		return nil, err
 	}
+	return Failed(ctx, w, ids)
+}
+
+// Failed returns those of some services that have failed or keep restarting.
+func Failed(ctx context.Context, w *port.World, ids []string) ([]string, error) {
 	return filter(ctx, w, ids, func(u *systemd.Unit) bool { return u.Active == "failed" || u.Loops() })
 }
 

@@ -96,6 +96,11 @@ func (c *chooser) leaveOutBlocked() error {
 	if len(c.refusals) == 0 || c.OverridesBlocks {
 		return nil
 	}
+	return c.simulateRest()
+}
+
+// simulateRest asks apt again, after further versions were blocked.
+func (c *chooser) simulateRest() error {
 	c.packages = nil
 	err := errors.Join(c.limitToNames(), c.simulate())
 	removesMore := slices.ContainsFunc(c.packages, func(p Package) bool { return p.To == "" && !slices.Contains(c.unblocked, p) })

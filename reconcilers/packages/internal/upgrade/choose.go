@@ -36,6 +36,8 @@ type chooser struct {
 	// refusals explains why those versions are left out.
 	unblocked []Package
 	refusals  []error
+	// uncopyable explains which packages are left out because golem cannot take their checkpoints.
+	uncopyable []error
 	// stanzas holds the control fields of each new version, by package.
 	stanzas map[string]string
 	// limits maps each excluded "name=version" to the reason.
@@ -63,7 +65,7 @@ func choose(ctx context.Context, w *port.World, wish Wish) (*chooser, error) {
 		return nil, err
 	}
 	for _, phase := range []func() error{
-		c.limitToScrolls, c.limitToSecurity, c.limitToLiveSources, c.limitToNames, c.simulate, c.keepDeclared, c.leaveOutBlocked,
+		c.limitToScrolls, c.limitToVersions, c.limitToSecurity, c.limitToLiveSources, c.limitToNames, c.simulate, c.keepDeclared, c.leaveOutBlocked,
 	} {
 		if err := phase(); err != nil {
 			return nil, err

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"golem/internal/migrating"
 	"golem/reconcilers/host"
@@ -32,7 +33,8 @@ const convertedReason = "another version of its server may convert it"
 
 // riskOf returns nil unless a package's new version may convert its data.
 func (r *Record) riskOf(w *port.World, db *dpkg.Database, p Package) *migration.Risk {
-	return migration.RiskOf(w, migration.Update(p), db.Packages[p.Name], migration.GlyphOf(w, p.Name), r.Settings.ConvertsData)
+	hasCheckpoint := slices.Contains(r.Checkpoints, p.Name) || migration.GlyphOf(w, p.Name) != nil
+	return migration.RiskOf(w, migration.Update(p), db.Packages[p.Name], hasCheckpoint, r.Settings.ConvertsData)
 }
 
 // describeConversion adds a warning to the record and the plan entry if the package may convert its data.
@@ -42,6 +44,9 @@ func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.D
 		return
 	}
 	k.record.Converts = append(k.record.Converts, risk.Data())
+	if risk.HasCheckpoint {
+		k.record.Checkpoints = append(k.record.Checkpoints, p.Name)
+	}
 	if !risk.HasCheckpoint || w.Host.SkipsCheckpoints {
 		change.Irreversible = append(change.Irreversible, risk.BeforeUpdate())
 	}

@@ -10,6 +10,7 @@
 //     unconfigured.go tolerates packages that dpkg cannot configure.
 //   - sources.go tolerates failed sources, kernels.go purges unused kernels, and converted.go handles data that may migrate.
 //     spared.go requests a reboot for services that are not restarted.
+//   - checkpoints.go copies the data that scrolls name, and finds the versions that belong to restored data.
 //   - rollback.go plans and runs a rollback, unless obstacles.go refuses it. moved_on.go skips packages that changed again,
 //     and used.go new packages that are in use. undo.go undoes a failed upgrade or rollback, and redo.go then restores the
 //     new version of a service that no longer runs in the old one.

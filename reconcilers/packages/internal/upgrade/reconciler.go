@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/migrating"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -36,6 +38,8 @@ type Wish struct {
 	// OnlyNewest stops a rollback from falling back to an older upgrade when the newest has nothing to roll back. In a
 	// fleet, all hosts must roll back the same rollout.
 	OnlyNewest bool
+	// versions limits an upgrade to one version of each of some packages.
+	versions map[string]string
 	// Reboots is set if golem will reboot the host afterwards when required.
 	Reboots bool
 }
@@ -72,7 +76,14 @@ func wishOf(g *scrolls.Glyph) (wish Wish, err error) {
 }
 
 // Reconciler implements port.Reconciler for upgrades.
-type Reconciler struct{}
+type Reconciler struct {
+	openStore func(*port.World) checkpoint.Store
+}
+
+// WithStore implements checkpoint.StoreUser.
+func (Reconciler) WithStore(open func(*port.World) checkpoint.Store) port.Reconciler {
+	return Reconciler{open}
+}
 
 // Sort implements port.Reconciler.
 func (Reconciler) Sort() string { return port.UpgradeSort }
@@ -126,6 +137,9 @@ type work struct {
 	shippers map[string][]string
 	// data lists the servers' data files to back up first.
 	data []string
+	// sets has the data to copy into checkpoints, and openStore opens their store.
+	sets      []*port.DataSet
+	openStore func(*port.World) checkpoint.Store
 	// freedInBoot is the space in /boot that purging unused kernels frees, in bytes.
 	freedInBoot int64
 	// undone is the upgrade to roll back.
@@ -143,7 +157,7 @@ func (Reconciler) WhyNoTree() string {
 }
 
 // Locate implements port.Reconciler. It plans the whole upgrade or rollback.
-func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
+func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	if len(glyphs) == 0 {
 		return map[*scrolls.Glyph]port.Spot{}, nil, nil
 	}
@@ -152,13 +166,15 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if err != nil {
 		return spots, nil, err
 	}
-	k := port.Remember(w, workName, func() *work { return &work{wish: wish, turn: &port.Turn{}} })
+	k := port.Remember(w, workName, func() *work { return &work{wish: wish, turn: &port.Turn{}, openStore: r.openStore} })
 	k.turn.Upgrade = &port.Upgrade{
 		Back: wish.Back, KeptBack: []port.KeptBack{}, NotRestarted: []port.NotRestarted{}, RebootFor: []string{}, Notes: []string{},
 	}
 	switch {
 	case *awaitsRecovery(w):
 		k.addMessage("What comes after that shows once it is done: golem recover.")
+	case len(migrating.MovesOn(w.Host)) > 0:
+		err = k.planForData(ctx, w)
 	case !wish.Back:
 		err = k.planUpgrade(ctx, w)
 	case wish.Number != 0:
@@ -232,7 +248,10 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	k := t.Work.(*work)
 	ctx = context.WithoutCancel(ctx) // an interrupt must not leave packages half installed
 	t.Planned.Units = nil            // replaced below by the actual restarts
-	err := k.saveData(w, store, t)
+	err := k.takeCheckpoints(ctx, w)
+	if err == nil {
+		err = k.saveData(w, store, t)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -33,6 +33,8 @@ type Record struct {
 	Back bool `json:"back,omitempty"`
 	// Converts describes the data that new server versions may convert, with its location.
 	Converts []string `json:"converts,omitempty"`
+	// Checkpoints lists the packages whose data a scroll names.
+	Checkpoints []string `json:"checkpoints,omitempty"`
 	// WayBack is set for a rollback that leaves such data as it is. It tells how to restore the data first.
 	WayBack string `json:"way_back,omitempty"`
 	// Undone lists the packages that golem has rolled back by itself, while others had to keep their new version.
@@ -98,6 +100,14 @@ func (p Package) change() port.Change {
 		c.Effect, c.Reason = "upgrade", p.From+" → "+p.To
 	}
 	return c
+}
+
+// VersionBefore returns the version that the package of a key has before the change, or "" if r does not change that package.
+func (r *Record) VersionBefore(key scrolls.Key) string {
+	if at := slices.IndexFunc(r.Packages, func(p Package) bool { return txn.KeyOf(p.Name) == key }); at >= 0 {
+		return r.Packages[at].From
+	}
+	return ""
 }
 
 // Names lists the packages.

@@ -41,7 +41,7 @@ func (r *Record) WhyItStays() error {
 		return port.WithHint("golem could not watch the upgrade, so it stays", "mend the host by hand, or have apt install the old versions")
 	case len(r.Converts) > 0:
 		return port.WithHint(fmt.Sprintf("the upgrade stays, because %s may be converted by now", port.AndList(r.Converts)),
-			"mend the host as it is, or run golem rollback --upgrade and restore that data from your own backup")
+			"mend the host as it is, or stop its services, restore that data from a dump or your own backup, and run golem rollback --upgrade")
 	}
 	return nil
 }

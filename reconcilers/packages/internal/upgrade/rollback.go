@@ -98,7 +98,11 @@ func (k *work) planRollback(ctx context.Context, w *port.World) error {
 	}
 	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings, GRUB: k.undone.GRUB}
 	k.record.Unconfigured = k.undone.Unconfigured
-	k.addMessage("This rolls back the upgrade of %s. Data stays as it is.", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"))
+	data := "Data stays as it is."
+	if len(migrating.MovesOn(w.Host)) > 0 {
+		data = "Data outside the checkpoints stays as it is."
+	}
+	k.addMessage("This rolls back the upgrade of %s. %s", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"), data)
 	if len(k.undone.Unconfigured) > 0 {
 		k.addMessage("Before that upgrade, dpkg had not set up %s. That state comes back.", port.AndList(slices.Sorted(maps.Keys(k.undone.Unconfigured))))
 	}
@@ -151,7 +155,14 @@ func (k *work) describeRolledBack(r *restorer, p Package) {
 	change := back.change()
 	if risk := r.riskOf(r.w, r.db, p); risk != nil && !migrating.MovesData(r.w.Host, change.Key) {
 		change.Irreversible = []string{risk.BeforeDowngrade()}
-		k.record.WayBack = port.JoinReasons(k.record.WayBack, risk.WayBack(r.w, "golem rollback --upgrade"))
+		wayBack := risk.WayBack(r.w, "golem rollback --upgrade")
+		if slices.Contains(r.Checkpoints, p.Name) {
+			wayBack = "run golem rollback --upgrade --data"
+			change.Irreversible[0] += "; add --data to restore its checkpoint"
+		}
+		if k.record.WayBack != wayBack {
+			k.record.WayBack = port.JoinReasons(k.record.WayBack, wayBack)
+		}
 	}
 	k.record.Packages, k.turn.Changes = append(k.record.Packages, back), append(k.turn.Changes, change)
 	if r.hasBooted && takesEffectAtBoot(p.Name) {

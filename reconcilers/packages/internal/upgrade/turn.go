@@ -23,6 +23,9 @@ import (
 // planUpgrade chooses the versions to install, and adds them to the plan with their risks and service restarts.
 func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	c, err := choose(ctx, w, k.wish)
+	if err == nil {
+		err = k.planCheckpoints(ctx, w, c)
+	}
 	if err != nil {
 		return err
 	}
@@ -79,9 +82,15 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	return k.planUnits(ctx, w, c.db, files)
 }
 
-// planLeftOut lists the blocked and unconfigured packages in the plan. It returns an error for them if nothing else can
+// planLeftOut lists the packages that are blocked, unconfigured or without a checkpoint. It returns an error for them if nothing else can
 // be upgraded.
 func (k *work) planLeftOut(c *chooser) error {
+	for _, failure := range c.uncopyable {
+		if len(c.packages) == 0 {
+			return failure
+		}
+		k.turn.Upgrade.LeftOut = append(k.turn.Upgrade.LeftOut, fmt.Sprintf("%v; %s.", failure, port.HintOf(failure)))
+	}
 	for _, refusal := range c.refusals {
 		switch {
 		case len(c.packages) == 0:

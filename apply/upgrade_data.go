@@ -1,0 +1,27 @@
+package apply
+
+import (
+	"cmp"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/scrolls"
+)
+
+// The checkpoints of upgrades belong to port.UpgradeLineage. Its revisions declare nothing, so each checkpoint names the
+// version of its package instead, and the plan of `rollback --upgrade --data` finds the way to that version (ADR 0179).
+
+// setVersions gives checkpoints the versions that their packages have before a plan, if that is an upgrade or its rollback.
+func setVersions(p *plan.Plan, checkpoints ...*reconcilers.Checkpoint) {
+	if upgrade := upgradeOf(p); upgrade != nil {
+		for _, c := range checkpoints {
+			c.Version = cmp.Or(upgrade.VersionBefore(c.Key), c.Version)
+		}
+	}
+}
+
+// upgradeTarget returns the target for a move of an upgrade's checkpoints. Only a recovery uses its scroll: any other run has
+// one with the host's settings.
+func upgradeTarget(m *reconcilers.DataMove) *Target {
+	return &Target{Revision: m.Code, Scroll: reconcilers.UpgradeScroll(reconcilers.UpgradeWish{Back: true}, scrolls.BuiltinPolicy)}
+}
