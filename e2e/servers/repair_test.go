@@ -13,17 +13,17 @@ const (
 	redisScroll = `policy { stays_up = "0s" }
 line "password" {
   path  = "/etc/redis/redis.conf"
-  match = "^#? ?requirepass "
+  match = "^#? ?requirepass\\s"
   line  = "requirepass from-the-scroll"
 }
 line "memory" {
   path  = "/etc/redis/redis.conf"
-  match = "^maxmemory "
+  match = "^maxmemory\\s"
   line  = "maxmemory 128mb"
 }
 line "databases" {
   path  = "/etc/redis/redis.conf"
-  match = "^databases "
+  match = "^databases\\s"
   line  = "databases 16"
 }
 service "redis-server" {
@@ -45,12 +45,12 @@ func TestARepairAfterAServerRewroteItsFileKeepsTheOriginal(t *testing.T) {
 	m.Sh(`export REDISCLI_AUTH=from-the-scroll
 redis-cli config set maxmemory 256mb; redis-cli config set timeout 77; redis-cli config rewrite
 sed -i 's/^databases 16/databases 4/' ` + redisConf + `; systemctl disable redis-server 2>&1`)
-	harness.Says(t, m.Read(redisConf), `requirepass "from-the-scroll"`, "maxmemory 256mb")
+	harness.SaysAll(t, m.Read(redisConf), `requirepass "from-the-scroll"`, "maxmemory 256mb")
 	harness.Says(t, m.Apply().Stdout, "4 repaired")
 	m.Settled()
 	m.Destroy()
 	text := m.Read(redisConf)
-	harness.Says(t, text, "# requirepass foobared", "databases 16", "timeout 77")
+	harness.SaysAll(t, text, "# requirepass foobared", "databases 16", "timeout 77")
 	for _, gone := range []string{"from-the-scroll", "\nmaxmemory ", "databases 4"} {
 		if strings.Contains(text, gone) {
 			t.Errorf("%s still has %q", redisConf, gone)
