@@ -65,6 +65,7 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 				return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 			}
 		}
+		x.prefetch(ctx, leaf.Path, batch[0], done)
 		if err := x.fireBeforeBatch(ctx, leaf.Path, batch, &done); err != nil {
 			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
 		}

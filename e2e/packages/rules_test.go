@@ -33,6 +33,7 @@ func TestPackagesThatAskAndFail(t *testing.T) {
 		machine.Rule{Name: "UsersThatScriptsMakeGoWithTheirPackage", Test: testUsersThatScriptsMakeGoWithTheirPackage},
 		machine.Rule{Name: "AKeptLeafKeepsThePackagesBeforeTheOneThatFails", Test: testAKeptLeafKeepsThePackagesBeforeTheOneThatFails},
 		machine.Rule{Name: "APackageThatCannotBeFetchedYetIsTriedAgain", Test: testAPackageThatCannotBeFetchedYetIsTriedAgain},
+		machine.Rule{Name: "TenLeavesDownloadOnceAndALostFileFailsOnlyItsLeaf", Test: testTenLeavesDownloadOnceAndALostFileFailsOnlyItsLeaf},
 		machine.Rule{Name: "APackageScriptThatHangsIsKilledWithAllItStarted", Test: testAPackageScriptThatHangsIsKilledWithAllItStarted},
 		machine.Rule{Name: "Prompts", Test: testPrompts},
 	)

@@ -18,7 +18,7 @@ func (v view) arg(e txn.Effect, dir string) (string, error) {
 	case e.Deb != nil:
 		return v.writeDeb(dir, e.Resource, e.To.Version, *e.Deb)
 	}
-	return e.Resource + "=" + e.To.Version, nil
+	return pinnedName(e), nil
 }
 
 // A call holds the apt-get arguments for a transaction.

@@ -229,6 +229,9 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 	if err != nil || !c.installs {
 		return nil, err
 	}
+	if controls, isFetched := t.prefetchedControls(t.tx); isFetched && t.apt().ReuseShared(c.install) {
+		return controls, nil
+	}
 	err = t.apt().Prefetch(c.flags, c.install)
 	var said *apt.Error
 	if errors.As(err, &said) && strings.Contains(said.Said, "Failed to fetch") && !apt.ListsOf(t.w.Host).Updated {
@@ -240,24 +243,29 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 	if err != nil {
 		return nil, err
 	}
+	return t.readControls(t.tx, dir)
+}
+
+// readControls returns the control files of the packages that a transaction installs, once apt has downloaded them.
+func (v view) readControls(tx *txn.Transaction, dir string) (map[string]*dpkg.Deb, error) {
 	var left []string // apt does not cache the packages of a local archive
-	for _, e := range t.tx.Effects {
+	for _, e := range tx.Effects {
 		isFromArchive := e.Deb == nil && e.To.Installed()
-		if isFromArchive && !e.Stays() && t.cachedDeb(e.Resource, e.To.Version) == "" {
-			left = append(left, e.Resource+"="+e.To.Version)
+		if isFromArchive && !e.Stays() && v.cachedDeb(e.Resource, e.To.Version) == "" {
+			left = append(left, pinnedName(e))
 		}
 	}
-	err = t.downloadTogether(dir, left)
+	err := v.downloadTogether(dir, left)
 	controls := map[string]*dpkg.Deb{}
-	for _, e := range t.tx.Effects {
+	for _, e := range tx.Effects {
 		if err != nil || !e.To.Installed() || e.Stays() {
 			continue
 		}
 		var file string
 		if e.Deb != nil {
-			file, err = t.writeDeb(dir, e.Resource, e.To.Version, *e.Deb)
+			file, err = v.writeDeb(dir, e.Resource, e.To.Version, *e.Deb)
 		} else {
-			file, err = t.findDeb(dir, e.Resource, e.To.Version)
+			file, err = v.findDeb(dir, e.Resource, e.To.Version)
 		}
 		if err == nil {
 			controls[e.Resource], err = dpkg.ReadDeb(file)

@@ -11,6 +11,7 @@
 //   - PlanBatch (batch.go) merges changes into one transaction. It simulates them (simulate.go), keeps packages that others
 //     need (needed.go), and refuses side effects that no glyph allows (check.go). Packages from an archive that the plan
 //     cannot read yet are resolved during the apply (deferred.go).
+//   - Prefetch (prefetch.go) downloads the packages of several leaves with one call of apt.
 //   - Capture (capture.go) stores the .deb files and conffiles that an undo needs.
 //   - [Reconciler.Enact] runs apt (call.go), stops the units of removed packages (running.go), and sets marks and holds.
 //   - Sweep (sweep.go) removes unneeded dependencies that golem installed, at the end of a run.

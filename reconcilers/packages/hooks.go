@@ -1,6 +1,9 @@
 package packages
 
-import "golem/reconcilers/port"
+import (
+	"golem/internal/batching"
+	"golem/reconcilers/port"
+)
 
 // The optional interfaces that this package implements.
 var (
@@ -16,4 +19,6 @@ var (
 	_ port.Stayer          = Reconciler{}
 	_ port.Checkpointer    = Reconciler{}
 	_ port.Adopter         = Reconciler{}
+
+	_ batching.Prefetcher = (*turn)(nil)
 )

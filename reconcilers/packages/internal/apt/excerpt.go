@@ -14,7 +14,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// An excerpt is a copy of apt's package lists, filtered to the packages that a simulation chose for one installation.
+// An excerpt is a copy of apt's package lists, filtered to the packages that a simulation chose for installation.
 // It saves apt from loading the full lists two more times, to download and to install.
 type excerpt struct {
 	dir string // the directory of the filtered lists; "" until they are written
@@ -22,6 +22,10 @@ type excerpt struct {
 	// apt's configuration and of apt's and dpkg's state from before the download, to detect later changes.
 	pinned []string
 	seen   string
+	// sharedLists is set while several installations share a download. It is a fingerprint of apt's configuration and
+	// lists from before that download. isShared reports that the download used the excerpt, not the full lists.
+	sharedLists string
+	isShared    bool
 }
 
 func excerptOf(h *host.Host) *excerpt {
@@ -36,11 +40,10 @@ func (e *excerpt) options() []string {
 // If golem is killed meanwhile, the next run waits for apt, because apt holds a lock that an undo needs.
 func (c Client) Prefetch(flags, args []string) error {
 	fetch := func(options []string) error {
-		argv := slices.Concat(getCommand(options...), flags, []string{"--download-only", "install"}, args)
-		return c.whyFailed(c.runWhenUnlocked(host.Command{Argv: argv, Env: dpkg.Unattended, Awaited: true, Timeout: c.w.Timeout}))
+		return c.whyFailed(c.runWhenUnlocked(c.downloadOnly(options, flags, args)))
 	}
 	e, seen := excerptOf(c.w.Host), fingerprint(c.w.Host, simulationInputs...)
-	e.seen = ""
+	e.seen, e.sharedLists = "", ""
 	// With NoRemove, a package missing from the excerpt can only make apt fail. In that case, or if the excerpt cannot
 	// be written, fall back to the full lists.
 	if slices.Contains(flags, NoRemove) && c.writeExcerpt(e, pinnedOf(args)) == nil {
@@ -53,6 +56,41 @@ func (c Client) Prefetch(flags, args []string) error {
 		}
 	}
 	return fetch(nil)
+}
+
+func (c Client) downloadOnly(options, flags, args []string) host.Command {
+	argv := slices.Concat(getCommand(options...), flags, []string{"--download-only", "install"}, args)
+	return host.Command{Argv: argv, Env: dpkg.Unattended, Awaited: true, Timeout: c.w.Timeout}
+}
+
+// PrefetchShared downloads the packages of several installations, given as "name=version". It tries only once, and
+// waits for no lock, because each installation can still call Prefetch.
+func (c Client) PrefetchShared(flags, pinned []string) error {
+	e, lists := excerptOf(c.w.Host), fingerprint(c.w.Host, ConfigDir, ListsDir)
+	e.seen, e.sharedLists = "", ""
+	options := []string{"-o", "Acquire::Retries=0"}
+	e.isShared = c.writeExcerpt(e, pinned) == nil
+	if e.isShared {
+		options = append(options, e.options()...)
+	}
+	if _, err := c.run(c.downloadOnly(options, flags, pinned)); err != nil {
+		return err
+	}
+	e.sharedLists = lists
+	return nil
+}
+
+// ReuseShared takes the place of Prefetch for packages that the last PrefetchShared has downloaded. It reports false if
+// apt's configuration or lists have changed since.
+func (c Client) ReuseShared(pinned []string) bool {
+	e := excerptOf(c.w.Host)
+	if e.sharedLists == "" || e.sharedLists != fingerprint(c.w.Host, ConfigDir, ListsDir) {
+		return false
+	}
+	if e.isShared {
+		e.pinned, e.seen = pinned, fingerprint(c.w.Host, simulationInputs...)
+	}
+	return true
 }
 
 // Install installs packages. For speed, it reuses the filtered package lists of Prefetch, unless dpkg's state or apt's
