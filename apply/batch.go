@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/batching"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -22,6 +23,7 @@ type batch struct {
 	planned    []*port.Turn
 	turns      []*port.Turn  // recomputed from the current host; empty if nothing is left to do
 	steps      []*state.Step // set once the intents are journaled
+	applied    int           // the number of turns that a failed attempt has completed; a retry skips them
 }
 
 // runBatch applies a batch of turns, and updates the report. A non-nil failure means that the leaf has failed, and the
@@ -76,7 +78,7 @@ func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, 
 			x.world.Forget() // drop cached observations: the host may change before the retry
 			return nil
 		}
-		return x.undoAttempt(context.WithoutCancel(ctx), b.turns, failure)
+		return x.undoAttempt(context.WithoutCancel(ctx), b.turns[b.applied:], failure)
 	})
 	if len(b.steps) > 0 || retried {
 		x.report.leaf(b.leaf).recordAttempts(tries)
@@ -91,7 +93,12 @@ func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err er
 	if b.turns[0].Sort != port.PathSort {
 		defer x.beginHostWrite()()
 	}
-	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns)
+	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns[b.applied:])
+	failed += b.applied
+	if partial, ok := errors.AsType[*batching.PartialError](err); ok {
+		b.applied = failed
+		return failed, partial.Err
+	}
 	if own, ok := b.reconciler.(port.Verifier); ok && err == nil {
 		return own.Verify(ctx, x.world, b.turns)
 	}

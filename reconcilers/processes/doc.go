@@ -6,7 +6,7 @@
 //   - kind.go declares and validates the arguments, and args.go reads them.
 //   - files.go and sections.go generate the files.
 //   - process.go and turn.go read the current state and plan the change. text.go describes it.
-//   - enact.go applies and undoes the change.
+//   - enact.go applies and undoes the change. batch.go applies adjacent processes with one daemon-reload.
 //
 // A process never takes over foreign units or files, so undoing it means removing it. Units stop before their files
 // change, and start afterwards.

@@ -19,10 +19,19 @@ import (
 
 // Enact applies or undoes a step. It stops units, changes files, reloads systemd and starts units, in that order.
 func (process) Enact(ctx context.Context, w *port.World, store port.Store, m single.Change[State]) error {
-	if err := stop(ctx, w, m.To); err != nil {
+	restarts, err := changeFiles(ctx, w, store, m)
+	if err != nil {
 		return err
 	}
-	restarts := func(unit string) bool { return unit == m.To.turn.restart }
+	return startUnits(ctx, w, m, restarts)
+}
+
+// changeFiles stops the units that should not run, and then writes or restores the files. The returned function reports
+// whether a running unit needs a restart.
+func changeFiles(ctx context.Context, w *port.World, store port.Store, m single.Change[State]) (restarts func(unit string) bool, err error) {
+	if err := stop(ctx, w, m.To); err != nil {
+		return nil, err
+	}
 	size := len(m.To.Paths)
 	if !m.Undo {
 		size = len(m.To.turn.replacements)
@@ -31,13 +40,17 @@ func (process) Enact(ctx context.Context, w *port.World, store port.Store, m sin
 	defer b.Close()
 	if m.Undo {
 		changed, err := undoPaths(ctx, w, b, m)
-		if err != nil {
-			return err
-		}
-		restarts = func(string) bool { return changed && !m.From.KeepsRunning }
-	} else if _, err := b.Run(ctx, m.To.turn.replacements); err != nil {
-		return err
+		return func(string) bool { return changed && !m.From.KeepsRunning }, err
 	}
+	_, err = b.Run(ctx, m.To.turn.replacements)
+	return m.To.turn.restarts, err
+}
+
+// restarts reports whether the change restarts a unit.
+func (t *turn) restarts(unit string) bool { return unit == t.restart }
+
+// startUnits reloads systemd if a unit file has changed, and then starts or restarts the units that should run.
+func startUnits(ctx context.Context, w *port.World, m single.Change[State], restarts func(unit string) bool) error {
 	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return err
 	}
@@ -109,6 +122,7 @@ func start(ctx context.Context, w *port.World, unit string, m single.Change[Stat
 		err = systemd.Start(ctx, w, unit)
 	case restart:
 		err = systemd.Restart(ctx, w, unit)
+	case !m.Undo && !isUp(m.From.Active[unit]): // an earlier process of the batch has pulled it in, so only watch it
 	default:
 		return nil // a service that its timer has started may end by itself
 	}
