@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/parallel"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -26,7 +27,7 @@ func editedFiles(w *port.World, p *dpkg.Package, e *txn.Effect) ([]state.Kept, e
 	if err != nil {
 		return nil, err
 	}
-	var backups []state.Kept
+	var files []dpkg.Checksum // by real path
 	for _, sum := range sums {
 		if !owned[sum.Path] {
 			continue
@@ -35,32 +36,58 @@ func editedFiles(w *port.World, p *dpkg.Package, e *txn.Effect) ([]state.Kept, e
 		if err != nil {
 			continue // golem refuses to follow this path's symlinks
 		}
-		n, err := editedFile(w, at.Real, sum.MD5)
+		if _, planned := w.Planned(at.Real); planned && !w.Applying {
+			continue // golem will have written it
+		}
+		if n, err := w.Lstat(at.Real); err != nil {
+			return nil, err
+		} else if n.Type == host.File {
+			files = append(files, dpkg.Checksum{Path: at.Real, MD5: sum.MD5})
+		}
+	}
+	changed, err := changedFiles(w, files)
+	if err != nil {
+		return nil, err
+	}
+	var backups []state.Kept
+	for _, path := range changed {
+		n, err := editedFile(w, path)
 		if err != nil {
 			return nil, err
 		}
 		if n != nil {
-			backups = append(backups, port.KeptNote(at.Real, *n, "changed since "+p.Name+" was installed"))
+			backups = append(backups, port.KeptNote(path, *n, "changed since "+p.Name+" was installed"))
 		}
 	}
 	return backups, nil
 }
 
-// editedFile returns the file at path if its checksum differs from sum. It returns nil if golem wrote the file, or plans to.
-func editedFile(w *port.World, path, sum string) (*host.Node, error) {
-	if _, planned := w.Planned(path); planned && !w.Applying {
-		return nil, nil
+// changedFiles returns the paths of the files that no longer have their checksums.
+func changedFiles(w *port.World, files []dpkg.Checksum) (changed []string, err error) {
+	differs := make([]bool, len(files))
+	err = parallel.Chunks(len(files), func(from, to int) error {
+		for i := from; i < to; i++ {
+			now, err := dpkg.MD5(w.Host, files[i].Path)
+			if errors.Is(err, fs.ErrPermission) && !w.Applying {
+				continue // a plan must also work without root
+			}
+			if err != nil {
+				return err
+			}
+			differs[i] = now != files[i].MD5
+		}
+		return nil
+	})
+	for i, file := range files {
+		if differs[i] {
+			changed = append(changed, file.Path)
+		}
 	}
-	if n, err := w.Lstat(path); err != nil || n.Type != host.File {
-		return nil, err
-	}
-	now, err := dpkg.MD5(w.Host, path)
-	if errors.Is(err, fs.ErrPermission) && !w.Applying {
-		return nil, nil // a plan must also work without root
-	}
-	if err != nil || now == sum {
-		return nil, err
-	}
+	return changed, err
+}
+
+// editedFile returns the changed file at path, or nil if golem wrote it.
+func editedFile(w *port.World, path string) (*host.Node, error) {
 	n, err := w.Host.Observe(w.Dirs, path, 0)
 	if record := w.Record(port.PathSort, path); err == nil && record != nil {
 		var left port.PathAfter

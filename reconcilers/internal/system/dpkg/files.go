@@ -1,8 +1,6 @@
 package dpkg
 
 import (
-	"crypto/md5"
-	"encoding/hex"
 	"errors"
 	"io"
 	"io/fs"
@@ -49,20 +47,6 @@ func readFile(h *host.Host, name string) (string, error) {
 	defer f.Close()
 	text, err := io.ReadAll(f)
 	return string(text), host.Wrap(err, "read", name)
-}
-
-// MD5 returns the checksum of a file, as dpkg writes it.
-func MD5(h *host.Host, file string) (string, error) {
-	f, err := h.OpenAt(file)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	sum := md5.New()
-	if _, err := io.Copy(sum, f); err != nil {
-		return "", host.Wrap(err, "read", file)
-	}
-	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
 // HasUpdates reports whether dpkg was killed before it had written its work to its status file.

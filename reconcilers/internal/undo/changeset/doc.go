@@ -8,7 +8,7 @@
 //
 //   - path.go and list.go define the set and its storage. strays.go adds the paths that the program's services created.
 //   - plan.go plans the undo, a Return. data.go finds the data to keep, and accounts.go the accounts to keep.
-//     dumps.go finds the dumps to keep, and classes.go classifies paths by their names.
+//     dumps.go finds the dumps to keep. observe.go reads the paths, and classes.go classifies them by their names.
 //   - revert.go reverts the program's change of one path. merge_structure.go, merge_lines.go and merge_blocks.go do that
 //     for text files, and merge_table.go for files of named entries, like /etc/passwd. generated.go reruns the tool
 //     that generates a file instead.

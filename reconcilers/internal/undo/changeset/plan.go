@@ -122,27 +122,6 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	return pl.Return, nil
 }
 
-// observe returns the state that a path will have once the changes planned so far are applied.
-func (pl *planner) observe(at string) (host.Node, error) {
-	if n, ok := pl.w.Planned(at); ok {
-		return n, nil
-	}
-	if n, ok := forecastOf(pl.w).nodes[at]; ok {
-		return n, nil
-	}
-	return Look(pl.h, pl.dirs, at)
-}
-
-func (pl *planner) look() (err error) {
-	for i := range pl.set {
-		at := string(pl.set[i].Path)
-		if pl.now[at], err = pl.observe(at); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // leaves reports whether the undo must skip a path, because a glyph, package, unit or other change set now needs it.
 func (pl *planner) leaves(p *Path) bool {
 	at := string(p.Path)

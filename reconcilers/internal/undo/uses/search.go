@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/parallel"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
 )
@@ -104,30 +105,57 @@ func (s *search) isSkipped(dir string) bool {
 	return dir != "/"
 }
 
-// walk indexes a directory, and any of its subdirectories that are not yet indexed.
-func (s *search) walk(dir string) {
-	if !s.isLate && time.Now().After(s.deadline) {
-		s.isLate, s.gaps = true, append(s.gaps, unknown("/", "the search took longer than the policy's timeout"))
+// walk indexes a directory, and any of its subdirectories that are not yet indexed. It reads the directories of one
+// depth in parallel.
+func (s *search) walk(top string) {
+	for level := []string{top}; len(level) > 0 && !s.isLate; {
+		found := make([]dirScan, len(level))
+		late := parallel.Chunks(len(level), func(from, to int) error {
+			for i := from; i < to; i++ {
+				if time.Now().After(s.deadline) {
+					return errLate
+				}
+				found[i] = s.read(level[i])
+			}
+			return nil
+		})
+		var next []string
+		for i, l := range found {
+			if errno := unix.Errno(0); errors.As(l.err, &errno) && len(s.gaps) == 0 {
+				s.gaps = append(s.gaps, unknown(level[i], errno.Error()))
+			}
+			s.dirs[level[i]], next = l.directory, append(next, l.newDirs...)
+		}
+		if late != nil {
+			s.isLate, s.gaps = true, append(s.gaps, unknown("/", late.Error()))
+		}
+		level = next
 	}
-	if s.isLate {
-		return
-	}
-	entries, ctime, err := s.list(dir)
-	if errno := unix.Errno(0); errors.As(err, &errno) && len(s.gaps) == 0 {
-		s.gaps = append(s.gaps, unknown(dir, errno.Error()))
-	}
-	d := directory{ctime: ctime}
+}
+
+var errLate = errors.New("the search took longer than the policy's timeout")
+
+// A dirScan is the result of reading one directory.
+type dirScan struct {
+	directory
+	newDirs []string // its subdirectories that are not yet indexed
+	err     error
+}
+
+func (s *search) read(dir string) (l dirScan) {
+	var entries []entry
+	entries, l.ctime, l.err = s.list(dir)
 	for _, e := range entries {
 		for _, id := range append([]passwd.ID{{Number: e.uid}, {Group: true, Number: e.gid}}, e.acl...) {
-			if id.Number != 0 && !slices.Contains(d.ids, id) {
-				d.ids = append(d.ids, id)
+			if id.Number != 0 && !slices.Contains(l.ids, id) {
+				l.ids = append(l.ids, id)
 			}
 		}
 		if _, known := s.dirs[e.path]; e.isDir && !known {
-			s.walk(e.path)
+			l.newDirs = append(l.newDirs, e.path)
 		}
 	}
-	s.dirs[dir] = d
+	return l
 }
 
 // list reads a directory without following links. It returns a ctime of 0 if the directory changed so recently that

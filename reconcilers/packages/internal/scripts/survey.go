@@ -37,15 +37,28 @@ func (v view) survey(effects []txn.Effect) (*survey, error) {
 	for _, h := range s.histories {
 		s.addPaths(pathsOf(h.Layers))
 	}
-	if s.shipped, err = v.readShipment(nil); err != nil {
+	s.shipped, err = v.shipmentWith(effects)
+	return s, err
+}
+
+// shipmentWith returns the file lists of all packages, with the effects' leftover conffiles. The surveys of a plan share
+// one copy if there are no leftovers, because dpkg's lists do not change during a plan.
+func (v view) shipmentWith(effects []txn.Effect) (*shipment, error) {
+	hasOrphans := slices.ContainsFunc(effects, func(e txn.Effect) bool { return len(e.Orphans()) > 0 })
+	isPlanning := v.w.Located && !v.w.Applying
+	if isPlanning && !hasOrphans {
+		return once(v.w, "files of all packages", func() (*shipment, error) { return v.readShipment(nil) })
+	}
+	shipped, err := v.readShipment(nil)
+	if err != nil {
 		return nil, err
 	}
 	for _, e := range effects {
 		for _, at := range e.Orphans() {
-			s.shipped.Add(e.Resource, at)
+			shipped.Add(e.Resource, at)
 		}
 	}
-	return s, nil
+	return shipped, nil
 }
 
 // afterwards returns a copy of the survey with a freshly read dpkg database and file lists.
