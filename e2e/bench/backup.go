@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // backupTable measures golem restic, beside restic by hand.
 func backupTable() (string, error) {
@@ -8,7 +11,7 @@ func backupTable() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	table := "| golem restic | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	table := watchedHeader("golem restic", "by hand")
 	for _, row := range []struct {
 		title, benchmark, work string
 		most                   float64
@@ -22,7 +25,8 @@ func backupTable() (string, error) {
 		if hand == 0 {
 			return "A backup is not measured: that needs " + needsHost + ".\n", nil
 		}
-		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, hand, golem/hand, row.most, yesNo(golem/hand <= row.most))
+		unwatched := cmp.Or(medianOf(said, row.benchmark, row.work+"-unwatched-ms"), golem) // only the apply watches a service
+		table += watchedRow{row.title, golem, unwatched, hand, row.most}.String()
 	}
 	return table + fmt.Sprintf("\nAfter a restore, golem's journal has %.0f MiB.\n", medianOf(said, "Backup", "journal-MiB")), nil
 }

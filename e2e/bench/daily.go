@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// dailyTable compares the runs of the real server with those of golem 1.1.0 and 1.3.0, and --on with a bare login.
+// dailyTable compares the runs of the real server with those of released golems, and --on with a bare login.
 func dailyTable() (string, error) {
-	server, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkAgainstRelease$", "-benchtime", "1x", "-count", "5")
+	server, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkAgainstRelease$", "-benchtime", "1x", "-count", "5", "-timeout", "1h")
 	if err != nil {
 		return "", err
 	}
@@ -27,15 +27,19 @@ func dailyText(said string) string {
 		return "The runs of released golems are not measured: that needs git's history, and " + needsHost + ".\n\n" + on
 	}
 	var b strings.Builder
-	b.WriteString("| a real server | 1.1.0 (3ab9d3d7), ms | golem / 1.1.0 | goal | reached |\n|---|---:|---:|---:|---|\n")
+	b.WriteString("| a real server | golem, ms | the watch in that, ms | golem / 1.1.0 (3ab9d3d7) | without the watch | its goal | reached " +
+		"| golem / 1.4.0 (914d66eb) | without the watch |\n|---|---:|---:|---:|---:|---:|---|---:|---:|\n")
 	for _, r := range serverRuns {
-		released := ms("1.1.0-" + r.unit)
-		ratio := ms("today-"+r.unit) / released
-		fmt.Fprintf(&b, "| %s | %.0f | %.2f | ≤ %g | %s |\n", r.name, released, ratio, r.ofRelease, yesNo(ratio <= r.ofRelease))
+		watched, unwatched := r.unit, r.unit+"-unwatched"
+		beside := func(release, unit string) float64 { return ms("today-"+unit) / ms(release+"-"+unit) }
+		fmt.Fprintf(&b, "| %s | %.0f | %.0f | %.2f | %.2f | ≤ %g | %s | %.2f | %.2f |\n",
+			r.name, ms("today-"+watched), watchOf(ms("today-"+watched), ms("today-"+unwatched)),
+			beside("1.1.0", watched), beside("1.1.0", unwatched), r.ofRelease, yesNo(beside("1.1.0", unwatched) <= r.ofRelease),
+			beside("1.4.0", watched), beside("1.4.0", unwatched))
 	}
 	const goalOfChange = 0.75
-	ratio := ms("today-ms/change") / ms("1.3.0-ms/change")
-	fmt.Fprintf(&b, "\nOne changed file takes %.2f of the time of 1.3.0 (59baf30f). The goal is at most %g; reached: %s.\n",
-		ratio, goalOfChange, yesNo(ratio <= goalOfChange))
+	ratio := ms("today-ms/change-unwatched") / ms("1.3.0-ms/change-unwatched")
+	fmt.Fprintf(&b, "\nOne changed file takes %.2f of the time of 1.3.0 (59baf30f), and %.2f without the watch. The goal for that is at most %g; reached: %s.\n",
+		ms("today-ms/change")/ms("1.3.0-ms/change"), ratio, goalOfChange, yesNo(ratio <= goalOfChange))
 	return b.String() + "\n" + on
 }

@@ -19,9 +19,12 @@ func healthTable() (string, error) {
 		added := medianOf(said, "Health", unit+"added-ms")
 		return fmt.Sprintf("| %s | %d | %.0f | %+.0f | ≤ %g | %s |\n", what, units, medianOf(said, "Health", unit+"ms"), added, most, yesNo(added <= most))
 	}
-	text := "| built-in checks | more services | `on_worse = \"ignore\"`, ms | added, ms | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	text := "| built-in checks | more services | `on_worse = \"ignore\"`, without the watch, ms | added, ms | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
 	for _, units := range []int{0, 500} {
 		text += row("nothing to do", "nothing", units, noise) + row("one file with a reload", "reload", units, 100)
 	}
-	return text, nil
+	ms := func(unit string) float64 { return medianOf(said, "Health", unit) }
+	watched := ms("0-default-ms")
+	return text + fmt.Sprintf("\nWith the default policy, the reload takes %.0f ms, of which %.0f are the watch. With 500 more services, it takes %.0f ms.\n",
+		watched, watchOf(watched, ms("0-reload-ms")+ms("0-reload-added-ms")), ms("500-default-ms")), nil
 }

@@ -4,7 +4,8 @@
 // parts.go lists the tables, of which BENCH selects one. docs/performance.md has the method.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
-// the start, booted.go packages, units and --on. goals.go has the table of single figures.
+// the start, booted.go packages, units and --on. goals.go has the table of single figures, and watch.go shows
+// how much of a time is the watch of services.
 package main
 
 import (

@@ -19,3 +19,23 @@ func modulesTable() (string, error) {
 	}
 	return table, nil
 }
+
+// destroyTable compares the destroy of that server with the one of golem 1.4.0.
+func destroyTable() (string, error) {
+	const benchmark, most = "DestroyOfModules", 0.85
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^Benchmark"+benchmark+"$", "-benchtime", "1x", "-timeout", "1h")
+	if err != nil {
+		return "", err
+	}
+	seconds := func(unit string) float64 { return medianOf(said, benchmark, unit) / 1000 }
+	today, released := seconds("today-ms"), seconds("released-ms")
+	if released == 0 {
+		return "The destroy of eight modules is not measured: that needs git's history, and " + needsHost + ".\n", nil
+	}
+	busy, busyReleased := seconds("today-cpu-ms"), seconds("released-cpu-ms")
+	return "| destroy of a server of eight modules, s | golem | the watch in that | 1.4.0 (914d66eb) | golem / 1.4.0 | goal | reached |\n" +
+		"|---|---:|---:|---:|---:|---:|---|\n" +
+		fmt.Sprintf("| wall time | %.1f | %.1f | %.1f | %.2f | ≤ %g | %s |\n",
+			today, watchOf(today, seconds("unwatched-ms")), released, today/released, most, yesNo(today/released <= most)) +
+		fmt.Sprintf("| processor time | %.1f | | %.1f | %.2f | | |\n", busy, busyReleased, busy/busyReleased), nil
+}

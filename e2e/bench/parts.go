@@ -24,24 +24,28 @@ func allParts(golem string) []part {
 	return []part{
 		// Linux counts this program's peak memory as each child's, so the files are measured before other parts raise that peak.
 		filesPart(golem, usualSizes),
+		{"services", servicesTable},
 		{"server", serverTable},
-		{"modules", modulesTable},
+		{"modules", hasNoWatch(modulesTable)},
+		{"destroy", destroyTable},
+		{"leaves", hasNoWatch(leavesTable)},
 		{"daily", dailyTable},
-		{"lists", listsTable},
-		{"purge", purgeTable},
+		{"lists", hasNoWatch(listsTable)},
+		{"purge", hasNoWatch(purgeTable)},
 		{"upgrade", upgradeTable},
 		{"health", healthTable},
 		{"release", releaseTable},
 		{"backup", backupTable},
-		{"backup-stop", backupStopTable},
+		{"backup-stop", hasNoWatch(backupStopTable)},
 		{"compose", composeTable},
-		{"checkpoint", checkpointTable},
-		{"load", func() (string, error) { return loadTable(golem) }},
+		{"checkpoint", hasNoWatch(checkpointTable)},
+		{"load", hasNoWatch(func() (string, error) { return loadTable(golem) })},
+		{"triggers", hasNoWatch(func() (string, error) { return triggersTable(golem) })},
 		{"sandbox", sandboxTable},
-		{"growth", func() (string, error) { return growthTable(golem) }},
-		{"start", func() (string, error) { return startTable(golem) }},
-		{"booted", bootedTable},
-		{"backup-memory", backupMemoryText},
+		{"growth", hasNoWatch(func() (string, error) { return growthTable(golem) })},
+		{"start", hasNoWatch(func() (string, error) { return startTable(golem) })},
+		{"booted", hasNoWatch(bootedTable)},
+		{"backup-memory", hasNoWatch(backupMemoryText)},
 	}
 }
 
@@ -51,7 +55,7 @@ func newcomerPart(golem string) part {
 }
 
 func filesPart(golem string, sizes []int) part {
-	return part{"files", func() (string, error) { return filesTable(golem, sizes) }}
+	return part{"files", hasNoWatch(func() (string, error) { return filesTable(golem, sizes) })}
 }
 
 // selectParts returns the parts for a value of BENCH: the usual ones for "", or else one part.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestASelectionMeasuresOnlyOnePart(t *testing.T) {
-	for selection, want := range map[string]string{"1000": "files", "big": "files", "compose": "compose"} {
+	for selection, want := range map[string]string{"1000": "files", "big": "files", "compose": "compose", "services": "services"} {
 		parts, err := selectParts("golem", selection)
 		if err != nil || len(parts) != 1 || parts[0].name != want {
 			t.Errorf("BENCH=%s selects %v, %v; want only %s", selection, parts, err, want)

@@ -1,11 +1,9 @@
 package main
 
-import "fmt"
-
 // releaseTable measures a release by the modules python-app and app, beside the same steps by hand.
 func releaseTable() (string, error) {
 	const most = 1.5
-	table := "| a release, without `stays_up` | golem, ms | by hand, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	table := watchedHeader("a release", "by hand")
 	for _, row := range []struct{ benchmark, title string }{
 		{"Release", "python-app: Django"},
 		{"ExpressRelease", "app: Express, with a spare port"},
@@ -18,7 +16,7 @@ func releaseTable() (string, error) {
 		if hand == 0 {
 			return "A release is not measured: that needs " + needsHost + ".\n", nil
 		}
-		table += fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", row.title, golem, hand, golem/hand, most, yesNo(golem/hand <= most))
+		table += watchedRow{row.title, golem, medianOf(said, row.benchmark, "unwatched-ms"), hand, most}.String()
 	}
 	return table, nil
 }

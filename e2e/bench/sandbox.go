@@ -13,6 +13,7 @@ func sandboxTable() (string, error) {
 		return "golem test is not measured: that needs " + needsHost + ".\n", nil
 	}
 	const most = 2
-	return "| golem test | ms | apply and destroy, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n" +
-		fmt.Sprintf("| the README's scroll | %.0f | %.0f | %.2f | ≤ %d | %s |\n", test, host, test/host, most, yesNo(test/host <= most)), nil
+	return "| golem test | ms | the watch in that, ms | apply and destroy, ms | ratio | goal | reached |\n|---|---:|---:|---:|---:|---:|---|\n" +
+		fmt.Sprintf("| the README's scroll | %.0f | %.0f | %.0f | %.2f | ≤ %d | %s |\n",
+			test, watchOf(test, medianOf(said, "Test", "unwatched-ms")), host, test/host, most, yesNo(test/host <= most)), nil
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// serverRuns are the runs of BenchmarkServer in e2e by their units, each with how many times the bare commands golem may take.
+// serverRuns are the runs of BenchmarkServer in e2e by their units, each with how many times the bare commands golem may take
+// without the watch.
 var serverRuns = []struct {
 	unit, name string
 	goal       float64
@@ -19,11 +20,16 @@ var serverRuns = []struct {
 	{"ms/destroy", "destroy", 2, 1},
 }
 
-// serverTable measures a real server on booted hosts, three times for each tool.
+// serverTable measures a real server on booted hosts, three times for each tool. Ansible is slow, so it runs once.
 func serverTable() (string, error) {
-	said, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkServer$", "-benchtime", "1x", "-count", "3", "-timeout", "30m")
-	if err != nil {
-		return "", err
+	said := ""
+	for _, run := range [][2]string{{"bare|golem|unwatched", "3"}, {"Ansible", "1"}} {
+		more, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkServer$/^("+run[0]+")$",
+			"-benchtime", "1x", "-count", run[1], "-timeout", "30m")
+		if err != nil {
+			return "", err
+		}
+		said += more
 	}
 	return serverText(said), nil
 }
@@ -33,18 +39,21 @@ func serverText(said string) string {
 	if medianOf(said, "Server/golem", "ms/first") == 0 {
 		return "The real server is not measured: it needs a test host, which only root can boot.\n"
 	}
-	text := "| a real server | bare commands, ms | golem / bare | Ansible / bare | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	text := watchedHeader("a real server", "bare commands")
+	var ansible []string
 	for _, r := range serverRuns {
-		bare, ansible := medianOf(said, "Server/bare", r.unit), "–"
-		if took := medianOf(said, "Server/Ansible", r.unit); took > 0 {
-			ansible = fmt.Sprintf("%.1f", took/bare)
+		ms := func(tool string) float64 { return medianOf(said, "Server/"+tool, r.unit) }
+		text += watchedRow{r.name, ms("golem"), ms("unwatched"), ms("bare"), r.goal}.String()
+		if ms("Ansible") > 0 {
+			ansible = append(ansible, fmt.Sprintf("%s, %.0f ms", r.name, ms("Ansible")))
 		}
-		golem := medianOf(said, "Server/golem", r.unit) / bare
-		text += fmt.Sprintf("| %s | %.0f | %.1f | %s | ≤ %g | %s |\n", r.name, bare, golem, ansible, r.goal, yesNo(golem <= r.goal))
 	}
 	if took := medianOf(said, "Server/golem", "ms/status"); took > 0 {
 		const most = 300
-		text += fmt.Sprintf("| `status`, once apt's answer is known | – | %.0f ms | – | ≤ %d ms | %s |\n", took, most, yesNo(took <= most))
+		text += fmt.Sprintf("| `status`, once apt's answer is known | %.0f | 0 | – | – | – | ≤ %d ms | %s |\n", took, most, yesNo(took <= most))
+	}
+	if len(ansible) > 0 {
+		text += "\nAnsible: " + strings.Join(ansible, "; ") + ".\n"
 	}
 	return text
 }

@@ -20,6 +20,6 @@ func upgradeTable() (string, error) {
 		return row("`golem upgrade --full`"+apt, part, "upgrade/apt", 1.3) + row("`golem rollback --upgrade`"+apt, part, "back/apt", 0.5)
 	}
 	return "| Debian 12 to 13 | ratio | goal | reached |\n|---|---:|---:|---|\n" +
-		times("Synced", "with syncs") + times("Unsynced", "without syncs") +
+		times("Synced", "with syncs") + times("Unsynced", "without syncs") + times("Unwatched", "without syncs and the watch") +
 		row("memory of both, for a package of 200 MB / 20 MB", "Memory", "200MB/20MB", 1.2), nil
 }

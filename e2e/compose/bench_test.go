@@ -12,7 +12,6 @@ import (
 // BenchmarkCompose compares golem with `compose up -d`, in turns, on two equal projects of ten services.
 func BenchmarkCompose(b *testing.B) {
 	h := dockerHost{machine.BootRegistry(b)}
-	h.Declare(hurried + shop())
 	took := map[string][]time.Duration{}
 	measure := func(name string, run func()) {
 		start := time.Now()
@@ -22,13 +21,16 @@ func BenchmarkCompose(b *testing.B) {
 	byHand := func() { h.Must("env", "--chdir=/opt/twin", "docker-compose", "up", "-d") }
 	const rounds = 7
 	for round := range rounds + 1 {
-		text := fmt.Sprintf("services:\n  web: { image: APP, environment: [WORD=%d] }\n", round)
-		for i := range 9 {
-			text += fmt.Sprintf("  s%d: { image: APP }\n", i)
+		for _, run := range [][2]string{{"change-unwatched", machine.NoWatch}, {"change-golem", ""}} {
+			text := fmt.Sprintf("services:\n  web: { image: APP, environment: [WORD=%s-%d] }\n", run[0], round)
+			for i := range 9 {
+				text += fmt.Sprintf("  s%d: { image: APP }\n", i)
+			}
+			h.Declare(run[1] + shop())
+			h.writeProject(text)
+			measure(run[0], func() { h.Apply() })
 		}
-		h.writeProject(text)
 		h.Write("/opt/twin/compose.yaml", h.Read(sourceDir+"/compose.yaml"))
-		measure("change-golem", func() { h.Apply() })
 		measure("change-hand", byHand)
 		measure("nothing-golem", func() { h.Plan("--no-cache", "--detailed-exitcode") })
 		measure("nothing-hand", byHand)

@@ -10,6 +10,7 @@ import (
 )
 
 // BenchmarkHealth reports the wall time of runs with on_worse = "ignore", and what the built-in checks add to that.
+// To show that small difference, those runs have no watch. The reload is also timed with the default policy.
 func BenchmarkHealth(b *testing.B) {
 	m := machine.Boot(b)
 	serve(m, "app.service", sleeps, "ExecReload=/bin/true")
@@ -33,7 +34,14 @@ func BenchmarkHealth(b *testing.B) {
 				}
 			}
 		}
+		for round := range 3 {
+			m.Declare(file("/etc/app.conf", fmt.Sprint("default", round)) + triggered("app", "reload", "/etc/app.conf"))
+			began := time.Now()
+			m.Apply()
+			took["default"] = append(took["default"], time.Since(began).Seconds()*1000)
+		}
 		median := func(of string) float64 { return slices.Sorted(slices.Values(took[of]))[len(took[of])/2] }
+		b.ReportMetric(median("default"), fmt.Sprintf("%d-default-ms", units))
 		for _, work := range []string{"reload", "nothing"} {
 			b.ReportMetric(median(work+"ignore"), fmt.Sprintf("%d-%s-ms", units, work))
 			b.ReportMetric(median(work+"report")-median(work+"ignore"), fmt.Sprintf("%d-%s-added-ms", units, work))

@@ -1,7 +1,6 @@
 package modules
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -140,22 +139,25 @@ func BenchmarkExpressRelease(b *testing.B) {
 	compareReleases(b, h.Machine, expressByHand, func() { h.commit(""); h.live++ }, h.wantLive)
 }
 
-// compareReleases reports the median times of an apply and of a script, each after a commit and up to the first answer.
+// compareReleases reports the median times of an apply and of a script, each after a commit and up to the first answer. The
+// declared scroll has no watch, so the apply is also timed with the default policy.
 func compareReleases(b *testing.B, m *machine.Machine, byHand string, commit, wantAnswer func()) {
-	took := map[string][]time.Duration{}
-	measure := func(unit string, argv ...string) {
+	const file, apply = machine.Site + "/main.hcl", "golem apply --auto-approve " + machine.Site
+	took, unwatched := machine.Timings{}, m.Read(file)
+	measure := func(unit, script string) {
 		began := time.Now()
-		m.Must(argv...)
+		m.Sh(script)
 		wantAnswer()
-		took[unit] = append(took[unit], time.Since(began))
+		took.Add(unit, float64(time.Since(began).Milliseconds()))
 	}
 	for b.Loop() {
+		m.Write(file, strings.NewReplacer(noWaits, "", machine.NoWatch, "").Replace(unwatched))
 		commit()
-		measure("golem-ms", append([]string{"golem"}, machine.ApplySite...)...)
-		measure("hand-ms", "sh", "-ec", byHand)
+		measure("golem-ms", apply)
+		m.Write(file, unwatched)
+		commit()
+		measure("unwatched-ms", apply)
+		measure("hand-ms", byHand)
 	}
-	for unit, all := range took {
-		slices.Sort(all)
-		b.ReportMetric(float64(all[len(all)/2].Milliseconds()), unit)
-	}
+	took.Report(b)
 }

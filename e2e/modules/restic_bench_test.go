@@ -16,7 +16,8 @@ const (
 	restoreByHand = resticByHand + "restic -q restore latest --target /srv/by-hand; sync -f /srv/by-hand"
 )
 
-// BenchmarkBackup measures a first backup of 2 GB in 20,000 files, and the apply that restores them on a new host.
+// BenchmarkBackup measures a first backup of 2 GB in 20,000 files, and the apply that restores them on a new host,
+// without the watch and with it.
 func BenchmarkBackup(b *testing.B) {
 	for b.Loop() {
 		store := b.TempDir()
@@ -34,6 +35,14 @@ func BenchmarkBackup(b *testing.B) {
 		m.ApplyFails(3)
 		measure(b, "restore-hand-ms", func() { m.Sh(restoreByHand) })
 		m.Sh("rm -r /srv/by-hand /mnt/store/by-hand")
+		measure(b, "restore-unwatched-ms", func() { m.Apply() })
+		m.Sh("rm -r /srv/wiki")
+		m.Cut()
+
+		m = bootWithStore(b, store)
+		declareWiki(m, takingOver)
+		m.Write(machine.Site+"/main.hcl", strings.Replace(m.Read(machine.Site+"/main.hcl"), hurried, "", 1))
+		m.ApplyFails(3)
 		measure(b, "restore-golem-ms", func() { m.Apply() })
 		wantOutput(m, "find /srv/wiki -type f | wc -l", "20000\n")
 		size, err := strconv.ParseFloat(strings.Fields(m.Must("du", "-sm", "/var/lib/golem"))[0], 64)

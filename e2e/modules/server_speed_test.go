@@ -13,14 +13,22 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// applyServer applies the server of eight modules with the copies that the host's golem adds, and makes a backup.
+const applyAndBackUp = "golem apply --auto-approve " + machine.Site + "; golem-restic run"
+
+// applyServer applies the server of eight modules, and makes a backup.
 func applyServer(m *machine.Machine) (scroll string) {
+	scroll = addServer(m)
+	m.Declare(scroll)
+	m.Sh(applyAndBackUp)
+	return scroll
+}
+
+// addServer returns the scroll of the server of eight modules. It creates the application, and has the host's golem add the modules.
+func addServer(m *machine.Machine) (scroll string) {
 	commit(m, "/srv/repo/shop", map[string]string{"index.html": "a\n", "migrate.py": "import os; open(os.environ['HOME'] + '/migrations', 'a').write('once')\n"})
 	key := m.Sh("ssh-keygen -q -t ed25519 -N '' -f /root/key; cat /root/key.pub")
 	scroll = serverOfEightModules(m, fmt.Sprintf("admins = { ops = [%q] }", strings.TrimSpace(key)))
 	m.Sh("cd " + machine.Site + "; names=$(ls modules); rm -r modules; for name in $names; do golem add $name; done")
-	m.Declare(scroll)
-	m.Sh("golem apply --auto-approve " + machine.Site + "; golem-restic run")
 	return scroll
 }
 
@@ -89,8 +97,7 @@ func TestAServerWithNothingToDoStartsFewProgramsAndReadsNoCode(t *testing.T) {
 // BenchmarkServerOfModules runs golem 1.2.0 and today's in turn, each on its own host and with its own modules.
 func BenchmarkServerOfModules(b *testing.B) {
 	hosts := map[string]*machine.Machine{"released": machine.BootWhole(b), "today": machine.BootWhole(b)}
-	hosts["released"].CopyIn(machine.ReleasedGolem(b, "30cfcca3"), "/usr/local/lib/released")
-	hosts["released"].Sh("chmod +x /usr/local/lib/released; mount --bind /usr/local/lib/released /usr/local/bin/golem")
+	hosts["released"].UseReleased("30cfcca3")
 	scrolls := map[string]string{}
 	for name, m := range hosts {
 		scrolls[name] = applyServer(m)

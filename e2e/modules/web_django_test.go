@@ -345,7 +345,7 @@ ln -sfn $release /opt/by-hand; systemctl restart shop`
 // BenchmarkRelease measures a release with unchanged requirements up to its first answer, by golem and by hand.
 func BenchmarkRelease(b *testing.B) {
 	s := newShop(b)
-	s.declare("app", shopReleaseInputs, shopEnv, `policy { stays_up = "0s" }`)
+	s.declare("app", shopReleaseInputs, shopEnv, machine.NoWatch)
 	s.Apply()
 	s.Must("git", "clone", "-q", shopRepository, "/srv/by-hand")
 	compareReleases(b, s.Machine, releaseByHand, func() { s.commit(nil) }, func() { s.serves(s.newest) })

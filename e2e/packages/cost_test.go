@@ -99,9 +99,9 @@ func TestFiftyUnitsCostOneQuery(t *testing.T) {
 func TestOneChangedFileCostsTwoQueriesOfUnitsBeforeTheReload(t *testing.T) {
 	t.Parallel()
 	m := bootServer(t, "golem")
-	serverScroll(m, 0)
+	serverScroll(m, machine.NoWatch, 0)
 	m.Apply()
-	serverScroll(m, 1)
+	serverScroll(m, machine.NoWatch, 1)
 	calls := counted(m, "systemctl", "useradd")
 	m.Must("golem", "apply", "--auto-approve", machine.Site)
 	var verbs []string

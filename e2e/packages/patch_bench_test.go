@@ -10,11 +10,19 @@ import (
 
 // BenchmarkUpgrade upgrades Debian 12 to 13, on one host with apt and on another with golem, and takes golem's upgrade back. It
 // reports apt's time, and golem's as ratios to that. Without syncs, apt is faster, and golem's own work weighs more.
+// Unwatched repeats that without the watch.
 func BenchmarkUpgrade(b *testing.B) {
 	b.Run("Synced", func(b *testing.B) {
 		timeUpgrade(b, func() *machine.Machine { return furnishDebian12(machine.BootSyncing(b, upgradableTree(b))) })
 	})
 	b.Run("Unsynced", func(b *testing.B) { timeUpgrade(b, func() *machine.Machine { return bootDebian12(b) }) })
+	b.Run("Unwatched", func(b *testing.B) {
+		timeUpgrade(b, func() *machine.Machine {
+			m := bootDebian12(b)
+			m.Write(hostSettings, machine.NoWatch)
+			return m
+		})
+	})
 	b.Run("Memory", weighUpgrade)
 }
 

@@ -2,8 +2,6 @@ package packages
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -58,10 +56,10 @@ func BenchmarkDestroyBesideEarlier(b *testing.B) {
 			for _, golem := range [][2]string{{"earlier", "/root/earlier"}, {"today", "golem"}} {
 				m.Sh(golem[1] + " apply --auto-approve " + machine.Site + "\n" + use[1])
 				if use[1] != "" {
-					took["copy"] = append(took["copy"], processorTime(m, "cp -a /var/lib/nginx /root/saved; sync -f /root"))
+					took["copy"] = append(took["copy"], m.ProcessorTime("cp -a /var/lib/nginx /root/saved; sync -f /root"))
 				}
 				name := golem[0] + "-" + use[0]
-				took[name] = append(took[name], processorTime(m, golem[1]+" destroy --auto-approve "+machine.Site))
+				took[name] = append(took[name], m.ProcessorTime(golem[1]+" destroy --auto-approve "+machine.Site))
 				m.Sh("[ ! -e /usr/sbin/nginx ]; [ ! -e /var/lib/nginx/store ]; rm -rf /root/saved /var/lib/golem")
 			}
 		}
@@ -86,7 +84,7 @@ func BenchmarkDestroyBesideReleased(b *testing.B) {
 			m.Declare(more + aptBlock("nginx", false))
 			for name, golem := range map[string]string{"released-" + what: "/root/released", "today-" + what: "golem"} {
 				m.Must(golem, "apply", "--auto-approve", machine.Site)
-				took[name] = append(took[name], processorTime(m, golem+" destroy --auto-approve "+machine.Site))
+				took[name] = append(took[name], m.ProcessorTime(golem+" destroy --auto-approve "+machine.Site))
 				m.Sh("[ ! -e /etc/nginx ]; [ ! -e /home/app ]; rm -rf /var/lib/golem")
 			}
 		}
@@ -94,19 +92,4 @@ func BenchmarkDestroyBesideReleased(b *testing.B) {
 	for name, all := range took {
 		b.ReportMetric(middleOf(all), name+"-ms")
 	}
-}
-
-// processorTime runs a script, and returns the milliseconds of all its processes and of systemd, which reaps those that it left.
-func processorTime(m *machine.Machine, script string) (ms float64) {
-	const ticks, msPerTick = "cut -d' ' -f14-17 /proc/$$/stat /proc/1/stat\n", 10
-	fields := strings.Fields(m.Sh(ticks + "{ " + script + "; } >/dev/null\n" + ticks))
-	for i, field := range fields {
-		n, err := strconv.ParseFloat(field, 64)
-		m.Check(err)
-		if i < len(fields)/2 {
-			n = -n
-		}
-		ms += n * msPerTick
-	}
-	return ms
 }

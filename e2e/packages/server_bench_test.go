@@ -7,7 +7,6 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -50,9 +49,9 @@ func serverLines() (lines []string) {
 	return lines
 }
 
-func serverScroll(m *machine.Machine, version int) {
+func serverScroll(m *machine.Machine, policy string, version int) {
 	var s strings.Builder
-	s.WriteString("policy { stays_up = \"0s\" }\napt \"nginx\" {}\n" + tenPackagesScroll())
+	s.WriteString(policy + "apt \"nginx\" {}\n" + tenPackagesScroll())
 	for _, name := range serverUsers {
 		fmt.Fprintf(&s, "user %q {}\n", name)
 	}
@@ -118,9 +117,14 @@ func bareCommands() serverTool {
 func serverTools() []serverTool {
 	apply := "golem apply --auto-approve " + machine.Site
 	play := "PYTHONPATH=" + ansibleModules + " python3 -m ansible playbook -c local -i localhost, -e ansible_python_interpreter=/usr/bin/python3 /root/site.yml"
+	golem := func(name, policy string) serverTool {
+		declare := func(m *machine.Machine, version int) { serverScroll(m, policy, version) }
+		return serverTool{name: name, declare: declare, first: apply, idle: apply, change: apply, undeclared: "golem destroy --auto-approve " + machine.Site}
+	}
 	return []serverTool{
 		bareCommands(),
-		{name: "golem", declare: serverScroll, first: apply, idle: apply, change: apply, undeclared: "golem destroy --auto-approve " + machine.Site},
+		golem("golem", ""),
+		golem("unwatched", machine.NoWatch),
 		{name: "Ansible", declare: serverPlaybook, first: play, idle: play, change: play},
 	}
 }
@@ -144,15 +148,6 @@ func bootServer(t testing.TB, tool string) *machine.Machine {
 	m.Must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
 	m.Must("systemctl", "start", serverUnits[1])
 	return m
-}
-
-// milliseconds returns the wall time of lines of bash, without the time that it takes to enter the machine.
-func milliseconds(m *machine.Machine, lines string) float64 {
-	m.T.Helper()
-	out := m.Must("bash", "-ec", "export DEBIAN_FRONTEND=noninteractive; began=${EPOCHREALTIME/./}\n{\n"+lines+"\n} >&2\necho $((${EPOCHREALTIME/./} - began))")
-	microseconds, err := strconv.ParseFloat(strings.TrimSpace(out), 64)
-	m.Check(err)
-	return microseconds / 1000
 }
 
 // BenchmarkServer times four runs on a real server, for each tool on a machine of its own. make bench makes a table of it.
@@ -181,56 +176,64 @@ func (tool serverTool) measure(b *testing.B, m *machine.Machine) {
 		return all[repeats/2]
 	}
 	tool.declare(m, 0)
-	b.ReportMetric(milliseconds(m, tool.first), "ms/first")
-	b.ReportMetric(median(func(int) float64 { return milliseconds(m, tool.idle) }), "ms/idle")
+	b.ReportMetric(m.Milliseconds(tool.first), "ms/first")
+	b.ReportMetric(median(func(int) float64 { return m.Milliseconds(tool.idle) }), "ms/idle")
 	b.ReportMetric(median(func(i int) float64 {
 		tool.declare(m, i+1)
-		return milliseconds(m, tool.change)
+		return m.Milliseconds(tool.change)
 	}), "ms/change")
 	if want := serverFiles(repeats)[19][1] + "\n"; m.Read(serverConfig) != want || m.Active(serverUnits[0]) != "active" {
 		b.Fatalf("%s did not set up the server", tool.name)
 	}
 	if tool.name == "golem" { // only the first call asks apt
-		b.ReportMetric(median(func(int) float64 { return milliseconds(m, "golem status") }), "ms/status")
+		b.ReportMetric(median(func(int) float64 { return m.Milliseconds("golem status") }), "ms/status")
 	}
 	if tool.undeclared != "" {
-		b.ReportMetric(milliseconds(m, tool.undeclared), "ms/destroy")
+		b.ReportMetric(m.Milliseconds(tool.undeclared), "ms/destroy")
 	}
 }
 
-// BenchmarkAgainstRelease times the same runs for today's golem, 1.1.0 and 1.3.0, each on a machine of its own. They take
-// turns, so that a change in the machine's speed affects all.
+// BenchmarkAgainstRelease times the same runs for today's golem and three releases, each on a machine of its own, without the watch
+// and then with it. They take turns, so that a change in the machine's speed affects all.
 func BenchmarkAgainstRelease(b *testing.B) {
 	today, err := harness.Binary()
 	harness.NoError(b, err)
 	machines := map[string]*machine.Machine{}
-	binaries := map[string]string{"1.1.0": machine.ReleasedGolem(b, "3ab9d3d7"), "1.3.0": machine.ReleasedGolem(b, "59baf30f"), "today": today}
+	binaries := map[string]string{
+		"1.1.0": machine.ReleasedGolem(b, "3ab9d3d7"), "1.3.0": machine.ReleasedGolem(b, "59baf30f"), "1.4.0": machine.ReleasedGolem(b, "914d66eb"),
+		"today": today,
+	}
 	for name, binary := range binaries {
 		m := bootServer(b, "golem")
 		m.CopyIn(binary, "/root/golem")
 		m.Must("chmod", "+x", "/root/golem")
 		machines[name] = m
 	}
-	version := 0
+	took, version := machine.Timings{}, 0
 	for _, run := range []struct {
-		name, command string
-		repeats       int
-	}{{"first", "apply", 1}, {"idle", "apply", 21}, {"change", "apply", 11}, {"destroy", "destroy", 1}} {
-		took := map[string][]float64{}
+		name, command, policy string
+		repeats               int
+	}{
+		{"first-unwatched", "apply", machine.NoWatch, 1},
+		{"idle-unwatched", "apply", machine.NoWatch, 21},
+		{"change-unwatched", "apply", machine.NoWatch, 11},
+		{"destroy-unwatched", "destroy", machine.NoWatch, 1},
+		{"first", "apply", "", 1},
+		{"idle", "apply", "", 21},
+		{"change", "apply", "", 1},
+		{"destroy", "destroy", "", 1},
+	} {
 		for range run.repeats {
 			version++
 			names := slices.Collect(maps.Keys(binaries))
 			rand.Shuffle(len(names), reflect.Swapper(names))
 			for _, name := range names {
-				if run.name == "first" || run.name == "change" {
-					serverScroll(machines[name], version)
+				if strings.HasPrefix(run.name, "first") || strings.HasPrefix(run.name, "change") {
+					serverScroll(machines[name], run.policy, version)
 				}
-				took[name] = append(took[name], milliseconds(machines[name], "/root/golem "+run.command+" --auto-approve "+machine.Site))
+				took.Add(name+"-ms/"+run.name, machines[name].Milliseconds("/root/golem "+run.command+" --auto-approve "+machine.Site))
 			}
 		}
-		for name, all := range took {
-			slices.Sort(all)
-			b.ReportMetric(all[len(all)/2], name+"-ms/"+run.name)
-		}
 	}
+	took.Report(b)
 }

@@ -13,7 +13,7 @@ import (
 func BenchmarkTest(b *testing.B) {
 	w := workstation{machine.BootWorkstation(b)}
 	w.ImportBaseTree()
-	w.declare(harness.Snippet(b, harness.ReadPage(b, "../../README.md"), "scroll"))
+	scroll := harness.Snippet(b, harness.ReadPage(b, "../../README.md"), "scroll")
 	took := map[string][]time.Duration{}
 	measure := func(name string, run func()) {
 		start := time.Now()
@@ -22,6 +22,9 @@ func BenchmarkTest(b *testing.B) {
 	}
 	const rounds = 3
 	for range rounds + 1 {
+		w.declare(scroll + "\n" + machine.NoWatch)
+		measure("unwatched", func() { w.test(0) })
+		w.declare(scroll)
 		measure("test", func() { b.Log(w.test(0)) })
 		measure("host", func() { w.Sh("cd " + machine.WorkDir + "; golem apply --auto-approve; golem destroy --auto-approve") })
 	}
