@@ -1,4 +1,5 @@
-package processes_test
+// Package enginetest tests the kind process through whole applies.
+package enginetest
 
 import (
 	"context"
