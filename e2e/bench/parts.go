@@ -40,7 +40,7 @@ func allParts(golem string) []part {
 		{"compose", composeTable},
 		{"checkpoint", hasNoWatch(checkpointTable)},
 		{"load", hasNoWatch(func() (string, error) { return loadTable(golem) })},
-		{"triggers", hasNoWatch(func() (string, error) { return triggersTable(golem) })},
+		{"triggers", hasNoWatch(triggersTable)},
 		{"sandbox", sandboxTable},
 		{"growth", hasNoWatch(func() (string, error) { return growthTable(golem) })},
 		{"start", hasNoWatch(func() (string, error) { return startTable(golem) })},
