@@ -19,6 +19,7 @@ func TestAFirstPlan(t *testing.T) {
 		machine.Rule{Name: "NamesKernelsBootLoadersAndServers", Test: testAPlanNamesKernelsBootLoadersAndServers},
 		machine.Rule{Name: "FindsTheMissingProgramOfEveryKind", Test: testAPlanFindsTheMissingProgramOfEveryKind},
 		machine.Rule{Name: "RefusesOnlyIfNothingCanBringTheProgram", Test: testAPlanRefusesOnlyIfNothingCanBringTheProgram},
+		machine.Rule{Name: "WarnsOfACronJobWithoutCron", Test: testAPlanWarnsOfACronJobWithoutCron},
 		machine.Rule{Name: "IsFollowedByAptsProgress", Test: testATerminalShowsAptsProgress},
 		machine.Rule{Name: "OfADestroyAdvisesNoCommandThatCannotRun", Test: testADestroyAdvisesNoCommandThatCannotRun},
 	)
@@ -106,6 +107,17 @@ func testAPlanFindsTheMissingProgramOfEveryKind(t *testing.T, m *machine.Machine
 	m.Sh("test -e /srv/other && ! grep -q ' large:' /var/log/dpkg.log")
 }
 
+func testAPlanWarnsOfACronJobWithoutCron(t *testing.T, m *machine.Machine) {
+	const job = `file "/etc/cron.d/job" { content = "@daily root true\n" }` + "\n"
+	m.Repo(machine.Package{Name: "cron"})
+	m.Declare(job)
+	harness.Says(t, m.Plan(), `This host has no cron, so the job never runs. Declare apt "cron" {}`)
+	m.Declare(job + `apt "cron" {}`)
+	if plan := m.Plan(); strings.Contains(plan, "no cron") {
+		t.Error(plan)
+	}
+}
+
 func testAPlanRefusesOnlyIfNothingCanBringTheProgram(t *testing.T, m *machine.Machine) {
 	m.Repo(machine.Package{Name: "composer"}, machine.Package{Name: "php-tools", Depends: "composer"}, machine.Package{Name: "large"})
 	const (
@@ -152,7 +164,7 @@ func testADestroyAdvisesNoCommandThatCannotRun(t *testing.T, m *machine.Machine)
 		handler("program", `["compile-table"]`) + handler("file", `["cat", "/etc/table"]`) + handler("stays", `["sync"]`))
 	m.Apply()
 	said := m.Destroy().Stdout
-	if advice := regexp.MustCompile(`(command:\w+) +It leaves the scroll`).FindAllString(said, -1); len(advice) != 2 || strings.Count(strings.Join(advice, ""), "stays") != 2 {
+	if advice := regexp.MustCompile(`(command:\w+) +This command is removed`).FindAllString(said, -1); len(advice) != 2 || strings.Count(strings.Join(advice, ""), "stays") != 2 {
 		t.Errorf("the plan and the report must advise only command:stays:\n%s", said)
 	}
 }

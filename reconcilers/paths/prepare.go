@@ -36,6 +36,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	warnOfRuntimeDirectory(t)
 	warnOfMaskedACL(w, t)
 	warnOfUnwritableInHome(w, t)
+	warnOfMissingCron(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
