@@ -17,8 +17,8 @@ type Doubt struct {
 	Glyph *scrolls.Glyph // nil if the warning is about no single glyph
 }
 
-// Doubts returns the warnings of the load, and those about empty variable files and about triggers that watch nothing
-// or precede the command that they watch. applied holds the managed glyphs of all scrolls on the host.
+// Doubts returns the warnings of the load, and those about empty variable files and about triggers that watch nothing,
+// miss a change, or precede the command that they watch. applied holds the managed glyphs of all scrolls on the host.
 func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	var all []Doubt
 	for _, name := range s.BlankFiles {
@@ -42,9 +42,10 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	if len(declared) == 0 {
 		return all
 	}
-	known := collectKnownKeys(s, applied)
+	known, hidden := collectKnownKeys(s, applied), listHiddenWrites(s.Glyphs())
 	for i, t := range declared {
 		all = append(all, misorderedTriggerWarnings(declared[:i], t, declared[i+1:])...)
+		all = append(all, missedWriteWarnings(t, hidden)...)
 		for _, text := range t.On {
 			if detail := known.whyUnmatched(t, text); detail != "" {
 				all = append(all, t.doubt("Trigger matches nothing", detail))

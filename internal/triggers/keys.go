@@ -32,6 +32,9 @@ func PathOf(key scrolls.Key) string {
 	return scrolls.Key(first).Typed()
 }
 
+// WritesOneFile reports whether glyphs of a kind write or edit a single file.
+func WritesOneFile(kind string) bool { return kind == "file" || slices.Contains(EditKinds, kind) }
+
 // EntryFor returns the entry to write in a trigger for a glyph: its path if it has one, and else its key's shortest spelling.
 func EntryFor(key scrolls.Key) string {
 	if p := PathOf(key); p != "" && !port.IsPattern(p) {

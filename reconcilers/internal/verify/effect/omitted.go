@@ -101,7 +101,7 @@ func (l *timeline) omittedCommands() (all []Finding) {
 		if command.Unit != "" || command.cannotRun || i < 0 {
 			continue
 		}
-		reason := fmt.Sprintf("It leaves the scroll, so the change of %s does not run it.", host.Quoted(l.omissions[i].path))
+		reason := fmt.Sprintf("This command is removed from the scroll, so golem does not run it for the change of %s.", host.Quoted(l.omissions[i].path))
 		all = append(all, Finding{Key: string(command.Key), Reason: reason}.withFix(l.host, "To load the change, run:", command.Command))
 	}
 	return all
