@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/agext/levenshtein"
+
+	"golem/internal/othertools"
 )
 
 // didYouMean returns a sentence that suggests the closest known word, or "".
@@ -20,7 +22,7 @@ func didYouMean(given string, known []string) string {
 // suggestArgument returns a hint for an unknown argument: golem's equivalent of another tool's argument, the closest
 // match, or the list of all arguments.
 func suggestArgument(given string, known []string) string {
-	return cmp.Or(hintFor(argumentHints, given), didYouMean(given, known),
+	return cmp.Or(hintFor(argumentHints, given), withLeadingSpace(othertools.Argument(given, known)), didYouMean(given, known),
 		fmt.Sprintf(" The arguments are %s.", strings.Join(slices.Sorted(slices.Values(known)), ", ")))
 }
 

@@ -3,6 +3,7 @@
 package othertools
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -27,6 +28,45 @@ func Find(name string) (Equivalent, bool) {
 	return All[i], true
 }
 
+// Argument returns a sentence on what to write in place of another tool's argument, or "". known has the block's arguments.
+func Argument(given string, known []string) string {
+	if (given == "source" || given == "src") && slices.Contains(known, "file_mode") {
+		return copyHint
+	}
+	for _, a := range arguments {
+		if slices.Contains(strings.Fields(a.others), given) && slices.Contains(known, a.own) {
+			return fmt.Sprintf("golem calls it %q.", a.own)
+		}
+	}
+	return ""
+}
+
+// arguments has golem's argument for those of other tools. The first row that fits a block counts.
+var arguments = [...]struct{ others, own string }{
+	{"regexp regex", "match"},
+	{"state", "ensure"},
+	{"ensure", "state"},
+	{"dest destination", "path"},
+	{"src url repo", "source"},
+	{"src to", "target"},
+	{"insertafter", "after"},
+	{"insertbefore", "before"},
+	{"block", "content"},
+	{"option setting", "key"},
+	{"recurse", "recursive"},
+	{"strip_components", "strip"},
+	{"checksum", "sha256"},
+	{"revision ref branch", "version"},
+	{"cmd command", "run"},
+	{"chdir cwd", "dir"},
+	{"environment", "env"},
+	{"run_on refreshonly triggers on_changes", "triggered_by"},
+	{"enable", "enabled"},
+	{"user", "owner"},
+}
+
+const copyHint = `An archive copies a whole directory: archive "/srv/www" { source = "public" }.`
+
 // All has the equivalents by subject. It lacks the names that golem's kinds have, too.
 var All = [...]Equivalent{
 	{"copy", `A file with a source is a copy of it: file "/etc/app.conf" { source = "files/app.conf" }.`, "file"},
@@ -40,7 +80,7 @@ var All = [...]Equivalent{
 	{"replace", "Use a line with a match, or an entry, which changes one setting of a file.", "line"},
 	{"ini ini_file ini_setting augeas", "Use an entry, with the path of the file, the key and the value.", "entry"},
 	{"unarchive", "Use an archive, with the path of a directory and the source.", "archive"},
-	{"synchronize", `An archive copies a whole directory: archive "/srv/www" { source = "public" }.`, "archive"},
+	{"synchronize", copyHint, "archive"},
 	{"acl posix_acl", "Use an access, with the path, the user or group, and the perms.", "access"},
 	{"vcsrepo", "Use a git, with the path of the checkout, the source and the version.", "git"},
 	{"host", `Use a line, with path = "/etc/hosts" and line = "10.0.0.5 db.internal".`, "line"},

@@ -61,7 +61,7 @@ func declaresAbsent(l *state.Layer) bool { return l != nil && isNothing(l.Glyph)
 // checkEnsure validates the ensure argument, and its combination with the other arguments.
 func checkEnsure(a scrolls.Attrs, args arguments) []scrolls.Problem {
 	if args.purge && !args.absent {
-		return []scrolls.Problem{{Attr: "purge", Summary: "Argument has no effect", Detail: `It belongs to ensure = "absent". Remove it, or write that.`}}
+		return []scrolls.Problem{{Attr: "purge", Summary: "Argument has no effect", Detail: `It only lets ensure = "absent" delete a directory with all its files. It removes no stray files from a directory that stays. Remove it.`}}
 	}
 	return port.CheckEnsure(a, "path", "purge")
 }

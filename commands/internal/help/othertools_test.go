@@ -27,6 +27,22 @@ func TestEachNameOfAnotherToolLeadsToGolemsKindOrRecipe(t *testing.T) {
 	}
 }
 
+func TestAnArgumentOfAnotherToolLeadsToGolemsArgument(t *testing.T) {
+	for block, want := range map[string]string{
+		`line "a" { regexp = "^a" }`:           `golem calls it "match"`,
+		`apt "a" { state = "absent" }`:         `golem calls it "ensure"`,
+		`link "/a" { src = "/b" }`:             `golem calls it "target"`,
+		`git "/a" { url = "/b" }`:              `golem calls it "source"`,
+		`command "a" { command = "true" }`:     `golem calls it "run"`,
+		`directory "/a" { source = "public" }`: "An archive copies a whole directory",
+		`group "a" { regexp = "^a" }`:          "The arguments are",
+	} {
+		if _, err := scrolls.LoadText("name = \"a\"\n"+block+"\n", scrolls.Options{Kinds: reconcilers.Kinds()}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s gets: %v", block, err)
+		}
+	}
+}
+
 func TestExplainKnowsTheMostUsedNamesOfAnsibleAndPuppet(t *testing.T) {
 	const names = `copy template file lineinfile blockinfile replace ini_file package apt yum apt_repository apt_key pip service systemd shell command
 		script user group authorized_key get_url unarchive git cron sysctl mount hostname timezone ufw stat set_fact debug uri wait_for include_tasks
