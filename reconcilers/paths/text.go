@@ -57,13 +57,13 @@ func (t *turn) hasContentOf(old *scrolls.Glyph) bool {
 }
 
 // hidesHostValues reports whether the diff of an edit that is not sensitive must be made from the scroll alone. That is so
-// for a line or an entry in a file that has a secret, and for an entry in a file that is not world-readable.
+// for a line beside a secret edit, and for an entry in a file that has a secret or is not world-readable.
 func (t *turn) hidesHostValues(g *scrolls.Glyph) bool {
 	if t.NoDiff || port.Secret(g) {
 		return false
 	}
 	if g.Kind == LineKind.Name {
-		return t.secretNear(g) && !isRemovalOfLines(g)
+		return t.holdsSecret() && !t.hasSecretContent() && !isRemovalOfLines(g)
 	}
 	return g.Kind == EntryKind.Name && (t.secretNear(g) || t.diffContext() == 0)
 }
@@ -131,13 +131,18 @@ func spelledAlone(g *scrolls.Glyph) []byte {
 // secretNear reports whether g or other declared content of the same file is sensitive, before or after this change.
 // Other glyphs matter because a diff includes context lines.
 func (t *turn) secretNear(g *scrolls.Glyph) bool {
+	return t.hasSecretContent() || port.Secret(g) || t.holdsSecret()
+}
+
+// hasSecretContent reports whether a file glyph declares the file's content, and is sensitive.
+func (t *turn) hasSecretContent() bool {
 	for _, l := range []*state.Layer{t.surface.base, t.base, t.surface.part, t.part} {
 		declaresContent := l != nil && (isBaseLayer(*l) || isInitial(l.Glyph.Attrs))
 		if declaresContent && port.Secret(l.Glyph) {
 			return true
 		}
 	}
-	return port.Secret(g) || t.holdsSecret()
+	return false
 }
 
 func (t *turn) ownerText(n host.Node) string {
