@@ -35,6 +35,8 @@ var pastTheHost = map[string]string{
 	"paths/visible.go":                   "it decides which lines of a change a plan shows",
 	"internal/system/room/memory.go":     "only golem restic verify watches the memory",
 	"port/store.go":                      "it stores a source file for a change",
+	"internal/programs/programs.go":      "it looks for the programs that a change needs",
+	"internal/programs/sources.go":       "it looks for the programs that a change needs",
 	"units/schedule.go":                  "it reads what another program wrote for golem",
 }
 
