@@ -144,7 +144,7 @@ func (x *executor) retryUnitRepairs(ctx context.Context) {
 
 // failFinishedLeaf reports a failure in a leaf that had already succeeded. The leaf keeps its changes.
 func (x *executor) failFinishedLeaf(leaf string, err error) {
-	x.scheduler.recordFailure(err)
+	x.scheduler.recordFailure()
 	x.events.leafFailed(x.report, leaf, err)
 	x.report.leaf(leaf).Outcome = Kept
 }

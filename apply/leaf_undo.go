@@ -21,7 +21,7 @@ import (
 // and failed hold the steps of the finished batches and of the failed batch.
 func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	x.endUnitWatch()
-	undone := x.scheduler.beginUndo(failure)
+	undone := x.scheduler.beginUndo()
 	if why := whyIrreversible(done); why != nil {
 		failure = &irreversibleError{failure, why}
 	}

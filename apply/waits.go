@@ -8,7 +8,6 @@ import (
 	"golem/internal/services"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 )
 
@@ -27,7 +26,7 @@ func (s *scheduler) sleep(ctx context.Context, d time.Duration) error {
 // awaitRetry waits for the next attempt after a failure. It returns the time by which earlier leaves prolonged the delay.
 func (s *scheduler) awaitRetry(ctx context.Context, delay time.Duration, failure error) (heldUp time.Duration, err error) {
 	if !errors.As(failure, new(*notReadyError)) {
-		s.recordFailure(failure)
+		s.recordFailure()
 	}
 	if s.current == nil || s.current.isUndoing {
 		return 0, s.sleep(ctx, delay)
@@ -39,17 +38,17 @@ func (s *scheduler) awaitRetry(ctx context.Context, delay time.Duration, failure
 }
 
 // recordFailure makes the leaves that have not begun go one at a time.
-func (s *scheduler) recordFailure(failure error) {
+func (s *scheduler) recordFailure() {
 	if s.current == nil {
 		s.open.RecordFailure()
 	} else {
-		s.current.Fail(errors.As(failure, new(*checks.Error)))
+		s.current.Fail()
 	}
 }
 
 // beginUndo records that the running leaf has failed for good. Call the result once its changes are undone.
-func (s *scheduler) beginUndo(failure error) (undone func()) {
-	s.recordFailure(failure)
+func (s *scheduler) beginUndo() (undone func()) {
+	s.recordFailure()
 	t := s.current
 	if t == nil {
 		return func() {}

@@ -161,9 +161,13 @@ func TestALeafThatReliesOnAnEarlierOneWithoutNeeds(t *testing.T) {
 			t.Errorf("app has %d attempts", r.Leaves[1].Attempts)
 		}
 	})
-	t.Run("retries a check after its undo", func(t *testing.T) {
-		_, r := run(t, "/fake/dies", func(_ *clockHost, isOld bool) bool { return isOld })
-		wantOutcomes(t, r, "rolled_back", "settled")
+	t.Run("does not stay broken behind its retries", func(t *testing.T) {
+		var lastProbe time.Duration
+		h, r := run(t, "/fake/dies-after-2000", func(h *clockHost, _ bool) bool { lastProbe = h.clock; return false })
+		wantOutcomes(t, r, "rolled_back", "rolled_back")
+		if starts := h.timesOf("start -- db.service"); lastProbe >= starts[len(starts)-1] {
+			t.Errorf("app's check gives up at %s, after the starts of db at %v", lastProbe, starts)
+		}
 	})
 	t.Run("is checked again after its undo", func(t *testing.T) {
 		_, r := run(t, "/fake/dies", func(_ *clockHost, isOld bool) bool { return !isOld })

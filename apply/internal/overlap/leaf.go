@@ -33,10 +33,9 @@ type Leaf struct {
 	until           time.Duration // the end of the pause, the retry's delay or the watch
 	since, lookedAt time.Duration // the start of the watch, and its latest look
 
-	isSharing  bool // the next leaf may begin
-	isWatched  bool // the leaf, or its undo, has been watched to the end
-	hasFailed  bool
-	failsCheck bool // the latest failure was that of a check
+	isSharing bool // the next leaf may begin
+	isWatched bool // the leaf, or its undo, has been watched to the end
+	hasFailed bool
 
 	followsUndo bool          // an earlier leaf was undone while this one was open
 	undoneAt    time.Duration // the time of the latest such undo
@@ -62,11 +61,11 @@ func (l *Leaf) nextLook() time.Duration {
 }
 
 // Fail records a failed attempt. No further leaf begins until all open leaves have ended.
-func (l *Leaf) Fail(isCheck bool) { l.hasFailed, l.failsCheck, l.all.hasFailed = true, isCheck, true }
+func (l *Leaf) Fail() { l.hasFailed, l.all.hasFailed = true, true }
 
 // Retry makes the leaf wait for its next attempt: until a time, and until the earlier leaves have been watched, because
 // it may depend on them. It does not wait for leaves that fail too, so that one mistake in several leaves is retried in
-// the same rounds. But a failed check waits for an earlier leaf whose unit fails, since that unit may be the cause.
+// the same rounds, and no broken server waits for its undo behind another leaf's retries.
 func (l *Leaf) Retry(notBefore time.Duration) { l.waitsFor, l.until = aRetry, notBefore }
 
 // RecordUndo records that the leaf's changes were undone at a time.

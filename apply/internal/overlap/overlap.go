@@ -98,22 +98,20 @@ type Step struct {
 func (s *Leaves) Next(now time.Duration) Step {
 	var watching []*Leaf
 	wakeAt, lookAt := never, never
-	mayRetry, mayRepeatCheck := true, true // as far as the leaves before l are concerned
+	mayRetry := true // as far as the leaves before l are concerned
 	for i, l := range s.open {
-		isFree := mayRepeatCheck || (mayRetry && !l.failsCheck)
 		switch {
 		case l.waitsFor == nothing, l.waitsFor == itsTurn && i == 0:
 			return Step{Resume: l}
 		case l.waitsFor == itsUnits:
 			watching, lookAt = append(watching, l), min(lookAt, l.nextLook())
-		case l.waitsFor == aPause, l.waitsFor == aRetry && isFree:
+		case l.waitsFor == aPause, l.waitsFor == aRetry && mayRetry:
 			if l.until <= now {
 				return Step{Resume: l}
 			}
 			wakeAt = min(wakeAt, l.until)
 		}
 		mayRetry = mayRetry && (l.isWatched || l.hasFailed)
-		mayRepeatCheck = mayRepeatCheck && (l.isWatched || l.failsCheck)
 	}
 	if !s.hasFailed { // one question then serves several leaves; after a failure, each moment prolongs an outage
 		lookAt = max(lookAt, s.quietUntil)

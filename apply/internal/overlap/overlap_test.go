@@ -76,7 +76,7 @@ func TestNoLeafBeginsBesideABusyOneOrAfterAFailure(t *testing.T) {
 		t.Error("a leaf begins before the one above it shares its watch")
 	}
 	busy.Share()
-	first.Fail(false)
+	first.Fail()
 	if s.End(first); s.MayBegin(Footprint{}) {
 		t.Error("a leaf overlaps after a failure")
 	}
@@ -127,25 +127,22 @@ func TestALaterLeafLearnsAtOnceThatItsUnitIsDownButEndsInOrder(t *testing.T) {
 	}
 }
 
-func TestARetryWaitsForEarlierLeavesUnlessTheyFailAlike(t *testing.T) {
-	for _, c := range []struct {
-		earlier        string
-		isCheck, waits bool
-	}{{"works", false, true}, {"works", true, true}, {"unit", false, false}, {"unit", true, true}, {"check", false, false}, {"check", true, false}} {
+func TestARetryWaitsForEarlierLeavesUnlessTheyFailToo(t *testing.T) {
+	for earlierFails, want := range map[bool]time.Duration{false: watch, true: time.Second} {
 		var s Leaves
 		first, second := watching(&s, Footprint{}, 0), s.Begin(Footprint{})
-		if c.earlier != "works" {
-			first.Fail(c.earlier == "check")
+		if earlierFails {
+			first.Fail()
 		}
-		second.Fail(c.isCheck)
+		second.Fail()
 		second.Retry(time.Second)
 		l, at, _ := advance(t, &s, 0)
-		if c.waits && l == first {
+		if !earlierFails && l == first {
 			s.End(first)
 			l, at, _ = advance(t, &s, at)
 		}
-		if want := map[bool]time.Duration{true: watch, false: time.Second}[c.waits]; l != second || at != want {
-			t.Errorf("%+v: the retry comes at %s, want %s", c, at, want)
+		if l != second || at != want {
+			t.Errorf("if the earlier leaf fails (%t), the retry comes at %s, want %s", earlierFails, at, want)
 		}
 	}
 }
