@@ -32,6 +32,7 @@ var (
 
 	_ port.TreeRefuser             = groups{}
 	_ single.Comparer[groupState]  = groups{}
+	_ single.Preparer[groupState]  = groups{}
 	_ single.Capturer[groupState]  = groups{}
 	_ single.Replanner[groupState] = groups{}
 	_ single.Ranker                = groups{}
