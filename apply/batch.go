@@ -226,6 +226,7 @@ func (x *executor) prepareBatch(ctx context.Context, b *batch) error {
 		}
 		return x.journalIntents(tx, turns, steps)
 	})
+	x.checkpoints.recordDownload(turns, captureErr)
 	if captureErr != nil {
 		x.discardTurns(turns)
 		return batchError(turns, captureErr)

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,13 +20,48 @@ type checkpointTaker struct {
 	scroll *scrolls.Scroll
 	store  reconcilers.CheckpointStore
 	taken  []*reconcilers.Checkpoint
+	// isUnused has the packages whose latest download has failed, so that their checkpoints precede no migration.
+	isUnused map[scrolls.Key]bool
+}
+
+func (ct *checkpointTaker) has(key scrolls.Key) bool {
+	return slices.ContainsFunc(ct.taken, func(c *reconcilers.Checkpoint) bool { return c.Key == key })
+}
+
+// isMissingFor reports whether a glyph asks for a checkpoint, and has none of this run. ct may be nil.
+func (ct *checkpointTaker) isMissingFor(g *scrolls.Glyph) bool {
+	return ct != nil && !ct.x.world.Host.SkipsCheckpoints && len(port.Strings(g.Attrs, "checkpoint")) > 0 && !ct.has(g.Key)
+}
+
+// recordDownload records the result of the capture in which a batch of packages downloads its files. ct may be nil.
+func (ct *checkpointTaker) recordDownload(turns []*port.Turn, err error) {
+	if ct == nil || turns[0].Sort != port.PackageSort {
+		return
+	}
+	for _, t := range turns {
+		ct.isUnused[keyOfTurn(t)] = err != nil
+	}
+}
+
+// deleteUnused deletes the checkpoints that precede no migration. They would count as failed attempts, and golem would
+// recommend restoring their older data. ct may be nil.
+func (ct *checkpointTaker) deleteUnused() (err error) {
+	if ct == nil {
+		return nil
+	}
+	ct.taken = slices.DeleteFunc(ct.taken, func(c *reconcilers.Checkpoint) bool {
+		if ct.isUnused[c.Key] {
+			err = errors.Join(err, ct.store.Delete(c))
+		}
+		return ct.isUnused[c.Key]
+	})
+	return err
 }
 
 // take is port.World.Checkpoint.
 func (ct *checkpointTaker) take(ctx context.Context, set port.DataSet) error {
 	x := ct.x
-	isTaken := slices.ContainsFunc(ct.taken, func(c *reconcilers.Checkpoint) bool { return c.Key == set.Key })
-	if isTaken || x.isRefiring || len(set.Items) == 0 {
+	if ct.has(set.Key) || x.isRefiring || len(set.Items) == 0 {
 		return nil
 	}
 	if err := x.ensureBegun(); err != nil { // the checkpoint is known by the run's revision
@@ -107,9 +143,9 @@ func (x *executor) startStopped(ctx context.Context) error {
 	return nil
 }
 
-// startStoppedAfter is startStopped for a leaf that has ended, perhaps by its undo.
+// startStoppedAfter is startStopped for a leaf that has ended, perhaps by its undo. It also deletes unused checkpoints.
 func (x *executor) startStoppedAfter(ctx context.Context, leaf string) {
-	if err := x.startStopped(ctx); err != nil {
+	if err := errors.Join(x.startStopped(ctx), x.checkpoints.deleteUnused()); err != nil {
 		x.report.addFailure(leaf, err)
 	}
 }
@@ -138,7 +174,7 @@ func (e *engine) useCheckpoints(x *executor) error {
 	}
 	x.retrier.makeRoom = e.sweeper().makeRoomAfter
 	if e.Back == nil && e.Scroll != nil {
-		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: reconcilers.CheckpointsIn(x.world)}
+		x.checkpoints = &checkpointTaker{x: x, scroll: e.Scroll, store: reconcilers.CheckpointsIn(x.world), isUnused: map[scrolls.Key]bool{}}
 		x.world.Checkpoint = x.checkpoints.take
 	}
 	return nil

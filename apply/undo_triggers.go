@@ -145,6 +145,10 @@ func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err er
 	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
 		return false, nil
 	}
+	// An undo takes no checkpoint. A migration that has not begun must not begin now, perhaps with another leaf's new code.
+	if t.Action == "run" && before == 0 && x.checkpoints.isMissingFor(t.Glyph) {
+		return false, nil
+	}
 	_, ran, err = x.runTrigger(ctx, t)
 	if err == nil {
 		x.triggers.markFired(t)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -125,5 +126,68 @@ func TestARollbackWarnsOfConvertedDataAtThePackageThatHasIt(t *testing.T) {
 	}
 	if !slices.Equal(warned, []scrolls.Key{"apt:mariadb-server"}) {
 		t.Errorf("the warnings are at %q", warned)
+	}
+}
+
+// newShopWithData returns a host with shop 1 and its data. before may fail each command line.
+func newShopWithData(t *testing.T, before func(line string) error) *applytest.UpgradeHost {
+	h := applytest.NewUpgradeHost(t, []*fake.Package{applytest.Pkg("shop", "1")}, []*fake.Package{applytest.Pkg("shop", "1"), applytest.Pkg("shop", "2")})
+	h.WriteFile(t, "/var/lib/shop/rows", "first\n")
+	arrange := h.Arrange
+	h.Arrange = func(opened *host.Host) {
+		arrange(opened)
+		exec := opened.Exec
+		opened.Checkpoints = "/checkpoints"
+		opened.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+			if err := before(strings.Join(c.Argv, " ")); err != nil {
+				return host.Output{}, &host.CommandError{Argv: c.Argv, Code: 100, Message: err.Error(), Err: err}
+			}
+			return exec(ctx, c)
+		}
+	}
+	return h
+}
+
+func TestAFailedDownloadLeavesNoCheckpointToRecommend(t *testing.T) {
+	t.Parallel()
+	h := newShopWithData(t, func(line string) error {
+		if strings.Contains(line, "download") {
+			return host.ErrText("E: Failed to fetch shop  404  Not Found")
+		}
+		return nil
+	})
+	s := applytest.Once(applytest.Glyph("apt", scrolls.Attrs{"name": "shop", "version": "2", "checkpoint": []any{"/var/lib/shop"}}))
+	r, err := h.Enact(apply.Options{Scroll: s, Lineage: s.Name})
+	if err != nil || len(r.Plan.Checkpoints) != 1 {
+		t.Fatalf("the plan has no checkpoint: %v", err)
+	}
+	if text := applytest.ReportText(t, r); !strings.Contains(text, "404") || strings.Contains(text, "rollback --data") {
+		t.Error(text)
+	}
+}
+
+func TestAnUndoBeginsNoMigrationWithoutItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	migrations := 0
+	h := newShopWithData(t, func(line string) error {
+		if line == "ldconfig migrate" {
+			migrations++
+		}
+		return nil
+	})
+	release := func(version string, more ...*scrolls.Glyph) *scrolls.Scroll {
+		migrate := applytest.Command("migrate", "run", "ldconfig migrate", "triggered_by", "/opt/shop", "checkpoint", []any{"/var/lib/shop"})
+		return applytest.Leaves([]*scrolls.Glyph{applytest.FileGlyph("/opt/shop/code", version)},
+			append([]*scrolls.Glyph{applytest.FileGlyph("/opt/shop/conf", version), migrate}, more...))
+	}
+	h.MustApply(t, release("1"))
+	migrations, h.IsWell = 0, func() bool { return false }
+	s := release("2", applytest.Command("fails", "run", "probe", "undo", "ldconfig"))
+	r, err := h.Enact(apply.Options{Scroll: s, Lineage: s.Name})
+	if err != nil || applytest.OutcomesOf(r) != "a settled, b rolled_back" || migrations != 0 {
+		t.Fatalf("the run ends with %v, %s, after %d migrations", err, applytest.OutcomesOf(r), migrations)
+	}
+	if h.MustApply(t, release("2")); migrations != 1 {
+		t.Errorf("the mended release migrates %d times", migrations)
 	}
 }
