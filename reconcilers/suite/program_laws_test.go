@@ -76,6 +76,10 @@ func (e editorChoice) subject() Subject {
 			})
 			return func() string { return editor }
 		},
+		Drift: func(b *Bench) string {
+			b.RunByHand("choose", "emacs")
+			return ""
+		},
 	}
 }
 
