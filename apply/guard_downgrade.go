@@ -55,5 +55,5 @@ func (g *healthGuard) judgeUpgradeRollback(worse []checks.Failure) error {
 		return &irreversibleError{&brokenChecksError{broken: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
 	wayBack := cmp.Or(rollback.WayBack, "stop the service, restore that data from your own backup, and then run golem rollback --upgrade")
-	return &brokenChecksError{worse, "golem ends on the new versions, since the old ones may refuse migrated data; to go back, " + wayBack}
+	return &brokenChecksError{worse, "golem ends on the new versions, since the old ones may refuse migrated data; to roll back, " + wayBack}
 }

@@ -106,5 +106,5 @@ func (r *restorer) describeData(e txn.Effect) string {
 	if risk.HasCheckpoint { // the engine knows the command that restores a checkpoint
 		return text
 	}
-	return text + "; to go back, " + risk.WayBack(r.w, "this command again")
+	return text + "; to roll back, " + risk.WayBack(r.w, "this command again")
 }

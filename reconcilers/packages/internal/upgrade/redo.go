@@ -112,7 +112,7 @@ func (again *redo) runIfNeeded(ctx context.Context, down map[string]error) (stri
 		others = "golem has rolled back " + port.SomeNames(slices.Collect(maps.Keys(forward.stay)))
 	}
 	return port.JoinReasons(others, fmt.Sprintf("golem has restored the new version of %s, because %s does not run in the old one any more, so its data may be migrated; "+
-		"to go back, stop the service, restore that data from your own backup, and then run golem rollback --upgrade",
+		"to roll back, stop the service, restore that data from your own backup, and then run golem rollback --upgrade",
 		port.AndList(forward.Names()), port.AndList(services))), again.keepWayBack(forward)
 }
 
