@@ -30,7 +30,8 @@ func (ct *checkpointTaker) has(key scrolls.Key) bool {
 
 // isMissingFor reports whether a glyph asks for a checkpoint, and has none of this run. ct may be nil.
 func (ct *checkpointTaker) isMissingFor(g *scrolls.Glyph) bool {
-	return ct != nil && !ct.x.world.Host.SkipsCheckpoints && len(port.Strings(g.Attrs, "checkpoint")) > 0 && !ct.has(g.Key)
+	takesCheckpoints := ct != nil && !ct.x.world.Host.SkipsCheckpoints
+	return takesCheckpoints && len(port.Strings(g.Attrs, "checkpoint")) > 0 && !ct.has(g.Key)
 }
 
 // recordDownload records the result of the capture in which a batch of packages downloads its files. ct may be nil.

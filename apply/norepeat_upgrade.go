@@ -105,7 +105,8 @@ func (log *failureLog) refreshBlocks(j journalReader) error {
 
 // addUpgradeBlocks adds the blocked package versions to an upgrade's scroll. Only an unattended run skips them.
 func (e *engine) addUpgradeBlocks() error {
-	if e.Lineage != port.UpgradeLineage || e.Scroll == nil || e.Again || e.Back != nil {
+	isUpgrade := e.Lineage == port.UpgradeLineage && e.Scroll != nil
+	if !isUpgrade || e.Again || e.Back != nil {
 		return nil
 	}
 	blocks, err := UpgradeBlocks(e.Journal, e.Scroll.Policies[""].Timeout)

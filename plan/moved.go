@@ -132,10 +132,11 @@ func (pl *planner) suggestMovedFrom() {
 		return
 	}
 	var added, removed []localGlyph
+	changedHost := func(key scrolls.Key) bool { return pl.applied[key] != nil && pl.applied[key].Changed }
 	for c := range pl.plan.EachChange {
 		if g := pl.plan.InForce(c.Key); c.Op == state.Install && g != nil && isLocal(g) {
 			added = append(added, localGlyph{g, c.Leaf})
-		} else if was := pl.applied[c.Key]; c.Op == state.Remove && was != nil && was.Changed && isLocal(was.Glyph) {
+		} else if was := pl.applied[c.Key]; c.Op == state.Remove && changedHost(c.Key) && isLocal(was.Glyph) {
 			removed = append(removed, localGlyph{was.Glyph, was.Leaf})
 		}
 	}

@@ -341,7 +341,8 @@ func managedElsewhere(w *port.World, paths []changeset.Path) error {
 		isDir := p.Before.Type == host.Dir || p.After.Type == host.Dir
 		removesFile := p.Before.Type == host.File && p.After.Type != host.File
 		for key, c := range claims.Each(w, string(p.Path)) {
-			if c.Content || (c.Absent && !isDir) || (c.Exists && removesFile) {
+			contradictsPresence := (c.Absent && !isDir) || (c.Exists && removesFile)
+			if c.Content || contradictsPresence {
 				return &capture.RefusedError{Why: fmt.Sprintf("it changes %s, which %s manages", host.Quoted(string(p.Path)), key)}
 			}
 		}

@@ -233,7 +233,7 @@ func (t *turn) stop(ctx context.Context) error {
 	return systemd.ForgetFailure(ctx, t.w, t.now.Active, t.unit.ID)
 }
 
-// watchStop verifies that the stopped unit stays down, or leaves that to the leaf's watch.
+// watchStop verifies that the stopped unit stays down. If the leaf watches its units together, watchStop adds the unit to that watch.
 func (t *turn) watchStop(ctx context.Context) error {
 	if t.w.Started == nil {
 		_, err := systemd.StaysDown(ctx, t.w, t.unit.ID)

@@ -84,7 +84,8 @@ func describeLacking(lacking []string) string {
 	return "This data stays as it is, and may be migrated, because the checkpoint lacks it: " + port.AndList(lacking) + "."
 }
 
-// skipper returns a function that reports whether a path is at or below one in Except. An archive may put thousands there.
+// skipper returns a function that reports whether a path is at or below a path in Except.
+// Except may list thousands of an archive's files.
 func (p Part) skipper() func(file string) bool {
 	isExcepted := memberOf(p.Except)
 	return func(file string) bool {

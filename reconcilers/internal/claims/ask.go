@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// A Set has claims by path, without links.
+// A Set maps paths to their claims. The paths have their symlinks resolved.
 type Set map[string]Claim
 
 // Add merges a claim into the set.
