@@ -67,7 +67,7 @@ file "/etc/sample/sample.conf" {
   overwrite = false
 }
 `)
-	harness.Says(t, m.Plan(), "written once, unless")
+	harness.Says(t, m.Plan(), "written once if it is still missing")
 	m.Apply()
 	harness.Says(t, m.Sh("stat -c %a /etc/sample/sample.conf; dpkg --verify sample | wc -l"), "600 0")
 	harness.Says(t, m.Plan(), "No changes.")
