@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/port"
@@ -42,18 +43,19 @@ func Of(h *host.Host) map[string]any {
 		"cpus":         runtime.NumCPU(),
 		"memory_bytes": memory(),
 		"init":         h.InitName(),
+		"booted":       h.Systemd(),
 		"container":    container(h),
 		"test":         isTest(h),
 		"key_file":     "", // the caller fills this in, because the path depends on the journal's location
 	}
 }
 
-// Blank returns all facts with zero values, for use without a host.
+// Blank returns all facts with zero values, for use without a host. Only booted is true, as on most hosts.
 func Blank() map[string]any {
 	return map[string]any{
 		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": ""},
 		"arch": "", "kernel": "", "cpus": 0, "memory_bytes": int64(0), "init": "", "container": "", "address": "", "interface": "",
-		"key_file": "", "test": false,
+		"key_file": "", "test": false, "booted": true,
 	}
 }
 
@@ -80,9 +82,9 @@ func addresses(h *host.Host) []any {
 	return append(v4, v6...)
 }
 
-// Hostname returns the name of the running system, or the content of /etc/hostname in a directory tree.
+// Hostname returns the name of the running system, or the content of /etc/hostname if the host is not booted.
 func Hostname(h *host.Host) string {
-	if h.Booted {
+	if boot.IsUp(h) {
 		if name, err := os.Hostname(); err == nil {
 			return name
 		}

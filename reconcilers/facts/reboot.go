@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -18,7 +19,7 @@ type Reboot struct {
 
 // WantsReboot returns the host's pending reboot, or nil if none is required.
 func WantsReboot(h *host.Host) *Reboot {
-	if !h.Booted {
+	if !boot.IsUp(h) {
 		return nil
 	}
 	f, err := h.OpenAt(rebootFile)

@@ -40,6 +40,9 @@ type Host struct {
 	// Booted is true if Root is the running system, so that programs act on it. It is false with --root.
 	// Tests set it together with Exec.
 	Booted bool
+	// IsChroot is true if Root is "/", but the running system has another root. ForImage is set by --for-image.
+	// With either, Booted is true, but the kernel and the running processes are another system's.
+	IsChroot, ForImage bool
 	// IsConfined makes Do refuse a program that makes changes and is not passed Root. --root sets it.
 	IsConfined bool
 	// UID and GID are golem's effective ids.
@@ -130,7 +133,8 @@ func OpenHost(root string) (*Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open root %s: %w", root, err)
 	}
-	return &Host{Root: root, Booted: root == "/", UID: os.Geteuid(), GID: os.Getegid(), Rootfd: fd}, nil
+	isOwn := root == "/"
+	return &Host{Root: root, Booted: isOwn, IsChroot: isOwn && inChroot(fd), UID: os.Geteuid(), GID: os.Getegid(), Rootfd: fd}, nil
 }
 
 // Close calls the functions in AtClose, and closes the root.

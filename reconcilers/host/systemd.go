@@ -12,9 +12,9 @@ import (
 // QueryTimeout limits a query to systemd or a container engine, which normally answer in milliseconds.
 const QueryTimeout = 30 * time.Second
 
-// Systemd reports whether the host is running under systemd.
+// Systemd reports whether the host is running under systemd. A chroot is not, even if it has the builder's /run.
 func (h *Host) Systemd() bool {
-	if !h.Booted {
+	if !h.Booted || h.IsChroot || h.ForImage {
 		return false
 	}
 	d := h.NewDirs()

@@ -16,6 +16,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/status"
 	"golem/commands/internal/ui"
+	"golem/internal/boot"
 	"golem/internal/migrating"
 	"golem/plan"
 	"golem/reconcilers"
@@ -128,7 +129,12 @@ func (env *Env) OpenHost() (err error) {
 	if env.JournalPath, err = ResolveJournalPath(env.Global.State, root); err != nil {
 		return err
 	}
-	env.Host.IsConfined = !env.Host.Booted
+	if env.Global.ForImage && env.Host.Systemd() {
+		refusal := port.WithHint("prepare this system for an image: systemd has booted it",
+			"leave out --for-image, and unset GOLEM_FOR_IMAGE; they are for a Dockerfile or a chroot")
+		return errors.Join(refusal, env.Host.Close())
+	}
+	env.Host.IsConfined, env.Host.ForImage = !env.Host.Booted, env.Global.ForImage
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
 		env.Host.Checkpoints = "/" + rel + reconcilers.CheckpointsSuffix
@@ -189,7 +195,26 @@ func (env *Env) JournalOptions() state.Options {
 	if !env.Host.Booted {
 		root = env.Host.Root
 	}
-	return state.Options{Machine: facts.MachineID(env.Host), Root: root, LockTimeout: env.Global.LockTimeout.Value, KnownKinds: KindNames(), Now: Now}
+	return state.Options{Machine: env.machineID(), Root: root, LockTimeout: env.Global.LockTimeout.Value, KnownKinds: KindNames(), Now: Now}
+}
+
+// machineID returns the id that the journal must belong to. An image gets a new id at its first boot, so a system that is not
+// booted binds no journal to its id. A journal that is bound already, as on a disk in a rescue system, stays bound.
+func (env *Env) machineID() string {
+	if boot.IsAhead(env.Host) && !env.isJournalBound() {
+		return ""
+	}
+	return facts.MachineID(env.Host)
+}
+
+// isJournalBound is false for a journal that cannot be read. Its real opening then reports the error.
+func (env *Env) isJournalBound() bool {
+	r, err := env.OpenForeignReader()
+	if err != nil {
+		return false
+	}
+	machine, err := state.MachineRow.Text(r)
+	return errors.Join(err, r.Close()) == nil && machine != ""
 }
 
 // KindNames returns the names of all glyph kinds.

@@ -20,7 +20,7 @@ type GlobalOptions struct {
 	State, Identity       string // may come from the environment
 	Vars, VarFiles, On    []string
 	LockTimeout           Optional[time.Duration]
-	Sudo                  bool
+	Sudo, ForImage        bool
 	Parallel              int
 }
 
@@ -29,6 +29,7 @@ func GlobalFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "state", Usage: "use the journal `FILE`", Sources: cli.EnvVars("GOLEM_STATE")},
 		&cli.StringFlag{Name: "root", Usage: "work on the file tree in `DIR`, as for an image build"},
+		&cli.BoolFlag{Name: "for-image", Usage: "prepare this system for its first boot", Sources: cli.EnvVars("GOLEM_FOR_IMAGE")},
 		&cli.StringFlag{Name: "name", Usage: "the scroll's `NAME`, instead of the one written in it"},
 		&cli.StringSliceFlag{Name: "var", Usage: "set a variable: `NAME=VALUE`; may be repeated"},
 		&cli.StringSliceFlag{Name: "var-file", Usage: "read variables from `FILE`; may be repeated"},
@@ -45,7 +46,7 @@ func GlobalFlags() []cli.Flag {
 func readGlobalOptions(c *cli.Command) GlobalOptions {
 	return GlobalOptions{
 		Root: c.String("root"), Name: c.String("name"), Inventory: c.String("inventory"),
-		State: c.String("state"), Identity: c.String("identity"),
+		State: c.String("state"), Identity: c.String("identity"), ForImage: c.Bool("for-image"),
 		Vars: c.StringSlice("var"), VarFiles: c.StringSlice("var-file"),
 		On: c.StringSlice("on"), Sudo: c.Bool("sudo"), Parallel: c.Int("parallel"),
 		LockTimeout: Optional[time.Duration]{c.Duration("lock-timeout"), c.IsSet("lock-timeout")},
@@ -162,7 +163,7 @@ func (env *Env) RemoteCommand() fleet.Command {
 			continue
 		}
 		to := &c.Flags
-		if name == "state" || name == "root" || name == "lock-timeout" {
+		if slices.Contains([]string{"state", "root", "lock-timeout", "for-image"}, name) {
 			to = &c.JournalFlags
 		}
 		values, repeated := env.parsed.Value(name).([]string)
