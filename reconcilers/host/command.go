@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"golem/internal/kills"
 	"golem/reconcilers/internal/system/linux"
 	"golem/scrolls"
 )
@@ -186,6 +187,7 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	if c.DefaultUmask {
 		run = withDefaultUmask(run)
 	}
+	killsBefore := kills.Count()
 	err = run()
 	done := Output{out.Bytes(), errs.Bytes()}
 	if errors.Is(context.Cause(ctx), ErrTooMuchOutput) {
@@ -200,6 +202,8 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 	failed := &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Message: c.message(done.Stderr), Err: err}
 	if cmd.ProcessState != nil {
 		failed.Code = cmd.ProcessState.ExitCode()
+		status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
+		failed.Err = kills.Explain(err, status, failed.Message, kills.Count() > killsBefore)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		failed.Err = fmt.Errorf("still running after %s", c.Timeout)

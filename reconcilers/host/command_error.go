@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"golem/internal/kills"
 )
 
 // A CommandError is a command that could not be run, or that ran and failed.
@@ -17,8 +19,11 @@ type CommandError struct {
 
 func (e *CommandError) Error() string {
 	said := strings.Join(LastLines(e.Message), "\n")
-	if said == "" {
+	switch {
+	case said == "":
 		said = e.Err.Error()
+	case kills.Is(e.Err) && !strings.Contains(said, e.Err.Error()): // a killed program's last words do not explain its end
+		said = e.Err.Error() + "\n" + said
 	}
 	return fmt.Sprintf("run %s: %s", e.program(), said)
 }

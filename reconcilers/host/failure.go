@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"golem/internal/kills"
 )
 
 // A Diagnostic is evidence about a failure, such as log lines, collected before the rollback.
@@ -52,9 +54,10 @@ func Retryable(err error) bool {
 	return slices.ContainsFunc(transientErrors, func(one error) bool { return errors.Is(err, one) })
 }
 
-// Retryable returns true unless the program does not exist.
+// Retryable returns true unless the program does not exist, or the kernel killed it for memory. After such a kill, a second
+// attempt could cost a service its life.
 func (e *CommandError) Retryable() bool {
-	return !errors.Is(e.Err, unix.ENOENT) && !errors.Is(e.Err, exec.ErrNotFound)
+	return !errors.Is(e.Err, unix.ENOENT) && !errors.Is(e.Err, exec.ErrNotFound) && !kills.IsForMemory(e.Err)
 }
 
 // Diagnose returns a one-line cause, and the end of the program's stderr as evidence.
@@ -64,7 +67,7 @@ func (e *CommandError) Diagnose() (cause string, found []Diagnostic) {
 	if e.Message == "" || len(lines) == 0 {
 		return cause, nil
 	}
-	if len(lines) > 1 {
+	if len(lines) > 1 || kills.Is(e.Err) {
 		cause = fmt.Sprintf("run %s: %s", e.program(), e.Err)
 	}
 	return cause, []Diagnostic{{"stderr", e.Brief(), lines}}

@@ -1,0 +1,29 @@
+package host
+
+import (
+	"testing"
+	"time"
+
+	"golem/internal/kills"
+)
+
+func TestAKilledProgramSaysSo(t *testing.T) {
+	h := commandHost(t)
+	for script, want := range map[string]string{
+		"kill -9 $$":                   "run sh: signal: killed",
+		"echo working >&2; exit 137":   "run sh: killed (SIGKILL)\nworking",
+		"echo working >&2; kill -9 $$": "run sh: signal: killed\nworking",
+	} {
+		_, err := h.Query(t.Context(), time.Minute, "sh", "-c", script)
+		if err == nil || err.Error() != want || !kills.Is(err) || !Retryable(err) {
+			t.Errorf("%s: got %q, want %q and a retry", script, err, want)
+		}
+	}
+}
+
+func TestAProgramThatWasKilledForMemoryIsNotRetried(t *testing.T) {
+	err := &CommandError{Argv: []string{"make"}, Code: 137, Message: "Killed", Err: &kills.Error{IsIndirect: true, IsForMemory: true}}
+	if cause, _ := Diagnose(err); cause != "run make: killed by the kernel: out of memory" || Retryable(err) {
+		t.Errorf("the cause is %q, and retryable is %v", cause, Retryable(err))
+	}
+}
