@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup"
 	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/hostunits"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/system/systemd"
@@ -32,7 +32,7 @@ func CheckpointsOn(h *host.Host) CheckpointStore { return CheckpointStore{Host: 
 
 // CheckpointsIn returns a store that can also take and restore checkpoints.
 func CheckpointsIn(w *port.World) CheckpointStore {
-	return checkpoint.NewStore(w, backup.CheckpointServices{World: w}, databases.Checkpoints{World: w})
+	return checkpoint.NewStore(w, hostunits.Checkpoints{World: w}, databases.Checkpoints{World: w})
 }
 
 // CheckpointsSuffix and the path of a journal make host.Host.Checkpoints.

@@ -6,7 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/interlock"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/state"
 )
 

@@ -30,7 +30,7 @@ var pastTheHost = map[string]string{
 	"internal/backup/restic/client.go":   "only golem restic runs restic; a dataset just checks its patterns",
 	"internal/backup/restic/backup.go":   "only golem restic makes a backup",
 	"internal/system/linux/overlay.go":   "a host stays in its user namespace",
-	"internal/backup/stopped/stopped.go": "it gives the trace up if a backup has stopped a unit",
+	"internal/system/stopped/stopped.go": "it gives the trace up if a backup has stopped a unit",
 	"internal/system/proc/proc.go":       "it finds the processes of a backup, a lock or an account that goes",
 	"paths/visible.go":                   "it decides which lines of a change a plan shows",
 	"internal/system/room/memory.go":     "only golem restic verify watches the memory",

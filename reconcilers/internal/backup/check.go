@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/engines"
+	"golem/reconcilers/internal/system/files"
 	"golem/scrolls/pattern"
 )
 

@@ -17,14 +17,14 @@ func (u *fakeUnits) running() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.isRunning)), func(name string) bool { return !u.isRunning[name] })
 }
 
-func (u *fakeUnits) runningOf(_ context.Context, name string) ([]string, error) {
+func (u *fakeUnits) RunningOf(_ context.Context, name string) ([]string, error) {
 	if !u.isRunning[name] {
 		return nil, nil
 	}
 	return []string{name}, nil
 }
 
-func (u *fakeUnits) isUnknown(_ context.Context, name string) bool {
+func (u *fakeUnits) IsUnknown(_ context.Context, name string) bool {
 	_, isKnown := u.isRunning[name]
 	return !isKnown
 }
@@ -38,20 +38,20 @@ func (u *fakeUnits) set(ctx context.Context, names []string, isRunning bool) err
 	})
 }
 
-func (u *fakeUnits) stop(ctx context.Context, running []string) (killed []string, _ error) {
+func (u *fakeUnits) Stop(ctx context.Context, running []string) (killed []string, _ error) {
 	return nil, u.set(ctx, running, false)
 }
 
-func (u *fakeUnits) ranSince(_ context.Context, names []string, _ time.Time) ([]string, error) {
+func (u *fakeUnits) RanSince(_ context.Context, names []string, _ time.Time) ([]string, error) {
 	return slices.DeleteFunc(u.running(), func(name string) bool { return !slices.Contains(names, name) }), nil
 }
 
-func (u *fakeUnits) start(ctx context.Context, stopped []string, _ ...string) error {
+func (u *fakeUnits) Start(ctx context.Context, stopped []string, _ ...string) error {
 	return u.set(ctx, stopped, true)
 }
 
-func (u *fakeUnits) imagesOf(context.Context, string) (projectImages, error) { return nil, nil }
+func (u *fakeUnits) ImagesOf(context.Context, string) (projectImages, error) { return nil, nil }
 
-func (u *fakeUnits) mainPID(context.Context, string) (string, error) { return "0", nil }
+func (u *fakeUnits) MainPID(context.Context, string) (string, error) { return "0", nil }
 
-func (u *fakeUnits) forgetFailure(context.Context, string) error { return nil }
+func (u *fakeUnits) ForgetFailure(context.Context, string) error { return nil }

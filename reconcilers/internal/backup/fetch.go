@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 )
 

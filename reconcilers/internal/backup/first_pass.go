@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/linux"
 )
 

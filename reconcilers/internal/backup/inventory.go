@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/system/files"
 )
 
 // A draft is a snapshot in the making. A fault of one item makes the snapshot partial, and the other items are still saved.

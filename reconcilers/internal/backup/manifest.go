@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/system/files"
 )
 
 // A manifest describes an item's copy in a snapshot. It is a directory in dirs.meta, and later a part of a job.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"golem/reconcilers/internal/backup/dumplog"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 )
 
 // parts puts together the types that do the jobs. Each type gets only the fields that it uses, and none gets the parts.

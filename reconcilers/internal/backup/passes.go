@@ -132,7 +132,7 @@ func (t *twoPasses) saveWhileStopped(ctx context.Context, view *sqlitecopy.View,
 
 // faultsOfRuns names the stopped units that somebody or something has started during the second pass.
 func (t *twoPasses) faultsOfRuns(ctx context.Context, lines []string, since time.Time) []string {
-	ran, err := t.stopper.units.ranSince(ctx, slices.Compact(slices.Sorted(strings.FieldsSeq(strings.Join(lines, " ")))), since)
+	ran, err := t.stopper.units.RanSince(ctx, slices.Compact(slices.Sorted(strings.FieldsSeq(strings.Join(lines, " ")))), since)
 	switch {
 	case len(ran) > 0:
 		return []string{port.AndList(ran) + " ran during the backup, although stop names it. Add the unit that starts it to stop."}

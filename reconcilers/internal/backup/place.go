@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/system/files"
 )
 
 // A placer moves the fetched files of one job into place, and the present ones aside.

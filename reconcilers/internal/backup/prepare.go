@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/files"
 )
 
 // A preparer creates the links and directories that lead to a job's data.

@@ -10,6 +10,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/interlock"
+	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/hostunits"
 	"golem/reconcilers/internal/selfcopy"
 	"golem/reconcilers/port"
 )
@@ -67,7 +69,7 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 	}()
 	return runCommand(ctx, system{
 		host: h, rooted: h, world: world, dirs: dirs, out: out, settings: settings, inputs: inputsFromEnvironment(),
-		restic: client, units: newHostUnits(world, settings.journal()), servers: hostServers(world),
+		restic: client, units: hostunits.ForBackup(world, settings.journal()), servers: hostServers(world),
 	}, args[0], args[1:])
 }
 
@@ -160,4 +162,14 @@ func runInteractively(ctx context.Context, cmd *exec.Cmd, stdin, stdout, stderr 
 	}
 	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // it fails only if restic has ended
 	return cmd.Wait()
+}
+
+// refuseDuringMove fails while a rollback moves data, or was killed meanwhile. A snapshot would have half of each version.
+func refuseDuringMove(sys system) error {
+	sys.host.Checkpoints = sys.settings.journal() + checkpoint.CatalogSuffix
+	move, err := checkpoint.Store{Host: sys.host}.PendingMove()
+	if move != nil {
+		return failf("golem rollback --data has not finished moving the data of %s. If it was interrupted, run: golem recover", move.Scroll)
+	}
+	return err
 }

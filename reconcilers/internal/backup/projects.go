@@ -10,9 +10,10 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/system/images"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -26,7 +27,7 @@ type projectImages = map[string]compose.ServiceImage
 // project returns the name of the compose project whose data an item is, or "".
 func (it *item) project() string {
 	for _, unit := range it.lines["unit"] {
-		if name, isProject := strings.CutPrefix(unit, projectPrefix); isProject {
+		if name, isProject := strings.CutPrefix(unit, checkpoint.ProjectPrefix); isProject {
 			return name
 		}
 	}
@@ -39,7 +40,7 @@ func (u *uploader) recordImages(ctx context.Context, c *itemCopy) {
 		return
 	}
 	var err error
-	if c.Images, err = u.units.imagesOf(ctx, c.project()); err != nil {
+	if c.Images, err = u.units.ImagesOf(ctx, c.project()); err != nil {
 		u.out.sayf("The snapshot does not record the images of %s: %s.", c.project(), causeOf(err))
 	}
 }
@@ -66,7 +67,7 @@ func (p *placer) holdIfUpdated(ctx context.Context) (news string, _ error) {
 	if project == "" || len(p.job.Images) == 0 {
 		return "", nil
 	}
-	now, err := p.stopper.units.imagesOf(ctx, project)
+	now, err := p.stopper.units.ImagesOf(ctx, project)
 	changes := changedImages(p.job.Images, now)
 	if err != nil || len(changes) == 0 {
 		return "", err

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/linux"
 )
 

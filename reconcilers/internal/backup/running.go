@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
 )
@@ -59,7 +59,7 @@ func (u fileUsers) warnOfRunningDatabases(ctx context.Context, d *draft, out *ou
 // If systemd or docker does not answer, the server counts as running.
 func (u fileUsers) adviceFor(ctx context.Context, it *item, dir string, stopped []string) string {
 	if project := it.command("unit"); strings.HasPrefix(project, "compose:") {
-		if running, err := u.units.runningOf(ctx, project); err == nil && len(running) == 0 {
+		if running, err := u.units.RunningOf(ctx, project); err == nil && len(running) == 0 {
 			return ""
 		}
 		return "Write stop_for_backup = true in the project " + strings.TrimPrefix(project, "compose:") + "."

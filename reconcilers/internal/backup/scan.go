@@ -11,10 +11,10 @@ import (
 	"unicode/utf8"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/backup/sqlitecopy"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 )
 

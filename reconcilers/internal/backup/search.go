@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"

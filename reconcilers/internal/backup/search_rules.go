@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )

@@ -66,7 +66,7 @@ func (u fileUsers) find(ctx context.Context, tops []string, ignores func(path st
 		case writes:
 			writers = append(writers, process)
 		case canStop && (isInside(entry.Link("cwd")) || ownsAny(process, tops)):
-			pid, err := u.units.mainPID(ctx, process.Unit)
+			pid, err := u.units.MainPID(ctx, process.Unit)
 			if err != nil {
 				return nil, nil, err
 			}

@@ -3,31 +3,24 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
 	"golem/reconcilers/internal/backup/interlock"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/hostunits"
+	"golem/reconcilers/internal/system/stopped"
 )
 
-// A unitManager stops and starts the host's units and containers.
+// A unitManager stops and starts the host's units and containers. hostunits.Manager is the real one, and documents the methods.
 type unitManager interface {
-	// runningOf returns the running units or containers that stop with a name. That includes the units that require it, and
-	// their sockets, timers and paths. The name compose:PROJECT means the containers of that project.
-	runningOf(ctx context.Context, name string) ([]string, error)
-	// isUnknown reports whether the host surely has no unit of a name.
-	isUnknown(ctx context.Context, name string) bool
-	// stop and start take the results of runningOf. stop returns the ones that it had to kill. The options are those of systemctl.
-	stop(ctx context.Context, running []string) (killed []string, err error)
-	start(ctx context.Context, stopped []string, options ...string) error
-	// ranSince takes names and results of runningOf, and returns the units and containers that have run since a time.
-	ranSince(ctx context.Context, names []string, since time.Time) ([]string, error)
-	// imagesOf returns the images of a compose project.
-	imagesOf(ctx context.Context, project string) (projectImages, error)
-	mainPID(ctx context.Context, unit string) (string, error)
-	// forgetFailure resets a unit, if it has failed.
-	forgetFailure(ctx context.Context, unit string) error
+	RunningOf(ctx context.Context, name string) ([]string, error)
+	IsUnknown(ctx context.Context, name string) bool
+	Stop(ctx context.Context, running []string) (killed []string, err error)
+	Start(ctx context.Context, stopped []string, options ...string) error
+	RanSince(ctx context.Context, names []string, since time.Time) ([]string, error)
+	ImagesOf(ctx context.Context, project string) (projectImages, error)
+	MainPID(ctx context.Context, unit string) (string, error)
+	ForgetFailure(ctx context.Context, unit string) error
 }
 
 // A stopper stops units for a while. It first records them in a folder, so that they start again even after a kill.
@@ -44,13 +37,8 @@ func (s *stopper) stop(ctx context.Context, lines []string) error {
 }
 
 // find returns the units and containers that stop would stop. After an error, the list is usable but incomplete.
-func (s *stopper) find(ctx context.Context, lines []string) (running []string, err error) {
-	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		found, findErr := s.units.runningOf(ctx, name)
-		found = slices.DeleteFunc(found, func(unit string) bool { return slices.Contains(running, unit) })
-		running, err = append(running, found...), errors.Join(err, findErr)
-	}
-	return running, err
+func (s *stopper) find(ctx context.Context, lines []string) ([]string, error) {
+	return hostunits.FindRunning(ctx, s.units.RunningOf, lines)
 }
 
 // stopFound stops the result of find, and names each unit or container that had to be killed.
@@ -62,26 +50,17 @@ func (s *stopper) stopFound(ctx context.Context, running []string) error {
 		return err
 	}
 	s.out.beginf("Stopping %s", stopped.List(running))
-	killed, err := s.units.stop(ctx, running)
+	killed, err := s.units.Stop(ctx, running)
 	for _, name := range killed {
-		s.out.sayf("%s", describeKill(name, running))
+		s.out.sayf("%s", hostunits.DescribeKill(name, running))
 	}
 	return err
-}
-
-// describeKill returns the sentences on a unit or container that had to be killed. Only a unit has its name in running.
-func describeKill(name string, running []string) string {
-	setting := "stop_grace_period"
-	if slices.Contains(running, name) {
-		setting = "TimeoutStopSec"
-	}
-	return name + " did not stop in time, and was killed. Its files are as after a crash. Give it a longer " + setting + "."
 }
 
 // warnOfUnknownUnits finds a mistyped name in stop. A unit may also be gone for good, so that is no fault.
 func (s *stopper) warnOfUnknownUnits(ctx context.Context, lines []string) {
 	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		if s.units.isUnknown(ctx, name) {
+		if s.units.IsUnknown(ctx, name) {
 			s.out.sayf("stop names %s, but this host has no such unit.", name)
 		}
 	}
@@ -90,7 +69,7 @@ func (s *stopper) warnOfUnknownUnits(ctx context.Context, lines []string) {
 // start starts the recorded units, even after an interrupt. It forgets a unit that does not start, which would otherwise
 // fail all later backups.
 func (s *stopper) start(ctx context.Context, options ...string) error {
-	err := errors.Join(s.units.start(context.WithoutCancel(ctx), s.record.lines(stoppedFile), options...), s.record.remove(stoppedFile))
+	err := errors.Join(s.units.Start(context.WithoutCancel(ctx), s.record.lines(stoppedFile), options...), s.record.remove(stoppedFile))
 	if err != nil {
 		return failf("A stopped program did not start again: %s.", causeOf(err))
 	}
@@ -99,5 +78,5 @@ func (s *stopper) start(ctx context.Context, options ...string) error {
 
 // forgetFailedNight clears the failure of the timer's unit, which `golem status` would report even after a good backup by hand.
 func (s *stopper) forgetFailedNight(ctx context.Context) error {
-	return s.units.forgetFailure(ctx, interlock.TimerService)
+	return s.units.ForgetFailure(ctx, interlock.TimerService)
 }

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/backup/sqlitecopy"
+	"golem/reconcilers/internal/system/files"
 )
 
 // An uploader saves a draft's dumps, manifests and files as a snapshot.

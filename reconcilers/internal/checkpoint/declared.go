@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 )

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/port"
 )
 

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 )
 

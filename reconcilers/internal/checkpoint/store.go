@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/port"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path"
 
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
 )

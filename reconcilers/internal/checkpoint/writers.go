@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"

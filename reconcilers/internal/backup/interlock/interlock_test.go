@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/state"
 )
 

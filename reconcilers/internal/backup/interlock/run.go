@@ -12,8 +12,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
-	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/state"
 )

@@ -16,7 +16,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
+	"golem/reconcilers/internal/system/files"
 )
 
 // The first arguments by which golem starts itself as the child.

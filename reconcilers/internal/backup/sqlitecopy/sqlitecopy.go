@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/files"
 	"golem/reconcilers/internal/claims"
+	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/room"
 	"golem/scrolls/pattern"

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/internal/system/images"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/internal/verify/faults"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"

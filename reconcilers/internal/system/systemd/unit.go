@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/port"
 )
 

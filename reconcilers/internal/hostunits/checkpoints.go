@@ -1,4 +1,4 @@
-package backup
+package hostunits
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/stopped"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 )
@@ -25,47 +25,47 @@ const (
 	holdText   = "# golem is moving this unit's data. golem recover finishes that, and removes this file.\n[Unit]\nConditionPathExists=" + permitFile + "\n"
 )
 
-// CheckpointServices implements checkpoint.Services. It stops and starts units and projects as a backup does.
-type CheckpointServices struct{ World *port.World }
+// Checkpoints implements checkpoint.Services. It stops and starts units and projects as a backup does.
+type Checkpoints struct{ World *port.World }
 
-func (s CheckpointServices) units() hostUnits {
-	return hostUnits{world: s.World, projects: func() *port.World { return s.World }}
+func (s Checkpoints) units() Manager {
+	return Manager{world: s.World, projects: func() *port.World { return s.World }}
 }
 
 // Running implements checkpoint.Services.
-func (s CheckpointServices) Running(ctx context.Context, names []string) ([]string, error) {
-	running, err := (&stopper{units: s.units()}).find(ctx, systemsOf(names))
-	ofUsers, usersErr := s.forEachUser(ctx, names, func(u hostUnits, units []string) ([]string, error) {
-		return (&stopper{units: u}).find(ctx, units)
+func (s Checkpoints) Running(ctx context.Context, names []string) ([]string, error) {
+	running, err := FindRunning(ctx, s.units().RunningOf, systemsOf(names))
+	ofUsers, usersErr := s.forEachUser(ctx, names, func(u Manager, units []string) ([]string, error) {
+		return FindRunning(ctx, u.RunningOf, units)
 	})
 	return append(running, ofUsers...), errors.Join(err, usersErr)
 }
 
 // Stop implements checkpoint.Services. The users' units stop first, since no unit of the system can need one.
-func (s CheckpointServices) Stop(ctx context.Context, running []string) error {
+func (s Checkpoints) Stop(ctx context.Context, running []string) error {
 	defer s.World.Forget()
-	ofUsers, usersErr := s.forEachUser(ctx, running, func(u hostUnits, units []string) ([]string, error) { return u.stop(ctx, units) })
-	killed, err := s.units().stop(ctx, systemsOf(running))
+	ofUsers, usersErr := s.forEachUser(ctx, running, func(u Manager, units []string) ([]string, error) { return u.Stop(ctx, units) })
+	killed, err := s.units().Stop(ctx, systemsOf(running))
 	if err != nil || usersErr != nil || len(killed)+len(ofUsers) == 0 {
 		return errors.Join(usersErr, err)
 	}
 	var sentences checkpoint.KilledError
 	for _, name := range slices.Concat(ofUsers, killed) {
-		sentences = append(sentences, describeKill(name, running))
+		sentences = append(sentences, DescribeKill(name, running))
 	}
 	return sentences
 }
 
 // Start implements checkpoint.Services.
-func (s CheckpointServices) Start(ctx context.Context, names []string) error {
+func (s Checkpoints) Start(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
 	defer s.World.Forget()
 	systemd.Invalidate(s.World)
-	startKnown := func(u hostUnits, names []string) ([]string, error) {
-		return nil, u.start(ctx, slices.DeleteFunc(names, func(name string) bool {
-			return !strings.HasPrefix(name, stopped.ContainerPrefix) && u.isUnknown(ctx, name)
+	startKnown := func(u Manager, names []string) ([]string, error) {
+		return nil, u.Start(ctx, slices.DeleteFunc(names, func(name string) bool {
+			return !strings.HasPrefix(name, stopped.ContainerPrefix) && u.IsUnknown(ctx, name)
 		}))
 	}
 	_, err := startKnown(s.units(), systemsOf(names))
@@ -74,10 +74,10 @@ func (s CheckpointServices) Start(ctx context.Context, names []string) error {
 }
 
 // Holds implements checkpoint.Services. A hold is the name of a unit, or a line of compose.Holds.
-func (s CheckpointServices) Holds(ctx context.Context, names, wereRunning []string) (holds []string, _ error) {
+func (s Checkpoints) Holds(ctx context.Context, names, wereRunning []string) (holds []string, _ error) {
 	units, _ := stopped.List(wereRunning).Split()
 	for _, name := range names {
-		project, isProject := strings.CutPrefix(name, projectPrefix)
+		project, isProject := strings.CutPrefix(name, checkpoint.ProjectPrefix)
 		if !isProject {
 			units = append(units, name)
 			continue
@@ -93,7 +93,7 @@ func (s CheckpointServices) Holds(ctx context.Context, names, wereRunning []stri
 	}
 	for _, unit := range slices.Compact(slices.Sorted(slices.Values(units))) {
 		_, user := checkpoint.CutUser(unit) // a user's systemd may not run, and so cannot be asked
-		if s.World.Host.Systemd() && (user != "" || !s.units().isUnknown(ctx, unit)) {
+		if s.World.Host.Systemd() && (user != "" || !s.units().IsUnknown(ctx, unit)) {
 			holds = append(holds, unit)
 		}
 	}
@@ -109,10 +109,10 @@ func holdOf(name string) string {
 	return path.Join(systemd.Dir, unit+".d", holdName)
 }
 
-func (s CheckpointServices) real(file string) string { return path.Join(s.World.Host.Root, file) }
+func (s Checkpoints) real(file string) string { return path.Join(s.World.Host.Root, file) }
 
 // Hold implements checkpoint.Services.
-func (s CheckpointServices) Hold(ctx context.Context, holds []string) error {
+func (s Checkpoints) Hold(ctx context.Context, holds []string) error {
 	units, containers := stopped.List(holds).Split()
 	if err := os.RemoveAll(s.real(permitFile)); err != nil {
 		return err
@@ -138,7 +138,7 @@ func makeOpenDir(dir string) error {
 }
 
 // Permit implements checkpoint.Services.
-func (s CheckpointServices) Permit(holds []string) error {
+func (s Checkpoints) Permit(holds []string) error {
 	if units, _ := stopped.List(holds).Split(); len(units) == 0 {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (s CheckpointServices) Permit(holds []string) error {
 }
 
 // Release implements checkpoint.Services.
-func (s CheckpointServices) Release(ctx context.Context, holds []string) error {
+func (s Checkpoints) Release(ctx context.Context, holds []string) error {
 	if len(holds) == 0 {
 		return nil
 	}
@@ -166,26 +166,16 @@ func (s CheckpointServices) Release(ctx context.Context, holds []string) error {
 	return os.RemoveAll(s.real(permitFile))
 }
 
-func (s CheckpointServices) reload(ctx context.Context, units []string) error {
+func (s Checkpoints) reload(ctx context.Context, units []string) error {
 	if len(units) == 0 {
 		return nil
 	}
 	defer s.World.Forget()
-	_, err := s.forEachUser(ctx, units, func(u hostUnits, _ []string) ([]string, error) {
+	_, err := s.forEachUser(ctx, units, func(u Manager, _ []string) ([]string, error) {
 		return nil, u.user.Change(ctx, s.World, "daemon-reload")
 	})
 	if len(systemsOf(units)) == 0 {
 		return err
 	}
 	return errors.Join(err, systemd.Change(ctx, s.World, "daemon-reload"))
-}
-
-// refuseDuringMove fails while a rollback moves data, or was killed meanwhile. A snapshot would have half of each version.
-func refuseDuringMove(sys system) error {
-	sys.host.Checkpoints = sys.settings.journal() + checkpoint.CatalogSuffix
-	move, err := checkpoint.Store{Host: sys.host}.PendingMove()
-	if move != nil {
-		return failf("golem rollback --data has not finished moving the data of %s. If it was interrupted, run: golem recover", move.Scroll)
-	}
-	return err
 }

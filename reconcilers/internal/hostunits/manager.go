@@ -1,4 +1,5 @@
-package backup
+// Package hostunits stops units and compose projects for a while, and starts them again. Backups, restores and checkpoints use it.
+package hostunits
 
 import (
 	"cmp"
@@ -14,31 +15,29 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/backup/stopped"
+	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/kinds/compose"
+	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-const (
-	projectPrefix = "compose:"
-	dockerUnit    = "docker.service"
-)
+const dockerUnit = "docker.service"
 
-// hostUnits is the unitManager of a real host: systemd, and the kind compose.
-type hostUnits struct {
+// A Manager stops and starts units through systemd, and containers through the kind compose.
+type Manager struct {
 	world *port.World
 	// projects returns a World with the journal's records, which have the order of each project's services.
 	projects func() *port.World
-	// user, if set, is the systemd of a user. Only runningOf, isUnknown, stop and start can use one.
+	// user, if set, is the systemd of a user. Only RunningOf, IsUnknown, Stop and Start can use one.
 	user *systemd.Manager
 }
 
-func (u hostUnits) manager() *systemd.Manager { return cmp.Or(u.user, systemd.System) }
+func (u Manager) systemd() *systemd.Manager { return cmp.Or(u.user, systemd.System) }
 
 // activityOf returns the present state of some units.
-func (u hostUnits) activityOf(ctx context.Context, names []string) ([]*systemd.Unit, error) {
+func (u Manager) activityOf(ctx context.Context, names []string) ([]*systemd.Unit, error) {
 	if u.user == nil {
 		return systemd.ShowActivity(ctx, u.world.Host, names)
 	}
@@ -48,16 +47,17 @@ func (u hostUnits) activityOf(ctx context.Context, names []string) ([]*systemd.U
 }
 
 // followersOf returns the units that stop with a unit.
-func (u hostUnits) followersOf(ctx context.Context, unit *systemd.Unit) ([]string, error) {
+func (u Manager) followersOf(ctx context.Context, unit *systemd.Unit) ([]string, error) {
 	if u.user != nil {
 		return unit.RequiredBy, nil
 	}
 	return systemd.StopsWith(ctx, u.world, unit)
 }
 
-func newHostUnits(world *port.World, journal string) hostUnits {
+// ForBackup returns the Manager of `golem restic`, which reads the journal only once it meets a project.
+func ForBackup(world *port.World, journal string) Manager {
 	stopped.Ignore(world.Host)
-	return hostUnits{world: world, projects: sync.OnceValue(func() *port.World {
+	return Manager{world: world, projects: sync.OnceValue(func() *port.World {
 		if reader, err := state.Read(journal, state.Options{}); err == nil { // without the journal, compose knows the order
 			defer reader.Close()
 			if snap, err := reader.Snapshot(); err == nil {
@@ -68,8 +68,10 @@ func newHostUnits(world *port.World, journal string) hostUnits {
 	})}
 }
 
-func (u hostUnits) runningOf(ctx context.Context, name string) (running []string, _ error) {
-	if project, isProject := strings.CutPrefix(name, projectPrefix); isProject {
+// RunningOf returns the running units or containers that stop with a name. That includes the units that require it, and
+// their sockets, timers and paths. The name compose:PROJECT means the containers of that project.
+func (u Manager) RunningOf(ctx context.Context, name string) (running []string, _ error) {
+	if project, isProject := strings.CutPrefix(name, checkpoint.ProjectPrefix); isProject {
 		ids, err := compose.RunningContainers(ctx, u.projects(), project)
 		for _, id := range ids {
 			running = append(running, stopped.ContainerPrefix+id)
@@ -79,7 +81,7 @@ func (u hostUnits) runningOf(ctx context.Context, name string) (running []string
 	systemd.Invalidate(u.world)
 	seen := []string{host.ServiceOf("/proc/self/cgroup")} // a service may make a backup before it starts
 	for queue := []string{systemd.FullName(name)}; len(queue) > 0; queue = queue[1:] {
-		unit, err := u.manager().Find(ctx, u.world, queue[0])
+		unit, err := u.systemd().Find(ctx, u.world, queue[0])
 		if err != nil {
 			return running, err
 		}
@@ -104,15 +106,28 @@ func (u hostUnits) runningOf(ctx context.Context, name string) (running []string
 	return running, nil
 }
 
-func (u hostUnits) isUnknown(ctx context.Context, name string) bool {
-	if strings.HasPrefix(name, projectPrefix) {
+// FindRunning returns the results of runningOf for some lines of names, each result once. After an error, the list is usable
+// but incomplete.
+func FindRunning(ctx context.Context, runningOf func(context.Context, string) ([]string, error), lines []string) (running []string, err error) {
+	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
+		found, findErr := runningOf(ctx, name)
+		found = slices.DeleteFunc(found, func(unit string) bool { return slices.Contains(running, unit) })
+		running, err = append(running, found...), errors.Join(err, findErr)
+	}
+	return running, err
+}
+
+// IsUnknown reports whether the host surely has no unit of a name.
+func (u Manager) IsUnknown(ctx context.Context, name string) bool {
+	if strings.HasPrefix(name, checkpoint.ProjectPrefix) {
 		return false
 	}
-	unit, err := u.manager().Find(ctx, u.world, systemd.FullName(name))
+	unit, err := u.systemd().Find(ctx, u.world, systemd.FullName(name))
 	return err == nil && !unit.Known()
 }
 
-func (u hostUnits) stop(ctx context.Context, running []string) (killed []string, err error) {
+// Stop stops the results of RunningOf, and returns the ones that it had to kill.
+func (u Manager) Stop(ctx context.Context, running []string) (killed []string, err error) {
 	units, containers := stopped.List(running).Split()
 	stopContainers := func() {
 		if len(containers) > 0 {
@@ -129,8 +144,17 @@ func (u hostUnits) stop(ctx context.Context, running []string) (killed []string,
 	return killed, err
 }
 
+// DescribeKill returns the sentences on a unit or container that had to be killed. Only a unit has its name in running.
+func DescribeKill(name string, running []string) string {
+	setting := "stop_grace_period"
+	if slices.Contains(running, name) {
+		setting = "TimeoutStopSec"
+	}
+	return name + " did not stop in time, and was killed. Its files are as after a crash. Give it a longer " + setting + "."
+}
+
 // stopUnits stops the sockets, timers and paths first, so that none starts a service again.
-func (u hostUnits) stopUnits(ctx context.Context, units []string) (killed []string, _ error) {
+func (u Manager) stopUnits(ctx context.Context, units []string) (killed []string, _ error) {
 	triggers, others := splitTriggers(units)
 	// The restores of several datasets may each stop one unit, which would then reach systemd's limit on starts.
 	err := errors.Join(u.systemctl(ctx, units, "reset-failed"), u.systemctl(ctx, triggers, "stop"), u.systemctl(ctx, others, "stop"))
@@ -143,7 +167,8 @@ func (u hostUnits) stopUnits(ctx context.Context, units []string) (killed []stri
 	return killed, errors.Join(err, showErr)
 }
 
-func (u hostUnits) start(ctx context.Context, names []string, options ...string) (err error) {
+// Start starts the results of RunningOf. The options are those of systemctl.
+func (u Manager) Start(ctx context.Context, names []string, options ...string) (err error) {
 	units, containers := stopped.List(names).Split()
 	patience := u.world.Timeout
 	if slices.Contains(options, "--no-block") {
@@ -159,7 +184,7 @@ func (u hostUnits) start(ctx context.Context, names []string, options ...string)
 }
 
 // startUnits starts the sockets before their services, and the timers and paths last.
-func (u hostUnits) startUnits(ctx context.Context, units, options []string) error {
+func (u Manager) startUnits(ctx context.Context, units, options []string) error {
 	start := append([]string{"start"}, options...)
 	triggers, others := splitTriggers(units)
 	sockets := slices.DeleteFunc(slices.Clone(triggers), func(id string) bool { return systemd.Suffix(id) != "socket" })
@@ -168,7 +193,7 @@ func (u hostUnits) startUnits(ctx context.Context, units, options []string) erro
 }
 
 // servicesBlocking returns the services that somebody has started without their socket. systemd refuses to start that socket.
-func (u hostUnits) servicesBlocking(ctx context.Context, sockets []string) (services []string, _ error) {
+func (u Manager) servicesBlocking(ctx context.Context, sockets []string) (services []string, _ error) {
 	now, err := u.activityOf(ctx, sockets)
 	for _, socket := range now {
 		if !socket.Running() {
@@ -179,14 +204,15 @@ func (u hostUnits) servicesBlocking(ctx context.Context, sockets []string) (serv
 		return nil, err
 	}
 	systemd.Invalidate(u.world)
-	return u.manager().RunningOf(ctx, u.world, services)
+	return u.systemd().RunningOf(ctx, u.world, services)
 }
 
-func (u hostUnits) ranSince(ctx context.Context, names []string, since time.Time) (ran []string, err error) {
+// RanSince takes names and results of RunningOf, and returns the units and containers that have run since a time.
+func (u Manager) RanSince(ctx context.Context, names []string, since time.Time) (ran []string, err error) {
 	for _, name := range names {
 		var found []string
 		var findErr error
-		switch project, isProject := strings.CutPrefix(name, projectPrefix); {
+		switch project, isProject := strings.CutPrefix(name, checkpoint.ProjectPrefix); {
 		case strings.HasPrefix(name, stopped.ContainerPrefix): // its project is among the names
 		case isProject && slices.Contains(names, dockerUnit): // no container can run, and docker cannot answer
 		case isProject:
@@ -200,7 +226,7 @@ func (u hostUnits) ranSince(ctx context.Context, names []string, since time.Time
 }
 
 // unitRanSince returns the unit's id if it has started since a time, and otherwise nothing.
-func (u hostUnits) unitRanSince(ctx context.Context, name string, since time.Time) ([]string, error) {
+func (u Manager) unitRanSince(ctx context.Context, name string, since time.Time) ([]string, error) {
 	const started = "InactiveExitTimestampMonotonic"
 	unit, err := systemd.Properties(ctx, u.world.Host, name, "Id", "ActiveState", started)
 	var now unix.Timespec
@@ -222,16 +248,19 @@ func (u hostUnits) unitRanSince(ctx context.Context, name string, since time.Tim
 	return []string{unit["Id"]}, nil
 }
 
-func (u hostUnits) imagesOf(ctx context.Context, project string) (projectImages, error) {
+// ImagesOf returns the image of each service of a compose project.
+func (u Manager) ImagesOf(ctx context.Context, project string) (map[string]compose.ServiceImage, error) {
 	return compose.ImagesOf(ctx, u.projects(), project)
 }
 
-func (u hostUnits) mainPID(ctx context.Context, unit string) (string, error) {
+// MainPID returns the id of a unit's main process, as systemd prints it.
+func (u Manager) MainPID(ctx context.Context, unit string) (string, error) {
 	properties, err := systemd.Properties(ctx, u.world.Host, unit, "MainPID")
 	return properties["MainPID"], err
 }
 
-func (u hostUnits) forgetFailure(ctx context.Context, unit string) error {
+// ForgetFailure resets a unit, if it has failed.
+func (u Manager) ForgetFailure(ctx context.Context, unit string) error {
 	if !u.world.Host.Systemd() {
 		return nil
 	}
@@ -253,9 +282,9 @@ func splitTriggers(units []string) (triggers, others []string) {
 	return triggers, others
 }
 
-func (u hostUnits) systemctl(ctx context.Context, units []string, command ...string) error {
+func (u Manager) systemctl(ctx context.Context, units []string, command ...string) error {
 	if len(units) == 0 {
 		return nil
 	}
-	return u.manager().Change(ctx, u.world, slices.Concat(command, []string{"--"}, units)...)
+	return u.systemd().Change(ctx, u.world, slices.Concat(command, []string{"--"}, units)...)
 }

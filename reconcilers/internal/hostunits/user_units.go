@@ -1,4 +1,4 @@
-package backup
+package hostunits
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func systemsOf(names []string) []string {
 
 // forEachUser calls work with the units of each user among some names of services. It skips a user whose systemd does not run.
 // It returns the results of work as names of services.
-func (s CheckpointServices) forEachUser(ctx context.Context, names []string, work func(u hostUnits, units []string) ([]string, error)) (results []string, _ error) {
+func (s Checkpoints) forEachUser(ctx context.Context, names []string, work func(u Manager, units []string) ([]string, error)) (results []string, _ error) {
 	byUser := map[string][]string{}
 	for _, name := range names {
 		if unit, user := checkpoint.CutUser(name); user != "" {
@@ -36,7 +36,7 @@ func (s CheckpointServices) forEachUser(ctx context.Context, names []string, wor
 		manager, err := s.runningManagerOf(ctx, user)
 		var units []string
 		if manager != nil {
-			units, err = work(hostUnits{world: s.World, user: manager}, byUser[user])
+			units, err = work(Manager{world: s.World, user: manager}, byUser[user])
 		}
 		for _, unit := range units {
 			results = append(results, checkpoint.UserUnit(unit, user))
@@ -47,7 +47,7 @@ func (s CheckpointServices) forEachUser(ctx context.Context, names []string, wor
 }
 
 // runningManagerOf returns nil if there is no such user, or if the user's systemd does not run.
-func (s CheckpointServices) runningManagerOf(ctx context.Context, user string) (*systemd.Manager, error) {
+func (s Checkpoints) runningManagerOf(ctx context.Context, user string) (*systemd.Manager, error) {
 	manager, err := passwd.ManagerOf(ctx, s.World, user)
 	if manager == nil || err != nil {
 		return nil, err

@@ -1,5 +1,5 @@
-// Package files reads and moves the trees of a backup. Their owners can change them at any time, so all access goes through
-// open directories, and follows no link but root's. Memory does not grow with the number of files.
+// Package files reads, copies and moves trees of data, for backups and checkpoints. Their owners can change them at any time,
+// so all access goes through open directories, and follows no link but root's. Memory does not grow with the number of files.
 //
 //   - walk.go visits a tree, and mounts.go resolves a path without hanging on a dead network mount.
 //   - owners.go gives restored files the numbers that their owners have on this host.
