@@ -193,7 +193,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		return to, nil
 	case now.Rest != "":
 		to.To, to.Effect, to.Reason = now, port.EffectRecord, "not run: "+now.Rest
-		if v.First() && now.isDone {
+		if v.First() && now.isDone && !w.RollsBack { // a rollback may find the result of golem's own earlier run
 			to.Found.Done = id
 		}
 		return to, nil

@@ -256,3 +256,18 @@ func TestARemovedCommandIsNotUndoneIfItsOnUndeclareArgumentIsLeave(t *testing.T)
 	h.Did(t, "in all", "put /x one")
 	h.Content(t, "/x", "one")
 }
+
+func TestGolemsOwnResultThatARollbackFindsIsNotTheOriginal(t *testing.T) {
+	h := applytest.NewProgramHost(t)
+	s := applytest.Once(applytest.Command("x", "run", "put /x one", "undo", "put /undone yes", "unless", "has /x one"))
+	h.MustApply(t, s)
+	h.MustApply(t, applytest.Once(applytest.FileGlyph("/other", "")))
+	if _, err := h.ApplyAs(t.Context(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	h.WriteFile(t, "/x", "by hand")
+	h.MustApply(t, s)
+	h.Did(t, "applied, removed, rolled back and repaired", "put /x one", "put /undone yes", "put /x one")
+	h.MustApply(t, nil)
+	h.Did(t, "undeclared", "put /undone yes")
+}
