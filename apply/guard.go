@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
@@ -66,7 +67,7 @@ func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
 
 // recordBaseline records which checks pass, if the run will change a booted host.
 func (g *healthGuard) recordBaseline(ctx context.Context, o Options) error {
-	if !g.host.Booted {
+	if !boot.IsUp(g.host) {
 		return nil
 	}
 	scope, changing := healthScope(g.plan)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/firstboot"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -101,7 +102,7 @@ func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *
 	}
 	var declared, applied []*scrolls.Glyph
 	if pl.Scroll != nil {
-		declared = picks.Of(pl.Scroll.Glyphs())
+		declared = slices.DeleteFunc(picks.Of(pl.Scroll.Glyphs()), firstboot.Of(pl.Host, pl.Scroll).Holds)
 	}
 	for _, a := range snap.Applied {
 		if a.Lineage == pl.Lineage && picks.Has(a.Key) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/firstboot"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -86,6 +87,9 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 
 // fire fires a trigger, with retries, and reports whether its action ran.
 func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (ran bool, err error) {
+	if firstboot.HoldsTriggers(rc.host, t.Glyph) { // no unit has read the undone files
+		return false, nil
+	}
 	defer markUnsynced(rc.host)()
 	defer rc.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	_, err = rc.retrier.runForKey(ctx, t.Leaf, t.Glyph.Key, func() (err error) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/firstboot"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -42,6 +43,7 @@ func (r *Report) Text(out *plan.Printer) error {
 	}
 	r.writeUnits(out, b)
 	r.writeEffects(out, b)
+	r.writeWaiting(out, b)
 	for _, sentence := range r.LeftOut.Sentences() {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(plan.Printable(sentence), out.Columns(0)), "\n"))
 	}
@@ -76,7 +78,20 @@ func (r *Report) Text(out *plan.Printer) error {
 			"To stop unattended runs meanwhile: golem pause REASON"
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
 	}
+	if len(r.WaitsForBoot) > 0 && !r.Partial() {
+		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(firstboot.NextStep, out.Columns(0)), "\n"))
+	}
 	return out.Printf("%s", b.String())
+}
+
+// writeWaiting writes the work that waits for the boot.
+func (r *Report) writeWaiting(out *plan.Printer, b *strings.Builder) {
+	rows := firstboot.Rows(r.WaitsForBoot, false, func(leaf, text string) string {
+		return "  " + strings.Join(plan.Wrap(plan.Printable(leaf+": "+text), out.Columns(4)), "\n    ")
+	})
+	if len(rows) > 0 {
+		fmt.Fprintf(b, "%s\n%s\n", out.Bold(firstboot.Heading), strings.Join(rows, "\n"))
+	}
 }
 
 // removedPackagesAgain reports whether a leaf installed a package, and then undid that because another glyph or a check failed.

@@ -30,7 +30,8 @@ func (p *Plan) Traced() bool { return p.isFullyTraced }
 func (p *Plan) Nothing() (json.RawMessage, bool) {
 	hasWork := !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0
 	hasUnfinishedRun := p.Recovers != nil || p.Pending != nil || p.Busy != nil
-	if !p.isFullyTraced || hasWork || hasUnfinishedRun || p.LeftOut != nil {
+	isPart := p.LeftOut != nil || p.NotBooted || len(p.WaitsForBoot) > 0
+	if !p.isFullyTraced || hasWork || hasUnfinishedRun || isPart {
 		return nil, false
 	}
 	n := cachedPlan{Head: p.Head, Unchanged: p.unchangedCount}

@@ -14,7 +14,7 @@ type Check struct {
 	Leaf    string
 	Glyph   *scrolls.Glyph
 	Skipped bool // the check cannot run on this host
-	Left    bool // the check does not run now, because its leaf is fully or partly excluded
+	Left    bool // the check does not run now, because it waits for the boot, or its leaf is fully or partly excluded
 }
 
 // checkPrefix distinguishes the names of checks from those of triggers.
@@ -31,7 +31,8 @@ func (p *Plan) ChecksOf(leaf string) []Check {
 func (pl *planner) listChecks() {
 	for _, leaf := range pl.Scroll.Leaves {
 		for _, g := range leaf.Checks {
-			pl.plan.AllChecks = append(pl.plan.AllChecks, Check{leaf.Path, g, !checks.CanRun(pl.World.Host, g), !pl.plan.Whole(leaf.Path)})
+			isLeft := !pl.plan.Whole(leaf.Path) || pl.waiting.HoldsCheck(leaf.Path, g)
+			pl.plan.AllChecks = append(pl.plan.AllChecks, Check{leaf.Path, g, !checks.CanRun(pl.World.Host, g), isLeft})
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -65,23 +66,28 @@ func (c *Choice) Pick(scroll *scrolls.Scroll, lineage string, applied []state.Ap
 	if err := cmp.Or(validatePatterns("--target", c.Targets, scroll, all), validatePatterns("--exclude", c.Excludes, scroll, all)); err != nil {
 		return nil, err
 	}
-	picks, by := Picks{}, selector{c, findExactKeys(slices.Concat(c.Targets, c.Excludes), all)}
+	picks := newSelector(c, all, nil).pick(scroll, all)
+	if !slices.ContainsFunc(all, func(n candidate) bool { return picks[n.id] }) {
+		return nil, errors.New("--target and --exclude: together they leave out everything")
+	}
+	return picks, nil
+}
+
+func (c selector) pick(scroll *scrolls.Scroll, all []candidate) Picks {
+	picks := Picks{}
 	for _, n := range all {
-		if by.isSelected(n) {
+		if c.isSelected(n) {
 			picks[n.id] = true
 		}
 	}
-	by.groupRenamed(picks, scroll, all)
-	by.groupImplied(picks, all)
-	if len(picks) == 0 {
-		return nil, errors.New("--target and --exclude: together they leave out everything")
-	}
+	c.groupRenamed(picks, scroll, all)
+	c.groupImplied(picks, all)
 	for _, n := range all {
 		if picked := picks[n.id]; n.id != n.key { // record whether a shared key is selected in this leaf
 			picks[n.key], picks[n.id] = picks[n.key] || picked, picked
 		}
 	}
-	return picks, nil
+	return picks
 }
 
 // validatePatterns returns an error for the first pattern that is malformed or matches nothing.
@@ -119,6 +125,11 @@ func matchesAny(pattern string, scroll *scrolls.Scroll, all []candidate) bool {
 type selector struct {
 	*Choice
 	exactKeys map[string]scrolls.Key // --target and --exclude values that equal a key, and so match literally
+	waiting   *firstboot.List        // glyphs that wait for the boot are never selected
+}
+
+func newSelector(c *Choice, all []candidate, waiting *firstboot.List) selector {
+	return selector{c, findExactKeys(slices.Concat(c.Targets, c.Excludes), all), waiting}
 }
 
 // findExactKeys maps each text that spells a candidate's key, in raw or escaped form, to that key.
@@ -142,14 +153,15 @@ func (c selector) matchesArg(text string, n candidate) bool {
 	return n.matches(text)
 }
 
-// isSelected reports whether at least one of the candidates is targeted and none is excluded.
+// isSelected reports whether at least one of the candidates is targeted, and none is excluded or waits for the boot.
 func (c selector) isSelected(of ...candidate) bool {
 	names := func(texts []string) bool {
 		return slices.ContainsFunc(of, func(n candidate) bool {
 			return slices.ContainsFunc(texts, func(text string) bool { return c.matchesArg(text, n) })
 		})
 	}
-	return (len(c.Targets) == 0 || names(c.Targets)) && !names(c.Excludes)
+	isTargeted := len(c.Targets) == 0 || names(c.Targets)
+	return isTargeted && !names(c.Excludes) && !slices.ContainsFunc(of, func(n candidate) bool { return c.waiting.Holds(n.glyph) })
 }
 
 // groupRenamed selects or excludes each glyph together with the old key in its moved_from.

@@ -71,7 +71,7 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 	if wanted == nil {
 		return d
 	}
-	d.LeftOut, d.Still = wanted.LeftOut, wanted.Summary().Unchanged
+	d.LeftOut, d.Still = wanted.excludedByUser(), wanted.Summary().Unchanged
 	for _, c := range wanted.Changes() {
 		if _, moved := at[c.Key]; moved && c.Op == state.Repair {
 			continue // the declaration is unchanged; only the host changed

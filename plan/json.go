@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -49,6 +50,8 @@ type Document struct {
 
 	Checkpoints []port.CheckpointChange   `json:"checkpoints,omitempty"`
 	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
+
+	WaitsForBoot []firstboot.Item `json:"waits_for_boot,omitempty"`
 }
 
 // A Remaining is a by-product, like a package's dependency, that golem no longer needs but keeps because others use it.
@@ -136,9 +139,9 @@ func (p *Plan) Outline() Document {
 	d := Document{
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
-		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
+		LeftOut: p.excludedByUser(), Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
-		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...), Checkpoints: p.Checkpoints,
+		NotInEffect: append([]reconcilers.NotInEffect{}, p.NotInEffect...), Checkpoints: p.Checkpoints, WaitsForBoot: p.WaitsForBoot,
 	}
 	d.Triggered, d.Checks = p.dueJSON()
 	if p.Back != 0 {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,19 +29,23 @@ type LeftKey struct {
 	InForce bool        `json:"in_force"` // the glyph is managed, and stays as it is
 }
 
-// applyChoice resolves --target and --exclude, and fills in Plan.LeftOut.
-func (pl *planner) applyChoice() error {
-	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied)
-	if err != nil || picks == nil {
+// applyChoice resolves --target and --exclude, leaves out the glyphs that wait for the boot, and fills in Plan.LeftOut.
+func (pl *planner) applyChoice() (err error) {
+	if pl.selection, err = pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied); err != nil {
 		return err
 	}
-	pl.selection, pl.appliedByLeaf = picks, map[string][]*state.Applied{}
+	pl.leaveOutWaiting()
+	picks, choice := pl.selection, cmp.Or(pl.Choice, &Choice{})
+	if picks == nil {
+		return nil
+	}
+	pl.appliedByLeaf = map[string][]*state.Applied{}
 	held := pl.appliedByID()
 	for _, a := range held {
 		pl.appliedByLeaf[a.Leaf] = append(pl.appliedByLeaf[a.Leaf], a)
 	}
 	left := &LeftOut{
-		Targets: append([]string{}, pl.Choice.Targets...), Excludes: append([]string{}, pl.Choice.Excludes...),
+		Targets: append([]string{}, choice.Targets...), Excludes: append([]string{}, choice.Excludes...),
 		Glyphs: []LeftKey{}, Due: []string{}, Leaves: []string{},
 	}
 	listed := map[string]bool{} // leaves that the run touches, or that are in left.Leaves

@@ -11,7 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/internal/datahistory"
+	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -60,6 +62,8 @@ type planner struct {
 	applied       map[scrolls.Key]*state.Applied // the applied glyphs of this lineage
 	appliedByLeaf map[string][]*state.Applied    // nil if the whole scroll is selected
 	selection     Picks
+	chosen        Picks // the selection, with the glyphs that wait for the boot
+	waiting       *firstboot.List
 	leafIndex     map[string]int // index in plan.Leaves by leaf path, until assembleLeaves splits the leaves
 
 	allGlyphs            []*scrolls.Glyph // every declared glyph, in source order
@@ -112,6 +116,7 @@ func Make(in Input) (*Plan, error) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
+	head.NotBooted = boot.IsAhead(in.World.Host)
 	in.announceData()
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
@@ -132,9 +137,9 @@ func Make(in Input) (*Plan, error) {
 	for _, phase := range [][]func(){
 		{pl.rejectContradictedScrolls},
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
-		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
+		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
-		{pl.markPossibleRuns, pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
+		{pl.markPossibleRuns, pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
 		{pl.listCheckpoints},
 	} {
 		for _, step := range phase {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -43,6 +44,9 @@ type Head struct {
 	Notes []string `json:"Notes,omitempty"`
 	// Unplanned lists the leaves that were skipped because something that they need is temporarily unavailable.
 	Unplanned []Unplanned `json:"Unplanned"`
+	// NotBooted is true in a chroot, and with --for-image. WaitsForBoot lists the work that needs a running system.
+	NotBooted    bool             `json:"NotBooted,omitempty"`
+	WaitsForBoot []firstboot.Item `json:"WaitsForBoot,omitempty"`
 	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
 	// Checkpoints lists the checkpoints that the run takes, or else those that it restores.

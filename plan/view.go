@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/firstboot"
 	"golem/plan/internal/layout"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -59,7 +60,7 @@ func (p *Plan) View() *View {
 			v.ByProducts = append(v.ByProducts, ByProductView{p.redactor().Redact(t.Resource), *byProduct})
 		}
 	}
-	v.Runs, v.Checks = p.runViews(), p.checkViews()
+	v.Runs, v.Checks, v.LeftOut = p.runViews(), p.checkViews(), p.excludedByUser()
 	return v
 }
 
@@ -132,6 +133,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	b.WriteString(out.KeptData(v.KeptData))
 	layout.Section(b, out.Warn("Cannot be undone"), irreversible)
 	out.writeUnits(b, v.Effects)
+	out.writeWaiting(b, v.WaitsForBoot)
 	if v.isLong(out) {
 		out.writeLeafTotals(b, v.Leaves)
 	}
@@ -177,6 +179,9 @@ func (v *View) heading(out *Printer) string {
 	case !v.Empty:
 		next = fmt.Sprintf("revision %d → %d", v.Revision, v.Revision+1)
 	}
+	if v.NotBooted {
+		next = "not booted · " + next
+	}
 	if v.Back != 0 {
 		next += fmt.Sprintf(" · rolls back to revision %d", v.Back)
 	}
@@ -192,6 +197,9 @@ func (v *View) summaryLine(out *Printer) string {
 	}
 	if v.Empty && v.Upgrade != nil {
 		return emptyUpgradeSummary(v.Upgrade)
+	}
+	if v.Empty && len(v.WaitsForBoot) > 0 {
+		return out.width.WrapParagraph("No changes. " + firstboot.NextStep)
 	}
 	if len(tally) == 0 && v.Empty {
 		as := "the scroll"

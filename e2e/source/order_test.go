@@ -33,6 +33,7 @@ var order = []string{
 	"golem/apply/internal/overlap",
 	"golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged",
 	"golem/internal/datahistory",
+	"golem/internal/firstboot",
 	"golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/internal/modulecheck", "golem/reconcilers/checks", "golem/reconcilers/internal/verify/health", "golem/reconcilers/internal/verify/effect", "golem/reconcilers/facts",

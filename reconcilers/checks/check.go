@@ -12,6 +12,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -265,7 +266,7 @@ func stayTime(a scrolls.Attrs) time.Duration { return port.Duration(a, "for", 5*
 
 // CanRun reports whether a check can run on this host. If the host is not a running system, like an unpacked image, only
 // checks of the kind "command" can.
-func CanRun(h *host.Host, g *scrolls.Glyph) bool { return h.Booted || g.Kind == "command" }
+func CanRun(h *host.Host, g *scrolls.Glyph) bool { return boot.IsUp(h) || g.Kind == "command" }
 
 // Run makes one attempt of a check. It returns a failure as a retryable *Error, unless ctx is done.
 func Run(ctx context.Context, w *port.World, g *scrolls.Glyph) error {

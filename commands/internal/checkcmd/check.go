@@ -16,6 +16,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/load"
+	"golem/internal/boot"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
@@ -161,7 +162,7 @@ func checkGlyphs(ctx context.Context, env *command.Env, w *port.World, snap *sta
 		case err != nil:
 		case checks.IsIgnored(ignored, r.Check):
 			continue
-		case !env.Host.Booted:
+		case !boot.IsUp(env.Host):
 			r.Outcome = Skipped
 		default:
 			err = checker.CheckHealth(ctx, w, a.Glyph, a.Resource)

@@ -1,0 +1,52 @@
+package boot
+
+import (
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// A Conduct is the way in which a kind treats its glyphs on a host that is not booted, or on a tree.
+type Conduct int
+
+const (
+	// Unstated is the conduct of a kind that has registered no Rule. The engine treats it like Works.
+	Unstated Conduct = iota
+	// Works means that the glyph is applied as on a booted host.
+	Works
+	// WritesFiles means that only the glyph's files are written. The boot then loads them into the kernel.
+	WritesFiles
+	// StartsLater means that the glyph's files and links are written. Its start and its triggers wait for the boot.
+	StartsLater
+	// Follows means that the glyph waits for the boot if an earlier glyph of its leaf does. The rest of the leaf then waits, too.
+	Follows
+	// Waits means that the whole glyph waits for the boot.
+	Waits
+	// Refuses means that the glyph is an error.
+	Refuses
+)
+
+// A Rule is a kind's decision for each State but Booted, in which every kind works.
+type Rule struct {
+	Tree, NotBooted Conduct
+	// Starts goes with StartsLater. It reports whether a glyph asks for a running unit.
+	Starts func(*scrolls.Glyph) bool
+}
+
+var rules = map[string]Rule{}
+
+// Register states the rule of a kind. The kind's package calls it from init.
+func Register(kind string, r Rule) { rules[kind] = r }
+
+// RuleOf returns the rule of a kind, which is empty if the kind has stated none.
+func RuleOf(kind string) Rule { return rules[kind] }
+
+// ConductOn returns the conduct of a kind on a host.
+func ConductOn(h *host.Host, kind string) Conduct {
+	switch StateOf(h) {
+	case Tree:
+		return rules[kind].Tree
+	case NotBooted:
+		return rules[kind].NotBooted
+	}
+	return Works
+}
