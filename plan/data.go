@@ -25,7 +25,8 @@ type DataView struct {
 	// Why is the reason that the values could not be read. Values then holds the default, if there is one.
 	Why string `json:"why,omitempty"`
 
-	hasNoValue bool // reading failed, and there is no default
+	hasNoValue bool   // reading failed, and there is no default
+	knownWhen  string // when pending values are known
 }
 
 func dataViews(s *scrolls.Scroll) []DataView {
@@ -33,6 +34,7 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	for _, d := range s.Data {
 		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: validUTF8(d.Why), hasNoValue: d.Values == nil}
 		_, v.Pending = d.Values[scrolls.StandIn]
+		v.knownWhen = cmp.Or(d.Values[scrolls.StandIn], "during the run")
 		_, v.Protected = d.Values[scrolls.Protected]
 		if !d.Secret {
 			v.Values = maps.Clone(d.Values)
@@ -82,7 +84,7 @@ func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 		names = slices.DeleteFunc(names, func(name string) bool { return d.Values[name] == "" || isOnlyWarnings(d.Values[name]) })
 		switch {
 		case d.Pending:
-			addLine(d.Name, "(known during the run)")
+			addLine(d.Name, "(known "+d.knownWhen+")")
 		case d.hasNoValue:
 			addLine(d.Name, "could not be read: "+d.Why)
 		case d.Sensitive && d.Protected:

@@ -27,6 +27,8 @@ type DataKind struct {
 }
 
 // StandIn is present as a key in Datum.Values if the values are placeholders for a secret that is not generated yet.
+// Its text is empty if an apply would generate the secret. Otherwise the secret is postponed, and the text says until when.
+// Each glyph or check that derives from a postponed secret has an OutputUse whose Hash is StandIn.
 const StandIn = "(stand-in)"
 
 // Protected is present as a key in Datum.Values if the values come from a file that is not world-readable.
@@ -147,6 +149,7 @@ func (r *dataReader) readDataBlock(block *hclsyntax.Block) cty.Value {
 		}
 		return unknown
 	}
+	r.exprs.noteStandIns(block, d)
 	return r.datumValue(d, kind)
 }
 

@@ -32,6 +32,7 @@ type evaluator struct {
 	secrets *secretTracker
 	// traced holds copies of values, marked with the module outputs that they derive from (see output_uses.go).
 	traced      map[contextRoot]map[string]cty.Value
+	hasStandIns bool // a secret is postponed (see stand_ins.go)
 	passedPaths []*passedPath
 	// templateFailures has the errors in template files, by the text that templatefile returned for them.
 	templateFailures map[string]*templateFailure

@@ -78,6 +78,8 @@ func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, labe
 		g.Each = i.key
 		if !kind.isCheck {
 			g.Uses = r.glyphUses(block, kind, i)
+		} else if r.exprs.hasStandIns {
+			g.Uses = onlyStandIns(r.glyphUses(block, kind, i))
 		}
 		all = append(all, g)
 	}

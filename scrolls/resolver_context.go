@@ -32,6 +32,7 @@ func (w *definitionEvaluator) exposeValues(names []string) {
 	}
 	if len(w.data) > 0 {
 		w.exprs.module.ctx.Variables["data"] = data.value()
+		w.exprs.traceData(w.exprs.module.ctx.Variables["data"])
 	}
 }
 

@@ -34,7 +34,8 @@ type scope struct {
 	modules map[string]*scope
 	// instances caches, by path, the instances of the scroll blocks that were evaluated for their outputs.
 	instances     map[string][]instance
-	tracedOutputs map[string]cty.Value // the outputs, each with its funcs.TraceMark
+	tracedOutputs map[string]cty.Value      // the outputs, each with its funcs.TraceMark
+	standIns      map[string]cty.ValueMarks // the postponed secrets that each data block derives from, by dataName
 	outputs       cty.Value
 	ctx           *hcl.EvalContext
 	// taggedLocals and taggedInstances hold the results of evalTagged for locals, and for `each` by block and key.
@@ -47,7 +48,7 @@ func (e *evaluator) newScope(parent *scope, dir, shown, path string, body *hclsy
 	s := &scope{
 		parent: parent, dir: dir, displayDir: shown, path: path, body: body, derivedIDs: map[string]int64{}, definitions: map[string]*definition{},
 		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal, tracedOutputs: map[string]cty.Value{},
-		taggedLocals: map[string]cty.Value{}, taggedInstances: map[*hclsyntax.Block]map[string]cty.Value{},
+		taggedLocals: map[string]cty.Value{}, taggedInstances: map[*hclsyntax.Block]map[string]cty.Value{}, standIns: map[string]cty.ValueMarks{},
 	}
 	var functions map[string]function.Function
 	if parent == nil {

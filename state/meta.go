@@ -20,6 +20,7 @@ var (
 	PlanKeyRow   = Row{"plan_key"}   // the key that encrypts the body of a saved plan
 	SecretKeyRow = Row{"secret_key"} // the key that generated secrets are derived from
 	SecretsRow   = Row{"secrets"}    // the generated secrets that runs have applied, without their values
+	BuildRow     = Row{"build"}      // set from a build that generated secrets or keys, until the first run after the boot
 	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically
 	BaselineRow  = Row{"baseline"}   // the host's health before the newest run that checked it
 	TriggersRow  = Row{"triggers"}   // the triggers of the newest run that had any

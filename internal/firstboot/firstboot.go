@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/modulesteps"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -61,7 +62,8 @@ func (l *List) decide(leaf *scrolls.Leaf) leafState {
 		used := l.modulesUsedBy(g)
 		state.isUnready = state.isUnready || used.isUnready
 		conduct := boot.ConductOn(l.host, g.Kind)
-		restWaits = restWaits || used.lacksGlyph || (conduct == boot.Follows && state.isUnready)
+		mustFollow := used.lacksGlyph || (conduct == boot.Follows && state.isUnready)
+		restWaits = restWaits || mustFollow || l.needsBoot(g)
 		switch {
 		case restWaits || conduct == boot.Waits:
 			l.whole[g], state.lacksGlyph, state.isUnready = true, true, true
@@ -70,6 +72,14 @@ func (l *List) decide(leaf *scrolls.Leaf) leafState {
 		}
 	}
 	return state
+}
+
+// needsBoot reports whether a glyph or a check waits whatever its kind and its leaf do: for a secret or a private key that
+// --for-image postpones, or as a step of a module that acts on the running system.
+func (l *List) needsBoot(g *scrolls.Glyph) bool {
+	usesSecret := slices.ContainsFunc(g.Uses, func(use scrolls.OutputUse) bool { return use.Hash == scrolls.StandIn })
+	generatesKey := l.host.ForImage && modulesteps.CertificateOf(g) != ""
+	return boot.IsAhead(l.host) && (usesSecret || generatesKey || modulesteps.WaitsForBoot(g))
 }
 
 // modulesUsedBy sums up the earlier leaves of the modules from whose outputs g was computed.
@@ -104,7 +114,10 @@ func (l *List) HoldsStart(g *scrolls.Glyph) bool {
 // HoldsCheck reports whether a check waits. Only a command can run before the boot, and only if its leaf is ready.
 // On a tree, the other checks of a ready leaf do not wait: golem skips them.
 func (l *List) HoldsCheck(leaf string, check *scrolls.Glyph) bool {
-	return l != nil && (l.isUnready(leaf) || (boot.IsAhead(l.host) && check.Kind != "command"))
+	if l == nil {
+		return false
+	}
+	return l.isUnready(leaf) || l.needsBoot(check) || (boot.IsAhead(l.host) && check.Kind != "command")
 }
 
 // HoldsTriggers reports whether a glyph's triggers, like reloads, need the boot of the host.

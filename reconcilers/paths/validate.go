@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
+	"golem/internal/modulesteps"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/paths/internal/edit"
@@ -23,7 +25,7 @@ func (t *turn) tests() []swap.Test {
 			g = now // use the declared glyph: the journal's copy is not updated if only the validate argument changes
 			argv = edit.ValidateCommand(g.Attrs)
 		}
-		if len(argv) == 0 {
+		if len(argv) == 0 || (boot.IsAhead(t.w.Host) && modulesteps.NeedsBoot(argv)) {
 			return
 		}
 		at := slices.IndexFunc(tests, func(known swap.Test) bool { return slices.Equal(known.Argv, argv) })

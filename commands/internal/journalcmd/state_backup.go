@@ -11,6 +11,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/runcmd"
+	"golem/commands/internal/secrets"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -139,13 +140,27 @@ func (opts *stateOptions) rebindJournal(ctx context.Context, env *command.Env) e
 	}
 	o.Rebind, o.Interrupt = true, ctx.Done()
 	journal, err := state.Open(env.JournalPath, o)
-	if err == nil {
-		err = journal.Close()
-	}
 	if err != nil {
 		return err
 	}
-	return env.UI.Printer().Say("Rebound: the journal belongs to %s from now on; it was %s.", describeOwner(o.Machine, o.Root), describeOwner(machine, root))
+	if env.Host.Systemd() { // this command names the shared secrets, so the next run need not
+		err = secrets.ForgetBuild(journal)
+	}
+	if err = errors.Join(err, journal.Close()); err != nil {
+		return err
+	}
+	out := env.UI.Printer()
+	if err := out.Say("Rebound: the journal belongs to %s from now on; it was %s.", describeOwner(o.Machine, o.Root), describeOwner(machine, root)); err != nil {
+		return err
+	}
+	if !env.Host.Booted { // the commands would renew this machine's keys, and not the tree's
+		return nil
+	}
+	shared, err := secrets.FindShared(env)
+	if err != nil {
+		return err
+	}
+	return out.Printf("%s", shared)
 }
 
 // checkHostIsCopy fails if a third or more of the journal's glyphs differ on this host. On another machine, the

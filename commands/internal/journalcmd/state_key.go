@@ -118,6 +118,9 @@ func (opts *stateOptions) importKey(ctx context.Context, env *command.Env) error
 	if !env.Host.Booted {
 		return env.Usagef("it does not go with --root: every copy of the tree would have the same secrets")
 	}
+	if env.Host.ForImage {
+		return env.Usagef("it does not go with --for-image: every copy of the image would have the same secrets")
+	}
 	key, err := readKeyArgument(env)
 	if err != nil {
 		return err

@@ -46,7 +46,11 @@ func (l *Loader) DataChanges(ctx context.Context, scroll *scrolls.Scroll) []stri
 }
 
 // valuesDiffer reports whether any freshly read value differs from d.Values. A value missing from d counts as "".
+// The placeholders of a postponed secret are random, and nothing is applied with them, so they count as equal.
 func valuesDiffer(d *scrolls.Datum, fresh map[string]string) bool {
+	if d.Values[scrolls.StandIn] != "" && fresh[scrolls.StandIn] != "" {
+		return false
+	}
 	for name, value := range fresh {
 		if d.Values[name] != value {
 			return true

@@ -98,6 +98,7 @@ func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 	err := r.supervise(ctx, r.apply)
 	r.noteLocalApply(err)
 	opts.printOutdated(env, r.planner.loader, r.outdated)
+	printShared(env, r.shared)
 	return err
 }
 
@@ -117,6 +118,9 @@ func (r *runner) apply(ctx context.Context) error {
 		return err
 	}
 	if err := r.checkLostEntry(g.desiredScroll()); err != nil {
+		return err
+	}
+	if r.shared, err = findInherited(r.env, g); err != nil {
 		return err
 	}
 	return r.execute(ctx, g)

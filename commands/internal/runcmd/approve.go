@@ -50,6 +50,9 @@ func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.
 		return false, err
 	}
 	// Journal the secrets and the host's inventory name before making changes, so that a crash cannot lose them.
+	if err := secrets.RecordBuild(a.env.Host, journal, a.goal.desiredScroll(), p); err != nil {
+		return false, err
+	}
 	err := secrets.Record(journal, a.goal.desiredScroll())
 	a.isApproved, a.plannedKey, a.plannedSnapshot = true, keyInFile(a.env), reconcilers.PendingSnapshot(a.env.Host)
 	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {

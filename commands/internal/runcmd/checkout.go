@@ -10,6 +10,7 @@ import (
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
+	"golem/commands/internal/secrets"
 	"golem/commands/internal/status"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -24,6 +25,7 @@ import (
 type historyReader interface {
 	AppliedSecretKey() (state.SecretKey, error)
 	LastApplied(lineage string) (*state.Revision, error)
+	Meta(name string) (string, error)
 	Names() (*state.Snapshot, error)
 	Revisions(lineage string) ([]*state.Revision, error)
 	Revision(lineage string, number int) (*state.Revision, error)
@@ -98,6 +100,11 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 	if err := dropWarningsIfKeyIsBack(pl.env, journal, p); err != nil {
 		return err
 	}
+	ofBuild, err := secrets.BuildWarnings(pl.env.Host, journal, g.desiredScroll(), p)
+	if err != nil {
+		return err
+	}
+	p.Warnings = slices.Insert(p.Warnings, 0, ofBuild...)
 	last, clone, err := pl.readCheckout(ctx, journal, g)
 	if err != nil {
 		return err

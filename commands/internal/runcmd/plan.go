@@ -75,6 +75,11 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
+	shared, err := findInherited(env, g)
+	if err != nil {
+		return err
+	}
+	defer printShared(env, shared)
 	// Create the key for plan files before planning: creating it changes the journal on which the plan is based.
 	var key plan.SealKey
 	if opts.out.IsSet {

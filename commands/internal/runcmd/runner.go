@@ -28,11 +28,12 @@ type runner struct {
 	interlock reconcilers.Interlock
 	isHeldOff bool // a backup or restore is at work, so the run must not change the host; see interlock.go
 
-	goal            goal          // zero until execute is called
-	isPlainRollback bool          // a rollback for which the user gave no --to
-	report          *apply.Report // nil if the run ended before apply.Run
-	outdated        string        // see approval.whyOutdated
-	hasToldOfUnits  bool          // see notifyFailedUnits
+	goal            goal           // zero until execute is called
+	isPlainRollback bool           // a rollback for which the user gave no --to
+	report          *apply.Report  // nil if the run ended before apply.Run
+	outdated        string         // see approval.whyOutdated
+	shared          secrets.Shared // what this host has from its image; empty after the first run
+	hasToldOfUnits  bool           // see notifyFailedUnits
 }
 
 func newRunner(env *command.Env, opts *runOptions) *runner {
@@ -166,6 +167,11 @@ func (r *runner) endPlanning(g goal) {
 func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goal) error {
 	if r.report.Plan != nil && r.report.Plan.Empty() { // approval.approve records the secrets of a non-empty plan
 		if err := secrets.Record(journal, g.desiredScroll()); err != nil {
+			return err
+		}
+	}
+	if len(r.shared) > 0 {
+		if err := secrets.ForgetBuild(journal); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/load"
+	"golem/commands/internal/secrets"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -54,6 +55,23 @@ func (a *approval) checkKeyNotLost(journal *state.Journal, p *plan.Plan) error {
 			"golem state restore FILE\ngolem state key import FILE\n"+fetch+" | golem state key import -\n"+
 			"To accept new secrets, apply the scroll at a terminal, without --auto-approve.",
 	)
+}
+
+// findInherited returns the secrets and keys that this host has from its image, if g is the first apply after the boot.
+func findInherited(env *command.Env, g goal) (secrets.Shared, error) {
+	if g.desiredScroll() == nil || !env.Host.Systemd() {
+		return nil, nil
+	}
+	isFirst, err := secrets.IsFirstBoot(env)
+	if err != nil || !isFirst {
+		return nil, err
+	}
+	return secrets.FindShared(env)
+}
+
+// printShared ends the output of a plan or an apply. It writes to stderr, which --quiet and --json leave alone.
+func printShared(env *command.Env, shared secrets.Shared) {
+	fmt.Fprint(env.UI.Stderr, shared)
 }
 
 // keyInFile returns the key file's key, for comparison. A damaged file counts as none; the next run reports it.

@@ -34,11 +34,16 @@ func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (m
 	if k.Err != nil {
 		return nil, k.Err
 	}
-	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
+	values, err := facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
+	if k.isPlaceholder && env.Host.ForImage {
+		values[scrolls.StandIn] = "after the boot"
+	}
+	return values, err
 }
 
 // readOrCreateKey returns the key for secrets. If there is none, it generates a random key, and stores it in the journal
-// if Spec.CreatesSecretKey is set. Otherwise the new key is just a placeholder. Only Record writes the key file.
+// if Spec.CreatesSecretKey is set, and --for-image is not. Otherwise the new key is just a placeholder. Only Record writes
+// the key file.
 func readOrCreateKey(ctx context.Context, env *command.Env) (key state.SecretKey, isPlaceholder bool, err error) {
 	if !env.Host.Booted {
 		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
@@ -52,7 +57,7 @@ func readOrCreateKey(ctx context.Context, env *command.Env) (key state.SecretKey
 	if _, err := rand.Read(fresh); err != nil {
 		return nil, false, fmt.Errorf("make the key for secrets: %w", err)
 	}
-	if !env.Spec.CreatesSecretKey {
+	if !env.Spec.CreatesSecretKey || env.Host.ForImage {
 		return fresh, true, nil
 	}
 	journal, err := env.OpenJournal(ctx)
@@ -83,7 +88,11 @@ func saveKey(journal *state.Journal, secret *scrolls.Datum) error {
 	return journal.SyncSecretKey()
 }
 
-func isDerived(d *scrolls.Datum) bool { return d.Glyph.Kind == facts.SecretKind && d.Values != nil }
+// isDerived reports whether d is a secret that comes from the host's key.
+func isDerived(d *scrolls.Datum) bool {
+	_, isPlaceholder := d.Values[scrolls.StandIn]
+	return d.Glyph.Kind == facts.SecretKind && d.Values != nil && !isPlaceholder
+}
 
 // An appliedSecret describes a secret that a run has used. The journal lists them, newest last, so that golem secret
 // works without the scroll.
