@@ -164,6 +164,7 @@ func Make(in Input) (*Plan, error) {
 	pl.suggestMovedFrom()
 	pl.warnOfData()
 	pl.warnOfNewSecrets()
+	pl.warnOfNewMachineID()
 	pl.warnOfDefaultServers()
 	pl.warnOfBlockedPurges()
 	pl.warnOfHeldClaims()

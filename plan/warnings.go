@@ -68,6 +68,23 @@ func (pl *planner) warnOfNewSecrets() {
 	}
 }
 
+// warnOfNewMachineID warns of a change to the id of a running system, whichever glyph or undo makes it.
+func (pl *planner) warnOfNewMachineID() {
+	const file = "/etc/machine-id"
+	for _, leaf := range pl.plan.Leaves {
+		for _, t := range leaf.Turns {
+			if t.Resource != file || !t.Acts || !pl.World.Host.Systemd() {
+				continue
+			}
+			was, _ := host.NodeIn(t.Seen)
+			if next, _ := host.NodeIn(t.Leaves); !was.SameContent(next) {
+				pl.plan.Warnings = append(pl.plan.Warnings, Warning{Leaf: leaf.Path, Key: "file:" + file, Message: "This changes the machine id of a running system. " +
+					"journalctl then finds no logs until a reboot, and golem needs golem state rebind. To empty the id only in a build, write overwrite = !host.booted."})
+			}
+		}
+	}
+}
+
 // warnOfDefaultServers shows the warnings of each data block "nginx" whose file the plan changes.
 func (pl *planner) warnOfDefaultServers() {
 	for _, d := range pl.Scroll.Data {

@@ -28,10 +28,16 @@ scroll "identity" {
     path = "/etc/hosts"
     line = "127.0.1.1 ${var.hostname}"
   }
-  # Empty: every copy of the image makes its own at its first boot (machine-id(5)).
+  # Empty: every copy of the image makes its own at its first boot (machine-id(5)), and keeps it.
   file "/etc/machine-id" {
-    content = ""
-    mode    = "0444"
+    content   = ""
+    mode      = "0444"
+    overwrite = !host.booted
+  }
+  # systemd would take the id from dbus's copy. On a booted host, dbus wants a link there.
+  link "/var/lib/dbus/machine-id" {
+    ensure = host.booted ? "present" : "absent"
+    target = host.booted ? "/etc/machine-id" : null
   }
   link "/etc/localtime" {
     target = "/usr/share/zoneinfo/${var.timezone}"
