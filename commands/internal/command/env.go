@@ -134,6 +134,11 @@ func (env *Env) OpenHost() (err error) {
 			"leave out --for-image, and unset GOLEM_FOR_IMAGE; they are for a Dockerfile or a chroot")
 		return errors.Join(refusal, env.Host.Close())
 	}
+	if env.Global.ForImage { // some steps of the modules run golem again
+		if err := os.Setenv("GOLEM_FOR_IMAGE", "1"); err != nil {
+			return errors.Join(err, env.Host.Close())
+		}
+	}
 	env.Host.IsConfined, env.Host.ForImage = !env.Host.Booted, env.Global.ForImage
 	env.Host.Running = env.JournalPath + state.RunningSuffix
 	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {

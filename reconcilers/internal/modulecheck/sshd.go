@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/sshd"
@@ -78,6 +79,9 @@ func (d *dropIn) foresee(ctx context.Context, isRootLoginUnset bool) (lines []st
 		return lines, nil
 	}
 	lines = append(lines, d.warnOfMatchBlocks()...)
+	if boot.IsAhead(d.host) { // nobody is logged in, and the drop-in's validate tests the settings
+		return lines, nil
+	}
 	if d.host.UID != 0 || d.root.Lacks("/run/sshd") {
 		return append(lines, warning("The plan cannot tell whether you can still log in, because sshd -T needs root and the directory /run/sshd. "+
 			"The apply asks before sshd reads the new file.")), nil
@@ -116,7 +120,7 @@ func (d *dropIn) checkNew(ctx context.Context) error {
 	if err := d.checkOtherUsers(); err != nil && d.changesUsers() {
 		return err
 	}
-	if err := d.checkNewPort(ctx); err != nil {
+	if err := d.checkNewPort(ctx); err != nil || boot.IsAhead(d.host) {
 		return err
 	}
 	for _, user := range sshd.OwnUsers() {

@@ -38,9 +38,9 @@ locals {
   }
 }
 
-# The file's validate asks again, when the leaves above have run.
+# The file's validate asks again, when the leaves above have run. Before the boot, no login can be cut off.
 data "command" "lockout" {
-  run     = concat(["sh", "-c", file("firewall.sh"), "golem-firewall", "foresee", local.rules], compact([var.ssh_port]))
+  run     = host.booted ? concat(["sh", "-c", file("firewall.sh"), "golem-firewall", "foresee", local.rules], compact([var.ssh_port])) : ["true"]
   default = ""
 }
 

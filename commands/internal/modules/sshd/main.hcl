@@ -1,6 +1,6 @@
-# A unit without a link is not enabled, so most hosts need no query.
+# A unit without a link is not enabled, so most hosts need no query. Before the boot, only the link can tell.
 data "command" "socket" {
-  run     = ["sh", "-c", "set -- /etc/systemd/system/*/ssh.socket; ! test -L \"$1\" || exec systemctl show --property=UnitFileState --value ssh.socket"]
+  run     = ["sh", "-c", "set -- /etc/systemd/system/*/ssh.socket; ! test -L \"$1\" || ${host.booted ? "exec systemctl show --property=UnitFileState --value ssh.socket" : "echo enabled"}"]
   default = ""
 }
 
