@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/scrolls"
 	"golem/state"
@@ -46,28 +45,28 @@ func (s *anchors) take(key scrolls.Key, from, to []byte, tail int) {
 
 // anchors returns the offsets in content at which to reapply golem's edits, so that they keep their place among other
 // people's changes. If no such change affects them, the result is empty, and each edit is placed as on a first apply.
-func (t *turn) anchors(content []byte) *anchors {
-	sameContent := len(content) == int(t.bare.Size) && t.want.Hash == t.bare.Hash
-	if t.base != nil || !t.editedByOthers() || !sameContent {
+func (b *builder) anchors(content []byte) *anchors {
+	sameContent := len(content) == int(b.seen.withoutEdits.Size) && b.want.final.Hash == b.seen.withoutEdits.Hash
+	if b.base != nil || !b.seen.editedByOthers() || !sameContent {
 		return &anchors{}
 	}
-	if t.rearranges() && t.surface.hasDefaultPositions(content, t.now.Data) {
+	if b.rearranges() && b.recorded.hasDefaultPositions(content, b.seen.current.Data) {
 		return &anchors{}
 	}
-	recorded := t.positions()
+	recorded := b.seen.positions()
 	return &anchors{at: maps.Clone(recorded.at), rank: slices.Clone(recorded.rank), inside: maps.Clone(recorded.inside)}
 }
 
 // rearranges reports whether edits of the file are added, removed or reordered, while all edits that stay keep their
 // "before" and "after" arguments.
-func (t *turn) rearranges() bool {
-	for i := range t.edits {
-		g := t.edits[i].Glyph
-		if at := t.wasAt(g); at >= 0 && !edit.SamePlace(t.surface.edits[at].Glyph, g) {
+func (b *builder) rearranges() bool {
+	for i := range b.edits {
+		g := b.edits[i].Glyph
+		if at := b.seen.wasAt(g); at >= 0 && !edit.SamePlace(b.recorded.edits[at].Glyph, g) {
 			return false
 		}
 	}
-	return !slices.EqualFunc(t.surface.edits, t.edits, func(a, b state.Layer) bool { return a.Key == b.Key })
+	return !slices.EqualFunc(b.recorded.edits, b.edits, func(a, b state.Layer) bool { return a.Key == b.Key })
 }
 
 // rename transfers an edit's position from its old key to its new key.
@@ -79,17 +78,6 @@ func (s *anchors) rename(was, now scrolls.Key) {
 	s.at[now] = at
 	s.rank[slices.Index(s.rank, was)] = now
 	delete(s.at, was)
-}
-
-// editedByOthers reports whether somebody else has changed the file: without golem's edits, it differs from the original.
-func (t *turn) editedByOthers() bool {
-	if t.bare.Type != host.File {
-		return false
-	}
-	if t.surface.found.Type == host.File {
-		return t.bare.Hash != t.surface.found.Hash
-	}
-	return t.bare.Size > 0
 }
 
 // tail returns the number of bytes in content after an edit's position, or -1 if no position is recorded.

@@ -22,16 +22,16 @@ import (
 const asidePrefix = ".golem-kept-"
 
 // moveAside chooses the name to which a non-empty directory is renamed when it is purged.
-func (t *turn) moveAside() error {
-	purges := t.now.Type == host.Dir && declaresAbsent(t.base) && argumentsOf(t.base.Glyph.Attrs).purge
+func (o *observer) moveAside() error {
+	purges := o.current.Type == host.Dir && declaresAbsent(o.base) && argumentsOf(o.base.Glyph.Attrs).purge
 	if !purges {
 		return nil
 	}
-	names, err := t.w.Host.ReadDir(t.Resource)
+	names, err := o.w.Host.ReadDir(o.Resource)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	t.now.Aside, err = freeAsideName(t.w, t.Resource)
+	o.current.Aside, err = freeAsideName(o.w, o.Resource)
 	return err
 }
 
@@ -47,27 +47,14 @@ func freeAsideName(w *port.World, dir string) (string, error) {
 }
 
 // recordAside records the new name of a purged directory that golem had managed or created, so that an undo renames it back.
-func (t *turn) recordAside() {
-	if t.now.Aside == "" || declaresAbsent(t.surface.base) || t.beneath.Aside != "" {
+func (o *observer) recordAside() {
+	if o.current.Aside == "" || declaresAbsent(o.recorded.base) || o.original.Aside != "" {
 		return
 	}
-	if t.beneath.Type != host.Dir {
-		t.beneath = t.now // golem created the directory, but it holds other people's files
+	if o.original.Type != host.Dir {
+		o.original = o.current // golem created the directory, but it holds other people's files
 	}
-	t.beneath.Aside = t.now.Aside
-}
-
-// recordAsideWas records the mode and owner of a purged directory that is about to be renamed back, for a rollback.
-func (t *turn) recordAsideWas() error {
-	if t.want.Aside == "" || t.now.Type != host.Absent {
-		return nil
-	}
-	dir, _ := host.Split(t.Resource)
-	n, err := t.w.Host.Observe(t.w.Dirs, path.Join(dir, t.want.Aside), 0)
-	if err == nil && n.Type == host.Dir {
-		t.Replacement.AsideWas = new(host.Stored(n))
-	}
-	return err
+	o.original.Aside = o.current.Aside
 }
 
 // checkAside refuses to purge a directory that contains a path that golem manages, or a user's home.
@@ -136,11 +123,11 @@ func editedIn(w *port.World, dir string) scrolls.Key {
 }
 
 // asideText returns the quoted path to which a purged directory was renamed, or "" if n was not renamed.
-func (t *turn) asideText(n host.Node) string {
+func (r *request) asideText(n host.Node) string {
 	if n.Aside == "" {
 		return ""
 	}
-	dir, _ := host.Split(t.Resource)
+	dir, _ := host.Split(r.Resource)
 	return host.Quoted(path.Join(dir, n.Aside))
 }
 
@@ -162,8 +149,8 @@ func removedAbove(w *port.World, p string) (dir string, base *state.Layer, aside
 		if rec == nil {
 			continue
 		}
-		if s, err := readSurface(up, rec); err == nil && declaresAbsent(s.base) && s.under.Type == host.Dir {
-			dir, base, aside = up, s.base, s.under.Aside != ""
+		if s, err := readSurface(up, rec); err == nil && declaresAbsent(s.base) && s.beforeBase.Type == host.Dir {
+			dir, base, aside = up, s.base, s.beforeBase.Aside != ""
 		}
 	}
 	return dir, base, aside
@@ -171,17 +158,17 @@ func removedAbove(w *port.World, p string) (dir string, base *state.Layer, aside
 
 // refuseInRemoved refuses a path inside a directory that golem removed, if the path would recreate the directory, or if
 // this run restores the directory with its old contents.
-func (t *turn) refuseInRemoved(p string) error {
-	dir, base, aside := removedAbove(t.w, t.Resource)
-	if base == nil || len(t.Set) == 0 {
+func (o *observed) refuseInRemoved(p string) error {
+	dir, base, aside := removedAbove(o.w, o.Resource)
+	if base == nil || len(o.Set) == 0 {
 		return nil
 	}
-	g := t.w.InForce(base.Key)
+	g := o.w.InForce(base.Key)
 	stays := g != nil && isNothing(g)
 	switch {
 	case aside && !stays:
 		return fmt.Errorf("%s comes back in this run with all that was in it; apply the scroll once without %s, and then with it", host.Quoted(dir), p)
-	case stays && t.now.Type == host.Absent && slices.ContainsFunc(t.Set, putsSomething):
+	case stays && o.current.Type == host.Absent && slices.ContainsFunc(o.Set, putsSomething):
 		return fmt.Errorf("%s is declared absent by the scroll %q, so nothing can be declared in it", host.Quoted(dir), base.Lineage)
 	}
 	return nil

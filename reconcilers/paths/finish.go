@@ -3,7 +3,7 @@ package paths
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
+	"path"
 	"slices"
 
 	"golem/reconcilers/archives"
@@ -11,22 +11,17 @@ import (
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
-	"golem/scrolls"
 	"golem/state"
 )
 
 // finish converts the desired state into a file system operation (t.Replacement) and its journal entry (t.Step). t.Step
 // is nil if no requested glyph is affected. Capture later adds the path's old and new state to it.
 func (t *turn) finish() error {
-	t.want.Links, t.want.Mount = 0, false
-	writesInPlace := t.now.Links > 1 || t.now.Mount
-	if t.now.Type == host.File && t.want.Type == host.File && writesInPlace {
-		t.want.Links, t.want.Mount = t.now.Links, t.now.Mount
-	}
-	want := t.withParent(t.regrant(t.want))
-	t.Acts = host.Differs(t.onHost, want) != ""
+	t.takeResults()
+	want := t.seen.withParent(t.seen.regrant(t.want.final))
+	t.Acts = host.Differs(t.seen.onHost, want) != ""
 	if t.Acts {
-		if err := host.CheckFlags(t.Resource, t.now); err != nil {
+		if err := host.CheckFlags(t.Resource, t.seen.current); err != nil {
 			return err
 		}
 	}
@@ -34,20 +29,19 @@ func (t *turn) finish() error {
 	if t.postpones() {
 		return nil
 	}
-	t.OnlyMeta = t.partAlone() && t.now.SameContent(t.want)
-	t.Begin()
-	t.judge()
-	t.describeMove()
-	t.describePackage()
-	if len(t.Step.Glyphs) == 0 && !t.parted {
+	t.OnlyMeta = t.seen.partAlone() && t.seen.current.SameContent(t.want.final)
+	redactor := newRedactor(t.seen, &t.want)
+	entries := describe(t.seen, &t.want, redactor, t.Acts)
+	t.takeEntries(entries)
+	if len(t.Step.Glyphs) == 0 && !entries.parted {
 		t.Step, t.Acts = nil, false
-		t.Seen, t.Leaves = t.now, t.onHost
+		t.Seen, t.Leaves = t.seen.current, t.seen.onHost
 		return nil
 	}
 	t.displace()
 	t.displaceEdited()
 	t.keepLost()
-	t.Replacement = &swap.Replacement{Path: t.Resource, From: t.onHost, To: want, Temp: swap.TempName(), Tests: t.tests()}
+	t.Replacement = &swap.Replacement{Path: t.Resource, From: t.seen.onHost, To: want, Temp: swap.TempName(), Tests: t.tests(redactor)}
 	if len(t.Replacement.Tests) > 0 {
 		t.Replacement.Temp += extension(t.Resource) // some validators detect the format by the extension
 	}
@@ -58,11 +52,37 @@ func (t *turn) finish() error {
 	if t.simple() {
 		t.Seen, t.Leaves = &t.Replacement.From, &t.Replacement.To
 	} else {
-		t.Seen, t.Leaves = t.sight(), want
+		t.Seen, t.Leaves = t.seen.sight(), want
 	}
 	t.Step.After = t.record()
 	t.KeptAsParent = t.keepsDir()
 	return nil
+}
+
+// takeResults copies to the turn those results of the observer and the builder that the engine or a later phase needs.
+func (t *turn) takeResults() {
+	t.Awaits = t.want.awaitsFile
+	if t.want.revalued != nil {
+		workOf(t.Turn).revalued = t.want.revalued
+	}
+	packaged := t.seen.packaged
+	if packaged == (packageWork{}) {
+		return
+	}
+	workOf(t.Turn).packageWork = packaged
+	if packaged.backup != nil {
+		t.Displaces = append(t.Displaces, *packaged.backup)
+	}
+	if packaged.updates {
+		t.Lost = append(t.Lost, t.seen.original) // save it in the journal, for a later undo and for a rollback
+	}
+	if packaged.dist != nil {
+		t.Touches = append(t.Touches, packaged.dist.Path)
+	}
+}
+
+func (t *turn) takeEntries(d description) {
+	t.Step, t.Changes, t.Noops, t.Warnings = d.step, d.changes, d.noops, d.warnings
 }
 
 // encodeStep stores the path's current state and its expected new state in t.Step, for the journal.
@@ -91,39 +111,43 @@ func (t *turn) record() *state.Record {
 	if t.leavesNoLayers() {
 		return nil
 	}
-	made := t.made
+	made := t.want.made
 	var layers []state.Layer
 	if t.base != nil {
 		layer := *t.base
-		layer.Changed = layer.Changed || t.surface.baseChanged() || t.baseActs()
-		if t.beneath.Type == host.File {
-			t.Beneath = new(t.beneath)
+		layer.Changed = layer.Changed || t.recorded.baseChanged() || t.baseActs()
+		if t.seen.original.Type == host.File {
+			t.Beneath = new(t.seen.original)
 		}
-		beneath := host.Stored(t.beneath)
-		if t.want.Aside != "" {
+		beneath := host.Stored(t.seen.original)
+		if t.want.final.Aside != "" {
 			beneath.Aside = "" // the purged directory is being renamed back
 		}
-		layer.Inverse = encodeBase(baseInverse{Beneath: beneath, Made: t.made})
+		layer.Inverse = encodeBase(baseInverse{Beneath: beneath, Made: t.want.made})
 		layers = append(layers, layer)
 		made = false
 	}
 	if t.part != nil {
 		layers = append(layers, *t.part)
 	}
-	layers = append(layers, t.edits...)
-	left := port.PathAfter{Node: host.Fingerprint(t.want), Made: made}
-	after := encodeAfter(recordAfter{PathAfter: left, Shipped: t.surface.shipped})
+	if layers == nil {
+		layers = slices.Clip(t.edits) // already the builder's copy
+	} else {
+		layers = append(layers, t.edits...)
+	}
+	left := port.PathAfter{Node: host.Fingerprint(t.want.final), Made: made}
+	after := encodeAfter(recordAfter{PathAfter: left, Shipped: t.recorded.shipped})
 	return &state.Record{Sort: t.Sort, Resource: t.Resource, Found: t.foundText(), After: after, Layers: layers}
 }
 
 // foundText returns the path's original state as JSON, for its record.
 func (t *turn) foundText() json.RawMessage {
-	found := t.surface.found
+	found := t.recorded.beforeGolem
 	switch {
-	case t.surface.record == nil:
-		found = t.foundNow()
-	case !t.today.Follows():
-		return t.surface.record.Found
+	case t.recorded.record == nil:
+		found = t.seen.foundNow()
+	case !t.seen.today.Follows():
+		return t.recorded.record.Found
 	}
 	if !t.OnlyMeta {
 		found = host.Stored(found)
@@ -131,130 +155,40 @@ func (t *turn) foundText() json.RawMessage {
 	return found.JSON()
 }
 
-// foundNow returns the state that an undo must restore, for a path that golem starts to manage. That is its current state,
-// or "absent" for a directory that golem itself created as a parent.
-func (t *turn) foundNow() host.Node {
-	if t.inherits() {
-		return host.Nothing()
-	}
-	return t.withProvenance(t.now)
-}
-
-// inherits reports whether the path is a directory that golem created as a parent, and that no glyph has managed yet.
-// If a glyph now declares it, undoing that glyph deletes it.
-func (t *turn) inherits() bool {
-	body, ok := t.w.MadeDir(t.Resource)
-	return t.Record == nil && ok && body.Made
-}
-
 // baseActs reports whether the declared file, directory or link differs from the path as it is now, or as it was before
 // golem. Edits are ignored.
 func (t *turn) baseActs() bool {
-	return host.Differs(t.bare, t.unedited) != "" || host.Differs(t.beneath, t.unedited) != ""
-}
-
-// displace schedules a backup before golem overwrites or deletes content that was changed by hand, and so exists
-// nowhere else.
-func (t *turn) displace() {
-	mayLoseContent := t.Acts && (t.now.Type == host.File || t.now.Type == host.Link)
-	if h := t.releasedFile(); h != nil && mayLoseContent {
-		if !h.Entry.Left(t.now) && !place.IsOneOf(t.now, h.Entry.Beneath(), t.want) {
-			t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, t.now, "changed by hand since golem wrote it"))
-		}
-		return
-	}
-	if !mayLoseContent || t.surface.record == nil || t.surface.base == nil {
-		return
-	}
-	if !place.IsOneOf(t.now, t.left(), t.surface.under, t.surface.found, t.want) {
-		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, t.now, "changed by hand since golem wrote it"))
-	}
-}
-
-// keepLost schedules backups of the lines that undoing the edits would lose: original lines whose position no longer
-// exists, and text that somebody wrote over an edit.
-func (t *turn) keepLost() {
-	if t.surface.base != nil {
-		return // displace backs up the whole file
-	}
-	for i, off := range t.peels {
-		lost := slices.Concat(off.Lost, t.strays[t.surface.edits[i].Key])
-		if len(lost) == 0 {
-			continue
-		}
-		n := lostLines(t.w.Host, lost)
-		t.Lost = append(t.Lost, n)
-		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, n, t.noPlaceReason()))
-	}
-}
-
-// noPlace is the reason shown for a backup of lines that an undo could not restore.
-const noPlace = "lines that have no place in the file any more, because it was changed by hand"
-
-// lostLines wraps lines in a file node with mode 0600, for a backup.
-func lostLines(h *host.Host, lines []byte) host.Node {
-	n := host.FileNode(lines)
-	n.Mode, n.UID, n.GID, n.Flags = 0o600, h.UID, h.GID, host.Any
-	return n
+	return host.Differs(t.seen.withoutEdits, t.want.withoutEdits) != "" || host.Differs(t.seen.original, t.want.withoutEdits) != ""
 }
 
 // leave stops managing a path without changing it, because golem must not replace its current state. The original
 // cannot be restored, and is kept as a backup.
-func (t *turn) leave() error {
-	t.want, t.unedited, t.bare = t.now, t.now, t.now
-	t.Begin()
-	why, lost := fmt.Sprintf("there is a %s now that golem did not create", t.now.Type), host.PlaceTaken(t.now.Type)
-	if t.now.Type == host.Dir && declaresAbsent(t.surface.base) {
+func (t *turn) leave() {
+	why, lost := fmt.Sprintf("there is a %s now that golem did not create", t.seen.current.Type), host.PlaceTaken(t.seen.current.Type)
+	if t.seen.current.Type == host.Dir && declaresAbsent(t.recorded.base) {
 		why = "a directory is in its place" // which may be a parent that golem created
 	}
-	if t.now.Type == host.Absent {
+	if t.seen.current.Type == host.Absent {
 		why = place.MovedOff(t.w, t.Resource)
 		lost = place.NotRestored + why
 	}
 	reason := "left as it is: " + why
-	if found := t.surface.found; found.Type == host.Link || (found.Type == host.File && found.Blob != "") {
+	if found := t.recorded.beforeGolem; found.Type == host.Link || (found.Type == host.File && found.Blob != "") {
 		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, found, lost))
 		reason += "; the original is kept as a backup"
 	}
-	if aside := t.asideText(t.surface.under); aside != "" {
+	if aside := t.seen.asideText(t.recorded.beforeBase); aside != "" {
 		reason += "; the original is in " + aside
 	}
-	for _, layer := range t.dropped() {
-		if t.movesAway(layer) {
-			continue
-		}
-		t.Undeclare(kindOf(layer.Glyph), layer.Key, layer.Glyph, port.Change{Effect: port.EffectForget, Reason: reason}, false)
-	}
-	t.Replacement = &swap.Replacement{Path: t.Resource, From: t.onHost, To: t.onHost, Temp: swap.TempName()}
-	t.Seen, t.Leaves = t.now, t.onHost
-	return nil
-}
-
-// dropped returns the journal's entries for the glyphs that are being undone, newest first. A glyph that has no entry
-// any more, like an edit that was removed with its file, gets a placeholder with Changed false.
-func (t *turn) dropped() []state.Layer {
-	var gone []state.Layer
-	found := map[scrolls.Key]bool{}
-	if t.surface.record != nil {
-		for i := len(t.surface.record.Layers) - 1; i >= 0; i-- {
-			if layer := t.surface.record.Layers[i]; t.Drop[layer.Key] != nil {
-				gone = append(gone, layer)
-				found[layer.Key] = true
-			}
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(t.Drop)) {
-		if !found[key] {
-			gone = append(gone, state.Layer{Key: key, Lineage: t.Lineage, Glyph: t.Drop[key]})
-		}
-	}
-	return gone
+	t.takeEntries(describeLeaving(t.seen, reason))
+	t.Replacement = &swap.Replacement{Path: t.Resource, From: t.seen.onHost, To: t.seen.onHost, Temp: swap.TempName()}
+	t.Seen, t.Leaves = t.seen.current, t.seen.onHost
 }
 
 // postpones defers the removal of a directory that golem created to the end of the run, and reports whether it did so.
 func (t *turn) postpones() bool {
-	removesDir := t.now.Type == host.Dir && t.want.Type == host.Absent
-	undoesDir := removesDir && t.leavesNoLayers() && t.surface.base != nil
+	removesDir := t.seen.current.Type == host.Dir && t.want.final.Type == host.Absent
+	undoesDir := removesDir && t.leavesNoLayers() && t.recorded.base != nil
 	if t.LastWave || !undoesDir || t.w.Needed(t.Resource) {
 		return false
 	}
@@ -269,12 +203,12 @@ func (t *turn) postpones() bool {
 // postpone defers this change to the cleanup at the end of the run.
 func (t *turn) postpone() {
 	t.Postpone, t.Acts = true, false
-	t.Seen, t.Leaves = t.now, t.onHost
+	t.Seen, t.Leaves = t.seen.current, t.seen.onHost
 }
 
 // keepsDir reports whether a directory that golem created must outlive its glyph, because it still contains managed paths.
 func (t *turn) keepsDir() bool {
-	isCreatedDir := t.now.Type == host.Dir && t.surface.baseChanged() && t.surface.under.Type == host.Absent
+	isCreatedDir := t.seen.current.Type == host.Dir && t.recorded.baseChanged() && t.recorded.beforeBase.Type == host.Absent
 	return t.Step.After == nil && isCreatedDir && t.w.Needed(t.Resource)
 }
 
@@ -324,4 +258,17 @@ func updateLedger(w *port.World, t *port.Turn) error {
 		t.Changes[i].After = map[string]any{"type": string(host.Dir), "mode": fmt.Sprintf("%04o", node.Mode)}
 	}
 	return nil
+}
+
+// recordAsideWas records the mode and owner of a purged directory that is about to be renamed back, for a rollback.
+func (t *turn) recordAsideWas() error {
+	if t.want.final.Aside == "" || t.seen.current.Type != host.Absent {
+		return nil
+	}
+	dir, _ := host.Split(t.Resource)
+	n, err := t.w.Host.Observe(t.w.Dirs, path.Join(dir, t.want.final.Aside), 0)
+	if err == nil && n.Type == host.Dir {
+		t.Replacement.AsideWas = new(host.Stored(n))
+	}
+	return err
 }

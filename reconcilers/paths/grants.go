@@ -8,42 +8,42 @@ import (
 	"golem/reconcilers/port"
 )
 
-// stripGrants removes the ACL entries that "access" glyphs added from t.now, so that they do not look like manual
+// stripGrants removes the ACL entries that "access" glyphs added from o.current, so that they do not look like manual
 // changes. regrant adds them back to the desired state.
-func (t *turn) stripGrants() error {
-	t.onHost = t.now
-	if t.now.Type != host.File && t.now.Type != host.Dir {
+func (o *observer) stripGrants() error {
+	o.onHost = o.current
+	if o.current.Type != host.File && o.current.Type != host.Dir {
 		return nil
 	}
-	on, err := access.On(t.w, t.Resource)
+	on, err := access.On(o.w, o.Resource)
 	if err != nil || len(on.Access)+len(on.Default) == 0 {
 		return err
 	}
-	t.grants = on
-	ma, md, err := access.MasksBeneath(t.w, t.Resource, on)
+	o.grants = on
+	ma, md, err := access.MasksBeneath(o.w, o.Resource, on)
 	if err != nil {
 		return err
 	}
-	access, standard := host.NodeACL(t.now), host.ACL(nil)
-	if data, ok := t.now.Xattrs[host.ACLDefault]; ok {
+	access, standard := host.NodeACL(o.current), host.ACL(nil)
+	if data, ok := o.current.Xattrs[host.ACLDefault]; ok {
 		if standard, err = host.ParseACL(data); err != nil {
 			return err
 		}
 	}
-	t.now = t.now.WithACLs(access.Strip(on.Access, on.Access, ma), host.StripDefault(standard, on.Default, on.Default, md))
+	o.current = o.current.WithACLs(access.Strip(on.Access, on.Access, ma), host.StripDefault(standard, on.Default, on.Default, md))
 	return nil
 }
 
 // regrant adds the ACL entries of "access" glyphs back to the desired state, with the permissions that they have on the host.
-func (t *turn) regrant(want host.Node) host.Node {
-	if len(t.grants.Access)+len(t.grants.Default) == 0 || (want.Type != host.File && want.Type != host.Dir) {
+func (o *observed) regrant(want host.Node) host.Node {
+	if len(o.grants.Access)+len(o.grants.Default) == 0 || (want.Type != host.File && want.Type != host.Dir) {
 		return want
 	}
-	if host.Differs(t.now, want) == "" {
-		return t.onHost // at most the mask differs, and somebody else set that
+	if host.Differs(o.current, want) == "" {
+		return o.onHost // at most the mask differs, and somebody else set that
 	}
-	had, access := host.NodeACL(t.onHost), host.NodeACL(want)
-	for _, g := range t.grants.Access {
+	had, access := host.NodeACL(o.onHost), host.NodeACL(want)
+	for _, g := range o.grants.Access {
 		if perm := had.Perm(g.Tag, g.ID); perm >= 0 {
 			access = access.Put(g.Tag, g.ID, perm)
 		}
@@ -55,8 +55,8 @@ func (t *turn) regrant(want host.Node) host.Node {
 		}
 	}
 	if want.Type == host.Dir {
-		was, err := host.ParseACL(t.onHost.Xattrs[host.ACLDefault])
-		for _, g := range t.grants.Default {
+		was, err := host.ParseACL(o.onHost.Xattrs[host.ACLDefault])
+		for _, g := range o.grants.Default {
 			if perm := was.Perm(g.Tag, g.ID); err == nil && perm >= 0 {
 				if standard == nil {
 					standard = was.Base()

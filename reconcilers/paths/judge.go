@@ -7,177 +7,164 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // judge decides whether each glyph is installed, replaced, repaired or removed, and adds its entry to the plan.
-func (t *turn) judge() {
+func (d *describer) judge() {
 	renamed := map[scrolls.Key]bool{}
-	for _, g := range t.Set {
+	for _, g := range d.Set {
 		renamed[g.MovedFrom] = true
 	}
-	for _, layer := range t.dropped() {
+	for _, layer := range d.dropped() {
 		kind := kindOf(layer.Glyph)
-		if t.movesAway(layer) {
+		if d.movesAway(layer) {
 			continue
 		}
 		if renamed[layer.Key] {
-			t.Supersede(kind, layer.Key, layer.Glyph, "another key replaces it")
+			d.out.Supersede(kind, layer.Key, layer.Glyph, "another key replaces it")
 			continue
 		}
-		if !isEdit(kind) && (t.base != nil || t.writesInitial) {
-			t.Supersede(kind, layer.Key, layer.Glyph, "another glyph takes its place")
+		if !isEdit(kind) && (d.base != nil || d.want.writesInitial) {
+			d.out.Supersede(kind, layer.Key, layer.Glyph, "another glyph takes its place")
 			continue
 		}
-		if kind == &partOfFile && (t.surface.base == nil || t.surface.base.Key != layer.Key) {
-			t.judgePartUndo(layer, kind)
+		if kind == &partOfFile && (d.recorded.base == nil || d.recorded.base.Key != layer.Key) {
+			d.judgePartUndo(layer, kind)
 		} else {
-			t.judgeRemove(layer, kind)
+			d.judgeRemove(layer, kind)
 		}
 	}
-	for _, g := range t.Set {
+	for _, g := range d.Set {
 		switch kind := kindOf(g); {
 		case kind == &partOfFile:
-			t.judgePart(g, kind)
+			d.judgePart(g, kind)
 		case kind.Base == nothing:
-			t.judgeNothing(g, kind)
+			d.judgeNothing(g, kind)
 		case kind.IsBase():
-			t.judgeBase(g, kind)
+			d.judgeBase(g, kind)
 		default:
-			t.judgeEdit(g, kind)
+			d.judgeEdit(g, kind)
 		}
 	}
-	if len(t.Step.Glyphs) == 0 && t.Acts && !t.NoObserve {
-		t.judgeDisorder()
+	if len(d.out.Step.Glyphs) == 0 && d.acts && !d.NoObserve {
+		d.judgeDisorder()
 	}
 }
 
 func isEdit(kind *port.Kind) bool { return kind.Edit != nil }
 
-// movesAway reports whether an applied glyph now resolves to another path, and sets t.parted if so. The plan describes
-// the move under the new path.
-func (t *turn) movesAway(layer state.Layer) bool {
-	if !t.Moves[layer.Key] {
-		return false
-	}
-	t.parted = true
-	if t.w.InForce(layer.Key) == nil {
-		t.Supersede(kindOf(layer.Glyph), layer.Key, layer.Glyph, "another key replaces it in another file")
-	}
-	return true
-}
-
 // judgeDisorder plans to rewrite a file whose content is wrong although each glyph is satisfied, as after somebody
 // reordered its lines. It only applies to a file whose whole content is declared.
-func (t *turn) judgeDisorder() {
-	for _, g := range t.Set {
+func (d *describer) judgeDisorder() {
+	for _, g := range d.Set {
 		kind := kindOf(g)
 		if !kind.IsBase() {
 			continue
 		}
-		t.Noops = slices.DeleteFunc(t.Noops, func(key scrolls.Key) bool { return key == g.Key })
+		d.out.Noops = slices.DeleteFunc(d.out.Noops, func(key scrolls.Key) bool { return key == g.Key })
 		c := port.Change{
 			Op: state.Repair, Effect: port.EffectWrite, Reason: "changed by hand: content", Drift: true,
-			Before: t.view(t.now), After: t.view(t.want), Diff: t.diff(t.now, t.want),
+			Before: d.view(d.seen.current), After: d.view(d.want.final), Diff: d.diff(d.seen.current, d.want.final),
 		}
-		t.hide(&c, g)
-		t.Declare(kind, t.surface.base, g, c, true)
+		d.redactor.hide(&c, g)
+		d.out.Declare(kind, d.recorded.base, g, c, true)
 		return
 	}
 }
 
 // judgeBase adds the plan's entry for a declared file, directory or link.
-func (t *turn) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
-	why := host.Differs(t.bare, t.unedited)
-	c := port.Change{Effect: port.EffectWrite, Diff: t.diff(t.bare, t.unedited), Brief: hasBriefDiff(g), After: t.view(t.unedited)}
-	if t.bare.Type != host.Absent {
-		c.Before, c.There = t.view(t.bare), true
+func (d *describer) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
+	from, to := d.seen.withoutEdits, d.want.withoutEdits
+	why := host.Differs(from, to)
+	c := port.Change{Effect: port.EffectWrite, Diff: d.diff(from, to), Brief: hasBriefDiff(g), After: d.view(to)}
+	if d.seen.withoutEdits.Type != host.Absent {
+		c.Before, c.There = d.view(d.seen.withoutEdits), true
 	}
-	t.hide(&c, g)
-	old, drift := t.wasBase(g), ""
+	d.redactor.hide(&c, g)
+	old, drift := d.wasBase(g), ""
 	switch {
 	case old == nil:
-		c.Reason, c.Detail = t.installReason(g)
-		if t.bare.Type == host.Dir && t.differsByPlaceholder(why) {
+		c.Reason, c.Detail = d.installReason(g)
+		if d.seen.withoutEdits.Type == host.Dir && d.differsByPlaceholder(why) {
 			c.Reason = port.JoinReasons(c.Reason, "apply decides whether that number is another one")
 		}
 	case kind.Same(old, g):
-		drift = t.driftText(g, why)
+		drift = d.driftText(g, why)
 	default:
-		c.Reason, c.Detail = t.changeReason(g), t.detail(g)
-		c.HasOldText = c.Secret && t.hasTextOf(old.Glyph)
+		c.Reason, c.Detail = d.changeReason(g), d.detail(g)
+		c.HasOldText = c.Secret && d.hasTextOf(old.Glyph)
 	}
-	if acts := why != ""; t.Judge(kind, old, g, acts, &c, drift) {
-		t.Declare(kind, old, g, c, acts)
+	if acts := why != ""; d.out.Judge(kind, old, g, acts, &c, drift) {
+		d.out.Declare(kind, old, g, c, acts)
 	}
 }
 
 // differsByPlaceholder reports whether the difference is an owner or group that this run creates, so that its ID is not
 // known yet.
-func (t *turn) differsByPlaceholder(why string) bool {
-	return (why == "owner" && t.unedited.UID < host.Any) || (why == "group" && t.unedited.GID < host.Any)
+func (d *describer) differsByPlaceholder(why string) bool {
+	return (why == "owner" && d.want.withoutEdits.UID < host.Any) || (why == "group" && d.want.withoutEdits.GID < host.Any)
 }
 
 // driftText describes a manual change to the path. The second argument names the property that differs, like "owner".
-func (t *turn) driftText(g *scrolls.Glyph, why string) string {
+func (d *describer) driftText(g *scrolls.Glyph, why string) string {
 	switch {
-	case t.now.Type == host.Absent:
+	case d.seen.current.Type == host.Absent:
 		return "removed by hand"
 	case why == "bytes":
 		why = "content"
 	case why == "type":
-		why = t.now.Type.Noun() + " is there"
+		why = d.seen.current.Type.Noun() + " is there"
 	case why == "mode":
-		why = "mode " + port.ArgText(g, "mode", fmt.Sprintf("%04o", t.now.Mode))
+		why = "mode " + port.ArgText(g, "mode", fmt.Sprintf("%04o", d.seen.current.Mode))
 	case why == "target":
-		why = "it leads to " + t.targetText(t.now, g)
-	case t.differsByPlaceholder(why):
+		why = "it leads to " + d.redactor.targetText(d.seen.current, g)
+	case d.differsByPlaceholder(why):
 		return "its " + why + " is created in this run; apply decides whether that number is another one"
 	case why == "owner":
-		why = "owner " + port.ArgText(g, "owner", t.userText(t.now.UID))
+		why = "owner " + port.ArgText(g, "owner", d.userText(d.seen.current.UID))
 	case why == "group":
-		why = "group " + port.ArgText(g, "group", t.groupText(t.now.GID))
+		why = "group " + port.ArgText(g, "group", d.groupText(d.seen.current.GID))
 	}
 	return "changed by hand: " + why
 }
 
 // installReason describes a newly declared file, directory or link, and the node that it replaces.
-func (t *turn) installReason(g *scrolls.Glyph) (reason, detail string) {
-	if t.bare.Type == host.Absent || (t.surface.record != nil && t.made) {
-		return t.brief(t.unedited, g), t.detail(g)
+func (d *describer) installReason(g *scrolls.Glyph) (reason, detail string) {
+	if d.seen.withoutEdits.Type == host.Absent || (d.recorded.record != nil && d.want.made) {
+		return d.brief(d.want.withoutEdits, g), d.detail(g)
 	}
-	if t.inherits() {
-		return t.changeReason(g), ""
+	if d.inherits() {
+		return d.changeReason(g), ""
 	}
-	if t.bare.Type == host.Dir {
-		return port.JoinReasons(t.changeReason(g), "golem did not create it"), ""
+	if d.seen.withoutEdits.Type == host.Dir {
+		return port.JoinReasons(d.changeReason(g), "golem did not create it"), ""
 	}
-	if h := t.releasedFile(); h != nil {
-		return port.JoinReasons(t.brief(t.unedited, g), "replaces "+string(h.Layer.Key)), t.detail(g)
+	if h := d.releasedFile(); h != nil {
+		return port.JoinReasons(d.brief(d.want.withoutEdits, g), "replaces "+string(h.Layer.Key)), d.detail(g)
 	}
-	was := "→ " + t.targetText(t.bare, g)
-	if t.bare.Type == host.File {
-		was = fmt.Sprintf("%04o %s", t.bare.Mode, t.ownerText(t.bare))
+	was := "→ " + d.redactor.targetText(d.seen.withoutEdits, g)
+	if d.seen.withoutEdits.Type == host.File {
+		was = fmt.Sprintf("%04o %s", d.seen.withoutEdits.Mode, d.ownerText(d.seen.withoutEdits))
 		if !port.Secret(g) {
-			was = fmt.Sprintf("%s, sha256 %s, %s", port.BytesText(t.bare.Size), host.ShortHash(t.bare.Hash), was)
+			was = fmt.Sprintf("%s, sha256 %s, %s", port.BytesText(d.seen.withoutEdits.Size), host.ShortHash(d.seen.withoutEdits.Hash), was)
 		}
 	}
-	replaces := fmt.Sprintf("replaces a %s that golem did not create; the original is kept", t.bare.Type)
-	if t.bare.Type == host.Link && t.unedited.Type != host.Link {
-		replaces = "replaces a link to " + t.targetText(t.bare, g) + "; the original is kept"
+	replaces := fmt.Sprintf("replaces a %s that golem did not create; the original is kept", d.seen.withoutEdits.Type)
+	if d.seen.withoutEdits.Type == host.Link && d.want.withoutEdits.Type != host.Link {
+		replaces = "replaces a link to " + d.redactor.targetText(d.seen.withoutEdits, g) + "; the original is kept"
 	}
-	return port.JoinReasons(t.brief(t.unedited, g), replaces), fmt.Sprintf("%s; the original has %s", t.detail(g), was)
+	return port.JoinReasons(d.brief(d.want.withoutEdits, g), replaces), fmt.Sprintf("%s; the original has %s", d.detail(g), was)
 }
 
 // brief lists the properties of a new node that the plan mentions, like a link's target or a mode other than the default.
-func (t *turn) brief(n host.Node, g *scrolls.Glyph) string {
+func (d *describer) brief(n host.Node, g *scrolls.Glyph) string {
 	var parts []string
 	switch n.Type {
 	case host.Link:
-		parts = append(parts, "→ "+t.targetText(n, g))
+		parts = append(parts, "→ "+d.redactor.targetText(n, g))
 	case host.File, host.Dir:
 		usual := map[host.Type]int{host.File: host.DefaultFileMode, host.Dir: host.DefaultDirMode}[n.Type]
 		if n.Mode != host.Any && n.Mode != usual {
@@ -186,21 +173,21 @@ func (t *turn) brief(n host.Node, g *scrolls.Glyph) string {
 	}
 	args := argumentsOf(g.Attrs)
 	if args.hasOwner {
-		parts = append(parts, "owner "+port.ArgText(g, "owner", t.userText(n.UID)))
+		parts = append(parts, "owner "+port.ArgText(g, "owner", d.userText(n.UID)))
 	}
 	if args.hasGroup {
-		parts = append(parts, "group "+port.ArgText(g, "group", t.groupText(n.GID)))
+		parts = append(parts, "group "+port.ArgText(g, "group", d.groupText(n.GID)))
 	}
 	if n.Type == host.File && n.Size == 0 && !port.Secret(g) {
 		parts = append(parts, "empty")
 	}
-	return strings.Join(append(parts, t.viaText(g)...), ", ")
+	return strings.Join(append(parts, d.viaText(g)...), ", ")
 }
 
 // detail returns the mode and size of the declared node as text.
-func (t *turn) detail(g *scrolls.Glyph) string {
+func (d *describer) detail(g *scrolls.Glyph) string {
 	var parts []string
-	if n := t.unedited; n.Type == host.File || n.Type == host.Dir {
+	if n := d.want.withoutEdits; n.Type == host.File || n.Type == host.Dir {
 		if n.Mode != host.Any {
 			parts = append(parts, "mode "+port.ArgText(g, "mode", host.ModeText(n.Mode)))
 		}
@@ -211,13 +198,13 @@ func (t *turn) detail(g *scrolls.Glyph) string {
 	return strings.Join(parts, ", ")
 }
 
-func (t *turn) viaText(g *scrolls.Glyph) []string {
-	via := t.Via[g.Key]
+func (r *request) viaText(g *scrolls.Glyph) []string {
+	via := r.Via[g.Key]
 	if len(via) == 0 {
 		return nil
 	}
-	text := "through the link " + host.Quoted(via[0]) + " to " + host.Quoted(t.Resource)
-	if strings.HasPrefix(t.Resource, "/run/") && !strings.HasPrefix(pathOf(g.Attrs), "/var/run/") && !strings.HasPrefix(via[0], "/run/") {
+	text := "through the link " + host.Quoted(via[0]) + " to " + host.Quoted(r.Resource)
+	if strings.HasPrefix(r.Resource, "/run/") && !strings.HasPrefix(pathOf(g.Attrs), "/var/run/") && !strings.HasPrefix(via[0], "/run/") {
 		text += ", which is gone after a reboot"
 	}
 	return []string{text}
@@ -225,9 +212,9 @@ func (t *turn) viaText(g *scrolls.Glyph) []string {
 
 // variablesText names the variables that change in a sensitive environment file, like "sets TOKEN (sensitive)". It
 // returns "" for any other file, and for one that somebody has edited.
-func (t *turn) variablesText(g *scrolls.Glyph) string {
-	old := t.wasBase(g)
-	if old == nil || !t.hasContentOf(old.Glyph) {
+func (d *describer) variablesText(g *scrolls.Glyph) string {
+	old := d.wasBase(g)
+	if old == nil || !d.seen.hasContentOf(old.Glyph) {
 		return ""
 	}
 	set, removed := scrolls.ChangedVariables(old.Glyph, g, "content")
@@ -242,138 +229,78 @@ func (t *turn) variablesText(g *scrolls.Glyph) string {
 }
 
 // changeReason describes the differences between the current and the declared node, like "mode 0644 → 0600".
-func (t *turn) changeReason(g *scrolls.Glyph) string {
-	from, to := t.bare, t.unedited
+func (d *describer) changeReason(g *scrolls.Glyph) string {
+	from, to := d.seen.withoutEdits, d.want.withoutEdits
 	if from.Type != to.Type {
 		if from.Type == host.Absent {
-			return t.brief(to, g)
+			return d.brief(to, g)
 		}
-		return strings.TrimSuffix(fmt.Sprintf("%s → %s, %s", from.Type, to.Type, t.brief(to, g)), ", ")
+		return strings.TrimSuffix(fmt.Sprintf("%s → %s, %s", from.Type, to.Type, d.brief(to, g)), ", ")
 	}
 	var parts []string
 	if to.Type != host.Link && to.Mode != host.Any && from.Mode != to.Mode {
 		parts = append(parts, change("mode", port.ArgText(g, "mode", fmt.Sprintf("%04o", from.Mode)), port.ArgText(g, "mode", fmt.Sprintf("%04o", to.Mode))))
 	}
 	if to.UID != host.Any && from.UID != to.UID {
-		parts = append(parts, change("owner", port.ArgText(g, "owner", t.userText(from.UID)), port.ArgText(g, "owner", t.userText(to.UID))))
+		parts = append(parts, change("owner", port.ArgText(g, "owner", d.userText(from.UID)), port.ArgText(g, "owner", d.userText(to.UID))))
 	}
 	if to.GID != host.Any && from.GID != to.GID {
-		parts = append(parts, change("group", port.ArgText(g, "group", t.groupText(from.GID)), port.ArgText(g, "group", t.groupText(to.GID))))
+		parts = append(parts, change("group", port.ArgText(g, "group", d.groupText(from.GID)), port.ArgText(g, "group", d.groupText(to.GID))))
 	}
 	switch {
 	case to.Type == host.Link:
-		parts = append(parts, t.targetText(from, g)+" → "+t.targetText(to, g))
-	case to.Type == host.File && t.secretNear(g):
-		parts = append(parts, cmp.Or(t.variablesText(g), "content is secret"))
+		parts = append(parts, d.redactor.targetText(from, g)+" → "+d.redactor.targetText(to, g))
+	case to.Type == host.File && d.redactor.secretNear(g):
+		parts = append(parts, cmp.Or(d.variablesText(g), "content is secret"))
 	case to.Type == host.File && from.Hash != to.Hash:
 		parts = append(parts, port.Sizes(from.Size, to.Size))
 	}
-	return strings.Join(append(parts, t.viaText(g)...), ", ")
+	return strings.Join(append(parts, d.viaText(g)...), ", ")
 }
 
 func change(what, from, to string) string { return what + " " + from + " → " + to }
 
-// judgeEdit adds the plan's entry for one declared edit.
-func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
-	var old *state.Layer
-	if i := t.wasAt(g); i >= 0 {
-		old = &t.surface.edits[i]
-	}
-	c := port.Change{Effect: port.EffectWrite, After: t.pathView()}
-	put, acts, wasOther := t.editChanges(g.Key), true, false
-	switch {
-	case old == nil:
-		t.judgeNewEdit(&c, g, kind, put)
-		acts = put
-	case !kind.Same(old, g):
-		c.Op, acts = state.Replace, t.Acts
-		if old.Key != g.Key {
-			c.Reason = "replaces " + string(old.Key)
+// judgeNothing adds the plan's entry for a glyph that declares its path absent.
+func (d *describer) judgeNothing(g *scrolls.Glyph, kind *port.Kind) {
+	acts := d.seen.withoutEdits.Type != host.Absent
+	c := port.Change{Effect: port.EffectDelete, There: true}
+	if acts {
+		c.Before, c.Diff = d.view(d.seen.withoutEdits), d.diff(d.seen.withoutEdits, host.Nothing())
+		c.Reason, c.Detail = "golem did not create it; the original is kept", d.ownerText(d.seen.withoutEdits)
+		if aside := d.asideText(d.seen.withoutEdits); aside != "" {
+			c.Reason = "with all that is in it; it is kept in " + aside
 		}
-		wasOther = true
-	case t.Acts && put && t.misread(*old) != "":
-		c.Op, c.Reason = state.Replace, t.misread(*old)
-		wasOther = true
-	case t.Acts && !t.NoObserve && !t.shows(kind, g):
-		c.Op, c.Reason, c.Drift = state.Repair, t.editDriftText(g), true
-		wasOther = true
-	case t.Acts && !t.keepsOrder(g.Key):
-		c.Op, c.Reason = state.Replace, "its place in the file changes"
-	default:
-		t.Noops = append(t.Noops, g.Key)
-		return
 	}
-	c.Diff = t.putDiff(g.Key)
-	t.hide(&c, g)
-	if onlyValue := t.revalued != nil && len(t.Set) == 1; wasOther && !onlyValue {
-		t.diffEdit(&c, kind, g)
+	old := d.wasBase(g)
+	if old != nil && d.seen.withoutEdits.Aside == "" {
+		c.Reason = "declared absent now"
 	}
-	c.HasOldText = c.Secret && old != nil && t.hasTextOf(old.Glyph)
-	if acts && t.hidesHostValues(g) {
-		c.Diff = t.declaredDiff(old, g)
+	d.redactor.hide(&c, g)
+	if d.out.Judge(kind, old, g, acts, &c, d.driftText(g, "type")) {
+		d.out.Declare(kind, old, g, c, acts)
 	}
-	if note := t.entryRemark(g); note != "" {
-		c.AddNote(note)
-	}
-	t.Declare(kind, old, g, c, acts)
 }
 
-// judgeNewEdit fills in the plan's entry for a newly declared edit. The last argument is true if the edit changes the file.
-func (t *turn) judgeNewEdit(c *port.Change, g *scrolls.Glyph, kind *port.Kind, put bool) {
-	s := t.summary(g)
-	c.Op, c.There = state.Install, !put || !s.Adds
-	if !put {
-		c.Effect, c.Reason = port.EffectRecord, "already there"
-		if edit.OnlyRemoves(g) {
-			c.Reason = "already correct"
-		} else if note := edit.Misplaced(g.Attrs, t.want.Data); kind.Name == LineKind.Name && note != "" {
-			c.AddNote(note)
+// describeMove mentions a file's move in the plan. It also lists unchanged glyphs, so that the journal gets their new path.
+func (d *describer) describeMove() {
+	if d.movedFrom == nil {
+		return
+	}
+	old := port.Request{Record: d.movedFrom}
+	moved := fmt.Sprintf("the file has moved from %s to %s", host.Quoted(d.movedFrom.Resource), host.Quoted(d.Resource))
+	for i := range d.out.Changes {
+		if old.Layer(d.out.Changes[i].Key) != nil {
+			d.out.Changes[i].AddNote(moved)
 		}
-		return
 	}
-	if s.Adds {
-		c.Verb = "add"
-	}
-	c.Reason = port.JoinReasons(s.Did, t.editWarning(g, kind, s.Adds))
-	if c.CreatesFile = t.want.Type == host.File && t.now.Type == host.Absent && t.base == nil; c.CreatesFile {
-		c.Reason = port.JoinReasons(c.Reason, "creates the file")
-	}
-	for _, via := range t.viaText(g) {
-		c.AddNote(via)
-	}
-}
-
-// wasAt returns the index of g among the recorded edits, by its key or its previous key, or -1 if g is new.
-func (t *turn) wasAt(g *scrolls.Glyph) int {
-	if i := t.was.of(g.Key, t.surface.edits); i >= 0 || t.Drop[g.MovedFrom] == nil {
-		return i
-	}
-	return t.was.of(g.MovedFrom, t.surface.edits)
-}
-
-// diffEdit sets the diff of an edit that is updated or repaired. It compares the current file with the result of
-// undoing and reapplying only that edit.
-func (t *turn) diffEdit(c *port.Change, kind *port.Kind, g *scrolls.Glyph) {
-	if t.NoDiff || c.Secret || !isLoadedFile(&t.now) {
-		return
-	}
-	at := t.wasAt(g)
-	if at < 0 {
-		return
-	}
-	next := t.want.Data
-	if len(t.surface.edits) > 1 || len(t.edits) > 1 || t.base != nil { // t.want may include the changes of other glyphs
-		off := t.without(at)
-		put, err := kind.Edit.Put(t.spelled(g), off.Content, off.Tail)
-		if err != nil {
-			return
+	for _, g := range d.Set {
+		layer := old.Layer(g.Key)
+		if layer == nil || !slices.Contains(d.out.Noops, g.Key) {
+			continue
 		}
-		next = put.Content
-	}
-	if diff := t.editDiff(t.now.Data, next); diff != "" {
-		c.Diff = t.visible(diff)
+		d.out.Noops = slices.DeleteFunc(d.out.Noops, func(key scrolls.Key) bool { return key == g.Key })
+		c := port.Change{Op: state.Repair, Effect: port.EffectRecord, Drift: true, Reason: moved}
+		c.AddNote("its original moves with it")
+		d.out.Declare(kindOf(g), layer, g, c, false)
 	}
 }
-
-// left returns the recorded state of the path after golem's last change.
-func (t *turn) left() host.Node { return t.surface.left }

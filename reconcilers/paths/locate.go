@@ -81,7 +81,7 @@ func after(w *port.World, gone []port.Gone, moved map[*scrolls.Glyph]port.Spot) 
 		if err != nil || s.base == nil || !s.base.Changed {
 			continue // Turn reads the record too, and reports the error
 		}
-		final.SetPlanned(cmp.Or(moved[g.Glyph].Resource, g.Resource), s.under)
+		final.SetPlanned(cmp.Or(moved[g.Glyph].Resource, g.Resource), s.beforeBase)
 	}
 	return &final
 }

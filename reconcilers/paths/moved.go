@@ -1,7 +1,6 @@
 package paths
 
 import (
-	"fmt"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -23,7 +22,7 @@ func movedTo(w *port.World, rec *state.Record) string {
 		return ""
 	}
 	s, err := readSurface(rec.Resource, rec)
-	if err != nil || s.left.Type != host.File {
+	if err != nil || s.lastApplied.Type != host.File {
 		return "" // Turn reports the error
 	}
 	at, err := w.Resolve(rec.Resource, true)
@@ -38,7 +37,7 @@ func movedTo(w *port.World, rec *state.Record) string {
 		return at.Real
 	}
 	inEtc := host.Beneath(rec.Resource, "/etc") && host.Beneath(at.Real, "/etc")
-	isGolems := s.found.Type == host.File && there.SameContent(s.left)
+	isGolems := s.beforeGolem.Type == host.File && there.SameContent(s.lastApplied)
 	if !inEtc || !isGolems || w.HasPathRecord(at.Real) {
 		return ""
 	}
@@ -149,31 +148,6 @@ func movesTo(w *port.World, layer state.Layer, path string) bool {
 		return layer.Glyph.OnUndeclare != "leave"
 	}
 	return slices.Contains(w.Claims(path), layer.Key)
-}
-
-// describeMove mentions a file's move in the plan. It also lists unchanged glyphs, so that the journal gets their new path.
-func (t *turn) describeMove() {
-	own, ok := t.Work.(*work)
-	if !ok || own.movedFrom == nil {
-		return
-	}
-	old := port.Request{Record: own.movedFrom}
-	moved := fmt.Sprintf("the file has moved from %s to %s", host.Quoted(own.movedFrom.Resource), host.Quoted(t.Resource))
-	for i := range t.Changes {
-		if old.Layer(t.Changes[i].Key) != nil {
-			t.Changes[i].AddNote(moved)
-		}
-	}
-	for _, g := range t.Set {
-		layer := old.Layer(g.Key)
-		if layer == nil || !slices.Contains(t.Noops, g.Key) {
-			continue
-		}
-		t.Noops = slices.DeleteFunc(t.Noops, func(key scrolls.Key) bool { return key == g.Key })
-		c := port.Change{Op: state.Repair, Effect: port.EffectRecord, Drift: true, Reason: moved}
-		c.AddNote("its original moves with it")
-		t.Declare(kindOf(g), layer, g, c, false)
-	}
 }
 
 // vacates reports whether r only removes glyphs from the old path of a file that has moved.

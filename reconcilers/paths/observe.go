@@ -3,45 +3,92 @@ package paths
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
-	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/paths/internal/edit"
+	"golem/reconcilers/internal/kinds/trees"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
-	"golem/state"
 )
 
-// observe reads the current state of the path into t.now. It loads a large file's content only if edits need it.
-func (t *turn) observe() error {
-	if n, ok := host.NodeIn(t.Foreseen); ok {
-		t.now = n
-		return errors.Join(t.moveAside(), t.recall())
+// An observer reads a path, and works out its original. It has three steps, because most turns end before the last one: read,
+// findOriginal and followPackage.
+type observer struct {
+	observed
+	surface surface // the target of observed.recorded, which only the observer updates
+}
+
+func newObserver(r request, s surface) *observer {
+	o := &observer{surface: s}
+	o.request, o.stack = r, o.surface.stack(r.Request)
+	return o
+}
+
+// read finds the current state of the path. With glance, it does not keep a file's content.
+func (o *observer) read(glance bool) (err error) {
+	if glance {
+		err = o.glance()
+	} else {
+		err = o.observe()
 	}
-	if err := t.refuseLargeFile(); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := o.stripGrants(); err != nil {
+		return fmt.Errorf("read the grants on %s: %w", host.Quoted(o.Resource), err)
+	}
+	if err := o.withoutBringer(); err != nil {
+		return err
+	}
+	o.hideParent()
+	return nil
+}
+
+// findOriginal undoes the recorded layers in memory.
+func (o *observer) findOriginal() (err error) {
+	o.peeler = peeler{request: o.request, recorded: o.recorded, current: &o.current}
+	o.undoLayers()
+	if o.peeler.originalErr != nil {
+		return o.peeler.originalErr
+	}
+	if o.base != nil && o.recorded.base == nil {
+		if o.original, err = trees.Original(o.w, o.Resource, o.original); err != nil {
+			return err
+		}
+	}
+	return o.ctx.Err()
+}
+
+// observe reads the current state of the path into o.current. It loads a large file's content only if edits need it.
+func (o *observer) observe() error {
+	if n, ok := host.NodeIn(o.Foreseen); ok {
+		o.current = n
+		return errors.Join(o.moveAside(), o.recall())
+	}
+	if err := o.refuseLargeFile(); err != nil {
 		return err
 	}
 	keep := int64(host.InlineSize)
-	if t.hasEdits() {
+	if o.hasEdits() {
 		keep = host.MaxEditSize
 	}
-	n, err := t.lookAgain(keep)
-	t.now = n
+	n, err := o.lookAgain(keep)
+	o.current = n
 	if err == nil {
-		err = t.moveAside()
+		err = o.moveAside()
 	}
 	return err
 }
 
 // recall loads the content that the file will have after the run's earlier changes, if edits need it.
-func (t *turn) recall() error {
-	canLoad := t.now.Type == host.File && t.now.Data == nil && t.now.Size <= host.MaxEditSize
-	if !t.hasEdits() || !canLoad {
+func (o *observer) recall() error {
+	canLoad := o.current.Type == host.File && o.current.Data == nil && o.current.Size <= host.MaxEditSize
+	if !o.hasEdits() || !canLoad {
 		return nil
 	}
-	data, err := readContent(t.w, t.Resource, t.now)
-	t.now.Data = data
+	data, err := readContent(o.w, o.Resource, o.current)
+	o.current.Data = data
 	return err
 }
 
@@ -64,84 +111,98 @@ func readContent(w *port.World, path string, n host.Node) ([]byte, error) {
 	return host.NonNil(data), host.Wrap(err, "read", path)
 }
 
-// findBeneath computes t.bare, the current state without golem's edits, and t.beneath, the state that undoing all glyphs
-// on the path would leave.
-func (t *turn) findBeneath() {
-	t.bare = t.now
-	if len(t.surface.edits) > 0 && t.now.Type != host.File {
-		_, t.peels = t.peelAll(nil, t.surface.peelOne) // collect the lines that the edits had replaced, for a backup
+// undoLayers computes o.withoutEdits and o.original.
+func (o *observer) undoLayers() {
+	o.withoutEdits = o.current
+	if len(o.recorded.edits) > 0 && o.current.Type != host.File {
+		_, o.peels = o.peeler.peelAll(nil, o.recorded.peelOne) // collect the lines that the edits had replaced, for a backup
 	}
-	if len(t.surface.edits) > 0 && t.now.Type == host.File && t.now.Data != nil {
+	if len(o.recorded.edits) > 0 && o.current.Type == host.File && o.current.Data != nil {
 		var content []byte
-		content, t.peels = t.peeled()
-		if !bytes.Equal(content, t.now.Data) {
-			t.bare = host.WithContent(t.now, content)
-			t.bare.Mtime = 0 // the modification time of this content is unknown,
-			if t.bare.Hash == t.surface.found.Hash {
-				t.bare.Mtime = t.surface.found.Mtime // unless it is the original
+		content, o.peels = o.peeled()
+		if !bytes.Equal(content, o.current.Data) {
+			o.withoutEdits = host.WithContent(o.current, content)
+			o.withoutEdits.Mtime = 0 // the modification time of this content is unknown,
+			if o.withoutEdits.Hash == o.recorded.beforeGolem.Hash {
+				o.withoutEdits.Mtime = o.recorded.beforeGolem.Mtime // unless it is the original
 			}
 		}
 	}
-	t.initialAsBase()
-	partComesOff := t.surface.part != nil && (t.surface.part.Changed || t.part != nil)
-	if partComesOff && !t.losesInitial() && t.bare.Type == host.File {
-		t.bare = t.surface.inPart.off(t.bare)
+	o.initialAsBase()
+	partComesOff := o.recorded.part != nil && (o.recorded.part.Changed || o.part != nil)
+	if partComesOff && !o.losesInitial() && o.withoutEdits.Type == host.File {
+		o.withoutEdits = o.recorded.inPart.off(o.withoutEdits)
 	}
-	t.made = t.surface.made
+	o.made = o.recorded.made
 	switch {
-	case t.surface.base != nil && (t.surface.base.Changed || t.base != nil):
-		t.beneath = t.surface.under
-	case t.surface.base != nil:
-		t.beneath, t.made = t.bare, false // the glyph that is being undone never changed the path
-	case t.inherits():
-		t.beneath = host.Nothing()
-	case t.orphan.Type == host.File && t.bare.Type == host.File && t.bare.Hash == t.orphan.Hash:
-		t.beneath = t.surface.found // the file's package was removed; only the edits kept the file
+	case o.recorded.base != nil && (o.recorded.base.Changed || o.base != nil):
+		o.original = o.recorded.beforeBase
+	case o.recorded.base != nil:
+		o.original, o.made = o.withoutEdits, false // the glyph that is being undone never changed the path
+	case o.inherits():
+		o.original = host.Nothing()
+	case o.orphanedOriginal.Type == host.File && o.withoutEdits.Type == host.File && o.withoutEdits.Hash == o.orphanedOriginal.Hash:
+		o.original = o.recorded.beforeGolem // the file's package was removed; only the edits kept the file
 	default:
-		t.beneath = t.withProvenance(t.bare)
-		if t.surface.made && t.bare.Type == host.File && t.bare.Size == 0 {
-			t.beneath = host.Nothing()
+		o.original = o.withProvenance(o.withoutEdits)
+		if o.recorded.made && o.withoutEdits.Type == host.File && o.withoutEdits.Size == 0 {
+			o.original = host.Nothing()
 		}
 	}
-	t.recordAside()
-	wasDeleted := t.surface.record != nil && t.surface.found.Type == host.File && t.now.Type == host.Absent
-	if t.beneath.Type == host.Absent && wasDeleted {
-		t.made = true // somebody deleted the file, and the edits recreate it
+	o.recordAside()
+	wasDeleted := o.recorded.record != nil && o.recorded.beforeGolem.Type == host.File && o.current.Type == host.Absent
+	if o.original.Type == host.Absent && wasDeleted {
+		o.made = true // somebody deleted the file, and the edits recreate it
 	}
 }
 
-// holds reports whether the path already satisfies all its glyphs. They must be unchanged since the last apply.
-func (t *turn) holds() bool {
-	if !t.partHolds() {
-		return false
+// glance reads the current state of the path into o.current, without keeping a file's content.
+func (o *observer) glance() (err error) {
+	if n := o.w.Glanced[o.Resource]; n != nil && n.Hash != "" {
+		o.glanced, o.current = n, *n
+		return nil
 	}
-	if t.base == nil {
-		if len(t.edits) == 0 {
-			return true
+	if o.current, err = o.w.Host.Glance(o.w.Dirs, o.Resource); err != nil {
+		return err
+	}
+	return o.moveAside()
+}
+
+// lookAgain returns the current state of the path. If the file is unchanged since the plan, it reuses the content that
+// the plan holds in memory.
+func (o *observer) lookAgain(keep int64) (host.Node, error) {
+	planned := o.Planned
+	if planned == nil {
+		if n := o.w.Glanced[o.Resource]; n != nil && n.Type == host.Absent {
+			return *n, nil
 		}
-		if t.now.Type != host.Absent && (t.now.Type != host.File || t.now.Data == nil) {
-			return false
-		}
-		if left := t.left(); t.now.Type == host.File && left.Type == host.File && left.Hash == t.now.Hash {
-			// The file is as golem left it, so do not look for each edit's text. A block with another edit inside it would wrongly
-			// appear changed.
-			return !slices.ContainsFunc(t.edits, func(l state.Layer) bool { return t.misread(l) != "" })
-		}
-		for _, layer := range t.edits {
-			if !t.editHolds(kindOf(layer.Glyph), edit.AsPut(&layer)) {
-				return false
-			}
-		}
-		return true
+		return o.w.Host.Observe(o.w.Dirs, o.Resource, keep)
 	}
-	if err := t.makeBase(); err != nil {
-		return false
+	if r := planned.Replacement; r != nil && planned.Foreseen == nil && o.w.Host.Unchanged(o.w.Dirs, o.Resource, &r.From) {
+		return r.From, nil
 	}
-	if len(t.edits) == 0 {
-		return host.Differs(t.now, t.want) == ""
+	was, ok := host.NodeIn(planned.Seen)
+	isWorthReusing := isLoadedFile(&was) && was.Size > host.InlineSize && was.Size <= keep
+	if !ok || !isWorthReusing {
+		return o.w.Host.Observe(o.w.Dirs, o.Resource, keep)
 	}
-	if err := t.putEdits(); err != nil {
-		return false
+	now, err := o.w.Host.Observe(o.w.Dirs, o.Resource, 0)
+	if err != nil || now.Type != host.File || now.Size > keep {
+		return now, err
 	}
-	return host.Differs(t.now, t.want) == ""
+	if now.Hash != was.Hash {
+		return o.w.Host.Observe(o.w.Dirs, o.Resource, keep)
+	}
+	now.Data = was.Data
+	return now, nil
+}
+
+// initialAsBase makes the undo of a file with overwrite = false cover the content too, not just the mode and owner. It
+// does nothing if somebody has edited the content.
+func (o *observer) initialAsBase() {
+	s := o.recorded
+	if !o.losesInitial() || (o.withoutEdits.Type != host.Absent && o.withoutEdits.Hash != s.inPart.Initial.Hash) {
+		return
+	}
+	s.base, s.part, s.inPart = s.part, nil, partInverse{}
 }

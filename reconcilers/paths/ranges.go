@@ -23,19 +23,19 @@ func haveOwnRanges(a, b *scrolls.Glyph) bool {
 
 // checkRanges fails if one glyph of the scroll adds a line to its range, another removes that line from its own range, and the
 // edited content cannot satisfy both. A turn that only removes glyphs is never refused.
-func (t *turn) checkRanges(content []byte) error {
-	if len(t.Set) == 0 {
+func (b *builder) checkRanges(content []byte) error {
+	if len(b.Set) == 0 {
 		return nil
 	}
-	for i := range t.edits {
-		remover := t.edits[i].Glyph
-		if !port.Absent(remover.Attrs) || t.edits[i].Lineage != t.Lineage {
+	for i := range b.edits {
+		remover := b.edits[i].Glyph
+		if !port.Absent(remover.Attrs) || b.edits[i].Lineage != b.Lineage {
 			continue
 		}
-		for j := range t.edits {
-			adder := t.edits[j].Glyph
-			isPair := t.edits[j].Lineage == t.Lineage && haveOwnRanges(remover, adder) && removesLineOf(remover, adder)
-			if !isPair || !t.isDeclared(remover) || !t.isDeclared(adder) {
+		for j := range b.edits {
+			adder := b.edits[j].Glyph
+			isPair := b.edits[j].Lineage == b.Lineage && haveOwnRanges(remover, adder) && removesLineOf(remover, adder)
+			if !isPair || !b.isDeclared(remover) || !b.isDeclared(adder) {
 				continue
 			}
 			if !LineKind.Edit.Holds(remover, content) || !LineKind.Edit.Holds(adder, content) {
@@ -43,7 +43,7 @@ func (t *turn) checkRanges(content []byte) error {
 					Glyph: adder, Other: remover, Attr: "after", Summary: conflictOverLine.Summary,
 					Err: fmt.Errorf("one puts a line into %s that the other takes out, because their ranges overlap there. "+
 						"If no line matches after, the range is the whole file. Correct after and before, or remove one of the two",
-						host.Quoted(t.Resource)),
+						host.Quoted(b.Resource)),
 				}
 			}
 		}
@@ -52,8 +52,8 @@ func (t *turn) checkRanges(content []byte) error {
 }
 
 // isDeclared reports whether the scroll has the glyph in this form. Otherwise the run has yet to change or remove it.
-func (t *turn) isDeclared(g *scrolls.Glyph) bool {
-	declared := t.w.InForce(g.Key)
+func (r *request) isDeclared(g *scrolls.Glyph) bool {
+	declared := r.w.InForce(g.Key)
 	return declared != nil && LineKind.SameContent(declared, g)
 }
 

@@ -10,75 +10,75 @@ import (
 )
 
 // judgeRemove adds the plan's entry for undoing a glyph that was removed from the scroll.
-func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
+func (d *describer) judgeRemove(layer state.Layer, kind *port.Kind) {
 	c := port.Change{}
-	acts := t.Acts && layer.Changed
+	acts := d.acts && layer.Changed
 	if !isEdit(kind) {
-		c.Effect, c.Reason = t.removeBase(layer)
+		c.Effect, c.Reason = d.removeBase(layer)
 		if acts {
-			c.Before = t.view(t.bare)
-			if t.unedited.Type != host.Absent {
-				c.After = t.view(t.unedited)
+			c.Before = d.view(d.seen.withoutEdits)
+			if d.want.withoutEdits.Type != host.Absent {
+				c.After = d.view(d.want.withoutEdits)
 			}
-			c.Diff = t.diff(t.bare, t.unedited)
-			c.Brief = hasBriefDiff(layer.Glyph) && t.now.SameContent(t.left())
+			c.Diff = d.diff(d.seen.withoutEdits, d.want.withoutEdits)
+			c.Brief = hasBriefDiff(layer.Glyph) && d.seen.current.SameContent(d.recorded.lastApplied)
 		}
 	} else {
 		s := edit.Summarize(layer.Glyph, layer.Inverse)
-		if c.Effect, c.Reason = t.removeEdit(layer, s.Back); c.Effect == port.EffectRestore && s.Adds {
+		if c.Effect, c.Reason = d.removeEdit(layer, s.Back); c.Effect == port.EffectRestore && s.Adds {
 			c.Verb = "remove"
 		}
 		if acts {
-			c.Before = t.pathView()
-			c.Diff = t.peelDiff(layer)
+			c.Before = d.pathView()
+			c.Diff = d.peelDiff(layer)
 		}
 		acts = acts && c.Effect != port.EffectForget // the file may be changing only because of another edit
 	}
-	t.hide(&c, layer.Glyph)
-	if acts && t.hidesHostValues(layer.Glyph) {
-		c.Diff = t.declaredDiff(&layer, nil)
+	d.redactor.hide(&c, layer.Glyph)
+	if acts && d.redactor.hidesHostValues(layer.Glyph) {
+		c.Diff = d.declaredDiff(&layer, nil)
 	}
-	t.Undeclare(kind, layer.Key, layer.Glyph, c, acts)
+	d.out.Undeclare(kind, layer.Key, layer.Glyph, c, acts)
 }
 
 // removeBase returns the effect of undoing a file, directory or link, and the reason that the plan shows.
-func (t *turn) removeBase(layer state.Layer) (effect port.Effect, reason string) {
+func (d *describer) removeBase(layer state.Layer) (effect port.Effect, reason string) {
 	if !layer.Changed {
 		return port.EffectForget, "it was like this before golem; left as it is"
 	}
-	drift := t.lostDrift()
-	switch t.unedited.Type {
+	restored, drift := d.want.withoutEdits, d.lostDrift()
+	switch restored.Type {
 	case host.Absent:
-		if t.now.Type == host.Absent {
+		if d.seen.current.Type == host.Absent {
 			return port.EffectForget, "already gone"
 		}
 		return port.EffectDelete, "golem created it" + drift
 	case host.File:
-		if t.now.Type == host.File && host.Differs(t.bare, t.unedited) == "" {
+		if d.seen.current.Type == host.File && host.Differs(d.seen.withoutEdits, restored) == "" {
 			return port.EffectForget, "it is the original already"
 		}
-		size := port.BytesText(t.unedited.Size) + ", "
-		if t.secretNear(layer.Glyph) {
+		size := port.BytesText(restored.Size) + ", "
+		if d.redactor.secretNear(layer.Glyph) {
 			size = ""
 		}
-		return port.EffectRestore, fmt.Sprintf("the original comes back (%s%04o %s)%s", size, t.unedited.Mode, t.ownerText(t.unedited), drift)
+		return port.EffectRestore, fmt.Sprintf("the original comes back (%s%04o %s)%s", size, restored.Mode, d.ownerText(restored), drift)
 	case host.Link:
-		if t.today.Follows() && !t.Acts {
+		if d.seen.today.Follows() && !d.acts {
 			return port.EffectForget, "it is the original already"
 		}
-		return port.EffectRestore, "the original link comes back (→ " + t.targetText(t.unedited, layer.Glyph) + ")" + drift
+		return port.EffectRestore, "the original link comes back (→ " + d.redactor.targetText(restored, layer.Glyph) + ")" + drift
 	}
-	if t.now.Type == host.Absent {
-		return port.EffectRestore, fmt.Sprintf("the original directory comes back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
+	if d.seen.current.Type == host.Absent {
+		return port.EffectRestore, fmt.Sprintf("the original directory comes back (%04o %s)", restored.Mode, d.ownerText(restored))
 	}
-	return port.EffectRestore, fmt.Sprintf("its original mode and owner come back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
+	return port.EffectRestore, fmt.Sprintf("its original mode and owner come back (%04o %s)", restored.Mode, d.ownerText(restored))
 }
 
 // lostDrift returns a remark for the plan that a backup keeps the file's manual changes, or "" if there are none.
-func (t *turn) lostDrift() string {
-	left := t.left()
-	changed := t.now.Type == host.File && left.Type == host.File && left.Hash != t.now.Hash
-	if !changed || t.today.Cause != "" {
+func (d *describer) lostDrift() string {
+	left := d.recorded.lastApplied
+	changed := d.seen.current.Type == host.File && left.Type == host.File && left.Hash != d.seen.current.Hash
+	if !changed || d.seen.today.Cause != "" {
 		return ""
 	}
 	return "; a backup keeps what was changed by hand"
@@ -86,8 +86,8 @@ func (t *turn) lostDrift() string {
 
 // removeEdit returns the effect of undoing an edit, and the reason that the plan shows. The argument back is the
 // reason for the normal case, in which the file's earlier text is restored.
-func (t *turn) removeEdit(layer state.Layer, back string) (effect port.Effect, reason string) {
-	off := t.peelOf(layer.Key)
+func (d *describer) removeEdit(layer state.Layer, back string) (effect port.Effect, reason string) {
+	off := d.seen.peelOf(layer.Key)
 	if len(off.Lost) > 0 {
 		back += "; a backup keeps what was changed by hand"
 	}
@@ -96,25 +96,25 @@ func (t *turn) removeEdit(layer state.Layer, back string) (effect port.Effect, r
 		return port.EffectForget, "it was like this before golem; left as it is"
 	case !layer.Changed:
 		return port.EffectForget, "it was there before golem; left as it is"
-	case t.want.Type == host.Absent && t.now.Type != host.Absent:
+	case d.want.final.Type == host.Absent && d.seen.current.Type != host.Absent:
 		return port.EffectDelete, "removes the whole file, which golem created"
 	case off.Why != "":
 		return port.EffectForget, "left as it is: " + off.Why
-	case off.Tail < 0 && layer.Glyph.Kind == EntryKind.Name && t.shows(&EntryKind, layer.Glyph):
+	case off.Tail < 0 && layer.Glyph.Kind == EntryKind.Name && d.shows(&EntryKind, layer.Glyph):
 		return port.EffectForget, "it is the original already"
-	case off.Tail < 0 || t.now.Type != host.File:
+	case off.Tail < 0 || d.seen.current.Type != host.File:
 		return port.EffectForget, "already gone"
 	}
 	return port.EffectRestore, back
 }
 
 // peelDiff returns the diff that results from undoing only the given edit.
-func (t *turn) peelDiff(layer state.Layer) string {
-	if t.now.Type != host.File || t.now.Data == nil || t.NoDiff {
+func (d *describer) peelDiff(layer state.Layer) string {
+	if d.seen.current.Type != host.File || d.seen.current.Data == nil || d.NoDiff {
 		return ""
 	}
-	if diff, ok := t.lines.PeelDiff(t.diffContext(), layer, t.now.Data); ok {
+	if diff, ok := d.seen.peeler.lines.PeelDiff(d.seen.diffContext(), layer, d.seen.current.Data); ok {
 		return diff
 	}
-	return t.editDiff(t.now.Data, t.without(t.was.of(layer.Key, t.surface.edits)).Content)
+	return d.seen.editDiff(d.seen.current.Data, d.seen.without(d.seen.was.of(layer.Key, d.recorded.edits)).Content)
 }

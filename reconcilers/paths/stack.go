@@ -11,6 +11,14 @@ import (
 	"golem/state"
 )
 
+// A stack has a path's layers before and after one change.
+type stack struct {
+	recorded *surface      // the layers before the change, from the journal
+	base     *state.Layer  // the whole file, directory or link after the change; nil for none
+	part     *state.Layer  // the glyph that manages only the mode and owner after the change; nil for none
+	edits    []state.Layer // the edits after the change
+}
+
 // An index finds a path's applied glyphs by key. It uses a linear search for the first few lookups and then builds a
 // map, so it is fast both for one lookup and for thousands.
 type index struct {
@@ -56,7 +64,8 @@ func editsOf(layers []state.Layer) []state.Layer {
 
 // stack returns the glyphs on the path after the change: the applied glyphs minus r.Drop plus r.Set, sorted by r.Order.
 // Glyphs that r.Order does not list come last, applied ones before new ones.
-func (s *surface) stack(r port.Request) (base, part *state.Layer, edits []state.Layer) {
+func (s *surface) stack(r *port.Request) stack {
+	var base, part *state.Layer
 	var layers []state.Layer
 	if s.record != nil {
 		layers = append(make([]state.Layer, 0, len(s.record.Layers)+len(r.Set)), s.record.Layers...)
@@ -83,7 +92,7 @@ func (s *surface) stack(r port.Request) (base, part *state.Layer, edits []state.
 			part = new(layer)
 		}
 	}
-	return base, part, editsOf(layers)
+	return stack{recorded: s, base: base, part: part, edits: editsOf(layers)}
 }
 
 // layersInOrder sorts a path's glyphs in place. The map gives the position for each glyph's key.
@@ -150,29 +159,6 @@ func commonPrefix(a, b []state.Layer) int {
 	return n
 }
 
-// peelAll undoes all recorded edits in content with the function peel, newest first, and also returns the result for each
-// edit. It stops early if the run is cancelled.
-func (t *turn) peelAll(content []byte, peel func(i int, content []byte) port.PeelResult) (bare []byte, peels []port.PeelResult) {
-	peels = make([]port.PeelResult, len(t.surface.edits))
-	for i := len(peels) - 1; i >= 0 && t.ctx.Err() == nil; i-- {
-		off := peel(i, content)
-		content, off.Content = off.Content, nil
-		peels[i] = off
-	}
-	return content, peels
-}
-
-// findPositions returns the positions of the edits in the file, so that they can be reapplied in the same places.
-func (t *turn) findPositions() *anchors {
-	all, content := &anchors{}, t.now.Data
-	for i := len(t.surface.edits) - 1; i >= 0; i-- {
-		off := t.peelOne(i, content)
-		all.take(t.surface.edits[i].Key, content, off.Content, off.Tail)
-		content = off.Content
-	}
-	return all
-}
-
 // hasDefaultPositions reports whether each edit is where golem would put it by default. It reapplies the edits to the
 // unedited text (bare), and compares the result with the given content.
 func (s *surface) hasDefaultPositions(bare, content []byte) bool {
@@ -195,4 +181,36 @@ func (s *surface) hasDefaultPositions(bare, content []byte) bool {
 func (s *surface) peelOne(i int, content []byte) port.PeelResult {
 	layer := &s.edits[i]
 	return kindOf(layer.Glyph).Edit.Peel(layer.Glyph, layer.Inverse, content)
+}
+
+// leavesNoLayers reports whether no glyph manages the path after this change.
+func (s *stack) leavesNoLayers() bool { return s.base == nil && s.part == nil && len(s.edits) == 0 }
+
+// hasBase reports whether a glyph declares the whole file, directory or link, before or after this change.
+func (s *stack) hasBase() bool { return s.base != nil || s.recorded.base != nil }
+
+// hasEdits reports whether the path has edits before or after this change.
+func (s *stack) hasEdits() bool { return len(s.edits)+len(s.recorded.edits) > 0 }
+
+// hasInitial reports whether the file is declared with overwrite = false after this change.
+func (s *stack) hasInitial() bool { return s.part != nil && isInitial(s.part.Glyph.Attrs) }
+
+// losesInitial reports whether golem wrote the file's content for overwrite = false, and that is no longer declared.
+func (s *stack) losesInitial() bool { return s.recorded.inPart.Initial != nil && !s.hasInitial() }
+
+// restoresContent reports whether the last glyph that affects the file's content is being undone.
+func (s *stack) restoresContent() bool {
+	if s.base != nil || s.hasInitial() {
+		return false
+	}
+	return s.recorded.base != nil || (len(s.recorded.edits) > 0 && len(s.edits) == 0)
+}
+
+// wasBase returns the journal's entry for the glyph that declared the whole file, directory or link until now. If there is
+// none, it returns the entry for an earlier version of g that set only the mode or owner, or nil.
+func (s *stack) wasBase(g *scrolls.Glyph) *state.Layer {
+	if s.recorded.base == nil && s.recorded.part != nil && s.recorded.part.Key == g.Key {
+		return s.recorded.part
+	}
+	return s.recorded.base
 }

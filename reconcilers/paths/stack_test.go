@@ -22,7 +22,7 @@ func TestUndoingAppendedLinesDoesNotCopyTheFileForEachLine(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	bare, _ := (&turn{ctx: t.Context(), surface: s}).peelAll(content, s.peelOne)
+	bare, _ := (&peeler{request: request{ctx: t.Context()}, recorded: &s}).peelAll(content, s.peelOne)
 	runtime.ReadMemStats(&after)
 	if took := (after.TotalAlloc - before.TotalAlloc) / lines; string(bare) != "found\n" || took > each {
 		t.Errorf("%.40q is left, and a line took %d bytes", bare, took)

@@ -14,15 +14,15 @@ import (
 
 // A surface is the decoded journal record of a path: its state before golem, and the glyphs that are applied to it.
 type surface struct {
-	record *state.Record // nil if golem does not manage the path
-	found  host.Node     // the path's state before golem first managed it
-	base   *state.Layer  // the whole file, directory or link; nil for none
-	part   *state.Layer  // the glyph that manages only the mode and owner; nil for none
-	inPart partInverse   // the undo data of the glyph that manages only the mode and owner
-	edits  []state.Layer // the oldest first
-	made   bool          // the file was missing, and golem created it to add a line or another edit
-	under  host.Node     // the state that golem replaced when it wrote the path as a whole
-	left   host.Node     // the state after golem's last change; set by readLeft
+	record      *state.Record // nil if golem does not manage the path
+	beforeGolem host.Node     // the path's state before golem first managed it
+	base        *state.Layer  // the whole file, directory or link; nil for none
+	part        *state.Layer  // the glyph that manages only the mode and owner; nil for none
+	inPart      partInverse   // the undo data of the glyph that manages only the mode and owner
+	edits       []state.Layer // the oldest first
+	made        bool          // the file was missing, and golem created it to add a line or another edit
+	beforeBase  host.Node     // the state that golem replaced when it wrote the path as a whole
+	lastApplied host.Node     // the state after golem's last change; set by readLeft
 	// shipped identifies the package that ships the path, if any. It is set by readLeft.
 	shipped *original.Note
 }
@@ -63,14 +63,14 @@ func readSurface(path string, rec *state.Record) (surface, error) {
 // readLeft decodes the state after golem's last change. It is separate from readLayers because unchanged files do not
 // need it.
 func (s *surface) readLeft(path string) error {
-	if s.record == nil || len(s.record.After) == 0 || s.left.Type != host.Absent {
+	if s.record == nil || len(s.record.After) == 0 || s.lastApplied.Type != host.Absent {
 		return nil
 	}
 	after, err := decodeAfter(s.record.After)
 	if err != nil {
 		return fmt.Errorf("read what was left at %s: %w", host.Quoted(path), err)
 	}
-	s.left, s.shipped = after.Node, after.Shipped
+	s.lastApplied, s.shipped = after.Node, after.Shipped
 	if s.base == nil {
 		s.made = after.Made
 	}
@@ -79,12 +79,12 @@ func (s *surface) readLeft(path string) error {
 
 // readLayers decodes the path's state before golem, and its applied glyphs, from a journal record.
 func readLayers(path string, rec *state.Record) (surface, error) {
-	s := surface{record: rec, found: host.Nothing(), left: host.Nothing()}
+	s := surface{record: rec, beforeGolem: host.Nothing(), lastApplied: host.Nothing()}
 	if rec == nil {
 		return s, nil
 	}
 	var err error
-	if s.found, err = port.FoundAt(path, rec); err != nil {
+	if s.beforeGolem, err = port.FoundAt(path, rec); err != nil {
 		return s, err
 	}
 	for i := range rec.Layers {
@@ -99,7 +99,7 @@ func readLayers(path string, rec *state.Record) (surface, error) {
 				return s, err
 			}
 			if s.inPart.Initial != nil {
-				s.under = s.inPart.Initial.Beneath.Whole()
+				s.beforeBase = s.inPart.Initial.Beneath.Whole()
 			}
 		}
 		if !kind.IsBase() {
@@ -110,7 +110,7 @@ func readLayers(path string, rec *state.Record) (surface, error) {
 		if err != nil {
 			return s, fmt.Errorf("read what lies beneath %s: %w", host.Quoted(path), err)
 		}
-		s.under = inv.Beneath.Whole()
+		s.beforeBase = inv.Beneath.Whole()
 		s.made = inv.Made
 	}
 	s.edits = editsOf(rec.Layers)

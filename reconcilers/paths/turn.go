@@ -2,15 +2,9 @@ package paths
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
-	"golem/reconcilers/access"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/kinds/trees"
-	"golem/reconcilers/internal/system/listing"
-	"golem/reconcilers/internal/undo/original"
-	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -28,66 +22,13 @@ func (Reconciler) Kinds() []*port.Kind { return kinds }
 // Shares implements port.Sharer. It marks that several glyphs may manage one path, like a file and lines in it.
 func (Reconciler) Shares() {}
 
-// A turn holds the working state for planning one change to one path.
+// A turn plans one change to one path. It runs the observer, the builder and the describer, and makes a step of their results.
 type turn struct {
 	*port.Turn
-	ctx     context.Context // cancels slow work, like many edits of a large file
-	w       *port.World
-	surface surface // the path's record in the journal
-	// previous is the run's previous change to the same path; nil for none.
-	previous *port.Turn
-
-	onHost  host.Node         // the current state of the path
-	grants  access.Grants     // the ACL entries that glyphs of the kind "access" added
-	now     host.Node         // the current state, without the ACL entries that golem added
-	bare    host.Node         // the current state, without golem's ACL entries and edits
-	peels   []port.PeelResult // the result of undoing each recorded edit
-	beneath host.Node         // the state that undoing all glyphs would leave
-	made    bool              // the file was missing, and golem created it to add a line or another edit
-
-	base  *state.Layer  // the whole file, directory or link after the change; nil for none
-	part  *state.Layer  // the glyph that manages only the mode and owner after the change; nil for none
-	edits []state.Layer // the edits after the change
-	same  bool          // the glyphs equal those in the journal
-
-	unedited host.Node // the desired state without the edits
-	want     host.Node // the desired state
-
-	diffs  map[scrolls.Key]string // the diffs of edits, for the plan
-	was    index                  // finds an edit by key, among those applied before this change
-	is     index                  // finds an edit by key, among those applied after this change
-	lines  edit.LineIndex         // finds lines in the file's current content
-	filter *listing.Filter        // caches the result of lineFilter
-	// secrets caches whether any edit of the file is sensitive. It is nil until holdsSecret is called.
-	secrets *bool
-	// steady is the set of edits that are neither removed nor reordered. It is computed on first use.
-	steady map[scrolls.Key]bool
-	// drift undoes the edits of a file that others have changed. It is created on first use.
-	drift *edit.Drift
-	// originalErr is the error of reading the file's original from the journal.
-	originalErr error
-	// redeclared is the set of the requested glyphs' keys and previous keys. It is computed on first use.
-	redeclared map[scrolls.Key]bool
-	// strays has the lines that somebody added, and that an edit with on_many = "all" now replaces.
-	strays map[scrolls.Key][]byte
-	// parted is true if a glyph moves to another path.
-	parted bool
-	// hidesParent is true if the path is a directory, but is treated as missing: a file or link glyph with ensure =
-	// "absent" does not apply to directories.
-	hidesParent bool
-	// glanced points to the path's cached metadata, if planning used that cache. It is nil if the path was read from the host.
-	glanced *host.Node
-	// revalued is the file's content with changed YAML values overwritten directly. It is nil if golem takes the normal
-	// way, and undoes and reapplies its edits.
-	revalued *revaluation
-	// orphan is the saved state that an undo no longer restores, because the package or user that created it is gone.
-	orphan host.Node
-	// initial records the content that golem writes or wrote for overwrite = false; nil for none.
-	initial *initialContent
-	// writesInitial is true if this change creates a missing file with overwrite = false.
-	writesInitial bool
-	// today is the state that an undo should restore, given any upgrade or removal of the path's package.
-	today original.Answer
+	stack // the builder's layers, once it has run
+	w     *port.World
+	seen  *observed
+	want  desired
 }
 
 // Turn implements port.Reconciler. It plans the change to one path. Most files are unchanged, so it first tries without
@@ -115,60 +56,38 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	if err != nil {
 		return nil, err
 	}
-	t := &turn{Turn: &port.Turn{Request: r}, ctx: ctx, w: w, surface: s, previous: r.Previous, diffs: map[scrolls.Key]string{}}
-	t.Previous = nil // otherwise this chain would keep all earlier changes in memory
-	if last := t.last(); last != nil {
-		memoOf(t.Turn).inherit(last)
+	t := &turn{Turn: &port.Turn{Request: r}, w: w}
+	o := newObserver(t.request(ctx, from), s)
+	t.stack, t.seen = o.stack, &o.observed
+	if t.hasEdits() {
+		o.memo = memoOf(t.Turn)
 	}
-	t.base, t.part, t.edits = s.stack(r)
-	t.same = len(r.Drop) == 0 && from == nil && s.sameStack(t.base, t.part, t.edits)
-	if from != nil {
-		workOf(t.Turn).movedFrom = from
-	}
-	if r.NoObserve && t.same {
+	isSame := len(r.Drop) == 0 && from == nil && s.sameStack(t.base, t.part, t.edits)
+	if r.NoObserve && isSame {
 		t.noops()
 		return t.Turn, nil
 	}
 	hasOnlyBase := t.base != nil && t.part == nil && len(t.edits) == 0
-	glance = glance && t.same && hasOnlyBase
-	if glance {
-		err = t.glance()
-	} else {
-		err = t.observe()
-	}
-	if err != nil {
+	glance = glance && isSame && hasOnlyBase
+	if err := o.read(glance); err != nil {
 		return nil, err
 	}
-	if err := t.stripGrants(); err != nil {
-		return nil, fmt.Errorf("read the grants on %s: %w", host.Quoted(r.Resource), err)
-	}
-	if err := t.withoutBringer(); err != nil {
-		return nil, err
-	}
-	t.hideParent()
-	if t.waitsForParent() {
+	t.BroughtBy, t.BringerThere = t.seen.broughtBy, t.seen.bringerThere
+	if t.seen.waitsForParent() {
 		t.postpone()
 		return t.Turn, nil
 	}
-	if t.mustLeaveAlone() {
-		return t.Turn, t.leave()
+	if t.seen.mustLeaveAlone() {
+		t.leave()
+		return t.Turn, nil
 	}
-	t.findBeneath()
-	if t.originalErr != nil {
-		return nil, t.originalErr
-	}
-	if t.base != nil && t.surface.base == nil {
-		if t.beneath, err = trees.Original(w, r.Resource, t.beneath); err != nil {
-			return nil, err
-		}
-	}
-	if err := ctx.Err(); err != nil {
+	if err := o.findOriginal(); err != nil {
 		return nil, err
 	}
-	if err := t.refuse(); err != nil {
+	if err := t.seen.refuse(); err != nil {
 		return nil, err
 	}
-	if t.same && t.holds() {
+	if isSame && holds(t.seen) {
 		t.noops()
 		t.recordUnchanged()
 		return t.Turn, nil
@@ -176,16 +95,28 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	if glance {
 		return nil, nil
 	}
-	if err := t.surface.readLeft(r.Resource); err != nil {
+	if err := o.followPackage(); err != nil {
 		return nil, err
 	}
-	if err := t.followPackage(); err != nil {
+	if t.want, err = build(t.seen); err != nil {
 		return nil, err
 	}
-	if err := t.build(); err != nil {
-		return nil, err
-	}
+	t.stack = t.want.stack
 	return t.Turn, t.finish()
+}
+
+// request returns the inputs of the turn's parts, and links the turn's cache to that of the path's previous change.
+func (t *turn) request(ctx context.Context, movedFrom *state.Record) request {
+	r := request{Request: &t.Request, ctx: ctx, w: t.w, movedFrom: movedFrom}
+	if t.Previous != nil {
+		r.lastMemo = memoOf(t.Previous)
+		memoOf(t.Turn).inherit(r.lastMemo)
+	}
+	t.Previous = nil // otherwise this chain would keep all earlier changes in memory
+	if movedFrom != nil {
+		workOf(t.Turn).movedFrom = movedFrom
+	}
+	return r
 }
 
 // planStillValid reports whether r.Planned can be applied without planning it again, because neither the path nor any
@@ -230,12 +161,12 @@ func (t *turn) noops() {
 // drops the content unless the run needs it later.
 func (t *turn) recordUnchanged() {
 	if !t.simple() {
-		t.Seen, t.Leaves = t.sight(), t.onHost
+		t.Seen, t.Leaves = t.seen.sight(), t.seen.onHost
 		return
 	}
-	seen := t.glanced
+	seen := t.seen.glanced
 	if seen == nil {
-		seen = new(t.onHost)
+		seen = new(t.seen.onHost)
 		seen.Data = nil
 	}
 	t.Seen, t.Leaves = seen, seen
@@ -243,44 +174,5 @@ func (t *turn) recordUnchanged() {
 
 // simple reports whether the run handles the path just once, as a whole, and without edits or "access" glyphs.
 func (t *turn) simple() bool {
-	return !t.Shares && len(t.edits)+len(t.grants.Access)+len(t.grants.Default) == 0 && !t.partAlone()
-}
-
-// glance reads the current state of the path into t.now, without keeping a file's content.
-func (t *turn) glance() (err error) {
-	if n := t.w.Glanced[t.Resource]; n != nil && n.Hash != "" {
-		t.glanced, t.now = n, *n
-		return nil
-	}
-	if t.now, err = t.w.Host.Glance(t.w.Dirs, t.Resource); err != nil {
-		return err
-	}
-	return t.moveAside()
-}
-
-// leavesNoLayers reports whether no glyph manages the path after this change.
-func (t *turn) leavesNoLayers() bool { return t.base == nil && t.part == nil && len(t.edits) == 0 }
-
-// hasBase reports whether a glyph declares the whole file, directory or link, before or after this change.
-func (t *turn) hasBase() bool { return t.base != nil || t.surface.base != nil }
-
-// hasEdits reports whether the path has edits before or after this change.
-func (t *turn) hasEdits() bool { return len(t.edits)+len(t.surface.edits) > 0 }
-
-// holdsSecret reports whether any edit is sensitive, before or after this change.
-func (t *turn) holdsSecret() bool {
-	if t.secrets == nil {
-		is := func(l state.Layer) bool { return port.Secret(l.Glyph) }
-		some := slices.ContainsFunc(t.surface.edits, is) || slices.ContainsFunc(t.edits, is)
-		t.secrets = &some
-	}
-	return *t.secrets
-}
-
-// peelOf returns the result of undoing the recorded edit with the given key.
-func (t *turn) peelOf(key scrolls.Key) port.PeelResult {
-	if i := t.was.of(key, t.surface.edits); i >= 0 && i < len(t.peels) {
-		return t.peels[i]
-	}
-	return port.PeelResult{}
+	return !t.Shares && len(t.edits)+len(t.seen.grants.Access)+len(t.seen.grants.Default) == 0 && !t.seen.partAlone()
 }

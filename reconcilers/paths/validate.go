@@ -16,7 +16,7 @@ import (
 )
 
 // tests returns the distinct validate commands of all glyphs on the path, including the glyphs of other scrolls.
-func (t *turn) tests() []swap.Test {
+func (t *turn) tests(r *redactor) []swap.Test {
 	var tests []swap.Test
 	add := func(key scrolls.Key, g *scrolls.Glyph) {
 		argv, now := edit.ValidateCommand(g.Attrs), t.w.InForce(key)
@@ -31,7 +31,7 @@ func (t *turn) tests() []swap.Test {
 		at := slices.IndexFunc(tests, func(known swap.Test) bool { return slices.Equal(known.Argv, argv) })
 		if at < 0 {
 			at = len(tests)
-			tests = append(tests, swap.Test{Argv: argv, Quiet: t.secretNear(g)})
+			tests = append(tests, swap.Test{Argv: argv, Quiet: r.secretNear(g)})
 		}
 		tests[at].Secret = tests[at].Secret || slices.Contains(g.Secret, "validate")
 		tests[at].Keys = append(tests[at].Keys, key)
@@ -46,7 +46,7 @@ func (t *turn) tests() []swap.Test {
 		add(layer.Key, layer.Glyph)
 	}
 	if len(tests) > 0 { // a command that rejects the file may quote any of its lines
-		t.w.Host.Secrets.AddText(t.lineFilter().HiddenLines(t.want.Data))
+		t.w.Host.Secrets.AddText(r.lineFilter().HiddenLines(t.want.final.Data))
 	}
 	return tests
 }

@@ -28,8 +28,8 @@ type linkView struct {
 }
 
 // view returns n as a *nodeView, or nil if the plan is not displayed.
-func (t *turn) view(n host.Node) any {
-	if t.NoDiff {
+func (d *describer) view(n host.Node) any {
+	if d.NoDiff {
 		return nil
 	}
 	v := &nodeView{Type: n.Type}
@@ -37,10 +37,10 @@ func (t *turn) view(n host.Node) any {
 		return v
 	}
 	if n.UID != host.Any {
-		v.Owner = t.w.Host.UserName(n.UID)
+		v.Owner = d.w.Host.UserName(n.UID)
 	}
 	if n.GID != host.Any {
-		v.Group = t.w.Host.GroupName(n.GID)
+		v.Group = d.w.Host.GroupName(n.GID)
 	}
 	switch n.Type {
 	case host.Link:
@@ -71,10 +71,10 @@ func (v *nodeView) hide(g *scrolls.Glyph) {
 }
 
 // pathView returns an edit's representation in the plan's JSON: the file's path, plus its bytes if it is not valid UTF-8.
-func (t *turn) pathView() map[string]any {
-	v := map[string]any{"path": strings.ToValidUTF8(t.Resource, "\uFFFD")}
-	if !utf8.ValidString(t.Resource) {
-		v["path_b64"] = []byte(t.Resource)
+func (d *describer) pathView() map[string]any {
+	v := map[string]any{"path": strings.ToValidUTF8(d.Resource, "\uFFFD")}
+	if !utf8.ValidString(d.Resource) {
+		v["path_b64"] = []byte(d.Resource)
 	}
 	return v
 }

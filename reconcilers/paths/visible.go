@@ -11,58 +11,75 @@ import (
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
+// A redactor keeps secrets, and the lines of protected files, out of a path's plan and out of a validator's output.
+type redactor struct {
+	request
+	stack
+	seen *observed
+	want *desired
+
+	filter *listing.Filter // caches the result of lineFilter
+	// secrets caches whether any edit of the file is sensitive. It is nil until holdsSecret is called.
+	secrets *bool
+}
+
+func newRedactor(seen *observed, want *desired) *redactor {
+	return &redactor{request: seen.request, stack: want.stack, seen: seen, want: want}
+}
+
 // visible returns a diff of the path without the lines that a plan must not show.
-func (t *turn) visible(diff string) string {
+func (r *redactor) visible(diff string) string {
 	if diff == "" {
 		return ""
 	}
-	return t.lineFilter().Apply(diff)
+	return r.lineFilter().Apply(diff)
 }
 
-// lineFilter returns the filter for the path's diffs. Call it only after the turn has computed the wanted content.
-func (t *turn) lineFilter() *listing.Filter {
-	if t.filter != nil {
-		return t.filter
+// lineFilter returns the filter for the path's diffs.
+func (r *redactor) lineFilter() *listing.Filter {
+	if r.filter != nil {
+		return r.filter
 	}
-	now, unedited, want := t.now.Data, t.withLoadedContent(t.unedited).Data, t.want.Data
-	writesOwnText := t.writesOnlyOwnText()
-	mayHaveHostLines := t.now.Type != host.Absent || !writesOwnText
-	isProtected := mayHaveHostLines && listing.IsProtected(t.w, t.Resource, t.now, t.want)
-	t.filter = listing.NewFilter(isProtected, now, unedited, want)
+	now, unedited, want := r.seen.current.Data, r.withLoadedContent(r.want.withoutEdits).Data, r.want.final.Data
+	writesOwnText := r.writesOnlyOwnText()
+	mayHaveHostLines := r.seen.current.Type != host.Absent || !writesOwnText
+	isProtected := mayHaveHostLines && listing.IsProtected(r.w, r.Resource, r.seen.current, r.want.final)
+	r.filter = listing.NewFilter(isProtected, now, unedited, want)
 	if !isProtected {
-		return t.filter
+		return r.filter
 	}
 	if writesOwnText {
-		t.filter.Allow(unedited)
-		t.filter.Allow(want)
+		r.filter.Allow(unedited)
+		r.filter.Allow(want)
 	}
-	if t.isAsDeclaredWhole() || !listing.IsProtected(t.w, t.Resource, t.now) {
-		t.filter.Allow(now)
+	if r.seen.isAsDeclaredWhole() || !listing.IsProtected(r.w, r.Resource, r.seen.current) {
+		r.filter.Allow(now)
 	}
-	if old := t.surface.base; old != nil {
-		t.filter.Allow([]byte(argumentsOf(old.Glyph.Attrs).content))
-		if t.base == nil && !listing.IsProtected(t.w, t.Resource, t.beneath) { // everybody could read the original
-			t.filter.Allow(t.withLoadedContent(t.beneath).Data)
+	if old := r.recorded.base; old != nil {
+		r.filter.Allow([]byte(argumentsOf(old.Glyph.Attrs).content))
+		if r.base == nil && !listing.IsProtected(r.w, r.Resource, r.seen.original) { // everybody could read the original
+			r.filter.Allow(r.withLoadedContent(r.seen.original).Data)
 		}
 	}
-	for _, g := range slices.AppendSeq(slices.Clone(t.Set), maps.Values(t.Drop)) {
-		t.allowEdit(t.spelled(g))
-		if at := t.wasAt(g); at >= 0 {
-			t.allowEdit(edit.AsPut(&t.surface.edits[at]))
+	for _, g := range slices.AppendSeq(slices.Clone(r.Set), maps.Values(r.Drop)) {
+		r.allowEdit(r.want.spelled(g))
+		if at := r.seen.wasAt(g); at >= 0 {
+			r.allowEdit(edit.AsPut(&r.recorded.edits[at]))
 		}
 	}
-	return t.filter
+	return r.filter
 }
 
 // writesOnlyOwnText reports whether all of the wanted content comes from the scroll, and none from the host.
-func (t *turn) writesOnlyOwnText() bool {
-	if t.base != nil {
-		return !copiesPrivateFile(t.base.Glyph)
+func (r *redactor) writesOnlyOwnText() bool {
+	if r.base != nil {
+		return !copiesPrivateFile(r.base.Glyph)
 	}
-	isCreatedByEdits := t.now.Type == host.Absent && t.unedited.Size == 0
-	return isCreatedByEdits || (t.writesInitial && !copiesPrivateFile(t.part.Glyph))
+	isCreatedByEdits := r.seen.current.Type == host.Absent && r.want.withoutEdits.Size == 0
+	return isCreatedByEdits || (r.want.writesInitial && !copiesPrivateFile(r.part.Glyph))
 }
 
 // copiesPrivateFile reports whether a glyph's source is the absolute path of a file that others may not read. Such a
@@ -84,28 +101,79 @@ func lacksPermission(path string, bit os.FileMode) bool {
 	return err != nil || info.Mode()&bit == 0
 }
 
-// isAsDeclaredWhole reports whether golem wrote the whole file from the scroll, and nobody has changed it since.
-func (t *turn) isAsDeclaredWhole() bool {
-	return t.surface.base != nil && t.now.SameContent(t.left()) && !copiesPrivateFile(t.surface.base.Glyph)
-}
-
 // allowEdit lets the filter show the lines that an edit declares. It ignores other glyphs.
-func (t *turn) allowEdit(g *scrolls.Glyph) {
+func (r *redactor) allowEdit(g *scrolls.Glyph) {
 	kind := kindOf(g)
 	if !isEdit(kind) {
 		return
 	}
-	t.filter.Allow([]byte(port.Str(g.Attrs, "line")))
+	r.filter.Allow([]byte(port.Str(g.Attrs, "line")))
 	if put, err := kind.Edit.Put(g, []byte{}, -1); err == nil { // without this text, the edit's lines are only counted
-		t.filter.Allow(put.Content)
+		r.filter.Allow(put.Content)
 	}
 }
 
-// diffContext returns the number of context lines in an edit's diff. It returns 0 for a protected file that may contain
-// text that golem did not write, because those lines would be hidden anyway.
-func (t *turn) diffContext() int {
-	if t.now.Type == host.File && !t.isAsDeclaredWhole() && listing.IsProtected(t.w, t.Resource, t.now) {
-		return 0
+// hide redacts the diff, size, hash and link target of a change if they could reveal a secret. Otherwise it hides only
+// the lines of the diff that a plan must not show.
+func (r *redactor) hide(c *port.Change, g *scrolls.Glyph) {
+	if !r.secretNear(g) {
+		c.Diff = r.visible(c.Diff)
+		return
 	}
-	return port.DiffContext
+	c.Secret = true
+	if c.Diff != "" {
+		c.Diff = ""
+	}
+	for _, object := range []any{c.Before, c.After} {
+		if v, ok := object.(*nodeView); ok {
+			v.hide(g)
+		}
+	}
+}
+
+// secretNear reports whether g or other declared content of the same file is sensitive, before or after this change.
+// Other glyphs matter because a diff includes context lines.
+func (r *redactor) secretNear(g *scrolls.Glyph) bool {
+	return r.hasSecretContent() || port.Secret(g) || r.holdsSecret()
+}
+
+// holdsSecret reports whether any edit is sensitive, before or after this change.
+func (r *redactor) holdsSecret() bool {
+	if r.secrets == nil {
+		is := func(l state.Layer) bool { return port.Secret(l.Glyph) }
+		some := slices.ContainsFunc(r.recorded.edits, is) || slices.ContainsFunc(r.edits, is)
+		r.secrets = &some
+	}
+	return *r.secrets
+}
+
+// hasSecretContent reports whether a file glyph declares the file's content, and is sensitive.
+func (s *stack) hasSecretContent() bool {
+	for _, l := range []*state.Layer{s.recorded.base, s.base, s.recorded.part, s.part} {
+		declaresContent := l != nil && (isBaseLayer(*l) || isInitial(l.Glyph.Attrs))
+		if declaresContent && port.Secret(l.Glyph) {
+			return true
+		}
+	}
+	return false
+}
+
+// targetText returns a link's target, unless it is secret.
+func (r *redactor) targetText(n host.Node, g *scrolls.Glyph) string {
+	if r.secretNear(g) {
+		return scrolls.Hidden
+	}
+	return host.Quoted(string(n.Target))
+}
+
+// hidesHostValues reports whether the diff of an edit that is not sensitive must be made from the scroll alone. That is so
+// for a line beside a secret edit, and for an entry in a file that has a secret or is not world-readable.
+func (r *redactor) hidesHostValues(g *scrolls.Glyph) bool {
+	if r.NoDiff || port.Secret(g) {
+		return false
+	}
+	if g.Kind == LineKind.Name {
+		return r.holdsSecret() && !r.hasSecretContent() && !isRemovalOfLines(g)
+	}
+	return g.Kind == EntryKind.Name && (r.secretNear(g) || r.seen.diffContext() == 0)
 }
