@@ -1,10 +1,12 @@
 package reconcilers
 
 import (
+	"fmt"
 	"path"
 	"slices"
 
 	"golem/reconcilers/accounts"
+	"golem/reconcilers/internal/system/sshd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -33,11 +35,19 @@ func HealthCheckOf(w *port.World, a state.Applied) (check port.HealthChecker, de
 	case a.Sort != port.UserSort:
 		return check, ""
 	case accounts.HasLeaverKeys(w, a.Resource):
-		return check, "no account accepts a key of " + a.Resource
+		return check, describeLeaverCheck(w, a.Resource)
 	case accounts.MayExpire(w, a.Glyph, a.Resource):
 		return check, "no login by key of " + a.Resource + " is about to expire"
 	}
 	return nil, ""
+}
+
+// describeLeaverCheck claims no more than golem can see.
+func describeLeaverCheck(w *port.World, leaver string) string {
+	if source := sshd.New(w.Host).UnseenKeySource(); source != "" {
+		return fmt.Sprintf("no key file has a key of %s; golem cannot tell whom %s admits", leaver, source)
+	}
+	return "no account accepts a key of " + leaver
 }
 
 func addsLine(part state.StepGlyph) bool {

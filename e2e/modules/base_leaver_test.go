@@ -73,7 +73,10 @@ func testCheckAgreesWithSshd(t *testing.T, d desk) {
 		{"AllowUsers ada ro?t@*", key, true},
 		{"DenyGroups root", key, false},
 		{"RevokedKeys /etc/ssh/keys/root", key, false},
+		{"", `expiry-time="20200101" ` + key, false},
+		{"PubkeyAcceptedKeyTypes rsa-sha2-512", key, false},
 		{"AuthorizedKeysFile /etc/ssh/keys/%u", "", true},
+		{"Match Address *.*\nAuthorizedKeysFile /etc/ssh/keys/%u", "", true},
 		{"Match User root\nPubkeyAuthentication no", key, false},
 		{"PermitRootLogin no\nMatch Address *.*\nPermitRootLogin yes", key, true},
 	} {
@@ -87,5 +90,12 @@ func testCheckAgreesWithSshd(t *testing.T, d desk) {
 			}
 		})
 	}
+	siteRule(t, m, "check says which keys it cannot see", func(t *testing.T) {
+		m.Write("/root/.ssh/authorized_keys", "")
+		m.Write("/etc/ssh/sshd_config.d/10-own.conf", "AuthorizedKeysCommand /bin/cat /etc/ssh/keys/root\nAuthorizedKeysCommandUser nobody\n")
+		said := oneLine(m.Golem(0, "check").Stdout)
+		harness.Says(t, said, "cannot tell whom AuthorizedKeysCommand admits")
+		harness.Hides(t, "no account accepts", said)
+	})
 	m.Sh("rm /etc/ssh/sshd_config.d/10-own.conf; systemctl reset-failed ssh; systemctl restart ssh")
 }

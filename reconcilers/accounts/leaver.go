@@ -97,6 +97,10 @@ func warnOfLeaver(ctx context.Context, w *port.World, v userView, g *userTarget)
 		return nil
 	}
 	phrases, err := keys.otherLogins(ctx, w, v.Resource)
+	if source := sshd.New(w.Host).UnseenKeySource(); source != "" {
+		g.Warnings = append(g.Warnings, port.Warning{Message: fmt.Sprintf(
+			"golem cannot tell whether sshd's %s lets %s in as another user. Remove that person there, too.", source, v.Resource)})
+	}
 	for _, phrase := range phrases {
 		g.Warnings = append(g.Warnings, port.Warning{Message: "The account " + phrase + ". Remove that line: golem check and golem status fail until then."})
 	}

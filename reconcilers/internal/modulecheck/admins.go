@@ -28,7 +28,7 @@ func (a admins) checkAdmitted(ctx context.Context) error {
 	})
 }
 
-// checkLogins fails if an admin cannot log in for any reason, or if sshd does not tell its settings.
+// checkLogins fails if an admin cannot log in for any reason, or if golem cannot tell.
 func (a admins) checkLogins(ctx context.Context) error {
 	if err := a.check(ctx, func(l sshd.Login) bool { return l.Verdict == sshd.Refused }); err != nil || !a.server.IsInstalled() {
 		return err
@@ -36,7 +36,7 @@ func (a admins) checkLogins(ctx context.Context) error {
 	if _, err := a.server.Settings(ctx); err != nil {
 		return fmt.Errorf("golem cannot tell whether %s can log in, because sshd -T fails: %w", strings.Join(a.names, ", "), err)
 	}
-	return nil
+	return a.check(ctx, func(l sshd.Login) bool { return l.Verdict == sshd.Unknown })
 }
 
 func (a admins) check(ctx context.Context, counts func(sshd.Login) bool) error {
@@ -52,7 +52,12 @@ func (a admins) check(ctx context.Context, counts func(sshd.Login) bool) error {
 		if err != nil {
 			return err
 		}
-		if counts(login) {
+		switch {
+		case !counts(login):
+		case login.Verdict == sshd.Unknown:
+			refusals = append(refusals, fmt.Sprintf("golem cannot tell whether %s can log in: %s. "+
+				"If that login works, write check_logins = false in the module admins.", name, login.Reason))
+		default:
 			refusals = append(refusals, fmt.Sprintf("sshd refuses %s: %s.%s", name, login.Reason, a.cure(name, login.Setting)))
 		}
 	}

@@ -84,7 +84,7 @@ check "command" {
 check "command" {
   description = "the admins can log in"
 
-  when    = length(local.with_keys) > 0
+  when    = length(local.with_keys) > 0 && var.check_logins
   run     = concat(["/proc/self/exe", "for-module", "admins", "can-log-in"], local.with_keys)
   monitor = true
 }

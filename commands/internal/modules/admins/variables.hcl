@@ -33,3 +33,10 @@ variable "leavers" {
     error_message = "Remove ${join(", ", setintersection(var.leavers, keys(var.admins)))} from admins or from leavers."
   }
 }
+
+variable "check_logins" {
+  description = "Whether golem status fails unless each admin can log in. Turn it off where golem cannot tell, as with a ForceCommand."
+  type        = bool
+  default     = true
+  nullable    = false
+}

@@ -17,6 +17,10 @@ func (s Settings) refusingSetting(a account, from Client) string {
 		})
 	}
 	switch {
+	case s.Is("refuseconnection", "yes"):
+		return "RefuseConnection"
+	case s.Is("maxauthtries", "0"):
+		return "MaxAuthTries"
 	case a.uid == 0 && s.Is("permitrootlogin", "no"):
 		return "PermitRootLogin"
 	case lists("denyusers", false):
@@ -51,6 +55,9 @@ func (s Settings) matchesClient(hosts string, from Client, inDoubt bool) bool {
 	}
 	return isListed || (inDoubt && s.Is("usedns", "yes"))
 }
+
+// isSet reports whether a keyword has a value other than "none".
+func (s Settings) isSet(keyword string) bool { return len(s[keyword]) > 0 && s[keyword][0] != "none" }
 
 // matches reports whether one of sshd's patterns, with * and ?, matches one of the names.
 func matches(patterns []string, names ...string) bool {

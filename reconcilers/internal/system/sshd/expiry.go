@@ -11,15 +11,15 @@ import (
 // PAM refuses a key, too, once the account or its password has expired. A user who has a password can still set a new
 // one at a terminal. A user without one is locked out.
 
-// maxAgeField is the field of shadow(5) with the days for which a password is valid.
-const maxAgeField = 4
+// The fields of shadow(5) with the days for which a password is valid, and for which an expired one may still be replaced.
+const maxAgeField, inactiveField = 4, 6
 
 func dayAt(days int) time.Time { return time.Unix(0, 0).UTC().AddDate(0, 0, days) }
 
 // closing returns the day from which the account is closed.
 func (a account) closing() (day time.Time, closes bool) {
 	days := passwd.Number(a.shadow, passwd.ShadowExpires)
-	return dayAt(days), days > 0
+	return dayAt(days), days >= 0
 }
 
 func (a account) closesBy(t time.Time) bool {
@@ -42,6 +42,12 @@ func (a account) passwordExpiresBy(t time.Time) bool {
 	return expires && day.Before(t)
 }
 
+// isInactiveBy reports whether the password has been expired for so long that PAM no longer offers to replace it.
+func (a account) isInactiveBy(t time.Time) bool {
+	grace, changed := passwd.Number(a.shadow, inactiveField), passwd.Number(a.shadow, passwd.ShadowChanged)
+	return grace >= 0 && changed > 0 && a.passwordExpiresBy(t.AddDate(0, 0, -grace))
+}
+
 // MayExpire reports whether a line of shadow(5) lets the account or its password expire.
 func MayExpire(shadow string) bool {
 	_, closes := account{shadow: shadow}.closing()
@@ -57,7 +63,7 @@ func (s *Server) KeyExpiry(ctx context.Context, user string, isClosingMeant bool
 		return "", nil
 	}
 	config := s.settingsOrDefaults(ctx, user)
-	if config.refusingSetting(a, Client{}) != "" || s.byKey(a, config).Verdict == Refused {
+	if config.refusingSetting(a, Client{}) != "" || s.byKey(ctx, attempt{a, config, Client{}}, 1).Verdict == Refused {
 		return "", ctx.Err()
 	}
 	return a.describeExpiry(time.Now(), isClosingMeant, !config.Is("usepam", "no")), ctx.Err()

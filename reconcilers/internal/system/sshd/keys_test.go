@@ -15,7 +15,7 @@ func TestALinesKeyIsTheOneAfterItsOptions(t *testing.T) {
 		"#ssh-ed25519 " + key:                                             "",
 		`command="echo ssh-ed25519 ` + other + ` is missing" no key here`: "",
 	} {
-		if _, got := parseLine(line); got != want {
+		if got := parseLine(line).key; got != want {
 			t.Errorf("%q has the key %q, want %q", line, got, want)
 		}
 	}

@@ -38,6 +38,13 @@ func doubt(format string, args ...any) Login {
 	return Login{Verdict: Unknown, Reason: fmt.Sprintf(format, args...)}
 }
 
+// An attempt is a login of an account from a client, with the settings that apply to it.
+type attempt struct {
+	account account
+	config  Settings
+	from    Client
+}
+
 // Login answers whether a user can log in from a client, or from anywhere if the client is the zero value. It does not
 // know who holds the private keys, nor PAM's own rules. Its only error is that of a cancelled context.
 func (s *Server) Login(ctx context.Context, user string, from Client) (Login, error) {
@@ -78,8 +85,10 @@ func (s *Server) login(ctx context.Context, user string, from Client, needsNoShe
 	}
 	a.needsNoShell = needsNoShell
 	login := s.admission(a, config, from)
-	if login.Verdict == Possible {
-		login = s.authentication(a, config)
+	if login.Verdict != Refused {
+		if authenticated := s.authentication(ctx, attempt{a, config, from}); authenticated.Verdict < login.Verdict {
+			login = authenticated
+		}
 	}
 	if login.Verdict == Refused && from.Address == "" && s.mayDifferByClient(login) {
 		login = doubt("a Match block decides by the client's address")
@@ -91,7 +100,8 @@ func (s *Server) mayDifferByClient(l Login) bool {
 	if l.Setting != "" {
 		return s.dependsOnClient(l.Setting)
 	}
-	return slices.ContainsFunc([]string{"AuthorizedKeysFile", "AuthorizedKeysCommand", "AuthenticationMethods"}, s.dependsOnClient)
+	return slices.ContainsFunc([]string{"AuthorizedKeysFile", "AuthorizedKeysCommand", "AuthenticationMethods"}, s.dependsOnClient) ||
+		slices.ContainsFunc(keyLimits, s.dependsOnClient)
 }
 
 // admission judges all that does not depend on the way of authentication.
@@ -110,23 +120,51 @@ func (s *Server) admission(a account, config Settings, from Client) Login {
 		return refusal("", "that user's account has expired")
 	case config.Is("usepam", "yes") && !a.hasPassword() && a.passwordExpiresBy(now):
 		return refusal("", "PAM demands a new password, and that user has no old one")
-	case a.needsNoShell && config.Is("forcecommand", "internal-sftp"): // sshd starts no shell
-	case slices.Contains([]string{"nologin", "false"}, path.Base(a.shell)) || (a.shell != "" && s.root.Lacks(a.shell)):
+	case config.Is("usepam", "yes") && a.isInactiveBy(now):
+		return refusal("", "that user's password expired too long ago")
+	}
+	return s.session(a, config)
+}
+
+// session judges whether a user who has authenticated gets a shell.
+func (s *Server) session(a account, config Settings) Login {
+	forced := strings.Join(config["forcecommand"], " ")
+	forcedProgram, _, _ := strings.Cut(forced, " ")
+	refuses := func(program string) bool { return slices.Contains([]string{"nologin", "false"}, path.Base(program)) }
+	givesNoShell := refuses(forcedProgram) || slices.Contains([]string{"internal-sftp", "sftp-server"}, path.Base(forcedProgram))
+	switch {
+	case a.needsNoShell && forcedProgram == "internal-sftp": // sshd starts no shell
+	case refuses(a.shell) || (a.shell != "" && s.root.Lacks(a.shell)):
 		return refusal("", "that user's shell is %s", host.Quoted(a.shell))
+	case a.needsNoShell:
+	case config.Is("maxsessions", "0"):
+		return refusal("MaxSessions", `MaxSessions is "0"`)
+	case givesNoShell:
+		return refusal("ForceCommand", "ForceCommand is %q", forced)
+	case config.isSet("forcecommand"):
+		return doubt("ForceCommand runs %q in place of a shell", forced)
+	case config.isSet("chrootdirectory"):
+		return doubt("ChrootDirectory confines that user to %s", host.Quoted(config["chrootdirectory"][0]))
+	case a.uid != 0 && !s.root.Lacks("/etc/nologin"):
+		return doubt("/etc/nologin admits only root for now")
 	}
 	return Login{Verdict: Possible}
 }
 
 // authentication judges the lists of AuthenticationMethods: a user needs all methods of one list.
-func (s *Server) authentication(a account, config Settings) (best Login) {
-	lists := config["authenticationmethods"]
+func (s *Server) authentication(ctx context.Context, try attempt) (best Login) {
+	lists := try.config["authenticationmethods"]
 	if len(lists) == 0 || lists[0] == "any" {
 		lists = []string{"publickey", "password", "keyboard-interactive", "gssapi-with-mic"}
 	}
 	for i, list := range lists {
 		worst := Login{Verdict: Possible}
 		for method := range strings.SplitSeq(list, ",") {
-			if login := s.byMethod(a, config, method); login.Verdict < worst.Verdict {
+			login := try.byOtherMethod(method)
+			if method == "publickey" {
+				login = s.byKey(ctx, try, strings.Count(list, method))
+			}
+			if login.Verdict < worst.Verdict {
 				worst = login
 			}
 		}
@@ -137,14 +175,14 @@ func (s *Server) authentication(a account, config Settings) (best Login) {
 	return best
 }
 
-func (s *Server) byMethod(a account, config Settings, method string) Login {
+// byOtherMethod judges a method other than publickey.
+func (try attempt) byOtherMethod(method string) Login {
+	a, config := try.account, try.config
 	mayType := a.uid != 0 || config.Is("permitrootlogin", "yes")
 	method, _, _ = strings.Cut(method, ":")
 	isPassword := method == "password" && config.Is("passwordauthentication", "yes")
 	isPrompt := method == "keyboard-interactive" && config.Is("kbdinteractiveauthentication", "yes")
 	switch {
-	case method == "publickey":
-		return s.byKey(a, config)
 	case (isPassword || isPrompt) && mayType && a.hasPassword():
 		return Login{Verdict: Possible}
 	case isPrompt && mayType:
@@ -157,26 +195,40 @@ func (s *Server) byMethod(a account, config Settings, method string) Login {
 	return refusal("", "AuthenticationMethods demands %s, which that user cannot use", method)
 }
 
-func (s *Server) byKey(a account, config Settings) Login {
+// byKey judges a login that needs a number of different keys.
+func (s *Server) byKey(ctx context.Context, try attempt, needed int) Login {
 	const noKey = "that user has no SSH key that sshd accepts"
+	a, config := try.account, try.config
 	if config.Is("pubkeyauthentication", "no") {
 		return refusal("PubkeyAuthentication", `PubkeyAuthentication is "no"`)
 	}
 	login := refusal("", noKey)
-	for _, file := range keyFiles(a, config) {
-		if len(s.withoutRevoked(config, a.loginKeys(s.linesOf(file)))) == 0 {
-			continue
+	accepted := map[Key]bool{}
+	for _, file := range s.keyFiles(ctx, a, config["authorizedkeysfile"]) {
+		for _, line := range s.keyLinesOf(file) {
+			if !line.givesLogin(a.needsNoShell) {
+				continue
+			}
+			switch judged := s.judgeKey(ctx, try, line); {
+			case judged.Verdict == Possible:
+				accepted[line.key] = true
+			case judged.Verdict == Unknown:
+				login = judged
+			case login.Verdict == Refused:
+				login = refusal("", "%s, because %s", noKey, judged.Reason)
+			}
 		}
-		unsafe := UnsafePath(s.root, file, a.name, a.uid, a.home)
-		if unsafe == "" || config.Is("strictmodes", "no") {
-			return Login{Verdict: Possible}
-		}
-		login = refusal("", "%s, because others may write to %s", noKey, host.Quoted(unsafe))
 	}
-	for _, keyword := range []string{"AuthorizedKeysCommand", "TrustedUserCAKeys"} {
-		if words := config[strings.ToLower(keyword)]; len(words) > 0 && words[0] != "none" {
+	if len(accepted) >= needed {
+		return Login{Verdict: Possible}
+	}
+	for _, keyword := range otherKeySources {
+		if config.isSet(strings.ToLower(keyword)) {
 			return doubt("that user has no key in a file, and %s may give one", keyword)
 		}
+	}
+	if len(accepted) > 0 && login.Verdict == Refused {
+		return refusal("", "AuthenticationMethods demands %d different keys, and that user has %d", needed, len(accepted))
 	}
 	return login
 }

@@ -18,7 +18,7 @@ const debianSettings = "usepam yes\npermitrootlogin without-password\npubkeyauth
 	"kbdinteractiveauthentication no\nstrictmodes yes\nauthorizedkeyscommand none\ntrustedusercakeys none\n" +
 	"authorizedkeysfile .ssh/authorized_keys .ssh/authorized_keys2\nauthenticationmethods any\n"
 
-const adasKeys, adasKey = "/home/ada/.ssh/authorized_keys", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHk2p9zq"
+const adasKeys, adasKey = "/home/ada/.ssh/authorized_keys", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 
 // newServer returns an sshd with the user ada, who has a key and no password. The changes replace lines of debianSettings.
 func newServer(t *testing.T, changes string, files map[string]string) *Server {
@@ -47,6 +47,9 @@ func newServer(t *testing.T, changes string, files map[string]string) *Server {
 	h.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
 		if c.Argv[0] == "id" {
 			return host.Output{Stdout: []byte("ada\x00domain users\x00")}, nil
+		}
+		if c.Argv[1] == "-V" {
+			return host.Output{Stderr: []byte(files["/version"])}, nil
 		}
 		return host.Output{Stdout: []byte(changes)}, nil
 	}
@@ -81,6 +84,15 @@ func TestALoginNeedsTheSettingsTheAccountAndAMethod(t *testing.T) {
 		{files: map[string]string{adasKeys: `command="id" ` + adasKey}, want: Refused},
 		{files: map[string]string{"/etc/shadow": "ada:!:100:7:60:7:30::\n"}, want: Refused},
 		{files: map[string]string{"/etc/shadow": "ada:!:20000:::::1:\n"}, want: Refused},
+		{settings: "refuseconnection yes", want: Refused, setting: "RefuseConnection"},
+		{settings: "forcecommand /usr/sbin/login_duo", want: Unknown},
+		{settings: "forcecommand /usr/sbin/login_duo", files: map[string]string{adasKeys: ""}, want: Refused},
+		{settings: "authorizedkeysfile .ssh/auth*", files: map[string]string{"/version": "OpenSSH_10.0p2 Debian"}, want: Possible},
+		{settings: "authorizedkeysfile .ssh/auth*", files: map[string]string{"/version": "OpenSSH_9.9p1"}, want: Refused},
+		{settings: "pubkeyacceptedkeytypes rsa-sha2-512", want: Refused},
+		{files: map[string]string{adasKeys: `from="10.0.0.0/8" ` + adasKey}, want: Possible},
+		{files: map[string]string{adasKeys: `from="10.0.0.0/8" ` + adasKey}, from: "192.0.2.1", want: Refused},
+		{files: map[string]string{adasKeys: `from="*.example.org" ` + adasKey}, settings: "usedns yes", from: "192.0.2.1", want: Unknown},
 		{files: withPassword, want: Refused},
 		{settings: "passwordauthentication yes", files: withPassword, want: Possible},
 	} {
@@ -144,6 +156,20 @@ func TestAChangeLosesTheLoginsThatWorkOnlyBeforeIt(t *testing.T) {
 		lost, err := newServer(t, c.before, c.files).LostWith(t.Context(), newServer(t, c.after, c.files))
 		if _, isLost := lost["ada"]; err != nil || isLost != c.isLost {
 			t.Errorf("%s: got %v, %v", c.rule, lost, err)
+		}
+	}
+}
+
+func TestAKeyIsFoundInEachFileThatSshdMayRead(t *testing.T) {
+	const other = "/etc/keys/ada"
+	for rule, c := range map[string]struct{ settings, config, version string }{
+		"a wildcard":                      {settings: "authorizedkeysfile /etc/k[!a]ys/*", version: "OpenSSH_10.0p2"},
+		"a wildcard of an unknown sshd":   {settings: "authorizedkeysfile /etc/keys/*"},
+		"a file for some of the visitors": {config: "Match Address 10.*\nAuthorizedKeysFile /etc/keys/%u"},
+	} {
+		s := newServer(t, c.settings, map[string]string{adasKeys: "", other: adasKey, ConfigFile: c.config, "/version": c.version})
+		if got, err := s.GrantsOf(t.Context(), KeysIn([]string{adasKey})); err != nil || len(got) != 1 || got[0].File != other {
+			t.Errorf("%s: got %v, %v", rule, got, err)
 		}
 	}
 }

@@ -4,7 +4,8 @@
 //   - server.go reads the settings that apply to a user, and config.go the lines that they come from.
 //   - account.go reads the accounts, and admit.go decides whether the settings admit one.
 //   - login.go answers whether a user can log in, and expiry.go until when.
-//   - keys.go reads the keys of an account, and finds the accounts that accept a public key.
+//   - keys.go parses the lines of authorized_keys, key_files.go finds those files, and key_rules.go judges a line.
+//   - grants.go finds the accounts that accept a public key.
 //   - session.go finds the login that runs golem.
 //
 // The package does not list the accounts of a directory service, nor see the keys that an AuthorizedKeysCommand prints.
