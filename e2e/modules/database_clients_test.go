@@ -85,6 +85,14 @@ func TestPostgreSQLAdmitsOnlyItsClients(t *testing.T) {
 		m.Apply()
 		harness.Says(t, connect(machine.ClientAddress, "sslmode=disable"), "pg_hba.conf rejects connection")
 	})
+	siteRule(t, m, "a user with an MD5 hash keeps working", func(t *testing.T) {
+		m.SQL("postgresql", "postgres", "SET password_encryption = md5; CREATE USER old PASSWORD 'pw'")
+		m.Write(machine.Site+"/old.hcl", use(m, "old", "postgresql", `name = "old"`, "password = false", "dump_schedule = null", `clients = ["192.0.2.2"]`))
+		defer m.Must("rm", machine.Site+"/old.hcl")
+		m.Apply()
+		harness.Says(t, m.Must("psql", "-XwAtc", "SELECT 'in as ' || current_user", "postgresql://old:pw@127.0.0.1:5433/old"), "in as old")
+		harness.Says(t, connect(machine.ClientAddress, "dbname=old user=old password=pw"), "in as old")
+	})
 	siteRule(t, m, "a server that would not listen fails the leaf", func(t *testing.T) {
 		declareClients(m, "postgresql", `"192.0.2.2"`, `start_settings = { listen_addresses = "localhost" }`)
 		harness.Says(t, m.ApplyFails(3), "the server listens only on this host")

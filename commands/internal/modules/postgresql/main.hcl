@@ -31,7 +31,7 @@ locals {
   # The first line that matches decides. A role with "+" includes its members; golem grants through the roles golem_LEVEL_NAME.
   listen      = "${local.dir}/conf.d/40-golem-clients.conf"
   hba_region  = "clients-of-${var.name}"
-  method      = local.version < 14 ? "md5" : "scram-sha-256"
+  method      = "md5" # uses SCRAM for a user with such a hash; scram-sha-256 would refuse a user with an MD5 hash
   grant_roles = [for level in ["read", "write", "all"] : "golem_${level}_${var.name}"]
   users       = join(",", concat(["+${var.name}"], [for role in local.grant_roles : length(role) <= 63 ? "+${role}" : "+${substr(role, 0, 50)}_${substr(sha256(var.name), 0, 12)}"]))
   hba = concat(
