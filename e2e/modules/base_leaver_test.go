@@ -74,7 +74,7 @@ func testCheckAgreesWithSshd(t *testing.T, d desk) {
 		{"DenyGroups root", key, false},
 		{"RevokedKeys /etc/ssh/keys/root", key, false},
 		{"", `expiry-time="20200101" ` + key, false},
-		{"PubkeyAcceptedKeyTypes rsa-sha2-512", key, false},
+		{"Match User root\nPubkeyAcceptedKeyTypes rsa-sha2-512", key, false},
 		{"AuthorizedKeysFile /etc/ssh/keys/%u", "", true},
 		{"Match Address *.*\nAuthorizedKeysFile /etc/ssh/keys/%u", "", true},
 		{"Match User root\nPubkeyAuthentication no", key, false},

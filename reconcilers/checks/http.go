@@ -37,6 +37,11 @@ func tryHTTP(ctx context.Context, args arguments, timeout time.Duration) error {
 	if !want.accepts(answer.StatusCode) {
 		return fmt.Errorf("%s answers %s, not %s", shownServer(args), answer.Status, want)
 	}
+	if want.isLimit {
+		if err := checkLoop(client, req, answer); err != nil {
+			return fmt.Errorf("%s: %w", shownServer(args), err)
+		}
+	}
 	if args.contains == "" {
 		return nil
 	}

@@ -11,6 +11,20 @@ scheme=https cookies='' trail=$path domain=$host
 is_local() { [[ $1 =~ ^(localhost|127\.0\.0\.1)(:[0-9]+)?$ ]]; }
 ! is_local "$domain" || domain=
 
+# A site of golem without a certificate, trusted proxies or headers of its own always tells the application "http".
+has_only_plain_sites() {
+  local site sites backend="(server |://)127\.0\.0\.1:$target[ ;/]"
+  local sets_scheme='ssl_certificate|x.forwarded.proto|fastcgi_param +HTTPS|include ' plain='X-Forwarded-Proto \$scheme;|include fastcgi_params;'
+  [ -z "$root" ] || backend="root \"${0%/*}/current/"
+  mapfile -t sites < <(grep -lsE "$backend" /etc/nginx/{conf.d,sites-enabled}/*)
+  for site in "${sites[@]}"; do
+    grep -q golem-site "$site" || return
+    ! grep -iE "$sets_scheme" "$site" | grep -qvE "$plain" || return
+  done
+  ((${#sites[@]} > 0))
+}
+! has_only_plain_sites || scheme=http
+
 fail() { echo "Error: $trail $2" >&2 && exit "$1"; }
 
 ask_http() {
@@ -81,8 +95,9 @@ for _ in {0..10}; do
   read_headers "$headers"
   [[ $status =~ ^[2-9][0-9][0-9]$ ]] || fail 1 "gets an answer that is not HTTP"
   if [[ $status = 3* && -n $location ]]; then
+    asked=$path
     follow || exit 0
-    trail="$2 redirects to ${path%%\?*}, which" # a query may hold a token
+    [ "$path" = "$asked" ] || trail="$2 redirects to ${path%%\?*}, which" # a query may hold a token
     continue
   fi
   ((status >= limit)) || exit 0

@@ -5,7 +5,8 @@ locals {
   passwords     = local.has_passwords ? var.basic_auth : {}
 
   # golem asks for the path health from an address of its own. A proxy on this host comes from 127.0.0.1, and gets no exception.
-  health_client = var.health != null && (local.has_passwords || var.allow != null) ? "127.0.0.71" : null
+  check_address = "127.0.0.71"
+  health_client = var.health != null && (local.has_passwords || var.allow != null) ? local.check_address : null
 
   # nginx's {SSHA} is base64(sha1(password + salt) + salt). The salt's first letter, g or hex 67, fills the digest up to
   # seven groups of three bytes. The salt is no random number, so that each plan gives the same file.

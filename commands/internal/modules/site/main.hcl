@@ -16,10 +16,10 @@ locals {
   is_usual_port = local.public_port == (var.certificate == null ? 80 : 443)
 
   headers = {
-    Host              = local.is_usual_port ? "$host" : "$host:$server_port"
+    Host              = local.visitor.host
     X-Real-IP         = "$remote_addr"
     X-Forwarded-For   = "$remote_addr"
-    X-Forwarded-Proto = "$scheme"
+    X-Forwarded-Proto = local.visitor.scheme
     Upgrade           = "$websocket"
     Connection        = "$websocket_connection"
   }
@@ -98,6 +98,7 @@ locals {
     passwords     = local.has_passwords ? local.password_file : null
     health        = var.health
     health_client = local.health_client
+    proxies       = local.proxies
 
     # The modules app and python-app keep uploads in such a directory.
     uploads        = [for path, directory in local.static : path if can(regex("^/var/lib/[^/]+-uploads/?$", directory))]
@@ -206,7 +207,8 @@ check "http" {
   when         = var.health != null
   url          = "${local.scheme}://${replace(each.key, "*", "any")}:${local.public_port}${var.health}"
   resolve      = "127.0.0.1"
-  from         = local.health_client
+  from         = local.has_proxies ? local.check_address : local.health_client
+  headers      = local.has_proxies ? merge(local.check_headers, { Host = replace(each.key, "*", "any") }) : local.check_headers
   verify       = false
   status_below = 500
   monitor      = true

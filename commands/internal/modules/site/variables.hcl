@@ -186,6 +186,18 @@ variable "allow" {
   }
 }
 
+variable "trusted_proxies" {
+  description = "The addresses and networks of load balancers, from which the site accepts the visitor's address and scheme."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for network in var.trusted_proxies : can(cidrhost(network, 0)) || can(cidrhost("${network}/32", 0))])
+    error_message = "Write addresses or networks, like [\"10.0.0.5\", \"10.0.1.0/24\"], and no names."
+  }
+}
+
 variable "hsts" {
   description = "Whether browsers must use HTTPS for a year after each visit, or for how many seconds. No rollback reaches a browser, but 0 does."
   type        = any
