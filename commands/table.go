@@ -127,25 +127,30 @@ func (a *app) dispatch(ctx context.Context, env *command.Env) error {
 	})
 }
 
-// checkForgottenSudo warns or fails, as the Spec says, if the user has no journal but root has one.
+// checkForgottenSudo warns or fails, as the Spec says, if the user has no journal but root has one. If both have
+// one, the commands that speak for the whole host say that they leave out root's.
 func checkForgottenSudo(env *command.Env) error {
 	const rootJournalDir = "/var/lib/golem"
 	namesJournal := env.Global.Root != "" || env.Global.State != ""
 	if env.Spec.OnForgottenSudo == command.Proceed || os.Geteuid() == 0 || namesJournal {
 		return nil
 	}
-	_, ownErr := os.Lstat(env.JournalPath)
-	if _, rootErr := os.Lstat(rootJournalDir); ownErr == nil || rootErr != nil {
-		return nil
+	if _, err := os.Lstat(rootJournalDir); err != nil {
+		return nil //nolint:nilerr // root has no journal
 	}
 	problem, hint := "you have no journal, but root has one in "+rootJournalDir, "run golem with sudo"
 	if env.Job != nil {
 		hint = "add --sudo"
 	}
-	if env.Spec.OnForgottenSudo == command.Refuse {
+	_, ownErr := os.Lstat(env.JournalPath)
+	switch hasOwn, isStrict := ownErr == nil, env.Spec.OnForgottenSudo == command.Refuse; {
+	case hasOwn && isStrict:
+		env.UI.Warn("note: ", "golem "+env.Spec.Name+" covers only your own journal, and does not cover root's journal in "+rootJournalDir+". For root's runs, "+hint)
+	case isStrict:
 		return port.WithHint(env.Spec.Name+": "+problem, hint)
+	case !hasOwn:
+		env.UI.Warn("note: ", problem+". To work with that, "+hint)
 	}
-	env.UI.Warn("note: ", problem+". To work with that, "+hint)
 	return nil
 }
 

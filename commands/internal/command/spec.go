@@ -48,7 +48,7 @@ type ForgottenSudoAction int
 const (
 	Proceed ForgottenSudoAction = iota
 	Warn                        // for commands whose result could mislead
-	Refuse                      // for commands that would succeed meaninglessly, like pause
+	Refuse                      // for commands that would succeed meaninglessly, like pause; they warn a user who has a journal, too
 )
 
 // NoArgs is a Spec.CheckArgs that rejects any argument.
