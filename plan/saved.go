@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"golem/internal/privilege"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -174,7 +175,7 @@ func hashFile(path string) (string, int64, error) {
 	return hex.EncodeToString(h.Sum(nil)), size, err
 }
 
-// Save writes a plan file atomically.
+// Save writes a plan file atomically. Under sudo, the file belongs to the user who ran sudo.
 func Save(file string, head SavedHead, body SavedBody, key SealKey) error {
 	if err := save(file, head, body, key); err != nil {
 		return fmt.Errorf("save the plan to %s: %w", file, err)
@@ -187,7 +188,7 @@ func save(file string, head SavedHead, body SavedBody, key SealKey) error {
 		return errors.New("something else is there already, and stays")
 	}
 	return host.ReplaceFile(file, ".golem-plan-*", func(tmp *os.File) error {
-		return errors.Join(writePlanFile(tmp, head, body, key), tmp.Sync())
+		return errors.Join(writePlanFile(tmp, head, body, key), privilege.GiveToSudoCaller(tmp), tmp.Sync())
 	})
 }
 

@@ -73,6 +73,7 @@ var order = []string{
 	"golem/internal/kills",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/scrolls/internal/usage", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 	"golem/internal/othertools",
+	"golem/internal/privilege",
 }
 
 // kindEdges has every import of a kind by a kind, with its reason. A kind that only needs to ask the system uses a client in

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/privilege"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -124,6 +125,9 @@ func writePlanFile(name string, hosts []savedHost, plans []string) error {
 	}
 	return host.ReplaceFile(name, ".golem-plan-*", func(file *os.File) error {
 		if _, err := file.WriteString(planFileHeader); err != nil {
+			return err
+		}
+		if err := privilege.GiveToSudoCaller(file); err != nil {
 			return err
 		}
 		archive := zip.NewWriter(file)

@@ -6,11 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v3"
+	"golang.org/x/sys/unix"
 
 	"golem/apply"
 	"golem/commands/internal/command"
@@ -136,7 +139,18 @@ func ShowCommand() *command.Spec {
 	}
 }
 
-func namesPlanFile(args cli.Args) bool { return args.Len() < 2 && plan.IsSaved(args.First()) }
+// namesPlanFile also counts a file that golem may not read, so that the error names the permission.
+func namesPlanFile(args cli.Args) bool {
+	return args.Len() < 2 && (plan.IsSaved(args.First()) || isForbiddenFile(args.First()))
+}
+
+func isForbiddenFile(name string) bool {
+	info, err := os.Stat(name)
+	if err != nil { // in a forbidden working directory, a revision's name gives the same error
+		return errors.Is(err, fs.ErrPermission) && strings.Contains(name, "/")
+	}
+	return info.Mode().IsRegular() && unix.Access(name, unix.R_OK) != nil
+}
 
 func showRemote(ctx context.Context, env *command.Env) error {
 	if !namesPlanFile(env.Args) {
