@@ -30,12 +30,7 @@ func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, host
 		} else if h.isOutdated() {
 			outdated++
 		}
-		scrolls := h.Scrolls
-		if len(scrolls) == 0 {
-			scrolls = []Scroll{{}}
-		}
-		for _, s := range scrolls {
-			r := h.scrollRow(s)
+		for _, r := range h.rows() {
 			rows = append(rows, row{r.rank, slices.Insert(r.cells, 0, plan.Printable(h.Name))})
 		}
 	}

@@ -93,3 +93,15 @@ func TestAFinishedRunCountsAsFailedIfItMadeTheHostWorse(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestAFailedRunOfANewScrollMarksNoOtherScrollAsFailed(t *testing.T) {
+	h := &Host{Scrolls: []Scroll{{Name: "web"}, {Name: "db", LastRun: Run{Failed: true}}}, FailedFirstRun: &Run{Command: "apply", Failed: true}}
+	h.DeriveProblems()
+	var got []string
+	for _, r := range h.rows() {
+		got = append(got, r.cells[0]+" "+r.cells[1])
+	}
+	if want := "web@0 ok, db@0 failed, - failed"; strings.Join(got, ", ") != want || h.OK {
+		t.Errorf("the rows are %q, want %s", got, want)
+	}
+}

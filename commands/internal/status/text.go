@@ -19,8 +19,8 @@ func (h *Host) PrintText(out *plan.Printer) error { return h.forText().printText
 func (h *Host) printText(out *plan.Printer) error {
 	err := out.Printf("%s · %s\n\n", out.Bold("golem status"), plan.Printable(h.Name))
 	var rows []row
-	for _, s := range h.Scrolls {
-		rows = append(rows, h.scrollRow(s))
+	if len(h.Scrolls) > 0 {
+		rows = h.rows()
 	}
 	verdict := out.Good("OK") + ": no scroll has failed or drifted."
 	if !h.OK {
@@ -36,9 +36,24 @@ type row struct {
 	cells []string
 }
 
-// scrollRow returns the table row of a scroll. Pass the zero Scroll for a host without scrolls.
+// rows returns a row for each scroll. A row without a name stands for a host without scrolls, and for a failed run of no
+// applied scroll, like an upgrade or the first apply of a new one.
+func (h *Host) rows() (all []row) {
+	for _, s := range h.Scrolls {
+		all = append(all, h.scrollRow(s))
+	}
+	if len(h.Scrolls) == 0 || h.hasFailedRun("") {
+		all = append(all, h.scrollRow(Scroll{}))
+	}
+	return all
+}
+
+func (h *Host) hasFailedRun(scroll string) bool {
+	return slices.ContainsFunc(h.Problems, func(p Problem) bool { return p.Kind == Failed && p.Scroll == scroll })
+}
+
 func (h *Host) scrollRow(s Scroll) row {
-	kinds := h.problemKinds(s.Name)
+	kinds := slices.DeleteFunc(h.problemKinds(s.Name), func(k ProblemKind) bool { return k == Failed && !h.hasFailedRun(s.Name) })
 	rank, state := len(kindsBySeverity), "ok"
 	if len(kinds) > 0 {
 		rank = kinds[0].rank()
