@@ -228,15 +228,31 @@ func (e *engine) endMove(ctx context.Context, runErr error) error {
 		return unfinishedMoveError(runErr)
 	case hasFailed && !m.IsReturn:
 		return e.returnToPresentData(ctx, runErr)
-	case !hasFailed && m.IsDataAlone:
-		e.report.Notes = append(e.report.Notes, "The data is restored, but not its code. To undo that, run: "+m.UndoCommand())
 	case !hasFailed:
-		e.report.Notes = append(e.report.Notes, "The data is restored. To undo that, run: "+m.UndoCommand())
+		e.report.Notes = append(e.report.Notes, m.describeResult()+". To undo that, run: "+m.UndoCommand())
 	}
 	if err := errors.Join(runErr, store.Finish(ctx, e.report.Revision, m.keepOff)); err != nil {
 		return &TouchedError{err}
 	}
 	return nil
+}
+
+// describeResult names the files that keep their present data, because a checkpoint of golem 1.4.0 has left them out.
+// The checkpoint of the present data lists those files beside the ones that its source has left out on purpose.
+func (m *dataMover) describeResult() string {
+	var lacking []string
+	for i, present := range m.Displaced {
+		isMeant := func(name string) bool { return slices.Contains(m.Sources[i].Stays, name) }
+		lacking = append(lacking, slices.DeleteFunc(slices.Clone(present.Stays), isMeant)...)
+	}
+	result := "The data is restored"
+	if len(lacking) > 0 {
+		result = "Only a part of the data is restored, without " + port.AndList(lacking)
+	}
+	if m.IsDataAlone {
+		result += ", but not its code"
+	}
+	return result
 }
 
 // returnToPresentData undoes a failed rollback with another one, which restores the data that the first has displaced.

@@ -39,6 +39,7 @@ func TestACheckpointOfRelease140RestoresAndThePlanNamesTheFilesThatItLacks(t *te
 	r := rollBackWithData(t, h)
 	applytest.Says(t, strings.Join(strings.Fields(applytest.PlanText(t, r.Plan)), " "), "data stays as it is: /srv/data/cache and /srv/data/app.db the present")
 	applytest.Says(t, strings.Join(r.Notes, "\n"), "may be migrated, because the checkpoint lacks it: /srv/data/app.db.")
+	applytest.Says(t, r.Notes[len(r.Notes)-1], "Only a part of the data is restored, without /srv/data/app.db. To undo that")
 	for file, want := range map[string]string{"rows": "old", "settings": "1", "app.db": "new", "app.db-wal": "new", "cache": "new"} {
 		h.Content(t, dataDir+"/"+file, want)
 	}
