@@ -251,7 +251,7 @@ func (h *repairedHost) changeEntry(c *craft, g *scrolls.Glyph) {
 	}
 	out, _, err := entry.Formats[c.format].Put([]byte(text), wish)
 	if err != nil {
-		h.t.Skip(err)
+		h.t.Fatalf("change %s by hand in %q: %v", g.Key, text, err)
 	}
 	if declared := edit.EntrySetting(g.Attrs); declared.Absent {
 		if without, _, err := entry.Formats[c.format].Put(out, declared); err != nil || string(without) != text {
