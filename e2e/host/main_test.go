@@ -1,4 +1,4 @@
-// Package host tests the harness of booted hosts, and a host's name and address.
+// Package host tests the harness of booted hosts, a host's name and address, and golem under sudo and in containers.
 package host
 
 import (

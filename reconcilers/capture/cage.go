@@ -279,6 +279,9 @@ func (*UnavailableError) Retryable() bool { return false }
 
 // Hint names the privilege or kernel feature that is missing.
 func (e *UnavailableError) Hint() string {
+	if linux.InUserNamespace() {
+		return "in a user namespace, the kernel may refuse an overlay of the host; " + liveHint
+	}
 	if strings.Contains(e.Why, unix.EPERM.Error()) {
 		return "a capture needs root, and in a container the right to mount (CAP_SYS_ADMIN)"
 	}

@@ -4,11 +4,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
+	"golem/internal/privilege"
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/port"
 )
 
@@ -18,7 +17,7 @@ func canCapture(h *host.Host) error {
 	if h.UID != 0 {
 		return &port.AttrError{Attr: attr, Summary: summary, Err: errors.New("only root can run a command on a copy of the host; run golem with sudo")}
 	}
-	if !mayMount() {
+	if !privilege.MayMount() {
 		err := errors.New("golem may not mount here, and so cannot make a copy of the host for the command; " +
 			"a container needs CAP_SYS_ADMIN for that")
 		return &port.AttrError{Attr: attr, Summary: summary, Err: err}
@@ -34,18 +33,6 @@ func canCapture(h *host.Host) error {
 	err = errors.New("this kernel has no overlayfs, which makes a copy of the host for the command; " +
 		"without `capture`, the command runs on the host itself")
 	return &port.AttrError{Attr: attr, Summary: summary, Err: err}
-}
-
-// mayMount reports whether golem has CAP_SYS_ADMIN. It returns true if the capabilities cannot be read.
-func mayMount() bool {
-	text, err := os.ReadFile("/proc/self/status")
-	_, rest, ok := strings.Cut(string(text), "\nCapEff:\t")
-	if err != nil || !ok {
-		return true
-	}
-	line, _, _ := strings.Cut(rest, "\n")
-	caps, err := strconv.ParseUint(line, 16, 64)
-	return err != nil || caps&(1<<linux.CAP_SYS_ADMIN) != 0
 }
 
 func kernelRelease() string {

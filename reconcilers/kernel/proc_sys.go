@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -75,7 +76,8 @@ func mayWrite(w *port.World, file string) error {
 	if err == nil {
 		err = unix.Faccessat(fd, name, unix.W_OK, unix.AT_EACCESS)
 	}
-	if errors.Is(err, unix.EROFS) {
+	isOuterRoots := errors.Is(err, unix.EACCES) && w.Host.UID == 0 && linux.InUserNamespace()
+	if errors.Is(err, unix.EROFS) || isOuterRoots {
 		return fmt.Errorf("nobody can change %s here: a container has the parameters of the machine that it runs on. Set it there", host.Quoted(file))
 	}
 	return host.Wrap(err, "write", file)

@@ -195,6 +195,9 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	if v.Now.other != "" {
 		return t, refusal("path", "Path or name is already in use", "%s is %s. Move it away first", host.Quoted(v.Resource), v.Now.other)
 	}
+	if err := checkMaySwap(w, v.Now); err != nil {
+		return t, err
+	}
 	t.To.Used = true
 	if !v.Now.Used {
 		t.Reason = "put to use"

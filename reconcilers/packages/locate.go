@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/packages/internal/scripts"
@@ -35,6 +36,12 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 	if !w.Host.Booted && len(glyphs) > 0 {
 		for _, g := range glyphs {
 			l.addProblem(g, "name", "Needs a live Debian host", r.WhyNoTree())
+		}
+		return nil, l.problems, nil
+	}
+	if len(glyphs) > 0 && programs.Lacks(w, "dpkg-query") {
+		for _, g := range glyphs {
+			l.addProblem(g, "name", "Needs a live Debian host", "There is no dpkg here. Install the package with this system's own tools.")
 		}
 		return nil, l.problems, nil
 	}

@@ -17,6 +17,7 @@ import (
 	"golem/commands/internal/remote"
 	"golem/commands/internal/scrollcmd"
 	"golem/commands/internal/ui"
+	"golem/internal/privilege"
 	"golem/plan"
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
@@ -132,7 +133,11 @@ func (opts *tryOptions) checkCanTry(env *command.Env, argv []string) error {
 		return nil
 	}
 	if err := capture.CanWatch(env.Host); err != nil {
-		return port.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), "without --live, it runs on a copy of this host")
+		hint := "without --live, it runs on a copy of this host"
+		if !privilege.MayMount() {
+			hint = "in a container, golem try needs CAP_SYS_ADMIN, also without --live: docker run --cap-add SYS_ADMIN --cap-add SYS_PTRACE"
+		}
+		return port.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), hint)
 	}
 	return nil
 }

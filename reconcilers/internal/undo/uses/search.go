@@ -14,6 +14,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/parallel"
+	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
 )
@@ -170,6 +171,9 @@ func (s *search) list(dir string) (entries []entry, ctime int64, err error) {
 	if host.NoDir(err) {
 		return nil, 0, nil // the directory was just removed
 	}
+	if errors.Is(err, unix.EACCES) && isOutsideNamespace(full) {
+		return nil, 0, nil
+	}
 	if err != nil {
 		return nil, 0, err
 	}
@@ -192,6 +196,17 @@ func (s *search) list(dir string) (entries []entry, ctime int64, err error) {
 		err = nil
 	}
 	return entries, ctime, err
+}
+
+// isOutsideNamespace reports whether a directory is closed even to root, because its owner or group is outside golem's user
+// namespace. That is so for lost+found in an unprivileged container. The kernel shows such an ID as its overflow ID.
+func isOutsideNamespace(dir string) bool {
+	const overflowID = 65534
+	var st unix.Stat_t
+	if os.Geteuid() != 0 || !linux.InUserNamespace() || unix.Lstat(dir, &st) != nil {
+		return false
+	}
+	return st.Uid == overflowID || st.Gid == overflowID
 }
 
 // aclOf returns the accounts that the ACLs of a file name.

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"os/exec"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -24,6 +25,9 @@ func updateLists(ctx context.Context, w *port.World, wish Wish) error {
 	err := plainApt(ctx, w).Update()
 	if err == nil || port.HintOf(err) != "" || ctx.Err() != nil {
 		return err
+	}
+	if errors.Is(err, exec.ErrNotFound) {
+		return port.WrapWithHint(err, "golem upgrade needs apt; upgrade this system with its own package manager")
 	}
 	some, isOfSources := errors.AsType[*apt.SourcesError](err)
 	err = port.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
