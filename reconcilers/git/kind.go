@@ -5,6 +5,7 @@
 //
 //   - kind.go declares, reads and validates the arguments.
 //   - checkout.go reads a checkout's state, and version.go resolves the commit that it should have.
+//     pins.go keeps that commit the same on all hosts of a run.
 //   - work.go and worktree.go find local changes, and settle.go keeps a plan from destroying them.
 //   - enact.go clones and removes checkouts. move.go switches commits, and recovers from an interrupted switch.
 //   - repository.go runs git, remote.go fetches, and login.go keeps passwords out of URLs.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -65,11 +66,13 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	if err != nil {
 		return "", err
 	}
-	for _, name := range names {
-		if found[name] != "" {
-			h.known[key], h.tags[key] = found[name], strings.HasPrefix(name, tagPrefix)
-			return found[name], nil
-		}
+	var head string
+	if at := slices.IndexFunc(names, func(name string) bool { return found[name] != "" }); at >= 0 {
+		head, h.tags[key] = found[names[at]], strings.HasPrefix(names[at], tagPrefix)
+	}
+	if commit := r.pinnedCommit(ctx, v.Glyph, source, head); commit != "" {
+		h.known[key] = commit
+		return commit, nil
 	}
 	if shortID().MatchString(version) { // ls-remote shows only the tips of branches and tags, so an abbreviated id is resolved after the fetch
 		return peel(ctx, w, v, version)

@@ -105,6 +105,7 @@ func (env *Env) configureHost() {
 		return settings.Upgrade.ConvertsData
 	})
 	if env.Job != nil {
+		env.Job.UseHost(env.Host)
 		env.Job.Outcome.Hostname = facts.Hostname(env.Host)
 		if env.Job.Terminal != nil {
 			env.Host.Terminal = env.UI.Stdin

@@ -152,9 +152,7 @@ func (h *dependentHealth) updateSummary(run *apply.HostRun) {
 
 // noteDependents adds to f.notes the hosts that need a host whose plan has changes.
 func (f *Fleet) noteDependents() {
-	changing := f.filterTargets(func(t *target) bool {
-		return t.hasPendingPlan() || (t.firstOutcome != nil && t.firstOutcome.HasChanges)
-	})
+	changing := f.filterTargets((*target).plansChanges)
 	checked := slices.DeleteFunc(f.order.Dependents(changing), func(t *target) bool {
 		return t.hasFailed() || (t.policy != nil && t.policy.OnWorse == "ignore")
 	})

@@ -53,6 +53,9 @@ type Fleet struct {
 	origin   state.Origin
 	notes    []string // remarks about all hosts, printed below their plans
 
+	migrations *fleetMigrations // set after the planning phase
+	pins       commitPins
+
 	mu         sync.Mutex     // guards sources
 	sources    scrolls.Scroll // holds only the Files of all hosts' scrolls, for source snippets in errors
 	clones     sync.Map       // cached git results, by directory or by directory and applied commit
@@ -168,6 +171,8 @@ type target struct {
 	isHeld   bool      // the host's undo waited for another host's, which is not done
 	staysFor []*target // the hosts whose failed undo kept --rollback-all from undoing this host
 
+	skippedFor string // a sentence on the migration that kept the host from starting
+
 	wasReached   bool // a login has succeeded
 	isUndone     bool // --rollback-all has undone the changes, or the host undoes them itself
 	hasStarted   bool // a command that may change the host was sent
@@ -265,6 +270,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	o.Clone, o.IsScrollAssigned = t.clone, t.InventoryEntry != nil && len(t.InventoryEntry.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
+	o.Pins, o.SharedMigrations = f.pins.forHost(t, o.Pins), f.migrations.sharedRecords(t)
 	o.Blocked, o.IsPlainRollback = t.blocked, c.UndoesNewestRun
 	if t.past != nil {
 		o.ChosenAt = t.past.NewestRevision(c.Name)

@@ -31,6 +31,7 @@ func (r *hostRunner) rollOut(ctx context.Context, batches [][]*target) {
 	defer r.watchInterrupt(ctx)()
 	decisions := rollout.Rollout[*target]{
 		Order: f.order, Hosts: r, Batches: batches, IsBatched: f.Batch.IsSet(), MaxFailures: f.MaxFailures, RollbackAll: f.RollbackAll,
+		Migrations: f.migrations,
 	}
 	held := decisions.Run(ctx)
 	for t, awaited := range held {
@@ -80,6 +81,7 @@ func (r *hostRunner) Apply(ctx context.Context, t *target) {
 	}
 	t.applyOutcome, t.err = r.fleet.runRemote(ctx, t, t.command, r.fleet.withSavedPlan(t, JobOptions{ApprovedPlan: t.firstOutcome.Shown, OutcomeID: newTicket()}), "applying")
 	t.scroll, t.firstOutcome.Shown = nil, nil
+	r.fleet.pins.share(t.applyOutcome)
 	if t.err == nil && t.applyOutcome.AwaitsConfirmation {
 		r.fleet.confirmHost(ctx, t)
 	}

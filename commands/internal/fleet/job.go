@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/internal/pins"
+	"golem/internal/sharedmigration"
 	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -31,6 +34,8 @@ type Job struct {
 
 	server  *server
 	planned plannedRun
+	host    *host.Host
+	commits *pins.Recorder
 	// ResultJSON, if set, replaces the command's standard output in Outcome.Stdout.
 	ResultJSON []byte
 }
@@ -46,12 +51,19 @@ type plannedRun struct {
 // FailedSources returns the apt sources that failed during the planning run of an upgrade.
 func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSources }
 
+// UseHost passes the commits and migrations of the other hosts on to the plans for h. Call it for each host that the job opens.
+func (j *Job) UseHost(h *host.Host) {
+	j.host = h
+	j.commits.Attach(h)
+	sharedmigration.SetShared(h, j.SharedMigrations)
+}
+
 // ErrAwaitingApproval ends a remote run after planning, so that the user can approve all hosts' plans at once.
 var ErrAwaitingApproval = errors.New("the plan waits for approval")
 
 // runJob runs a command, and stores its outcome under o.OutcomeID, if set, in case the connection is lost.
 func (s *server) runJob(ctx context.Context, args []string, o JobOptions) *Outcome {
-	j := &Job{JobOptions: o, server: s}
+	j := &Job{JobOptions: o, server: s, commits: pins.NewRecorder(o.Pins)}
 	keep := s.store.reserveOutcome(o.OutcomeID)
 	err := s.store.finishUploads()
 	if err == nil && o.ApprovedPlan != nil {
@@ -63,7 +75,7 @@ func (s *server) runJob(ctx context.Context, args []string, o JobOptions) *Outco
 	if err != nil {
 		j.Outcome = Outcome{Code: exitError, Faults: []RemoteError{{Text: err.Error()}}}
 	}
-	j.Outcome.IsUnprivileged = os.Geteuid() != 0
+	j.Outcome.IsUnprivileged, j.Outcome.Commits = os.Geteuid() != 0, j.commits.Used()
 	if out := bytes.TrimSpace(j.Outcome.Stdout); j.ResultJSON != nil {
 		j.Outcome.Stdout = j.ResultJSON
 	} else if j.Outcome.Run != nil && bytes.HasPrefix(out, []byte("{")) { // JSON lines: keep only the last, which is the report
@@ -239,7 +251,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 		j.planned.Prints, j.planned.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
 		return ErrAwaitingApproval
 	}
-	if moved := plan.Moved(j.planned.Prints, prints); len(moved) > 0 {
+	if moved := plan.Moved(sharedmigration.Excuse(j.host, j.planned.Prints, prints), prints); len(moved) > 0 {
 		return stalePlanError{&plan.StaleError{Why: moved, Shown: true}}
 	}
 	return nil
@@ -272,6 +284,7 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	o.Scroll, o.Blocks, o.Retry, o.OnlyBlocked = r.Name, r.Blocks, r.Retry, r.IsOnlyBlocked()
 	if o.Ran {
 		o.OnlyWorse, o.Expected, o.Deletions = r.IsOnlyWorse(), r.ExpectedEffects(), r.Deletions
+		j.recordMigrationResults(r)
 	}
 	if held {
 		j.RecordPlanSummary(r.Plan)
@@ -281,8 +294,9 @@ func (j *Job) RecordReport(r *apply.Report, held bool) (err error) {
 	return err
 }
 
-// RecordPlanSummary records the plan's reboot and upgraded packages, for the overview table.
+// RecordPlanSummary records the plan's migrations, reboot and upgraded packages, for the overview.
 func (j *Job) RecordPlanSummary(p *plan.Plan) {
+	j.RecordMigrations(p)
 	o := &j.Outcome
 	if o.Reboots = p.Reboots; p.Upgrade == nil {
 		return

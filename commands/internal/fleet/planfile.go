@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/pins"
 	"golem/internal/privilege"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -40,6 +41,8 @@ type savedHost struct {
 	Commit string `json:"commit,omitempty"`
 	// Sources lists the scroll's files on the machine that made the plan. Their digest is stored in the encrypted plan.
 	Sources []scrolls.ExactText `json:"sources,omitempty"`
+	// Pins has the commits of git branches that the plan shows.
+	Pins pins.Set `json:"pins,omitempty"`
 
 	plan *io.SectionReader
 }

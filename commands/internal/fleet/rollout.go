@@ -24,16 +24,20 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		}
 		defer end()
 	}
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+	planHost := func(t *target) {
+		t.forgetSentScroll()
 		if t.err = f.packScroll(ctx, t); t.err == nil {
 			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.planOptions(t), "planning")
 		}
 		t.scroll = nil
-	})
+	}
+	f.forEachParallel(ctx, f.targets, nil, planHost)
+	f.pinCommits(ctx, planHost)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	f.noteDependents()
+	f.noteMigrations()
 	var err error
 	if f.Command.Format == JSON {
 		err = f.showJSON()
@@ -64,6 +68,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		}
 	}
 	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return t.err == nil && !t.isUnaffected }), nil, func(t *target) { f.planHost(ctx, t) })
+	f.pinCommits(ctx, func(t *target) { f.planAgain(ctx, t) })
 	if f.Command.NoRepeat {
 		f.shareBlocks(ctx)
 	}
@@ -71,6 +76,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	f.noteDependents()
+	f.noteMigrations()
 	if f.Command.Format != JSON {
 		if err := f.showPlans(); err != nil {
 			return 0, err

@@ -69,10 +69,14 @@ func (s *planDownload) addSourceDirectories(files []scrolls.PackedFile) {
 }
 
 func (s *planDownload) write(chunk []byte) error {
+	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	if s.size == 0 {
+		flags |= os.O_TRUNC // the host may have been planned before
+	}
 	if s.size += int64(len(chunk)); s.size > maxPlanFileSize {
 		return errResponseTooLong
 	}
-	file, err := os.OpenFile(s.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	file, err := os.OpenFile(s.path, flags, 0o600)
 	if err == nil {
 		_, err = file.Write(chunk)
 		err = errors.Join(err, file.Close())
@@ -89,6 +93,7 @@ func (f *Fleet) planOptions(t *target) JobOptions {
 	if s == nil {
 		return JobOptions{}
 	}
+	s.size = 0
 	if t.scroll != nil {
 		s.Commit, s.Sources = t.clone.Commit, toExactTexts(slices.Sorted(maps.Keys(s.sourceFiles)))
 	}
@@ -101,7 +106,10 @@ func (f *Fleet) savePlans() error {
 		f.Screen.PrintMessage("nothing was saved, because not every host has a plan")
 		return nil
 	}
-	hosts := convertEach(f.targets, func(t *target) savedHost { return t.planDownload.savedHost })
+	hosts := convertEach(f.targets, func(t *target) savedHost {
+		t.planDownload.Pins = t.firstOutcome.commits()
+		return t.planDownload.savedHost
+	})
 	plans := convertEach(f.targets, func(t *target) string { return t.planDownload.path })
 	if err := writePlanFile(f.SaveTo, hosts, plans); err != nil {
 		return fmt.Errorf("save the plan to %s: %w", f.SaveTo, err)
@@ -117,6 +125,7 @@ func (f *Fleet) withSavedPlan(t *target, o JobOptions) JobOptions {
 	if f.SavedPlan != nil {
 		h := f.SavedPlan.planFor(t.Name)
 		o.SavedPlanName, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
+		o.Pins = h.Pins
 	}
 	return o
 }

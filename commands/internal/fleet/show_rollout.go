@@ -21,7 +21,7 @@ func showWorse(out *plan.Printer, targets []*target) error {
 
 // showDecisions says why hosts were rolled back, not rolled back, skipped, or not checked.
 func showDecisions(out *plan.Printer, targets []*target) (err error) {
-	sentences := stopReasons(targets)
+	sentences := append(stopReasons(targets), migrationSkips(targets)...)
 	for _, g := range groupBy(targets, func(t *target) string { return joinNames(t.staysFor) }) {
 		sentences = append(sentences, "Not rolled back, because the undo failed on "+g.key+": "+joinNames(g.targets)+
 			". Hosts that need each other stay on one release.")

@@ -12,6 +12,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/notes"
 	"golem/commands/internal/status"
+	"golem/internal/pins"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/scrolls"
@@ -161,6 +162,9 @@ type JobOptions struct {
 	SavePlan      bool   `json:",omitempty"`
 	SavedPlanName string `json:",omitempty"`
 	Sources       string `json:",omitempty"`
+	// Pins has the commits that git checkouts must get. SharedMigrations is for sharedmigration.SetShared.
+	Pins             pins.Set `json:",omitempty"`
+	SharedMigrations []string `json:",omitempty"`
 	// ForwardStdin forwards the local standard input to the command.
 	ForwardStdin bool `json:",omitempty"`
 	// Health is the request for the command compare-checks.
@@ -217,6 +221,9 @@ type Outcome struct {
 	// HasChanges is true if golem plan shows changes. Health is the answer of compare-checks.
 	HasChanges bool         `json:",omitempty"`
 	Health     HealthResult `json:",omitzero"`
+	// Commits has the commit of each git branch that the command has used. Migrations lists those of its plan.
+	Commits    pins.Set        `json:",omitempty"`
+	Migrations []HostMigration `json:",omitempty"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.
 	Origins map[string]status.Origin `json:",omitempty"`
 

@@ -50,6 +50,7 @@ type Rollout[H comparable] struct {
 	IsBatched   bool  // MaxFailures is checked between batches, and not before each host
 	MaxFailures int   // the remaining hosts are skipped once more than this many have failed; negative means no limit
 	RollbackAll bool
+	Migrations  Migrations[H] // may be nil
 }
 
 // Held maps each host that was not undone for the sake of other hosts to those hosts, whose own undo is not done.
@@ -85,7 +86,7 @@ func (r *Rollout[H]) hasStatus(wanted ...Status) bool {
 
 func (r *Rollout[H]) apply(ctx context.Context) Held[H] {
 	p := &pass[H]{
-		order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction != Forward,
+		order: r.Order, hosts: r.gatedHosts(), isBackward: r.Order.direction != Forward,
 		isBatched: r.IsBatched, maxFailures: r.MaxFailures, obeysHalt: true,
 	}
 	return p.run(ctx, r.Batches, r.Hosts.Status, func(h H) Status {

@@ -95,6 +95,7 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 		err = env.WithReader(func(r *state.Reader) error { return pl.annotate(ctx, r, g, p) })
 		if env.Job != nil {
 			env.Job.Outcome.HasChanges = true
+			env.Job.RecordMigrations(p)
 		}
 	}
 	err = cmp.Or(err, ctx.Err())

@@ -1,0 +1,191 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"golem/apply"
+	"golem/commands/internal/rollout"
+	"golem/internal/sharedmigration"
+	"golem/plan"
+	"golem/scrolls"
+)
+
+// This file tells package rollout about the hosts' migrations, and explains its decisions on them (ADR 0195).
+
+// A HostMigration is a migration in a host's plan. Its Result is set after the run.
+type HostMigration struct {
+	sharedmigration.Migration
+	Scroll string
+	Result rollout.MigrationResult
+}
+
+// RecordMigrations records the migrations that a plan runs.
+func (j *Job) RecordMigrations(p *plan.Plan) {
+	j.Outcome.Migrations = convertEach(sharedmigration.In(p), func(m sharedmigration.Migration) HostMigration {
+		return HostMigration{Migration: m, Scroll: p.Name}
+	})
+}
+
+// recordMigrationResults records how far each migration got in a run.
+func (j *Job) recordMigrationResults(r *apply.Report) {
+	j.RecordMigrations(r.Plan)
+	for i, m := range j.Outcome.Migrations {
+		j.Outcome.Migrations[i].Result = migrationResult(r, m.Migration)
+	}
+}
+
+// migrationResult judges a migration by its leaf, since a release that fails its checks must not reach the other hosts either.
+// A rollback goes on unless the migration itself has failed.
+func migrationResult(r *apply.Report, m sharedmigration.Migration) rollout.MigrationResult {
+	outcome := r.Outcome
+	for _, leaf := range r.Leaves {
+		if slices.ContainsFunc(leaf.Failures, func(f apply.Failure) bool { return f.Key == string(m.Key) }) {
+			return rollout.Unfinished
+		}
+		if leaf.Leaf == m.Leaf {
+			outcome = leaf.Outcome
+		}
+	}
+	switch {
+	case outcome == apply.Settled:
+		return rollout.Finished
+	case outcome == apply.Skipped, r.Plan.Back != 0:
+		return rollout.NotBegun
+	}
+	return rollout.Unfinished
+}
+
+// fleetMigrations implements rollout.Migrations. Two hosts have the same migration if it has the same key in the same scroll,
+// or the same command line.
+type fleetMigrations struct {
+	names     map[string]string      // a migration's name, by each of its aliases
+	keys      map[string]scrolls.Key // by name
+	hostCount map[string]int         // by name
+	byScroll  map[string][]string    // the names of each scroll's migrations
+}
+
+func (m HostMigration) aliases() []string { return []string{m.Scroll + " " + string(m.Key), m.Run} }
+
+// noteMigrations sets f.migrations, and adds to f.notes which host runs each migration first.
+func (f *Fleet) noteMigrations() {
+	f.migrations = findMigrations(f.targets)
+	f.notes = append(f.notes, f.migrations.notes(slices.Concat(f.order.Stages()...))...)
+}
+
+// findMigrations collects the migrations in the hosts' plans.
+func findMigrations(targets []*target) *fleetMigrations {
+	all := &fleetMigrations{names: map[string]string{}, keys: map[string]scrolls.Key{}, hostCount: map[string]int{}, byScroll: map[string][]string{}}
+	for _, t := range targets {
+		for _, m := range t.plannedMigrations() {
+			aliases := m.aliases()
+			name := cmp.Or(all.names[aliases[0]], all.names[aliases[1]], aliases[0])
+			for _, alias := range aliases {
+				all.names[alias] = cmp.Or(all.names[alias], name)
+			}
+			all.keys[name] = cmp.Or(all.keys[name], m.Key)
+			all.hostCount[name]++
+			if !slices.Contains(all.byScroll[m.Scroll], name) {
+				all.byScroll[m.Scroll] = append(all.byScroll[m.Scroll], name)
+			}
+		}
+	}
+	return all
+}
+
+func (t *target) plannedMigrations() []HostMigration {
+	if t.firstOutcome == nil {
+		return nil
+	}
+	return t.firstOutcome.Migrations
+}
+
+// isBusy reports whether another run has the host's journal, like the run of a killed job.
+func (t *target) isBusy() bool { return t.exitCode() == exitLocked && !t.isPaused() }
+
+func (all *fleetMigrations) namesOf(m HostMigration) []string {
+	return slices.Compact(convertEach(m.aliases(), func(alias string) string { return all.names[alias] }))
+}
+
+// Of implements rollout.Migrations.
+func (all *fleetMigrations) Of(t *target) (names []string) {
+	if t.isBusy() && t.applyOutcome == nil {
+		return all.byScroll[t.scrollName]
+	}
+	for _, m := range t.plannedMigrations() {
+		names = append(names, all.namesOf(m)...)
+	}
+	return names
+}
+
+// Result implements rollout.Migrations.
+func (all *fleetMigrations) Result(t *target, name string) rollout.MigrationResult {
+	switch {
+	case t.isBusy(), t.hasStarted && t.applyOutcome == nil:
+		return rollout.Unfinished
+	case t.applyOutcome == nil:
+		return rollout.NotBegun
+	}
+	result := rollout.NotBegun
+	for _, m := range t.applyOutcome.Migrations {
+		if slices.Contains(all.namesOf(m), name) {
+			result = max(result, m.Result)
+		}
+	}
+	return result
+}
+
+// Skip implements rollout.Migrations.
+func (all *fleetMigrations) Skip(t, first *target, name string) {
+	why := "its release failed on " + first.Name
+	if first.isBusy() || first.applyOutcome == nil {
+		why = first.Name + " may still be running it"
+	}
+	t.skippedFor = fmt.Sprintf("No further host ran the migration %s, because %s.", all.keys[name], why)
+}
+
+// sharedRecords returns JobOptions.SharedMigrations for a host. all is nil before the hosts are planned.
+func (all *fleetMigrations) sharedRecords(t *target) (records []string) {
+	if all == nil {
+		return nil
+	}
+	for _, m := range t.plannedMigrations() {
+		if slices.ContainsFunc(all.namesOf(m), func(name string) bool { return all.hostCount[name] > 1 }) {
+			records = append(records, m.Record)
+		}
+	}
+	return records
+}
+
+// notes says, for the plan, which host runs each shared migration first. It takes the hosts in the order of the rollout.
+func (all *fleetMigrations) notes(ordered []*target) (notes []string) {
+	var names []string
+	hostsOf := map[string][]*target{}
+	for _, t := range filterTargets(ordered, func(t *target) bool { return t.err == nil }) {
+		for _, name := range all.Of(t) {
+			if hostsOf[name] == nil {
+				names = append(names, name)
+			}
+			hostsOf[name] = slices.Compact(append(hostsOf[name], t))
+		}
+	}
+	for _, name := range names {
+		hosts, key := hostsOf[name], all.keys[name]
+		if busy := filterTargets(hosts, (*target).isBusy); len(busy) > 0 {
+			idle := slices.DeleteFunc(slices.Clone(hosts), (*target).isBusy)
+			notes = append(notes, fmt.Sprintf("Another run on %s may be running the migration %s, so golem skips %s. Apply again when that run has ended.",
+				abbreviateNames(busy), key, abbreviateNames(idle)))
+		} else if len(hosts) > 1 {
+			notes = append(notes, fmt.Sprintf("The migration %s runs on %s first, and then again on %s. If it fails on %[2]s, the others are skipped.",
+				key, hosts[0].Name, abbreviateNames(hosts[1:])))
+		}
+	}
+	return notes
+}
+
+// migrationSkips says, for the report, which migrations have kept hosts from starting.
+func migrationSkips(targets []*target) []string {
+	groups := groupBy(targets, func(t *target) string { return t.skippedFor })
+	return convertEach(groups, func(g *targetGroup) string { return plan.Printable(g.key) })
+}
