@@ -104,6 +104,7 @@ func TestTheGuideToADatabaseOnItsOwnHostAsPasted(t *testing.T) {
 	p.rule("ANewPasswordBesideATypoLeavesTheSiteUp", testANewPasswordBesideATypoLeavesTheSiteUp)
 	p.rule("ThePasswordChangesWithoutAFailedRequest", testThePasswordChangesWithoutAFailedRequest)
 	p.rule("TheBackupHasTheDatabase", testTheBackupHasTheDatabase)
+	p.rule("ARebuildFromAnOlderBackupEndsWithAWorkingSite", testARebuildFromAnOlderBackupEndsWithAWorkingSite)
 }
 
 func testTheSiteUsesTheDatabaseWithTLS(p bootedPair) {
@@ -143,8 +144,9 @@ func testThePasswordChangesWithoutAFailedRequest(p bootedPair) {
 
 func testTheBackupHasTheDatabase(p bootedPair) {
 	db1 := p.hosts["db1"]
-	db1.Sh(`useradd -m -p '*' store; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
-install -D /root/.ssh/id_ed25519.pub /home/store/.ssh/authorized_keys; echo 127.0.0.1 store.example >>/etc/hosts; systemctl start ssh`)
+	db1.Sh(startStore)
+	p.pasteFromGuide("backup key", 0)
+	db1.Write("/home/store/.ssh/authorized_keys", p.backupKey())
 	p.save("db/restic.hcl", "backup")
 	p.pasteFromGuide("first backup", 1)
 	dump := db1.Sh("golem-restic restic dump --tag whole latest /var/lib/golem-restic/stage/postgresql-shop.dump | pg_restore --file -")

@@ -52,7 +52,7 @@ var order = []string{
 	"golem/internal/migrating",
 	"golem/reconcilers/internal/backup/interlock", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/system/files",
 	"golem/internal/pins",
-	"golem/reconcilers/internal/backup/interlock", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/backup/files",
+	"golem/internal/restores",
 	"golem/reconcilers/internal/backup/restic", "golem/reconcilers/internal/backup/series",
 	"golem/reconcilers/internal/system/listing", "golem/reconcilers/internal/system/images", "golem/reconcilers/internal/system/engines",
 	"golem/reconcilers/internal/system/grub", "golem/reconcilers/internal/system/sysctl", "golem/reconcilers/internal/verify/faults",

@@ -15,6 +15,8 @@
 //     norepeat.go extends the blocks of --no-repeat from one host to others.
 //   - Package rollout decides which host is next, and host_runner.go does that work: reboot.go waits for a reboot,
 //     undo.go rolls a host back, and dependents.go checks the hosts that need a changed one.
+//   - commits.go gives all hosts the same git commits, and migrations.go tells package rollout about their migrations.
+//     restore.go names the hosts that must migrate again after a database's restore.
 //   - status.go implements golem status, and forward.go all other commands.
 //   - session.go runs the commands of golem test in a container.
 //   - git.go queries git for a scroll's commit, also for local runs. git_export.go writes out an earlier commit.

@@ -156,6 +156,7 @@ func (f *Fleet) printHostResults(ctx context.Context) (int, error) {
 		}
 	}
 	f.showErrors(f.targets, joinNames)
+	f.showRestoreAdvice()
 	if err != nil && f.Command.ReadOnly {
 		return 0, err
 	}

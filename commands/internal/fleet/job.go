@@ -15,6 +15,7 @@ import (
 
 	"golem/apply"
 	"golem/internal/pins"
+	"golem/internal/restores"
 	"golem/internal/sharedmigration"
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -105,8 +106,10 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
+	hasRestored := restores.Watch()
 	j.server.golem.Run(ctx, args, j)
 	end()
+	j.Outcome.RestoredDatabase = j.OutcomeID != "" && hasRestored()
 	for i, fault := range j.Outcome.Faults {
 		if j.SavedPlanName != "" {
 			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.SavedPlanName)

@@ -96,6 +96,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	f.release.recordMissedHosts(ctx)
 	f.progress.stop()
 	f.showResults()
+	f.showRestoreAdvice()
 	notDone := f.filterTargets(func(t *target) bool {
 		lacksSources := t.applyOutcome != nil && t.applyOutcome.LacksSources
 		isBroken := t.hasFailed() || t.health.hasFailed()

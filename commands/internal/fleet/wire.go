@@ -224,6 +224,8 @@ type Outcome struct {
 	// Commits has the commit of each git branch that the command has used. Migrations lists those of its plan.
 	Commits    pins.Set        `json:",omitempty"`
 	Migrations []HostMigration `json:",omitempty"`
+	// RestoredDatabase is true if the command has restored a database from the backup.
+	RestoredDatabase bool `json:",omitempty"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.
 	Origins map[string]status.Origin `json:",omitempty"`
 

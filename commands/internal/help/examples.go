@@ -162,6 +162,7 @@ var examples = []struct {
 	{"golem restic check", []string{"golem restic check"}},
 	{"golem restic uncovered", []string{"golem restic uncovered"}},
 	{"golem restic restore", []string{"golem restic restore latest postgresql-shop app-shop", "golem restic restore latest --all"}},
+	{"golem restic migrate-again", []string{"golem --on @web restic migrate-again && golem --on @web apply"}},
 	{"golem restic skip", []string{"golem restic skip postgresql-old"}},
 	{"golem restic verify", []string{"golem restic verify", "golem restic verify 4f2a9c1e"}},
 	{"golem restic accept", []string{"golem restic accept mail && golem restic run"}},

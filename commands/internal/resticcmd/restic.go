@@ -2,6 +2,7 @@
 package resticcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/internal/restores"
 	"golem/plan"
 	"golem/reconcilers"
 )
@@ -47,6 +49,7 @@ func Command() *command.Spec {
 			readOnly(subcommand("uncovered", "", "list the data that no backup covers", 0, 0)),
 			subcommand("verify", "[SNAPSHOT]", "load each dump into a temporary server", 0, 1),
 			restoreCommand(),
+			subcommand("migrate-again", "", "after a restore on another host, let apply migrate", 0, 0),
 			subcommand("skip", "NAME", "give up the restore of some data", 1, 1),
 			subcommand("accept", "NAME...", "accept a loss, or a fault of a dump or a restore", 1, many),
 			subcommand("expire", "", "make room in a full repository, by keep_snapshots", 0, 0),
@@ -120,10 +123,14 @@ func runProgram(ctx context.Context, env *command.Env, args ...string) error {
 		return reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
 	}
 	var err error
+	hasRestored := restores.Watch()
 	if needsRoom := slices.Contains([]string{"run", "restore", "verify"}, env.Spec.Name); needsRoom {
 		err = withRoom(env, run)
 	} else {
 		err = run()
+	}
+	if env.Spec.Name == "restore" && env.Job == nil && hasRestored() { // the controller of --on can name the hosts
+		err = cmp.Or(err, env.UI.PrintSentence("If an application on another host uses the database, run this there, and then apply: golem restic migrate-again"))
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && env.Spec.SkipFlagParsing {
 		return command.ExitCode(max(1, exit.ExitCode())) // restic has printed its own message

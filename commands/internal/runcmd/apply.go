@@ -13,6 +13,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/internal/command"
+	"golem/internal/restores"
 	"golem/plan"
 )
 
@@ -95,8 +97,12 @@ func (opts *runOptions) detectPlanFile(env *command.Env) error {
 func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 	env.Host.PullsImages = opts.pull
 	r := newRunner(env, opts)
+	hasRestored := restores.Watch()
 	err := r.supervise(ctx, r.apply)
 	r.noteLocalApply(err)
+	if r.report != nil && r.report.Ran() && hasRestored() {
+		err = cmp.Or(err, r.showRestoreAdvice())
+	}
 	opts.printOutdated(env, r.planner.loader, r.outdated)
 	printShared(env, r.shared)
 	return err

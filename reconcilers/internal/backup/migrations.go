@@ -3,12 +3,14 @@ package backup
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"golem/internal/restores"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/undo/changeset"
@@ -77,7 +79,47 @@ func (a application) mayUse(j *job, all map[application][]string) bool {
 		}
 	}
 	isOfOlderGolem := len(j.paths) > 0 && j.Allocated == nil // such a snapshot does not say whether the files are a database's
-	return len(j.dumps) > 0 || j.HasDatabaseFiles || isOfOlderGolem
+	return j.hasDatabase() || isOfOlderGolem
+}
+
+func (j *job) hasDatabase() bool { return len(j.dumps) > 0 || j.HasDatabaseFiles }
+
+// markRestoredDatabase lets the command that has started a job name the other hosts that may use the job's database.
+func (s *hostState) markRestoredDatabase(j *job) error {
+	if !j.hasDatabase() {
+		return nil
+	}
+	return s.save(path.Base(restores.MarkFile), randomID())
+}
+
+// migrateAgain runs `golem restic migrate-again`, which follows a restore on another host. It takes the present release, and
+// any later one, off each application's list.
+func migrateAgain(d *dirs, out *output) error {
+	all, err := findApplications(d)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for a, list := range all {
+		release, err := os.Readlink(a.dir + "/current")
+		if err != nil && !host.NoDir(err) {
+			return err
+		}
+		if at := slices.IndexFunc(list, func(line string) bool { return strings.HasPrefix(line, path.Base(release)+" ") }); at >= 0 {
+			list = list[:at]
+		}
+		if err := errors.Join(writeDurably(a.list(), textOf(list)), a.makeSwitchDue()); err != nil {
+			return err
+		}
+		names = append(names, a.name())
+	}
+	if len(names) == 0 {
+		out.sayf("No application of the module app or python-app has a migration here. Run any other migration by hand.")
+		return nil
+	}
+	slices.Sort(names)
+	out.sayf("The next golem apply runs the migration of %s again.", port.AndList(names))
+	return nil
 }
 
 // makeMigrationsDue takes the present release off each list, and all that came after the snapshot. It returns a sentence

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"golem/internal/restores"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
 	"golem/scrolls"
@@ -67,4 +68,34 @@ func TestARefreshedCopyMigratesInTheApplyThatFillsIt(t *testing.T) {
 	r.write("/opt/app/shop/migrated", "one\ntwo\n")
 	r.says(r.run("restore", "latest", "--all"), "migrates the restored data of shop")
 	r.holds("/opt/app/shop/migrated", "")
+}
+
+func TestOnlyTheRestoreOfADatabaseChangesTheMark(t *testing.T) {
+	r := newShop(t)
+	r.run("run")
+	markAfter := func(item string) string {
+		r.run("restore", "latest", item)
+		mark, _ := os.ReadFile(r.root + restores.MarkFile) // it is missing before the first such restore
+		return string(mark)
+	}
+	if files, first, second := markAfter("shop"), markAfter("postgresql-shop"), markAfter("postgresql-shop"); files != "" || first == "" || second == first {
+		t.Errorf("the mark is %q after plain files, and %q and %q after a database", files, first, second)
+	}
+}
+
+func TestMigrateAgainMakesOnlyThePresentReleaseDueHoweverOftenItRuns(t *testing.T) {
+	r := newShop(t)
+	const shop = "/opt/app/shop"
+	r.write(shop+"/settings", withMigration)
+	r.write(shop+"/migrated", "one env\ntwo env\ntwo new-env\nfailed env\n")
+	r.write(shop+"/releases/two/tested", "new-env\n")
+	r.must(os.Symlink("releases/two", r.root+shop+"/current"))
+	out, err := os.Create(t.TempDir() + "/out")
+	r.must(err)
+	defer out.Close()
+	for range 2 {
+		r.must(migrateAgain(dirsBelow(r.root), newOutput(out, nil)))
+		r.holds(shop+"/migrated", "one env\n")
+	}
+	r.same("the release's test", r.tree(shop+"/releases/two/tested"), tree{})
 }

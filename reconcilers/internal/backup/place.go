@@ -52,7 +52,7 @@ func (p *placer) place(ctx context.Context, finish func() error) error {
 	// The scratch directories go before the job is finished: after a kill, only a pending job runs again.
 	return errors.Join(
 		p.stopper.start(ctx), p.handOverAsides(), p.state.recordBaseline(ctx, p.scanner, p.item, j.Counts[j.name].Bytes),
-		p.jobs.removeScratchDirs(j), finish(),
+		p.jobs.removeScratchDirs(j), p.state.markRestoredDatabase(j), finish(),
 	)
 }
 

@@ -45,6 +45,8 @@ func Run(ctx context.Context, h *host.Host, version string, args []string, stdin
 		return selfcopy.For("restic", version).Install()
 	case "is-installed":
 		return selfcopy.For("restic", version).Check()
+	case "migrate-again": // the application's host may have no backup
+		return migrateAgain(dirsBelow("/"), newOutput(stdout, nil))
 	}
 	dirs := dirsBelow("/")
 	settings, client, err := readSettings(h, dirs)
