@@ -9,7 +9,18 @@ import (
 )
 
 func TestTheArchitectureNamesFilesAndFunctionsThatExist(t *testing.T) {
-	page, err := os.ReadFile("../../docs/architecture.md")
+	for _, page := range []string{"docs/architecture.md", "docs/file-and-service.md", "reconcilers/internal/backup/README.md"} {
+		t.Run(page, func(t *testing.T) { checkMentions(t, page) })
+	}
+}
+
+// shortDirs has the pages' abbreviations of directories, each with the directory above it.
+var shortDirs = map[string]string{
+	"runcmd": "commands/internal", "paths": "reconcilers", "units": "reconcilers", "port": "reconcilers", "host": "reconcilers", "swap": "reconcilers",
+}
+
+func checkMentions(t *testing.T, name string) {
+	page, err := os.ReadFile(filepath.Join("../..", name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -17,7 +28,7 @@ func TestTheArchitectureNamesFilesAndFunctionsThatExist(t *testing.T) {
 	mention := regexp.MustCompile("(?:`(?:(\\w+)\\.)?(\\w+)` (?:\\(|\\| ))?`([\\w/]+\\.go)`")
 	functions := 0
 	for _, m := range mention.FindAllStringSubmatch(string(page), -1) {
-		receiver, function, file := m[1], m[2], strings.Replace(m[3], "runcmd/", "commands/internal/runcmd/", 1)
+		receiver, function, file := m[1], m[2], filepath.Join(shortDirs[filepath.Dir(m[3])], m[3])
 		source, err := os.ReadFile(filepath.Join("../..", file))
 		if err != nil {
 			t.Error(err)

@@ -17,7 +17,7 @@
 //   - verify.go loads a snapshot's dumps into temporary servers. dump_faults.go reports and accepts the faults in package dumplog.
 //   - check.go answers `golem status`, and search.go finds the data that no item has.
 //
-// The decisions are pure functions in package series.
+// The decisions are pure functions in package series. README.md has the steps of a backup, and the tables of locks and files.
 //
 // The state directory, the snapshots' tags and their manifests (manifest.go) are stored formats. The shell program of
 // golem 1.2's module reads them after a rollback, so they only gain files (ADR 0131).
