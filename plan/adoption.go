@@ -32,7 +32,7 @@ func (pl *planner) markAdoptions() {
 // markAdoption marks c as an adoption, or records an error if the resource does not exist.
 func (pl *planner) markAdoption(g *scrolls.Glyph, c *port.Change) {
 	if c.Op != state.Install || !c.There {
-		pl.diagnostics = append(pl.diagnostics, scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
+		pl.problems.addPlacedUncounted(scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
 			Summary: "Nothing to adopt",
 			Detail:  fmt.Sprintf("There is no %s to take over. If golem is to create it, remove the adopt block.", c.Key),
 		}})

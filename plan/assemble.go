@@ -155,7 +155,7 @@ func (pl *planner) planCleanup() {
 	}
 	swept, err := reconcilers.Sweep(pl.Context, pl.World)
 	if err != nil {
-		pl.otherErrors = err
+		pl.problems.replaceUnplaced(err)
 		return
 	}
 	turns = append(turns, swept...)

@@ -20,8 +20,7 @@ import (
 func (pl *planner) listCheckpoints() {
 	if pl.Back != nil {
 		if err := pl.listRestores(pl.Back.Move); err != nil {
-			pl.errorCount++
-			pl.otherErrors = fmt.Errorf("roll back %s: %w", pl.Lineage, err)
+			pl.problems.add(fmt.Errorf("roll back %s: %w", pl.Lineage, err))
 		}
 		return
 	}

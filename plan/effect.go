@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"errors"
 	"strings"
 
 	"golem/reconcilers"
@@ -36,7 +35,7 @@ func (pl *planner) forecastOmittedTriggers() {
 			pl.plan.forecast.AddOmitted(omitted)
 		case t.Sort == port.UnitSort:
 			effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
-			pl.otherErrors = errors.Join(pl.otherErrors, err)
+			pl.problems.addUncounted(err)
 			if effect != nil {
 				omitted.Unit = effect.Unit
 				pl.plan.forecast.AddOmitted(omitted)

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"golem/internal/boot"
-	"golem/internal/datahistory"
 	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -84,13 +83,7 @@ type planner struct {
 
 	warnedAttrs map[string]bool // key and argument pairs that already have a warning about an exposed secret
 
-	diagnostics []scrolls.PlacedProblem
-	otherErrors error // errors without a position in the scroll
-	lackOfRoom  error // the last error that a full disk has caused
-	// errorCount counts the errors found so far, and unavailableCount the temporary ones, like a network failure.
-	// unavailableKeys lists the glyphs that have a temporary error.
-	errorCount, unavailableCount int
-	unavailableKeys              []scrolls.Key
+	problems problems
 }
 
 // Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error.
@@ -145,11 +138,7 @@ func Make(in Input) (*Plan, error) {
 		for _, step := range phase {
 			step()
 		}
-		err := pl.combinedError()
-		if err != nil && pl.lackOfRoom != nil {
-			err = &datahistory.PlanError{Err: err, Lack: pl.lackOfRoom}
-		}
-		if err != nil {
+		if err := pl.problems.combined(pl.Context, pl.Scroll); err != nil {
 			return nil, err
 		}
 	}
@@ -339,7 +328,6 @@ func (pl *planner) selectGlyphs() {
 
 // addDiagnostic records an error at g's position in the scroll. other is the glyph that g conflicts with, or nil.
 func (pl *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph) {
-	pl.errorCount++
 	if g.At.Filename == "" && !strings.HasPrefix(p.Detail, string(g.Key)) { // a glyph from the journal has no source position
 		p.Detail = string(g.Key) + ": " + p.Detail
 	}
@@ -353,21 +341,19 @@ func (pl *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scr
 		also := other.At
 		placed.Also = &also
 	}
-	pl.diagnostics = append(pl.diagnostics, placed)
+	pl.problems.addPlaced(placed)
 }
 
 // addTurnError records an error from planning r. It becomes a diagnostic at the affected glyph's source position, or a
 // plain error if the scroll does not declare that glyph.
 func (pl *planner) addTurnError(r port.Request, err error) {
-	if datahistory.LacksRoom(err) {
-		pl.lackOfRoom = err
-	}
+	pl.problems.noteLackOfRoom(err)
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys
 		for _, g := range r.Set {
 			keys = append(keys, g.Key)
 		}
-		pl.markUnavailable(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
+		pl.problems.markUnavailable(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
 	}
 	if attrErr, ok := errors.AsType[*port.AttrError](err); ok && len(r.Set) == 0 && attrErr.Glyph != nil && r.Drop[attrErr.Glyph.Key] == nil {
 		if declared := pl.findDeclared(attrErr.Glyph.Key); declared != nil {
@@ -377,8 +363,7 @@ func (pl *planner) addTurnError(r port.Request, err error) {
 		}
 	}
 	if len(r.Set) == 0 {
-		pl.errorCount++
-		pl.otherErrors = errors.Join(pl.otherErrors, pl.mentionExcludedLayer(r, err))
+		pl.problems.add(pl.mentionExcludedLayer(r, err))
 		return
 	}
 	g, other := r.Set[0], (*scrolls.Glyph)(nil)
@@ -405,14 +390,4 @@ func (pl *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
 		}
 	}
 	return nil
-}
-
-func (pl *planner) combinedError() error {
-	if len(pl.diagnostics) == 0 {
-		return pl.wrapIfUnavailable(pl.otherErrors)
-	}
-	if err := pl.Context.Err(); err != nil {
-		return err // the cancellation may have caused the diagnostics
-	}
-	return pl.wrapIfUnavailable(errors.Join(pl.Scroll.Diagnose(pl.diagnostics...), pl.otherErrors))
 }

@@ -36,17 +36,17 @@ func (pl *planner) checkProtection() {
 			}
 		}
 	}
-	if len(removed) == 0 || pl.otherErrors != nil {
+	if len(removed) == 0 || pl.problems.hasUnplaced() {
 		return
 	}
 	format := "%s are protected, and this would remove them"
 	if len(removed) == 1 {
 		format = "%s is protected, and this would remove it"
 	}
-	pl.otherErrors = port.WithHint(
+	pl.problems.replaceUnplaced(port.WithHint(
 		fmt.Sprintf("plan: "+format, strings.Join(removed, ", ")),
 		"protection outlasts the block: declare it without protect, apply that, and then remove it",
-	)
+	))
 }
 
 // removedProtectedKeys returns the protected keys that t removes; a rename or move does not count. It reads Protect

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 
@@ -322,7 +321,7 @@ func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
 		}
 		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
 		if err != nil {
-			pl.otherErrors = errors.Join(pl.otherErrors, err)
+			pl.problems.addUncounted(err)
 			return
 		}
 		if effect == nil && t.Removed {

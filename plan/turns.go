@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"errors"
 	"maps"
 	"runtime"
 	"slices"
@@ -34,8 +33,7 @@ func (pl *planner) locateResources() {
 	for _, sort := range slices.Sorted(maps.Keys(reconcilers.Reconcilers)) {
 		spots, problems, err := reconcilers.Reconcilers[sort].Locate(pl.Context, pl.World, bySort[sort], gone[sort])
 		if err != nil {
-			pl.otherErrors = errors.Join(pl.otherErrors, err)
-			pl.errorCount++
+			pl.problems.add(err)
 		}
 		if len(pl.locations) == 0 {
 			pl.locations = spots
@@ -45,7 +43,7 @@ func (pl *planner) locateResources() {
 		for _, problem := range problems {
 			pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
 			if problem.ForNow {
-				pl.markUnavailable(problem.Glyph.Key)
+				pl.problems.markUnavailable(problem.Glyph.Key)
 			}
 		}
 	}
@@ -53,7 +51,7 @@ func (pl *planner) locateResources() {
 	for _, problem := range reconcilers.Review(pl.Context, pl.World, pl.World.Glyphs) {
 		pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
 		if problem.ForNow {
-			pl.markUnavailable(problem.Glyph.Key)
+			pl.problems.markUnavailable(problem.Glyph.Key)
 		}
 	}
 }

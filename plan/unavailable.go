@@ -111,16 +111,3 @@ func (out *Printer) writeUnplanned(b *strings.Builder, all []Unplanned) {
 			"Not planned, because something that it needs is not available now: %s. The next apply tries again.", strings.Join(truncateList(names), ", "))))))
 	}
 }
-
-// markUnavailable counts one error as temporary, and records the keys that it affects.
-func (pl *planner) markUnavailable(keys ...scrolls.Key) {
-	pl.unavailableKeys, pl.unavailableCount = append(pl.unavailableKeys, keys...), pl.unavailableCount+1
-}
-
-// wrapIfUnavailable wraps err in an UnavailableError if all recorded errors are temporary.
-func (pl *planner) wrapIfUnavailable(err error) error {
-	if pl.unavailableCount == 0 || pl.unavailableCount < pl.errorCount {
-		return err
-	}
-	return &port.UnavailableError{Keys: pl.unavailableKeys, Err: err}
-}

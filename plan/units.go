@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 
 	"golem/reconcilers"
@@ -123,7 +122,7 @@ func (pl *planner) addDependentUnits() {
 					continue
 				}
 				along, err := reconcilers.StopsWith(pl.Context, pl.World, u.Unit)
-				pl.otherErrors = errors.Join(pl.otherErrors, err)
+				pl.problems.addUncounted(err)
 				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, isListed)...)
 			}
 		}
