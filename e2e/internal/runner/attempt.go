@@ -43,11 +43,16 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	cmd.Dir = b.dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	hangs := func() bool { return errors.Is(context.Cause(ctx), errHangs) }
+	var processes string // of a story that hangs
 	cmd.Cancel = func() error {
-		if hangs() {
-			return cmd.Process.Signal(syscall.SIGQUIT)
+		if !hangs() {
+			return cmd.Process.Kill()
 		}
-		return cmd.Process.Kill()
+		tree := processesOf(cmd.Process.Pid)
+		processes = describeProcesses(tree)
+		quitGolems(tree)
+		_ = cmd.Process.Signal(syscall.SIGQUIT) // fails if the story has ended with its golem. It still counts as hanging.
+		return nil
 	}
 	cmd.WaitDelay = lastWords
 	began := time.Now()
@@ -64,6 +69,7 @@ func (b testBinary) try(ctx context.Context, test2json string, s story, subtests
 	took := time.Since(began)
 
 	var log strings.Builder
+	log.WriteString(processes)
 	a := attempt{report: newReport(&log, verbose), trees: map[string]float64{}}
 	a.report.quiet = true
 	convert := exec.Command(test2json, "-t", "-p", b.path)

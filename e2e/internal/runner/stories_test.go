@@ -40,6 +40,12 @@ func TestFailsEarly(t *testing.T) {
 	TestHangs(t)
 }
 func TestWaitsForAChild(t *testing.T) { exec.Command("sh", "-c", "exec 3>pipe; mkdir hangs; sleep 20; echo alive >&3").Run() }
+func TestWaitsForGolem(t *testing.T) {
+	self, _ := os.Executable()
+	os.Symlink(self, "golem")
+	out, _ := exec.Command("./golem", "-test.run=^TestHangs$").CombinedOutput()
+	t.Fatalf("%s", out)
+}
 func TestPanics(t *testing.T) { go panic("no such unit"); time.Sleep(time.Hour) }
 func TestHangs(t *testing.T) { os.Mkdir("hangs", 0o755); time.Sleep(time.Hour) }
 `
@@ -149,6 +155,12 @@ func (m storyModule) interrupt(t *testing.T, test string, cause error) string {
 func TestAStoryThatHangsIsNamedWithItsGoroutines(t *testing.T) {
 	t.Parallel()
 	wantText(t, newStoryModule(t).interrupt(t, "TestHangs", errHangs), []string{"--- HANGS: m TestHangs was ended", "m.TestHangs("}, nil)
+}
+
+func TestAStoryThatHangsShowsItsProcessesAndTheGoroutinesOfItsGolem(t *testing.T) {
+	t.Parallel()
+	wantText(t, newStoryModule(t).interrupt(t, "TestWaitsForGolem", errHangs),
+		[]string{"The story's processes", "  ./golem -test.run=^TestHangs$\n", "m.TestHangs(", "--- HANGS: m TestWaitsForGolem"}, nil)
 }
 
 func TestAStoryThatIsCutOffFailsOnlyIfOneOfItsRulesHasFailed(t *testing.T) {
