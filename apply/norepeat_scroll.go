@@ -137,11 +137,11 @@ func leavesWithUndoneSource(p *plan.Plan, j historyReader, back *state.Revision)
 				continue
 			}
 			var undone struct{ Commit string }
-			images, imagesErr := storedImages(s.Sort, s.Inverse)
+			repeatsImage, imagesErr := bringsBackImage(&c.Change, s)
 			if err := cmp.Or(json.Unmarshal(s.Inverse, &undone), imagesErr); err != nil {
 				return nil, fmt.Errorf("read the rollback of %s: %w", c.Key, err)
 			}
-			if port.Fields(c.After)["commit"] == undone.Commit || images.returnIn(shownImages(c.Before), shownImages(c.After)) {
+			if port.Fields(c.After)["commit"] == undone.Commit || repeatsImage {
 				leaves = append(leaves, c.Leaf)
 			}
 		}

@@ -66,6 +66,7 @@ var order = []string{
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
 	"golem/reconcilers/internal/claims",
 	"golem/internal/triggers",
+	"golem/internal/imageids",
 	"golem/internal/modulesteps",
 	"golem/internal/services",
 	"golem/internal/batching", "golem/reconcilers/internal/parallel",
