@@ -32,6 +32,7 @@
 // Where to look:
 //
 //	machine.go, cgroup.go        boot, reboot, power cut; reboot.go: a host that reboots itself
+//	chroot.go                    an image in a chroot of a booted builder, and its first boot
 //	run.go, golem.go             commands and files in the host; apply, plan, destroy
 //	expect.go, units.go          what a test can want of the host; backups.go, await.go have more
 //	fingerprint*.go              the whole host as lines, and the paths that are not compared

@@ -80,6 +80,7 @@ var moving = []struct {
 	{"/run/user/**", nowhere, "made and taken away with a login"},
 	{"/run/needrestart", nowhere, "made by the first run of dpkg"},
 	{"/run/needrestart/unpacked", nowhere, "needrestart's note that it has not run since dpkg did; golem suspends it"},
+	{ChrootDir, nowhere, "another machine, whose builder this is"},
 	{"/run/ufw.lock", nowhere, "made by the first call of ufw, as in its trigger for a package with a profile"},
 	{"/run/runit", nowhere, "the script of openssh-server creates it, also on a host without runit"},
 	{"/run/lock/**", presence, "lock files hold the pid of who held them last"},

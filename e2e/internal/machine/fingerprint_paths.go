@@ -18,8 +18,12 @@ import (
 // Paths is a line for every path.
 func (m *Machine) Paths() []string {
 	m.T.Helper()
-	mounts, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.Leader))
-	m.Check(err)
+	var mounts []byte
+	if m.builder == nil { // Inside sees none of a chroot's mounts
+		var err error
+		mounts, err = os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.Leader))
+		m.Check(err)
+	}
 	w := &walk{root: m.Inside("/"), upper: filepath.Join(m.Dir, "upper"), tree: m.Tree, names: map[uint64]string{}}
 	for line := range strings.Lines(string(mounts)) {
 		if at := strings.Fields(line)[4]; at != "/" {

@@ -33,6 +33,8 @@ type Machine struct {
 	nspawn *exec.Cmd
 	ended  chan struct{} // closed when nspawn has ended
 	Leader int           // its process 1, as seen from here
+	// builder runs the commands of a machine that is not booted, in a chroot. It is nil for a booted one.
+	builder *Machine
 
 	// WantsEffect makes a test fail if a successful apply warns that a change is not in effect, or quotes a logged error.
 	WantsEffect bool

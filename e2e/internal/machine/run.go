@@ -21,11 +21,17 @@ import (
 // Inside is a path of the machine as seen from here. No part of it but the last may be
 // a link: that would lead out of the machine.
 func (m *Machine) Inside(path string) string {
+	if m.builder != nil {
+		return filepath.Join(m.Root, path)
+	}
 	return filepath.Join(fmt.Sprintf("/proc/%d/root", m.Leader), path)
 }
 
 // Command is a command's that runs in the machine, in a bare environment.
 func (m *Machine) Command(argv ...string) *exec.Cmd {
+	if m.builder != nil {
+		return m.builder.Command(append([]string{"chroot", ChrootDir}, argv...)...)
+	}
 	// Its root, too: in a namespace that was made from within a chroot it is not the first.
 	cmd := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(m.Leader), "--all", "--root", "--wd", "--"}, argv...)...)
 	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "TERM=xterm"}
