@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
@@ -101,6 +102,9 @@ type Outcome struct {
 
 // Run runs a command on a copy of the host, and returns its changes without applying them.
 func Run(ctx context.Context, h *host.Host, c host.Command, o Options) (*Outcome, host.Output, error) {
+	if err := problem.NeedProc("capture the command"); err != nil {
+		return nil, host.Output{}, err
+	}
 	units, err := askUnits(ctx, h)
 	if err != nil {
 		return nil, host.Output{}, err

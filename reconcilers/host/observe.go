@@ -261,5 +261,5 @@ func Readlinkat(dirfd int, name string) (string, error) {
 
 // ProcPath returns a /proc/self/fd path for a name in an open directory, for system calls that take no descriptor.
 func ProcPath(dirfd int, name string) string {
-	return fmt.Sprintf("/proc/self/fd/%d/%s", dirfd, name)
+	return linux.DirPath(dirfd) + "/" + name
 }

@@ -91,6 +91,9 @@ func (b *Batch) setTime(fd int, path string, mtime int64) error {
 		return err
 	}
 	times := []unix.Timespec{{Nsec: linux.UTIME_OMIT}, unix.NsecToTimespec(mtime)}
+	if !linux.HasProc() {
+		return host.Wrap(linux.Futimens(fd, (*[2]unix.Timespec)(times)), "set time of", path)
+	}
 	return host.Wrap(unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", fd), times, 0), "set time of", path)
 }
 

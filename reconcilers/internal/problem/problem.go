@@ -4,6 +4,7 @@ package problem
 import (
 	"fmt"
 
+	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -27,6 +28,17 @@ func OfAll(glyphs []*scrolls.Glyph, attr, summary, detail string) (mistakes []po
 		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{Attr: attr, Summary: summary, Detail: detail}})
 	}
 	return mistakes
+}
+
+// TryForImage ends the refusal of a glyph that needs systemd, in a container without it.
+const TryForImage = "To prepare an image for its first boot, add --for-image."
+
+// NeedProc returns an error that stops only one leaf if /proc is missing, as in a bare chroot. job is like "capture a command".
+func NeedProc(job string) error {
+	if linux.HasProc() {
+		return nil
+	}
+	return &port.UnavailableError{Err: port.WithHint(job+": /proc is not mounted", "mount it in the chroot: mount -t proc proc /proc")}
 }
 
 // RemovalOnTree refuses to remove a command, container or the like under --root.

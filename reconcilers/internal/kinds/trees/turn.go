@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -89,6 +90,9 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 			t.Undeclare(&Form, key, g, port.Change{Effect: port.EffectForget, Reason: "golem does not know its original state; left as it is"}, false)
 		}
 		return t, nil
+	}
+	if err := problem.NeedProc("read the paths beneath " + host.Quoted(r.Resource)); err != nil {
+		return nil, err
 	}
 	var g *scrolls.Glyph
 	if len(r.Set) > 0 {

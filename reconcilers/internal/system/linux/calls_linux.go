@@ -2,6 +2,7 @@ package linux
 
 import (
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -28,6 +29,7 @@ const (
 	CLOCK_BOOTTIME             = unix.CLOCK_BOOTTIME
 	CLONE_FS                   = unix.CLONE_FS
 	CLONE_NEWIPC               = unix.CLONE_NEWIPC
+	CLONE_NEWNET               = unix.CLONE_NEWNET
 	CLONE_NEWNS                = unix.CLONE_NEWNS
 	CLONE_NEWPID               = unix.CLONE_NEWPID
 	CLONE_NEWUTS               = unix.CLONE_NEWUTS
@@ -93,6 +95,19 @@ func Capset(head *CapUserHeader, data *CapUserData) error {
 // Fallocate calls unix.Fallocate.
 func Fallocate(fd int, mode uint32, off, size int64) error {
 	return unix.Fallocate(fd, mode, off, size)
+}
+
+// Futimens sets the times of an open file. Unlike unix.Futimes, it needs no /proc.
+func Futimens(fd int, times *[2]unix.Timespec) error {
+	if _, _, errno := unix.Syscall6(unix.SYS_UTIMENSAT, uintptr(fd), 0, uintptr(unsafe.Pointer(times)), 0, 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// Gettid calls unix.Gettid.
+func Gettid() int {
+	return unix.Gettid()
 }
 
 // MemfdCreate calls unix.MemfdCreate.

@@ -30,6 +30,7 @@ const (
 	CLOCK_BOOTTIME             = 0x7
 	CLONE_FS                   = 0x200
 	CLONE_NEWIPC               = 0x8000000
+	CLONE_NEWNET               = 0x40000000
 	CLONE_NEWNS                = 0x20000
 	CLONE_NEWPID               = 0x20000000
 	CLONE_NEWUTS               = 0x4000000
@@ -110,6 +111,16 @@ func Capset(head *CapUserHeader, data *CapUserData) error {
 // Fallocate returns an error on systems other than Linux.
 func Fallocate(fd int, mode uint32, off, size int64) error {
 	return unix.ENOSYS
+}
+
+// Futimens returns an error on systems other than Linux.
+func Futimens(fd int, times *[2]unix.Timespec) error {
+	return unix.ENOSYS
+}
+
+// Gettid returns no thread's id on systems other than Linux.
+func Gettid() int {
+	return -1
 }
 
 // MemfdCreate returns an error on systems other than Linux.

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/port"
 )
 
@@ -25,6 +26,9 @@ const markVariable = "GOLEM_WATCHED"
 
 // probe checks that golem may use seccomp notifications, by installing an allow-all filter on a throwaway thread.
 func probe() error {
+	if !linux.HasProc() {
+		return errors.New("/proc is not mounted")
+	}
 	var caps [2]unix.CapUserData
 	if err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &caps[0]); err != nil {
 		return fmt.Errorf("read golem's capabilities: %w", err)
