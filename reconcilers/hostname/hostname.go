@@ -1,11 +1,13 @@
 package hostname
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
@@ -22,7 +24,7 @@ var Reconciler = single.New[State](&Kind, names{})
 // A State holds /etc/hostname and the current name. The journal stores it as JSON, so the tags must never change.
 type State struct {
 	ownfile.File
-	// Running is the kernel's current host name. It is "" for a file tree (--root).
+	// Running is the kernel's current host name. It is "" unless the host is booted.
 	Running string `json:"running,omitempty"`
 }
 
@@ -49,8 +51,8 @@ func (names) Look(ctx context.Context, w *port.World, _ string) (State, error) {
 	if err != nil {
 		return s, err
 	}
-	if !w.Host.Booted {
-		return s, nil // with --root, hostname(1) would print the machine's name, not the tree's
+	if !boot.IsUp(w.Host) {
+		return s, nil // hostname(1) would print the name of the machine that builds this one
 	}
 	out, err := w.Host.Query(ctx, w.Timeout, "hostname")
 	s.Running = strings.TrimSpace(string(out.Stdout))
@@ -89,7 +91,7 @@ func (names) Want(_ context.Context, w *port.World, v single.View[State]) (singl
 	default:
 		to.File = v.Now.File.With(w, args.Name+"\n")
 	}
-	if w.Host.Booted {
+	if boot.IsUp(w.Host) {
 		to.Running = args.Name
 	}
 	return target(port.EffectWrite, v.Now, to), nil
@@ -105,7 +107,7 @@ func (n names) Adopt(ctx context.Context, w *port.World, id string) (scrolls.Att
 	switch {
 	case id != resourceName && id != name:
 		return nil, port.Refuse("the host's name is %s", quoted(name))
-	case w.Host.Booted && now.Running != name:
+	case boot.IsUp(w.Host) && now.Running != name:
 		return nil, port.Refuse("the host boots as %s, and runs as %s", quoted(name), quoted(now.Running))
 	}
 	return scrolls.Attrs{"name": name}, nil
@@ -123,13 +125,18 @@ func checkFile(w *port.World, own scrolls.Key, now ownfile.File) error {
 }
 
 // Undeclare restores the original names, unless somebody has renamed the host since the last apply.
-func (names) Undeclare(_ context.Context, _ *port.World, v single.View[State]) (single.Target[State], error) {
+func (names) Undeclare(_ context.Context, w *port.World, v single.View[State]) (single.Target[State], error) {
 	name := v.Now.bootName()
 	isThirdName := name != "" && name != v.Left.bootName() && name != v.Found.bootName()
 	if isThirdName && name == v.Now.Running { // for example a cloned VM, which must not get its template's name back
 		return single.Target[State]{Forget: true, Reason: "somebody has renamed the host to " + quoted(name) + "; left as it is"}, nil
 	}
-	return target(port.EffectRestore, v.Now, v.Found), nil
+	to := v.Found
+	to.Running = ""
+	if boot.IsUp(w.Host) { // an original from before the first boot has only the file
+		to.Running = cmp.Or(v.Found.Running, v.Found.bootName(), v.Now.Running)
+	}
+	return target(port.EffectRestore, v.Now, to), nil
 }
 
 // target builds the planned change from the current state to the desired state.
@@ -177,14 +184,15 @@ func (names) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 	if err := change.Enact(ctx, w, store); err != nil {
 		return err
 	}
-	if !w.Host.Booted {
-		return nil // with --root, hostname(1) would rename the machine that golem runs on
+	if !boot.IsUp(w.Host) {
+		return nil // hostname(1) would rename the machine that golem runs on
 	}
 	now, err := names{}.Look(ctx, w, c.Resource)
-	if err != nil || now.Running == c.To.Running {
+	name := cmp.Or(c.To.Running, c.To.bootName(), now.Running) // a step from before the boot has no running name
+	if err != nil || now.Running == name {
 		return err
 	}
-	if _, err := w.Host.Change(ctx, w.Timeout, "hostname", c.To.Running); err != nil {
+	if _, err := w.Host.Change(ctx, w.Timeout, "hostname", name); err != nil {
 		return fmt.Errorf("set the host's name: %w", err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/programs"
@@ -46,7 +47,7 @@ func (modules) Look(_ context.Context, w *port.World, name string) (Module, erro
 	if err == nil {
 		now.boots, err = bootModule(w, name)
 	}
-	if err != nil || !w.Host.Booted {
+	if err != nil || !boot.IsUp(w.Host) {
 		return now, err
 	}
 	if now.Loaded = isLoaded(w, name) || builtIn(w, name); !now.Loaded {
@@ -113,7 +114,7 @@ func (modules) Want(_ context.Context, w *port.World, v single.View[Module]) (si
 		return single.Target[Module]{}, &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: err}
 	}
 	reason := "already loaded"
-	if w.Host.Booted && !v.Now.Loaded {
+	if boot.IsUp(w.Host) && !v.Now.Loaded {
 		to.Loaded, reason = true, "loaded now"
 	}
 	if v.Now.boots == "" {
@@ -135,9 +136,12 @@ func (modules) Undeclare(_ context.Context, _ *port.World, v single.View[Module]
 		return single.Target[Module]{Forget: true}, nil
 	}
 	to, reason := v.Found, notAtBoot
-	if to.Loaded || !v.Now.Loaded {
+	switch {
+	case to.Loaded || !v.Now.Loaded:
 		to.Loaded = v.Now.Loaded
-	} else {
+	case len(v.Now.Brought) == 0: // the boot has loaded it, perhaps also for a device that works without holding a reference
+		to.Loaded, reason = true, reason+"; it stays loaded until then"
+	default:
 		reason = "unloaded, and " + reason
 	}
 	return moduleTarget(v, port.EffectRestore, to, reason), nil
@@ -215,7 +219,7 @@ func (modules) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 	if err := file.Enact(ctx, w, store); err != nil {
 		return err
 	}
-	if !w.Host.Booted || c.From.Loaded == c.To.Loaded {
+	if !boot.IsUp(w.Host) || c.From.Loaded == c.To.Loaded {
 		return nil
 	}
 	if c.To.Loaded {
@@ -249,7 +253,7 @@ func (m modules) Adopt(ctx context.Context, w *port.World, id string) (scrolls.A
 	switch {
 	case err != nil:
 		return nil, err
-	case w.Host.Booted && !now.Loaded:
+	case boot.IsUp(w.Host) && !now.Loaded:
 		return nil, port.Refuse("it is not loaded")
 	case now.boots == "":
 		return nil, port.Refuse("no file in %s loads it at boot", modulesDir)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/sysctl"
 	"golem/reconcilers/ownfile"
@@ -57,7 +58,7 @@ func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter
 	if late.Node.Type != host.Absent {
 		now.Late = &late
 	}
-	if now.boots, now.reset, err = bootValue(w, name); err != nil || !w.Host.Booted {
+	if now.boots, now.reset, err = bootValue(w, name); err != nil || !boot.IsUp(w.Host) {
 		return now, err
 	}
 	file := procSys + sysctl.Exchanged(name)
@@ -107,7 +108,7 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 	switch {
 	case v.Now.There && refuses(name, v.Now.Value, value):
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: "The kernel keeps " + v.Now.Value + " until the next boot."})
-	case w.Host.Booted:
+	case boot.IsUp(w.Host):
 		t.To.There, t.To.Value = true, value
 	}
 	if v.Now.There && t.To.Value != v.Now.Value {
@@ -118,7 +119,7 @@ func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter
 			t.Irreversible = []string{"the kernel keeps this value until the next boot"}
 		}
 	}
-	t.Reason = difference(v.Now, t.To)
+	t.Reason, t.Found = difference(v.Now, t.To), originalAfterBoot(v)
 	if legacy := legacyValue(w, name); legacy.file != "" && sysctl.KernelForm(name, legacy.value, v.Now.Value) != value {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: fmt.Sprintf(
 			"%s sets it to %s, and sysctl --system reads that file last. Remove the line there.", legacyFile, legacy.value)})
@@ -174,22 +175,32 @@ func target(v single.View[Parameter], effect port.Effect, to Parameter) single.T
 // difference describes the change of a parameter's current value and boot value for the plan.
 func difference(now, to Parameter) string {
 	was := cmp.Or(now.Value, "none")
-	switch live, boot := now.Value != to.Value || now.There != to.There, !now.Same(to.File) || !now.late().Same(to.late()); {
-	case live && boot:
+	switch live, atBoot := now.Value != to.Value || now.There != to.There, !now.Same(to.File) || !now.late().Same(to.late()); {
+	case live && atBoot:
 		return was + " → " + to.Value + ", now and at boot"
 	case live:
 		return was + " → " + to.Value
-	case boot && now.boots.file != "" && now.boots.value != to.boots.value:
+	case atBoot && now.boots.file != "" && now.boots.value != to.boots.value:
 		return now.boots.value + " → " + to.boots.value + " at boot"
-	case boot:
+	case atBoot && !now.There:
+		return to.boots.value + " at boot"
+	case atBoot:
 		return to.boots.value + " at boot, too"
 	}
 	return "already correct"
 }
 
-func (parameters) Undeclare(_ context.Context, _ *port.World, v single.View[Parameter]) (single.Target[Parameter], error) {
+func (parameters) Undeclare(_ context.Context, w *port.World, v single.View[Parameter]) (single.Target[Parameter], error) {
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Parameter]{Forget: true}, nil
+	}
+	isUnknown := false
+	if !v.Found.There && v.Now.There { // golem first set the parameter before the boot
+		var err error
+		if v.Found.Value, v.Found.There, err = valueWithoutGolem(w, v); err != nil {
+			return single.Target[Parameter]{}, err
+		}
+		isUnknown = !v.Found.There
 	}
 	to, locked := v.Found, v.Found.There && v.Now.There && refuses(v.Resource, v.Now.Value, v.Found.Value)
 	if !v.Found.There || !v.Now.There || locked { // a module added or removed the parameter, or the kernel refuses the old value
@@ -197,7 +208,7 @@ func (parameters) Undeclare(_ context.Context, _ *port.World, v single.View[Para
 	}
 	t := target(v, port.EffectRestore, to)
 	t.Reason = "golem's file goes, which set it at boot"
-	if locked {
+	if locked || isUnknown {
 		t.Irreversible = []string{keptUntilBoot}
 	} else if to.Value != v.Now.Value {
 		t.Reason = v.Now.Value + " → " + cmp.Or(to.Value, "none")
@@ -264,7 +275,7 @@ func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c 
 		}
 	}
 	keepsValue := c.From.There && c.From.Value == c.To.Value
-	if !w.Host.Booted || !c.To.There || keepsValue {
+	if !boot.IsUp(w.Host) || !c.To.There || keepsValue {
 		return nil
 	}
 	now, _, err := read(w, procSys+sysctl.Exchanged(c.Resource))
@@ -294,11 +305,11 @@ func (p parameters) Adopt(ctx context.Context, w *port.World, id string) (scroll
 	switch {
 	case err != nil:
 		return nil, err
-	case w.Host.Booted && !now.There:
+	case boot.IsUp(w.Host) && !now.There:
 		return nil, port.Refuse("this kernel has no such parameter")
 	case now.boots.file == "":
 		return nil, port.Refuse("no file in %s sets it: it is as the kernel made it", parameterDir)
-	case w.Host.Booted && now.Value != sysctl.KernelForm(sysctl.Dotted(id), now.boots.value, now.Value):
+	case boot.IsUp(w.Host) && now.Value != sysctl.KernelForm(sysctl.Dotted(id), now.boots.value, now.Value):
 		return nil, port.Refuse("it is %s now, and %s at boot (%s)", now.Value, now.boots.value, host.Quoted(now.boots.file))
 	}
 	a["value"] = now.boots.value

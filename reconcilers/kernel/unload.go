@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/boot"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -40,7 +41,7 @@ func isLoaded(w *port.World, name string) bool {
 func isMissingAtBoot(w *port.World, module string) bool {
 	file, err := bootModule(w, module)
 	lacksBootEntry := err == nil && file == "" && w.Declares(moduleSort, module) == nil
-	return lacksBootEntry && w.Host.Booted && isLoaded(w, module)
+	return lacksBootEntry && boot.IsUp(w.Host) && isLoaded(w, module)
 }
 
 // releases returns the set of modules that the plan so far unloads or stops using. A key is "module NAME" for an

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
@@ -37,9 +38,12 @@ func (mounts) Enact(ctx context.Context, w *port.World, store port.Store, c sing
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, c.Step), 1)
 	defer b.Close()
 	b.Around = w.Around
+	if !boot.IsUp(w.Host) || isOnlyMountPoint(c.To) {
+		return enactMountPoint(b, c)
+	}
 	e := &mounter{ctx, w, b, c.Resource, port.Secret(c.Glyph)}
 	now, err := e.look()
-	if err != nil || !w.Host.Booted {
+	if err != nil {
 		return err
 	}
 	want := specFor(c)
@@ -94,7 +98,7 @@ func (mounts) Verify(ctx context.Context, w *port.World, c single.Change[Mount])
 	}
 	isUnmountedAsPlanned := !now.is() && !c.To.is()
 	switch {
-	case err != nil || !w.Host.Booted || isUnmountedAsPlanned:
+	case err != nil || !boot.IsUp(w.Host) || isUnmountedAsPlanned:
 		return err
 	case !c.To.is():
 		return mismatch("it is still mounted")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
@@ -42,7 +43,7 @@ func (mounts) Name(g *scrolls.Glyph) string { return mountArgumentsOf(g.Attrs).t
 func (mounts) NamesPaths() {}
 
 func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, error) {
-	if !w.Host.Booted {
+	if !boot.IsUp(w.Host) {
 		return Mount{}, nil
 	}
 	all, err := table(w)
@@ -76,9 +77,11 @@ func (mounts) Want(_ context.Context, w *port.World, v single.View[Mount]) (sing
 	case v.Now.onDemand && hasOption(want.options, "x-systemd.automount"):
 		t.Reason = "systemd mounts it at its first use"
 		return t, nil
-	case !w.Host.Booted:
-		t.Reason = "mounted at boot"
-		return t, nil
+	case !boot.IsUp(w.Host):
+		return wantAtBoot(w, v, t)
+	}
+	if wasMountedAtBoot(w, v) && !isMountedByOwnLine(w, v) {
+		v.Found = v.Now
 	}
 	if t.Found = completeOriginal(w, v); t.Found != nil {
 		v.Found = *t.Found
@@ -98,9 +101,11 @@ func (mounts) Undeclare(_ context.Context, w *port.World, v single.View[Mount]) 
 	switch {
 	case v.Now.onDemand:
 		return leave("not mounted now; systemd watches the directory until the next boot")
+	case !boot.IsUp(w.Host):
+		return leave("not mounted at boot any more")
 	case !v.Now.is():
 		return leave("not mounted any more")
-	case layer != nil && !layer.Changed:
+	case layer != nil && !layer.Changed && !isMountedByOwnLine(w, v):
 		return leave("it was mounted before golem; left as it is")
 	case !v.Now.holds(w, v.Resource, specOf(v.Glyph)):
 		return leave(host.Quoted(v.Now.Source) + " is mounted there now, and golem did not do it; left as it is")

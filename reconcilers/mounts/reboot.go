@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/internal/system/proc"
@@ -21,7 +22,7 @@ import (
 func (mounts) AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	for _, part := range s.Glyphs {
 		addsLine := part.New != nil && part.Old == nil && part.New.Kind == paths.FstabKind.Name
-		if !addsLine || !w.Host.Booted {
+		if !addsLine || !boot.IsUp(w.Host) {
 			continue
 		}
 		b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, s), 1)

@@ -20,7 +20,7 @@ import (
 // checks come late in planning, because earlier changes in the plan may affect all three.
 func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
-	if t.Forget || t.To == v.Now || t.To.sameAs(v.Now) {
+	if t.Forget || t.To == v.Now || t.To.sameAs(v.Now) || isOnlyMountPoint(t.To) {
 		return t, nil
 	}
 	var err error
@@ -170,10 +170,11 @@ func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error
 		uses.Warn(t, "The mount", uses.OfPaths(w, []string{c.Resource}, uses.Going{}))
 		return planBare(w, c.Resource)
 	}
-	if !c.To.is() || c.From.is() {
+	needsDir := c.To.is() || isOnlyMountPoint(c.To)
+	if !needsDir || c.From.is() {
 		return nil
 	}
-	if !c.Reverse {
+	if !c.Reverse && c.To.is() {
 		if err := programs.Require(w, t, "type", specOf(c.Glyph).program()); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"golang.org/x/sys/unix"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/devices"
@@ -136,13 +137,13 @@ func (swaps) NamesPaths() {}
 
 func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 	n, err := w.Look(file)
-	if err != nil || !w.Host.Booted {
+	if err != nil {
 		return Swap{}, err
 	}
 	now := Swap{}
 	real := devices.Resolve(w, file)
 	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/swaps")) {
-		if f := strings.Fields(line); len(f) > 1 && mountinfo.Unescape(f[0]) == real {
+		if f := strings.Fields(line); len(f) > 1 && mountinfo.Unescape(f[0]) == real && boot.IsUp(w.Host) {
 			now.Used = true
 			if f[len(f)-1][0] != '-' {
 				now.Priority = f[len(f)-1]
@@ -187,9 +188,12 @@ func (swaps) Show(s Swap) map[string]any {
 
 func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single.Target[Swap], error) {
 	t := single.Target[Swap]{To: v.Now, Effect: port.EffectWrite, Reason: "already in use", Touches: []string{v.Resource}, SawBeyond: true}
-	if !w.Host.Booted {
+	if !boot.IsUp(w.Host) {
 		t.Reason = "used at boot"
 		return t, nil
+	}
+	if isUsedByOtherLine(w, v) {
+		t.Found = &v.Now
 	}
 	size := swapArgumentsOf(v.Glyph.Attrs).size
 	if v.Now.other != "" {
@@ -225,8 +229,11 @@ func mayBringFile(earlier *port.Turn, file string) bool {
 	return earlier.Resource == file || host.Beneath(file, earlier.Resource)
 }
 
-func (swaps) Undeclare(_ context.Context, _ *port.World, v single.View[Swap]) (single.Target[Swap], error) {
-	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
+func (swaps) Undeclare(_ context.Context, w *port.World, v single.View[Swap]) (single.Target[Swap], error) {
+	if !boot.IsUp(w.Host) {
+		return undeclareSwapAtBoot(v), nil
+	}
+	if layer := v.OnlyLayer(); layer != nil && !layer.Changed && !isUsedByOwnLine(w, v) {
 		return single.Target[Swap]{Forget: true, Reason: "it was in use before golem; left as it is"}, nil
 	}
 	if v.Found.Used && v.Found.Size == v.Now.Size {
@@ -241,6 +248,9 @@ func (swaps) Undeclare(_ context.Context, _ *port.World, v single.View[Swap]) (s
 
 // Prepare records the parent directories that golem creates for a swap file, and fails if the disk has no room for the file.
 func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
+	if !boot.IsUp(w.Host) {
+		return nil
+	}
 	if err := programs.Require(w, t, "", "swapon"); err != nil {
 		return err
 	}
@@ -261,8 +271,11 @@ func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
 func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Swap]) error {
 	w.Forget()
 	now, err := swaps{}.Look(ctx, w, c.Resource)
-	if err != nil || !w.Host.Booted {
+	if err != nil {
 		return err
+	}
+	if !boot.IsUp(w.Host) {
+		return removeSwapFile(w, c, now)
 	}
 	run := func(argv ...string) error {
 		_, err := w.Host.Do(ctx, host.Command{Argv: argv, Changes: true, Timeout: w.Timeout})

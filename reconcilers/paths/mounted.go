@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/devices"
 	"golem/reconcilers/paths/internal/edit"
@@ -70,7 +71,7 @@ func warnOfBoot(w *port.World, t *port.Turn) {
 		if args.Target == "/" {
 			warning.Message = "golem has not tried this line. If it is wrong, the next boot may fail. Check it with: findmnt --verify"
 		}
-		if w.Host.Booted && devices.Missing(w, args.Source) {
+		if boot.IsUp(w.Host) && devices.Missing(w, args.Source) {
 			warning.Argument, warning.Message = "source", fmt.Sprintf("There is no %s on this host now. %s", args.Source, warning.Message)
 		}
 		t.Warnings = append(t.Warnings, warning)

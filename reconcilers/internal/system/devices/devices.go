@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -34,7 +35,7 @@ func Resolve(w *port.World, source string) string {
 // linkOrProbed returns udev's link to a device if it exists, and otherwise probes the devices with findfs, as mount does.
 // A host may lack udev, and a new file system gets its link only after a moment.
 func linkOrProbed(w *port.World, link, tagged string) string {
-	if exists(w, link) || !w.Host.Booted {
+	if exists(w, link) || !boot.IsUp(w.Host) {
 		return link
 	}
 	out, err := w.Host.Query(context.Background(), w.Timeout, "findfs", tagged)

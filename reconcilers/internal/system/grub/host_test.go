@@ -42,7 +42,6 @@ type grubHost struct {
 func newGRUBHost(t *testing.T, old, archive []*fake.Package) *grubHost {
 	h := &grubHost{UpgradeHost: applytest.NewUpgradeHost(t, old, archive), t: t}
 	h.write(menuFile, debianMenu, "/etc/kernel/postrm.d/zz-update-grub", "", "/usr/sbin/update-grub", "", "/proc/1/environ", "TERM=linux\x00")
-	h.must(os.Symlink(h.RootDir, h.RootDir+"/proc/1/root"))
 	h.runs(oldKernel)
 	arrange := h.Arrange
 	h.Arrange = func(opened *host.Host) {
@@ -129,4 +128,13 @@ func (h *grubHost) must(err error) {
 func shipping(p *fake.Package, file string) *fake.Package {
 	p.Ships = map[string]string{file: p.Version}
 	return p
+}
+
+// enterChroot makes the host a chroot.
+func (h *grubHost) enterChroot() {
+	arrange := h.Arrange
+	h.Arrange = func(opened *host.Host) {
+		arrange(opened)
+		opened.IsChroot = true
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/rootfs"
@@ -88,7 +89,7 @@ func (s *Setup) Obstacle(h *host.Host) string {
 	root := rootfs.Root(h.Root)
 	installs := len(s.Disks) > 0 || s.EFITarget != ""
 	switch {
-	case installs && (isContainer(root) || isChroot(root)):
+	case installs && (isContainer(root) || boot.IsAhead(h)):
 		return "golem does not install GRUB from a container or chroot"
 	case hasSecureBoot(root) && !isContainer(root):
 		return secureBootIsOn + ", and may refuse an older GRUB"
@@ -118,7 +119,7 @@ func (s *Setup) Installs(wrote func(at string) bool) (all [][]string) {
 func CanUpdateMenu(h *host.Host) bool {
 	root := rootfs.Root(h.Root)
 	hasMenu := !root.Lacks(MenuFile) && !root.Lacks("/usr/sbin/update-grub")
-	return hasMenu && !isContainer(root) && !isChroot(root)
+	return hasMenu && !isContainer(root) && !boot.IsAhead(h)
 }
 
 func findsItsOwnDisk(root rootfs.Root) bool {

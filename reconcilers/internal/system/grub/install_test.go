@@ -144,7 +144,7 @@ func TestUpgradeAndRollbackPlansExplainWhyABootLoaderIsNotRolledBack(t *testing.
 		arrange func(*grubHost)
 	}{
 		"Secure Boot is on":      {"grub-pc", func(h *grubHost) { h.write(secureBootFile, secureBootOn) }},
-		"container or chroot":    {"grub-pc", func(h *grubHost) { h.must(os.Remove(h.RootDir + "/proc/1/root")) }},
+		"container or chroot":    {"grub-pc", (*grubHost).enterChroot},
 		"where grub-efi-amd64":   {"grub-efi-amd64", func(h *grubHost) { h.write("/usr/lib/grub/grub-multi-install", "") }},
 		"where grub-cloud-amd64": {"grub-cloud-amd64", func(*grubHost) {}},
 		"no other boot loader":   {"systemd-boot", func(*grubHost) {}},

@@ -10,9 +10,6 @@
 package grub
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
@@ -37,14 +34,4 @@ func isContainer(root rootfs.Root) bool {
 	exists := func(at string) bool { return !root.Lacks(at) }
 	return slices.ContainsFunc([]string{"/run/systemd/container", "/run/.containerenv", "/.dockerenv"}, exists) ||
 		strings.Contains("\x00"+root.Read("/proc/1/environ"), "\x00container=")
-}
-
-// isChroot reports whether process 1 has another root directory. Only root can check that, but only root installs GRUB.
-func isChroot(root rootfs.Root) bool {
-	inits, err := os.Stat(root.Path("/proc/1/root"))
-	if err != nil {
-		return !errors.Is(err, fs.ErrPermission) || os.Geteuid() == 0
-	}
-	own, err := os.Stat(root.Path("/"))
-	return err != nil || !os.SameFile(own, inits)
 }

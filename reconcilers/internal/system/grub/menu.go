@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/mountinfo"
 	"golem/reconcilers/internal/system/rootfs"
@@ -31,7 +32,7 @@ type Loader struct {
 func Read(h *host.Host) *Loader {
 	root := rootfs.Root(h.Root)
 	l := &Loader{host: h, root: root}
-	if isContainer(root) {
+	if isContainer(root) || boot.IsAhead(h) {
 		return l
 	}
 	l.Running = strings.TrimSpace(root.Read("/proc/sys/kernel/osrelease"))

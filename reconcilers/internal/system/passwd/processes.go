@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/proc"
 )
@@ -26,11 +27,12 @@ type Process struct {
 }
 
 // Processes lists the running processes, sorted by pid. It skips processes that exit meanwhile, and processes in containers,
-// whose ids refer to the container's accounts.
+// whose ids refer to the container's accounts. In a chroot, it also skips the processes outside.
 func Processes(h *host.Host) (all []Process) {
 	running, _ := proc.All(h.Root) // processes that golem may not list count as none
 	for _, one := range running {
-		if status := one.Read("status"); status != "" && !one.IsInContainer() {
+		isOutside := boot.IsAhead(h) && !one.SharesRoot()
+		if status := one.Read("status"); status != "" && !one.IsInContainer() && !isOutside {
 			p := parseStatus(status)
 			p.PID, p.Unit = one.PID, one.Service()
 			all = append(all, p)

@@ -73,6 +73,13 @@ func (p Process) IsInContainer() bool {
 	return own != "" && theirs != "" && own != theirs
 }
 
+// SharesRoot reports whether the process is known to have the host's root directory.
+func (p Process) SharesRoot() bool {
+	own, ownErr := os.Stat(p.root)
+	theirs, err := os.Stat(p.Path("root"))
+	return ownErr == nil && err == nil && os.SameFile(own, theirs)
+}
+
 // Service returns the systemd service of the process, or "".
 func (p Process) Service() string { return ServiceIn(p.Read("cgroup")) }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/rootfs"
@@ -25,6 +26,9 @@ func (l Listener) IsLoopback() bool { return address(l.IP).IsLoopback() }
 
 // listeners reads the sockets from /proc/net, without their programs. It skips unreadable files.
 func listeners(h *host.Host) (all []Listener) {
+	if boot.IsAhead(h) { // the sockets are the builder's
+		return nil
+	}
 	const addressField, stateField, inodeField = 1, 3, 9
 	for _, file := range []string{"tcp", "tcp6", "udp", "udp6"} {
 		protocol, state := file[:3], map[string]string{"tcp": "0A", "udp": "07"}[file[:3]]

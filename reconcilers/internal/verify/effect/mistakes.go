@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/sysctl"
@@ -37,7 +38,7 @@ var (
 // mistakeIn returns a warning about a file that the run writes, or "".
 func (l *timeline) mistakeIn(w *port.World, file written) string {
 	switch {
-	case sysctlFile().MatchString(file.path) && w.Host.Booted:
+	case sysctlFile().MatchString(file.path) && boot.IsUp(w.Host):
 		return l.keptParameters(w, file.path)
 	case !file.isDeclared:
 		return ""

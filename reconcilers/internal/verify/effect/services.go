@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/internal/system/rootfs"
@@ -30,7 +31,7 @@ var etcPath = pattern.Of(`(?:^|[^\w./-]|-\w)(/etc/[\w./@+-]*\w)`)
 func listServices(h *host.Host) (all []*service) {
 	root := rootfs.Root(h.Root)
 	links := root.Glob(invocationPrefix + "*.service")
-	if !h.Booted || len(links) == 0 {
+	if !boot.IsUp(h) || len(links) == 0 {
 		return nil
 	}
 	index := unitfiles.Read(root)

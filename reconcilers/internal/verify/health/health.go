@@ -25,6 +25,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/configtest"
 	"golem/reconcilers/port"
@@ -82,10 +83,10 @@ type Failure struct {
 	Cause string `json:"cause"`
 }
 
-// Look runs the checks in a scope and returns their results. It checks nothing if the host is only a file tree.
+// Look runs the checks in a scope and returns their results. It checks nothing unless the host is booted.
 func Look(ctx context.Context, w *port.World, s Scope) *Health {
 	now := &Health{Scope: s}
-	if !w.Host.Booted {
+	if !boot.IsUp(w.Host) {
 		return now
 	}
 	configtest.Ignore(w.Host, s.Ignore)
@@ -114,7 +115,7 @@ func Look(ctx context.Context, w *port.World, s Scope) *Health {
 // Worse returns the checks that passed in h and now fail twice in a row. The second result has messages about units that
 // were stopped cleanly or disabled, and about checks that can no longer run.
 func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []Failure, notes []string) {
-	if h == nil || !w.Host.Booted {
+	if h == nil || !boot.IsUp(w.Host) {
 		return nil, nil
 	}
 	var results []result
