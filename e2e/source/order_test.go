@@ -64,6 +64,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
 	"golem/reconcilers/internal/system/unitfiles", "golem/reconcilers/internal/system/unitsyntax", "golem/reconcilers/internal/system/rootfs",
 	"golem/reconcilers/internal/undo/moves", "golem/reconcilers/internal/undo/watch", "golem/reconcilers/internal/system/devices", "golem/reconcilers/internal/problem",
+	"golem/reconcilers/internal/system/confine",
 	"golem/reconcilers/internal/claims",
 	"golem/internal/triggers",
 	"golem/internal/imageids",

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/confine"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
@@ -181,7 +182,7 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World, run func(host.C
 	c := host.Command{
 		Argv: slices.Concat(argv, []string{"--"}, u.toRemove), Env: dpkg.Unattended, Changes: true, ClipOutput: true, Timeout: w.Timeout,
 	}
-	if err := run(c); err != nil {
+	if _, err := confine.Packages(w.Host, c, func(c host.Command) (host.Output, error) { return host.Output{}, run(c) }); err != nil {
 		return fmt.Errorf("remove its packages: %w", err)
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/confine"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
 )
@@ -50,7 +51,7 @@ type Client struct {
 // New returns a client. The callback executes the commands that take apt's locks, so that the caller can record their
 // file changes.
 func New(ctx context.Context, w *port.World, run func(host.Command) (host.Output, error)) Client {
-	return Client{ctx, w, run}
+	return Client{ctx, w, func(c host.Command) (host.Output, error) { return confine.Packages(w.Host, c, run) }}
 }
 
 // getCommand returns a command line of apt-get that asks no questions, and removes nothing on its own.
