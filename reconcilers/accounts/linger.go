@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -28,7 +30,11 @@ const (
 	pamProfiles = "/usr/share/pam-configs"
 )
 
-var lingerForm = port.Kind{Sort: port.LingerSort, Kind: scrolls.Kind{Name: "user", Version: 1, LabelAttr: "name", Identity: userIdentity}}
+var lingerForm = port.Kind{
+	Sort:  port.LingerSort,
+	Keeps: func(g *scrolls.Glyph) []string { return []string{lingerDir + "/" + lingerArgumentsOf(g.Attrs).name} },
+	Kind:  scrolls.Kind{Name: "user", Version: 1, LabelAttr: "name", Identity: userIdentity},
+}
 
 // lingerArguments are the arguments of the generated glyph user:NAME:linger.
 type lingerArguments struct {
@@ -65,7 +71,7 @@ func bringsLinger(a scrolls.Attrs) []scrolls.Brought {
 // Expand implements port.Expander. For a lingering user that is declared absent, it adds a glyph that disables linger.
 func (userReconciler) Expand(_ context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
 	args := userArgumentsOf(g.Attrs)
-	if !port.Absent(g.Attrs) || args.linger != nil || !w.Host.Systemd() {
+	if !port.Absent(g.Attrs) || args.linger != nil || !canLinger(w.Host) {
 		return nil, false, nil
 	}
 	name := args.name
@@ -104,11 +110,25 @@ func (lingers) WhyNoTree() string {
 	return "linger needs a host that systemd runs. In an image, declare an empty file with the user's name in " + lingerDir + " instead."
 }
 
-func (l lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	if w.Host.Systemd() {
+func (lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	if canLinger(w.Host) {
 		return nil, nil
 	}
-	return problem.OfAll(glyphs, "", "Needs a live host", l.WhyNoTree()), nil
+	return problem.OfAll(glyphs, "", "Needs a live host", "linger needs a host that systemd runs. "+problem.TryForImage), nil
+}
+
+// canLinger reports whether systemd runs the host, or will after the boot.
+func canLinger(h *host.Host) bool { return h.Systemd() || boot.IsAhead(h) }
+
+// fileChange returns the change of logind's file for a user, which golem makes itself on a host that is not booted.
+func fileChange(w *port.World, c single.Change[linger]) (ownfile.Change, error) {
+	change := ownfile.Change{Path: lingerDir + "/" + c.Resource, To: ownfile.None(), Undo: c.Undo, Step: c.Step}
+	var err error
+	change.From, err = ownfile.Look(w, change.Path)
+	if c.To.On {
+		change.To = change.From.With(w, "")
+	}
+	return change, err
 }
 
 func (lingers) Look(_ context.Context, w *port.World, name string) (linger, error) {
@@ -173,6 +193,13 @@ func loggedIn(w *port.World, uid int) bool {
 // Prepare adds the user's systemd and its units to the plan's list of started or stopped units. It also records which
 // files logind will remove.
 func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) error {
+	if boot.IsAhead(w.Host) {
+		file, err := fileChange(w, c)
+		if err != nil {
+			return err
+		}
+		return file.Prepare(w, t)
+	}
 	if !c.To.On && !w.Applying {
 		w.SetPlanned(lingerDir+"/"+c.Resource, host.Nothing())
 	}
@@ -201,6 +228,13 @@ func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) err
 func (lingers) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[linger]) error {
 	w.Forget()
 	w.Host.ForgetNames()
+	if boot.IsAhead(w.Host) {
+		file, err := fileChange(w, c)
+		if err != nil {
+			return err
+		}
+		return file.Enact(ctx, w, store)
+	}
 	now, err := lingers{}.Look(ctx, w, c.Resource)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/batching"
+	"golem/internal/boot"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -156,6 +157,9 @@ func (b *batch) restoreFiles(ctx context.Context, p *port.Turn) error {
 
 // mainPIDs returns, for each turn, a text that identifies the main process of its service.
 func mainPIDs(ctx context.Context, w *port.World, turns []*port.Turn) ([]string, error) {
+	if !boot.IsUp(w.Host) {
+		return make([]string, len(turns)), nil
+	}
 	args := []string{"show", "--no-pager", "--property=MainPID", "--"}
 	for _, p := range turns {
 		args = append(args, port.ServiceOf(p.Resource))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -25,6 +26,8 @@ type plan struct {
 	main    string
 	timed   bool
 	running bool
+	// startsLater is true if the host is not booted, so that golem starts nothing.
+	startsLater bool
 }
 
 func timerOf(name string) string { return name + ".timer" }
@@ -54,6 +57,18 @@ func planOf(g *scrolls.Glyph) plan {
 		p.paths[systemd.Dir+"/"+target+".wants/"+p.main] = link
 	}
 	return p
+}
+
+// adaptTo leaves the start to the boot on a host that is not booted. In a file tree, the files belong to golem's user.
+func (p *plan) adaptTo(h *host.Host) {
+	p.startsLater = !boot.IsUp(h)
+	if boot.StateOf(h) != boot.Tree {
+		return
+	}
+	for at, n := range p.paths {
+		n.UID, n.GID = h.UID, h.GID
+		p.paths[at] = n
+	}
 }
 
 // pathsOf lists the paths that a process needs as long as it is declared.

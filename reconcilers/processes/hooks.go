@@ -13,7 +13,6 @@ var (
 	_ port.FoundRedactor = reconciler{}
 	_ port.Teller        = reconciler{}
 
-	_ port.TreeRefuser         = process{}
 	_ single.Verifier[State]   = process{}
 	_ single.ViewLooker[State] = process{}
 	_ single.Comparer[State]   = process{}

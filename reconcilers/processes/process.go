@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/systemd"
@@ -113,13 +114,9 @@ type process struct{}
 
 func (process) Name(g *scrolls.Glyph) string { return argumentsOf(g.Attrs).name }
 
-func (process) WhyNoTree() string {
-	return "A process needs a host that systemd runs, and this is a file tree."
-}
-
 func (process) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, names []string) ([]port.Mistake, error) {
-	if len(glyphs) > 0 && !w.Host.Systemd() {
-		return problem.OfAll(glyphs, "", "Needs a live host", "A process needs a host that systemd runs, and this is none."), nil
+	if len(glyphs) > 0 && boot.IsUp(w.Host) && !w.Host.Systemd() {
+		return problem.OfAll(glyphs, "", "Needs a live host", "A process needs a host that systemd runs, and this is none. "+problem.TryForImage), nil
 	}
 	var all []string
 	for _, name := range names {
@@ -139,6 +136,7 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 	if len(v.Set) > 0 {
 		t.want = planOf(v.Glyph)
 	}
+	t.want.adaptTo(w.Host)
 	if v.Old != nil {
 		t.old = planOf(v.Old)
 		repair := len(v.Set) > 0 && Kind.Same(v.OnlyLayer(), v.Glyph)

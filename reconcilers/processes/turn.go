@@ -114,7 +114,7 @@ func (t *turn) decideUnits() {
 		return rewritten && (!t.want.timed || s.Path == systemd.Dir+"/"+timer)
 	})
 	switch {
-	case !t.want.running:
+	case !t.want.running || t.want.startsLater:
 	case !isUp(now[main]):
 		to[main] = "active"
 	case changed:

@@ -141,6 +141,9 @@ func (t *turn) wanted(runtime bool) bool {
 }
 
 func (t *turn) decideState() error {
+	if t.isOffline() {
+		return nil
+	}
 	switch t.want.state {
 	case "running":
 		t.restarts = slices.DeleteFunc(slices.Clone(t.did.With), func(id string) bool { return !t.stillStopped(id) })

@@ -12,6 +12,7 @@
 //   - enact.go applies the actions. family.go finds a unit's links, and aliases.go adds aliases to a running unit safely.
 //   - followers.go starts, repairs and watches the services that are part of the unit.
 //   - flush.go runs daemon-reload, and checks that systemd can load the changed files.
+//   - offline.go has the rules for a host that is not booted.
 //   - undo.go undoes a step. rollback.go starts the units that golem had stopped.
 //   - sweep.go stops the dependencies that are no longer needed.
 //

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/internal/system/systemd"
@@ -17,7 +18,7 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if len(glyphs)+len(gone) == 0 {
 		return nil, nil, nil
 	}
-	if !w.Host.Systemd() {
+	if lacksSystemd(w.Host) {
 		return noSystemd(w.Host, glyphs, gone)
 	}
 	var names []string
@@ -72,27 +73,22 @@ func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*systemd.Unit)
 	return found[name].ID
 }
 
-const whyNoTree = "Under --root golem changes a file tree and runs nothing in it. A service needs a live host that systemd runs; " +
-	"to enable a unit in an image, declare the link that enabling makes."
+// WhyNoTree implements port.TreeRefuser. It returns "", because a service sets its links in a file tree, too.
+func (Reconciler) WhyNoTree() string { return "" }
 
-// WhyNoTree implements port.TreeRefuser.
-func (Reconciler) WhyNoTree() string {
-	return whyNoTree
-}
+// lacksSystemd reports whether a host has booted without systemd, as most containers have.
+func lacksSystemd(h *host.Host) bool { return boot.IsUp(h) && !h.Systemd() }
 
-// noSystemd refuses every glyph on a host that systemd does not run.
+// noSystemd refuses every glyph on a host that has booted without systemd.
 func noSystemd(h *host.Host, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
-	why := whyNoTree
-	if h.Booted {
-		why = "This host is not run by systemd"
-		if name := h.InitName(); name != "" {
-			why += ", but by " + host.Quoted(name)
-		}
-		why += ". A service is the state of a unit of systemd."
+	why := "This host is not run by systemd"
+	if name := h.InitName(); name != "" {
+		why += ", but by " + host.Quoted(name)
 	}
+	why += ". A service is the state of a unit of systemd. " + problem.TryForImage
 	mistakes := problem.OfAll(glyphs, "unit", "Service needs a live host", why)
 	if len(gone) > 0 {
-		return nil, mistakes, fmt.Errorf("restore %s: this host does not run systemd now", gone[0].Key)
+		return nil, mistakes, port.WithHint(fmt.Sprintf("restore %s: this host does not run systemd now", gone[0].Key), "in an image's build, add --for-image")
 	}
 	return nil, mistakes, nil
 }

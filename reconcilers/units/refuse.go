@@ -129,6 +129,9 @@ func (t *turn) refuseHere() error {
 	if t.glyph == nil || t.awaitsPackage() {
 		return nil
 	}
+	if err := requireSystemctl(t.w, t.Turn); err != nil {
+		return err
+	}
 	w, id, args := t.w, t.unit.ID, argumentsOf(t.glyph.Attrs)
 	if err := t.refuseMasked(); err != nil {
 		return err

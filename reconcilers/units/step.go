@@ -59,7 +59,8 @@ func (s sight) Same(other any) bool {
 const unseen sight = "unseen"
 
 func (t *turn) sight() sight {
-	if !t.unit.Known() {
+	lacksState := t.isOffline() && t.unit.File == "" // systemctl comes with a package
+	if !t.unit.Known() || lacksState {
 		return unseen
 	}
 	var parts []string
@@ -113,6 +114,9 @@ func (t *turn) declare() bool {
 	if t.layer == nil && t.want == (wish{}) {
 		c.Reason = "no state is declared; left as it is"
 	}
+	if t.isOffline() && t.want.state == "running" && !t.Acts {
+		c.Reason = "starts after the boot"
+	}
 	if name := declaredName(t.glyph); name != t.unit.ID && slices.Contains(t.unit.Names, name) {
 		c.Cause, c.Reason = c.Reason, fmt.Sprintf("%s is %s here; %s", name, t.unit.ID, c.Reason)
 	}
@@ -137,6 +141,9 @@ func (t *turn) effectsAfter() effects {
 		if t.want.state == "stopped" {
 			did.With = allOf(did.With, t.stopsWith())
 		}
+	}
+	if t.isOffline() {
+		did.Started = t.startsByLinks()
 	}
 	if t.neededBy() != "" {
 		did.Started = false // updateLedger records it as a started dependency instead

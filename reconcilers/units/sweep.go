@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -12,6 +13,9 @@ import (
 
 // Sweep plans the cleanup at the end of a run: it stops unneeded dependencies, and in a rollback starts units again.
 func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
+	if !boot.IsUp(w.Host) {
+		return nil, nil
+	}
 	starts, err := startDependents(ctx, w)
 	if err != nil {
 		return nil, err

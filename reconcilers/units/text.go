@@ -180,6 +180,10 @@ func (t *turn) staysText() string {
 		return "the unit no longer exists"
 	case was == wish{}:
 		return "no state was declared; left as it is"
+	case t.isOffline() && len(t.did.Made)+len(t.did.Taken) > 0:
+		return ""
+	case t.isOffline():
+		return "it was like this before golem; left as it is"
 	case t.neededBy() != "":
 		return t.neededBy() + " needs it; left running"
 	case t.did.leftStopped() && !t.unit.Running():

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -21,6 +22,9 @@ func leaves(w *port.World, g *scrolls.Glyph) bool {
 
 // Foretell implements port.Firer. It plans a reload or restart only for a unit that will be running.
 func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
+	if !boot.IsUp(w.Host) {
+		return nil, nil
+	}
 	if leaves(w, g) && w.Host.Systemd() {
 		u, err := systemd.Find(context.Background(), w, resource) // an earlier run may have removed the glyph
 		if err != nil || systemd.RemovedWith(w, u.ID) != "" {

@@ -158,7 +158,7 @@ func (t *turn) readRecord() error {
 
 // look reads the unit's state.
 func (t *turn) look(ctx context.Context) error {
-	if !t.w.Host.Systemd() {
+	if lacksSystemd(t.w.Host) {
 		return fmt.Errorf("ask systemd about %s: this host is not run by it", host.Quoted(t.Resource))
 	}
 	if t.glyph != nil && t.want.state != "stopped" {
@@ -204,7 +204,7 @@ func (t *turn) look(ctx context.Context) error {
 // the state argument, the earlier start or stop is attributed to the glyph.
 func (t *turn) readEntry() {
 	if t.Record == nil {
-		t.found = &t.now
+		t.found = t.original()
 	}
 	if t.entry == nil || t.entry.Done.Started != t.now.running() {
 		return

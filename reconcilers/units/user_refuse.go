@@ -18,7 +18,7 @@ const noHome = "/nonexistent"
 // Prepare implements port.Reconciler. It also refuses a glyph that needs no change, if the run removes its unit's file.
 func (r userReconciler) Prepare(w *port.World, t *port.Turn) error {
 	if k, ok := t.Work.(*single.Work[userUnit]); ok && len(t.Set) > 0 && !w.Applying {
-		if err := refuseLostFile(w, k.Change); err != nil {
+		if err := cmp.Or(requireSystemctl(w, t), refuseLostFile(w, k.Change)); err != nil {
 			return err
 		}
 	}

@@ -104,14 +104,17 @@ func splitResource(resource string) (user, unit string) {
 }
 
 func (userUnits) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
-	if len(glyphs) == 0 || w.Host.Systemd() {
+	if len(glyphs) == 0 || !lacksSystemd(w.Host) {
 		return nil, nil
 	}
 	_, mistakes, err := noSystemd(w.Host, glyphs, nil)
 	return mistakes, err
 }
 
-func (userUnits) WhyNoTree() string { return whyNoTree }
+func (userUnits) WhyNoTree() string {
+	return "Under --root golem changes a file tree and runs nothing in it. A user's service needs that user's systemctl; " +
+		"apply in a chroot, or declare the link that enabling makes."
+}
 
 func (userUnits) Look(ctx context.Context, w *port.World, resource string) (userUnit, error) {
 	now := userUnit{Unknown: true}

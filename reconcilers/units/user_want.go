@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/systemd"
@@ -25,7 +26,14 @@ func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userU
 		return t, err
 	}
 	want := wishOf(v.Glyph)
+	startsAtBoot := want.state == "running" && !boot.IsUp(w.Host)
+	if !boot.IsUp(w.Host) {
+		want.state = ""
+	}
 	t.To.declare(want)
+	if startsAtBoot { // the boot's start counts as golem's if golem enables the unit
+		t.To.Started = now.Started || (t.To.Enabled && !now.Enabled)
+	}
 	if v.Found.up() && wishOf(v.Old).state == "running" { // a repair: the unit ran before golem, so an undo leaves it running
 		t.To.Started = t.To.Started && now.Started
 	}
@@ -87,7 +95,7 @@ func waitsForSystemd(w *port.World, user string, now userUnit, state string) boo
 	if state == "running" || now.unit == nil || now.unit.File == "alias" {
 		return true
 	}
-	return !w.Applying && accountArgumentsOf(w.Declares(port.UserSort, user)).linger
+	return !w.Applying && boot.IsUp(w.Host) && accountArgumentsOf(w.Declares(port.UserSort, user)).linger
 }
 
 // declare sets the declared values in u. Values that are no longer declared return to their originals.

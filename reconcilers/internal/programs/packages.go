@@ -63,6 +63,8 @@ func otherPackages(program string) []string {
 		return []string{"sudo", "sudo-*"}
 	case "swapon":
 		return []string{"mount"}
+	case "systemctl":
+		return []string{"systemd", "systemctl"}
 	case "useradd", "groupadd":
 		return []string{"passwd"}
 	}

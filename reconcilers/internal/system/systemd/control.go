@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/configtest"
 	"golem/reconcilers/port"
@@ -61,6 +62,9 @@ func Act(ctx context.Context, w *port.World, verb, id string) error {
 // Act starts, restarts or reloads a unit. An error includes the unit's log. If golem stops waiting for a system unit, it
 // cancels systemd's job, so that the job cannot run later.
 func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error {
+	if !boot.IsUp(w.Host) { // as in the undo of a step from before the shutdown
+		return nil
+	}
 	if m == System {
 		if err := checkDeadlock(ctx, w, id); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -80,6 +81,9 @@ func (c *cache) readLinks(h *host.Host) (*LinkSet, error) {
 
 // read adds the links in a directory. If top is set, it also adds empty mask files, and reads .wants subdirectories.
 func (s *LinkSet) read(h *host.Host, dir string, top bool) error {
+	if host.Beneath(dir, "/run") && !boot.IsUp(h) { // those links may be the builder's, and no boot sees them
+		return nil
+	}
 	names, err := h.ReadDir(dir)
 	if err != nil {
 		return err

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/confine"
 	"golem/reconcilers/port"
 )
 
@@ -15,6 +17,9 @@ import (
 func Systemctl(ctx context.Context, h *host.Host, c host.Command) (host.Output, error) {
 	if c.Changes {
 		ctx = context.WithoutCancel(ctx) // an interrupt lets the current step finish
+	}
+	if !boot.IsUp(h) {
+		return confine.Run(h, offline(h, c), func(c host.Command) (host.Output, error) { return h.Do(ctx, c) })
 	}
 	for waited := time.Duration(0); ; waited += LookEvery {
 		out, err := h.Do(ctx, c)
@@ -72,7 +77,11 @@ func (m *Manager) Change(ctx context.Context, w *port.World, args ...string) err
 }
 
 // ChangeHost runs a systemctl command that changes the host, and clears no cache. It finishes even if ctx is canceled.
+// On a host that is not booted, it changes only links.
 func (m *Manager) ChangeHost(ctx context.Context, h *host.Host, timeout time.Duration, args ...string) error {
+	if !boot.IsUp(h) && !slices.Contains(linkVerbs, args[0]) {
+		return nil
+	}
 	c := m.command(append([]string{"--no-ask-password"}, args...)...)
 	c.Changes, c.Timeout = true, timeout
 	_, err := Systemctl(ctx, h, c)

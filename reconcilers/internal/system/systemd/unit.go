@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/stopped"
 	"golem/reconcilers/port"
@@ -176,6 +177,9 @@ func (m *Manager) show(ctx context.Context, h *host.Host, c *cache, names []stri
 }
 
 func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+	if !boot.IsUp(h) {
+		return readFromFiles(h, names), nil
+	}
 	var all []*Unit
 	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
@@ -278,6 +282,9 @@ func (c *cache) fileStates(ctx context.Context, h *host.Host, units []*Unit) err
 
 // isEnabled reads from the disk whether units are enabled.
 func (m *Manager) isEnabled(ctx context.Context, h *host.Host, units ...*Unit) ([]string, error) {
+	if !boot.IsUp(h) && LacksSystemctl(h) { // the plan may install it
+		return nil, nil
+	}
 	args := []string{"is-enabled", "--"}
 	for _, u := range units {
 		args = append(args, u.ID)

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/legacy"
 	"golem/reconcilers/port"
@@ -29,7 +30,7 @@ func Watch(ctx context.Context, w *port.World, units ...port.StartedUnit) (faile
 func (m *Manager) watch(
 	ctx context.Context, w *port.World, verb string, units []port.StartedUnit, collected *port.StartedUnits,
 ) (failed int, err error) {
-	if len(units) == 0 {
+	if len(units) == 0 || !boot.IsUp(w.Host) {
 		return -1, nil
 	}
 	Invalidate(w)

@@ -31,10 +31,17 @@ type Index struct {
 }
 
 // Read lists systemd's directories. It reads no unit yet.
-func Read(root rootfs.Root) *Index {
+func Read(root rootfs.Root) *Index { return read(root, searchPath) }
+
+// ReadPermanent is Read without the directories in /run, which in a chroot may be the builder's.
+func ReadPermanent(root rootfs.Root) *Index {
+	return read(root, slices.DeleteFunc(slices.Clone(searchPath), func(dir string) bool { return strings.HasPrefix(dir, "/run/") }))
+}
+
+func read(root rootfs.Root, dirs []string) *Index {
 	x := &Index{root: root, paths: map[string][]string{}, ids: map[string]string{}, aliases: map[string][]string{}, units: map[string]*Unit{}}
 	listed := map[string]bool{}
-	for _, dir := range searchPath {
+	for _, dir := range dirs {
 		if dir = root.Real(dir); listed[dir] {
 			continue
 		}

@@ -420,22 +420,16 @@ func TestARollbackReturnsAUnitToItsRestartLoop(t *testing.T) {
 	}
 }
 
-func TestAServiceNeedsARunningSystemd(t *testing.T) {
-	l := applytest.NewTempHost(t)
-	t.Cleanup(l.Remove)
-	_, err := l.Apply(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("web", "state", "running"))), "run")
-	if err == nil {
-		t.Fatal("a file tree runs a unit")
-	}
-	applytest.Says(t, err.Error(), "Service needs a live host", "Under --root golem changes a file tree and runs nothing in it")
+func TestAContainerWithoutSystemdRefusesAServiceAndNamesTheFlag(t *testing.T) {
 	h := applytest.NewUnitHost(t)
 	if err := os.RemoveAll(h.RootDir + "/run/systemd"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = h.Apply(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("web", "state", "running"))), "run"); err == nil {
+	_, err := h.Apply(applytest.ScrollOf(applytest.LeafOf("units", applytest.Service("web", "state", "running"))), "run")
+	if err == nil {
 		t.Fatal("without systemd a unit runs")
 	}
-	applytest.Says(t, err.Error(), "This host is not run by systemd")
+	applytest.Says(t, err.Error(), "This host is not run by systemd", "--for-image")
 }
 
 // A unit's file that was written after the unit was started still goes after it: the unit
