@@ -10,7 +10,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// This file has the two property tests about the programs that a kind runs.
+// This file has the property tests about the programs that a kind runs.
 
 // checkChangesAreMarked returns an error for each program that changed the test host without setting Command.Changes.
 // golem would not sync that program's writes, would interrupt it half way, and would not wait for it after a crash.
@@ -47,6 +47,11 @@ func checkRootSparesTheMachine(b *Bench) error {
 // and removes it for good.
 func (b *Bench) runLifecycle(first *port.Turn) {
 	b.Enact(first)
+	b.finishLifecycle(first)
+}
+
+// finishLifecycle is runLifecycle after the first change.
+func (b *Bench) finishLifecycle(first *port.Turn) {
 	b.Undo(first.Step)
 	h := b.World.Host
 	b.World.Close()

@@ -154,6 +154,7 @@ var laws = []struct {
 	{"WrittenPathsAreClaimed", func(b *Bench) { b.Must(checkClaims(b)) }},
 	{"ChangingProgramsAreMarked", func(b *Bench) { b.Must(checkChangesAreMarked(b)) }},
 	{"RootSparesTheMachine", func(b *Bench) { b.Must(checkRootSparesTheMachine(b)) }},
+	{"AChrootSparesTheBuilder", func(b *Bench) { b.Must(checkChrootSparesTheBuilder(b)) }},
 }
 
 // Run checks all laws for each kind of a reconciler. In half of the cases, the glyph's path leads through a link.

@@ -1,0 +1,7 @@
+package repository
+
+import "golem/internal/boot"
+
+func init() {
+	boot.Register(Kind.Name, boot.Rule{Tree: boot.WritesFiles, NotBooted: boot.Works})
+}
