@@ -43,6 +43,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"return", runcmd.AutoRollbackCommand},
 		{"begin-reboot", runcmd.BeginRebootCommand},
 		{"compare-checks", runcmd.CompareChecksCommand},
+		{"drain-state", statuscmd.DrainStateCommand},
 		{"finish-reboot", runcmd.FinishRebootCommand},
 		{"far-end", serveCommand},
 		{"try", runcmd.TryCommand},

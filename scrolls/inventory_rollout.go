@@ -17,6 +17,8 @@ type Rollout struct {
 	Needs []string
 	// Before and After are the commands that drain the host and bring it back, in the order in which they run.
 	Before, After [][]string
+	// DrainGroups lists the host's groups that have a before command.
+	DrainGroups []string
 	// Dir is the directory that the commands run in.
 	Dir string
 }
@@ -107,5 +109,11 @@ func rolloutOf(own *inventoryBlock, groups map[string]*inventoryBlock, dir strin
 		After:  commands(func(b *inventoryBlock) []string { return b.after }),
 	}
 	slices.Reverse(r.After)
+	for _, name := range names {
+		hasBefore := groups[name] != nil && len(groups[name].before) > 0
+		if hasBefore && !slices.Contains(r.DrainGroups, name) {
+			r.DrainGroups = append(r.DrainGroups, name)
+		}
+	}
 	return r
 }

@@ -7,7 +7,7 @@ import (
 
 // The meta table holds the named values that have no table of their own. A new table or column would need a new
 // schema, which would lock out the older golem that a host's timer may run.
-// This file declares every row. The names are stored, and must never change.
+// This file declares every row, except "drained" of package status. The names are stored, and must never change.
 
 // A Row identifies one value in the meta table.
 type Row struct{ name string }

@@ -30,7 +30,8 @@ host "web3" { groups = ["web"] }
 host "db1" { groups = ["db"] }
 `
 
-// shop has three web servers behind a balancer, which need a database. Each run on a host is an event, too.
+// shop has three web servers behind a balancer, which need a database. Each run on a host is an event, too. The
+// check also runs when golem only asks whether the host is fit; then no process holds the journal's lock.
 func shop(t *testing.T) *office {
 	t.Helper()
 	o := newOffice(t, "web1", "web2", "web3", "db1")
@@ -38,9 +39,14 @@ func shop(t *testing.T) *office {
 	o.program("repo/lb", balancer)
 	o.Write("events", "")
 	for _, host := range []string{"web1", "web2", "web3", "db1"} {
-		o.Write("hosts/"+host+"/hook", `echo "`+host+`=$(cat tree/etc/one)" >>../../events`)
+		o.Write("hosts/"+host+"/hook", `if grep -q '^[0-9]' state/planroom.db.lock; then echo "`+host+`=$(cat tree/etc/one)" >>../../events; fi`)
 	}
 	return o
+}
+
+// failsWith makes a host's check fail as long as the host has that release.
+func (o *office) failsWith(host, release string) {
+	o.Write("hosts/"+host+"/hook", o.Read("hosts/"+host+"/hook")+"\ntest $(cat tree/etc/one) != "+release+" || exit 1")
 }
 
 // saw wants the events since the last call.
@@ -79,12 +85,11 @@ func TestARollbackKeepsToTheBatchesLastHostFirst(t *testing.T) {
 	o := shop(t)
 	o.apply(0, "@all")
 	o.Write("events", "")
-	o.Write("hosts/web3/broken", "")
+	o.failsWith("web3", "2")
 	o.apply(3, "@all", "--batch", "1", "--rollback-all", "--var", "v=2")
 	o.saw("db1=2 out:web1 web1=2 in:web1 out:web2 web2=2 in:web2 out:web3 web3=2 in:web3 " +
 		"out:web2 web2=1 in:web2 out:web1 web1=1 in:web1 db1=1")
 
-	o.Must(os.Remove(o.Dir + "/hosts/web3/broken"))
 	o.apply(0, "@all", "--var", "v=3")
 	o.Write("events", "")
 	o.want(0, "@all", "rollback", "--auto-approve", "--batch", "1")

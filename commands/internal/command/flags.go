@@ -130,7 +130,7 @@ func ShowSensitiveFlag() cli.Flag {
 }
 
 var (
-	flagsRequiringOn = []string{"sudo", "batch", "max-failures", "rollback-all", "reboot-timeout", "save"}
+	flagsRequiringOn = []string{"sudo", "batch", "max-failures", "rollback-all", "drain-last", "no-hooks", "reboot-timeout", "save"}
 	// controllerFlags are not forwarded by --on. A host receives its scroll already loaded, so it needs no variables.
 	controllerFlags = slices.Concat(flagsRequiringOn, []string{
 		"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "scroll", "commit", "help", "version",

@@ -75,8 +75,8 @@ func (r *hostRunner) CompareChecks(ctx context.Context, t *target, isAfterUndo b
 	if isUndo := own == t.rollbackOutcome || command.IsUndo; isUndo && own.isMendedBy(result.Comparison) {
 		own.Code, own.Run.Outcome, own.Run.Worse, own.Run.Failures = exitOK, apply.Settled, nil, nil
 		h.notes = append(h.notes, "Its checks failed only until the hosts that it needs were undone, too. They pass now.")
-		if t.isDrained.Load() && len(t.postRunErrors) == 0 && !t.isDamaged() {
-			r.drainer.undrain(ctx, t)
+		if r.fleet.isDrained(t) && len(t.postRunErrors) == 0 && !t.isDamaged() {
+			r.fleet.drainer.Undrain(ctx, t, t.isDestroy())
 		}
 	}
 }

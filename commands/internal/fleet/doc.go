@@ -20,7 +20,8 @@
 //   - status.go implements golem status, and forward.go all other commands.
 //   - session.go runs the commands of golem test in a container.
 //   - git.go queries git for a scroll's commit, also for local runs. git_export.go writes out an earlier commit.
-//   - drain.go runs the inventory's before and after hooks. overview.go prints them and the order, ahead of the prompt.
+//   - drain.go runs the inventory's before and after hooks, and drain_state.go asks the hosts whether they serve.
+//     show_drain.go says what follows from that. overview.go prints the hooks and the order, ahead of the prompt.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go forwards standard input.
 //   - show.go prints the results, show_rollout.go the decisions, and progress.go the live status. hints.go adds --on to
 //     suggested commands, and next_steps.go suggests those that bring all hosts to one release.

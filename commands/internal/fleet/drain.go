@@ -8,11 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"golem/apply"
-	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -28,8 +26,15 @@ func (h *Host) rolloutConfig() scrolls.Rollout {
 	if h.InventoryEntry == nil {
 		return scrolls.Rollout{}
 	}
+	if h.SkipsHooks {
+		return scrolls.Rollout{Needs: h.InventoryEntry.Rollout.Needs}
+	}
 	return h.InventoryEntry.Rollout
 }
+
+func (h *Host) hasBefore() bool { return len(h.rolloutConfig().Before) > 0 }
+
+func (h *Host) hasHooks() bool { return h.hasBefore() || len(h.rolloutConfig().After) > 0 }
 
 // checkHooksExist returns an error if a hook's program is missing, which could otherwise leave the host drained.
 func (h *Host) checkHooksExist() error {
@@ -50,39 +55,61 @@ func (h *Host) checkHooksExist() error {
 	return cmp.Or(check("before", r.Before), check("after", r.After))
 }
 
-// A drainer runs the hooks of one rollout.
-type drainer struct {
-	progress *progressView
-	isHalted atomic.Bool // an "after" hook failed, so no further host is started
+// A drainStatus holds the facts about a host's hooks that the plan and the report need.
+type drainStatus struct {
+	hasBegun       bool     // golem has begun to drain the host, or to bring it back
+	isAnnounced    bool     // the plan says that the host is the last fit one of a group
+	isSpared       bool     // the rollout skipped the host for that reason
+	wasFound       bool     // an earlier rollout has left the host drained
+	wasBroughtBack bool     // the "after" hooks have succeeded
+	warnings       []string // failures of "after" that did not fail the host
 }
 
-// drain runs the host's "before" hooks, unless the host is drained already.
-func (d *drainer) drain(ctx context.Context, t *target) error {
-	before := t.rolloutConfig().Before
-	if len(before) == 0 || t.isDrained.Swap(true) {
-		return nil
-	}
-	err := d.runHooks(ctx, t, "before", before)
+// A hookRunner carries out the decisions of a rollout.Drainer. drain_state.go has its requests to the hosts.
+type hookRunner struct{ fleet *Fleet }
+
+// Each implements rollout.DrainHosts.
+func (r hookRunner) Each(ctx context.Context, targets []*target, mayStart func(*target) bool, do func(*target)) {
+	r.fleet.forEachParallel(ctx, targets, mayStart, do)
+}
+
+// HasBefore implements rollout.DrainHosts.
+func (hookRunner) HasBefore(t *target) bool { return t.hasBefore() }
+
+// RunBefore implements rollout.DrainHosts.
+func (r hookRunner) RunBefore(ctx context.Context, t *target) error {
+	err := r.runHooks(ctx, t, "before", t.rolloutConfig().Before)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	t.isDrained.Store(false)
-	return port.WrapWithHint(err, "golem did not touch the host, and did not run after; look whether it is drained")
+	return port.WrapWithHint(err, "golem did not touch the host, and did not run after; it may not serve, so it counts as drained")
 }
 
-// undrain runs the host's "after" hooks, even after Ctrl-C. If one fails, the rollout stops.
-func (d *drainer) undrain(ctx context.Context, t *target) {
-	if err := d.runHooks(context.WithoutCancel(ctx), t, "after", t.rolloutConfig().After); err != nil {
+// RunAfter implements rollout.DrainHosts.
+func (r hookRunner) RunAfter(ctx context.Context, t *target) error {
+	err := r.runHooks(ctx, t, "after", t.rolloutConfig().After)
+	t.drain.wasBroughtBack = err == nil
+	return err
+}
+
+// Fail implements rollout.DrainHosts.
+func (hookRunner) Fail(t *target, err error) {
+	if t.hasPendingPlan() {
+		t.err = err
+	} else {
 		t.postRunErrors = append(t.postRunErrors, err)
-		d.isHalted.Store(true)
-		return
 	}
-	t.isDrained.Store(false)
 }
 
-func (d *drainer) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
+// Warn implements rollout.DrainHosts.
+func (r hookRunner) Warn(t *target, err error) {
+	t.drain.warnings = append(t.drain.warnings, r.fleet.Screen.Secrets.RedactMessage(err.Error()))
+}
+
+func (r hookRunner) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
 	for _, words := range commands {
-		d.progress.reportActivity(t.Host, argument+": "+host.CommandText(words))
+		t.drain.hasBegun = true
+		r.fleet.progress.reportActivity(t.Host, argument+": "+host.CommandText(words))
 		out, err := runLocal(ctx, host.Command{
 			Argv: words, Env: t.hookEnv(), Dir: t.rolloutConfig().Dir, OwnLocale: true, ClipOutput: true, Timeout: hookTimeout,
 		})
@@ -123,24 +150,7 @@ func (t *target) isConsistent() bool {
 	return o.Undone || (o.Run != nil && o.Run.Outcome == apply.RolledBack)
 }
 
-// isDamaged reports whether the run left the host unfit for service. Such a host stays drained until a person has
-// looked at it.
+// isDamaged reports whether the run left the host unfit for service. Such a host stays drained.
 func (t *target) isDamaged() bool {
 	return t.applyOutcome != nil && t.applyOutcome.Run != nil && t.applyOutcome.Run.IsDamaged()
-}
-
-// showDrained lists the hosts that remain drained, with the commands that return each to service.
-func showDrained(out *plan.Printer, targets []*target) error {
-	drained := filterTargets(targets, func(t *target) bool { return t.isDrained.Load() })
-	if len(drained) == 0 {
-		return nil
-	}
-	err := errors.Join(out.Printf("\n"), out.Say("Left drained: %s.", joinNames(drained)))
-	for _, t := range drained {
-		for _, words := range t.rolloutConfig().After {
-			line := host.CommandText(append(append([]string{"env"}, t.hookEnv()...), words...))
-			err = errors.Join(err, out.Printf("  to bring %s back: %s\n", plan.Printable(t.Name), plan.Printable(line)))
-		}
-	}
-	return err
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golem/apply"
@@ -39,6 +38,9 @@ type Fleet struct {
 	Batch           rollout.BatchSize
 	MaxFailures     int // remaining hosts are skipped once more than this many fail; negative means no limit
 	RollbackAll     bool
+	DrainLast       bool // --drain-last
+	// LoadOffline tells the name of the inventory's scroll for a host. Only plans and runs have it.
+	LoadOffline OfflineLoader
 	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
 	SaveTo        string     // the path given to plan --out
@@ -47,6 +49,7 @@ type Fleet struct {
 
 	targets  []*target
 	order    *rollout.Order[*target]
+	drainer  *rollout.Drainer[*target]
 	dialer   *dialer
 	release  releaseChooser
 	progress *progressView
@@ -178,7 +181,8 @@ type target struct {
 	hasStarted   bool // a command that may change the host was sent
 	isUnaffected bool // the release that is rolled back did not change this host
 	isConfirmed  bool
-	isDrained    atomic.Bool // the "before" hooks have run, and the "after" hooks have not
+
+	drain drainStatus
 }
 
 // setUp creates the targets and starts the progress view. The returned function stops it and disconnects all hosts.
@@ -188,6 +192,7 @@ func (f *Fleet) setUp() (end func()) {
 		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})
 	}
 	f.order = rollout.NewOrder(f.targets, (*target).member, f.Command.direction())
+	f.drainer = rollout.NewDrainer(hookRunner{f}, f.targets, f.drainGroups(), f.Batch)
 	f.progress = newProgressView(f)
 	f.dialer, f.release = newDialer(f), releaseChooser{fleet: f}
 	return func() {
@@ -285,7 +290,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 		t.conn.hasPlan = true
 	}
 	r := request{Args: c.argv(), Order: &o}
-	if needsScroll := t.scroll != nil && o.Health == nil; needsScroll && !t.conn.hasScroll {
+	if needsScroll := t.scroll != nil && o.Health == nil && o.Drain == nil; needsScroll && !t.conn.hasScroll {
 		var err error
 		if r.Scroll, err = f.sendFiles(ctx, t); err != nil {
 			return nil, err

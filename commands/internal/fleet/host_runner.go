@@ -11,13 +11,12 @@ import (
 // A hostRunner carries out the decisions of a rollout.Rollout. undo.go has its rollbacks, reboot.go its reboots, and
 // dependents.go its checks.
 type hostRunner struct {
-	fleet   *Fleet
-	drainer drainer
-	atWork  sync.Map // has a key for each *target that is being changed
+	fleet  *Fleet
+	atWork sync.Map // has a key for each *target that is being changed
 }
 
 func newHostRunner(f *Fleet) *hostRunner {
-	return &hostRunner{fleet: f, drainer: drainer{progress: f.progress}}
+	return &hostRunner{fleet: f}
 }
 
 // rollOut applies the approved plans, and notes in the targets which hosts were not undone for the sake of others.
@@ -27,13 +26,16 @@ func (r *hostRunner) rollOut(ctx context.Context, batches [][]*target) {
 	for _, t := range f.order.Dependents(f.filterTargets((*target).hasPendingPlan)) {
 		isShown[t] = f.Root == "" && !t.hasFailed()
 	}
-	f.progress.start(f.filterTargets(func(t *target) bool { return t.hasPendingPlan() || isShown[t] }))
+	f.progress.start(f.filterTargets(func(t *target) bool { return t.hasPendingPlan() || isShown[t] || f.willReturn(t) }))
 	defer r.watchInterrupt(ctx)()
 	decisions := rollout.Rollout[*target]{
 		Order: f.order, Hosts: r, Batches: batches, IsBatched: f.Batch.IsSet(), MaxFailures: f.MaxFailures, RollbackAll: f.RollbackAll,
-		Migrations: f.migrations,
+		Migrations: f.migrations, Drainer: f.drainer, MayDrainLast: f.mayDrainLast,
 	}
 	held := decisions.Run(ctx)
+	for _, t := range decisions.Spared {
+		t.drain.isSpared = true
+	}
 	for t, awaited := range held {
 		t.isHeld = true
 		if t.keepsChanges() {
@@ -69,14 +71,14 @@ func (r *hostRunner) Status(t *target) rollout.Status {
 func (*hostRunner) MayHaveChanged(t *target) bool { return t.mayHaveChanged() }
 
 // IsHalted implements rollout.Hosts.
-func (r *hostRunner) IsHalted() bool { return r.drainer.isHalted.Load() }
+func (r *hostRunner) IsHalted() bool { return r.fleet.drainer.IsHalted() }
 
 // Apply implements rollout.Hosts. It drains a host, applies its plan, confirms and reboots as needed, and
 // undrains the host if t.isConsistent().
 func (r *hostRunner) Apply(ctx context.Context, t *target) {
 	r.atWork.Store(t, true)
 	defer r.atWork.Delete(t)
-	if t.err = r.drainer.drain(ctx, t); t.err != nil {
+	if t.err = r.fleet.drainer.Drain(ctx, t); t.err != nil {
 		return
 	}
 	t.applyOutcome, t.err = r.fleet.runRemote(ctx, t, t.command, r.fleet.withSavedPlan(t, JobOptions{ApprovedPlan: t.firstOutcome.Shown, OutcomeID: newTicket()}), "applying")
@@ -89,7 +91,7 @@ func (r *hostRunner) Apply(ctx context.Context, t *target) {
 		r.rebootIfRequested(ctx, t, t.applyOutcome)
 	}
 	if t.isConsistent() {
-		r.drainer.undrain(ctx, t)
+		r.fleet.drainer.Undrain(ctx, t, t.isDestroy())
 	}
 }
 
@@ -101,7 +103,7 @@ func (r *hostRunner) watchInterrupt(ctx context.Context) (end func()) {
 		if busy := r.fleet.filterTargets(func(t *target) bool { _, is := r.atWork.Load(t); return is }); len(busy) > 0 {
 			text += " Waiting for " + joinNames(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
 		}
-		if drained := r.fleet.filterTargets(func(t *target) bool { return t.isDrained.Load() }); len(drained) > 0 {
+		if drained := r.fleet.filterTargets(r.fleet.isDrained); len(drained) > 0 {
 			text += " Drained now: " + joinNames(drained) + "."
 		}
 		r.fleet.progress.pause(func() { r.fleet.Screen.PrintMessage(text) })

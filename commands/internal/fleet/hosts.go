@@ -21,6 +21,8 @@ type Host struct {
 	SuggestedName string
 	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.
 	IsImplicitLocal bool
+	// SkipsHooks is true for --no-hooks.
+	SkipsHooks bool
 	// Exec, if set, replaces ssh. It is the start of a command line that runs a program in a local container.
 	Exec []string
 

@@ -34,6 +34,9 @@ func findNextSteps(f *Fleet) nextSteps {
 			if f.Batch.IsSet() && len(g.targets) > 1 {
 				line += " --batch " + f.Batch.String()
 			}
+			if g.targets[0].SkipsHooks {
+				line += " --no-hooks"
+			}
 			steps.RollBack = append(steps.RollBack, line)
 		}
 	}
@@ -42,6 +45,9 @@ func findNextSteps(f *Fleet) nextSteps {
 	}
 	if f.SavedPlan == nil {
 		steps.GoOn, steps.lacksVar = "golem "+f.HostFlags+" "+host.CommandText(goOnArgs(f.Command, f.Batch, f.RollbackAll)), f.Command.HasVars
+		if f.Hosts[0].SkipsHooks {
+			steps.GoOn += " --no-hooks"
+		}
 	}
 	return steps
 }

@@ -14,6 +14,7 @@ import (
 
 	"golem/commands/internal/rollout"
 	"golem/e2e/steady"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -112,7 +113,8 @@ func TestAHangingBeforeCommandFailsItsHost(t *testing.T) {
 	f := &Fleet{Command: Command{Quiet: true}}
 	f.progress = newProgressView(f)
 	p := &target{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
-	if newHostRunner(f).Apply(t.Context(), p); p.hasStarted || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
-		t.Errorf("begun: %v; error: %v", p.hasStarted, p.err)
+	err := hookRunner{f}.RunBefore(t.Context(), p)
+	if !strings.Contains(fmt.Sprint(err), "before: run sleep: still running after") || !strings.Contains(port.HintOf(err), "counts as drained") {
+		t.Errorf("error: %v; hint: %s", err, port.HintOf(err))
 	}
 }

@@ -20,10 +20,12 @@ type overview struct {
 	targets  []*target
 	order    *rollout.Order[*target]
 	isHidden bool // the output is quiet, or no text
+
+	willReturn func(*target) bool
 }
 
 func newOverview(f *Fleet) overview {
-	return overview{screen: f.Screen, targets: f.targets, order: f.order, isHidden: f.Command.Format != Text || f.Command.Quiet}
+	return overview{screen: f.Screen, targets: f.targets, order: f.order, willReturn: f.willReturn, isHidden: f.Command.Format != Text || f.Command.Quiet}
 }
 
 // showOverview prints a table of the hosts in rollout order, and their hooks.
@@ -37,7 +39,8 @@ func (o overview) showOverview(batches [][]*target) error {
 		header, rows := o.overviewTable(batches)
 		err = errors.Join(out.Table(header, rows, ""), out.Printf("\n"))
 	}
-	return errors.Join(err, showHooks(out, filterTargets(o.targets, (*target).hasPendingPlan)))
+	runsHooks := func(t *target) bool { return t.hasPendingPlan() || o.willReturn(t) }
+	return errors.Join(err, showHooks(out, filterTargets(o.targets, runsHooks)))
 }
 
 // overviewTable returns one row for each group of hosts with the same batch and plan summary, and one row for the

@@ -31,13 +31,18 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		}
 		t.scroll = nil
 	}
-	f.forEachParallel(ctx, f.targets, nil, planHost)
+	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+		planHost(t)
+		f.readDrainRecord(ctx, t)
+	})
 	f.pinCommits(ctx, planHost)
+	f.surveyGroups(ctx)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	f.noteDependents()
 	f.noteMigrations()
+	f.noteDrains()
 	var err error
 	if f.Command.Format == JSON {
 		err = f.showJSON()
@@ -55,6 +60,8 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		return exitError, nil
 	case slices.ContainsFunc(f.targets, func(t *target) bool { return t.firstOutcome.Code == exitChanges }):
 		return exitChanges, nil
+	case slices.Contains(f.Command.Flags, "--detailed-exitcode=true") && slices.ContainsFunc(f.targets, f.willReturn):
+		return exitChanges, nil
 	}
 	return exitOK, nil
 }
@@ -67,23 +74,31 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return t.err == nil && !t.isUnaffected }), nil, func(t *target) { f.planHost(ctx, t) })
+	needsPlan := func(t *target) bool { return t.err == nil && !t.isUnaffected }
+	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return needsPlan(t) || t.hasHooks() }), nil, func(t *target) {
+		if needsPlan(t) {
+			f.planHost(ctx, t)
+		}
+		f.readDrainRecord(ctx, t)
+	})
 	f.pinCommits(ctx, func(t *target) { f.planAgain(ctx, t) })
 	if f.Command.NoRepeat {
 		f.shareBlocks(ctx)
 	}
+	f.surveyGroups(ctx)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	f.noteDependents()
 	f.noteMigrations()
+	f.noteDrains()
 	if f.Command.Format != JSON {
 		if err := f.showPlans(); err != nil {
 			return 0, err
 		}
 	}
 	f.showPlanErrors()
-	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 {
+	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 || slices.ContainsFunc(f.targets, f.willReturn) {
 		batches := f.order.Batches(f.Batch, func(t *target) bool { return t.hasPendingPlan() || t.hasFailed() })
 		if err := f.askApproval(ctx, batches, len(changing)); err != nil {
 			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // crash recovery changed a host during planning
@@ -169,7 +184,11 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	if err := newOverview(f).showPauses(); err != nil {
 		return err
 	}
-	yes, err := f.Screen.Ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts")))
+	question := fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts"))
+	if hosts == 0 {
+		question = "Bring back " + abbreviateNames(f.filterTargets(f.willReturn)) + "?"
+	}
+	yes, err := f.Screen.Ask(ctx, question)
 	if err == nil && !yes {
 		err = apply.ErrDeclined
 	}

@@ -209,8 +209,9 @@ func (f *Fleet) showResults() {
 		f.warnOfOutputError(f.showJSON())
 		return
 	}
-	leftOut := func(t *target) bool { return t.hasFailed() && !t.hasStarted && len(t.firstOutcome.output()) == 0 }
-	idle := func(t *target) bool { return !t.hasStarted && !t.hasFailed() && !t.wasSkipped() }
+	isUntouched := func(t *target) bool { return !t.hasStarted && !t.drain.hasBegun }
+	leftOut := func(t *target) bool { return t.hasFailed() && isUntouched(t) && len(t.firstOutcome.output()) == 0 }
+	idle := func(t *target) bool { return isUntouched(t) && !t.hasFailed() && !t.wasSkipped() }
 	if len(f.filterTargets(leftOut)) == len(f.targets) || (f.Command.Quiet && len(f.filterTargets(idle)) == len(f.targets)) {
 		return
 	}
@@ -243,7 +244,7 @@ func (f *Fleet) showResults() {
 		}
 		return f.addOnFlag(hint, targets...)
 	}
-	f.warnOfOutputError(errors.Join(err, apply.HostTableWith(out, runs, hintFor), showDrained(out, f.targets), findNextSteps(f).show(out)))
+	f.warnOfOutputError(errors.Join(err, apply.HostTableWith(out, runs, hintFor), f.showDrained(out), findNextSteps(f).show(out)))
 }
 
 func (f *Fleet) showConfirmed() {
@@ -258,7 +259,7 @@ type hostJSON struct {
 	apply.HostRun
 	ExitCode  int             `json:"exit_code"`
 	Confirmed bool            `json:"confirmed,omitempty"`
-	Drained   bool            `json:"drained,omitempty"` // the "before" hooks have run, and the "after" hooks have not
+	Drained   bool            `json:"drained,omitempty"` // the "before" hooks have begun, and the "after" hooks have not succeeded
 	Reboot    *apply.Reboot   `json:"reboot,omitempty"`
 	Needs     []string        `json:"needs,omitempty"`
 	Before    [][]string      `json:"before,omitempty"`
@@ -293,7 +294,7 @@ func (f *Fleet) showJSON() error {
 			h.Failures[n].Hint = f.addOnFlag(h.Failures[n].Hint, t)
 		}
 		r := t.rolloutConfig()
-		h.Drained, h.Needs, h.Before, h.After = t.isDrained.Load(), r.Needs, r.Before, r.After
+		h.Drained, h.Needs, h.Before, h.After = f.isDrained(t), r.Needs, r.Before, r.After
 		hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.AwaitsApproval && t.applyOutcome.jsonOutput() == nil
 		if planning || hasOnlyPlan {
 			h.Plan = t.firstOutcome.jsonOutput()
@@ -306,7 +307,7 @@ func (f *Fleet) showJSON() error {
 	if f.hasStarted() {
 		doc["run"] = f.origin.Run
 	}
-	if notes := slices.Concat(f.notes, healthNotes(f.targets)); len(notes) > 0 {
+	if notes := slices.Concat(f.notes, healthNotes(f.targets), drainDecisions(f.targets)); len(notes) > 0 {
 		doc["notes"] = notes
 	}
 	steps := findNextSteps(f)

@@ -29,7 +29,7 @@ func showDecisions(out *plan.Printer, targets []*target) (err error) {
 	for _, g := range groupBy(targets, func(t *target) string { return t.health.notChecked }) {
 		sentences = append(sentences, "Not checked after the changes on the hosts that it needs: "+joinNames(g.targets)+" ("+plan.Printable(g.key)+").")
 	}
-	sentences = slices.Concat(sentences, healthNotes(targets), deletionNotes(targets))
+	sentences = slices.Concat(sentences, drainDecisions(targets), healthNotes(targets), deletionNotes(targets))
 	for _, sentence := range sentences {
 		err = errors.Join(err, out.Say("%s", sentence))
 	}
@@ -54,7 +54,8 @@ func stopReasons(targets []*target) (sentences []string) {
 	case len(undone) > 0 && len(failed) > 0:
 		sentences = append(sentences, "Rolled back, because "+why+": "+joinNames(undone)+".")
 	}
-	if skipped := filterTargets(targets, (*target).wasSkipped); len(skipped) > 0 && len(failed) > 0 {
+	skipped := filterTargets(targets, func(t *target) bool { return t.wasSkipped() && !t.drain.isSpared })
+	if len(skipped) > 0 && len(failed) > 0 {
 		sentences = append(sentences, "Skipped, because "+why+": "+joinNames(skipped)+".")
 	}
 	return sentences

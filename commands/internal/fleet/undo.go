@@ -40,7 +40,7 @@ func (r *hostRunner) rollBack(ctx context.Context, t *target) bool {
 	isHealthy := r.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && !t.rollbackOutcome.isOnlyWorse()
 	isStillDrained := t.rollbackOutcome != nil || !t.isConsistent()
 	if isHealthy && isStillDrained && !t.isDamaged() {
-		r.drainer.undrain(ctx, t)
+		r.fleet.drainer.Undrain(ctx, t, t.isDestroy())
 	}
 	return true
 }
@@ -69,10 +69,10 @@ func (r *hostRunner) runRollback(ctx context.Context, t *target) error {
 	if r.fleet.Command.Reboots && c.Words[0] == state.CommandRollback {
 		c.Flags = append(c.Flags, "--reboot")
 	}
-	if r.drainer.isHalted.Load() && len(t.rolloutConfig().Before) > 0 && !t.isDrained.Load() {
+	if r.IsHalted() && t.hasBefore() && !r.fleet.isDrained(t) {
 		return errors.New("another host could not be brought back, so golem drains no more")
 	}
-	if err := r.drainer.drain(ctx, t); err != nil {
+	if err := r.fleet.drainer.Drain(ctx, t); err != nil {
 		return err
 	}
 	t.origin.Undoes = r.fleet.origin.Run

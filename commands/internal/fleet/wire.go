@@ -11,6 +11,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/notes"
+	"golem/commands/internal/rollout"
 	"golem/commands/internal/status"
 	"golem/internal/pins"
 	"golem/plan"
@@ -169,6 +170,8 @@ type JobOptions struct {
 	ForwardStdin bool `json:",omitempty"`
 	// Health is the request for the command compare-checks.
 	Health *HealthRequest `json:",omitempty"`
+	// Drain is the request for the command drain-state.
+	Drain *DrainRequest `json:",omitempty"`
 
 	CanAsk       bool // a user is present to approve the plan
 	IsAttended   bool // a user sees any failure, so the on_failure hook need not run
@@ -226,6 +229,9 @@ type Outcome struct {
 	Migrations []HostMigration `json:",omitempty"`
 	// RestoredDatabase is true if the command has restored a database from the backup.
 	RestoredDatabase bool `json:",omitempty"`
+	// Condition is the answer of drain-state. IsDestroy is true if the run destroys a scroll, also from a saved plan.
+	Condition rollout.Condition `json:",omitzero"`
+	IsDestroy bool              `json:",omitempty"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.
 	Origins map[string]status.Origin `json:",omitempty"`
 

@@ -2,7 +2,8 @@
 // and which is rolled back (ADR 0159). It does no I/O. Package fleet does the work on the hosts, and prints the results.
 //
 // order.go sorts the hosts into stages and batches. rollout.go has the steps of a rollout, and pass.go the loop that both
-// the changes and their undo go through. retry.go decides whether a new commit may repeat an undone change.
+// the changes and their undo go through. drain.go orders the hooks around a host's run, and serving.go keeps a fit host of
+// each group in service. retry.go decides whether a new commit may repeat an undone change.
 package rollout
 
 import (
@@ -74,6 +75,7 @@ type Order[H comparable] struct {
 	hosts     []H
 	direction Direction
 	classOf   map[H]*class
+	isEarly   map[H]bool // see PutFirst
 }
 
 // A class is the set of hosts that have the same groups and needs.
@@ -161,7 +163,15 @@ func (o *Order[H]) Dependents(needed []H) []H {
 	})
 }
 
-// Stages groups the hosts by stage. Within a stage they are in the given order, which a Rollback inverts.
+// PutFirst moves some hosts to the front of their stages.
+func (o *Order[H]) PutFirst(goesFirst func(H) bool) {
+	o.isEarly = map[H]bool{}
+	for _, h := range o.hosts {
+		o.isEarly[h] = goesFirst(h)
+	}
+}
+
+// Stages groups the hosts by stage. Within a stage they are in the given order, which a Rollback inverts, and PutFirst overrides.
 func (o *Order[H]) Stages() [][]H {
 	var all [][]H
 	for _, h := range o.hosts {
@@ -171,10 +181,12 @@ func (o *Order[H]) Stages() [][]H {
 		}
 		all[stage] = append(all[stage], h)
 	}
-	if o.direction == Rollback {
-		for _, stage := range all {
+	for i, stage := range all {
+		if o.direction == Rollback {
 			slices.Reverse(stage)
 		}
+		early := filter(stage, func(h H) bool { return o.isEarly[h] })
+		all[i] = append(early, filter(stage, func(h H) bool { return !o.isEarly[h] })...)
 	}
 	return all
 }

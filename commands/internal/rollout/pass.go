@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"slices"
 	"sync"
 )
 
@@ -14,6 +15,11 @@ type pass[H comparable] struct {
 	maxFailures int
 	obeysHalt   bool
 
+	drainer      *Drainer[H] // nil if no host has hooks
+	mayDrainLast func(H) bool
+	isUndo       bool // the last fit host of a group is never spared
+	spared       []H
+
 	mu         sync.Mutex // guards the fields below
 	status     map[H]Status
 	unfinished []H // the hosts of earlier batches that failed, are paused, or were skipped
@@ -25,16 +31,59 @@ type pass[H comparable] struct {
 // run calls work for each Pending host that may start. It returns the hosts that waited for an unfinished host.
 func (p *pass[H]) run(ctx context.Context, batches [][]H, statusBefore, work func(H) Status) Held[H] {
 	p.status, p.held = map[H]Status{}, Held[H]{}
-	for _, batch := range batches {
+	for len(batches) > 0 {
 		p.earlier = len(p.failures)
-		p.hosts.Each(ctx, batch, func(h H) bool {
+		var round []H
+		round, batches = p.takeRound(ctx, batches, func(h H) bool { return statusBefore(h) == Pending })
+		p.hosts.Each(ctx, round, func(h H) bool {
 			status := statusBefore(h)
 			p.setStatus(h, status) // a host that could not be planned counts as failed only from here on
-			return status == Pending && p.mayStart(h)
+			return status == Pending && !slices.Contains(p.spared, h) && p.mayStart(h)
 		}, func(h H) { p.setStatus(h, work(h)) })
-		p.unfinished = append(p.unfinished, filter(batch, func(h H) bool { return p.status[h] != Done && p.status[h] != Worse })...)
+		p.unfinished = append(p.unfinished, filter(round, func(h H) bool { return p.status[h] != Done && p.status[h] != Worse })...)
 	}
 	return p.held
+}
+
+// takeRound returns the first batch without the hosts that must serve meanwhile, and the batches that remain.
+func (p *pass[H]) takeRound(ctx context.Context, batches [][]H, isPending func(H) bool) (round []H, rest [][]H) {
+	batch, rest := batches[0], batches[1:]
+	if p.drainer == nil || ctx.Err() != nil {
+		return batch, rest
+	}
+	ready := filter(batch, func(h H) bool { return isPending(h) && p.mayStart(h) })
+	if len(ready) == 0 {
+		return batch, rest
+	}
+	going, isLast := p.drainer.nextRound(ctx, ready, isPending)
+	if isLast {
+		last := going[0]
+		if at := p.lastBatchWithStandIn(last, rest, isPending); at >= 0 {
+			going, rest = nil, slices.Insert(slices.Clone(rest), at+1, going)
+			batch = filter(batch, func(h H) bool { return h != last })
+		} else if !p.isUndo && !p.mayDrainLast(last) {
+			p.spared = append(p.spared, last)
+		}
+	}
+	waits := func(h H) bool { return slices.Contains(ready, h) && !slices.Contains(going, h) }
+	if waiting := filter(batch, waits); len(waiting) > 0 {
+		rest = slices.Concat([][]H{waiting}, rest)
+	}
+	return filter(batch, func(h H) bool { return !waits(h) }), rest
+}
+
+// lastBatchWithStandIn returns the index of the last batch that may mend another host of h's groups and stage, or -1.
+func (p *pass[H]) lastBatchWithStandIn(h H, batches [][]H, isPending func(H) bool) int {
+	isStandIn := func(other H) bool {
+		isPeer := p.order.classOf[other].stage == p.order.classOf[h].stage && p.drainer.sharesGroup(h, other)
+		return isPeer && isPending(other) && p.drainer.GoesFirst(other)
+	}
+	for i, batch := range slices.Backward(batches) {
+		if slices.ContainsFunc(batch, isStandIn) {
+			return i
+		}
+	}
+	return -1
 }
 
 func (p *pass[H]) setStatus(h H, status Status) {

@@ -51,14 +51,25 @@ type Rollout[H comparable] struct {
 	MaxFailures int   // the remaining hosts are skipped once more than this many have failed; negative means no limit
 	RollbackAll bool
 	Migrations  Migrations[H] // may be nil
+
+	Drainer *Drainer[H] // nil if no host has hooks
+	// MayDrainLast reports whether a host may be drained although it is the last fit one of a group. An undo always may.
+	MayDrainLast func(H) bool
+	// Spared is a result of Run: the hosts that were skipped, because each is the last fit one of a group.
+	Spared []H
 }
 
 // Held maps each host that was not undone for the sake of other hosts to those hosts, whose own undo is not done.
 type Held[H comparable] map[H][]H
 
 // Run applies the plans, and checks the hosts that need a changed host. With RollbackAll, it undoes all changes if a host
-// has failed or has become worse, and then checks again.
+// has failed or has become worse, and then checks again. First and last, it brings back the fit hosts that an earlier rollout
+// has left drained.
 func (r *Rollout[H]) Run(ctx context.Context) Held[H] {
+	if r.Drainer != nil {
+		r.Drainer.restore(ctx, r.Order.hosts, func(h H) bool { return r.Hosts.Status(h) == Pending })
+		defer r.Drainer.restore(ctx, r.Order.hosts, nil)
+	}
 	if r.RollbackAll && r.hasStatus(Failed) {
 		return nil // every change would be rolled back anyway
 	}
@@ -88,7 +99,9 @@ func (r *Rollout[H]) apply(ctx context.Context) Held[H] {
 	p := &pass[H]{
 		order: r.Order, hosts: r.gatedHosts(), isBackward: r.Order.direction != Forward,
 		isBatched: r.IsBatched, maxFailures: r.MaxFailures, obeysHalt: true,
+		drainer: r.Drainer, mayDrainLast: r.MayDrainLast, isUndo: r.Order.direction != Forward,
 	}
+	defer func() { r.Spared = p.spared }()
 	return p.run(ctx, r.Batches, r.Hosts.Status, func(h H) Status {
 		r.Hosts.Apply(ctx, h)
 		return r.Hosts.Status(h)
@@ -105,7 +118,7 @@ func (r *Rollout[H]) undo(ctx context.Context, broken []H) Held[H] {
 		slices.Reverse(changed)
 		batches = append(batches, changed)
 	}
-	p := &pass[H]{order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction == Forward, maxFailures: -1}
+	p := &pass[H]{order: r.Order, hosts: r.Hosts, isBackward: r.Order.direction == Forward, maxFailures: -1, drainer: r.Drainer, isUndo: true}
 	return p.run(ctx, batches, func(H) Status { return Pending }, func(h H) Status {
 		if r.Hosts.Undo(ctx, h, broke[h]) {
 			return Done

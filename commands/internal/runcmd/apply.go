@@ -40,7 +40,7 @@ func (opts *runOptions) commonFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		command.JSONFlag(), command.QuietFlag(), command.BriefFlag(), command.VerboseFlag(), command.ShowSensitiveFlag(),
 		opts.autoApproveFlag(), opts.noObserveFlag(), opts.confirmWithinFlag(), opts.targetFlag(), opts.excludeFlag(),
-	}, opts.rollout.flags())
+	}, opts.rollout.flags(), opts.hooks.flags())
 }
 
 func (opts *runOptions) autoApproveFlag() cli.Flag {

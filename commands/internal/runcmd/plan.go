@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -31,7 +32,7 @@ func PlanCommand() *command.Spec {
 			"without asking again.\nExit codes: 0 done (with --detailed-exitcode: no changes), 1 error,\n2 changes (only with " +
 			"--detailed-exitcode), 130 interrupted.\nIf a leaf cannot be planned now, the plan names it, shows the rest, and " +
 			"exits 1.",
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(), command.ShowSensitiveFlag(),
 			opts.noObserveFlag(), opts.noCacheFlag(), opts.targetFlag(), opts.excludeFlag(), opts.ffOnlyFlag(), opts.noCheckpointFlag(),
 			command.BoolFlag(&opts.destroy, "destroy", "show what golem destroy would do"),
@@ -42,7 +43,7 @@ func PlanCommand() *command.Spec {
 			command.BoolFlag(&opts.markdown, "markdown", "print Markdown, for a comment on a pull request"),
 			command.BoolFlag(&opts.detailedExitCode, "detailed-exitcode", "exit 2 when there are changes"),
 			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "show what golem upgrade would do"),
-		}, opts.upgrade.flags()...),
+		}, opts.upgrade.flags(), opts.hooks.flags()),
 		TakesScroll: true, OnForgottenSudo: command.Warn,
 		Prepare: opts.prepare, Run: opts.run, RunRemote: opts.runRemote,
 	}

@@ -21,6 +21,7 @@ import (
 
 // plannerOptions holds the flags that determine a plan. Both golem plan and the commands that change the host use them.
 type plannerOptions struct {
+	hooks                      hookOptions
 	destroy                    bool // golem destroy, or --destroy
 	rollback                   bool // golem rollback
 	upgrade                    upgradeOptions

@@ -10,6 +10,7 @@ import (
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/remote"
 	"golem/commands/internal/rollout"
+	"golem/scrolls"
 )
 
 // rolloutOptions holds the flags that control how a run spreads over the hosts of --on.
@@ -24,6 +25,16 @@ func (opts *rolloutOptions) flags() []cli.Flag {
 		command.OptionalFlag(&opts.batch, "batch", "with --on, apply to `N` hosts, or 25%, at a time"),
 		&cli.IntFlag{Name: "max-failures", Usage: "with --on, stop after more than `N` failed hosts", HideDefault: true, Action: opts.maxFailures.Set},
 		command.BoolFlag(&opts.rollbackAll, "rollback-all", "with --on, roll all hosts back if one fails"),
+	}
+}
+
+// hookOptions holds the flags that control the inventory's before and after hooks. golem plan has them too.
+type hookOptions struct{ drainLast, noHooks bool }
+
+func (opts *hookOptions) flags() []cli.Flag {
+	return []cli.Flag{
+		command.BoolFlag(&opts.drainLast, "drain-last", "with --on, also drain a group's last fit host"),
+		command.BoolFlag(&opts.noHooks, "no-hooks", "with --on, run neither before nor after"),
 	}
 }
 
@@ -42,10 +53,19 @@ func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
 func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need remote.ScrollNeed) (*fleet.Fleet, error) {
 	opts.fleetLoader = newPlanner(env, opts).loader
 	f, err := remote.NewFleet(ctx, env, opts.fleetLoader, need)
-	if err == nil {
-		f.Command.IsUndo, f.Command.IsUpgrade = opts.isUndo(), opts.upgrade.enabled
+	if err != nil {
+		return f, err
 	}
-	return f, err
+	f.Command.IsUndo, f.Command.IsUpgrade, f.DrainLast = opts.isUndo(), opts.upgrade.enabled, opts.hooks.drainLast
+	for _, h := range f.Hosts {
+		h.SkipsHooks = opts.hooks.noHooks
+	}
+	f.LoadOffline = func(m *scrolls.Member, path string) (*scrolls.Scroll, error) {
+		o := opts.fleetLoader.OfflineOptions(ctx, m)
+		o.Name = "" // --name would rename the scroll
+		return scrolls.Load(path, o)
+	}
+	return f, nil
 }
 
 // newRollout returns the fleet for a command that changes the hosts. It checks the flags before any host is contacted.

@@ -184,6 +184,7 @@ func (r *runner) reportToJob(events *display.Run, err error) error {
 	if r.env.Job == nil {
 		return nil
 	}
+	r.env.Job.Outcome.IsDestroy = r.goal.destroy
 	held := errors.Is(err, fleet.ErrAwaitingApproval)
 	jobErr := r.env.Job.RecordReport(r.report, held)
 	if held && events.JSON {

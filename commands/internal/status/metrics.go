@@ -40,6 +40,7 @@ func (g gaugeWriter) addHost(h *Host) {
 		g.withLabel("by", p.By).withLabel("reason", p.Reason).add("pause_timestamp_seconds", "When the pause began.", p.At.Unix())
 	}
 	g.add("not_applied", "Whether the host lacks a scroll that it should have.", boolToInt(slices.Contains(h.problemKinds(""), NotApplied)))
+	g.add("drained", "Whether a rollout has left the host out of its load balancer.", boolToInt(h.Drained))
 	g.add("undo_pending", "Whether a run still has to be undone.", boolToInt(h.PendingUndo))
 	g.add("confirmation_pending", "Whether a run waits for golem confirm.", boolToInt(h.Pending != nil))
 	g.add("reboot_wanted", "Whether the host wants a reboot.", boolToInt(len(h.Reboot) > 0))

@@ -33,6 +33,7 @@ const (
 	Check    ProblemKind = "check"
 	Unit     ProblemKind = "unit"
 	Failed   ProblemKind = "failed"
+	Drained  ProblemKind = "drained"
 	Drift    ProblemKind = "drift"
 
 	NotApplied ProblemKind = "not_applied"
@@ -55,7 +56,7 @@ const (
 )
 
 var kindsBySeverity = [...]ProblemKind{
-	NoAnswer, Undo, Check, Unit, Failed, Drift, MissedRollback, NotApplied, Behind, Differs,
+	NoAnswer, Undo, Check, Unit, Failed, Drained, Drift, MissedRollback, NotApplied, Behind, Differs,
 	Confirm, Effect, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
 }
 

@@ -3,7 +3,7 @@
 //
 // status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several
 // hosts, and metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available
-// upgrades, and pause.go stores the pause (ADR 0105). match.go finds the commit that a host matches, and compare.go
+// upgrades, and pause.go stores the pause (ADR 0105). drain.go has the journal's record of a drained host. match.go finds the commit that a host matches, and compare.go
 // compares it with other hosts or with --expect. rollback.go finds the hosts that made or missed a rollback.
 package status
 
@@ -30,6 +30,7 @@ type Host struct {
 	LastUpgrade   *Run              `json:"last_upgrade"`
 	Reboot        []string          `json:"reboot"` // the reasons why the host needs a reboot
 	Paused        *plan.Pause       `json:"paused"`
+	Drained       bool              `json:"drained"`
 	PendingUndo   bool              `json:"pending_undo"`
 	Pending       *plan.PendingJSON `json:"pending"` // the run that waits to be confirmed
 	Busy          *state.Holder     `json:"busy"`

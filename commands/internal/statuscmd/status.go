@@ -43,7 +43,7 @@ func StatusCommand() *command.Spec {
 	return &command.Spec{
 		Name: "status", Usage: "show how each scroll and the host are, the worst first",
 		Description: "Needs no scroll, takes no lock and changes nothing. Exits 3 for a failed last\nrun, drift, a failing check, " +
-			"a failed unit of a scroll, a pending undo, or a host\nthat does not answer. With --on, it also shows the hosts that are behind.",
+			"a failed unit of a scroll, a pending undo, a drained\nhost, or one that does not answer. With --on, it also shows the hosts that are\nbehind.",
 		Flags: []cli.Flag{
 			command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0"),
 			command.OptionalFlag(&opts.expect, "expect", "exit 3 unless each host matches `COMMIT`, like HEAD"),
@@ -178,7 +178,7 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	}
 	c.addUnknown("the checkpoints", c.addWaysBack())
 	c.addUnknown("the sizes of the journal's files", c.addLargeJournal())
-	return c.addPending()
+	return errors.Join(c.addDrain(), c.addPending())
 }
 
 // addUnknown adds the problem "<subject> are not known" if err is not nil.
