@@ -36,6 +36,7 @@ func topics() map[string]topic {
 		"copy":            {page: "base-system", title: "Copy a directory", isSection: true},
 		"delegate_to":     rollouts,
 		"drain":           {page: "fleet", title: "Order and draining", isSection: true},
+		"failed-rollouts": {page: "failed-rollouts", title: "When a rollout fails"},
 		"hosts":           {page: "fleet", title: "What a scroll sees", isSection: true},
 		"run_once":        rollouts,
 		"serial":          rollouts,
