@@ -31,7 +31,22 @@ read -r pid root <"$1" && [ "/proc/$pid/root" -ef "$root" ] || { echo "connect: 
 exec nsenter -t "$pid" --net -- bash -c 'exec 3<>/dev/tcp/127.0.0.1/22 || exit; cat <&0 >&3 2>/dev/null & exec cat <&3'
 `
 
+func blockOfWeb3(t *testing.T) string {
+	t.Helper()
+	return harness.Snippet(t, harness.ReadPage(t, "../../docs/fleet.md"), "new host")
+}
+
+// bootShop boots the balancer and the web servers, and applies their scrolls.
 func bootShop(t *testing.T, webs ...string) *rebootingFleet {
+	t.Helper()
+	f := bootEmptyShop(t, webs...)
+	inventory := f.dir + "/golem.hosts.hcl"
+	f.write(inventory, harness.ReadPage(t, inventory)+blockOfWeb3(t))
+	f.on(0, "lb1,"+strings.Join(webs, ","), "apply", "--auto-approve")
+	return f
+}
+
+func bootEmptyShop(t *testing.T, webs ...string) *rebootingFleet {
 	t.Helper()
 	f := &rebootingFleet{t: t, dir: t.TempDir() + "/fleet", keys: t.TempDir(), dead: map[string]bool{}}
 	f.hosts = map[string]*machine.Machine{"lb1": machine.BootBalancer(t)}
@@ -43,8 +58,6 @@ func bootShop(t *testing.T, webs ...string) *rebootingFleet {
 	f.write(f.keys+"/proxy", toSSHD)
 	f.write(f.keys+"/config", fmt.Sprintf("IdentityFile %[1]s/key\nIdentitiesOnly yes\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n"+
 		"LogLevel ERROR\nKexAlgorithms curve25519-sha256\nProxyCommand %[1]s/proxy %[1]s/%%h.pid\n", f.keys))
-	inventory := f.dir + "/golem.hosts.hcl"
-	f.write(inventory, harness.ReadPage(t, inventory)+"host \"web3\" {\n  address = \"ssh://deploy@web3\"\n  groups = [\"web\"]\n  vars = { ip = \"10.0.0.13\" }\n}\n")
 	for _, name := range webs {
 		f.hosts[name] = machine.Boot(t)
 	}
@@ -54,7 +67,6 @@ func bootShop(t *testing.T, webs ...string) *rebootingFleet {
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy; systemctl enable --now ssh`)
 		f.plugIn(name)
 	}
-	f.on(0, "lb1,"+strings.Join(webs, ","), "apply", "--auto-approve")
 	return f
 }
 

@@ -6,13 +6,15 @@ group "all" {
 
 group "web" {
   scroll = "./web"
-  needs  = ["db", "lb"]
+  needs  = ["db"]
   before = ["./balancer.sh", "drain"]
   after  = ["./balancer.sh", "ready"]
 }
 
+# The balancer comes last. So it learns of a new web server only when that works, and its check judges every release.
 group "lb" {
   scroll = "./lb"
+  needs  = ["web"]
 }
 
 group "db" {

@@ -3,6 +3,7 @@ name = "lb"
 policy { on_worse = "rollback" }
 
 locals {
+  domain  = "shop.example"
   servers = [for name, h in hosts : "server ${name} ${h.vars.ip}:8080 check" if contains(h.groups, "web")]
 }
 
@@ -31,10 +32,15 @@ scroll "haproxy" {
         timeout connect 5s
         timeout client 30s
         timeout server 30s
+        timeout check 5s
+        option redispatch 1
 
       listen web
         bind :80
-        option httpchk GET /
+        option forwardfor
+        option httpchk
+        http-check send meth GET uri / ver HTTP/1.1 hdr Host ${local.domain}
+        default-server downinter 500ms fastinter 500ms
         ${join("\n  ", local.servers)}
     END
     validate = ["haproxy", "-c", "-f", "%s"]
@@ -48,5 +54,13 @@ scroll "haproxy" {
 
   check "tcp" {
     address = "127.0.0.1:80"
+  }
+
+  # This is a visitor's request. golem test boots the balancer alone, so no web server would answer there.
+  check "http" {
+    when     = !host.test
+    url      = "http://${local.domain}/"
+    resolve  = "127.0.0.1"
+    contains = "Shop"
   }
 }

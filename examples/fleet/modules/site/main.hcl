@@ -21,6 +21,7 @@ file "/etc/nginx/conf.d/shop.conf" {
   content = <<-END
     server {
       listen 8080;
+      server_name shop.example;
       root /srv/www/shop;
     }
   END
@@ -33,6 +34,7 @@ service "nginx.service" {
 }
 
 check "http" {
-  url      = "http://127.0.0.1:8080/"
+  url      = "http://shop.example:8080/"
+  resolve  = "127.0.0.1"
   contains = "Shop ${var.release}"
 }
