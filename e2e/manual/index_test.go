@@ -34,7 +34,7 @@ func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
 		"Change the firewall without locking yourself out": "--confirm-within",
 		"Lock out a colleague who has left":                "from `admins` to `leavers`",
 		"Change an API token":                              "age -d",
-		"Add a host to the fleet":                          `host "web1" {`,
+		"Add a host to the fleet":                          `host "web3" {`,
 		"Hear of a failed run":                             "on_failure =",
 		"Run a job every night":                            "schedule =",
 		"Keep a fix that was made by hand":                 "--print-only",
