@@ -43,7 +43,7 @@ func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.D
 	if risk == nil {
 		return
 	}
-	k.record.Converts = append(k.record.Converts, risk.Data())
+	k.record.Converts, k.converting = append(k.record.Converts, risk.Data()), append(k.converting, p.Name)
 	if risk.HasCheckpoint {
 		k.record.Checkpoints = append(k.record.Checkpoints, p.Name)
 	}
@@ -53,6 +53,15 @@ func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.D
 	if m := migration.Recall(ctx, w, p.Name); m != nil {
 		change.AddNote(m.Describe())
 	}
+}
+
+// announceMigratingServices has the comparison after the upgrade accept no crash of the services that may migrate.
+func (k *work) announceMigratingServices(h *host.Host) {
+	var units []string
+	for _, name := range k.converting {
+		units = append(units, k.units[name]...)
+	}
+	migrating.SetServices(h, units)
 }
 
 // prepareMigrations returns the flags that keep an upgrade from repeating a migration that the data has had.

@@ -138,6 +138,7 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err := errors.Join(err, k.findSuccessors(w.Host, kept.Restarted)); err != nil {
 		return err
 	}
+	k.announceMigratingServices(w.Host)
 	return k.keep(w, t, kept)
 }
 

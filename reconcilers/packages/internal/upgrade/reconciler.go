@@ -137,6 +137,8 @@ type work struct {
 	shippers map[string][]string
 	// data lists the servers' data files to back up first.
 	data []string
+	// converting lists the packages whose new version may convert its data.
+	converting []string
 	// sets has the data to copy into checkpoints, and openStore opens their store.
 	sets      []*port.DataSet
 	openStore func(*port.World) checkpoint.Store
