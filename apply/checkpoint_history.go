@@ -21,6 +21,7 @@ type checkpointHistory struct {
 	revisionList
 	journal   checkpointReader
 	data      *datahistory.History
+	upgrades  *datahistory.History
 	lineage   string
 	hasOthers bool     // the journal has other scrolls, so a command needs --name
 	targets   []string // the values of --target; none selects all leaves
@@ -36,6 +37,7 @@ func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage stri
 	all, err := datahistory.ReadAll(journal, on)
 	data := datahistory.Find(all, lineage)
 	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
+	h.upgrades = datahistory.Find(all, port.UpgradeLineage)
 	if err != nil || len(data.Checkpoints) == 0 {
 		return h, err
 	}
@@ -150,7 +152,7 @@ func (h checkpointHistory) isRestored(c *reconcilers.Checkpoint) (bool, error) {
 func (h checkpointHistory) choose(back Back) (sources []*reconcilers.Checkpoint, isDone bool, err error) {
 	all, err := h.findSources(back)
 	if err != nil {
-		return nil, false, err
+		return nil, false, h.suggestUpgradeRollback(err)
 	}
 	var restored []*reconcilers.Checkpoint
 	for _, c := range all {
@@ -173,6 +175,9 @@ func (h checkpointHistory) choose(back Back) (sources []*reconcilers.Checkpoint,
 	}
 	if first := h.firstRevision(sources); !back.namesCheckpoint() && first < sources[0].Revision {
 		return nil, false, h.listChoices(fmt.Sprintf("the newest release had several attempts, and the later ones may have copied damaged data; the first is revision %d", first))
+	}
+	if err := h.refuseSkippedUpgrade(sources); err != nil && !back.namesCheckpoint() {
+		return nil, false, err
 	}
 	return sources, false, h.refuseSharedData(sources)
 }

@@ -92,7 +92,7 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 		m.Caveats = []string{"The journal has no revision with the code from before this checkpoint, so only the data is restored. The present code may migrate it again."}
 		return m, "", nil
 	}
-	m.Caveats = slices.Concat(h.describeOtherUpdates(m), h.suggestTarget(m))
+	m.Caveats = slices.Concat(h.describeOtherUpdates(m), h.describeLaterUpgrade(sources), h.suggestTarget(m))
 	return m, "", nil
 }
 

@@ -269,6 +269,33 @@ func TestAServiceThatMigratesSQLiteGoesBackWithItsRowsOrKeepsRunning(t *testing.
 	})
 }
 
+func TestAnUpgradeThatMigratesHidesNoCrashAndIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	a := withSQLite(machine.BootServers(t), "notes")
+	a.hasCheckpoint = true
+	a.install()
+	a.m.Repo(a.release(2))
+	a.m.Declare(patient + "apt \"notes\" {\nversion = \"2*\"\ncheckpoint = [\"/var/lib/notes\"]\n}\n")
+	a.m.Apply()
+	a.m.Must(a.name, "add", "second")
+	a.byUpgrade = true
+	a.update(21, 0)
+
+	harness.SaysAll(t, rollBack(a.m, 1, "--data"), "upgraded apt:notes from 2 since revision 2", "golem rollback --upgrade --data", "golem rollback --data-from 2")
+	harness.Says(t, a.m.Golem(1, "rollback", "--data-from", "2").Stdout, "also undoes the upgrade of apt:notes from 2") // nobody approves it
+	a.is(21, "first second")
+
+	const unit = "/lib/systemd/system/notes.service"
+	crashesOnce := a.release(22)
+	crashesOnce.Files[unit] = strings.Replace(crashesOnce.Files[unit], "ExecStart=/bin/sleep infinity",
+		"Restart=on-failure\nExecStart=/bin/sh -c '! mkdir /run/crashed && exec sleep infinity'", 1)
+	a.release = func(int) machine.Package { return crashesOnce }
+	harness.SaysAll(t, a.update(22, 3), "it crashed in its new version", "golem rollback --upgrade --data")
+	a.is(22, "first second")
+	a.rollBack(0, "--data")
+	a.is(21, "first second")
+}
+
 // upgradesTheOthers has another package beside one that lacks room for its checkpoint, and then beside one that cannot go back.
 func upgradesTheOthers(t *testing.T, a *application) {
 	m, tool := a.m, func(version string) machine.Package {
