@@ -46,6 +46,8 @@ type servedFleet struct {
 	groups  []Group[*servedHost]
 	drainer *Drainer[*servedHost]
 
+	migrations *simMigrations[*servedHost] // nil if the release has none
+
 	size                   BatchSize
 	maxFailures            int
 	drainLast, rollbackAll bool
@@ -117,6 +119,9 @@ func (f *servedFleet) run() []*servedHost {
 		Order: order, Hosts: f, Batches: order.Batches(f.size, func(h *servedHost) bool { return h.status != Done }),
 		IsBatched: f.size.IsSet(), MaxFailures: f.maxFailures, RollbackAll: f.rollbackAll,
 		Drainer: f.drainer, MayDrainLast: func(*servedHost) bool { return f.drainLast },
+	}
+	if f.migrations != nil {
+		r.Hosts, r.Migrations = f.migrations, f.migrations
 	}
 	r.Run(context.Background())
 	return r.Spared
