@@ -16,7 +16,8 @@ var (
 	_ single.Preparer[Mount]  = mounts{}
 	_ single.Adopter          = mounts{}
 
-	_ single.PathNamer      = swaps{}
-	_ single.Preparer[Swap] = swaps{}
-	_ single.Adopter        = swaps{}
+	_ single.PathNamer       = swaps{}
+	_ single.Replanner[Swap] = swaps{}
+	_ single.Preparer[Swap]  = swaps{}
+	_ single.Adopter         = swaps{}
 )

@@ -2,21 +2,17 @@ package mounts
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
-	"golang.org/x/sys/unix"
 
 	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/devices"
-	"golem/reconcilers/internal/system/linux"
-	"golem/reconcilers/internal/system/mountinfo"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
@@ -114,6 +110,14 @@ func sizeOf(text string) int64 {
 	return n << map[string]int{"M": 20, "G": 30}[m[2]]
 }
 
+// sizeName is the inverse of sizeOf.
+func sizeName(size int64) string {
+	if size%(1<<30) == 0 {
+		return fmt.Sprint(size>>30, "G")
+	}
+	return fmt.Sprint(size>>20, "M")
+}
+
 // SwapReconciler manages swap space.
 var SwapReconciler = single.New[Swap](&SwapKind, swaps{})
 
@@ -141,14 +145,8 @@ func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 		return Swap{}, err
 	}
 	now := Swap{}
-	real := devices.Resolve(w, file)
-	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/swaps")) {
-		if f := strings.Fields(line); len(f) > 1 && mountinfo.Unescape(f[0]) == real && boot.IsUp(w.Host) {
-			now.Used = true
-			if f[len(f)-1][0] != '-' {
-				now.Priority = f[len(f)-1]
-			}
-		}
+	if area, isUsed := readSwapAreas(w.Host)[devices.Resolve(w, file)]; isUsed && boot.IsUp(w.Host) {
+		now = Swap{Used: true, Priority: area.priority}
 	}
 	switch n.Type {
 	case host.File:
@@ -220,6 +218,9 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 				"%s has swap space of %s that golem did not make. Leave out the size to use it", host.Quoted(v.Resource), port.BytesText(v.Now.Size))
 		}
 		t.To.Size, t.Reason = sizeOf(size), size+", made and put to use"
+		if v.Now.Size > 0 {
+			t.Reason = fmt.Sprintf("%s → %s", sizeName(v.Now.Size), size)
+		}
 	}
 	return t, nil
 }
@@ -246,12 +247,16 @@ func (swaps) Undeclare(_ context.Context, w *port.World, v single.View[Swap]) (s
 	return single.Target[Swap]{To: v.Found, Effect: port.EffectDelete, Reason: reason, Touches: []string{v.Resource}}, nil
 }
 
-// Prepare records the parent directories that golem creates for a swap file, and fails if the disk has no room for the file.
+// Prepare records the parent directories that golem creates for a swap file, and fails if the disk or the memory
+// is too small for the change.
 func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
 	if !boot.IsUp(w.Host) {
 		return nil
 	}
 	if err := programs.Require(w, t, "", "swapon"); err != nil {
+		return err
+	}
+	if err := checkPressure(w, t, c); err != nil {
 		return err
 	}
 	if c.To.Size == c.From.Size || c.To.Size == 0 {
@@ -267,7 +272,7 @@ func (swaps) Prepare(w *port.World, t *port.Turn, c single.Change[Swap]) error {
 	return place.CheckWritable(w, t)
 }
 
-// Enact runs swapoff, creates or removes the swap file, and runs swapon, each only if needed.
+// Enact implements single.Resource.
 func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Swap]) error {
 	w.Forget()
 	now, err := swaps{}.Look(ctx, w, c.Resource)
@@ -277,91 +282,14 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 	if !boot.IsUp(w.Host) {
 		return removeSwapFile(w, c, now)
 	}
-	run := func(argv ...string) error {
-		_, err := w.Host.Do(ctx, host.Command{Argv: argv, Changes: true, Timeout: w.Timeout})
-		return err
-	}
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, c.Step), 1)
 	defer b.Close()
 	b.Around = w.Around
-	if err := b.ClearStale(c.Resource, swap.TempNameAfter(c.Resource)); err != nil {
+	change := swapChange{Change: c, w: w, batch: b, now: now}
+	if err := change.apply(ctx); err != nil || !c.Undo {
 		return err
-	}
-	remade := c.From.Size != c.To.Size && now.Size != c.To.Size
-	changesPriority := c.From.Priority != c.To.Priority && now.Priority != c.To.Priority
-	needsSwapoff := remade || !c.To.Used || changesPriority
-	if now.Used && needsSwapoff {
-		if err := run("swapoff", c.Resource); err != nil {
-			return err
-		}
-		now.Used = false
-	}
-	if remade {
-		if _, err := b.MakeAround(c.Resource); err != nil {
-			return err
-		}
-		if now.other != "" { // somebody has put another file there; Put backs it up
-			err := b.Put(ctx, c.Resource, swap.TempNameAfter(c.Resource), func(s *swap.Replacement) {
-				if s.From.Type == host.File {
-					s.To = host.Nothing()
-				}
-			})
-			if err != nil {
-				return err
-			}
-		}
-		if err := makeFile(b, w.Host, c.Resource, c.To.Size, run); err != nil {
-			return err
-		}
-	}
-	if c.To.Used && !now.Used {
-		if err := run(swapon(c)...); err != nil {
-			return err
-		}
-	}
-	if !c.Undo {
-		return nil
 	}
 	return b.RemoveMade(place.MadeBy(c.Step))
-}
-
-// makeFile creates a swap file under a temporary name, and renames it into place. A size of 0 removes the file.
-func makeFile(b *swap.Batch, h *host.Host, file string, size int64, run func(...string) error) error {
-	if size == 0 {
-		return host.Remove(b.Dirs, file)
-	}
-	dir, name := host.Split(file)
-	temp := swap.TempNameAfter(file)
-	at, err := b.Dirs.Fd(dir)
-	if err != nil {
-		return host.Wrap(err, "open", dir)
-	}
-	if err := h.MayChange("swap file", file); err != nil {
-		return err
-	}
-	fd, err := unix.Openat(at, temp, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return host.Wrap(err, "make", file)
-	}
-	err = errors.Join(noCopyOnWrite(fd), linux.Fallocate(fd, 0, 0, size), unix.Fsync(fd), unix.Close(fd))
-	if err == nil {
-		err = run("mkswap", dir+"/"+temp)
-	}
-	if err == nil {
-		err = unix.Renameat(at, temp, at, name)
-	}
-	return host.Wrap(err, "make", file)
-}
-
-// noCopyOnWrite disables copy-on-write and compression for an empty file on btrfs, which requires that of swap files.
-func noCopyOnWrite(fd int) error {
-	const noCow = 0x00800000 // FS_NOCOW_FL
-	var st unix.Statfs_t
-	if err := unix.Fstatfs(fd, &st); err != nil || uint32(st.Type) != linux.BTRFS_SUPER_MAGIC {
-		return err
-	}
-	// Clear the flags first: the file may have inherited compression, which is incompatible with FS_NOCOW_FL.
-	return errors.Join(unix.IoctlSetPointerInt(fd, linux.FS_IOC_SETFLAGS, 0), unix.IoctlSetPointerInt(fd, linux.FS_IOC_SETFLAGS, noCow))
 }
 
 // Adopt returns the attributes that declare existing swap space.
