@@ -99,13 +99,28 @@ print_env() {
 as_app() {
   local variables
   variables=$(print_env)
-  env -i -C "$release/code" USER="$name" LOGNAME="$name" ${TERM:+"TERM=$TERM"} \
+  # If the program is killed, bash would print the lines below to its own stderr.
+  { env -i -C "$release/code" USER="$name" LOGNAME="$name" ${TERM:+"TERM=$TERM"} \
     GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0="$(realpath "$release/code")" \
     setpriv --reuid "$name" --regid "$(id -g "$name")" --init-groups --no-new-privs \
-    sh -ac 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<<<"$variables"
+    sh -ac 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<<<"$variables" 2>&8 8>&-; } 8>&2 2>/dev/null
 }
 
-step() { as_app "$@" >&2 || fail "$*: exit status $?"; }
+step() {
+  local code=0
+  as_app "$@" >&2 || code=$?
+  ((code != 137)) || { echo "$*: killed" >&2 && exit 137; } # golem then finds out whether memory was the cause
+  ((code == 0)) || fail "$*: exit status $code"
+}
+
+# dies_first COMMAND... makes a command the kernel's first victim if the memory runs out. A container may forbid that.
+dies_first() {
+  local before
+  read -r before 2>/dev/null </proc/self/oom_score_adj || before=0
+  echo 1000 2>/dev/null >/proc/self/oom_score_adj || true
+  "$@"
+  echo "$before" 2>/dev/null >/proc/self/oom_score_adj || true
+}
 
 # end_list FILE LINE makes a line the last of a list. If the list has the line, this is a rollback, and the later lines go.
 end_list() {
@@ -264,7 +279,7 @@ build() {
   ! is_built || return 0
   if [ -e "$release/built" ]; then # only its environment is broken
     rm -f "$release/tested"
-    make_venv "$release/code" "$(readlink -m "$release/venv")"
+    dies_first make_venv "$release/code" "$(readlink -m "$release/venv")"
     return
   fi
   local venv=
@@ -276,7 +291,7 @@ build() {
   trap discard EXIT
   mkdir "$release"
   note_commit
-  if is_python; then assemble_python "$venv"; else . ./assemble; fi
+  if is_python; then dies_first assemble_python "$venv"; else dies_first . ./assemble; fi
   grant_writable
   sync --file-system "$release"
   touch "$release/built"
