@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/internal/system/files"
+	"golem/reconcilers/internal/system/proc"
 	"golem/scrolls/pattern"
 )
 
@@ -56,8 +57,11 @@ func (c *checker) check(ctx context.Context) error {
 	case !c.state.hasBackup():
 		return failf("This host has no backup yet in this repository. Make one: golem-restic run")
 	}
-	if err := c.checkNotOverdue(ctx); err != nil {
-		return err
+	// A run's reboot may correct the clock, and the timer then needs a while to catch up.
+	if followsBoot := isInRun && now.RunBegan.Sub(proc.Start(1)) < time.Hour; !followsBoot {
+		if err := c.checkNotOverdue(ctx); err != nil {
+			return err
+		}
 	}
 	if c.state.has(leftOutFile) {
 		return failf("%s If that is right, delete %s.", strings.Join(c.state.lines(leftOutFile), " "), c.state.pathOf(leftOutFile))
@@ -77,9 +81,13 @@ func (c *checker) check(ctx context.Context) error {
 	return nil
 }
 
-// hasOutcomeSince reports whether a backup has recorded its outcome since a time.
+// hasOutcomeSince reports whether a backup has recorded its outcome since a time. An outcome in the future is an old one, seen
+// with a clock that is behind.
 func (c *checker) hasOutcomeSince(since time.Time) bool {
-	return slices.ContainsFunc([]string{failureFile, succeededFile, uncoveredFile}, func(file string) bool { return c.state.times[file].After(since) })
+	return slices.ContainsFunc([]string{failureFile, succeededFile, uncoveredFile}, func(file string) bool {
+		at := c.state.times[file]
+		return at.After(since) && !at.After(time.Now())
+	})
 }
 
 var nextElapse = pattern.Of(`(?m)(?:Next elapse|\(in UTC\)): \w+ (\S+ \S+) UTC$`)
