@@ -61,14 +61,14 @@ func (e *Error) Hint() string {
 	return ""
 }
 
-// shellCode is the exit code with which a shell reports that SIGKILL ended its command.
-const shellCode = 128 + int(syscall.SIGKILL)
+// ShellCode is the exit code with which a shell reports that SIGKILL ended its command.
+const ShellCode = 128 + int(syscall.SIGKILL)
 
 // Explain returns an *Error if a program failed because of SIGKILL, and otherwise err. hasCountRisen tells whether Count
 // rose while the program ran. Only then does Explain believe a program like make or apt that reports a kill in words.
 func Explain(err error, status syscall.WaitStatus, stderr string, hasCountRisen bool) error {
 	isDirect := status.Signaled() && status.Signal() == syscall.SIGKILL
-	isReported := status.ExitStatus() == shellCode || (hasCountRisen && mentionsKill(stderr))
+	isReported := status.ExitStatus() == ShellCode || (hasCountRisen && mentionsKill(stderr))
 	if !isDirect && !isReported {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"golem/internal/kills"
+	"golem/internal/unanswered"
 	"golem/reconcilers/internal/system/linux"
 	"golem/scrolls"
 )
@@ -130,6 +131,7 @@ func (h *Host) Do(ctx context.Context, c Command) (Output, error) {
 	h.traceFiles(c.ToldBy)
 	out, err := run(ctx, c)
 	h.Trace.ran(c, out, err)
+	h.recordAnswer(c, err)
 	if c.Changes && err == nil {
 		err = h.MayChange("ran", strings.Join(c.Argv, " "))
 	}
@@ -204,9 +206,12 @@ func (h *Host) exec(ctx context.Context, c Command) (_ Output, err error) {
 		failed.Code = cmd.ProcessState.ExitCode()
 		status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
 		failed.Err = kills.Explain(err, status, failed.Message, kills.Count() > killsBefore)
+		if failed.Code == kills.ShellCode { // callers take a positive code for the program's answer
+			failed.Code = -1
+		}
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		failed.Err = fmt.Errorf("still running after %s", c.Timeout)
+		failed.Err = &unanswered.TimeoutError{Limit: c.Timeout}
 		failed.Message = ""
 	} else if ctx.Err() != nil {
 		return done, ctx.Err()

@@ -12,7 +12,7 @@ import (
 type CommandError struct {
 	Argv    []string
 	Secret  bool   // its arguments must not be shown
-	Code    int    // its exit code; -1 where it has none
+	Code    int    // its exit code; -1 where it has none, or was killed
 	Message string // its standard error
 	Err     error
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -18,11 +19,14 @@ func TestAKilledProgramSaysSo(t *testing.T) {
 		if err == nil || err.Error() != want || !kills.Is(err) || !Retryable(err) {
 			t.Errorf("%s: got %q, want %q and a retry", script, err, want)
 		}
+		if failed, _ := errors.AsType[*CommandError](err); failed.Code != -1 || len(h.Unanswered.Take()) != 1 {
+			t.Errorf("%s: the kill counts as an answer, with the code %d", script, failed.Code)
+		}
 	}
 }
 
 func TestAProgramThatWasKilledForMemoryIsNotRetried(t *testing.T) {
-	err := &CommandError{Argv: []string{"make"}, Code: 137, Message: "Killed", Err: &kills.Error{IsIndirect: true, IsForMemory: true}}
+	err := &CommandError{Argv: []string{"make"}, Code: -1, Message: "Killed", Err: &kills.Error{IsIndirect: true, IsForMemory: true}}
 	if cause, _ := Diagnose(err); cause != "run make: killed by the kernel: out of memory" || Retryable(err) {
 		t.Errorf("the cause is %q, and retryable is %v", cause, Retryable(err))
 	}

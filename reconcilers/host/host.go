@@ -30,6 +30,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/unanswered"
 	"golem/scrolls"
 )
 
@@ -70,6 +71,9 @@ type Host struct {
 
 	// Secrets collects the sensitive values of all plans and runs on this host, and redacts them from the output.
 	Secrets scrolls.Secrets
+
+	// Unanswered collects the programs that ran out of time or were killed, for the report.
+	Unanswered unanswered.Log
 
 	// Shows holds the user's display options for plans.
 	Shows struct {

@@ -82,7 +82,13 @@ func (env *Env) WithHost(do func() error) (err error) {
 	}
 	defer func() { err = cmp.Or(err, env.Host.Close()) }()
 	env.configureHost()
-	return do()
+	if err := do(); err != nil {
+		return err
+	}
+	for _, sentence := range env.Host.Unanswered.Take() { // no command succeeds without naming them
+		env.UI.Warn("golem: ", sentence)
+	}
+	return nil
 }
 
 // ReopenHost replaces Host by a new one, which has cached nothing. Call it inside WithHost, after a long wait.

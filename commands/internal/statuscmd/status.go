@@ -178,7 +178,19 @@ func (c *collector) collect(ctx context.Context) (err error) {
 	}
 	c.addUnknown("the checkpoints", c.addWaysBack())
 	c.addUnknown("the sizes of the journal's files", c.addLargeJournal())
+	c.addOpenQuestions()
 	return errors.Join(c.addDrain(), c.addPending())
+}
+
+// addOpenQuestions adds a note for each program that gave no answer, unless a problem names it already.
+func (c *collector) addOpenQuestions() {
+	var messages []string
+	for _, p := range c.Problems {
+		messages = append(messages, p.Text)
+	}
+	for _, sentence := range c.env.Host.Unanswered.Take(messages...) {
+		c.AddProblem(status.Note, "", c.env.UI.OneLine(strings.TrimSuffix(sentence, ".")), "")
+	}
 }
 
 // addUnknown adds the problem "<subject> are not known" if err is not nil.

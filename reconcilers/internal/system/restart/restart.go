@@ -162,6 +162,9 @@ func (s *Service) prepare(ctx context.Context, w *port.World) error {
 	}
 	if refused, is := errors.AsType[*systemd.RefusedError](err); is {
 		s.Spared = fmt.Sprintf("it would not start again until you correct its configuration (%s: %s)", refused.Check, refused.Cause)
+		if refused.IsUnanswered {
+			s.Spared = fmt.Sprintf("its configuration test gave no answer (%s: %s)", refused.Check, refused.Cause)
+		}
 		s.NeedsNoReboot = true
 		return nil
 	}

@@ -2,22 +2,29 @@ package systemd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"golem/internal/unanswered"
 	"golem/reconcilers/internal/verify/configtest"
 	"golem/reconcilers/port"
 )
 
-// A RefusedError reports that golem did not restart or reload a server, because its configuration test fails.
+// A RefusedError reports that golem did not restart or reload a server, because its configuration test fails or gives no answer.
 type RefusedError struct {
 	Verb, Unit   string
 	Check, Cause string
+	IsUnanswered bool
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s %s: %s fails, so the server keeps running as it is: %s", e.Verb, e.Unit, e.Check, e.Cause)
+	verdict := "fails"
+	if e.IsUnanswered {
+		verdict = "gave no answer"
+	}
+	return fmt.Sprintf("%s %s: %s %s, so the server keeps running as it is: %s", e.Verb, e.Unit, e.Check, verdict, e.Cause)
 }
 
 // Retryable returns false: another attempt would read the same files.
@@ -25,11 +32,15 @@ func (*RefusedError) Retryable() bool { return false }
 
 // Hint suggests how to resolve the error.
 func (e *RefusedError) Hint() string {
+	if e.IsUnanswered {
+		return fmt.Sprintf("run the test by hand; if it only needs more time, raise the policy's timeout, or add %q to its ignore_checks", e.Check)
+	}
 	return fmt.Sprintf("correct the configuration; if the test is wrong, add %q to the policy's ignore_checks", e.Check)
 }
 
 // CheckConfig returns a *RefusedError if a restart or reload of a unit would reach a running server whose configuration test
-// fails. It ignores a test that cannot run.
+// fails, or gives no answer within the policy's timeout. It ignores a test that cannot run on this host. An undo waits only
+// briefly for an answer, and then goes ahead with a note.
 func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 	if verb != "restart" && verb != "reload" {
 		return nil
@@ -51,17 +62,37 @@ func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 		if t.Unit != u.ID && !isFollower && !goesAlong {
 			continue
 		}
-		fault, unanswered := t.RunBeforeRestart(ctx, w.Host)
-		if unanswered != nil || fault == "" {
-			continue
+		limit, isDown := w.Timeout, t.Unit == u.ID && !u.Running()
+		if isDown || unanswered.IsInUndo(ctx) {
+			limit = configtest.Timeout
 		}
-		server, err := Show(ctx, w.Host, []string{t.Unit})
-		if err != nil {
+		fault, err := t.RunBeforeRestart(ctx, w.Host, limit)
+		if errors.Is(err, context.Canceled) {
 			return err
 		}
-		if server[0].Running() {
-			return &RefusedError{Verb: verb, Unit: id, Check: t.Check, Cause: fault}
+		refused := &RefusedError{Verb: verb, Unit: id, Check: t.Check, Cause: fault}
+		if errors.As(err, new(*configtest.UnansweredError)) {
+			refused.Cause, refused.IsUnanswered = err.Error(), true
+		}
+		if err := refuseIfRunning(ctx, w, t.Unit, refused); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// refuseIfRunning returns refused if it has a cause, and the tested server runs.
+func refuseIfRunning(ctx context.Context, w *port.World, server string, refused *RefusedError) error {
+	if refused.Cause == "" {
+		return nil
+	}
+	if refused.IsUnanswered && unanswered.IsInUndo(ctx) {
+		w.Host.Unanswered.AddNote("The undo %sed %s without an answer from %s: %s.", refused.Verb, refused.Unit, refused.Check, refused.Cause)
+		return nil
+	}
+	found, err := Show(ctx, w.Host, []string{server})
+	if err != nil || !found[0].Running() {
+		return err
+	}
+	return refused
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golem/reconcilers/host"
@@ -46,8 +47,9 @@ func ReadJournal(ctx context.Context, h *host.Host, timeout time.Duration, selec
 		out, err = run("--all")
 	}
 	failed, hasRun := errors.AsType[*host.CommandError](err)
-	if hasRun && failed.Code == 1 && len(out.Stderr)+len(out.Stdout) == 0 {
-		return nil, nil // journalctl found nothing, as with --grep
+	isSearch := slices.ContainsFunc(selection, func(option string) bool { return strings.HasPrefix(option, "--grep") })
+	if isSearch && hasRun && failed.Code == 1 && len(out.Stderr)+len(out.Stdout) == 0 {
+		return nil, nil // journalctl found nothing
 	}
 	return parseJournal(out.Stdout), err
 }

@@ -189,7 +189,7 @@ func userExists(ctx context.Context, h *host.Host, name string) (bool, error) {
 	if isLocal || isNumber || root.Program("getent") == "" {
 		return isLocal, nil
 	}
-	_, err := h.Query(ctx, timeout, "getent", "--", "passwd", name)
+	_, err := h.Query(ctx, Timeout, "getent", "--", "passwd", name)
 	if failed, is := errors.AsType[*host.CommandError](err); is && failed.Code == notFound {
 		return false, nil
 	}

@@ -15,13 +15,20 @@ import (
 	"sync"
 	"time"
 
+	"golem/internal/kills"
+	"golem/internal/unanswered"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/unitfiles"
 )
 
-// timeout limits one test.
-const timeout = 10 * time.Second
+// Timeout limits one test, unless a restart or reload depends on its answer.
+const Timeout = 10 * time.Second
+
+// An UnansweredError reports that a test ran out of time, or was killed.
+type UnansweredError struct{ text string }
+
+func (e *UnansweredError) Error() string { return e.text }
 
 // A Test is the configuration test of one installed program, like `nginx -t`, or of one instance, like a PHP version.
 type Test struct {
@@ -30,7 +37,8 @@ type Test struct {
 
 	row                     *row
 	command, reads, creates []string
-	file                    string // the file to parse, if the row has a parser
+	file                    string        // the file to parse, if the row has a parser
+	limit                   time.Duration // replaces Timeout before a restart
 }
 
 // ID identifies a test. The name in Check is not unique, because a program may have several instances or tests.
@@ -141,7 +149,10 @@ func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
 
 // RunBeforeRestart is like Run, but ignores a fault that the server tolerates, unless the test passed before golem's changes.
 // So one DNS zone that has long been broken does not block the reload of the other zones.
-func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host) (fault string, err error) {
+// The test may take the given time.
+func (t Test) RunBeforeRestart(ctx context.Context, h *host.Host, limit time.Duration) (fault string, err error) {
+	t.limit = limit
+	memoryOf(h).hung.Delete(host.CommandText(t.command))
 	memoryOf(h).lastPass = pass{t.ID(), t.Unit, h.ChangeCount(), t.inputs(h)}
 	fault, isTolerated, err := t.run(ctx, h)
 	if fault != "" || err != nil || t.row.judge != nil { // do not cache a test with a judge function: its result depends on more than the configuration files
@@ -207,13 +218,16 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 		}
 		c.Env = append(c.Env, "HOME="+tempDir, "TMPDIR="+tempDir)
 	}
-	cleanUp, began := t.trackSideEffects(root), time.Now()
+	cleanUp := t.trackSideEffects(root)
 	out, err = h.Do(ctx, c)
 	if err := errors.Join(cleanUp(), os.RemoveAll(tempDir)); err != nil {
 		return out, fmt.Errorf("clean up after %s: %w", key, err)
 	}
-	if err != nil && time.Since(began) >= timeout {
-		err = fmt.Errorf("%s was still running after %s", key, timeout)
+	if killed, is := errors.AsType[*kills.Error](err); is {
+		return out, &UnansweredError{fmt.Sprintf("%s ended early: %s", key, killed)}
+	}
+	if late, is := errors.AsType[*unanswered.TimeoutError](err); is {
+		err = &UnansweredError{fmt.Sprintf("%s was %s", key, late)}
 		hung.Store(key, err)
 	}
 	return out, err
@@ -222,7 +236,7 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 // buildCommand returns the test's command, with the configuration and the variables that the server's unit gives the server.
 func (t Test) buildCommand(root rootfs.Root) (c host.Command, err error) {
 	r := t.row
-	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: timeout, ClipOutput: true, DefaultUmask: true}
+	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: cmp.Or(t.limit, Timeout), ClipOutput: true, DefaultUmask: true}
 	c.Unset = []string{"PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE", "PGUSER"} // they would lead psql to another server
 	var server []string
 	if t.Unit != "" {

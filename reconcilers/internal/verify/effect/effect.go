@@ -7,7 +7,7 @@
 // certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
-// finding and no error. The package never changes the host. The tests with real servers are in e2e/effect.
+// finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
 //
 // docs/effect.md has the usual warnings. The package also warns of systemd's system.conf without its reload, a removed sysctl
 // line whose value the kernel keeps, a file written after its package started the service, a restored file that an undo's

@@ -2,15 +2,18 @@ package effect
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"os"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"golem/internal/unanswered"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/systemd"
@@ -19,7 +22,7 @@ import (
 
 // These limits bound each read of a log, however much a server writes.
 const (
-	journalTimeout = 2 * time.Second
+	journalTimeout = 15 * time.Second
 	maxFileBytes   = 256 << 10
 	maxLogFiles    = 8
 )
@@ -34,14 +37,42 @@ type logLine struct {
 	precision time.Duration
 }
 
-// readJournal returns the lines that journalctl selects. isComplete is false if journalctl failed or hit a limit.
-func readJournal(ctx context.Context, h *host.Host, selection ...string) (lines []logLine, isComplete bool) {
-	entries, err := systemd.ReadJournal(ctx, h, journalTimeout, selection...)
+// queryJournal returns the entries about a unit that journalctl selects. If journalctl fails or hits a limit, isComplete is false,
+// and the report names the unit. After one timeout, golem does not wait for journalctl again.
+func queryJournal(ctx context.Context, h *host.Host, unit string, selection ...string) (entries []systemd.LogEntry, isComplete bool) {
+	timedOut := host.Remember(&h.Cache, "journalctl's timeout", func() *atomic.Pointer[error] { return new(atomic.Pointer[error]) })
+	var err error
+	if earlier := timedOut.Load(); earlier != nil {
+		err = *earlier
+	} else {
+		entries, err = systemd.ReadJournal(ctx, h, journalTimeout, selection...)
+	}
+	if errors.As(err, new(*unanswered.TimeoutError)) {
+		timedOut.Store(&err)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case errors.Is(err, host.ErrTooMuchOutput):
+		noteFlood(h, unit)
+	default:
+		cause, _ := host.Diagnose(err)
+		h.Unanswered.AddNote("golem could not read the log of %s, and may have missed an error there: %s.", unit, strings.TrimSuffix(cause, "."))
+	}
+	return entries, err == nil
+}
+
+func noteFlood(h *host.Host, unit string) {
+	h.Unanswered.AddNote("golem read only a part of the log of %s, which is too long, and may have missed an error there.", unit)
+}
+
+// readJournal is queryJournal for lines of text.
+func readJournal(ctx context.Context, h *host.Host, unit string, selection ...string) (lines []logLine, isComplete bool) {
+	entries, isComplete := queryJournal(ctx, h, unit, selection...)
 	for _, entry := range entries {
 		text := strings.ReplaceAll(entry.Text, "\n", " ")
 		lines = append(lines, logLine{text: text, isUrgent: entry.IsUrgent, at: entry.At, logged: entry.Time})
 	}
-	return lines, err == nil
+	return lines, isComplete
 }
 
 var (

@@ -195,8 +195,6 @@ func (m *Monitor) dropWatches(drop func(*watch) bool) {
 // with the key of the unit's glyph, if a unit has logged that it rejects a changed file.
 func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	defer m.dropWatches(func(*watch) bool { return true })
-	ctx, cancel := context.WithTimeout(ctx, 5*journalTimeout)
-	defer cancel()
 	for _, u := range m.watches {
 		if u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
 			for _, p := range u.files {

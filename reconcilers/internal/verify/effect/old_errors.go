@@ -52,7 +52,7 @@ type baseline struct {
 
 func (m *Monitor) readBaseline(ctx context.Context, u *watch) baseline {
 	// If the query fails, errors are compared with all earlier log lines.
-	messages, _ := systemd.ReadJournal(ctx, m.host, journalTimeout, "_PID=1", "UNIT="+u.unit, until(m.began), "--reverse", "--lines=1000")
+	messages, _ := queryJournal(ctx, m.host, u.unit, "_PID=1", "UNIT="+u.unit, until(m.began), "--reverse", "--lines=1000")
 	return baseline{loadsIn(messages), u.verb}
 }
 

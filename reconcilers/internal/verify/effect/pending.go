@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -132,6 +133,10 @@ func readLoadTimes(ctx context.Context, h *host.Host, unit string, since time.Du
 	const started, changed = "InactiveExitTimestampMonotonic", "StateChangeTimestampMonotonic"
 	const mainStarted, active = "ExecMainStartTimestampMonotonic", "ActiveEnterTimestampMonotonic"
 	values, err := systemd.Properties(ctx, h, unit, "ActiveState", "MainPID", "ReloadResult", started, changed, mainStarted, active)
+	if err != nil && ctx.Err() == nil && h.Systemd() {
+		cause, _ := host.Diagnose(err)
+		h.Unanswered.AddNote("golem could not find out whether %s has loaded its files: %s.", unit, strings.TrimSuffix(cause, "."))
+	}
 	if err != nil || !systemd.IsUp(values["ActiveState"]) {
 		return loadTimes{started: monotonicNow()}
 	}
@@ -147,7 +152,7 @@ func readLoadTimes(ctx context.Context, h *host.Host, unit string, since time.Du
 		times.reloaded = max(times.reloaded, timeOf(changed))
 	}
 	if max(times.started, times.reloaded) <= since {
-		lines, _ := readJournal(ctx, h, "_SYSTEMD_UNIT="+unit, systemd.Since(wallTime(since))) // a partial result is still useful
+		lines, _ := readJournal(ctx, h, unit, "_SYSTEMD_UNIT="+unit, systemd.Since(wallTime(since))) // a partial result is still useful
 		for _, line := range lines {
 			if reloadNotice().MatchString(line.text) && !line.isError(nil) && !line.isAboutRequest(false) {
 				times.reloaded = line.at

@@ -47,10 +47,13 @@ const maxExaminedLines = 2000
 
 // newLines returns what a unit has logged since golem started or reloaded it. logs is the result of errorLogs.
 func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string) []logLine {
-	lines, _ := readJournal(ctx, m.host, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at))) // a truncated result is acceptable if the unit floods its log
+	lines, _ := readJournal(ctx, m.host, u.unit, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at))) // the report names an incomplete log
 	for file, link := range logs {
 		if size, isKnown := u.logSizes[file]; isKnown || isCreatedAfter(link, wallTime(u.at)) {
 			lines = append(lines, readLogFile(link, size, size+maxFileBytes)...)
+			if info, err := os.Stat(link); err == nil && info.Size() > size+maxFileBytes {
+				noteFlood(m.host, u.unit)
+			}
 		}
 	}
 	return lines
@@ -83,7 +86,7 @@ func (m *Monitor) newErrors(ctx context.Context, u *watch, lines []logLine, logs
 }
 
 func (m *Monitor) journalBeforeRun(ctx context.Context, unit string, more ...string) ([]logLine, bool) {
-	return readJournal(ctx, m.host, append(more, "_SYSTEMD_UNIT="+unit, until(m.began), "--reverse", "--lines=1000")...)
+	return readJournal(ctx, m.host, unit, append(more, "_SYSTEMD_UNIT="+unit, until(m.began), "--reverse", "--lines=1000")...)
 }
 
 func until(at time.Duration) string {
@@ -93,7 +96,7 @@ func until(at time.Duration) string {
 // hasLogOfLastLoad reports whether the journal reaches back to the unit's previous start or reload. If not, an error
 // may be an old one.
 func (m *Monitor) hasLogOfLastLoad(ctx context.Context, u *watch) bool {
-	lines, _ := readJournal(ctx, m.host, "_PID=1", "UNIT="+u.unit, until(u.at), "--reverse", "--lines=1") // a failed query counts as no log
+	lines, _ := readJournal(ctx, m.host, u.unit, "_PID=1", "UNIT="+u.unit, until(u.at), "--reverse", "--lines=1") // a failed query counts as no log
 	return !u.wasRunning || len(lines) > 0
 }
 
@@ -194,7 +197,7 @@ func (m *Monitor) unitFileWarnings(ctx context.Context) (all []Finding) {
 	if len(m.unitFiles) == 0 {
 		return nil
 	}
-	lines, _ := readJournal(ctx, m.host, "_PID=1", "--priority=warning", systemd.Since(wallTime(m.began))) // a partial result is enough
+	lines, _ := readJournal(ctx, m.host, "systemd", "_PID=1", "--priority=warning", systemd.Since(wallTime(m.began))) // a partial result is enough
 	for _, c := range m.unitFiles {
 		unit := strings.Join(systemd.UnitsOf([]string{c.path}), "")
 		var quotes []string
