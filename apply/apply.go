@@ -6,6 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"golem/internal/apparmor"
+	"golem/internal/kernellog"
+	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -112,6 +115,13 @@ func (e *engine) run(ctx context.Context) (*Report, error) {
 
 // change has the phases that change the host.
 func (e *engine) change(ctx context.Context) (*Report, error) {
+	if e.Back != nil || e.Destroy || (e.plan.Upgrade != nil && e.plan.Upgrade.Back) {
+		ctx = unanswered.InUndo(ctx)
+	}
+	e.kernelLog = kernellog.Follow(e.Host)
+	if err := apparmor.Of(e.Host).Look(); err != nil {
+		return e.endEarly(err)
+	}
 	ctx, err := e.moveData(ctx)
 	if err != nil {
 		return e.endEarly(err)
@@ -145,6 +155,7 @@ type engine struct {
 	planResult                           // set by makePlan
 	record          *runRecord           // set by start
 	guard           *healthGuard         // set by checkBefore
+	kernelLog       *kernellog.Tail      // set by change
 	mover           *dataMover           // set by moveData; nil unless data has moved
 	monitor         *reconcilers.Monitor // set by startMonitor
 }
@@ -306,4 +317,5 @@ func (e *engine) end(ctx context.Context, err error) (*Report, error) {
 func (e *engine) close(ctx context.Context) {
 	e.report.UnitsDone = e.verifiedUnitReports(ctx)
 	e.world.Close()
+	e.addClosingNotes()
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -30,7 +31,7 @@ func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 	}
 	steps := append(done, failed...)
 	x.events.leafFailed(x.report, leaf.Path, failure)
-	ctx = context.Background() // an interrupt must not end an undo half way
+	ctx = unanswered.InUndo(context.Background()) // an interrupt must not end an undo half way
 	x.report.markUndone(leaf.Path, steps)
 	x.report.markFailedGlyph(leaf.Path, failure)
 	x.changes.recordLeafOutcome(RolledBack) // a later leaf may be under way

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/internal/firstboot"
+	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -51,7 +52,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.
 func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u *undoRequest) error {
-	ctx := context.Background()
+	ctx := unanswered.InUndo(context.Background())
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		u.failedTriggers = append(u.failedTriggers, failedTrigger{err: err})
 	}

@@ -58,7 +58,8 @@ type Report struct {
 	// UndoComplete is false if the undo of any leaf is incomplete.
 	UndoComplete bool `json:"undo_complete"`
 
-	// LoggedErrors quotes at most three new errors of the units that the run started, restarted or reloaded.
+	// LoggedErrors quotes at most three new errors of the units that the run started, restarted or reloaded, and
+	// AppArmor's denials that may explain them.
 	LoggedErrors []reconcilers.LoggedError `json:"logged_errors,omitempty"`
 	// Ports has the ports that the run's services opened or closed.
 	Ports []reconcilers.PortChange `json:"ports,omitempty"`

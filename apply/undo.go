@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/apparmor"
+	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -72,6 +74,9 @@ func (d *undoer) restoreSteps(ctx context.Context, u *undoRequest) error {
 	u.failed, u.irreversible, u.leftovers = map[*state.Step]error{}, map[*state.Step]error{}, map[*state.Step]error{}
 	if len(u.steps) == 0 {
 		return ctx.Err()
+	}
+	if err := apparmor.Of(d.world.Host).Look(); err != nil { // no reason to hold back an undo
+		d.world.Host.Unanswered.AddNote("The undo unloads no AppArmor profile: %v.", err)
 	}
 	defer markUnsynced(d.world.Host)() // even a no-op undo must sync: a killed run may have left unsynced writes
 	for i, s := range u.steps {
@@ -365,6 +370,7 @@ func causeOfAutoRollback(rev *state.Revision) undoCause {
 
 // context returns the context for an undo. Only a recovery may be cancelled.
 func (c undoCause) context(ctx context.Context) context.Context {
+	ctx = unanswered.InUndo(ctx)
 	if c == causeCrash || c == causeEarlierUndoFailed {
 		return ctx
 	}

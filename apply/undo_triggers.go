@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -51,7 +52,7 @@ func (r refiring) run() {
 			}
 		}
 		ran := false
-		err := r.undo.watch.do(context.Background(), &watchedAction{
+		err := r.undo.watch.do(unanswered.InUndo(context.Background()), &watchedAction{
 			key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: recordFailure,
 			run: func() (err error) {
 				ran, err = r.fire(t)

@@ -59,6 +59,7 @@ func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
 			pl.World.Earlier = append(pl.World.Earlier, t)
 		}
 		pl.describeMoves(t)
+		pl.describeUnload(t)
 		leaf.Turns = append(leaf.Turns, t)
 		if t.Step != nil {
 			acting = append(acting, t)

@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/apparmor"
 	"golem/reconcilers/access"
 	"golem/reconcilers/accounts"
 	"golem/reconcilers/archives"
@@ -221,8 +222,11 @@ func Recall(h *host.Host, saved map[string]json.RawMessage, dir string) error {
 	return nil
 }
 
-// Flush calls every port.Flusher, for work like `systemctl daemon-reload`.
+// Flush calls every port.Flusher, for work like `systemctl daemon-reload`. It first unloads the AppArmor profiles of removed files.
 func Flush(ctx context.Context, w *port.World) error {
+	if err := apparmor.Of(w.Host).Sync(ctx, w.Timeout); err != nil {
+		return err
+	}
 	for _, rec := range list {
 		if f, ok := rec.(port.Flusher); ok {
 			if err := f.Flush(ctx, w); err != nil {

@@ -75,6 +75,7 @@ func putCaptured(ctx context.Context, w *port.World, store port.Store, m change)
 		err = changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, m.Step), step.Regenerated)
 	}
 	if err == nil && actsOnUnits(m.Glyph) {
+		loadProfiles(ctx, w, step.paths())
 		err = createRuntimeFiles(ctx, w, step.paths())
 	}
 	if err == nil {
@@ -224,6 +225,9 @@ func afterFiles(ctx context.Context, w *port.World, step *Held, parameters []Par
 	}
 	if err := setParameters(w.Host, parameters); err != nil {
 		return err
+	}
+	if undoing {
+		reloadProfiles(ctx, w, step.paths())
 	}
 	return startUnits(ctx, w, actions, undoing)
 }

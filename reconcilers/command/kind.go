@@ -52,7 +52,7 @@ var Kind = port.Kind{
 			{
 				Name: "units", Type: cty.Bool, Default: "`false`",
 				Doc: "Whether golem does what a captured command asked of systemd, once its files are in place: start, stop, restart, reload. " +
-					"golem then also applies its new files in `sysctl.d` and `tmpfiles.d`. Otherwise the report only lists the units.",
+					"golem then also applies its new files in `sysctl.d`, `tmpfiles.d` and `apparmor.d`. Otherwise the report only lists the units.",
 			},
 			{
 				Name: "on_change", Type: cty.String, Default: "`\"replace\"`",

@@ -112,6 +112,11 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 	for _, p := range parameters {
 		listing += fmt.Sprintf("~ sysctl %s  %s → %s\n", host.Quoted(p.Name), host.Quoted(p.Before), host.Quoted(p.After))
 	}
+	if actsOnUnits(g) {
+		for _, file := range newProfiles(w.Host, capture.Set(out.Paths)) {
+			listing += fmt.Sprintf("~ apparmor %s  is loaded\n", host.Quoted(file))
+		}
+	}
 	capture.SessionOf(w.Host).Idle = len(out.Paths)+len(out.Actions)+len(out.Dropped) == 0
 	trials(w.Host)[trialID(g)] = &trial{out, listing}
 	return true, nil

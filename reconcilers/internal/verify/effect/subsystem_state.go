@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/apparmor"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/sysctl"
@@ -19,7 +20,8 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// This file reads from the running system whether a subsystem has loaded a file. In doubt, the answer is yes.
+// This file reads from the running system whether a subsystem has loaded a file. In doubt, the answer is yes, and
+// the report names the log that golem could not read.
 
 var (
 	networkdNotice = pattern.Of(`(?i)configuring with /|unmanaging interface`)
@@ -28,7 +30,7 @@ var (
 
 func networkdLoadedAfter(ctx context.Context, h *host.Host, at time.Duration) bool {
 	times := readLoadTimes(ctx, h, networkd, at)
-	return max(times.started, times.reloaded) > at || isLoggedAfter(ctx, h, at, "_SYSTEMD_UNIT="+networkd, networkdNotice().MatchString)
+	return max(times.started, times.reloaded) > at || isLoggedAfter(ctx, h, at, networkd, "_SYSTEMD_UNIT="+networkd, networkdNotice().MatchString)
 }
 
 // netplanAppliedAfter needs two signs, because a daemon-reload also generates netplan's files, and does not apply them.
@@ -40,12 +42,17 @@ func ifupRanAfter(_ context.Context, h *host.Host, at time.Duration) bool {
 	return isWrittenAfter(h, at, "/run/network/ifstate")
 }
 
-func systemdReloadedAfter(ctx context.Context, h *host.Host, at time.Duration) bool {
-	return isLoggedAfter(ctx, h, at, "_PID=1", systemdNotice().MatchString)
+// profileLoadedAfter relies on the kernel, which renews the time of a profile's directory when it replaces the profile.
+func profileLoadedAfter(_ context.Context, h *host.Host, at time.Duration) bool {
+	return isWrittenAfter(h, at, rootfs.Root(h.Root).Glob(apparmor.KernelDir+"/policy/profiles/*")...)
 }
 
-func isLoggedAfter(ctx context.Context, h *host.Host, at time.Duration, source string, isNotice func(string) bool) bool {
-	lines, isComplete := readJournal(ctx, h, source, systemd.Since(wallTime(at)))
+func systemdReloadedAfter(ctx context.Context, h *host.Host, at time.Duration) bool {
+	return isLoggedAfter(ctx, h, at, "systemd", "_PID=1", systemdNotice().MatchString)
+}
+
+func isLoggedAfter(ctx context.Context, h *host.Host, at time.Duration, unit, source string, isNotice func(string) bool) bool {
+	lines, isComplete := readJournal(ctx, h, unit, source, systemd.Since(wallTime(at)))
 	return !isComplete || slices.ContainsFunc(lines, func(line logLine) bool { return line.at > at && isNotice(line.text) })
 }
 

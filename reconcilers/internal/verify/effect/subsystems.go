@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/apparmor"
 	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
@@ -70,6 +71,11 @@ var subsystems = []*subsystem{
 		name: "systemd-settings", files: pattern.Of(`^/etc/systemd/system\.conf(\.d/[^/]+\.conf)?$`),
 		program: "systemctl", command: "systemctl daemon-reexec",
 		loaders: pattern.Of(`daemon-re(exec|load)`), loadedAfter: systemdReloadedAfter,
+	},
+	{
+		name: "apparmor", files: pattern.Of(`^` + apparmor.Dir + `/([^/.][^/]*|(local|abstractions|tunables)/.+)$`),
+		unit: "apparmor.service", needs: reload,
+		loaders: pattern.Of(`apparmor_parser|\baa-(enforce|complain|disable)|re(load|start) apparmor`), loadedAfter: profileLoadedAfter,
 	},
 	{
 		name: "ca-certificates", files: pattern.Of(`^` + caDir + `/.+\.crt$`),

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/apparmor"
 	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -158,7 +159,8 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		first[older.path], last[c.path] = older, c
 	}
 	for _, c := range l.changes {
-		if c != last[c.path] || l.needsNoRestart[c.path] {
+		isUnloaded := !c.isWritten && apparmor.IsProfileFile(c.path) // golem itself unloads a removed profile
+		if c != last[c.path] || l.needsNoRestart[c.path] || isUnloaded {
 			continue
 		}
 		readers := l.readers().readersOfChange(c)

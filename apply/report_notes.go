@@ -1,0 +1,42 @@
+package apply
+
+import (
+	"strings"
+
+	"golem/internal/apparmor"
+	"golem/reconcilers"
+)
+
+// addClosingNotes adds to the report the events that no leaf reports: kills for memory, AppArmor's denials, unloaded
+// profiles, and the questions that golem could not get answered.
+func (e *engine) addClosingNotes() {
+	r, kernel := e.report, e.kernelLog.End()
+	if !r.Ran() { // such a report is not printed, so the command warns of open questions instead
+		return
+	}
+	failures := r.failureMessages()
+	text := strings.Join(failures, "\n")
+	for _, logged := range r.LoggedErrors {
+		text += "\n" + logged.Line
+	}
+	if len(failures) > 0 || strings.Contains(strings.ToLower(text), "permission denied") {
+		for _, denial := range kernel.Denials(text) {
+			r.LoggedErrors = append(r.LoggedErrors, reconcilers.LoggedError{Unit: "kernel", Line: e.Host.Secrets.Redact(denial)})
+		}
+	}
+	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)
+	notes = append(append(notes, apparmor.Of(e.Host).Unloaded()...), kernel.Kills()...)
+	redactEach(&e.Host.Secrets, notes)
+	r.Notes = append(r.Notes, notes...)
+}
+
+// failureMessages returns the errors of the leaves, and the checks that the run broke.
+func (r *Report) failureMessages() []string {
+	messages := append(failureLines(r.Worse), failureLines(r.RolledBackFor)...)
+	for _, leaf := range r.Leaves {
+		for _, f := range leaf.Failures {
+			messages = append(messages, f.Message)
+		}
+	}
+	return messages
+}

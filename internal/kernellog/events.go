@@ -1,0 +1,79 @@
+package kernellog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/internal/kills"
+	"golem/scrolls/pattern"
+)
+
+var (
+	// victimLine captures the kind of limit, and the victim's pid and name.
+	victimLine = pattern.Of(`(Memory cgroup out|Out) of memory[^:]*: Killed process (\d+) \((.*?)\) total-vm`)
+	// choiceLine precedes a victimLine, unless the kernel limits the rate of its messages. It captures the victim's unit and pid.
+	choiceLine = pattern.Of(`oom-kill:.*task_memcg=[^,]*/([^/,]+\.service|(?:docker|libpod)-[^/,]{12})[^,]*,task=.*,pid=(\d+)`)
+)
+
+// Kills returns a sentence for each process that the kernel killed for memory, followed by the next step.
+func (e Events) Kills() (sentences []string) {
+	if e.kills <= 0 {
+		return nil
+	}
+	units, isOnlyAtLimits := map[string]string{}, true
+	for _, line := range e.lines {
+		if choice := choiceLine().FindStringSubmatch(line); choice != nil {
+			units[choice[2]] = " of " + choice[1]
+		}
+		victim := victimLine().FindStringSubmatch(line)
+		if victim == nil {
+			continue
+		}
+		why := "it reached its memory limit"
+		if victim[1] == "Out" {
+			why, isOnlyAtLimits = "the host was out of memory", false
+		}
+		sentences = append(sentences, fmt.Sprintf("During this run, the kernel killed %s (process %s%s): %s.", victim[3], victim[2], units[victim[2]], why))
+	}
+	if unnamed := e.kills - len(sentences); unnamed > 0 {
+		isOnlyAtLimits = false
+		sentences = append(sentences, fmt.Sprintf(
+			"During this run, the kernel killed processes for memory, and golem could not read the names of %d from the kernel's log.", unnamed))
+	}
+	if isOnlyAtLimits {
+		return sentences
+	}
+	return append(sentences, "To prevent that, "+kills.MemoryHint+".")
+}
+
+var (
+	// passingField matches the fields by which two reports of one denial differ, or that tell nothing of its cause.
+	passingField = pattern.Of(` (pid|comm|fsuid|ouid|class|requested_mask)=("[^"]*"|\S+)|\x1d.*`)
+	deniedName   = pattern.Of(` name="([^"]+)"`)
+)
+
+const maxDenials = 3
+
+// Denials quotes a few of AppArmor's denials. If some are about a path that a text mentions, it quotes only those.
+func (e Events) Denials(text string) []string {
+	var all, mentioned []string
+	for _, line := range e.lines {
+		at := strings.Index(line, `apparmor="DENIED"`)
+		if at < 0 {
+			continue
+		}
+		quote := passingField().ReplaceAllString(line[at:], "")
+		if slices.Contains(all, quote) {
+			continue
+		}
+		all = append(all, quote)
+		if name := deniedName().FindStringSubmatch(quote); name != nil && strings.Contains(text, name[1]) {
+			mentioned = append(mentioned, quote)
+		}
+	}
+	if len(mentioned) > 0 {
+		all = mentioned
+	}
+	return all[:min(len(all), maxDenials)]
+}
