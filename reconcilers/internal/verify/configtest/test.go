@@ -25,7 +25,10 @@ import (
 // Timeout limits one test, unless a restart or reload depends on its answer.
 const Timeout = 10 * time.Second
 
-// An UnansweredError reports that a test ran out of time, or was killed.
+// maxOutput limits a test's output. Clipping it could hide the only line that names a fault.
+const maxOutput = 16 << 20
+
+// An UnansweredError reports that a test ran out of time, printed too much, or was killed.
 type UnansweredError struct{ text string }
 
 func (e *UnansweredError) Error() string { return e.text }
@@ -226,6 +229,9 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 	if killed, is := errors.AsType[*kills.Error](err); is {
 		return out, &UnansweredError{fmt.Sprintf("%s ended early: %s", key, killed)}
 	}
+	if errors.Is(err, host.ErrTooMuchOutput) {
+		return out, &UnansweredError{fmt.Sprintf("%s printed more than %d MiB", key, maxOutput>>20)}
+	}
 	if late, is := errors.AsType[*unanswered.TimeoutError](err); is {
 		err = &UnansweredError{fmt.Sprintf("%s was %s", key, late)}
 		hung.Store(key, err)
@@ -236,7 +242,7 @@ func (t Test) execute(ctx context.Context, h *host.Host) (out host.Output, err e
 // buildCommand returns the test's command, with the configuration and the variables that the server's unit gives the server.
 func (t Test) buildCommand(root rootfs.Root) (c host.Command, err error) {
 	r := t.row
-	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: cmp.Or(t.limit, Timeout), ClipOutput: true, DefaultUmask: true}
+	c = host.Command{Argv: slices.Clone(t.command), Dir: "/", Stdin: []byte(r.stdin), Timeout: cmp.Or(t.limit, Timeout), MaxOutput: maxOutput, DefaultUmask: true}
 	c.Unset = []string{"PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE", "PGUSER"} // they would lead psql to another server
 	var server []string
 	if t.Unit != "" {
