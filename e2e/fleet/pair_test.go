@@ -150,6 +150,6 @@ func testTheBackupHasTheDatabase(p bootedPair) {
 	p.save("db/restic.hcl", "backup")
 	p.pasteFromGuide("first backup", 1)
 	dump := db1.Sh("golem-restic restic dump --tag whole latest /var/lib/golem-restic/stage/postgresql-shop.dump | pg_restore --file -")
-	harness.SaysAll(p.t, dump, "COPY public.visits", "shop_b")
+	harness.SaysAll(p.t, dump, `COPY "public"."visits"`, "shop_b")
 	db1.Must("test", "-e", "/home/store/db1/config")
 }

@@ -23,7 +23,7 @@ type Server struct {
 	// and the names of the items must not change.
 	Port    int
 	DataDir string
-	// Databases omits the built-in databases and golem's temporary ones. It has "postgres" if that holds tables.
+	// Databases omits the built-in databases and golem's temporary ones. It has "postgres" if a user has put anything there.
 	Databases []string
 	// Err is set if the server does not answer. All methods that need the server then return it.
 	Err error
@@ -102,8 +102,8 @@ func (s *Server) readCatalog(ctx context.Context) error {
 	for _, db := range read.Databases {
 		isLeftOut := isOmitted(s.Engine, db)
 		if c, isPostgres := s.client.(*postgresClient); isPostgres && db.Name == "postgres" && c.adminDatabase == db.Name {
-			tables, err := s.Tables(ctx, db.Name)
-			isLeftOut = tables == 0 && err == nil // the dump reports the error
+			inside, err := s.contents(ctx, db.Name) // the dump reports the error
+			isLeftOut = err == nil && inside.Tables+inside.Others+len(without(inside.Extensions, []string{"plpgsql"})) == 0
 		}
 		if !isLeftOut {
 			s.Databases = append(s.Databases, db.Name)

@@ -157,7 +157,10 @@ func (c *mariaClient) session() host.Command {
 }
 
 // mariaSession starts each session. Its sql_mode keeps backslash escapes enabled, which quoteMariaText relies on.
-const mariaSession = "SET SESSION sql_mode = 'NO_AUTO_CREATE_USER', lock_wait_timeout = 10, autocommit = 1;\n"
+const mariaSession = "SET SESSION sql_mode = 'NO_AUTO_CREATE_USER', lock_wait_timeout = 10, autocommit = 1, sql_select_limit = " + allRows + ";\n"
+
+// allRows is the LIMIT that limits nothing.
+const allRows = "18446744073709551615"
 
 func (c *mariaClient) query(ctx context.Context, sql string) ([]byte, error) {
 	cmd := c.session()

@@ -29,13 +29,9 @@ func (c *mariaClient) runDump(ctx context.Context, to io.Writer, args ...string)
 
 // backUp dumps a database. It reads the tables in apart first, outside the transaction, so that no change of them can fail the dump.
 func (c *mariaClient) backUp(ctx context.Context, database string, apart []string, to io.Writer) error {
-	var facts struct{ History int }
-	if err := c.queryJSON(ctx, fmt.Sprintf(mariaDumpFacts, quoteMariaText(database)), &facts); err != nil {
+	args, _, err := c.dumpOptions(ctx, database)
+	if err != nil {
 		return err
-	}
-	var args []string
-	if facts.History > 0 {
-		args = append(args, "--dump-history")
 	}
 	if len(apart) > 0 {
 		if err := c.runDump(ctx, to, slices.Concat(args, []string{"--skip-single-transaction", "--skip-lock-tables", "--", database}, apart)...); err != nil {

@@ -24,7 +24,7 @@ type mariaColumn struct {
 }
 
 // mariaChecksumSession sets the session variables that make a checksum query return the same result on every server.
-const mariaChecksumSession = "SET SESSION time_zone = '+00:00', max_statement_time = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1"
+const mariaChecksumSession = "SET SESSION time_zone = '+00:00', max_statement_time = 0, sql_big_selects = 1"
 
 // mariaInventory selects the tables of a database, their columns, and its other objects with their definers.
 const mariaInventory = `

@@ -81,17 +81,28 @@ func (c *mariaClient) fillScratch(ctx context.Context, l *loading) error {
 	if err := c.change(ctx, statements...); err != nil {
 		return err
 	}
-	tables, feed := io.Pipe()
-	defer tables.CloseWithError(nil)
-	go func() {
-		_, err := splitMariaFile(l.Dump, feed)
-		feed.CloseWithError(err)
-	}()
+	dumped := readerOf(func(to io.Writer) error {
+		_, err := splitMariaFile(l.Dump, to)
+		return err
+	})
+	defer dumped.Close()
+	tables, err := c.withOwnRowEnds(ctx, dumped)
+	if err != nil {
+		return err
+	}
+	defer tables.Close()
 	// The server must not refuse a row or a wide table that the database once took.
 	const lenient = "SET check_constraint_checks = 0, innodb_strict_mode = 0;\n"
 	cmd := c.loader(io.MultiReader(strings.NewReader(mariaDumpSession+lenient+"USE "+l.scratch+";\n"), tables))
 	cmd.Timeout, cmd.Changes = restoreTimeout, false // an interrupt need not wait for the scratch database
 	return c.runLoader(ctx, cmd, outline.size)
+}
+
+// readerOf returns the output of write, which runs beside the caller. Close the result to end write.
+func readerOf(write func(io.Writer) error) io.ReadCloser {
+	from, to := io.Pipe()
+	go func() { to.CloseWithError(write(to)) }()
+	return from
 }
 
 // mariaParts selects the tables and objects of a database, and the grants on its routines, which DROP would revoke.
@@ -186,6 +197,9 @@ func (c *mariaClient) saveObjects(ctx context.Context, l *loading, present map[s
 		return nil
 	}
 	_, err := l.save(ctx, l.savedPath(objectsExtension), nil, func(ctx context.Context, f *os.File) error {
+		if _, _, err := c.dumpOptions(ctx, l.Name); err != nil { // the server may hide some of the objects
+			return err
+		}
 		args := []string{"--no-data", "--routines", "--events"}
 		for _, view := range present["broken view"] {
 			args = append(args, "--ignore-table="+l.Name+"."+view)

@@ -41,9 +41,12 @@ func (now tableFiles) changedSince(before tableFiles) (changed []string) {
 // postgresLostTable matches the errors of a pg_dump whose table was dropped or renamed before pg_dump had locked it.
 var postgresLostTable = pattern.Of(`ERROR: +((relation|column|schema) .* does not exist|cache lookup failed|could not open relation|deadlock detected)`)
 
+// quoteAllNames lets a dump load into a later version of PostgreSQL, which may reserve more words.
+const quoteAllNames = "--quote-all-identifiers"
+
 // attemptDump compares the tables before the dump and at its first byte. pg_dump writes nothing until it has locked all tables.
 func (c *postgresClient) attemptDump(ctx context.Context, attempt dumpAttempt, to io.Writer) (changed []string, err error) {
-	args := []string{"--format=custom"}
+	args := []string{"--format=custom", quoteAllNames}
 	if !attempt.compress {
 		args = append(args, "--compress=0")
 	}

@@ -18,7 +18,7 @@ func (c *postgresClient) saveAside(ctx context.Context, l *loading) (string, err
 				return err
 			}
 		}
-		return c.runProgram(ctx, l.aside(), nil, f, "pg_dump", "--format=custom")
+		return c.runProgram(ctx, l.aside(), nil, f, "pg_dump", "--format=custom", quoteAllNames)
 	})
 }
 

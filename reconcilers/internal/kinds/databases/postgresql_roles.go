@@ -10,7 +10,7 @@ import (
 )
 
 func (c *postgresClient) backUpRoles(ctx context.Context, to io.Writer) error {
-	return c.runProgram(ctx, c.adminDatabase, nil, to, "pg_dumpall", "--roles-only", "--database="+c.adminDatabase)
+	return c.runProgram(ctx, c.adminDatabase, nil, to, "pg_dumpall", "--roles-only", quoteAllNames, "--database="+c.adminDatabase)
 }
 
 // An identifier and a string literal, as PostgreSQL's programs print them.

@@ -17,7 +17,7 @@ var (
 	tocLine     = pattern.Of(`(?m)^([0-9]+); [0-9]+ [0-9]+ (.*)$`)
 	tocType     = pattern.Of(`^(?:[A-Z]+ )+`)
 	tocName     = pattern.Of(`^(\S+) (.*) \S*$`)
-	tocOfPgCron = pattern.Of(`^[A-Z ]+ (cron|- (EXTENSION )?pg_cron|- SCHEMA cron) `)
+	tocOfPgCron = pattern.Of(`^[A-Z ]+ (cron|- (EXTENSION )?"?pg_cron"?|- SCHEMA "?cron"?) `)
 )
 
 func parseTOC(list string) (entries []tocEntry) {
@@ -39,8 +39,7 @@ func (e tocEntry) isExtension(name string) bool {
 	return strings.HasPrefix(e.text(), "EXTENSION - "+name+" ")
 }
 
-// dispensableTypes are the objects that may be missing after a load. Any other failure could lose rows, or open them to the
-// wrong role. A type stands before the types that it starts with.
+// dispensableTypes are the objects that may be missing after a load, for any cause. A type stands before the types that it starts with.
 var dispensableTypes = []struct{ prefix, noun string }{
 	{"INDEX ATTACH ", "partition's index"},
 	{"INDEX ", "index"},
@@ -53,7 +52,7 @@ var dispensableTypes = []struct{ prefix, noun string }{
 	{"COMMENT ", "comment on"},
 }
 
-// describe names the entry's object, like "the index public.people_name", and reports whether a load may go on without it.
+// describe names the entry's object, like "the index public.people_name", and reports whether it has one of the dispensableTypes.
 func (e tocEntry) describe() (object string, isDispensable bool) {
 	prefix := tocType().FindString(e.text())
 	noun := strings.ToLower(strings.TrimSpace(prefix))
@@ -92,10 +91,30 @@ func splitPgCron(all []tocEntry) (others, ofPgCron []tocEntry) {
 	return others, ofPgCron
 }
 
+// rowlessEntry matches the entries that hold no rows, and whose absence gives no role more rights.
+var rowlessEntry = pattern.Of(`^(EXTENSION|VIEW|MATERIALIZED VIEW|FUNCTION|PROCEDURE|AGGREGATE|TRIGGER|ACL) `)
+
+// unknownToServer matches the errors for an object that this server cannot have, or that needs such an object. An error
+// about a role does not match: the object then exists, with the wrong owner or rights.
+var unknownToServer = pattern.Of(`^((function|procedure|aggregate|operator|relation|column|type|schema|language|extension) .*(does not exist|is not available)|` +
+	`required extension |could not (open extension control|access) file |could not find function |syntax error )`)
+
 // A tocFailure is an entry that pg_restore could not load.
 type tocFailure struct {
 	Entry tocEntry `json:"entry"`
 	Cause string   `json:"cause"`
+}
+
+// isDispensable reports whether a load may go on after the failure. Any other failure could lose rows, or open them to the
+// wrong role. A table that needs a missing object fails by itself.
+func (f tocFailure) isDispensable() bool {
+	_, isAlways := f.Entry.describe()
+	return isAlways || (rowlessEntry().MatchString(f.Entry.text()) && unknownToServer().MatchString(f.Cause))
+}
+
+// isOnMissingExtension reports whether the entry is the comment of an extension, whose own failure is reported.
+func (f tocFailure) isOnMissingExtension() bool {
+	return strings.HasPrefix(f.Entry.text(), "COMMENT - EXTENSION ") && unknownToServer().MatchString(f.Cause)
 }
 
 func (f tocFailure) missing() Missing {

@@ -62,3 +62,24 @@ func TestAPgRestoreThatBreaksOffIsNoListOfFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestAnObjectWithoutRowsMayBeMissingOnlyIfTheServerCannotHaveIt(t *testing.T) {
+	for failure, want := range map[tocFailure]bool{
+		{"2; 3079 1 EXTENSION - adminpack ", `extension "adminpack" is not available`}:          true,
+		{"3; 1259 1 VIEW public logs shop", "function pg_logdir_ls() does not exist"}:           true,
+		{"4; 0 0 ACL public TABLE logs shop", `relation "public.logs" does not exist`}:          true,
+		{"4; 0 0 ACL public TABLE orders shop", `role "reader" does not exist`}:                 false,
+		{"5; 1255 1 FUNCTION public pay() shop", `role "shop" does not exist`}:                  false,
+		{"6; 1259 1 TABLE public places shop", `type "public.geometry" does not exist`}:         false,
+		{"7; 0 1 TABLE DATA public spatial shop", `relation "public.spatial" does not exist`}:   false,
+		{"8; 3256 1 POLICY public orders own shop", "function public.owns(int) does not exist"}: false,
+	} {
+		if failure.isDispensable() != want {
+			t.Errorf("%v is dispensable: %t", failure, !want)
+		}
+	}
+	quoted := parseTOC(sampleTOC + "3; 0 0 COMMENT - EXTENSION \"pg_cron\" \n4; 0 0 ACL - SCHEMA \"cron\" postgres\n")
+	if _, ofPgCron := splitPgCron(quoted); len(ofPgCron) != 4 {
+		t.Errorf("with quoted names, pg_cron has the entries %q", ofPgCron)
+	}
+}

@@ -26,8 +26,8 @@ var (
 	tolerantEnd string
 )
 
-// A tolerantLoad loads a dump that a plain pg_restore refuses. It brings all rows back, or fails. Only indexes,
-// constraints, refreshes, statistics, comments and pg_cron may be missing afterwards (ADR 0142).
+// A tolerantLoad loads a dump that a plain pg_restore refuses. It brings all rows back, or fails. Only pg_cron and
+// the objects of tocFailure.isDispensable may be missing afterwards (ADR 0142).
 type tolerantLoad struct {
 	client   *postgresClient
 	dump     string // the file
@@ -82,12 +82,16 @@ var rowsViolate = pattern.Of(`violates foreign key constraint|could not create (
 // loadSection returns the entries that failed. It fails if one of them is not dispensable.
 func (t tolerantLoad) loadSection(ctx context.Context, entries []tocEntry, section string) ([]tocFailure, error) {
 	failures, err := t.restore(ctx, entries, "--section="+section)
+	var causes []string // an extension that the server lacks may be the cause of a later failure
 	for _, failure := range failures {
-		if object, isDispensable := failure.Entry.describe(); !isDispensable {
-			return nil, fmt.Errorf("load %s: %s", object, failure.Cause)
+		if !failure.isDispensable() {
+			return nil, fmt.Errorf("load %s: %s", failure.missing().Object, strings.Join(append(causes, failure.Cause), "; "))
+		}
+		if strings.HasPrefix(failure.Entry.text(), "EXTENSION ") {
+			causes = append(causes, failure.Cause)
 		}
 	}
-	return failures, err
+	return slices.DeleteFunc(failures, tocFailure.isOnMissingExtension), err
 }
 
 // loadRows loads the tables without their CHECKs, and returns the CHECKs that the rows violate.
