@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -95,39 +94,42 @@ func (d dumpsDir) writeUnfinished(write func(*os.File) error) error {
 // dumpName's groups are the mark of a partial dump, and the extension.
 var dumpName = pattern.Of(`^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}Z(\.partial)?(\..*)$`)
 
-// freeName returns the path for a new dump. Names count whole seconds, so a second dump within a second takes the next one.
-func (d dumpsDir) freeName(now time.Time, isWhole bool) (string, error) {
-	suffix := d.extension
-	if !isWhole {
-		suffix = ".partial" + suffix
-	}
-	for at := now.UTC(); ; at = at.Add(time.Second) {
-		file := filepath.Join(d.path, at.Format("2006-01-02T150405Z")+suffix)
-		if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
-			return file, nil
-		} else if err != nil {
-			return "", err
+const nameLayout = "2006-01-02T150405Z"
+
+// nextName returns the name for a new dump. Names count whole seconds, so a dump takes the second after the newest one if
+// necessary. A name far ahead comes from a wrong clock, and does not count.
+func (d dumpsDir) nextName(now time.Time, isWhole bool, entries []os.DirEntry) string {
+	at := now.UTC().Truncate(time.Second)
+	for _, e := range entries { // they are sorted
+		taken, err := time.Parse(nameLayout, strings.Split(e.Name(), ".")[0])
+		if err == nil && !taken.Before(at) && taken.Sub(at) < time.Hour {
+			at = taken.Add(time.Second)
 		}
 	}
+	if !isWhole {
+		return at.Format(nameLayout) + ".partial" + d.extension
+	}
+	return at.Format(nameLayout) + d.extension
 }
 
 // keep gives the unfinished dump its name, and deletes all but the newest count dumps of its sort. A whole dump also
 // replaces the partial ones. The new dump stays, even if the clock was set back.
 func (d dumpsDir) keep(now time.Time, isWhole bool, count int) (file string, err error) {
-	if file, err = d.freeName(now, isWhole); err != nil {
+	entries, err := os.ReadDir(d.path)
+	if err != nil {
 		return "", err
 	}
+	file = filepath.Join(d.path, d.nextName(now, isWhole, entries))
 	if err := os.Rename(d.unfinished(), file); err != nil {
 		return "", err
 	}
-	entries, err := os.ReadDir(d.path)
-	if err := errors.Join(err, host.SyncDir(d.path)); err != nil {
+	if err := host.SyncDir(d.path); err != nil {
 		return "", err
 	}
 	kept := 1
 	for _, e := range slices.Backward(entries) {
 		found := dumpName().FindStringSubmatch(e.Name())
-		if found == nil || found[2] != d.extension || e.Name() == filepath.Base(file) {
+		if found == nil || found[2] != d.extension {
 			continue
 		}
 		switch isOldWhole := found[1] == ""; {

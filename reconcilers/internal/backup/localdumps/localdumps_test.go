@@ -43,7 +43,7 @@ func TestAPartialDumpDeletesNoWholeOne(t *testing.T) {
 
 func TestDumpsOfOneSecondDoNotReplaceEachOther(t *testing.T) {
 	dir, now := dumpsDir{t.TempDir(), ".dump"}, time.Now()
-	for _, text := range []string{"first ", "second ", "third"} {
+	for _, text := range []string{"deleted ", "deleted too ", "first ", "second ", "third"} {
 		if err := os.WriteFile(dir.unfinished(), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
