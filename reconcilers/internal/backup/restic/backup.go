@@ -3,12 +3,8 @@ package restic
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/internal/backup/series"
 )
@@ -46,42 +42,32 @@ func (c *Client) FirstPasses(ctx context.Context) (list series.List, err error) 
 	return list, nil
 }
 
-// Backup writes a snapshot. It returns the snapshot's short id, and a message for each file that restic could not read.
+// Backup writes a snapshot. It returns the snapshot's short id, and messages on the files that restic could not read.
 func (c *Client) Backup(ctx context.Context, b Backup) (id string, unread []string, err error) {
 	const someFilesUnread = 3
 	parent := "--force"
 	if b.Parent != "" {
 		parent = "--parent=" + b.Parent
 	}
-	type event struct {
-		BytesDone  int64  `json:"bytes_done"`
-		SnapshotID string `json:"snapshot_id"`
-	}
-	sink := &jsonLines[event]{take: func(e event) {
-		if e.SnapshotID != "" {
-			id = fmt.Sprintf("%.8s", e.SnapshotID)
-		} else if e.BytesDone > 0 {
-			b.Progress(e.BytesDone)
-		}
-	}}
 	args := []string{"backup", "--json", parent, "--exclude-file=" + b.ExcludeFile}
 	if b.IsFirstPass {
 		args = append(args, "--tag="+firstPassTag, "--time="+firstPassTime)
 	}
-	out, err := c.run(ctx, call{args: slices.Concat(args, options("tag", b.Tags), options("exclude", b.Exclude), b.Sources), sink: sink, addsData: true})
-	if failed, ok := errors.AsType[*Error](err); ok && failed.Code == someFilesUnread {
-		return id, slices.DeleteFunc(messagesIn(string(out.Stderr)), isHarmless), nil
+	log := &backupLog{sources: b.Sources, progress: b.Progress}
+	out, err := c.run(ctx, call{args: slices.Concat(args, options("tag", b.Tags), options("exclude", b.Exclude), b.Sources), log: log, addsData: true})
+	switch {
+	case err != nil && !hasCode(err, someFilesUnread):
+		return log.id, nil, err
+	case log.id == "":
+		return "", nil, &Error{Lines: []string{"restic has ended without naming a snapshot"}}
+	case err == nil:
+		return log.id, log.skipped, nil
 	}
-	return id, nil, err
-}
-
-// isHarmless reports whether a message is only restic's summary, or is about a file that its program deleted during the backup.
-func isHarmless(message string) bool {
-	if file, isUnexplained := strings.CutSuffix(message, ": cannot be read"); isUnexplained {
-		_, err := os.Lstat(file)
-		return errors.Is(err, fs.ErrNotExist)
+	unread = slices.DeleteFunc(messagesIn(string(out.Stderr)), isRemark)
+	if len(unread) == 0 && !log.hasVanishedFiles {
+		unread = []string{"restic could not read a file, and does not say which"}
 	}
-	return containsAny(message, "no such file or directory", "at least one source", "failed to read all source", "retrying after")
+	return log.id, append(log.skipped, unread...), nil
 }
 
 // MarkPartial replaces the tag "whole" of a snapshot, which changes its id. restic exits 0 after a failure, so the list decides.

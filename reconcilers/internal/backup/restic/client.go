@@ -1,8 +1,8 @@
 // Package restic runs Debian's restic, from version 0.11 on, and parses its answers.
 //
-// client.go builds the command line, commands.go and backup.go have a method for each of restic's commands, watch.go ends a
-// hopeless transfer, errors.go reduces restic's output to one cause, and patterns.go matches paths as restic does.
-// version.go tells restic's releases apart.
+// client.go builds the command line, commands.go and backup.go have a method for each of restic's commands, backup_log.go
+// judges the lines of a backup, watch.go ends a hopeless transfer, errors.go reduces restic's output to one cause, and
+// patterns.go matches paths as restic does. version.go tells restic's releases apart.
 package restic
 
 import (
@@ -94,10 +94,12 @@ func (c *Client) Interactive(args []string) *exec.Cmd {
 
 // A call is one run of restic.
 type call struct {
-	args     []string
-	sink     io.Writer // receives the standard output, if set
-	isQuick  bool      // the call transfers no data
-	addsData bool      // the repository grows
+	args []string
+	sink io.Writer // receives the standard output, if set
+	// log, if set, receives both outputs as they come. The Host would clip a long standard error.
+	log      *backupLog
+	isQuick  bool // the call transfers no data
+	addsData bool // the repository grows
 }
 
 // run returns an *Error if restic fails. If the repository is locked, it removes the stale locks, and tries again.
@@ -128,7 +130,14 @@ func (c *Client) runOnce(ctx context.Context, one call) (host.Output, error) {
 	if temp := c.CacheDir + "/tmp"; os.MkdirAll(temp, 0o700) == nil { // a restore must work on a disk that takes no directory
 		command.Env = append([]string{"TMPDIR=" + temp}, command.Env...)
 	}
+	if one.log != nil {
+		one.log.reset()
+		command.Argv, command.Sink = append([]string{"sh", "-c", `exec "$@" 2>&1`, "sh"}, command.Argv...), one.log
+	}
 	out, err := c.Host.Do(ctx, command)
+	if one.log != nil {
+		out.Stderr = one.log.kept()
+	}
 	if errors.Is(err, exec.ErrWaitDelay) {
 		return out, nil // restic succeeded, but a shared ssh connection still has its output open
 	}

@@ -36,6 +36,11 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 	if err != nil {
 		return nil, false, err
 	}
+	// restic also exits 0 if it cannot list the snapshots, or cannot reach one of them.
+	unread := &Error{Lines: slices.DeleteFunc(messagesIn(string(out.Stderr)), func(line string) bool { return !containsAny(line, "ignoring", "could not load") })}
+	if says(unread, "could not load snapshots") || IsUnreachable(unread) {
+		return nil, false, unread
+	}
 	var all []struct {
 		ID       string
 		Time     time.Time
@@ -52,7 +57,7 @@ func (c *Client) Snapshots(ctx context.Context) (list series.List, hasDamaged bo
 			list = append(list, s)
 		}
 	}
-	return series.Sorted(list), containsAny(string(out.Stderr), "ignoring", "could not load"), nil
+	return series.Sorted(list), len(unread.Lines) > 0, nil
 }
 
 // Check verifies the repository, and reads a part of its data, like "3/7".
@@ -130,18 +135,28 @@ func options(name string, values []string) (args []string) {
 
 // jsonLines is an io.Writer that decodes each line. It skips the lines of plain text that restic mixes in.
 type jsonLines[T any] struct {
-	take func(T)
-	rest []byte
+	take  func(T)
+	lines lineBuffer
 }
 
 func (w *jsonLines[T]) Write(p []byte) (int, error) {
-	lines := bytes.Split(append(w.rest, p...), []byte("\n"))
-	for _, line := range lines[:len(lines)-1] {
+	w.lines.split(p, func(line []byte) {
 		var value T
 		if json.Unmarshal(line, &value) == nil {
 			w.take(value)
 		}
-	}
-	w.rest = lines[len(lines)-1]
+	})
 	return len(p), nil
+}
+
+// A lineBuffer has the unfinished line of an output.
+type lineBuffer struct{ rest []byte }
+
+// split adds some output, and calls use with each line that is now complete.
+func (b *lineBuffer) split(p []byte, use func(line []byte)) {
+	lines := bytes.Split(append(b.rest, p...), []byte("\n"))
+	for _, line := range lines[:len(lines)-1] {
+		use(line)
+	}
+	b.rest = lines[len(lines)-1]
 }

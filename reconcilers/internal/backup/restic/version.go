@@ -33,3 +33,9 @@ func (c *Client) IgnoresNegation(ctx context.Context) (bool, error) {
 	v, err := c.version(ctx)
 	return !v.atLeast(0, 13), err
 }
+
+// ChangesLinkTargets reports whether restic replaces the bytes of a link's target that are not UTF-8, as it does before 0.17.
+func (c *Client) ChangesLinkTargets(ctx context.Context) (bool, error) {
+	v, err := c.version(ctx)
+	return !v.atLeast(0, 17), err
+}
