@@ -2,6 +2,7 @@ package reconcilers
 
 import (
 	"context"
+	"errors"
 	"os"
 
 	"golem/reconcilers/host"
@@ -18,16 +19,20 @@ func Restic(ctx context.Context, h *host.Host, version string, args []string, st
 // A BackupNote is a fact about a host's backup that is no failure, with the command to run next, if there is one.
 type BackupNote struct{ Text, Next string }
 
-// BackupNotes describes the last verification of a booted host's backup. Only root can read that.
+// BackupNotes has the warnings of a booted host's last backup, and describes the last verification. Only root can read those.
 func BackupNotes(h *host.Host) (all []BackupNote, err error) {
 	if _, err := os.Stat(pending.Program); err != nil || h.UID != 0 {
 		return nil, nil // the log outlasts the module
+	}
+	warnings, warningsErr := backup.LastWarnings()
+	for _, warning := range warnings {
+		all = append(all, BackupNote{Text: "the last backup warned: " + warning})
 	}
 	notes, err := dumplog.Store(pending.StateDir).Notes()
 	for _, note := range notes {
 		all = append(all, BackupNote(note))
 	}
-	return all, err
+	return all, errors.Join(warningsErr, err)
 }
 
 // PendingSnapshot describes the snapshot whose data waits for its restore on a host, or returns "".

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/backup/interlock"
+	"golem/reconcilers/internal/backup/pending"
 )
 
 // A backup makes one snapshot: it runs the other parts in order.
@@ -35,7 +36,7 @@ type backup struct {
 // run makes a snapshot, and records the outcome for checker.check. It returns interlock.ErrGaveWay if it must begin again.
 func (b *backup) run(ctx context.Context) error {
 	startErr := b.stopper.start(ctx) // after a killed backup
-	if err := b.state.checkMayWrite(); err != nil {
+	if err := b.state.checkMayBackUp(); err != nil {
 		return errors.Join(failf("No backup was made. %s", err), startErr)
 	}
 	err := b.write(ctx)
@@ -59,7 +60,11 @@ func (b *backup) run(ctx context.Context) error {
 		}
 		return errors.Join(err, startErr, b.state.remove(runningFile))
 	}
-	b.out.sayf("Backup %d is whole.", b.draft.snapshot.Serial)
+	if s := b.draft.snapshot; s.HasLiveDatabase {
+		b.out.sayf("Backup %d is made, but its copy of a running database may be unusable.", s.Serial)
+	} else {
+		b.out.sayf("Backup %d is whole.", s.Serial)
+	}
 	return errors.Join(startErr, b.state.remove(failureFile, runningFile), b.stopper.forgetFailedNight(ctx))
 }
 
@@ -80,7 +85,8 @@ func (b *backup) write(ctx context.Context) error {
 	case err != nil:
 		return failf("No backup was made: %s.", causeOf(err))
 	}
-	err = b.uploader.checkWhole(ctx, b.draft)
+	err = errors.Join(b.uploader.checkWhole(ctx, b.draft),
+		b.state.saveUnlessEmpty(warningsFile, b.out.warnings), b.state.saveUnlessEmpty(pending.ProjectDatabasesFile, b.draft.projectDatabases()))
 	if b.passes.first.id != "" {
 		b.maintenance.forgetFirstPasses(ctx)
 	}
@@ -109,7 +115,7 @@ func (b *backup) save(ctx context.Context) (err error) {
 		return err
 	}
 	b.scanner.scanItems(ctx, b.draft.copies)
-	b.users.warnOfRunningDatabases(ctx, b.draft, b.out)
+	b.draft.snapshot.HasLiveDatabase = b.users.warnOfRunningDatabases(ctx, b.draft, b.out)
 	return b.uploader.upload(ctx, b.draft)
 }
 
@@ -125,6 +131,9 @@ func (b *backup) begin(ctx context.Context) (err error) {
 		return err
 	}
 	b.draft.snapshot, b.draft.parent = b.state.writer().Next(b.repository.snapshots, randomID()), b.repository.snapshots.Newest().ID
+	if err := b.addFaultsOfRestores(); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(b.dirs.meta, 0o700); err != nil {
 		return err
 	}
@@ -134,6 +143,23 @@ func (b *backup) begin(ctx context.Context) (err error) {
 		}
 	}
 	return b.state.add(marksFile, b.draft.snapshot.Mark)
+}
+
+// addFaultsOfRestores makes the snapshot partial while data waits for its restore. So the snapshot that has that data stays
+// the latest, and does not expire.
+func (b *backup) addFaultsOfRestores() error {
+	waiting, err := readJobs(b.dirs.pending)
+	if err != nil || len(waiting) == 0 {
+		return err
+	}
+	fault := describeWaiting(waiting)
+	b.draft.faults = append(b.draft.faults, fault)
+	for _, c := range b.draft.copies {
+		if b.dirs.isPending(c.name) {
+			c.Faults = append(c.Faults, fault)
+		}
+	}
+	return nil
 }
 
 // finish runs after a whole snapshot. It searches for data that no item covers, while restic checks the repository.

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls"
 )
 
@@ -115,17 +116,23 @@ func (c *itemCopy) reportLosses(last baseline, now series.Counts, out *output) {
 }
 
 func (c *itemCopy) baseline() baseline {
-	next := baseline{Counts: c.Counts, Uncopied: slices.Sorted(maps.Keys(c.uncopied)), ListsSound: true}
+	next := baseline{Counts: maps.Clone(c.Counts), Uncopied: slices.Sorted(maps.Keys(c.uncopied)), ListsSound: true}
 	for _, db := range c.sqliteFiles {
 		if file := host.Quoted(db.path); c.uncopied[file] == "" {
 			next.Sound = append(next.Sound, file)
+		}
+	}
+	for _, v := range c.Volumes {
+		if changeset.Within(v.Target, "/run", "/tmp", "/var/cache", "/var/run", "/var/tmp") { // to be empty is no loss there
+			delete(next.Counts, v.Dir)
 		}
 	}
 	if c.database != nil {
 		next.Keys = c.database.keys()
 	}
 	for _, saved := range c.paths {
-		if !slices.Contains(c.lines["path"], saved.Path) {
+		isAnonymous := c.volumeAt(saved.Path) != nil // it goes with its service; the search then finds its files
+		if !slices.Contains(c.lines["path"], saved.Path) && !isAnonymous {
 			next.Listed = append(next.Listed, saved.Path)
 		}
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -66,11 +67,11 @@ func (c *checker) check(ctx context.Context) error {
 	if c.state.has(leftOutFile) {
 		return failf("%s If that is right, delete %s.", strings.Join(c.state.lines(leftOutFile), " "), c.state.pathOf(leftOutFile))
 	}
-	all, err := readItems(c.dirs)
+	all, err := c.inventory.items()
 	if err != nil {
 		return err
 	}
-	if err := c.checkCovered(ctx, all); err != nil {
+	if err := errors.Join(c.checkStopsAreChosen(ctx, all, isInRun), c.checkCovered(ctx, all)); err != nil {
 		return err
 	}
 	for _, it := range all.sorted() {
@@ -103,8 +104,11 @@ func (c *checker) checkNotOverdue(ctx context.Context) error {
 	if c.schedule != "" && time.Since(last) > grace {
 		out, err := c.host.Query(ctx, host.QueryTimeout, "systemd-analyze", "calendar", fmt.Sprint("--base-time=@", last.Unix()), c.schedule)
 		next := nextElapse().FindSubmatch(out.Stdout)
-		if err != nil || next == nil { // without a match, the schedule has no further date
+		if err != nil || strings.Contains(string(out.Stdout), "Next elapse: never") {
 			return err
+		}
+		if next == nil {
+			return failf("golem cannot tell whether a backup is overdue: systemd-analyze names no next time for %q.", c.schedule)
 		}
 		if due, err = time.Parse(time.DateTime, string(next[1])); err != nil {
 			return err
@@ -141,6 +145,9 @@ func (c *checker) checkCovered(ctx context.Context, all items) error {
 	if len(examples) > 0 {
 		text += " That is data like " + strings.Join(examples, ", ") + "."
 	}
+	if slices.ContainsFunc(found, func(f finding) bool { return anonymousVolume().MatchString(f.name) }) {
+		text += " A volume without a name would not return to its container: copy its files into a named volume, and mount that one."
+	}
 	for _, dir := range slices.DeleteFunc(found, func(f finding) bool { return !path.IsAbs(f.name) || isShared(f.name) }) {
 		services, _, err := c.users.find(ctx, []string{dir.name}, nil)
 		if err != nil {
@@ -153,7 +160,10 @@ func (c *checker) checkCovered(ctx context.Context, all items) error {
 	return failf("%s Add each to a dataset, or to the input paths or ignore, and run: golem-restic run", text)
 }
 
-var dockerVolume = pattern.Of(`/docker/volumes/([^/]+)/_data$`)
+var (
+	dockerVolume    = pattern.Of(`/docker/volumes/([^/]+)/_data$`)
+	anonymousVolume = pattern.Of(`/volumes/[0-9a-f]{64}/_data$`)
+)
 
 // userOfVolume names the containers that use a volume, since an anonymous one has only a number. It returns "" if docker names none.
 func (c *checker) userOfVolume(ctx context.Context, dir string) string {

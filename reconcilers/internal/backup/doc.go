@@ -13,9 +13,10 @@
 //     and starts the services. lock.go and package interlock make the commands take turns with each other, and with runs.
 //   - fill.go (for an apply) and replace.go (by hand) run the jobs of jobs.go and queue.go. restore.go names the phases:
 //     fetch.go, fetch_dumps.go and download.go get and verify the data, and load.go and place.go put it in place.
-//     migrations.go makes the applications migrate the restored data.
+//     migrations.go makes the applications migrate the restored data, and certificates.go keeps certificates renewable.
 //   - verify.go loads a snapshot's dumps into temporary servers. dump_faults.go reports and accepts the faults in package dumplog.
-//   - check.go answers `golem status`, and search.go finds the data that no item has.
+//   - check.go answers `golem status`, and search.go finds the data that no item has. running.go finds the databases that run
+//     while their files are copied.
 //
 // The decisions are pure functions in package series. README.md has the steps of a backup, and the tables of locks and files.
 //

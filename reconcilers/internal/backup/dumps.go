@@ -77,7 +77,7 @@ var releasedDump = pattern.Of(`^(runuser -u postgres -- env -i PATH=/usr/bin:/bi
 func (d *dumper) dumpDatabase(ctx context.Context, c *itemCopy, to *os.File) error {
 	log, err := d.log.Read()
 	if err != nil {
-		d.out.sayf("Warning: no table counts as accepted: %s.", causeOf(err))
+		d.out.warnf("no table counts as accepted: %s.", causeOf(err))
 	}
 	accepted := log.Item(c.name).AcceptedTables
 	dumped, err := c.database.server.Dump(ctx, databases.Dump{Name: c.database.name, Accepted: accepted}, to)
@@ -86,7 +86,7 @@ func (d *dumper) dumpDatabase(ctx context.Context, c *itemCopy, to *os.File) err
 	}
 	fault, warnings := dumped.Describe(c.name, accepted)
 	for _, warning := range warnings {
-		d.out.sayf("Warning: %s", warning)
+		d.out.warnf("%s", warning)
 	}
 	if fault != "" {
 		c.addFaultf("%s Back up at a quieter time. If no restore needs those rows, run \"golem-restic accept %s\".", fault, c.name)

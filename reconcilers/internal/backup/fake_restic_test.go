@@ -130,6 +130,8 @@ func (f *fakeRestic) Backup(ctx context.Context, b restic.Backup) (id string, un
 
 func (f *fakeRestic) IgnoresNegation(context.Context) (bool, error) { return f.isOld, nil }
 
+func (f *fakeRestic) ChangesLinkTargets(context.Context) (bool, error) { return f.isOld, nil }
+
 func (s *fakeSnapshot) read(sources []string, excluded restic.Patterns) (err error) {
 	add := func(file string) (err error) {
 		s.nodes[file], err = readNode(file)

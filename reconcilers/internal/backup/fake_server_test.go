@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -19,6 +20,8 @@ type fakeServer struct {
 	// changing are the tables that change under each dump, and missing the objects that no load brings back.
 	changing []string
 	missing  []databases.Missing
+	// unloadable is the database whose dump does not load.
+	unloadable string
 }
 
 func (s *fakeServer) find(context.Context) []server {
@@ -46,6 +49,9 @@ func (s *fakeServer) DumpRoles(context.Context, *os.File) error { return nil }
 
 func (s *fakeServer) Load(ctx context.Context, request databases.Load) (databases.Loaded, error) {
 	return databases.Loaded{Missing: s.missing}, s.rig.call(ctx, func() error {
+		if request.Name == s.unloadable {
+			return errors.New("syntax error")
+		}
 		dump, err := os.ReadFile(request.Dump)
 		if err == nil {
 			s.aside, s.rows[request.Name] = append(s.aside, s.rows[request.Name]), string(dump)

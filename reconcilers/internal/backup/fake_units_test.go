@@ -5,12 +5,15 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"golem/reconcilers/internal/kinds/compose"
 )
 
 // fakeUnits simulates systemd and docker.
 type fakeUnits struct {
 	rig       *rig
 	isRunning map[string]bool // has each unit of the host
+	volumes   []compose.AnonymousVolume
 }
 
 func (u *fakeUnits) running() []string {
@@ -51,6 +54,10 @@ func (u *fakeUnits) Start(ctx context.Context, stopped []string, _ ...string) er
 }
 
 func (u *fakeUnits) ImagesOf(context.Context, string) (projectImages, error) { return nil, nil }
+
+func (u *fakeUnits) AnonymousVolumesOf(context.Context, string) ([]compose.AnonymousVolume, error) {
+	return u.volumes, nil
+}
 
 func (u *fakeUnits) MainPID(context.Context, string) (string, error) { return "0", nil }
 

@@ -94,10 +94,11 @@ func (f *fetcher) dropExcluded(excluded exclusions) error {
 
 // choosePaths returns the saved paths that the job restores. A path inside another one comes back with that one.
 func (f *fetcher) choosePaths(ctx context.Context) (chosen []savedPath, err error) {
-	declared, err := f.item.allPaths(ctx, f.host)
+	declared, volumes, err := f.item.allPaths(ctx, f.host)
 	if err != nil {
 		return nil, err
 	}
+	f.job.redirectTo(volumes)
 	for _, saved := range slices.SortedFunc(slices.Values(f.job.paths), func(a, b savedPath) int { return strings.Compare(a.Real, b.Real) }) {
 		isWanted := changeset.Within(saved.Path, declared...)
 		switch {
@@ -107,6 +108,9 @@ func (f *fetcher) choosePaths(ctx context.Context) (chosen []savedPath, err erro
 			parts, how := partsOf(saved, declared), "not restored, since the scroll does not name it"
 			if len(parts) > 0 && f.job.mode() != refillMode {
 				chosen, how = append(chosen, parts...), "restored only as far as the scroll names it"
+			}
+			if v := f.job.volumeAt(saved.Path); v != nil {
+				how = fmt.Sprintf("not restored, since the service %s has no anonymous volume at %s", v.Service, v.Target)
 			}
 			err = f.state.leaveOutf("%s is in the snapshot %s, but was %s.", saved.Path, f.job.snapshot(), how)
 		case f.job.mode() == refillMode:

@@ -88,6 +88,14 @@ func (f *folder) save(name string, lines ...string) error {
 	return nil
 }
 
+// saveUnlessEmpty is save, but removes a file that would have no lines.
+func (f *folder) saveUnlessEmpty(name string, lines []string) error {
+	if len(lines) == 0 {
+		return f.remove(name)
+	}
+	return f.save(name, lines...)
+}
+
 // add appends the lines that a file does not have yet.
 func (f *folder) add(name string, lines ...string) error {
 	all := f.lines(name)

@@ -29,6 +29,7 @@ type itemCopy struct {
 	sqliteFiles  []sqliteFile
 	uncopied     map[string]string // the SQLite files that are saved as they are, with the reason
 	malformed    []string          // those of them that SQLite rejects, and that have no journal
+	oddLink      string            // one of the links whose target is not UTF-8
 	databaseDirs []string          // the directories that have the files of a database server
 }
 
@@ -43,13 +44,23 @@ type inventory struct {
 	out     *output
 	state   *hostState
 	servers serverFinder
+	units   unitManager
 	journal string
 	ignore  []string // the module's input
 }
 
-// read returns the items that have a file.
-func (v *inventory) read(ctx context.Context) (items, *declared, error) {
+// items returns the items that have a file.
+func (v *inventory) items() (items, error) {
 	all, err := readItems(v.dirs)
+	for _, it := range all {
+		it.units = v.units
+	}
+	return all, err
+}
+
+// read returns the items that have a file, and the scrolls' glyphs.
+func (v *inventory) read(ctx context.Context) (items, *declared, error) {
+	all, err := v.items()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -60,20 +71,21 @@ func (v *inventory) read(ctx context.Context) (items, *declared, error) {
 // newDraft returns a draft with an empty copy of each item and database.
 func (v *inventory) newDraft(ctx context.Context, mounts files.Mounts) (d *draft, err error) {
 	d = &draft{}
-	if d.items, err = readItems(v.dirs); err != nil {
+	if d.items, err = v.items(); err != nil {
 		return nil, err
 	}
 	if d.declared, err = readDeclared(ctx, v.host, v.journal, d.items); err != nil {
-		v.out.sayf("golem's journal cannot be read, so declared files count as data: %s.", causeOf(err))
+		v.out.warnf("golem's journal cannot be read, so declared files count as data: %s.", causeOf(err))
 	}
 	if d.baselines, err = v.state.readBaselines(); err != nil {
 		return nil, err
 	}
 	d.servers = v.servers(ctx)
 	d.addDatabases(v.ignore, v.state.lines(acceptedFile))
+	d.warnOfSilentServers(v.ignore, v.out)
 	migrations, err := lastMigrations(v.dirs)
 	if err != nil {
-		v.out.sayf("The applications' migrations cannot be read, so all of them run again after a restore: %s.", causeOf(err))
+		v.out.warnf("The applications' migrations cannot be read, so all of them run again after a restore: %s.", causeOf(err))
 	}
 	for _, it := range d.items.sorted() {
 		m := manifest{Counts: series.Counts{}, mounts: mounts.Paths(), IsUndeclared: d.declared.lacksStep(it), Migrations: migrations}

@@ -6,15 +6,21 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/kinds/compose"
 )
+
+// listTimeout limits an item's commands that only print a list, so that a daemon that hangs fails the night's backup.
+const listTimeout = time.Hour
 
 // An item is a named piece of data. The README of the module restic describes the lines of its file.
 type item struct {
 	name     string
 	lines    map[string][]string // by their first word; nil if the item has no file
 	database *database           // set if the item has the name of one of the host's databases
+	units    unitManager         // set if the item has a file
 }
 
 // items maps names to items.
@@ -74,7 +80,9 @@ func (it *item) ask(ctx context.Context, h *host.Host, word string) ([]string, e
 	if !it.has(word) {
 		return nil, nil
 	}
-	out, err := h.Do(ctx, it.commandOf(word))
+	c := it.commandOf(word)
+	c.Timeout = listTimeout
+	out, err := h.Do(ctx, c)
 	return linesOf(string(out.Stdout)), err
 }
 
@@ -89,10 +97,20 @@ func (it *item) call(ctx context.Context, h *host.Host, word string, out io.Writ
 	return err
 }
 
-// allPaths returns an item's paths. After an error, it still returns those of the lines "path".
-func (it *item) allPaths(ctx context.Context, h *host.Host) ([]string, error) {
+// allPaths returns an item's paths, which include the directories of its project's anonymous volumes. After an error, it
+// still returns the paths that it knows.
+func (it *item) allPaths(ctx context.Context, h *host.Host) (paths []string, volumes []compose.AnonymousVolume, err error) {
 	listed, err := it.ask(ctx, h, "list-paths")
-	return slices.Concat(it.lines["path"], listed), err
+	if err == nil && it.project() != "" {
+		volumes, err = it.units.AnonymousVolumesOf(ctx, it.project())
+	}
+	paths = slices.Concat(it.lines["path"], listed)
+	for _, v := range volumes {
+		if !slices.Contains(paths, v.Dir) { // two services may share a volume
+			paths = append(paths, v.Dir)
+		}
+	}
+	return paths, volumes, err
 }
 
 func (it *item) countTables(ctx context.Context, h *host.Host) (int, error) {

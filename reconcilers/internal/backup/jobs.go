@@ -39,6 +39,7 @@ const (
 	targetsFile    = "targets" // the downloads, as TARGET, SCRATCH DIRECTORY and PATH IN THE SNAPSHOT
 	downloadedFile = "downloaded"
 	loadingFile    = "loading"
+	failedFile     = "failed" // why the dump did not load at the last attempt
 	loadedFile     = "loaded"
 	clearedFile    = "cleared" // files.Placement.MakeRoom is done
 	placedFile     = "placed"  // files.Placement.MoveIn is done, so the scratch directories may be gone
@@ -50,6 +51,25 @@ func (j *job) snapshot() string { return j.text("snapshot") }
 // isMeantBy reports whether the step for an item's name, or for pending.Undeclared, runs the job.
 func (j *job) isMeantBy(name string) bool {
 	return j.name == name || (name == pending.Undeclared && j.IsUndeclared)
+}
+
+func (j *job) hasFailed() bool { return j.has(failedFile) }
+
+// describeWaiting returns the sentences on the pending jobs, with the next step.
+func describeWaiting(waiting []*job) string {
+	var sentences, others []string
+	for _, j := range waiting {
+		if j.hasFailed() {
+			sentences = append(sentences, j.text(failedFile))
+		} else {
+			others = append(others, j.name)
+		}
+	}
+	if len(others) > 0 {
+		sentences = append(sentences, fmt.Sprintf(
+			"This data is not restored yet: %s. Run golem apply. For data that the scroll no longer has, run: golem-restic skip NAME", strings.Join(others, " ")))
+	}
+	return strings.Join(sentences, " ")
 }
 
 func (j *job) errNoPlace() error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -45,9 +46,21 @@ func (l *loader) load(ctx context.Context) error {
 		err = l.checkTables(ctx)
 	}
 	if err != nil {
-		return errors.Join(failf("The dump of %s did not load: %s.", j.name, causeOf(err)), l.jobs.dropDownloads(j))
+		return errors.Join(l.fail(ctx, err), l.jobs.dropDownloads(j))
 	}
-	return j.save(loadedFile)
+	return errors.Join(j.remove(failedFile), j.save(loadedFile))
+}
+
+// fail returns the failure of a load. A pending job records it, so that the backups of the other data go on.
+func (l *loader) fail(ctx context.Context, cause error) error {
+	j := l.job
+	text := fmt.Sprintf("The dump of %s did not load: %s.", j.name, causeOf(cause))
+	if path.Dir(j.path) != l.dirs.pending || ctx.Err() != nil {
+		return failure(text)
+	}
+	text += fmt.Sprintf(" Until it is restored, each backup is partial. Mend the cause, and apply again. "+
+		`Or load it by hand from "golem-restic restic dump %s %s", and then run "golem-restic skip %s".`, j.snapshot(), l.dirs.stagedDump(j.name, "dump"), j.name)
+	return errors.Join(failure(text), j.save(failedFile, text))
 }
 
 func (l *loader) loadDump(ctx context.Context, isRepeated bool) error {

@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/system/files"
 )
 
@@ -35,6 +36,8 @@ type manifest struct {
 	Migrations map[string]string `json:"migrations,omitempty"`
 	// Images has the images of the item's compose project.
 	Images projectImages `json:"images,omitempty"`
+	// Volumes has the anonymous volumes of that project.
+	Volumes []compose.AnonymousVolume `json:"anonymous_volumes,omitempty"`
 	// IsUndeclared is true if no step of a scroll restores the item; see pending.Undeclared.
 	IsUndeclared bool `json:"undeclared,omitempty"`
 	// Faults say why the copy is not good.

@@ -3,6 +3,8 @@ package backup
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/mattn/go-runewidth"
@@ -18,6 +20,8 @@ type output struct {
 	// remote, if set, shows the progress on the machine of --on, which gets the file only at the end.
 	remote func(text string) (ended func())
 
+	warnings []string // for `golem status`
+
 	task             string
 	began, lastShown time.Time
 }
@@ -31,6 +35,15 @@ func newOutput(file *os.File, remote func(string) func()) *output {
 func (o *output) sayf(format string, args ...any) {
 	o.clear()
 	fmt.Fprintf(o.file, format+"\n", args...)
+}
+
+// warnf prints a warning about the backup. `golem status` repeats it until the next backup.
+func (o *output) warnf(format string, args ...any) {
+	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")
+	if !slices.Contains(o.warnings, text) {
+		o.warnings = append(o.warnings, text)
+		o.sayf("Warning: %s", text)
+	}
 }
 
 // beginf shows that a task begins.

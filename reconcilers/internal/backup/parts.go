@@ -65,7 +65,9 @@ func (p *parts) verifier() *verifier {
 }
 
 func (p *parts) inventory() *inventory {
-	return &inventory{host: p.host, dirs: p.dirs, out: p.out, state: p.state, servers: p.servers, journal: p.settings.journal(), ignore: p.settings.ignore}
+	return &inventory{
+		host: p.host, dirs: p.dirs, out: p.out, state: p.state, servers: p.servers, units: p.units, journal: p.settings.journal(), ignore: p.settings.ignore,
+	}
 }
 
 func (p *parts) scanner() *scanner {

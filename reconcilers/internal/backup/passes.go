@@ -35,9 +35,11 @@ var errStopLimit = errors.New("the stop has reached its limit")
 // save writes the snapshot of a draft that has its dumps, and has not been scanned. It returns the finished draft.
 func (t *twoPasses) save(ctx context.Context, dumped *draft) (*draft, error) {
 	t.stopper.warnOfUnknownUnits(ctx, dumped.items.values("stop"))
-	if err := t.runFirstPass(ctx, dumped.clone()); err != nil {
+	first := dumped.clone()
+	if err := t.runFirstPass(ctx, first); err != nil {
 		return dumped, err
 	}
+	dumped.snapshot.HasLiveDatabase = first.snapshot.HasLiveDatabase
 	d := dumped.clone()
 	d.parent = t.first.id
 	err := t.runSecondPass(ctx, d)
@@ -75,7 +77,7 @@ func (t *twoPasses) runFirstPass(ctx context.Context, d *draft) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	t.users.warnOfRunningDatabases(ctx, d, t.out)
+	d.snapshot.HasLiveDatabase = t.users.warnOfRunningDatabases(ctx, d, t.out)
 	if err := t.first.begin(d.stoppedCopies()); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
@@ -90,6 +89,9 @@ func (p *placer) moveFiles() error {
 			p.out.sayf("The earlier files are in %s.", p.asideOf(d))
 		}
 	}
+	if err == nil && p.restoresCertificates() {
+		err = rejoinAccounts(path.Join(p.state.dirs.root, "/etc/letsencrypt"))
+	}
 	if err != nil {
 		return err
 	}
@@ -119,13 +121,6 @@ func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 		}
 	}
 	return nil
-}
-
-// restoresCertificates reports whether the job is that of the module certificate, whose directories have an entry for each
-// certificate. A certificate that the snapshot lacks must stay, since a server cannot start without it.
-func (p *placer) restoresCertificates() bool {
-	isModulesDir := func(saved savedPath) bool { return saved.Path == path.Join(p.state.dirs.root, "/etc/certificates") }
-	return p.job.name == "certificates" && slices.ContainsFunc(p.job.paths, isModulesDir)
 }
 
 // withFetched calls use for a path of the snapshot, if the scratch directory has that path.

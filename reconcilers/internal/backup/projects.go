@@ -41,7 +41,30 @@ func (u *uploader) recordImages(ctx context.Context, c *itemCopy) {
 	}
 	var err error
 	if c.Images, err = u.units.ImagesOf(ctx, c.project()); err != nil {
-		u.out.sayf("The snapshot does not record the images of %s: %s.", c.project(), causeOf(err))
+		u.out.warnf("The snapshot does not record the images of %s: %s.", c.project(), causeOf(err))
+	}
+}
+
+// volumeAt returns the anonymous volume that has a directory, or nil.
+func (m *manifest) volumeAt(dir string) *compose.AnonymousVolume {
+	if at := slices.IndexFunc(m.Volumes, func(v compose.AnonymousVolume) bool { return v.Dir == dir }); at >= 0 {
+		return &m.Volumes[at]
+	}
+	return nil
+}
+
+// redirectTo gives each saved anonymous volume the path of the present one with the same service and mount point.
+func (m *manifest) redirectTo(present []compose.AnonymousVolume) {
+	for i, saved := range m.paths {
+		at := slices.IndexFunc(present, func(v compose.AnonymousVolume) bool {
+			v.Dir = saved.Path
+			return slices.Contains(m.Volumes, v)
+		})
+		if at >= 0 {
+			dir := present[at].Dir
+			m.paths[i].Path, m.Counts[dir] = dir, m.Counts[saved.Path]
+			m.recordAllocated(dir, m.Allocated[saved.Path])
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -180,6 +181,9 @@ func (q *jobQueue) unfill(name string) error {
 		if j.isMeantBy(name) && j.mode() == mergeMode {
 			err = errors.Join(err, q.dropDownloads(j), j.remove(loadedFile)) // the owners may get other numbers
 		}
+	}
+	if slices.ContainsFunc(waiting, func(j *job) bool { return j.isMeantBy(name) }) {
+		return err // the step has failed, and its undo drops none of the databases that it has restored
 	}
 	for _, j := range filled {
 		if !j.isMeantBy(name) || q.dirs.isPending(j.name) {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/kinds/compose"
 )
 
 func TestRestoreWithoutNamesOnlyListsExceptOnAReadOnlyCopy(t *testing.T) {
@@ -154,4 +156,70 @@ func TestANewHostMustChooseAndTakesOverOnlyFromAServerThatRests(t *testing.T) {
 	r.run("take-over")
 	r.says(r.run("run"), "Backup 3 is whole")
 	r.says(r.run("key"), "key of "+r.inputs.fingerprint)
+}
+
+func TestADumpThatDoesNotLoadMakesTheNewHostsBackupsPartialUntilItIsSkipped(t *testing.T) {
+	r := newShop(t)
+	r.server.rows["audit"] = "saved"
+	r.run("run")
+	saved := r.restic.whole()[0].ID
+	r.rebuild(inputs{restore: series.Latest, takeOver: true})
+	r.setUpShop()
+	r.server.unloadable = "audit"
+	r.run("fill", "shop")
+	r.refuses("golem-restic restic dump "+saved+" /var/lib/golem-restic/stage/postgresql-audit.dump", "fill", "undeclared")
+	r.run("unfill", "undeclared") // as the undo of the failed step does
+
+	r.write("/srv/shop/page", "new")
+	for _, command := range []string{"run", "check"} {
+		said := r.refuses("The dump of postgresql-audit did not load: syntax error.", command)
+		r.says(said, "golem-restic skip postgresql-audit")
+		r.hides(said, "postgresql-shop")
+	}
+	if partial := r.restic.snapshots[1]; partial.IsWhole || partial.nodes[r.root+"/srv/shop/page"].content != "new" {
+		t.Errorf("want a partial snapshot with the new page: %v", partial.Snapshot)
+	}
+	r.run("skip", "postgresql-audit")
+	r.says(r.run("run"), "Backup 3 is whole")
+	r.run("check")
+}
+
+func TestAnAnonymousVolumeComesBackByItsServiceAndMountPoint(t *testing.T) {
+	r := newRig(t)
+	volume := func(service, target, name string) compose.AnonymousVolume {
+		r.must(os.MkdirAll(r.root+"/srv/volumes/"+name, 0o755))
+		return compose.AnonymousVolume{Service: service, Number: "1", Target: target, Dir: r.root + "/srv/volumes/" + name}
+	}
+	r.declare("compose-shop", "unit compose:shop")
+	r.units.volumes = []compose.AnonymousVolume{volume("db", "/store", "a"), volume("web", "/store", "b"), volume("web", "/tmp", "c")}
+	for _, name := range []string{"a", "b", "c"} {
+		r.write("/srv/volumes/"+name+"/file", name)
+	}
+	r.run("run")
+	r.must(os.Remove(r.root + "/srv/volumes/c/file"))
+	r.says(r.run("run"), " is whole")
+	r.run("check")
+
+	r.rebuild(inputs{restore: series.Latest, takeOver: true})
+	r.declare("compose-shop", "unit compose:shop")
+	r.units.volumes = []compose.AnonymousVolume{volume("web", "/store", "x"), volume("db", "/store", "y")}
+	r.says(r.run("fill", "compose-shop"), "not restored, since the service web has no anonymous volume at /tmp")
+	r.holds("/srv/volumes/y/file", "a")
+	r.holds("/srv/volumes/x/file", "b")
+}
+
+func TestACertificateThatARestoreKeepsRenewsWithTheRestoredAccount(t *testing.T) {
+	const accounts, renewal = "/etc/letsencrypt/accounts/acme.example/directory/", "[renewalparams]\naccount = %s\nserver = https://acme.example/directory\n"
+	r := newRig(t)
+	r.declare("certificates", "path ROOT/etc/certificates", "path ROOT/etc/letsencrypt/accounts", "path ROOT/etc/letsencrypt/renewal")
+	r.write("/etc/certificates/old.example/key", "saved")
+	r.write(accounts+"1a2b/private_key.json", "saved")
+	r.write("/etc/letsencrypt/renewal/old.conf", fmt.Sprintf(renewal, "1a2b"))
+	r.run("run")
+	r.must(os.Rename(r.root+accounts+"1a2b", r.root+accounts+"3c4d"))
+	r.write("/etc/letsencrypt/renewal/new.conf", fmt.Sprintf(renewal, "3c4d"))
+
+	r.run("restore", "latest", "certificates")
+	r.holds(accounts+"1a2b/private_key.json", "saved")
+	r.holds("/etc/letsencrypt/renewal/new.conf", fmt.Sprintf(renewal, "1a2b"))
 }

@@ -1,8 +1,11 @@
 package backup
 
 import (
+	"os"
 	"strings"
 	"testing"
+
+	"golem/reconcilers/internal/backup/pending"
 )
 
 func TestABackupWarnsOfADatabaseThatRunsWhileItsFilesAreCopied(t *testing.T) {
@@ -20,10 +23,22 @@ func TestABackupWarnsOfADatabaseThatRunsWhileItsFilesAreCopied(t *testing.T) {
 	said := r.run("run")
 	r.says(said, "files in /srv/volume are copied, so the copy may be old or broken. Write stop_for_backup = true in the project shop.")
 	r.says(said, `Write stop = ["UNIT"] in the dataset cluster.`)
-	if strings.Count(said, "Warning") != 2 || !strings.Contains(said, " is whole") {
-		t.Errorf("want two warnings and a whole backup:\n%s", said)
+	if strings.Count(said, "Warning") != 2 || strings.Contains(said, "whole") || len(r.restic.whole()) != 2 {
+		t.Errorf("want two warnings, and a backup that restores but is not called whole:\n%s", said)
 	}
+	r.says(r.run("list"), "but it has a copy of a running database")
+	r.holds(pending.StateDir+"/"+pending.ProjectDatabasesFile, "shop\ttrue\n")
 
 	r.declare("compose-shop", "path ROOT/srv/volume", "unit compose:shop", "stop compose:shop")
 	r.hides(r.run("run"), "/srv/volume")
+	r.must(os.Remove(r.root + "/srv/cluster/postmaster.pid"))
+	r.says(r.run("run"), "Backup 4 is whole")
+}
+
+func TestALinkWhoseTargetResticWouldChangeIsNamed(t *testing.T) {
+	r := newShop(t)
+	r.must(os.Symlink("caf\xe9", r.root+"/srv/shop/menu"))
+	r.hides(r.run("run"), "/srv/shop/menu")
+	r.restic.isOld = true
+	r.says(r.run("run"), "Warning: The target of the link /srv/shop/menu is not UTF-8")
 }

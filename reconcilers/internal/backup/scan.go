@@ -79,7 +79,18 @@ func (s *scanner) countFiles(ctx context.Context, copies []*itemCopy) {
 		if len(c.paths) > 0 {
 			s.out.beginf("Counting the files of %s", c.name)
 			s.scanItem(ctx, c, excluded)
+			s.warnOfOddLink(ctx, c)
 		}
+	}
+}
+
+// warnOfOddLink names a link whose target this restic would change. Anybody may make such a link, so it is no fault.
+func (s *scanner) warnOfOddLink(ctx context.Context, c *itemCopy) {
+	if c.oddLink == "" {
+		return
+	}
+	if changes, err := s.restic.ChangesLinkTargets(ctx); changes || err != nil {
+		s.out.warnf("The target of the link %s is not UTF-8, and restic before 0.17 saves another one. Rename that target.", host.Quoted(c.oddLink))
 	}
 }
 
@@ -101,7 +112,8 @@ func (s *scanner) allExclusions(copies []*itemCopy) []string {
 
 // findPaths resolves an item's paths. A path that does not exist, or is excluded as a whole, counts as empty.
 func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
-	paths, err := c.allPaths(ctx, s.host)
+	paths, volumes, err := c.allPaths(ctx, s.host)
+	c.Volumes = volumes
 	if err != nil {
 		c.addFaultf("The paths of %s cannot be listed: %s.", c.name, causeOf(err))
 	}
@@ -210,6 +222,11 @@ func (s *scan) visit(e files.Entry) {
 	s.fail(err)
 	s.copy.HasACLs = s.copy.HasACLs || hasACL
 	s.copy.noteDatabaseDir(e)
+	if e.IsLink() && s.copy.oddLink == "" {
+		if target, _ := os.Readlink(host.ProcPath(e.Dir, e.Name)); !utf8.ValidString(target) { // restic reports a link that it cannot read
+			s.copy.oddLink = e.Path
+		}
+	}
 	if !e.Counts() {
 		return
 	}

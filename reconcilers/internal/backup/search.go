@@ -153,7 +153,7 @@ func (r *searcher) newSearch(ctx context.Context, all items, d *declared, server
 	s.skipped = restic.Parse(slices.Concat(excluded, r.scope.ownPatterns(), []string{journal}))
 	known := slices.Concat(r.ignore, all.values("ignore"), strings.Fields(port.ReadSmall(r.host, "/proc/swaps")))
 	for _, it := range all.sorted() {
-		paths, err := it.allPaths(ctx, r.host)
+		paths, _, err := it.allPaths(ctx, r.host)
 		if err != nil {
 			return nil, err
 		}

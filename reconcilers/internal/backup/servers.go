@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/kinds/databases"
+	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -104,6 +105,16 @@ func (d *draft) databasesOf(s server, accepted []string) (names []string) {
 		}
 	}
 	return names
+}
+
+// warnOfSilentServers names each server that does not answer, and whose databases no failed dump will name.
+func (d *draft) warnOfSilentServers(ignore []string, out *output) {
+	for _, s := range d.servers {
+		isIgnored := changeset.Within(s.DataDir, slices.Concat(ignore, d.items.values("ignore"), d.items.values("path"))...)
+		if s.Err != nil && !isIgnored && len(d.databasesOf(s, nil)) == 0 {
+			out.warnf("No database of %s is dumped: %s.", s.Engine, causeOf(s.Err))
+		}
+	}
 }
 
 // addDatabaseOf adds the database that a job restores, if this host has its server.

@@ -21,6 +21,7 @@ type resticClient interface {
 	FirstPasses(ctx context.Context) (series.List, error)
 	MarkPartial(ctx context.Context, s series.Snapshot) error
 	IgnoresNegation(ctx context.Context) (bool, error)
+	ChangesLinkTargets(ctx context.Context) (bool, error)
 	Check(ctx context.Context, part string) error
 	Forget(ctx context.Context, list series.List) error
 	Prune(ctx context.Context, isFull bool) error
@@ -74,6 +75,9 @@ func (r *repository) list(ctx context.Context, out *output) error {
 		line := fmt.Sprintf("%s  %s  %-7s  %-15s  %s", s.ID, s.Time.UTC().Format(timeLayout), s.Kind(), ageOf(s.Time), host.Quoted(s.Host))
 		if s.IsKept {
 			line += "  " + series.KeepTag
+		}
+		if s.HasLiveDatabase {
+			line += "  but it has a copy of a running database"
 		}
 		out.sayf("%s", line)
 	}

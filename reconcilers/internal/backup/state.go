@@ -3,14 +3,18 @@ package backup
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/port"
 )
@@ -35,6 +39,7 @@ const (
 	succeededFile = "succeeded" // has the time of the last whole snapshot, and a hash of its repository's address
 	latestFile    = "latest"    // the id of that snapshot, or of the restored one
 	failureFile   = "failure"   // why the last backup failed
+	warningsFile  = "warnings"  // those of the last backup that wrote a snapshot
 	fullFile      = "full"      // the last backup found no room in the repository
 	damagedFile   = "damaged"   // the next backup must read the whole repository
 	stoppedFile   = "stopped"   // the units that must be started again; a job has such a file, too
@@ -87,15 +92,30 @@ func (s *hostState) takeOver(snapshots series.List) error {
 	return s.save(writerFile, fmt.Sprintf("%s %d %s", s.machine(), w.Epoch, w.Followed))
 }
 
-// checkMayWrite fails if this host may make no backup, as far as the host alone knows.
+// checkMayWrite fails if this host may make no whole backup, as far as the host alone knows.
 func (s *hostState) checkMayWrite() error {
-	waiting, err := namesIn(s.dirs.pending)
+	waiting, err := readJobs(s.dirs.pending)
 	switch {
 	case err != nil:
 		return err
 	case len(waiting) > 0:
-		return failf("This data is not restored yet: %s. Run golem apply. For data that the scroll no longer has, run: golem-restic skip NAME",
-			strings.Join(waiting, " "))
+		return failure(describeWaiting(waiting))
+	}
+	return s.checkIsWriter()
+}
+
+// checkMayBackUp is checkMayWrite, but allows a backup once a dump has failed to load. That restore may never succeed, and the
+// other applications of the host are in use meanwhile.
+func (s *hostState) checkMayBackUp() error {
+	waiting, err := readJobs(s.dirs.pending)
+	if err == nil && slices.ContainsFunc(waiting, (*job).hasFailed) {
+		return s.checkIsWriter()
+	}
+	return s.checkMayWrite()
+}
+
+func (s *hostState) checkIsWriter() error {
+	switch {
 	case s.has(readOnlyFile):
 		return failf("This host only reads the repository.")
 	case s.isNewHost() || !s.has(fingerprintFile):
@@ -131,3 +151,12 @@ func (s *hostState) leaveOutf(format string, args ...any) error {
 const errNotJoined = failure("This host has not joined the repository. Run golem apply.")
 
 func randomID() string { return strings.ToLower(rand.Text()[:8]) }
+
+// LastWarnings returns the warnings of a booted host's last backup, which only root can read.
+func LastWarnings() ([]string, error) {
+	text, err := os.ReadFile(path.Join(pending.StateDir, warningsFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return linesOf(string(text)), err
+}

@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/internal/hostunits"
+	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/system/stopped"
 )
 
@@ -19,6 +20,7 @@ type unitManager interface {
 	Start(ctx context.Context, stopped []string, options ...string) error
 	RanSince(ctx context.Context, names []string, since time.Time) ([]string, error)
 	ImagesOf(ctx context.Context, project string) (projectImages, error)
+	AnonymousVolumesOf(ctx context.Context, project string) ([]compose.AnonymousVolume, error)
 	MainPID(ctx context.Context, unit string) (string, error)
 	ForgetFailure(ctx context.Context, unit string) error
 }

@@ -131,5 +131,15 @@ func (u *uploader) checkWhole(ctx context.Context, d *draft) error {
 	if err := u.state.remove(seenFile, fullFile, acceptedFile); err != nil || len(d.faults) == 0 {
 		return err
 	}
-	return failf("The backup is not whole, so no snapshot expired. %s", strings.Join(slices.Compact(d.faults), " "))
+	return failf("The backup is not whole, so no snapshot expired. %s", strings.Join(unique(d.faults), " "))
+}
+
+// unique returns the first of each text, in order.
+func unique(texts []string) (first []string) {
+	for _, text := range texts {
+		if !slices.Contains(first, text) {
+			first = append(first, text)
+		}
+	}
+	return first
 }

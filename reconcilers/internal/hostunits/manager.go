@@ -253,6 +253,11 @@ func (u Manager) ImagesOf(ctx context.Context, project string) (map[string]compo
 	return compose.ImagesOf(ctx, u.projects(), project)
 }
 
+// AnonymousVolumesOf returns the anonymous volumes of a compose project.
+func (u Manager) AnonymousVolumesOf(ctx context.Context, project string) ([]compose.AnonymousVolume, error) {
+	return compose.AnonymousVolumesOf(ctx, u.projects(), project)
+}
+
 // MainPID returns the id of a unit's main process, as systemd prints it.
 func (u Manager) MainPID(ctx context.Context, unit string) (string, error) {
 	properties, err := systemd.Properties(ctx, u.world.Host, unit, "MainPID")

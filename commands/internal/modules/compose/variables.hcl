@@ -64,6 +64,5 @@ variable "log_size" {
 variable "stop_for_backup" {
   description = "Whether the project stops while the module restic copies files. A copy of a running database's files may not work."
   type        = bool
-  default     = false
-  nullable    = false
+  default     = null
 }

@@ -27,6 +27,13 @@ const (
 	FilledDir = StateDir + "/filled"  // has the finished jobs, until the next backup
 )
 
+// ProjectDatabasesFile lists the compose projects of which the last backup has a database's files. Each line has a name, a tab,
+// and whether the project had stop_for_backup then.
+const ProjectDatabasesFile = "project-databases"
+
+// DatabaseFiles are the names by which PostgreSQL, MariaDB, MongoDB and Redis mark their directories.
+var DatabaseFiles = []string{"PG_VERSION", "ibdata1", "WiredTiger", "dump.rdb", "appendonly.aof", "appendonlydir"}
+
 // Undeclared is the name for all items that have no step of their own, like a database that was created by hand.
 // Their jobs have a file of this name.
 const Undeclared = "undeclared"
@@ -41,7 +48,7 @@ func Look(w *port.World, item string) (text string, ok bool) {
 	if !w.Host.Booted || !exists(w, Dir) {
 		return "", false
 	}
-	if w.InForce(ProgramKey) == nil && !exists(w, Program) {
+	if !IsSetUp(w) {
 		return "", false // the jobs outlast the module
 	}
 	if item != Undeclared {
@@ -57,6 +64,14 @@ func Look(w *port.World, item string) (text string, ok bool) {
 		}
 	}
 	return strings.Join(texts, "; "), len(texts) > 0
+}
+
+// IsSetUp reports whether the host has the module restic, or gets it in this run.
+func IsSetUp(w *port.World) bool { return w.InForce(ProgramKey) != nil || exists(w, Program) }
+
+// HasSavedDatabase reports whether the last backup has found a database's files in a compose project.
+func HasSavedDatabase(h *host.Host, project string) bool {
+	return strings.Contains("\n"+port.ReadSmall(h, StateDir+"/"+ProjectDatabasesFile), "\n"+project+"\t")
 }
 
 // exists reports whether a path exists. Only root can look into StateDir, and only root restores.

@@ -27,6 +27,9 @@ const (
 	PartialTag = "partial"
 )
 
+// liveDatabaseTag marks a snapshot that has the files of a database that ran meanwhile. It changes no decision.
+const liveDatabaseTag = "live-database"
+
 // KeepTag is the tag by which a person keeps a snapshot from expiring.
 const KeepTag = "keep"
 
@@ -44,6 +47,8 @@ type Snapshot struct {
 	IsWhole       bool
 	IsKept        bool // it has KeepTag
 	IsAbridged    bool // it has the tag of restic's repair or rewrite, which leave data out
+	// HasLiveDatabase is true if a database ran while its files were copied.
+	HasLiveDatabase bool
 }
 
 // Kind returns WholeTag or PartialTag.
@@ -59,7 +64,11 @@ func (s Snapshot) SerialTag() string { return fmt.Sprintf("serial-%d-%s", s.Seri
 
 // Tags returns the snapshot's tags, in the released format.
 func (s Snapshot) Tags() []string {
-	return []string{s.Kind(), "series-" + s.Series, "epoch-" + strconv.Itoa(s.Epoch), s.SerialTag()}
+	tags := []string{s.Kind(), "series-" + s.Series, "epoch-" + strconv.Itoa(s.Epoch), s.SerialTag()}
+	if s.HasLiveDatabase {
+		tags = append(tags, liveDatabaseTag)
+	}
+	return tags
 }
 
 // FromTags is the inverse of Tags. It returns false for a snapshot that somebody else wrote.
@@ -74,6 +83,7 @@ func FromTags(tags []string) (Snapshot, bool) {
 	epoch, epochErr := strconv.Atoi(values["epoch"])
 	s := Snapshot{Series: values["series"], Epoch: epoch, Serial: serial, Mark: mark, IsWhole: slices.Contains(tags, WholeTag)}
 	s.IsKept, s.IsAbridged = slices.Contains(tags, KeepTag), slices.Contains(tags, "repaired") || slices.Contains(tags, "rewrite")
+	s.HasLiveDatabase = slices.Contains(tags, liveDatabaseTag)
 	hasNumbers := serialErr == nil && epochErr == nil
 	return s, hasNumbers && s.Series != "" && slices.Contains(tags, s.Kind())
 }

@@ -1,14 +1,17 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
+	"golem/reconcilers/internal/system/engines"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/port"
 )
@@ -78,6 +81,52 @@ func (c client) undoRestore(ctx context.Context, done *change) error {
 		return nil
 	}
 	return pending.Unfill(ctx, c.w, backupItemName(c.name))
+}
+
+// An AnonymousVolume is a volume without a name, which a new host knows by its place in the project. Snapshots store it.
+type AnonymousVolume struct {
+	Service string `json:"service"`
+	Number  string `json:"number"` // of the container, among the service's replicas
+	Target  string `json:"target"`
+	Dir     string `json:"dir"` // on the host
+}
+
+// AnonymousVolumesOf returns the writable anonymous volumes of a project. For a service without a container, it returns the
+// ones that the next apply attaches again.
+func AnonymousVolumesOf(ctx context.Context, w *port.World, name string) (all []AnonymousVolume, _ error) {
+	c := client{w, name}
+	_, left, recordErr := readRecord(w.Record(Sort, name))
+	now, err := c.observe(ctx)
+	if err := cmp.Or(recordErr, err); err != nil {
+		return nil, err
+	}
+	if known := left.containers(); len(known) > 0 && len(now.Services) == 0 { // a backup would neither stop nor find anything
+		if _, err := c.query(ctx, "container", "inspect", known[0].ID); !engines.Says(err, "no such") {
+			return nil, cmp.Or(err, fmt.Errorf("docker lists no container of %s, but does not say that %s is gone", name, known[0].Name))
+		}
+	}
+	for service, s := range left.Services {
+		if !now.Services[service].exists() {
+			now.Services[service] = s
+		}
+	}
+	for _, service := range now.names() {
+		for _, k := range now.Services[service].Containers {
+			for _, m := range k.Mounts {
+				if !m.IsWritable || !m.isAnonymous() {
+					continue
+				}
+				dir, err := c.localVolumeDir(ctx, m.Source)
+				if err != nil {
+					return all, err
+				}
+				if dir != "" {
+					all = append(all, AnonymousVolume{service, k.Number, m.Target, dir})
+				}
+			}
+		}
+	}
+	return all, nil
 }
 
 // A ServiceImage is the image of a service's containers. Snapshots store it.

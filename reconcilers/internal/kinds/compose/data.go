@@ -103,7 +103,18 @@ func (c client) volumeDir(ctx context.Context, name string) (string, error) {
 	case v.Driver == "local" && slices.Contains(strings.Split(v.Options["o"], ","), "bind"):
 		return v.Options["device"], nil
 	}
-	return "", checkpoint.UnknownDataError(fmt.Errorf("the volume %s is no directory of this host, so golem cannot copy it: leave it out", name))
+	return "", checkpoint.UnknownDataError(fmt.Errorf("the volume %s is %w, so golem cannot copy it: leave it out", name, errForeignVolume))
+}
+
+var errForeignVolume = errors.New("no directory of this host")
+
+// localVolumeDir is volumeDir, but also returns "" for a volume on another machine.
+func (c client) localVolumeDir(ctx context.Context, name string) (string, error) {
+	dir, err := c.volumeDir(ctx, name)
+	if errors.Is(err, errForeignVolume) {
+		return "", nil
+	}
+	return dir, err
 }
 
 // dataOutside names the writable volumes and directories that the checkpoint does not have whole: those of the new
@@ -182,14 +193,10 @@ func (d dataFinder) databaseEntries() (entries []string) {
 }
 
 func (d dataFinder) hasDatabaseFile(c container, one mount) bool {
-	if c.details == nil {
+	dir := c.dirOf(one)
+	if dir == "" {
 		return false
 	}
-	for _, m := range c.details.Mounts {
-		if m.Destination == one.Target {
-			names, _ := d.w.Host.ReadDir(realPath(d.w, m.Source)) // a file or an unreadable directory has no names
-			return slices.ContainsFunc(append(names, path.Base(m.Source)), databaseFile().MatchString)
-		}
-	}
-	return false
+	names, _ := d.w.Host.ReadDir(realPath(d.w, dir)) // a file or an unreadable directory has no names
+	return slices.ContainsFunc(append(names, path.Base(dir)), databaseFile().MatchString)
 }

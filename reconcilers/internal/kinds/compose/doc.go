@@ -25,6 +25,7 @@
 //   - forward.go and forward_files.go apply a change again if its earlier image does not come up in the undo.
 //   - trigger.go handles files that change later in the run.
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
+//   - databases.go warns of a database that no backup stops, or that its new image cannot read.
 //   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates, also in anonymous volumes
 //     (anonymous.go). hold.go keeps containers stopped while that data moves. claims.go claims the project's files.
 //   - released.go takes over from the module of golem 1.2.

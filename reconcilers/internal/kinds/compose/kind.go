@@ -69,7 +69,11 @@ var Kind = port.Kind{
 				Doc: "The data that an update may migrate: volumes, like `\"db\"`, and paths, like `\"./data\"`. `!` before an entry leaves that part out. " +
 					"Before a service gets another image, golem stops the project and copies the data, for `golem rollback --data`. Changing it restarts nothing.",
 			},
-			{Name: "stop_for_backup", Type: cty.Bool, Default: "`false`", Doc: "Whether the containers stop while the module `restic` copies their data."},
+			{
+				Name: stopArgument, Type: cty.Bool, Default: "no stop",
+				Doc: "Whether the containers stop while the module `restic` copies their data. A copy of a running database may be unusable. " +
+					"So if the backup has a database of the project, the plan warns and `golem status` fails until you write `true` or `false`.",
+			},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
 		Check:     check,
@@ -100,7 +104,7 @@ func argumentsOf(a scrolls.Attrs) arguments {
 		hasSource:     source != nil,
 		isDirectory:   source["directory"] == true,
 		logSize:       port.Str(a, "log_size"),
-		stopForBackup: a["stop_for_backup"] == true,
+		stopForBackup: a[stopArgument] == true,
 		env:           port.Object(a, "env"),
 		files:         port.Strings(a, "files"),
 		profiles:      port.Strings(a, "profiles"),
@@ -172,7 +176,10 @@ func checkEnv(env map[string]any) (problems problem.List) {
 // content, and drops restart_on and checkpoint.
 func canonical(a scrolls.Attrs) scrolls.Attrs {
 	c, args := port.Without(a, "restart_on", checkpoint.Argument), argumentsOf(a)
-	c["dir"], c["stop_for_backup"] = args.dir, args.stopForBackup
+	c["dir"], c[stopArgument] = args.dir, args.stopForBackup
+	if HasChosenStop(a) && !args.stopForBackup { // the journal must record that choice, for `golem status`
+		c[stopArgument] = "never"
+	}
 	if args.hasSource {
 		c["source"] = fetch.Checksum(a)
 	}

@@ -177,7 +177,10 @@ func (t *turn) commandLineDefaults(l *layout, names []string, env string) map[st
 // cases where it cannot run compose yet.
 type outline struct {
 	Name     string
-	Services map[string]struct{ Profiles []string }
+	Services map[string]struct {
+		Profiles []string
+		Image    string
+	}
 }
 
 func (v *view) outline(in invocation) (o outline) {

@@ -226,6 +226,11 @@ func (s service) hasHooks() bool {
 	return s.Settings["pre_start"]+s.Settings["post_start"]+s.Settings["pre_stop"] != ""
 }
 
+// isCreatedByRestore reports whether the step's restore has created a service's containers, and filled their anonymous volumes.
+func (o *operator) isCreatedByRestore(name string) bool {
+	return o.Restores && !o.isUndo && !o.From.Services[name].exists()
+}
+
 func (o *operator) upFlags(name string) []string {
 	start, recreate := "--detach", "--force-recreate"
 	if o.To.Services[name].has(statusDown) { // an undo restores a stopped service
@@ -233,6 +238,9 @@ func (o *operator) upFlags(name string) []string {
 	}
 	if o.Actions[name].Verb == verbStart && o.From.Services[name].exists() { // the present containers stay
 		recreate = "--no-recreate"
+	}
+	if o.isCreatedByRestore(name) {
+		return []string{start} // compose 1.29 may not pass their anonymous volumes to new containers
 	}
 	return []string{start, recreate}
 }
@@ -274,6 +282,9 @@ func (o *operator) setTag(ctx context.Context, name, id string) error {
 // reattachVolumes gives a service back the anonymous volumes of its earlier containers. Compose passes such volumes only
 // from a container to its successor, so golem creates a predecessor that never runs.
 func (o *operator) reattachVolumes(ctx context.Context, name string) error {
+	if o.isCreatedByRestore(name) {
+		return nil
+	}
 	a, now := o.Actions[name], o.From.Services[name]
 	for _, earlier := range a.earlier {
 		var present container

@@ -120,6 +120,7 @@ func (t *turn) planDeclared() error {
 	}
 	if isUnchanged, err := t.isUnchanged(); err != nil || isUnchanged {
 		t.To = t.left.withContainers(t.From)
+		t.warnOfBackup()
 		return err
 	}
 	m, err := t.defineServices()
@@ -136,9 +137,10 @@ func (t *turn) planDeclared() error {
 		t.found = t.From
 	}
 	t.planCheckpoint()
-	if err := t.warnOfDroppedVolumes(m); err != nil {
+	if err := cmp.Or(t.warnOfDroppedVolumes(m), t.warnOfMajorVersions(m)); err != nil {
 		return err
 	}
+	t.warnOfBackup()
 	t.warnOfLateFiles()
 	t.warnOfVolumes()
 	if warning := t.filePlanner.lostAccessWarning(); warning != "" && t.args.hasSource && !t.w.RollsBack {
@@ -317,6 +319,7 @@ func (t *turn) leaveToRun(cause error) error {
 			}
 		}
 	}
+	t.warnOfBackup()
 	return err
 }
 
