@@ -25,10 +25,11 @@ extra:
   # The search ranks titles first. These are the words that people look for, and that a page's title lacks.
   keywords:
     adopt.html: [adopt, import]
-    backup.html: [backup, restore]
+    backup.html: [backup]
     checks.html: [checks, health]
     containers.html: [compose, docker]
     fleet.html: [fleet, inventory]
+    restore.html: [restore, rebuild]
     status.html: [status, monitoring]
     troubleshooting.html: [troubleshooting]
     undo.html: [rollback, destroy]

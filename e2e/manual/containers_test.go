@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -51,6 +52,45 @@ func TestTheGuideToContainersWorksAsPasted(t *testing.T) {
 	m.Sh("cp -r " + machine.Site + "/wiki /opt; cd /opt/wiki; docker-compose up -d 2>&1")
 	m.Declare(page.snippet("takeover"))
 	harness.SaysAll(t, m.Apply().Stdout, "takes over the running project", "no service is touched")
+
+	upgradePostgreSQL(t, m, page.snippet("upgrade"))
+}
+
+// upgradePostgreSQL follows the guide's recipe. Both images have the host's version, so the test relabels the old data.
+func upgradePostgreSQL(t *testing.T, m *machine.Machine, recipe string) {
+	t.Helper()
+	m.Sh("golem destroy --auto-approve --name web; cd /opt/wiki; docker-compose down --volumes --timeout 0 2>&1")
+	m.ImportPostgreSQL("postgres:12", "postgres:17")
+	declare := func(image, volume string) {
+		m.Write(machine.Site+"/wiki/compose.yaml", fmt.Sprintf(`services:
+  app: { image: %q, network_mode: none }
+  db: { image: %q, network_mode: none, volumes: ["%s:/var/lib/postgresql/data"], healthcheck: { test: [CMD, pg_isready], interval: 1s, retries: 300 } }
+volumes: { %[3]s: {} }
+`, machine.Registry+"/app:2", image, volume))
+		m.Declare(`compose "wiki" { source = "wiki" }`)
+	}
+	sql := func(text string) string {
+		return m.Sh(`cd /srv/wiki; docker-compose exec -T db psql -qAt -c "` + text + `"`)
+	}
+	declare("postgres:12", "db")
+	m.Apply()
+	sql(`CREATE ROLE editor; CREATE TABLE pages AS SELECT 'saved' AS \"system_user\"`)
+
+	const version = "/var/lib/docker/volumes/wiki_db/_data/PG_VERSION"
+	declare("postgres:17", "db")
+	m.Sh("cp " + version + " /root/version; echo 12 >" + version)
+	harness.Says(t, strings.Join(strings.Fields(m.Plan()), " "), "gets PostgreSQL 17, which cannot read its data of version 12")
+	declare("postgres:17", "db17")
+	if plan := m.Plan(); strings.Contains(plan, "gets PostgreSQL") {
+		t.Errorf("the plan warns of a new volume:\n%s", plan)
+	}
+	m.Sh("cat /root/version >" + version)
+
+	harness.Says(t, paste(m, recipe), "The data is in the new volume.")
+	m.Apply()
+	harness.Says(t, sql("INSERT INTO pages VALUES ('new'); TABLE pages"), "saved\nnew\n")
+	m.Golem(0, "rollback", "--auto-approve")
+	harness.Says(t, sql("SELECT count(*) || ' page' FROM pages"), "1 page")
 }
 
 // requireLogin makes the host's registry private.

@@ -35,10 +35,16 @@ func commitColumns(m *machine.Machine, names ...string) {
 	commit(m, shopRepository, map[string]string{"migrate.sql": sql})
 }
 
-// pasteFromGuide runs a block of the page on backups, on the host itself and with a repository in a directory.
+// guideBlock returns a block of the pages on backups and on restoring.
+func guideBlock(m *machine.Machine, name string) string {
+	m.T.Helper()
+	return harness.Snippet(m.T, harness.ReadPage(m.T, "../../docs/backup.md")+harness.ReadPage(m.T, "../../docs/restore.md"), name)
+}
+
+// pasteFromGuide runs a block of those pages, on the host itself and with a repository in a directory.
 func pasteFromGuide(m *machine.Machine, name string) {
 	m.T.Helper()
-	block := harness.Snippet(m.T, harness.ReadPage(m.T, "../../docs/backup.md"), name)
+	block := guideBlock(m, name)
 	onHost := strings.NewReplacer("--on staging apply", "apply --auto-approve "+machine.Site, "--on staging ", "", "sftp:store@store.example:", "/mnt/store/", "~/", "/mnt/store/")
 	m.Must("bash", "-ec", "export RESTIC_PASSWORD=$(cat /etc/golem-restic/password) XDG_CACHE_HOME=/var/cache\n"+onHost.Replace(block))
 }

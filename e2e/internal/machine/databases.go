@@ -137,3 +137,23 @@ SELECT * FROM information_schema.SCHEMATA ORDER BY 2; SELECT TABLE_SCHEMA, TABLE
 	slices.Sort(lines)
 	return lines
 }
+
+// postgresImage packs the host's PostgreSQL, so that it behaves like the official image without a password.
+const postgresImage = `dir=$(mktemp -d -p /var/tmp); cd $dir; chmod 755 .; bin=$(echo /usr/lib/postgresql/*/bin)
+mkdir -p bin etc run/postgresql var/lib/postgresql/data var/run; mkdir -m 1777 tmp; ln -s /run/postgresql var/run
+chown postgres: run/postgresql var/lib/postgresql/data; cp /etc/passwd /etc/group etc; cp /bin/busybox bin/sh; ln -s sh bin/sleep
+printf '#!/bin/sh\ntest -s $PGDATA/PG_VERSION || initdb --auth=trust --no-sync --locale=C\nexec postgres "$@"\n' >bin/start; chmod 755 bin/start
+set -- $bin/postgres $bin/initdb $bin/psql $bin/pg_dump $bin/pg_dumpall $bin/pg_isready $bin/../lib/plpgsql.so $bin/../lib/dict_snowball.so
+tar -chf - $(realpath "$@") $(ldd "$@" | grep -o '/[^ ]* (' | tr -d '(' | sort -u) /usr/share/postgresql /usr/share/zoneinfo/UTC 2>/dev/null | tar -xf -
+tar -cf - . | docker import --change "ENV PATH=$bin:/bin PGDATA=/var/lib/postgresql/data" --change 'USER postgres' \
+  --change 'VOLUME /var/lib/postgresql/data' --change 'CMD ["start"]' - postgres:host
+cd /; rm -r $dir`
+
+// ImportPostgreSQL gives docker an image with the host's PostgreSQL, under some names. Its command is "start".
+func (m *Machine) ImportPostgreSQL(names ...string) {
+	m.T.Helper()
+	m.Sh(postgresImage)
+	for _, name := range names {
+		m.Must("docker", "tag", "postgres:host", name)
+	}
+}
