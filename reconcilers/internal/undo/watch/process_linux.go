@@ -54,7 +54,7 @@ func (p process) resolve(dirfd int32, name string, follow bool) (string, error) 
 	} else if dirfd != unix.AT_FDCWD {
 		start = "fd/" + strconv.Itoa(int(dirfd))
 	}
-	at, err := os.Readlink(p.file(start))
+	at, err := p.link(start)
 	if err != nil || !path.IsAbs(at) {
 		return "", err
 	}
@@ -83,15 +83,39 @@ func (p process) resolve(dirfd int32, name string, follow bool) (string, error) 
 			links--
 			continue
 		case path.IsAbs(target) && host.Beneath(next, "/proc"): // links in /proc are already relative to the listener's root
-			at = "/"
+			at, target = "/", p.inListenersRoot(target)
 		case path.IsAbs(target):
-			if at, err = os.Readlink(p.file("root")); err != nil {
+			if at, err = p.link("root"); err != nil {
 				return "", err
 			}
 		}
 		rest = append(strings.Split(strings.TrimRight(target, "/"), "/"), rest...)
 	}
 	return at, nil
+}
+
+// link reads one of the process's links in /proc, like "cwd".
+func (p process) link(name string) (string, error) {
+	target, err := os.Readlink(p.file(name))
+	return p.inListenersRoot(target), err
+}
+
+// inListenersRoot corrects the target of a link in /proc. If golem runs in a chroot, and the process in another mount
+// namespace, the kernel begins the target with the path of that chroot.
+func (p process) inListenersRoot(target string) string {
+	if target == "/" {
+		return target
+	}
+	root, err := os.Readlink(p.file("root"))
+	if err != nil || root == "/" || (target != root && !host.Beneath(target, root)) {
+		return target
+	}
+	theirs, theirErr := os.Stat(p.file("root"))
+	own, ownErr := os.Stat("/")
+	if theirErr != nil || ownErr != nil || !os.SameFile(theirs, own) { // the process is in a chroot of its own
+		return target
+	}
+	return path.Join("/", strings.TrimPrefix(target, root))
 }
 
 // isRealDir reports whether dir is a directory with no symbolic links in its path. This one call saves a readlink for

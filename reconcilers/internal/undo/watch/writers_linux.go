@@ -74,7 +74,7 @@ func (p process) mayWrite(file string) bool {
 	}
 	fds, _ := os.ReadDir(p.file("fd")) // a process that has exited has none
 	open := slices.ContainsFunc(fds, func(fd os.DirEntry) bool {
-		to, _ := os.Readlink(p.file("fd/" + fd.Name()))
+		to, _ := p.link("fd/" + fd.Name())
 		return to == file
 	})
 	return open || p.sharesMapping(file) // in this order, since a process maps a file before it closes it
