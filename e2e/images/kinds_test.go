@@ -51,11 +51,13 @@ service "mine" {
 }
 `
 
-// rudePackage has a service and an init script. Its scripts try each way to change the system that runs.
+// rudePackage has a service and an init script. Its scripts make a file that no purge removes, and try each way
+// to change the system that runs.
 func rudePackage() machine.Package {
 	p := machine.UnitPackage("rude")
 	p.Files["/etc/init.d/rude"] = "#!/bin/sh\nsetsid -f sleep 1000 >/dev/null 2>&1\n"
-	p.Postinst += `if [ ! -e /run/booted ]; then
+	p.Postinst += `mkdir -p /etc/rude.d; cd /etc; echo made >rude.d/by-script
+if [ ! -e /run/booted ]; then
 	invoke-rc.d --force rude start
 	service rude start
 	start-stop-daemon --start --background --exec /bin/sleep -- 1001
@@ -180,4 +182,25 @@ scroll "more" {
 	harness.Says(t, image.ApplyFails(3), "mount -t proc proc /proc")
 	image.Destroy()
 	same(t, "without /proc, the image", machine.WithoutTimes(files), machine.WithoutTimes(image.Paths()))
+}
+
+func TestWithRootAServiceAndAProcessSetTheirLinksInTheTree(t *testing.T) {
+	t.Parallel()
+	image, builder := machine.Chroot(t, "")
+	image.Must("systemctl", "disable", "nftables")
+	files, running := image.Paths(), builder.PrintBuilder()
+	builder.Declare(`
+service "nftables" {
+  state   = "running"
+  enabled = true
+}
+service "ssh" { enabled = false }
+process "worker" { command = ["/bin/sleep", "infinity"] }
+`)
+	builder.Apply("--root", machine.ChrootDir)
+	harness.Says(t, image.Run("systemctl", "is-enabled", "nftables", "ssh", "worker").Stdout, "enabled\ndisabled\nenabled\n")
+	builder.Destroy("--root", machine.ChrootDir)
+	builder.Must("rm", "-r", machine.Site)
+	same(t, "the image", files, image.Paths())
+	same(t, "the builder", running, builder.PrintBuilder())
 }
