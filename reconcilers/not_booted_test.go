@@ -133,7 +133,9 @@ func TestAnUndoAfterTheBootNeverSetsTheBuildersValue(t *testing.T) {
 func TestAModuleThatTheBootLoadedStaysUntilTheNextBoot(t *testing.T) {
 	i := newImage(t, "")
 	i.declare(applytest.Glyph("kernel_module", scrolls.Attrs{"name": "br_netfilter"}))
-	i.Content(t, "/proc/modules", "")
+	if loaded := i.ReadFile(t, "/proc/modules"); loaded != "" {
+		t.Errorf("the builder has loaded %s", loaded)
+	}
 	i.boot("modprobe", "br_netfilter")
 	applytest.Says(t, i.declare(), "it stays loaded until then")
 }

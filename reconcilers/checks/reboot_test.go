@@ -22,6 +22,7 @@ func TestARebootHasBegunThoughItsShutdownEndsSystemctl(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, shell, calls := openEmptyHost(t), openEmptyHost(t), 0
+			h.Booted = true
 			h.Exec = func(ctx context.Context, _ host.Command) (host.Output, error) {
 				calls++
 				return shell.Query(ctx, host.QueryTimeout, "sh", "-c", c.scripts[min(calls, len(c.scripts))-1])

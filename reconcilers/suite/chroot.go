@@ -40,7 +40,9 @@ func checkChrootSparesTheBuilder(b *Bench) error {
 	if now := b.printRunning(); now != running {
 		return errors.Join(fmt.Errorf("in a chroot, the builder's state changed:\nwas %s\nis  %s", running, now), violations())
 	}
-	b.finishLifecycle(first)
+	b.Enact(b.Turn(first.Step.After, true))
+	b.World.Forget()
+	b.sweep()
 	b.Same("in a chroot, the removal did not restore the host", was)
 	return violations()
 }

@@ -47,11 +47,6 @@ func checkRootSparesTheMachine(b *Bench) error {
 // and removes it for good.
 func (b *Bench) runLifecycle(first *port.Turn) {
 	b.Enact(first)
-	b.finishLifecycle(first)
-}
-
-// finishLifecycle is runLifecycle after the first change.
-func (b *Bench) finishLifecycle(first *port.Turn) {
 	b.Undo(first.Step)
 	h := b.World.Host
 	b.World.Close()

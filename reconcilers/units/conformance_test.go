@@ -41,6 +41,11 @@ func drawUnits(b *suite.Bench) func() string {
 	sd := &fake.Systemd{Root: b.Root}
 	b.Must(errors.Join(sd.Boot(), os.MkdirAll(b.Root+"/etc/systemd/system", 0o755)))
 	suite.Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
+		if slices.Contains(c.Env, "SYSTEMD_OFFLINE=1") { // package confine hides the builder's units from the real systemctl
+			runtime := b.Root + "/run/systemd/system"
+			b.Must(os.Rename(runtime, runtime+".hidden"))
+			defer func() { b.Must(os.Rename(runtime+".hidden", runtime)) }()
+		}
 		a, found := sd.Run(c.Argv...)
 		return a, found, nil
 	})

@@ -12,7 +12,7 @@ import (
 )
 
 func TestStoppingAUnitSurvivesADroppedConnectionAndAsksForNoPassword(t *testing.T) {
-	w := port.NewWorld(&host.Host{}, nil)
+	w := port.NewWorld(&host.Host{Booted: true}, nil)
 	var calls []string
 	w.Host.Sleep = func(context.Context, time.Duration) error { return nil }
 	w.Host.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
