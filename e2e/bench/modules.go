@@ -39,3 +39,21 @@ func destroyTable() (string, error) {
 			today, watchOf(today, seconds("unwatched-ms")), released, today/released, most, yesNo(today/released <= most)) +
 		fmt.Sprintf("| processor time | %.1f | | %.1f | %.2f | | |\n", busy, busyReleased, busy/busyReleased), nil
 }
+
+// memoryTable has the peak memory of golem's own process in each command on that server.
+func memoryTable() (string, error) {
+	const benchmark, most = "MemoryOfModules", 128
+	said, err := goTool("test", "golem/e2e/modules", "-vet=off", "-run", "^$", "-bench", "^Benchmark"+benchmark+"$", "-benchtime", "1x", "-timeout", "1h")
+	if err != nil {
+		return "", err
+	}
+	table := "| peak memory on a server of eight modules | golem, MiB | goal | reached |\n|---|---:|---:|---|\n"
+	for _, command := range []string{"apply", "backup", "verify", "plan", "status", "release", "rollback", "destroy"} {
+		peak := medianOf(said, benchmark, "MiB/"+command)
+		if peak == 0 {
+			return "The memory on a server of eight modules is not measured: that needs " + needsHost + ".\n", nil
+		}
+		table += fmt.Sprintf("| %s | %.0f | ≤ %d | %s |\n", command, peak, most, yesNo(peak <= most))
+	}
+	return table, nil
+}

@@ -28,6 +28,7 @@ func allParts(golem string) []part {
 		{"server", serverTable},
 		{"modules", hasNoWatch(modulesTable)},
 		{"destroy", destroyTable},
+		{"memory", memoryTable},
 		{"leaves", hasNoWatch(leavesTable)},
 		{"daily", dailyTable},
 		{"lists", hasNoWatch(listsTable)},
