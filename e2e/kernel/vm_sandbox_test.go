@@ -14,7 +14,7 @@ apt-get install --yes --no-install-recommends podman crun uidmap dbus-user-sessi
 rm /etc/systemd/system/*.wants/podman*; useradd --create-home --uid 1000 dev`
 
 func TestGolemTestWorksWithCgroupsV2(t *testing.T) {
-	v := bootVMWith(t, installsPodman)
+	v := bootVMWith(t, installsPodman, 1024)
 	v.declare(`process "idle" {
   command  = ["sleep", "infinity"]
   settings = { ProtectSystem = "strict", MemoryHigh = "50M" }

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
@@ -121,14 +122,15 @@ func shellIn(dir, script string, args ...string) error {
 // A vm is Debian with a kernel of its own, under qemu without acceleration and without a network device. Beside its root it has
 // a vfat disk on /boot/efi, and two spare ones: LABEL=data is ext4, and LABEL=pool is btrfs.
 type vm struct {
-	t        *testing.T
-	dir      string
-	kernel   string // the directory with the kernel and the initrd to boot; "": the firmware boots from the disk
-	hardware string // qemu's arguments for the disks and the firmware
-	qemu     *exec.Cmd
-	serial   io.Writer
-	said     *os.File
-	lines    *bufio.Reader
+	t         *testing.T
+	dir       string
+	kernel    string // the directory with the kernel and the initrd to boot; "": the firmware boots from the disk
+	hardware  string // qemu's arguments for the disks and the firmware
+	megabytes int    // of memory; 0 means 1024
+	qemu      *exec.Cmd
+	serial    io.Writer
+	said      *os.File
+	lines     *bufio.Reader
 }
 
 const vmDisks = `qemu-img create -q -f qcow2 -F raw -b "$1/root.img" root.qcow2
@@ -149,18 +151,18 @@ func needVM(t *testing.T) {
 // bootVM boots a new virtual machine.
 func bootVM(t *testing.T) *vm {
 	t.Helper()
-	return bootVMWith(t, fetchesOtherKernel)
+	return bootVMWith(t, fetchesOtherKernel, 1024)
 }
 
-// bootVMWith boots a virtual machine whose disk the script setUp has prepared, with a mirror at hand.
-func bootVMWith(t *testing.T, setUp string) *vm {
+// bootVMWith boots a virtual machine whose disk the script setUp has prepared, with a mirror at hand. megabytes is its memory.
+func bootVMWith(t *testing.T, setUp string, megabytes int) *vm {
 	t.Helper()
 	needVM(t)
 	images, err := vmImages(setUp)
 	harness.NoError(t, err)
 	golem, err := harness.Binary()
 	harness.NoError(t, err)
-	v := &vm{t: t, kernel: images, dir: t.TempDir(), hardware: "-drive file=root.qcow2,if=virtio"}
+	v := &vm{t: t, megabytes: megabytes, kernel: images, dir: t.TempDir(), hardware: "-drive file=root.qcow2,if=virtio"}
 	for _, disk := range []string{"golem", "efi", "data", "pool"} {
 		v.hardware += " -drive file=" + disk + ".img,format=raw,if=virtio"
 	}
@@ -176,8 +178,9 @@ const vmKernelArgs = "console=ttyS0 loglevel=3 mitigations=off cryptomgr.notests
 // start starts qemu, which ends when the machine reboots.
 func (v *vm) start() {
 	v.t.Helper()
-	args := strings.Fields("-accel tcg -m 1024 -nodefaults -nic none -display none -no-reboot -device virtio-rng-pci -serial file:console -serial stdio " +
+	args := strings.Fields("-accel tcg -nodefaults -nic none -display none -no-reboot -device virtio-rng-pci -serial file:console -serial stdio " +
 		v.hardware)
+	args = append(args, "-m", strconv.Itoa(cmp.Or(v.megabytes, 1024)))
 	if v.kernel != "" {
 		args = append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append", "root=LABEL=root ro "+vmKernelArgs)
 	}
