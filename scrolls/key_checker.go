@@ -67,10 +67,6 @@ func (c *keyChecker) mergeDuplicate(g, other *Glyph) bool {
 	return false
 }
 
-func union(a, b []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
-
 func (c *keyChecker) checkPathConflict(g *Glyph, bases map[string]*Glyph) {
 	kind := c.kinds[g.Kind]
 	if kind.Surface == nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/internal/lists"
 )
 
 // recordSecretEntries records which entries of a map argument are sensitive, unless the whole map is.
@@ -39,16 +41,16 @@ func (g *Glyph) sensitivePart(attr string) any {
 // mergeSecrets marks everything as sensitive in g that is sensitive in twin, another declaration of the same key.
 func (g *Glyph) mergeSecrets(twin *Glyph) {
 	entries := map[string][]string{}
-	for _, attr := range union(g.Secret, twin.Secret) {
+	for _, attr := range lists.Union(g.Secret, twin.Secret) {
 		if !g.isWhollySecret(attr) && !twin.isWhollySecret(attr) {
-			entries[attr] = union(g.SecretEntries[attr], twin.SecretEntries[attr])
+			entries[attr] = lists.Union(g.SecretEntries[attr], twin.SecretEntries[attr])
 		}
 	}
-	g.Withheld = slices.DeleteFunc(union(g.Withheld, twin.Withheld), func(attr string) bool { return g.IsSensitive(attr) || twin.IsSensitive(attr) })
+	g.Withheld = slices.DeleteFunc(lists.Union(g.Withheld, twin.Withheld), func(attr string) bool { return g.IsSensitive(attr) || twin.IsSensitive(attr) })
 	g.Masked = maps.Clone(g.Masked)
 	maps.DeleteFunc(g.Masked, func(attr, text string) bool { return twin.Attrs[attr] != nil && twin.Masked[attr] != text })
-	g.Secret, g.SecretParts, g.SecretEntries = union(g.Secret, twin.Secret), union(g.SecretParts, twin.SecretParts), nil
-	g.SecretPieces = union(g.SecretPieces, twin.SecretPieces)
+	g.Secret, g.SecretParts, g.SecretEntries = lists.Union(g.Secret, twin.Secret), lists.Union(g.SecretParts, twin.SecretParts), nil
+	g.SecretPieces = lists.Union(g.SecretPieces, twin.SecretPieces)
 	if len(entries) > 0 {
 		g.SecretEntries = entries
 	}

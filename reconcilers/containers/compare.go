@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -57,7 +58,7 @@ func (e engine) differences(ctx context.Context, c *container, g *scrolls.Glyph)
 	}
 	for name, differs := range map[string]bool{
 		"command":  args.hasCommand && !slices.Equal(c.Config.Cmd, args.command),
-		"env":      len(without(pairs("", args.env), c.Config.Env)) > 0,
+		"env":      len(lists.Without(pairs("", args.env), c.Config.Env)) > 0,
 		"labels":   !labelled,
 		"mounts":   slices.ContainsFunc(args.mounts, func(m mount) bool { return !c.has(m) }),
 		"ports":    slices.ContainsFunc(args.portMappings(), func(p portMapping) bool { return !c.publishes(p) }),

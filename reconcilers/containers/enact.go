@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -213,13 +214,13 @@ func (o *operation) settle(ctx context.Context, c *container, made bool) error {
 // connect connects the container to the target state's networks, and disconnects it from the networks that the change
 // drops. Connections that somebody else added stay.
 func (o *operation) connect(ctx context.Context, c *container, made bool) error {
-	missing := without(o.To.Networks, c.networks())
+	missing := lists.Without(o.To.Networks, c.networks())
 	if made && len(missing) > 0 { // the engine may have connected the new container by itself
 		now, err := o.reinspect(ctx, c)
 		if err != nil {
 			return err
 		}
-		missing = without(missing, now.networks())
+		missing = lists.Without(missing, now.networks())
 	}
 	for _, n := range missing {
 		if err := o.e.do(ctx, "put the container "+o.name+" on the network "+n, "network", "connect", n, c.ID); err != nil {
@@ -229,7 +230,7 @@ func (o *operation) connect(ctx context.Context, c *container, made bool) error 
 	if made {
 		return nil
 	}
-	return o.disconnect(ctx, c, without(o.From.Networks, o.To.Networks))
+	return o.disconnect(ctx, c, lists.Without(o.From.Networks, o.To.Networks))
 }
 
 // disconnect disconnects a container from each of the networks to which it is connected.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	imagestore "golem/reconcilers/internal/system/images"
 	"golem/reconcilers/port"
@@ -28,7 +29,7 @@ type holds struct {
 	Expired []string `json:"expired,omitempty"`
 }
 
-func (h holds) ids() []string { return union(h.Held.IDs(), h.Expired) }
+func (h holds) ids() []string { return lists.Union(h.Held.IDs(), h.Expired) }
 
 func isHolds(resource string) bool { return strings.HasSuffix(resource, holdSuffix) }
 
@@ -78,7 +79,7 @@ func (e engine) recordHold(t *port.Turn, c change) error {
 		history = history.With([]string{c.To.Image})
 	}
 	history = history.With([]string{replaced})
-	port.SetLedgerEntry(t, e.w, imageSort, c.Resource+holdSuffix, &holds{history, without(before.ids(), history.IDs())})
+	port.SetLedgerEntry(t, e.w, imageSort, c.Resource+holdSuffix, &holds{history, lists.Without(before.ids(), history.IDs())})
 	return nil
 }
 
@@ -100,7 +101,7 @@ func changeHolds(ctx context.Context, w *port.World, s *state.Step, isUndo bool)
 	e, _ := splitResource(w, s.Ledger[i].Resource)
 	owner := holdOwner(s.Ledger[i].Resource)
 	defer e.forget()
-	released := without(from.ids(), to.ids())
+	released := lists.Without(from.ids(), to.ids())
 	if len(released) == 0 {
 		return e.store().Hold(ctx, owner, to.ids())
 	}
@@ -153,7 +154,7 @@ func (r imageReconciler) sweepHolds(w *port.World, entry *state.Entry) (_ *port.
 		kept = before.Held.IDs()
 	}
 	var released []string
-	for _, id := range without(before.ids(), kept) {
+	for _, id := range lists.Without(before.ids(), kept) {
 		released = append(released, shortID(id))
 	}
 	if len(released) == 0 {

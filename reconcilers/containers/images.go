@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	imagestore "golem/reconcilers/internal/system/images"
 	"golem/reconcilers/port"
@@ -193,7 +194,7 @@ func (e engine) tags(ctx context.Context, id string) (names, holdTags []string, 
 	err = e.askJSON(ctx, "the image "+shortID(id), &tags, "image", "inspect", "--format", "{{json .RepoTags}}", id)
 	slices.Sort(tags) // the order differs between engine versions
 	names = slices.DeleteFunc(slices.Clone(tags), imagestore.IsHold)
-	return names, without(tags, names), err
+	return names, lists.Without(tags, names), err
 }
 
 // pull pulls or loads an image unless the engine has it, and returns a reference for "create" and the image's id.

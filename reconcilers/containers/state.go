@@ -5,11 +5,11 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -199,21 +199,9 @@ func (e engine) resourceOf(c *container) string {
 	return e.name + ":" + strings.TrimPrefix(c.Config.Labels[LabelKey], Kind.Name+":")
 }
 
-// without returns the names of the first list that are not in the second.
-func without(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
-}
-
-// union returns the names in either list, sorted and without duplicates.
-func union(a, b []string) []string {
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
 // networksOf returns the sorted networks that a container glyph names, except "host" and "none".
 func networksOf(g *scrolls.Glyph) []string {
-	return without(union(containerArgumentsOf(g.Attrs).networks, nil), networkModes)
+	return lists.Without(lists.Union(containerArgumentsOf(g.Attrs).networks, nil), networkModes)
 }
 
 // newMark returns a unique value for LabelMake: random bytes and the current time.

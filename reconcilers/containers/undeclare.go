@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 )
 
@@ -27,7 +28,7 @@ func (t *turn) undeclare() target {
 		return target{Forget: true, Reason: "it was there before golem; left as it is"}
 	case adopted:
 		to := v.Now
-		to.Running, to.Paused, to.Networks, to.Name = found.Running, found.Paused, without(v.Now.Networks, t.addedNetworks()), ""
+		to.Running, to.Paused, to.Networks, to.Name = found.Running, found.Paused, lists.Without(v.Now.Networks, t.addedNetworks()), ""
 		t.changeInPlace(to)
 		t.to.Effect, t.to.Reason = port.EffectRestore, "it was there before golem: "+found.word()+" again, as it was found"
 		return t.to

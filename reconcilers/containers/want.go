@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -176,7 +177,7 @@ func mountNames(glyphs ...*scrolls.Glyph) string {
 func (t *turn) keep() {
 	to := t.v.Now
 	to.Name, to.AsideRuns, to.Paused, to.Running = "", false, false, t.runs()
-	to.Networks = union(to.Networks, networksOf(t.v.Glyph))
+	to.Networks = lists.Union(to.Networks, networksOf(t.v.Glyph))
 	t.changeInPlace(to)
 }
 
@@ -191,10 +192,10 @@ func (t *turn) changeInPlace(to containerState) {
 	if to.Name != now.Name {
 		mend("it was renamed "+host.Quoted(now.Name), "it gets its name back")
 	}
-	if missing := without(to.Networks, now.Networks); len(missing) > 0 {
+	if missing := lists.Without(to.Networks, now.Networks); len(missing) > 0 {
 		mend("it is not on "+port.NounNames("network", missing), "it is put there")
 	}
-	if extra := without(now.Networks, to.Networks); len(extra) > 0 {
+	if extra := lists.Without(now.Networks, to.Networks); len(extra) > 0 {
 		mend("it is taken off "+port.NounNames("network", extra), "")
 	}
 	if now.AsideRuns && !to.AsideRuns {
@@ -286,7 +287,7 @@ func (t *turn) adopt(ctx context.Context) error {
 func (t *turn) restoreOriginal() {
 	t.to.To, t.to.Effect = t.declared(t.v.Found), port.EffectRestore
 	t.to.To.Aside, t.to.To.AsideRuns = "", false
-	t.to.To.AsideLeaves = without(networksOf(t.v.Glyph), t.v.Found.Networks) // only needed to undo this step
+	t.to.To.AsideLeaves = lists.Without(networksOf(t.v.Glyph), t.v.Found.Networks) // only needed to undo this step
 	t.to.Reason = fmt.Sprintf("%s, which golem found, is as declared now: it gets its name back", asideName(t.name))
 	if t.isOwn() {
 		t.to.Reason += ", and golem's own is removed"
@@ -298,7 +299,7 @@ func (t *turn) restoreOriginal() {
 func (t *turn) keepAdopted() {
 	to := t.v.Now
 	if !t.v.First() {
-		to.Networks = without(to.Networks, without(t.addedNetworks(), networksOf(t.v.Glyph)))
+		to.Networks = lists.Without(to.Networks, lists.Without(t.addedNetworks(), networksOf(t.v.Glyph)))
 	}
 	t.changeInPlace(t.declared(to))
 	if t.v.First() {
@@ -311,7 +312,7 @@ func (t *turn) declared(s containerState) containerState {
 	if t.args.hasState {
 		s.Running, s.Paused = t.runs(), false
 	}
-	s.Networks = union(s.Networks, networksOf(t.v.Glyph))
+	s.Networks = lists.Union(s.Networks, networksOf(t.v.Glyph))
 	return s
 }
 
@@ -320,7 +321,7 @@ func (t *turn) addedNetworks() []string {
 	if t.v.Old == nil {
 		return nil
 	}
-	return without(networksOf(t.v.Old), t.v.Found.Networks)
+	return lists.Without(networksOf(t.v.Old), t.v.Found.Networks)
 }
 
 // lost describes the data that removing golem's container destroys.

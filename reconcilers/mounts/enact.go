@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
@@ -72,7 +73,7 @@ func (mounts) Enact(ctx context.Context, w *port.World, store port.Store, c sing
 	if _, others := now.settings(); c.Reverse {
 		more = changedValues(more, others, c)
 	} else {
-		more = except(more, others)
+		more = lists.Without(more, others)
 	}
 	return e.adjust(settingsFor(c, now.Type), more)
 }
@@ -117,9 +118,9 @@ func (mounts) Verify(ctx context.Context, w *port.World, c single.Change[Mount])
 func changedValues(old, now []string, c single.Change[Mount]) []string {
 	_, set := c.From.settings()
 	var all []string
-	for _, word := range except(old, now) {
+	for _, word := range lists.Without(old, now) {
 		name, _, isValue := strings.Cut(word, "=")
-		for _, added := range except(set, old) {
+		for _, added := range lists.Without(set, old) {
 			if c.Undo && isValue && strings.HasPrefix(added, name+"=") {
 				all = append(all, word)
 			}

@@ -256,8 +256,3 @@ func (s settings) words(names []string) string {
 	}
 	return strings.Join(all, ",")
 }
-
-// except returns the words of a list that another list lacks.
-func except(list, other []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(word string) bool { return slices.Contains(other, word) })
-}

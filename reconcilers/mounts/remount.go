@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/devices"
 	"golem/reconcilers/paths"
@@ -43,9 +44,9 @@ func wantOptions(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 	}
 	maps.Copy(next, declared)
 
-	added, dropped := except(except(unchecked, wasUnchecked), others), except(wasUnchecked, unchecked)
+	added, dropped := lists.Without(lists.Without(unchecked, wasUnchecked), others), lists.Without(wasUnchecked, unchecked)
 	if v.First() {
-		added = except(added, optionsAtBoot(w, v.Resource))
+		added = lists.Without(added, optionsAtBoot(w, v.Resource))
 	}
 	if later := slices.Concat(added, dropped); len(later) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "options", Message: fmt.Sprintf(
@@ -206,7 +207,7 @@ func (mounts) Stays(c single.Change[Mount], whole bool) string {
 	_, added := c.From.settings()
 	_, before := c.To.settings()
 	isRemount := c.From.sameAs(c.To) && c.To.SystemOptions != ""
-	if left := except(added, before); whole && isRemount && len(left) > 0 {
+	if left := lists.Without(added, before); whole && isRemount && len(left) > 0 {
 		return port.AndList(left) + " may stay until the next boot"
 	}
 	return ""

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 )
@@ -176,7 +177,7 @@ func (t *turn) triggers() []string {
 }
 
 // dependents lists the running units that need this one. They stop when it stops.
-func (t *turn) dependents() []string { return except(t.now.up(), t.unit.TriggeredBy) }
+func (t *turn) dependents() []string { return lists.Without(t.now.up(), t.unit.TriggeredBy) }
 
 // runsByGolem reports whether the unit is running because golem started it.
 func (t *turn) runsByGolem() bool {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 )
@@ -85,7 +86,7 @@ func unneededDependencies(find lookup, pulls []string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if outside := except(slices.Collect(maps.Keys(needs)), pulls); len(outside) == 0 {
+		if outside := lists.Without(slices.Collect(maps.Keys(needs)), pulls); len(outside) == 0 {
 			up = append(up, id)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -32,7 +33,7 @@ func (r userReconciler) Halt(ctx context.Context, w *port.World, s *state.Step) 
 	}
 	defer w.Forget()
 	c.To.Running, c.To.Loops = c.To.Running && c.From.Running, c.To.Loops && c.From.Loops
-	c.To.Others = except(c.To.Others, except(c.To.Others, c.From.Others))
+	c.To.Others = lists.Without(c.To.Others, lists.Without(c.To.Others, c.From.Others))
 	return userUnits{}.Enact(ctx, w, nil, c)
 }
 
@@ -53,7 +54,7 @@ func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c singl
 		return fmt.Errorf("change %s: the user's systemd does not run", shownName(c.Resource))
 	}
 	_, name := unitOf(c)
-	stops := except(c.From.Others, c.To.Others)
+	stops := lists.Without(c.From.Others, c.To.Others)
 	if c.From.up() && !c.To.up() {
 		stops = append(stops, name)
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -105,7 +106,7 @@ func idleFor(find lookup, ids []string) (idle []string, err error) {
 		}
 		idle = allOf(idle, pulls)
 	}
-	return slices.DeleteFunc(except(idle, ids), func(id string) bool { return systemd.Suffix(id) == "slice" }), nil
+	return slices.DeleteFunc(lists.Without(idle, ids), func(id string) bool { return systemd.Suffix(id) == "slice" }), nil
 }
 
 // servedBy lists the running services of a socket, and the running units that need them; nil for another type of unit.
@@ -141,7 +142,7 @@ func (u *userUnit) planOthers(w *port.World, now userUnit, state string) {
 		})
 		u.With = nil
 	}
-	u.Others = allOf(except(now.Others, stops), starts)
+	u.Others = allOf(lists.Without(now.Others, stops), starts)
 }
 
 // listOthers returns the plan's entries for the related units that a change starts or stops.
@@ -151,7 +152,7 @@ func listOthers(c single.Change[userUnit]) []port.UnitEffect {
 	listUnit := func(do, id, reason string) {
 		effects = append(effects, port.UnitEffect{Do: do, Unit: shownName(user + "/" + id), Key: c.Glyph.Key, Reason: reason})
 	}
-	for _, id := range except(c.From.Others, c.To.Others) {
+	for _, id := range lists.Without(c.From.Others, c.To.Others) {
 		switch {
 		case slices.Contains(c.From.triggers, id):
 			listUnit("stop", id, "it would start "+name+" again")
@@ -163,7 +164,7 @@ func listOthers(c single.Change[userUnit]) []port.UnitEffect {
 			listUnit("stop", id, "started with "+name+", and nothing needs it any more")
 		}
 	}
-	for _, id := range except(c.To.Others, c.From.Others) {
+	for _, id := range lists.Without(c.To.Others, c.From.Others) {
 		listUnit("start", id, "golem stopped it with "+name)
 	}
 	if c.To.Running && !c.From.Running {
@@ -177,9 +178,4 @@ func listOthers(c single.Change[userUnit]) []port.UnitEffect {
 // allOf returns the sorted union of the lists, or nil if it is empty.
 func allOf(lists ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
-}
-
-// except returns the names of the first list that are not in the second.
-func except(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -34,7 +35,7 @@ func stoppedSince(w *port.World) (map[string]pastStop, error) {
 		if undo.To.Loops && !undo.From.Loops {
 			before = allOf(before, []string{name})
 		}
-		for _, id := range allOf(except(before, after), except(after, before)) {
+		for _, id := range allOf(lists.Without(before, after), lists.Without(after, before)) {
 			resource, stops := user+"/"+id, slices.Contains(before, id)
 			if _, noted := ran[resource]; !noted {
 				ran[resource] = stops
@@ -44,7 +45,7 @@ func stoppedSince(w *port.World) (map[string]pastStop, error) {
 				stopped[resource] = pastStop{keyOf(s), id == name && undo.To.Loops}
 			}
 		}
-		for _, id := range except(undo.From.Pulled, undo.To.Pulled) {
+		for _, id := range lists.Without(undo.From.Pulled, undo.To.Pulled) {
 			if _, noted := ran[user+"/"+id]; !noted {
 				ran[user+"/"+id] = false
 			}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -34,7 +35,7 @@ func stopUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, ids [
 // startUserUnits starts the units of a change. An undo temporarily unmasks a unit that was running although masked.
 func startUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, c single.Change[userUnit]) error {
 	_, name := unitOf(c)
-	ids := except(c.To.running(name), c.From.running(name))
+	ids := lists.Without(c.To.running(name), c.From.running(name))
 	if c.To.Loops && !c.From.Loops { // the unit will fail again, so do not wait for it
 		if err := m.Change(ctx, w, "restart", "--no-block", "--", name); err != nil {
 			return fmt.Errorf("start again %s: %w", shownName(c.Resource), err)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -96,7 +97,7 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 				return err
 			}
 			if len(lacking) > 0 {
-				kept.Stays, m.Notes = slices.Concat(kept.Stays, lacking), union(m.Notes, []string{describeLacking(lacking)})
+				kept.Stays, m.Notes = slices.Concat(kept.Stays, lacking), lists.AppendMissing(m.Notes, []string{describeLacking(lacking)})
 			}
 			if p.Database == "" {
 				needed.add(present.Work, p)
@@ -221,12 +222,12 @@ func (s Store) hold(ctx context.Context, p *pending) error {
 	if err != nil {
 		return err
 	}
-	p.Move.Notes = union(p.Move.Notes, killed)
+	p.Move.Notes = lists.AppendMissing(p.Move.Notes, killed)
 	holds, err := s.Services.Holds(ctx, p.Move.Services, p.Stopped)
 	if err != nil {
 		return err
 	}
-	p.Holds = union(p.Holds, holds)
+	p.Holds = lists.AppendMissing(p.Holds, holds)
 	if err := s.write(pendingFile, p); err != nil {
 		return err
 	}
@@ -234,7 +235,7 @@ func (s Store) hold(ctx context.Context, p *pending) error {
 		return err
 	}
 	killed, err = s.stop(ctx, p, p.Move.Services) // one may have started just before its hold
-	p.Move.Notes = union(p.Move.Notes, killed)
+	p.Move.Notes = lists.AppendMissing(p.Move.Notes, killed)
 	return err
 }
 
@@ -320,11 +321,7 @@ func (s Store) StartHeld(ctx context.Context, except []string) error {
 	if err != nil {
 		return err
 	}
-	return s.Services.Start(ctx, without(p.Stopped, except))
-}
-
-func without(list, except []string) []string {
-	return slices.DeleteFunc(list, func(one string) bool { return slices.Contains(except, one) })
+	return s.Services.Start(ctx, lists.Without(p.Stopped, except))
 }
 
 // Finish releases the services of a move, and starts them like StartHeld. revision has restored the code; it is 0 if none has.
@@ -343,6 +340,6 @@ func (s Store) Finish(ctx context.Context, revision int, except []string) error 
 	if err != nil {
 		return err
 	}
-	p.Stopped = without(p.Stopped, except)
+	p.Stopped = lists.Without(p.Stopped, except)
 	return s.endPending(ctx, p)
 }

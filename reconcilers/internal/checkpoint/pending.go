@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 )
 
@@ -48,7 +49,7 @@ func (s Store) stop(ctx context.Context, p *pending, names []string) (notes []st
 		return nil, err
 	}
 	running, err := s.Services.Running(ctx, names)
-	if p.Stopped = union(union(p.Stopped, earlier.Stopped), running); err != nil || len(running) == 0 {
+	if p.Stopped = lists.AppendMissing(lists.AppendMissing(p.Stopped, earlier.Stopped), running); err != nil || len(running) == 0 {
 		return nil, err
 	}
 	if err := s.write(pendingFile, p); err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/room"
@@ -185,17 +186,7 @@ func (s Store) RunningOf(ctx context.Context, names []string) ([]string, error) 
 		if strings.HasPrefix(name, ProjectPrefix) && len(running) > 0 {
 			running = []string{name}
 		}
-		all = union(all, running)
+		all = lists.AppendMissing(all, running)
 	}
 	return all, nil
-}
-
-// union appends the strings that a list lacks.
-func union(list, more []string) []string {
-	for _, one := range more {
-		if !slices.Contains(list, one) {
-			list = append(list, one)
-		}
-	}
-	return list
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -91,7 +92,7 @@ func (databases) Adopt(ctx context.Context, w *port.World, id string) (scrolls.A
 	if err != nil {
 		return nil, err
 	}
-	if extensions := without(inside.Extensions, []string{"plpgsql"}); len(extensions) > 0 {
+	if extensions := lists.Without(inside.Extensions, []string{"plpgsql"}); len(extensions) > 0 {
 		a["extensions"] = port.AnyList(extensions)
 	}
 	a["owner"] = db.Owner
@@ -115,7 +116,7 @@ func (users) Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs
 			needed := engines[at.Engine].needed(s.catalog, u, db.Name, level, held)
 			// In a MariaDB grant on my_shop.*, "_" is a wildcard. Count that grant for the database my_shop, as its author meant.
 			hasGrant := len(held) > 0 || (at.Engine == mariadb && u.Privileges[db.Name] != nil)
-			if hasGrant && len(without(needed, held)) == 0 {
+			if hasGrant && len(lists.Without(needed, held)) == 0 {
 				grants[db.Name] = level
 			}
 		}

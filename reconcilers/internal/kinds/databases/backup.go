@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -103,7 +104,7 @@ func (s *Server) readCatalog(ctx context.Context) error {
 		isLeftOut := isOmitted(s.Engine, db)
 		if c, isPostgres := s.client.(*postgresClient); isPostgres && db.Name == "postgres" && c.adminDatabase == db.Name {
 			inside, err := s.contents(ctx, db.Name) // the dump reports the error
-			isLeftOut = err == nil && inside.Tables+inside.Others+len(without(inside.Extensions, []string{"plpgsql"})) == 0
+			isLeftOut = err == nil && inside.Tables+inside.Others+len(lists.Without(inside.Extensions, []string{"plpgsql"})) == 0
 		}
 		if !isLeftOut {
 			s.Databases = append(s.Databases, db.Name)

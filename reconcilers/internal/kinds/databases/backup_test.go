@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golem/internal/lists"
 )
 
 func TestEachDatabaseHasAnItemNameOfItsOwn(t *testing.T) {
@@ -45,7 +47,7 @@ DO 'BEGIN CREATE ROLE released; END';
 	now := &catalog{Users: []*userEntry{{Name: "admin", Super: true}, {Name: "shop", credentials: credentials{Methods: []method{{Hash: "new"}}}}}}
 	ofExisting := []string{"ALTER ROLE shop WITH CREATEDB VALID UNTIL 'infinity'", `GRANT "a;b" TO shop`}
 	all := slices.Concat([]string{`CREATE ROLE "a;b"`, "COMMENT ON ROLE \"a;b\" IS 'x;\n-- y'"}, ofExisting, []string{"DO 'BEGIN CREATE ROLE released; END'"})
-	for onlyMissing, want := range map[bool][]string{false: all, true: without(all, ofExisting)} {
+	for onlyMissing, want := range map[bool][]string{false: all, true: lists.Without(all, ofExisting)} {
 		if got := roleStatements(script, now, onlyMissing); !slices.Equal(got, want) {
 			t.Errorf("onlyMissing = %v:\n%q\nwant:\n%q", onlyMissing, got, want)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
@@ -77,8 +78,8 @@ func (m *memoryServer) setOwner(_ context.Context, now *databaseEntry, to Databa
 func (m *memoryServer) setExtension(_ context.Context, database, name string, there bool) error {
 	return m.change(func() {
 		inside := m.Inside[database]
-		if inside.Extensions = union(without(inside.Extensions, []string{name})); there {
-			inside.Extensions = union(inside.Extensions, []string{name})
+		if inside.Extensions = lists.Union(lists.Without(inside.Extensions, []string{name})); there {
+			inside.Extensions = lists.Union(inside.Extensions, []string{name})
 		}
 	})
 }

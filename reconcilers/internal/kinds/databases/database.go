@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/port"
@@ -86,7 +87,7 @@ func (databases) LookFor(ctx context.Context, w *port.World, v databaseView) (Da
 	now.Exists, now.marked, now.Limit, now.Rights = true, db.Comment == createdMark, db.Limit, db.Rights
 	now.Owner, now.Encoding, now.Collation, now.icu = db.Owner, db.Encoding, db.Collation, db.ICU
 	extensions := databaseArgumentsOf(v.Glyph.Attrs).extensions
-	if named := slices.Concat(v.Left.Added, without(extensions, v.Left.Added)); len(named) > 0 {
+	if named := slices.Concat(v.Left.Added, lists.Without(extensions, v.Left.Added)); len(named) > 0 {
 		inside, err := s.contentsOf(ctx, db.Name)
 		if err != nil {
 			return now, err
@@ -106,7 +107,7 @@ func (databases) Carry(now, left Database) Database {
 
 // Compared returns the fields that are compared to detect a change, such as the owner and the extensions.
 func (databases) Compared(db Database) any {
-	compared := []any{db.Unknown, db.Exists, db.Owner, union(db.Extensions)}
+	compared := []any{db.Unknown, db.Exists, db.Owner, lists.Union(db.Extensions)}
 	if db.Pending != "" {
 		return append(compared, db.Pending)
 	}
@@ -225,21 +226,21 @@ func reshaped(ctx context.Context, s *server, now Database, owner string, extens
 		to.handTo(owner)
 		facts = append(facts, fmt.Sprintf("owner %s → %s", host.Quoted(now.Owner), host.Quoted(owner)))
 	}
-	if surplus := without(among(now.Added, now.Extensions), extensions); len(surplus) > 0 {
+	if surplus := lists.Without(among(now.Added, now.Extensions), extensions); len(surplus) > 0 {
 		inside, err := s.contentsOf(ctx, now.At.Name)
 		if err != nil {
 			return to, "", err
 		}
 		unused := inside.unused(surplus)
 		if len(unused) > 0 {
-			to.Extensions = without(to.Extensions, unused)
+			to.Extensions = lists.Without(to.Extensions, unused)
 			facts = append(facts, "drops "+port.NounNames("extension", unused))
 		}
-		if used := without(surplus, unused); len(used) > 0 {
+		if used := lists.Without(surplus, unused); len(used) > 0 {
 			facts = append(facts, "keeps "+port.NounNames("extension", used)+", in use")
 		}
 	}
-	missing := without(extensions, to.Extensions)
+	missing := lists.Without(extensions, to.Extensions)
 	if len(missing) > 0 {
 		facts = append(facts, "adds "+port.NounNames("extension", missing))
 	}
@@ -313,13 +314,13 @@ func (databases) Enact(ctx context.Context, w *port.World, store port.Store, c s
 // putExtensions drops and creates the extensions in which two states differ.
 func putExtensions(ctx context.Context, s *server, c single.Change[Database]) error {
 	database := c.To.At.Name
-	if surplus := without(c.From.Extensions, c.To.Extensions); len(surplus) > 0 {
+	if surplus := lists.Without(c.From.Extensions, c.To.Extensions); len(surplus) > 0 {
 		inside, err := s.contentsOf(ctx, database)
 		if err != nil {
 			return err
 		}
 		unused := inside.unused(surplus)
-		if used := without(surplus, unused); len(used) > 0 {
+		if used := lists.Without(surplus, unused); len(used) > 0 {
 			c.Step.Stays = "the database keeps " + port.NounNames("extension", used) + ", in use"
 		}
 		for _, name := range slices.Backward(among(inside.Extensions, unused)) { // newest first
@@ -328,7 +329,7 @@ func putExtensions(ctx context.Context, s *server, c single.Change[Database]) er
 			}
 		}
 	}
-	for _, name := range without(c.To.Extensions, c.From.Extensions) {
+	for _, name := range lists.Without(c.To.Extensions, c.From.Extensions) {
 		if err := s.setExtension(ctx, database, name, true); err != nil {
 			return failed(err, "create the extension %s", name)
 		}

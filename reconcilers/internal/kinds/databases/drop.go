@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -45,7 +46,7 @@ type examination struct {
 // holding summarizes a database's contents, like "3 tables", or returns "" if it is empty. It ignores the given
 // extensions, which golem created.
 func (c *contents) holding(own []string) string {
-	foreign := without(c.Extensions, append([]string{"plpgsql"}, own...))
+	foreign := lists.Without(c.Extensions, append([]string{"plpgsql"}, own...))
 	switch {
 	case c.Tables > 0:
 		return port.Counted(c.Tables, "table")
@@ -63,7 +64,7 @@ func inUse(db *databaseEntry) *serverError {
 		return nil
 	}
 	return &serverError{
-		busy, fmt.Sprintf("the database %s has %s, of %s", db.Name, port.Counted(len(db.Clients), "open connection"), port.AndList(union(db.Clients))),
+		busy, fmt.Sprintf("the database %s has %s, of %s", db.Name, port.Counted(len(db.Clients), "open connection"), port.AndList(lists.Union(db.Clients))),
 		"stop the programs that use it, then run golem again",
 	}
 }

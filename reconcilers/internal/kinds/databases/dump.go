@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
@@ -41,7 +42,7 @@ type Dumped struct {
 // Describe returns the sentences about the dump of an item. The fault is "" unless a changed table is not accepted.
 func (d Dumped) Describe(item string, accepted []string) (fault string, warnings []string) {
 	const changed = "The dump of %s may lack the rows of %s, because of a TRUNCATE, a rewrite or a rename during the dump."
-	if tables := without(d.Changed, accepted); len(tables) > 0 {
+	if tables := lists.Without(d.Changed, accepted); len(tables) > 0 {
 		fault = fmt.Sprintf(changed, item, named("table", tables))
 	}
 	if tables := among(d.Changed, accepted); len(tables) > 0 {
@@ -72,7 +73,7 @@ type dumpAttempt struct {
 
 // tolerates reports whether the attempt counts although some tables have changed.
 func (a dumpAttempt) tolerates(changed []string) bool {
-	return a.isLast || len(without(changed, a.excused)) == 0
+	return a.isLast || len(lists.Without(changed, a.excused)) == 0
 }
 
 // A changeError means that a change of a table has ended an attempt.
@@ -133,7 +134,7 @@ func (d *dumper) run(ctx context.Context) ([]string, error) {
 		if err != nil && (number == maxAttempts || !errors.As(err, new(changeError))) {
 			return nil, err
 		}
-		seen = union(seen, changed)
+		seen = lists.Union(seen, changed)
 		_, err = d.to.Seek(0, io.SeekStart)
 		if err := cmp.Or(err, d.to.Truncate(0), d.host.Wait(ctx, rand.N(maxPause))); err != nil {
 			return nil, err

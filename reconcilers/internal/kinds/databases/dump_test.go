@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 )
 
@@ -93,7 +94,7 @@ func TestATruncatedTableOfMariaDBCountsOnlyIfTheDumpHasFailed(t *testing.T) {
 		"new": table(2, 9), "with another's partition": table(2, 5),
 	}
 	silent := []string{"exchanged twice", "unreadable", "with another's partition"}
-	for dumpFailed, want := range map[bool][]string{false: silent, true: union(silent, []string{"truncated"})} {
+	for dumpFailed, want := range map[bool][]string{false: silent, true: lists.Union(silent, []string{"truncated"})} {
 		if got := now.changedSince(before, dumpFailed); !slices.Equal(got, want) {
 			t.Errorf("dumpFailed = %v: %q", dumpFailed, got)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -135,7 +136,7 @@ type userArguments struct {
 }
 
 func userArgumentsOf(a scrolls.Attrs) userArguments {
-	args := userArguments{grants: map[string]string{}, memberOf: union(port.Strings(a, "member_of")), requireTLS: a["require_tls"] == true}
+	args := userArguments{grants: map[string]string{}, memberOf: lists.Union(port.Strings(a, "member_of")), requireTLS: a["require_tls"] == true}
 	args.password, args.hasPassword = a["password"].(string)
 	for database, level := range port.Object(a, "grants") {
 		args.grants[database], _ = level.(string)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -111,7 +112,7 @@ func (st *Staged) finish(ctx context.Context) (loaded Loaded, err error) {
 		}
 	}
 	if len(created) > 0 { // somebody may have dropped them on purpose
-		loaded.Notes = append(loaded.Notes, "The restore brought back "+port.NounNames("user", union(created))+".")
+		loaded.Notes = append(loaded.Notes, "The restore brought back "+port.NounNames("user", lists.Union(created))+".")
 	}
 	if c, isPostgres := s.client.(*postgresClient); isPostgres {
 		loaded.StoppedPgCron, err = c.hasStoppedPgCron(context.WithoutCancel(ctx), l.Name)

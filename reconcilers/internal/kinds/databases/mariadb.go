@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -274,7 +275,7 @@ func (c *catalog) add(row mariaRow) error {
 		}
 	case row.Access != nil:
 		if u := c.user(address{Name: row.Access.User, Host: row.Access.Host}); u != nil {
-			names := without(strings.Split(strings.ToUpper(row.Access.Privileges), ","), []string{""})
+			names := lists.Without(strings.Split(strings.ToUpper(row.Access.Privileges), ","), []string{""})
 			u.accesses = append(u.accesses, access{Privileges: names, On: row.Access.On, database: row.Access.Database})
 		}
 	case row.Member != nil:

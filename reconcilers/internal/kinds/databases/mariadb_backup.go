@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/lists"
 	"golem/scrolls/pattern"
 )
 
@@ -74,7 +75,7 @@ func (c *mariaClient) attemptDump(ctx context.Context, attempt dumpAttempt, to i
 		return nil, err
 	}
 	now, listErr := c.innoDBTables(ctx, attempt.database)
-	return union(apart, now.changedSince(before, err != nil)), cmp.Or(listErr, err)
+	return lists.Union(apart, now.changedSince(before, err != nil)), cmp.Or(listErr, err)
 }
 
 // mariaInnoDBTables selects a row for each InnoDB table, or for each of its partitions. It omits the tables of full-text indexes.
@@ -146,12 +147,12 @@ WHERE TABLE_SCHEMA = %[1]s AND DATA_TYPE = 'float' AND NUMERIC_SCALE IS NULL AND
 func (c *mariaClient) dumpWarnings(ctx context.Context, database string) (warnings []string, err error) {
 	weak, err := c.queryGroups(ctx, fmt.Sprintf(mariaWeakParts, quoteMariaText(database)))
 	for _, engine := range []string{"MyISAM", "Aria"} {
-		if tables := union(weak[engine]); len(tables) > 0 {
+		if tables := lists.Union(weak[engine]); len(tables) > 0 {
 			warnings = append(warnings, fmt.Sprintf("may have %s from another moment than the other tables. Change the engine: ALTER TABLE … ENGINE=InnoDB",
 				named(engine+" table", tables)))
 		}
 	}
-	if columns := union(weak["FLOAT"]); len(columns) > 0 {
+	if columns := lists.Union(weak["FLOAT"]); len(columns) > 0 {
 		warnings = append(warnings, fmt.Sprintf("rounds %s to six digits. Change the type: ALTER TABLE … MODIFY … DOUBLE", named("FLOAT column", columns)))
 	}
 	return warnings, err

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"regexp"
 	"strings"
+
+	"golem/internal/lists"
 )
 
 // mariaPrivileges lists the privileges that each grant level adds to the level below.
@@ -45,7 +47,7 @@ func matches(pattern, database string) bool {
 }
 
 func (mariaEngine) held(u *userEntry, database string) []string {
-	return without(u.Privileges[patternOf(database)], []string{"USAGE"})
+	return lists.Without(u.Privileges[patternOf(database)], []string{"USAGE"})
 }
 
 // needed returns the privileges to grant for "read", "write" or "all". It includes those of an existing wildcard grant on
@@ -61,10 +63,10 @@ func (mariaEngine) needed(c *catalog, u *userEntry, database, level string, othe
 	switch {
 	case len(others) > 0 || wider == "":
 		return needed
-	case len(without(needed, u.Privileges[wider])) == 0:
+	case len(lists.Without(needed, u.Privileges[wider])) == 0:
 		return nil
 	}
-	return without(union(needed, u.Privileges[wider]), []string{"USAGE"})
+	return lists.Without(lists.Union(needed, u.Privileges[wider]), []string{"USAGE"})
 }
 
 func accountOf(user address) string {

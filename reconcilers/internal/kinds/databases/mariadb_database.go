@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/scrolls/pattern"
 )
@@ -54,7 +55,7 @@ func (c *mariaClient) dropDatabase(ctx context.Context, name string, proved chec
 	if err != nil {
 		return err
 	}
-	if len(without(others.objects(), proved.objects())) > 0 {
+	if len(lists.Without(others.objects(), proved.objects())) > 0 {
 		return errors.New(changed)
 	}
 	tables = slices.DeleteFunc(tables, func(t *mariaTable) bool { return t.Type == mariaSequence })
@@ -118,7 +119,7 @@ func (c *mariaClient) examine(ctx context.Context, database string) (*examinatio
 	if stray := strayFile(files); stray != "" {
 		found.Obstacles = append(found.Obstacles, "a dump cannot hold "+host.Quoted(path.Join(found.Dir, stray)))
 	}
-	return &examination{Obstacles: without(found.Obstacles, []string{""})}, nil
+	return &examination{Obstacles: lists.Without(found.Obstacles, []string{""})}, nil
 }
 
 // queryJSON reads the JSON that a statement selects.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/scrolls/pattern"
 )
 
@@ -37,7 +38,7 @@ func (c *mariaClient) findDefiners(ctx context.Context, database, objects string
 	for _, found := range definerClause().FindAllStringSubmatch(objects, -1) {
 		change.from = append(change.from, found[2])
 	}
-	change.from = without(union(change.from), accounts["known"])
+	change.from = lists.Without(lists.Union(change.from), accounts["known"])
 	switch {
 	case len(change.from) == 0:
 	case len(accounts["owner"]) == 0:

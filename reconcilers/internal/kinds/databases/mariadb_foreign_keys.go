@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 )
 
@@ -50,7 +51,7 @@ func (c *mariaClient) relink(ctx context.Context, l *loading) (notes []string, s
 		}
 	}
 	if len(tables) > 0 {
-		notes = []string{fmt.Sprintf("Check %s for rows that refer to rows which the restored %s lacks.", named("table", union(tables)), printable(l.Name))}
+		notes = []string{fmt.Sprintf("Check %s for rows that refer to rows which the restored %s lacks.", named("table", lists.Union(tables)), printable(l.Name))}
 	}
 	return notes, stuck, nil
 }

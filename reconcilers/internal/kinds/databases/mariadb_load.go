@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"golem/internal/lists"
 )
 
 // MariaDB cannot rename a database, so one RENAME TABLE exchanges all tables. Views, triggers, routines and events ("objects")
@@ -73,7 +75,7 @@ func (c *mariaClient) fillScratch(ctx context.Context, l *loading) error {
 	}
 	name := quoteMariaName(l.Name)
 	statements := []string{"CREATE DATABASE " + l.scratch + wanted.options(), "CREATE DATABASE IF NOT EXISTS " + name + wanted.options()}
-	for _, sequence := range union(outline.sequences) {
+	for _, sequence := range lists.Union(outline.sequences) {
 		if strings.HasPrefix(sequence, name+".") { // the table cannot be created without it; the swap brings the real one
 			statements = append(statements, "CREATE SEQUENCE IF NOT EXISTS "+sequence)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -58,7 +59,7 @@ func readOptions(w *port.World, planned map[string]host.Node) (string, error) {
 				candidates = append(candidates, path.Join(dir, name))
 			}
 		}
-		files = append(files, slices.DeleteFunc(union(candidates), func(file string) bool { return !isOptionFileIn(dir, file) })...)
+		files = append(files, slices.DeleteFunc(lists.Union(candidates), func(file string) bool { return !isOptionFileIn(dir, file) })...)
 	}
 	var all strings.Builder
 	for _, file := range files {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -15,7 +16,7 @@ import (
 func (mariaEngine) levelOf(held []string) string {
 	whole := ""
 	for _, level := range levels {
-		if len(without(privilegesOf(mariaPrivileges, level), held)) == 0 {
+		if len(lists.Without(privilegesOf(mariaPrivileges, level), held)) == 0 {
 			whole = level
 		}
 	}
@@ -45,7 +46,7 @@ func globalPrivileges(bits uint64) []string {
 			names = append(names, name)
 		}
 	}
-	return union(names)
+	return lists.Union(names)
 }
 
 // narrowest returns the pattern whose grant MariaDB uses for a database; "" if none covers it.

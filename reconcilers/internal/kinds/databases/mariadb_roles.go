@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"golem/internal/lists"
 )
 
 // golem saves the rows of the grant tables. GRANT statements would fail for the tables of a database that is restored later.
@@ -50,7 +52,7 @@ func (c *mariaClient) loadRoles(ctx context.Context, l *loading, sql string) err
 	} else {
 		paths := func(fields ...string) string { return "'$." + strings.Join(fields, "', '$.") + "'" }
 		statements = append(statements, fmt.Sprintf(mariaCompleteAccounts,
-			paths("account_locked", commentField, keptField), paths(without(loginFields, []string{"version_id"})...)))
+			paths("account_locked", commentField, keptField), paths(lists.Without(loginFields, []string{"version_id"})...)))
 	}
 	for _, table := range mariaGrantTables {
 		statements = append(statements, fmt.Sprintf("INSERT IGNORE INTO mysql.%s SELECT * FROM %[1]s%s", table, rows))

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golem/internal/lists"
 )
 
 func (c *postgresClient) saveAside(ctx context.Context, l *loading) (string, error) {
@@ -55,7 +57,7 @@ func (c *postgresClient) fillScratch(ctx context.Context, l *loading) error {
 			return cmp.Or(err, fmt.Errorf("it needs a locale that PostgreSQL lacks: declare locale %q {} before the server, or restart the server if the host has it", locale[1]))
 		}
 	}
-	create := createRoles(union(p.roles)) + p.create + " CONNECTION LIMIT 0 OWNER " + quoteName(p.owner)
+	create := createRoles(lists.Union(p.roles)) + p.create + " CONNECTION LIMIT 0 OWNER " + quoteName(p.owner)
 	if err := c.loadScratch(ctx, l, create, options); err != nil {
 		return err
 	}
@@ -66,7 +68,7 @@ func (c *postgresClient) fillScratch(ctx context.Context, l *loading) error {
 	}
 	extensions := databaseArgumentsOf(l.Declared).extensions
 	if !l.HadData || l.Declared == nil {
-		extensions = without(l.inside.Extensions, []string{"plpgsql"})
+		extensions = lists.Without(l.inside.Extensions, []string{"plpgsql"})
 	}
 	for _, name := range extensions {
 		if err := c.setExtension(ctx, l.scratch, name, true); errors.As(err, new(*statementError)) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 )
 
@@ -42,7 +43,7 @@ func (postgresEngine) given(c *catalog, u *userEntry, recorded map[string][]stri
 			if i := slices.IndexFunc(names, func(name string) bool { return groupOf(name, level) == role }); i >= 0 {
 				database = names[i] // groupOf shortens long database names
 			}
-			given[database] = union(given[database], []string{level})
+			given[database] = lists.Union(given[database], []string{level})
 		}
 	}
 	return given
@@ -65,11 +66,11 @@ func (postgresEngine) beyond(ctx context.Context, w *port.World, s *server, now,
 		direct = u.rolesOn(postgresql)
 	}
 	direct = rolesAfter(direct, now, to)
-	for _, level := range without(now.Grants[database], to.Grants[database]) {
-		direct = without(direct, []string{groupOf(database, level)})
+	for _, level := range lists.Without(now.Grants[database], to.Grants[database]) {
+		direct = lists.Without(direct, []string{groupOf(database, level)})
 	}
 	for _, level := range to.Grants[database] {
-		direct = union(direct, []string{groupOf(database, level)})
+		direct = lists.Union(direct, []string{groupOf(database, level)})
 	}
 	roles, all := s.rolesOf(name, direct), []access(nil)
 	for _, role := range roles {

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/room"
 	"golem/reconcilers/port"
@@ -96,7 +97,7 @@ func checkUnchanged(ctx context.Context, w *port.World, store port.Store, c sing
 	if err != nil {
 		return failed(err, "compare it with its dump")
 	}
-	for _, object := range union(live.objects(), proved.objects()) {
+	for _, object := range lists.Union(live.objects(), proved.objects()) {
 		if live[object] != proved[object] {
 			return &proofError{fmt.Sprintf("it stays, because the %s differs in its loaded dump", object), differsHint(db.At.Engine)}
 		}

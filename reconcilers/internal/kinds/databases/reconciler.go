@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -193,15 +194,7 @@ func failed(err error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
 }
 
-// without returns the elements of the first list that are not in the second, in their order.
-func without(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
-}
-
 // among returns the elements of the first list that are also in the second, in their order.
-func among(names, others []string) []string { return without(names, without(names, others)) }
-
-// union returns the distinct names in lists, sorted, or nil if there are none.
-func union(lists ...[]string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
+func among(names, others []string) []string {
+	return lists.Without(names, lists.Without(names, others))
 }

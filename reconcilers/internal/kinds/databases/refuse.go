@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -86,8 +87,8 @@ func checkSettings(ctx context.Context, w *port.World, s *server, db Database) (
 
 // checkExtensions checks that the server has each new extension, and that its dependencies exist or are listed before it.
 func checkExtensions(ctx context.Context, w *port.World, s *server, now, to Database) (missing, err error) {
-	added := without(to.Extensions, now.Extensions)
-	if lacking := without(added, s.Available); len(lacking) > 0 {
+	added := lists.Without(to.Extensions, now.Extensions)
+	if lacking := lists.Without(added, s.Available); len(lacking) > 0 {
 		return attrError("extensions", "Extension is not installed",
 			"PostgreSQL does not have %s. Declare its package before this database", port.NounNames("extension", lacking)), nil
 	}
@@ -107,7 +108,7 @@ func checkExtensions(ctx context.Context, w *port.World, s *server, now, to Data
 		return nil, failed(err, "read the extensions of PostgreSQL")
 	}
 	for i, name := range added {
-		if first := without(requires[name], slices.Concat(present, added[:i])); len(first) > 0 {
+		if first := lists.Without(requires[name], slices.Concat(present, added[:i])); len(first) > 0 {
 			return attrError("extensions", "Extension requires another extension", "%q requires %s. List that before it", name, port.NounNames("extension", first)), nil
 		}
 	}
@@ -131,7 +132,7 @@ func checkUserChange(ctx context.Context, w *port.World, s *server, now User, to
 			"set strict_password_validation = OFF under [mysqld], and restart the server",
 		}
 	}
-	for _, database := range union(slices.Collect(maps.Keys(now.Grants)), slices.Collect(maps.Keys(to.Grants))) {
+	for _, database := range lists.Union(slices.Collect(maps.Keys(now.Grants)), slices.Collect(maps.Keys(to.Grants))) {
 		if to.At.Engine != postgresql || slices.Equal(now.Grants[database], to.Grants[database]) {
 			continue
 		}
@@ -193,7 +194,7 @@ func warnOfDatabase(ctx context.Context, w *port.World, s *server, v databaseVie
 	if err != nil {
 		return err
 	}
-	if others := without(inside.Owners, []string{owner}); len(others) > 0 {
+	if others := lists.Without(inside.Owners, []string{owner}); len(others) > 0 {
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "owner", Message: fmt.Sprintf(
 			"The tables stay with %s, so %s cannot read them without a grant. Write grants = { %q = \"all\" } in its database_user.",
 			port.AndList(others), host.Quoted(owner), t.To.At.Name)})

@@ -1,6 +1,10 @@
 package databases
 
-import "cmp"
+import (
+	"cmp"
+
+	"golem/internal/lists"
+)
 
 // This file keeps a repair from changing what an undo restores. A change records the current state as the original.
 // After a change by hand, the original must come from the state that golem left instead.
@@ -10,7 +14,7 @@ func (db *Database) keepOriginal(v databaseView) {
 	if v.Old == nil || !v.Left.Exists || v.Left.Unknown {
 		return
 	}
-	db.Added = without(db.Added, without(v.Left.Extensions, v.Left.Added))
+	db.Added = lists.Without(db.Added, lists.Without(v.Left.Extensions, v.Left.Added))
 	if db.OldOwner != "" && databaseArgumentsOf(v.Old.Attrs).owner != "" {
 		db.OldOwner = cmp.Or(v.Left.OldOwner, v.Left.Owner)
 	}
@@ -31,8 +35,8 @@ func (u *User) keepOriginal(v userView) {
 	if old.requireTLS && left.TLS && !left.AddedTLS {
 		u.AddedTLS = false
 	}
-	u.Joined = union(without(u.Joined, without(left.Roles, left.Joined)))
+	u.Joined = lists.Union(lists.Without(u.Joined, lists.Without(left.Roles, left.Joined)))
 	for database := range old.grants {
-		put(u.Given, database, without(u.Given[database], without(left.Grants[database], left.Given[database])))
+		put(u.Given, database, lists.Without(u.Given[database], lists.Without(left.Grants[database], left.Given[database])))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -72,13 +73,13 @@ func databasesOf(states ...User) []string {
 	for _, u := range states {
 		names = slices.AppendSeq(slices.AppendSeq(names, maps.Keys(u.Grants)), maps.Keys(u.Levels))
 	}
-	return union(names)
+	return lists.Union(names)
 }
 
 // describeGrant describes the change of a user's level on a database. It returns "" if the level stays as declared.
 func describeGrant(now, to User, database string) string {
 	was, is, name := now.levelOn(database), to.levelOn(database), host.Quoted(database)
-	gains := len(without(to.Grants[database], now.Grants[database])) > 0
+	gains := len(lists.Without(to.Grants[database], now.Grants[database])) > 0
 	isSame := !gains && !now.loses(to, database)
 	switch {
 	case isSame && slices.Contains(now.Gaps, database):
@@ -101,7 +102,7 @@ func describeGrant(now, to User, database string) string {
 
 // loses reports whether changing u to the given state revokes any privilege on the database.
 func (u User) loses(to User, database string) bool {
-	return len(without(u.Grants[database], to.Grants[database])) > 0
+	return len(lists.Without(u.Grants[database], to.Grants[database])) > 0
 }
 
 // warnOfRights warns if the user has more rights than declared, or if its views and routines may fail after a revoke.
@@ -137,7 +138,7 @@ func warnOfRights(ctx context.Context, w *port.World, s *server, now User, t *us
 func describeBeyond(beyond []access, user, database, level string) string {
 	var privileges, reasons []string
 	for _, a := range beyond {
-		privileges = union(privileges, a.Privileges)
+		privileges = lists.Union(privileges, a.Privileges)
 		if !slices.Contains(reasons, a.why(user)) {
 			reasons = append(reasons, a.why(user))
 		}
@@ -163,7 +164,7 @@ func describeBeyond(beyond []access, user, database, level string) string {
 func exceeding(all []access, allowed []string) []access {
 	var beyond []access
 	for _, a := range all {
-		if a.Privileges = without(a.Privileges, allowed); len(a.Privileges) > 0 {
+		if a.Privileges = lists.Without(a.Privileges, allowed); len(a.Privileges) > 0 {
 			beyond = append(beyond, a)
 		}
 	}
@@ -173,7 +174,7 @@ func exceeding(all []access, allowed []string) []access {
 // withTheirRoles returns roles, plus every role that they are direct or indirect members of.
 func withTheirRoles(roles []string, memberOf func(role string) []string) []string {
 	for i := 0; i < len(roles); i++ {
-		roles = append(roles, without(memberOf(roles[i]), roles)...)
+		roles = append(roles, lists.Without(memberOf(roles[i]), roles)...)
 	}
 	return roles
 }

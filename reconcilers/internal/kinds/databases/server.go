@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -176,11 +177,11 @@ type contents struct {
 
 // unused returns the extensions in names that no object and no remaining extension depends on.
 func (c *contents) unused(names []string) []string {
-	names = without(names, c.InUse)
+	names = lists.Without(names, c.InUse)
 	for count := -1; count != len(names); {
 		count = len(names)
-		for _, stays := range without(c.Extensions, names) {
-			names = without(names, c.Requires[stays])
+		for _, stays := range lists.Without(c.Extensions, names) {
+			names = lists.Without(names, c.Requires[stays])
 		}
 	}
 	return names

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -110,7 +111,7 @@ func put(grants map[string][]string, database string, privileges []string) {
 	if len(privileges) == 0 {
 		delete(grants, database)
 	} else {
-		grants[database] = union(privileges)
+		grants[database] = lists.Union(privileges)
 	}
 }
 
@@ -280,7 +281,7 @@ func (u *User) setGrants(w *port.World, s *server) (missing, err error) {
 		if err := checkPattern(u.At, database); err != nil && len(needed) > 0 {
 			return nil, err
 		}
-		put(u.Given, database, without(needed, others))
+		put(u.Given, database, lists.Without(needed, others))
 		put(u.Grants, database, slices.Concat(others, needed))
 	}
 	return missing, nil
@@ -290,10 +291,10 @@ func (u *User) setGrants(w *port.World, s *server) (missing, err error) {
 func (u *User) revokeGiven() {
 	others := map[string][]string{}
 	for database, privileges := range u.Grants {
-		put(others, database, without(privileges, u.Given[database]))
+		put(others, database, lists.Without(privileges, u.Given[database]))
 	}
 	u.Grants, u.Given = others, map[string][]string{}
-	u.Roles, u.Joined = union(without(u.Roles, u.Joined)), nil
+	u.Roles, u.Joined = lists.Union(lists.Without(u.Roles, u.Joined)), nil
 }
 
 // describeNewUser describes a new user's login and grants for the plan.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -77,19 +78,19 @@ func putLogin(ctx context.Context, s *server, now *userEntry, c single.Change[Us
 // putGrants grants and revokes privileges to reach the user's planned state. The current entry is nil for a missing user.
 func putGrants(ctx context.Context, s *server, now *userEntry, c single.Change[User]) error {
 	at := c.To.At
-	for _, database := range union(slices.Collect(maps.Keys(c.From.Grants)), slices.Collect(maps.Keys(c.To.Grants))) {
+	for _, database := range lists.Union(slices.Collect(maps.Keys(c.From.Grants)), slices.Collect(maps.Keys(c.To.Grants))) {
 		was, is := c.From.Grants[database], c.To.Grants[database]
 		if slices.Equal(was, is) && (!slices.Contains(c.From.Gaps, database) || slices.Contains(c.To.Gaps, database)) {
 			continue
 		}
 		if now != nil {
 			held := engines[at.Engine].held(now, database)
-			if more := without(without(is, was), held); len(more) > 0 {
+			if more := lists.Without(lists.Without(is, was), held); len(more) > 0 {
 				if err := s.grant(ctx, at, database, more); err != nil {
 					return failed(err, "grant rights on %s to %s", database, at.Name)
 				}
 			}
-			if less := among(without(was, is), held); len(less) > 0 {
+			if less := among(lists.Without(was, is), held); len(less) > 0 {
 				if err := s.revoke(ctx, at, database, less); err != nil {
 					return failed(err, "revoke rights on %s from %s", database, at.Name)
 				}

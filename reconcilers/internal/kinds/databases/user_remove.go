@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -93,7 +94,7 @@ func holdsOf(ctx context.Context, s *server, u *userEntry, now User) ([]hold, er
 	for _, privileges := range u.Privileges {
 		given -= len(privileges)
 	}
-	if given < 0 || len(without(u.roles, now.Joined)) > 0 {
+	if given < 0 || len(lists.Without(u.roles, now.Joined)) > 0 {
 		holds = append(holds, hold{How: holdsGrants})
 	}
 	return holds, nil
@@ -152,7 +153,7 @@ func describeHolds(holds []hold) string {
 				names = append(names, host.Quoted(cmp.Or(h.Member, h.Database)))
 			}
 		}
-		return union(names)
+		return lists.Union(names)
 	}
 	switch {
 	case len(named(holdsDatabase)) > 0:

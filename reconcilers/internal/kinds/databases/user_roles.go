@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -29,16 +30,16 @@ func (u *userEntry) rolesOn(engine string) []string {
 // that somebody has given an option or another grantor since is no longer golem's.
 func (u *User) readRoles(entry *userEntry, declared, joined []string) {
 	held := entry.rolesOn(u.At.Engine)
-	u.Roles = union(among(slices.Concat(declared, joined), held))
-	u.Joined = union(slices.DeleteFunc(among(joined, held), func(role string) bool {
+	u.Roles = lists.Union(among(slices.Concat(declared, joined), held))
+	u.Joined = lists.Union(slices.DeleteFunc(among(joined, held), func(role string) bool {
 		return u.At.Engine == postgresql && !slices.Contains(entry.Privileges[role], plainMember)
 	}))
 }
 
 // setRoles plans the declared memberships, after revokeGiven has removed golem's earlier ones.
 func (u *User) setRoles(roles []string) {
-	u.Joined = union(without(roles, u.Roles))
-	u.Roles = union(u.Roles, roles)
+	u.Joined = lists.Union(lists.Without(roles, u.Roles))
+	u.Roles = lists.Union(u.Roles, roles)
 }
 
 // isPredefined reports whether a role has a name that only PostgreSQL itself may use.
@@ -115,10 +116,10 @@ func mayProvide(w *port.World, t *port.Turn, missing error) func(earlier *port.T
 // describeRoles describes a change of memberships for the plan.
 func describeRoles(now, to User) string {
 	var facts []string
-	if more := without(to.Roles, now.Roles); len(more) > 0 {
+	if more := lists.Without(to.Roles, now.Roles); len(more) > 0 {
 		facts = append(facts, "becomes a member of "+listRoles(more))
 	}
-	if less := without(now.Roles, to.Roles); len(less) > 0 {
+	if less := lists.Without(now.Roles, to.Roles); len(less) > 0 {
 		facts = append(facts, "is no longer a member of "+listRoles(less))
 	}
 	return port.JoinReasons(facts...)
@@ -134,13 +135,13 @@ func listRoles(roles []string) string {
 
 // rolesAfter returns the user's direct memberships after the change from now to the given state.
 func rolesAfter(held []string, now, to User) []string {
-	return union(without(held, without(now.Roles, to.Roles)), to.Roles)
+	return lists.Union(lists.Without(held, lists.Without(now.Roles, to.Roles)), to.Roles)
 }
 
 // putRoles grants and revokes the memberships in which two states differ. An undo skips a role that somebody has dropped.
 func putRoles(ctx context.Context, s *server, now *userEntry, from, to User, isUndo bool) error {
 	held := now.rolesOn(to.At.Engine)
-	for _, role := range without(without(to.Roles, from.Roles), held) {
+	for _, role := range lists.Without(lists.Without(to.Roles, from.Roles), held) {
 		if isUndo && s.user(address{Name: role}) == nil {
 			continue
 		}
@@ -148,7 +149,7 @@ func putRoles(ctx context.Context, s *server, now *userEntry, from, to User, isU
 			return failed(err, "make %s a member of %s", to.At.Name, role)
 		}
 	}
-	for _, role := range among(without(from.Roles, to.Roles), held) {
+	for _, role := range among(lists.Without(from.Roles, to.Roles), held) {
 		if err := s.setMember(ctx, to.At, role, false); err != nil {
 			return failed(err, "revoke the role %s from %s", role, to.At.Name)
 		}
