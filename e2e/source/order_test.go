@@ -113,7 +113,7 @@ var testPackages = map[string][]string{
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {
 		"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls",
-		"golem/reconcilers/internal/claims",
+		"golem/reconcilers/internal/claims", "golem/internal/boot",
 		"golem/reconcilers/single", // for the faulty kinds of its own tests
 	},
 	"golem/reconcilers/suite/applytest": {
