@@ -89,6 +89,12 @@ func (m *Machine) Check(err error) {
 // the tree.
 func (m *Machine) mount() {
 	m.T.Helper()
+	m.mountCopyOf(nil)
+}
+
+// mountCopyOf is mount with a copy of another machine's layer, unless original is nil.
+func (m *Machine) mountCopyOf(original *Machine) {
+	m.T.Helper()
 	tree, err := BaseTree()
 	m.Check(err)
 	if m.Tree != "" {
@@ -114,6 +120,9 @@ func (m *Machine) mount() {
 	for _, dir := range []string{upper, work, m.Root} {
 		m.Check(os.Mkdir(dir, 0o755))
 		m.Check(os.Chmod(dir, 0o755)) // whatever the umask: upper's mode is that of /
+	}
+	if original != nil {
+		m.Check(harness.Quiet(exec.Command("cp", "--archive", original.Dir+"/upper/.", upper)))
 	}
 	options := ",redirect_dir=on,index=on" // directories of the lower layers can be renamed, as on any other file system
 	if !m.syncs {
