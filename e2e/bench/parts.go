@@ -43,6 +43,7 @@ func allParts(golem string) []part {
 		{"load", hasNoWatch(func() (string, error) { return loadTable(golem) })},
 		{"triggers", hasNoWatch(triggersTable)},
 		{"sandbox", sandboxTable},
+		{"image", hasNoWatch(imageTable)},
 		{"growth", hasNoWatch(func() (string, error) { return growthTable(golem) })},
 		{"start", hasNoWatch(func() (string, error) { return startTable(golem) })},
 		{"booted", hasNoWatch(bootedTable)},
