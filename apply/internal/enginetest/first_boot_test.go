@@ -135,3 +135,37 @@ func TestExcludingAGlyphThatWaitsDoesNotLetTheNextCommandRun(t *testing.T) {
 		t.Errorf("a glyph that waits is also listed as left out: %+v", r.LeftOut)
 	}
 }
+
+func TestTheFirstApplyAfterTheBootFinishesTheWorkThatWaited(t *testing.T) {
+	files := map[string]string{"main.hcl": `
+file "/etc/filter.conf" { content = "x" }
+service "filter.service" { reload_on = ["/etc/filter.conf"] }
+service "plain.service" { state = "running" }
+command "warm" { run = ["test", "warm"] }
+file "/etc/last" { content = "x" }
+check "command" { run = ["test", "works"] }
+`}
+	twin, image := applytest.NewUnitHost(t), applytest.NewUnitHost(t)
+	twin.Ctl("start", "filter.service")
+	twin.MustApply(t, loadFiles(t, files))
+
+	boot := inChroot(image.TempHost)
+	r := image.MustApply(t, loadFiles(t, files))
+	wantWaiting(t, r, "run start service:plain.service", "run apply command:warm", "run apply file:/etc/last",
+		"run reload service:filter.service", "run check command")
+	image.Is("plain.service", "inactive")
+	image.Content(t, "/etc/last", "")
+
+	boot()
+	image.Ctl("start", "filter.service")
+	r = image.MustApply(t, loadFiles(t, files))
+	wantWaiting(t, r)
+	if want := []string{"service:filter.service reload", r.Plan.AllChecks[0].Name()}; !slices.Equal(r.Due, want) {
+		t.Errorf("after the boot, %q was due, want %q", r.Due, want)
+	}
+	image.Same("after the boot", twin.Print())
+	image.Content(t, "/etc/last", "x")
+	if p := image.MustApply(t, loadFiles(t, files)).Plan; !p.Empty() {
+		t.Errorf("the second plan is not empty:\n%s", applytest.PlanText(t, p))
+	}
+}
