@@ -23,6 +23,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 
 	{"fetch adopt/scan_shipped.go containers/create.go archives/enact.go internal/kinds/databases/purge.go packages", scratchCalls, "golem's scratch files"},
 	{"internal/kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
+	{"internal/system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},
 	{"git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},
 	{"internal/kinds/databases/load.go internal/kinds/databases/mariadb_load.go", "os.Remove", "a restore's own progress and saved objects"},
 	{"internal/kinds/databases/load_files.go", "os.Remove host.ReplaceFile", "a restore's unfinished dumps"},
@@ -46,7 +47,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"containers/network_enact.go", "os.Remove", "an empty file"},
 	{"kernel/proc_sys.go command/boot.go internal/system/room/memory.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
 	{"repository/lists.go", "os.Remove", "apt's lists are a cache"},
-	{"mounts/swap.go", "host.Remove Renameat", "swap space that is out of use; any other file passes the door first"},
+	{"mounts/swap_enact.go mounts/first_boot.go", "host.Remove Renameat", "swap space that is out of use; any other file passes the door first"},
 	{"locales", "os.RemoveAll os.Rename", "localedef compiles a locale again; other files in it are backed up first"},
 	{"git/files.go", "os.RemoveAll host.Remove Renameat Renameat2 Known", "git's own state, and files that a commit or backup.go has"},
 	{"packages internal/undo/changeset", "host.Remove", "data after port.KeepTree; sockets"},

@@ -49,6 +49,7 @@ func readFromFiles(h *host.Host, names []string) (all []*Unit) {
 	if len(names) == 0 {
 		return nil
 	}
+	h.Trace.Lose(host.ErrText("units are read from their files"))
 	root := rootOf(h)
 	index := unitfiles.ReadPermanent(root)
 	for _, name := range names {
