@@ -13,7 +13,7 @@ is_local() { [[ $1 =~ ^(localhost|127\.0\.0\.1)(:[0-9]+)?$ ]]; }
 
 # A site of golem without a certificate, trusted proxies or headers of its own always tells the application "http".
 has_only_plain_sites() {
-  local site sites backend="(server |://)127\.0\.0\.1:$target[ ;/]"
+  local site sites backend="(server |://)127\.0\.0\.1:${target}[ ;/]"
   local sets_scheme='ssl_certificate|x.forwarded.proto|fastcgi_param +HTTPS|include ' plain='X-Forwarded-Proto \$scheme;|include fastcgi_params;'
   [ -z "$root" ] || backend="root \"${0%/*}/current/"
   mapfile -t sites < <(grep -lsE "$backend" /etc/nginx/{conf.d,sites-enabled}/*)
