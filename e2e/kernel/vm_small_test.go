@@ -105,12 +105,14 @@ func testHungryBuild(t *testing.T, v *vm) {
 	v.sh(`git init -q /srv/code; cd /srv/code; echo a >index.html; git add .; git -c user.name=t -c user.email=t@example.invalid commit -qm a
 mkdir -p ` + machine.Site + "; cd " + machine.Site + "; golem add app")
 	survives := v.holdMemory(220)
-	said := v.applyExits(3, `scroll "shop" {
+	v.declare(unwatched + `scroll "shop" {
   source     = "./modules/app"
   name       = "shop"
   repository = "/srv/code"
   build      = [["perl", "-e", "push @all, 'x' x 1e6 while 1"]]
 }`)
+	said := v.exits(3, "systemd-run -qP --wait --collect -E HOME=/root -p OOMPolicy=continue golem "+strings.Join(machine.ApplySite, " ")) // as the timer does
+	t.Log(said)
 	harness.SaysAll(t, said, "killed by the kernel: out of memory", "the kernel killed perl", `swap "/swapfile"`)
 	harness.Hides(t, "exit status 137", said)
 	if n := strings.Count(said, "the kernel killed"); n != 1 {

@@ -129,3 +129,9 @@ func TestGoInstallKnowsItsVersion(t *testing.T) {
 	run(dir+"/clone", "go", "install", ".")
 	harness.Says(t, run(dir, dir+"/bin/golem", "version"), run(dir+"/clone", "git", "rev-parse", "HEAD")[:12])
 }
+
+func TestTheTimersUnitsOutliveABuildThatIsKilledForMemory(t *testing.T) {
+	for _, file := range []string{"../../.ci/package/golem.service", "../../commands/internal/modules/pull/main.hcl"} {
+		harness.Says(t, harness.ReadPage(t, file), "OOMPolicy=continue")
+	}
+}

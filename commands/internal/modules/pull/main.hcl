@@ -57,6 +57,7 @@ file "/etc/systemd/system/golem-pull.service" {
     CacheDirectory=golem-pull
     CacheDirectoryMode=0700
     KillMode=process
+    OOMPolicy=continue
     TimeoutStopSec=infinity
     SendSIGKILL=no
   END
