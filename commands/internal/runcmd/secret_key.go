@@ -71,7 +71,7 @@ func findInherited(env *command.Env, g goal) (secrets.Shared, error) {
 
 // printShared ends the output of a plan or an apply. It writes to stderr, which --quiet and --json leave alone.
 func printShared(env *command.Env, shared secrets.Shared) {
-	fmt.Fprint(env.UI.Stderr, shared)
+	fmt.Fprintf(env.UI.Stderr, "%s", shared)
 }
 
 // keyInFile returns the key file's key, for comparison. A damaged file counts as none; the next run reports it.

@@ -84,9 +84,9 @@ func (c client) servicesWithDatabases(running project, dir string) []string {
 }
 
 // dirOf returns the host's path of one of a container's mounts, or "" for a container from the journal.
-func (k container) dirOf(one mount) string {
-	if k.details != nil {
-		for _, m := range k.details.Mounts {
+func (c container) dirOf(one mount) string {
+	if c.details != nil {
+		for _, m := range c.details.Mounts {
 			if m.Destination == one.Target {
 				return m.Source
 			}
