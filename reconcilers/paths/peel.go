@@ -59,7 +59,7 @@ func (o *observer) peelOnto(last *memo) {
 	}
 }
 
-// without returns the current content with only the recorded edit with index i undone.
+// without returns the current content as it would be without the i-th recorded edit. The other edits stay.
 func (o *observed) without(i int) port.PeelResult {
 	if len(o.recorded.edits) == 1 && o.memo.bare != nil {
 		off := o.peels[0]

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
@@ -131,15 +132,5 @@ func (u *uploader) checkWhole(ctx context.Context, d *draft) error {
 	if err := u.state.remove(seenFile, fullFile, acceptedFile); err != nil || len(d.faults) == 0 {
 		return err
 	}
-	return failf("The backup is not whole, so no snapshot expired. %s", strings.Join(unique(d.faults), " "))
-}
-
-// unique returns the first of each text, in order.
-func unique(texts []string) (first []string) {
-	for _, text := range texts {
-		if !slices.Contains(first, text) {
-			first = append(first, text)
-		}
-	}
-	return first
+	return failf("The backup is not whole, so no snapshot expired. %s", strings.Join(lists.AppendMissing(nil, d.faults), " "))
 }

@@ -23,7 +23,7 @@ const (
 // insertsHistory starts the line before the rows of a versioned table.
 const insertsHistory = "/*M!101100 SET @old_system_versioning_insert_history="
 
-// withOwnRowEnds returns a dump in which the present rows of versioned tables end as this server's do.
+// withOwnRowEnds returns a dump in which the present rows of versioned tables have this server's greatest row_end.
 func (c *mariaClient) withOwnRowEnds(ctx context.Context, dump io.Reader) (io.ReadCloser, error) {
 	isLate := false // on a 32-bit machine, no version has the late row end
 	err := c.queryJSON(ctx, "SET time_zone = '+00:00'; SELECT IF(FROM_UNIXTIME(4294967295) IS NULL, 'false', 'true')", &isLate)
