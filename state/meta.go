@@ -7,7 +7,8 @@ import (
 
 // The meta table holds the named values that have no table of their own. A new table or column would need a new
 // schema, which would lock out the older golem that a host's timer may run.
-// This file declares every row, except "drained" of package status. The names are stored, and must never change.
+// This file declares every row, except "drained" of package status and "build" of package secrets. The names are stored,
+// and must never change.
 
 // A Row identifies one value in the meta table.
 type Row struct{ name string }
@@ -20,7 +21,6 @@ var (
 	PlanKeyRow   = Row{"plan_key"}   // the key that encrypts the body of a saved plan
 	SecretKeyRow = Row{"secret_key"} // the key that generated secrets are derived from
 	SecretsRow   = Row{"secrets"}    // the generated secrets that runs have applied, without their values
-	BuildRow     = Row{"build"}      // set from a build that generated secrets or keys, until the first run after the boot
 	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically
 	BaselineRow  = Row{"baseline"}   // the host's health before the newest run that checked it
 	TriggersRow  = Row{"triggers"}   // the triggers of the newest run that had any

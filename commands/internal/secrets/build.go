@@ -23,7 +23,10 @@ var initPrograms = []string{"init", "openrc-init", "runit", "runit-init"}
 // mayBeBuild reports whether the host is a chroot, or a container without an init. golem cannot tell a Dockerfile from such
 // a container.
 func mayBeBuild(h *host.Host) bool {
-	return boot.IsAhead(h) || (h.Booted && !h.Systemd() && !slices.Contains(initPrograms, h.InitName()))
+	if boot.IsAhead(h) {
+		return true
+	}
+	return h.Booted && !h.Systemd() && !slices.Contains(initPrograms, h.InitName())
 }
 
 // A rowReader is a state.Reader or a state.Journal.
@@ -69,24 +72,28 @@ func BuildWarnings(h *host.Host, journal rowReader, scroll *scrolls.Scroll, p *p
 	return all, nil
 }
 
+// buildRow names a row of the journal's meta table. It is set from a build that generated secrets or keys, until the first
+// run after the boot.
+const buildRow = "build"
+
 // RecordBuild notes in the journal that an approved plan generates secrets or keys in a build. Call it before Record.
 func RecordBuild(h *host.Host, journal *state.Journal, scroll *scrolls.Scroll, p *plan.Plan) error {
 	if generated, err := BuildWarnings(h, journal, scroll, p); err != nil || len(generated) == 0 {
 		return err
 	}
-	return journal.Do(func(tx *state.Tx) error { return state.BuildRow.SetText(tx, "true") })
+	return journal.Do(func(tx *state.Tx) error { return tx.SetMeta(buildRow, "true") })
 }
 
 // ForgetBuild removes the note of RecordBuild, once a run has named the shared secrets.
 func ForgetBuild(journal *state.Journal) error {
-	return journal.Do(func(tx *state.Tx) error { return state.BuildRow.SetText(tx, "") })
+	return journal.Do(func(tx *state.Tx) error { return tx.SetMeta(buildRow, "") })
 }
 
 // IsFirstBoot reports whether a booted host's journal comes from a build, and has seen no run since. An older golem left
 // no note of the build, but its journal belongs to no machine if the image had no machine id.
 func IsFirstBoot(env *command.Env) (bool, error) {
 	return command.QueryJournal(env, func(r *state.Reader) (bool, error) {
-		build, buildErr := state.BuildRow.Text(r)
+		build, buildErr := r.Meta(buildRow)
 		machine, machineErr := state.MachineRow.Text(r)
 		isUnbound := r.Exists() && machine == "" && facts.MachineID(env.Host) != ""
 		return build != "" || isUnbound, errors.Join(buildErr, machineErr)
