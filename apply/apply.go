@@ -115,7 +115,8 @@ func (e *engine) run(ctx context.Context) (*Report, error) {
 
 // change has the phases that change the host.
 func (e *engine) change(ctx context.Context) (*Report, error) {
-	if e.Back != nil || e.Destroy || (e.plan.Upgrade != nil && e.plan.Upgrade.Back) {
+	undoesUpgrade := e.plan.Upgrade != nil && e.plan.Upgrade.Back
+	if e.Back != nil || e.Destroy || undoesUpgrade {
 		ctx = unanswered.InUndo(ctx)
 	}
 	e.kernelLog = kernellog.Follow(e.Host)

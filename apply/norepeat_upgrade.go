@@ -207,7 +207,8 @@ func stopsOtherwise(f checks.Failure, withNew []checks.Failure) bool {
 	}
 	isAlike := func(other checks.Failure) bool {
 		now, before := loggedError(f), loggedError(other)
-		return other.Check == f.Check && (now == before || now == "" || before == "")
+		mayBeSameError := now == before || now == "" || before == ""
+		return other.Check == f.Check && mayBeSameError
 	}
 	return strings.HasPrefix(f.Check, unitCheckPrefix) && !slices.ContainsFunc(withNew, isAlike)
 }

@@ -46,7 +46,8 @@ func (x *executor) lightWorkOf(leaf *plan.Leaf) *lightWork {
 		}
 		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
 		isOtherKind := unit == "" && t.Sort != port.PathSort
-		if isOtherKind || t.Deferred != nil || (removesOrStops(t) && x.plan.Back == 0) {
+		removesInApply := removesOrStops(t) && x.plan.Back == 0
+		if isOtherKind || t.Deferred != nil || removesInApply {
 			return nil
 		}
 		for _, effect := range t.Units {

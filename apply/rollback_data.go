@@ -76,11 +76,12 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 	m = &reconcilers.DataMove{
 		Scroll: h.lineage, Revision: h.newest() + 1, Code: h.data.CodeOf(first), Sources: sources, Targets: h.targets, NeedsName: h.hasOthers,
 	}
+	goesBackWhole := m.Code > 0 && len(h.targets) == 0
 	switch {
 	case !isDone && h.lineage == port.UpgradeLineage: // the checkpoints name their packages' versions
 		m.Code = first.Code()
 		return m, "", nil
-	case isDone && m.Code > 0 && len(h.targets) == 0 && isLimitedRollback(h.get(first.RestoredBy)): // the other leaves' code is left
+	case isDone && goesBackWhole && isLimitedRollback(h.get(first.RestoredBy)): // the other leaves' code is left
 		return m, fmt.Sprintf("Revision %d has already restored the data from before revision %d.", first.RestoredBy, first.Revision), nil
 	case isDone:
 		m.Code = h.newest()

@@ -114,7 +114,8 @@ func (x *executor) watchApart() *sharedWatch {
 func onlyWritesOrStops(batch []*port.Turn) bool {
 	return !slices.ContainsFunc(batch, func(t *port.Turn) bool {
 		starts := slices.ContainsFunc(t.Units, func(e port.UnitEffect) bool { return !stopsUnit(e.Do) })
-		return starts || t.Deferred != nil || (t.Sort != port.PathSort && t.Sort != port.UnitSort)
+		isOtherKind := t.Sort != port.PathSort && t.Sort != port.UnitSort
+		return starts || t.Deferred != nil || isOtherKind
 	})
 }
 

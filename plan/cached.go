@@ -31,7 +31,8 @@ func (p *Plan) Nothing() (json.RawMessage, bool) {
 	hasWork := !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0
 	hasUnfinishedRun := p.Recovers != nil || p.Pending != nil || p.Busy != nil
 	isPart := p.LeftOut != nil || p.NotBooted || len(p.WaitsForBoot) > 0
-	if !p.isFullyTraced || hasWork || hasUnfinishedRun || isPart {
+	isSettled := !hasWork && !hasUnfinishedRun
+	if !p.isFullyTraced || !isSettled || isPart {
 		return nil, false
 	}
 	n := cachedPlan{Head: p.Head, Unchanged: p.unchangedCount}

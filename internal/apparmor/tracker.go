@@ -109,7 +109,8 @@ func (t *Tracker) Sync(ctx context.Context, timeout time.Duration) error {
 	}
 	mustReturn := func(name string) bool {
 		wasLoaded, isKnown := t.wasLoaded[name]
-		return !loaded[name] && (wasLoaded || (!isKnown && unanswered.IsInUndo(ctx)))
+		mayHaveBeenLoaded := !isKnown && unanswered.IsInUndo(ctx)
+		return !loaded[name] && (wasLoaded || mayHaveBeenLoaded)
 	}
 	for _, file := range slices.Sorted(maps.Keys(now)) {
 		if _, existed := t.files[file]; !existed && slices.ContainsFunc(now[file].names, mustReturn) {

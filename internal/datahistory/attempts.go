@@ -103,7 +103,8 @@ func (h *History) LastRestore(key scrolls.Key, before int) (last int) {
 func (h *History) RestoredLastBy(c *Checkpoint) int {
 	by := h.restoredBy(c)
 	isOfLaterLostRun := func(other *Checkpoint) bool {
-		return other.Key == c.Key && other.Revision > by && !h.IsKnown(other) && other.TakenAt.After(c.RestoreStarted)
+		isLater := other.Revision > by && other.TakenAt.After(c.RestoreStarted)
+		return other.Key == c.Key && isLater && !h.IsKnown(other)
 	}
 	if by < h.LastRestore(c.Key, h.newest()+1) || slices.ContainsFunc(h.Checkpoints, isOfLaterLostRun) {
 		return 0

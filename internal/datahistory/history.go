@@ -120,7 +120,8 @@ func (h *History) TakenWith(c *Checkpoint) []*Checkpoint {
 	return h.Matching(func(other *Checkpoint) bool {
 		isSameRun := other.Revision == c.Revision && other.RunStarted.Equal(c.RunStarted)
 		isAlike := other.IsDisplaced == c.IsDisplaced && h.IsKnown(other) == h.IsKnown(c)
-		return other == c || (isSameRun && isAlike && other.Key != c.Key)
+		isSibling := isSameRun && isAlike && other.Key != c.Key
+		return other == c || isSibling
 	})
 }
 

@@ -79,7 +79,8 @@ func (l *List) decide(leaf *scrolls.Leaf) leafState {
 func (l *List) needsBoot(g *scrolls.Glyph) bool {
 	usesSecret := slices.ContainsFunc(g.Uses, func(use scrolls.OutputUse) bool { return use.Hash == scrolls.StandIn })
 	generatesKey := l.host.ForImage && modulesteps.CertificateOf(g) != ""
-	return boot.IsAhead(l.host) && (usesSecret || generatesKey || modulesteps.WaitsForBoot(g))
+	needsRunningHost := usesSecret || generatesKey || modulesteps.WaitsForBoot(g)
+	return boot.IsAhead(l.host) && needsRunningHost
 }
 
 // modulesUsedBy sums up the earlier leaves of the modules from whose outputs g was computed.
@@ -100,7 +101,10 @@ func (l *List) isUnready(leaf string) bool {
 
 // Holds reports whether a whole glyph waits. For a glyph that the scroll no longer declares, that is its removal.
 func (l *List) Holds(g *scrolls.Glyph) bool {
-	return l != nil && g != nil && (l.whole[g] || boot.ConductOn(l.host, g.Kind) == boot.Waits)
+	if l == nil || g == nil {
+		return false
+	}
+	return l.whole[g] || boot.ConductOn(l.host, g.Kind) == boot.Waits
 }
 
 // HoldsStart reports whether a glyph's files and links are written now, but the start that it asks for waits.
@@ -117,7 +121,8 @@ func (l *List) HoldsCheck(leaf string, check *scrolls.Glyph) bool {
 	if l == nil {
 		return false
 	}
-	return l.isUnready(leaf) || l.needsBoot(check) || (boot.IsAhead(l.host) && check.Kind != "command")
+	asksRunningSystem := boot.IsAhead(l.host) && check.Kind != "command"
+	return l.isUnready(leaf) || l.needsBoot(check) || asksRunningSystem
 }
 
 // HoldsTriggers reports whether a glyph's triggers, like reloads, need the boot of the host.

@@ -23,7 +23,8 @@ import (
 func wantAtBoot(w *port.World, v single.View[Mount], t single.Target[Mount]) (single.Target[Mount], error) {
 	t.Reason, t.RunsPrograms = "mounted at boot", false
 	n, err := w.Look(v.Resource)
-	if err == nil && n.Type == host.Absent && boot.IsAhead(w.Host) && !isSystems(v.Resource) {
+	lacksMountPoint := err == nil && n.Type == host.Absent
+	if lacksMountPoint && boot.IsAhead(w.Host) && !isSystems(v.Resource) {
 		t.To = Mount{Source: specOf(v.Glyph).source}
 	}
 	return t, err
@@ -58,7 +59,8 @@ func isMountedByOwnLine(w *port.World, v single.View[Mount]) bool {
 
 // wasUsedAtBoot reports whether golem recorded swap space before a boot that has put it to use since.
 func wasUsedAtBoot(v single.View[Swap]) bool {
-	return v.Old != nil && !v.Found.Used && !v.OnlyLayer().Changed && v.Now.Used
+	wasLeftUnused := v.Old != nil && !v.Found.Used && !v.OnlyLayer().Changed
+	return wasLeftUnused && v.Now.Used
 }
 
 func isUsedByOwnLine(w *port.World, v single.View[Swap]) bool {

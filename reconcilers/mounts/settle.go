@@ -20,7 +20,8 @@ import (
 // checks come late in planning, because earlier changes in the plan may affect all three.
 func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
-	if t.Forget || t.To == v.Now || t.To.sameAs(v.Now) || isOnlyMountPoint(t.To) {
+	isUnchanged := t.To == v.Now || t.To.sameAs(v.Now)
+	if t.Forget || isUnchanged || isOnlyMountPoint(t.To) {
 		return t, nil
 	}
 	var err error

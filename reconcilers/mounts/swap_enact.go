@@ -30,7 +30,8 @@ func (s *swapChange) remakesFile() bool { return s.From.Size != s.To.Size && s.n
 
 func (s *swapChange) needsSwapoff() bool {
 	changesPriority := s.From.Priority != s.To.Priority && s.now.Priority != s.To.Priority
-	return s.now.Used && (s.remakesFile() || !s.To.Used || changesPriority)
+	endsUse := s.remakesFile() || !s.To.Used || changesPriority
+	return s.now.Used && endsUse
 }
 
 // sparePath is fixed, so that a recovery finds the spare file of a killed run.

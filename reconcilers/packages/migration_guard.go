@@ -52,8 +52,9 @@ func GuardUndo(ctx context.Context, w *port.World, steps []*state.Step) (staying
 // updatesAmong leaves out a transaction that it cannot examine, since the undo of that one reports the cause.
 func updatesAmong(ctx context.Context, w *port.World, steps []*state.Step) (all []*update) {
 	mayMigrate := func(e txn.Effect) bool {
+		isOwnUpgrade := e.Own && e.Upgrades()
 		isAtRisk := e.Migrates || len(e.Services) > 0
-		return e.Own && e.Upgrades() && isAtRisk && !migrating.MovesData(w.Host, KeyOf(e.Resource))
+		return isOwnUpgrade && isAtRisk && !migrating.MovesData(w.Host, KeyOf(e.Resource))
 	}
 	for i, last := range steps {
 		if last.Sort != port.PackageSort || !w.Host.Booted {

@@ -162,7 +162,8 @@ func markScriptError(tx *txn.Transaction, err error) error {
 	refused, isRefusal := errors.AsType[*apt.Error](err)
 	killed, isCommand := errors.AsType[*host.CommandError](err)
 	mayHaveRunScript := (isRefusal && refused.Script() != "") || (isCommand && killed.Code < 0)
-	if (isRefusal && refused.IsRemovalScripts()) || (mayHaveRunScript && slices.ContainsFunc(tx.Effects, migratesData)) {
+	isRemovalScript := isRefusal && refused.IsRemovalScripts()
+	if isRemovalScript || (mayHaveRunScript && slices.ContainsFunc(tx.Effects, migratesData)) {
 		return &finalError{err}
 	}
 	return err

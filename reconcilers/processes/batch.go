@@ -53,7 +53,8 @@ func runsAlone(p *port.Turn) bool {
 	}
 	return len(p.Set) > 0 && slices.ContainsFunc(argumentsOf(p.Set[0].Attrs).restartOn, func(pattern string) bool {
 		kind, _, isKey := strings.Cut(pattern, ":")
-		return isKey && (kind == Kind.Name || kind == "command" || strings.ContainsAny(kind, `*?[\`))
+		mayBeProcessOrCommand := kind == Kind.Name || kind == "command" || strings.ContainsAny(kind, `*?[\`)
+		return isKey && mayBeProcessOrCommand
 	})
 }
 

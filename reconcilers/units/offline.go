@@ -30,7 +30,8 @@ func (t *turn) original() *unitState {
 func (t *turn) startsByLinks() bool {
 	isEnabled := t.want.enabled != nil && *t.want.enabled
 	wasStopped := t.found != nil && !t.found.running()
-	return t.want.state == "running" && wasStopped && (isEnabled || t.did.Started)
+	startsAtBoot := isEnabled || t.did.Started
+	return t.want.state == "running" && wasStopped && startsAtBoot
 }
 
 // requireSystemctl stops a leaf on a host that is not booted and lacks systemctl, unless the run installs it in time.

@@ -290,7 +290,8 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 		t.conn.hasPlan = true
 	}
 	r := request{Args: c.argv(), Order: &o}
-	if needsScroll := t.scroll != nil && o.Health == nil && o.Drain == nil; needsScroll && !t.conn.hasScroll {
+	needsScroll := t.scroll != nil && o.Health == nil && o.Drain == nil
+	if needsScroll && !t.conn.hasScroll {
 		var err error
 		if r.Scroll, err = f.sendFiles(ctx, t); err != nil {
 			return nil, err

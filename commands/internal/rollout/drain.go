@@ -182,7 +182,8 @@ func (d *Drainer[H]) halt(h H, err error) {
 func (d *Drainer[H]) restore(ctx context.Context, hosts []H, willRun func(H) bool) {
 	isDue := func(h H) bool {
 		s := d.state(h)
-		return s.isLeftOver && !s.isSettled && (!s.awaitsRetry || willRun == nil)
+		mustWait := s.awaitsRetry && willRun != nil
+		return s.isLeftOver && !s.isSettled && !mustWait
 	}
 	d.hosts.Each(ctx, filter(hosts, isDue), nil, func(h H) {
 		if !d.inspect(ctx, h).MayReturn() {

@@ -53,7 +53,8 @@ func (l locator) spareDeclared(ctx context.Context, source *Checkpoint, i int, p
 		isCode := claimed[file].IsCode() || (l.world != nil && claims.IsCodeAfterRun(l.world, file))
 		isProjects := changeset.Within(file, source.Mounts...) // the project's plan says what becomes of that file
 		isNamed := skips(path.Dir(file)) || slices.ContainsFunc(source.Stays, func(name string) bool { return l.leadsTo(name, file) })
-		if isAccountedFor := isCode || isProjects || isNamed; !isAccountedFor && l.stat(file).IsFile() {
+		isAccountedFor := isCode || isProjects || isNamed
+		if !isAccountedFor && l.stat(file).IsFile() {
 			lacking = append(lacking, file)
 		}
 	}

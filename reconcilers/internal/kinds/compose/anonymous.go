@@ -124,7 +124,8 @@ func (d dataFinder) targetOf(e checkpoint.Entry, m mount) string {
 func (t *turn) warnOfDroppedVolumes(m *model) error {
 	for _, v := range t.anonymousVolumes() {
 		image := t.From.Services[v.service].first().ImageID
-		if !m.isVersion1() || image == "" || !t.creates(v.service) || m.mountsAt(v.service, v.Target) {
+		isRecreated := image != "" && t.creates(v.service)
+		if !m.isVersion1() || !isRecreated || m.mountsAt(v.service, v.Target) {
 			continue
 		}
 		var found []struct {

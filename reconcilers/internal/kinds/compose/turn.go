@@ -292,7 +292,8 @@ func (t *turn) leaveToRun(cause error) error {
 		}
 		unknown.From = func(earlier *port.Turn) bool {
 			mayBring := slices.ContainsFunc(missing, func(program *programs.MissingError) bool { return program.MayComeWith(earlier) })
-			return mayBring || earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort || mayWriteAnywhere(earlier)
+			mayChangeEngine := earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort
+			return mayBring || mayChangeEngine || mayWriteAnywhere(earlier)
 		}
 	case errors.As(cause, new(*refusedError)):
 		unknown.From, unknown.Err = mayWriteAnywhere, &port.AttrError{Attr: t.sourceAttr(), Summary: "Project is not valid", Err: cause}

@@ -48,7 +48,8 @@ func ReadJournal(ctx context.Context, h *host.Host, timeout time.Duration, selec
 	}
 	failed, hasRun := errors.AsType[*host.CommandError](err)
 	isSearch := slices.ContainsFunc(selection, func(option string) bool { return strings.HasPrefix(option, "--grep") })
-	if isSearch && hasRun && failed.Code == 1 && len(out.Stderr)+len(out.Stdout) == 0 {
+	failedSilently := hasRun && failed.Code == 1 && len(out.Stderr)+len(out.Stdout) == 0
+	if isSearch && failedSilently {
 		return nil, nil // journalctl found nothing
 	}
 	return parseJournal(out.Stdout), err

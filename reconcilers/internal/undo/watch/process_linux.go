@@ -107,7 +107,8 @@ func (p process) inListenersRoot(target string) string {
 		return target
 	}
 	root, err := os.Readlink(p.file("root"))
-	if err != nil || root == "/" || (target != root && !host.Beneath(target, root)) {
+	isOutside := target != root && !host.Beneath(target, root)
+	if err != nil || root == "/" || isOutside {
 		return target
 	}
 	theirs, theirErr := os.Stat(p.file("root"))

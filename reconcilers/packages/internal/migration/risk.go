@@ -41,7 +41,8 @@ func RiskOf(w *port.World, u Update, installed *dpkg.Package, hasCheckpoint bool
 	if dir := "/var/lib/" + u.Name; r.Dir == "" && isNamed && holdsData(w, dir) {
 		r.Dir = dir
 	}
-	if isKnown := isNamed || r.UsesDbconfig || r.HasCheckpoint; !isKnown && r.Dir == "" {
+	isKnown := isNamed || r.UsesDbconfig || r.HasCheckpoint
+	if !isKnown && r.Dir == "" {
 		return nil
 	}
 	return r

@@ -183,7 +183,8 @@ func (s *lineSearch) bestPosition(o *outline, p place, floor int, candidates []n
 	for n, r := range o.rows {
 		isInRange := r.start >= floor && r.end <= s.to
 		hasNeighbour := o.hash(n-1) == p.above || o.hash(n+1) == p.below
-		if !areEnough && isInRange && hasNeighbour && s.resembles(s.lineAt(r), hasBothNeighbours(n)) {
+		isCandidate := !areEnough && isInRange && hasNeighbour
+		if isCandidate && s.resembles(s.lineAt(r), hasBothNeighbours(n)) {
 			consider(n)
 		}
 	}
