@@ -163,7 +163,8 @@ func (x *executor) startRest(ctx context.Context) {
 // startServices runs between a leaf's triggers and its checks. It starts the services that a checkpoint or a move has stopped.
 func (x *executor) startServices(ctx context.Context, leaf string) error {
 	if x.mover != nil {
-		return x.mover.startAfter(ctx, leaf)
+		defer x.recordUnitStart()
+		return x.mover.startAfter(ctx, x.world, leaf)
 	}
 	return x.startStopped(ctx)
 }
@@ -210,6 +211,20 @@ func (rc *recoverer) cleanUpCheckpoints(ctx context.Context) error {
 func (rc *recoverer) isMovingData() bool {
 	m, err := reconcilers.CheckpointsOn(rc.host).PendingMove()
 	return m != nil || err != nil // finishMove reports the error
+}
+
+// lacksCheckpoint reports whether a trigger runs a migration whose checkpoint a crashed apply has not finished.
+func (rc *recoverer) lacksCheckpoint(snap *state.Snapshot, t plan.Trigger) (bool, error) {
+	run := snap.Dead.Run
+	isMigration := t.Action == "run" && len(port.Strings(t.Glyph.Attrs, "checkpoint")) > 0
+	if !isMigration || run.GoesBack() {
+		return false, nil
+	}
+	all, err := reconcilers.CheckpointsOn(rc.host).List()
+	isOwn := func(c *reconcilers.Checkpoint) bool {
+		return c.Key == t.Glyph.Key && c.Revision == snap.Revision(run.Lineage)+1
+	}
+	return !slices.ContainsFunc(all, isOwn), err
 }
 
 // withCheckpoints calls use with a store that can start services, outside a plan.

@@ -17,23 +17,32 @@ import (
 
 const unitCheckPrefix = "unit:"
 
+// downgradedServices returns the services that a leaf restarts in an older version, unless a later trigger restarts them again.
+func downgradedServices(p *plan.Plan, leaf string) (services []port.StartedUnit) {
+	eachChangingTurn(p, func(of string, t *port.Turn) {
+		at := slices.IndexFunc(t.Changes, func(c port.Change) bool { return c.Effect == "downgrade" })
+		if of != leaf || at < 0 {
+			return
+		}
+		for _, u := range t.Units {
+			awaitsOtherLeaf := slices.ContainsFunc(p.Due, func(d plan.Due) bool { return d.Resource == u.Unit && (d.Leaf != leaf || d.Late) })
+			if u.Do == "restart" && !awaitsOtherLeaf {
+				services = append(services, port.StartedUnit{Key: t.Changes[at].Key, Unit: u.Unit})
+			}
+		}
+	})
+	return services
+}
+
 // checkDowngrades returns an error if a service has stopped working because a rollback's leaf has downgraded its package.
 func (g *healthGuard) checkDowngrades(ctx context.Context, leaf string) error {
 	if g.baseline == nil || g.plan.Back == 0 {
 		return nil
 	}
 	var own []string
-	eachChangingTurn(g.plan, func(of string, t *port.Turn) {
-		if of != leaf || !slices.ContainsFunc(t.Changes, func(c port.Change) bool { return c.Effect == "downgrade" }) {
-			return
-		}
-		for _, u := range t.Units {
-			awaitsOtherLeaf := slices.ContainsFunc(g.plan.Due, func(d plan.Due) bool { return d.Resource == u.Unit && (d.Leaf != leaf || d.Late) })
-			if u.Do == "restart" && !awaitsOtherLeaf {
-				own = append(own, unitCheckPrefix+u.Unit)
-			}
-		}
-	})
+	for _, u := range downgradedServices(g.plan, leaf) {
+		own = append(own, unitCheckPrefix+u.Unit)
+	}
 	if len(own) == 0 {
 		return nil
 	}

@@ -143,6 +143,9 @@ func (rc *recoverer) recover(ctx context.Context) (*Recovered, error) {
 // recoverCrashedRun undoes the unfinished leaves of a crashed run, and commits the run's revision.
 func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead
+	if err := rc.holdForUndo(ctx, dead.Run); err != nil {
+		return nil, err
+	}
 	u := &undoRequest{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
 	failed, err := rc.undoEarlierRun(ctx, snap, dead.Run.Lineage, u)
 	if err != nil {

@@ -71,6 +71,11 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 		undo: u, restored: u.undoneSteps(), ranBefore: log.mayHaveRun,
 		triggers: plan.UndoTriggers(logged, declared, isUnmanagedIn(w)),
 		fire: func(t plan.Trigger) (bool, error) {
+			if u.cause == causeCrash { // as in executor.refire. The trigger stays due if a finished leaf has requested it.
+				if lacks, err := rc.lacksCheckpoint(snap, t); lacks || err != nil {
+					return false, err
+				}
+			}
 			ran, err := rc.fire(ctx, w, t)
 			if err == nil {
 				due.clearDue(dueIDOf(t))

@@ -113,6 +113,8 @@ type dataMover struct {
 	store   reconcilers.CheckpointStore
 	waiting []string // the leaves whose code is not in place yet
 	keepOff []string // the units that the rollback stops for good
+	// downgraded has the services of the packages that go back. The second plan lacks them, since they are stopped by then.
+	downgraded []port.StartedUnit
 }
 
 // moveData moves the data of an approved rollback, and plans again. It does nothing in other runs. It returns the
@@ -138,6 +140,9 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	}
 	for _, c := range m.Sources {
 		e.mover.waiting = append(e.mover.waiting, c.Leaf)
+	}
+	for _, leaf := range leavesOf(m.Sources) {
+		e.mover.downgraded = append(e.mover.downgraded, downgradedServices(e.plan, leaf)...)
 	}
 	approved := e.planResult
 	e.Back = &Back{WithData: true, move: m}
@@ -186,14 +191,22 @@ func unfinishedMoveError(err error) error {
 }
 
 // startAfter starts the services that the plan has not started, once the code of each checkpoint's leaf is in place.
-func (m *dataMover) startAfter(ctx context.Context, leaf string) error {
+// The leaf then watches the downgraded ones.
+func (m *dataMover) startAfter(ctx context.Context, w *port.World, leaf string) error {
 	if !slices.Contains(m.waiting, leaf) {
 		return nil
 	}
 	if m.waiting = slices.DeleteFunc(m.waiting, func(other string) bool { return other == leaf }); len(m.waiting) > 0 {
 		return nil
 	}
-	return m.store.StartHeld(ctx, m.keepOff)
+	if err := m.store.StartHeld(ctx, m.keepOff); err != nil || m.IsReturn {
+		return err
+	}
+	started := slices.DeleteFunc(m.downgraded, func(u port.StartedUnit) bool { return slices.Contains(m.keepOff, u.Unit) })
+	if down := reconcilers.Services.Watch(ctx, w, started); down.Err != nil {
+		return &stepError{down.Unit.Key, down.Err}
+	}
+	return nil
 }
 
 // startRest is startAfter for the leaves that had nothing to do.
@@ -310,6 +323,15 @@ func runMove(ctx context.Context, outer Options, events *emitter, m *reconcilers
 	return report, &TouchedError{errors.Join(err, withCheckpoints(outer.Journal, outer.Host, func(store reconcilers.CheckpointStore) error {
 		return store.Finish(ctx, 0, nil)
 	}))}
+}
+
+// holdForUndo stops the services of a killed rollback of an upgrade. The undo of that run installs the new versions, which
+// would migrate the restored data.
+func (rc *recoverer) holdForUndo(ctx context.Context, dead state.Run) error {
+	if dead.Lineage != port.UpgradeLineage || !rc.isMovingData() {
+		return nil
+	}
+	return withCheckpoints(rc.journal, rc.host, func(store reconcilers.CheckpointStore) error { return store.HoldAgain(ctx) })
 }
 
 // finishMove finishes the move of a killed rollback, and then that rollback. It adds the result to r, which may be nil.

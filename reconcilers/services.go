@@ -48,6 +48,21 @@ func (systemServices) Look(ctx context.Context, w *port.World, groups ...[]port.
 	return all
 }
 
+func (systemServices) Watch(ctx context.Context, w *port.World, units []port.StartedUnit) services.Down {
+	defer w.Forget()
+	systemd.Invalidate(w)
+	for _, started := range units {
+		u, err := systemd.Find(ctx, w, started.Unit)
+		if err == nil && u.Known() {
+			_, err = systemd.Watch(ctx, w, started)
+		}
+		if err != nil {
+			return services.Down{Unit: started, Err: err}
+		}
+	}
+	return services.Down{}
+}
+
 func (systemServices) StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error) {
 	defer w.Forget()
 	return systemd.StaysDown(ctx, w, units...)

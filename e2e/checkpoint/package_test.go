@@ -296,6 +296,49 @@ func TestAnUpgradeThatMigratesHidesNoCrashAndIsNotSkipped(t *testing.T) {
 	a.is(21, "first second")
 }
 
+// hookedService runs the script /run/hook at each start. killsGolem is such a script, and ends the golem whose pid is in /run/golem-pid.
+const (
+	hookedService = "ExecStart=/bin/sh -c 'test ! -e /run/hook || . /run/hook; exec sleep infinity'"
+	killsGolem    = "rm /run/hook; kill -9 $(cat /run/golem-pid)"
+)
+
+func TestARollbackWithDataEndsOnAVersionThatRunsWhateverTheOldOneDoes(t *testing.T) {
+	t.Parallel()
+	onBothWays(machine.BootServers(t), withSQLite, func(t *testing.T, a *application) {
+		m, release := a.m, a.release
+		a.hasCheckpoint, a.release = true, func(version int) machine.Package {
+			p := release(version)
+			if unit := "/lib/systemd/system/" + a.name + ".service"; version == 1 {
+				p.Files[unit] = strings.Replace(p.Files[unit], "ExecStart=/bin/sleep infinity", hookedService, 1)
+			}
+			return p
+		}
+		a.install()
+		a.update(2, 0)
+		m.Must(a.name, "add", "second")
+		if listed := m.Golem(0, "backups", "list").Stdout; strings.Contains(listed, "restores only the data") {
+			t.Errorf("a checkpoint lacks its code:\n%s", listed)
+		}
+
+		m.Write("/run/hook", "sleep 1; exit 1")
+		harness.Says(t, a.rollBack(3, "--data"), "The rollback failed, so golem restored the data and the code")
+		a.is(2, "first second")
+
+		m.Write("/run/hook", killsGolem)
+		m.Sh("systemctl reset-failed; " + a.rollbackCommand() + " --data --auto-approve >/dev/null 2>&1 & echo $! >/run/golem-pid; wait")
+		harness.Says(t, m.Golem(0, "recover").Stdout, "is finished now")
+		a.is(1, "first")
+
+		if a.byUpgrade {
+			a.update(4, 0, "--no-checkpoint")
+			if said := m.Golem(1, "rollback", "--upgrade").Stdout; strings.Contains(said, "add --data") { // nobody approves it
+				t.Errorf("the plan promises a checkpoint:\n%s", said)
+			}
+		}
+		m.Golem(0, "destroy", "--auto-approve", machine.Site)
+	})
+}
+
 // upgradesTheOthers has another package beside one that lacks room for its checkpoint, and then beside one that cannot go back.
 func upgradesTheOthers(t *testing.T, a *application) {
 	m, tool := a.m, func(version string) machine.Package {

@@ -20,6 +20,8 @@ type Manager interface {
 	ServerOf(h *host.Host, unit string) Server
 	// Look asks once about all units, and returns a result for each group.
 	Look(ctx context.Context, w *port.World, groups ...[]port.StartedUnit) []Down
+	// Watch checks just-started units once, and adds them to w.Started. It skips the units that systemd does not know.
+	Watch(ctx context.Context, w *port.World, units []port.StartedUnit) Down
 	// StayDown fails if one of the stopped units soon runs again. With an error, it returns that unit's index.
 	StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error)
 	// Announce shows that golem waits for the units in w.Started, until end is called.

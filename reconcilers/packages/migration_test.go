@@ -166,6 +166,38 @@ func TestAFailedDownloadLeavesNoCheckpointToRecommend(t *testing.T) {
 	}
 }
 
+func TestARecoveryBeginsNoMigrationWithoutItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	migrations, isDoomed := 0, false
+	h := newShopWithData(t, func(line string) error {
+		if line == "ldconfig migrate" {
+			migrations++
+		}
+		if line == "ldconfig kills" && isDoomed {
+			panic(applytest.Death{})
+		}
+		return nil
+	})
+	release := func(version string, more ...*scrolls.Glyph) *scrolls.Scroll {
+		migrate := applytest.Command("migrate", "run", "ldconfig migrate", "triggered_by", "/opt/shop", "checkpoint", []any{"/var/lib/shop"})
+		return applytest.Leaves([]*scrolls.Glyph{applytest.FileGlyph("/opt/shop/code", version)},
+			append([]*scrolls.Glyph{applytest.FileGlyph("/opt/shop/conf", version), migrate}, more...))
+	}
+	h.MustApply(t, release("1"))
+	migrations, isDoomed = 0, true
+	if !applytest.Dies(func() {
+		h.MustApply(t, release("2", applytest.Command("kills", "run", "ldconfig kills", "undo", "ldconfig")))
+	}) {
+		t.Fatal("the release was not killed")
+	}
+	if _, err := h.Recover(); err != nil || migrations != 0 {
+		t.Fatalf("the recovery ends with %v, after %d migrations", err, migrations)
+	}
+	if r := h.MustApply(t, release("2")); migrations != 1 || len(r.Checkpoints) != 1 {
+		t.Errorf("the repeated release migrates %d times, with %d checkpoints", migrations, len(r.Checkpoints))
+	}
+}
+
 func TestAnUndoBeginsNoMigrationWithoutItsCheckpoint(t *testing.T) {
 	t.Parallel()
 	migrations := 0

@@ -38,8 +38,9 @@ func checkpointRows(env *command.Env, journal datahistory.Journal) ([]checkpoint
 	rows := []checkpointRow{}
 	for _, h := range all {
 		for _, c := range h.Checkpoints {
+			hasCode := h.CodeOf(c) > 0 || c.Scroll == port.UpgradeLineage // an upgrade's checkpoint names its package's version
 			rows = append(rows, checkpointRow{
-				c.ID, c.TakenAt.UTC().Truncate(time.Second), c.Scroll, c.Revision, c.Key, c.Data(), !c.IsDisplaced, c.Leaf, h.NameOf(c), h.CodeOf(c) > 0,
+				c.ID, c.TakenAt.UTC().Truncate(time.Second), c.Scroll, c.Revision, c.Key, c.Data(), !c.IsDisplaced, c.Leaf, h.NameOf(c), hasCode,
 			})
 		}
 	}

@@ -250,6 +250,15 @@ func (s Store) enter(p *pending, next phase) error {
 	return s.write(pendingFile, p)
 }
 
+// HoldAgain stops and holds the services of PendingMove, until Resume permits their start.
+func (s Store) HoldAgain(ctx context.Context) error {
+	p, err := s.readPending()
+	if err != nil || p.Move == nil {
+		return err
+	}
+	return s.hold(ctx, p)
+}
+
 // Resume continues the move of PendingMove, until the data is whole. The services stay held for Finish.
 func (s Store) Resume(ctx context.Context) (*Move, error) {
 	p, err := s.readPending()

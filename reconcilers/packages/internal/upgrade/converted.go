@@ -44,10 +44,9 @@ func (k *work) describeConversion(ctx context.Context, w *port.World, db *dpkg.D
 		return
 	}
 	k.record.Converts, k.converting = append(k.record.Converts, risk.Data()), append(k.converting, p.Name)
-	if risk.HasCheckpoint {
+	if risk.HasCheckpoint && !w.Host.SkipsCheckpoints {
 		k.record.Checkpoints = append(k.record.Checkpoints, p.Name)
-	}
-	if !risk.HasCheckpoint || w.Host.SkipsCheckpoints {
+	} else {
 		change.Irreversible = append(change.Irreversible, risk.BeforeUpdate())
 	}
 	if m := migration.Recall(ctx, w, p.Name); m != nil {
