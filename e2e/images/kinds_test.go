@@ -88,7 +88,7 @@ func TestAnApplyAndADestroyInAChrootLeaveTheBuilderAsItWas(t *testing.T) {
 	files, running := image.Paths(), builder.PrintBuilder()
 
 	image.Declare(everyKind + onlyBeforeTheBoot)
-	image.Apply()
+	harness.Says(t, image.Apply().Stdout, "the first apply after the boot makes its file")
 	same(t, "after the apply, the builder", running, builder.PrintBuilder())
 	image.Holds("/etc/hostname", "appliance\n")
 	for _, file := range []string{
@@ -203,4 +203,17 @@ process "worker" { command = ["/bin/sleep", "infinity"] }
 	builder.Must("rm", "-r", machine.Site)
 	same(t, "the image", files, image.Paths())
 	same(t, "the builder", running, builder.PrintBuilder())
+}
+
+func TestTheFlagProtectsTheBuilderOfAChrootWithItsOwnProcess1AndABootedHostRefusesIt(t *testing.T) {
+	t.Parallel()
+	image, builder := machine.Chroot(t, "", "/run")
+	image.Declare(`hostname "appliance" {}`)
+	builder.Must("unshare", "--fork", "--pid", "--mount-proc="+machine.ChrootDir+"/proc", "chroot", machine.ChrootDir,
+		"golem", "apply", "--for-image", "--auto-approve", machine.Site)
+	image.Holds("/etc/hostname", "appliance\n")
+	if name := strings.TrimSpace(builder.Must("hostname")); name != "builder" {
+		t.Errorf("the builder is called %s", name)
+	}
+	harness.Says(t, builder.Golem(1, "plan", "--for-image", machine.ChrootDir+machine.Site).Stderr, "systemd has booted it")
 }

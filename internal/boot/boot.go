@@ -1,7 +1,11 @@
 // Package boot tells whether a host is a file tree, a system that is not booted, or a booted one (ADR 0184).
 package boot
 
-import "golem/reconcilers/host"
+import (
+	"os"
+
+	"golem/reconcilers/host"
+)
 
 // A State says how much of a host is there to be changed.
 type State int
@@ -31,3 +35,9 @@ func IsUp(h *host.Host) bool { return StateOf(h) == Booted }
 
 // IsAhead reports whether the host's programs run although its boot is still to come.
 func IsAhead(h *host.Host) bool { return StateOf(h) == NotBooted }
+
+// HasOwnSystemd reports whether systemd is process 1. A chroot with a process 1 of its own may see the builder's /run.
+func HasOwnSystemd(h *host.Host) bool {
+	name, err := os.ReadFile("/proc/1/comm") // some hosts hide it from users
+	return h.Systemd() && (err != nil || string(name) == "systemd\n")
+}

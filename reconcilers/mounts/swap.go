@@ -188,6 +188,9 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	t := single.Target[Swap]{To: v.Now, Effect: port.EffectWrite, Reason: "already in use", Touches: []string{v.Resource}, SawBeyond: true}
 	if !boot.IsUp(w.Host) {
 		t.Reason = "used at boot"
+		if swapArgumentsOf(v.Glyph.Attrs).size != "" && v.Now.Size == 0 {
+			t.Reason = "the first apply after the boot makes its file"
+		}
 		return t, nil
 	}
 	if isUsedByOtherLine(w, v) {

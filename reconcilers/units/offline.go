@@ -26,6 +26,17 @@ func (t *turn) original() *unitState {
 	return &found
 }
 
+// stateAfterBoot says how a unit gets its declared state, or returns "" if it has that state already.
+func (t *turn) stateAfterBoot() string {
+	switch {
+	case t.want.state == "running":
+		return "starts after the boot"
+	case t.want.state == "stopped" && systemd.StartsAtBoot(t.w.Host, t.unit):
+		return "the boot starts it, and the next apply stops it"
+	}
+	return ""
+}
+
 // startsByLinks reports whether the boot starts a unit that is declared running only because golem has enabled it.
 func (t *turn) startsByLinks() bool {
 	isEnabled := t.want.enabled != nil && *t.want.enabled

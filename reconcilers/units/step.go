@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -114,8 +115,8 @@ func (t *turn) declare() bool {
 	if t.layer == nil && t.want == (wish{}) {
 		c.Reason = "no state is declared; left as it is"
 	}
-	if t.isOffline() && t.want.state == "running" && !t.Acts {
-		c.Reason = "starts after the boot"
+	if t.isOffline() && !t.Acts {
+		c.Reason = cmp.Or(t.stateAfterBoot(), c.Reason)
 	}
 	if name := declaredName(t.glyph); name != t.unit.ID && slices.Contains(t.unit.Names, name) {
 		c.Cause, c.Reason = c.Reason, fmt.Sprintf("%s is %s here; %s", name, t.unit.ID, c.Reason)

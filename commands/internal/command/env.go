@@ -136,7 +136,7 @@ func (env *Env) OpenHost() (err error) {
 	if env.JournalPath, err = ResolveJournalPath(env.Global.State, root); err != nil {
 		return err
 	}
-	if env.Global.ForImage && env.Host.Systemd() {
+	if env.Global.ForImage && boot.HasOwnSystemd(env.Host) {
 		refusal := port.WithHint("prepare this system for an image: systemd has booted it",
 			"leave out --for-image, and unset GOLEM_FOR_IMAGE; they are for a Dockerfile or a chroot")
 		return errors.Join(refusal, env.Host.Close())

@@ -129,3 +129,13 @@ func TestWithoutABootAProcessIsWrittenAndEnabledButNotStarted(t *testing.T) {
 		h.Same("after the removal", was)
 	})
 }
+
+func TestWithoutABootThePlanSaysThatTheBootStartsAnEnabledUnitThatIsDeclaredStopped(t *testing.T) {
+	eachOfflineState(t, func(t *testing.T, h *applytest.UnitHost, _ func(...string)) {
+		h.Ctl("enable", "web.service")
+		changes := h.Declare(applytest.Service("web", "state", "stopped")).Plan.Changes()
+		if len(changes) != 1 || changes[0].Reason != "the boot starts it, and the next apply stops it" {
+			t.Errorf("the plan has %+v", changes)
+		}
+	})
+}
