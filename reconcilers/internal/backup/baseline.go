@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls"
 )
@@ -21,11 +22,30 @@ type baseline struct {
 	Keys []scrolls.Key `json:"keys,omitempty"`
 	// Listed are the paths that a command printed, like a project's volumes. No scroll says when one of them may go.
 	Listed []string `json:"listed,omitempty"`
+	// Volumes are the anonymous volumes among the Counts.
+	Volumes []compose.AnonymousVolume `json:"anonymous_volumes,omitempty"`
 	// Uncopied are the SQLite files that a person lets the backup save as they are.
 	Uncopied []string `json:"uncopied,omitempty"`
 	// Sound are the SQLite files that SQLite has copied. ListsSound is false in the baselines of golem 1.3, which lack that list.
 	Sound      []string `json:"sound,omitempty"`
 	ListsSound bool     `json:"lists_sound,omitempty"`
+}
+
+// redirectedTo gives each present anonymous volume the count of the one that it has replaced.
+func (b baseline) redirectedTo(present []compose.AnonymousVolume) baseline {
+	b.Counts, b.Volumes = maps.Clone(b.Counts), slices.Clone(b.Volumes)
+	for i, was := range b.Volumes {
+		count, isCounted := b.Counts[was.Dir]
+		at := slices.IndexFunc(present, func(v compose.AnonymousVolume) bool {
+			v.Dir = was.Dir
+			return v == was
+		})
+		if isCounted && at >= 0 {
+			delete(b.Counts, was.Dir)
+			b.Volumes[i], b.Counts[present[at].Dir] = present[at], count
+		}
+	}
+	return b
 }
 
 // baselines maps the names of items to their baselines.
@@ -63,7 +83,7 @@ func (s *hostState) compareWithBaselines(ctx context.Context, d *draft, acceptsE
 	}
 	next := baselines{}
 	for _, c := range d.copies {
-		last, now := s.baselineOf(c, d.baselines), maps.Clone(c.Counts)
+		last, now := s.baselineOf(c, d.baselines).redirectedTo(c.Volumes), maps.Clone(c.Counts)
 		expected := last.Listed
 		if d.declared.glyphOf(last.Keys...) != nil {
 			expected = append(slices.Clone(expected), c.name)
@@ -116,7 +136,7 @@ func (c *itemCopy) reportLosses(last baseline, now series.Counts, out *output) {
 }
 
 func (c *itemCopy) baseline() baseline {
-	next := baseline{Counts: maps.Clone(c.Counts), Uncopied: slices.Sorted(maps.Keys(c.uncopied)), ListsSound: true}
+	next := baseline{Counts: maps.Clone(c.Counts), Volumes: c.Volumes, Uncopied: slices.Sorted(maps.Keys(c.uncopied)), ListsSound: true}
 	for _, db := range c.sqliteFiles {
 		if file := host.Quoted(db.path); c.uncopied[file] == "" {
 			next.Sound = append(next.Sound, file)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -24,8 +25,8 @@ var (
 )
 
 // rejoinAccounts gives the restored ACME account to each certificate whose own account the restore has set aside. certbot renews
-// only with the account that it has recorded, and orders nothing while a server has two accounts.
-func rejoinAccounts(certbotDir string) error {
+// only with the account that it has recorded, and orders nothing while a server has two accounts. The earlier files go to aside.
+func rejoinAccounts(certbotDir, aside string) error {
 	renewals, err := readFolder(certbotDir + "/renewal")
 	if err != nil {
 		return err
@@ -39,8 +40,23 @@ func rejoinAccounts(certbotDir string) error {
 		err = errors.Join(err, listErr)
 		if len(present) > 0 && !slices.Contains(present, account[1]) {
 			text = strings.Replace(text, account[0], "account = "+present[0], 1)
-			err = errors.Join(err, writeDurably(renewals.pathOf(name), text), os.Chmod(renewals.pathOf(name), host.DefaultFileMode))
+			err = errors.Join(err, rewriteKeeping(renewals.pathOf(name), text, aside))
 		}
 	}
 	return err
+}
+
+// rewriteKeeping gives a file a new text with the same mode, and keeps the earlier file in the directory aside. It can be repeated.
+func rewriteKeeping(file, text, aside string) error {
+	info, err := os.Stat(file)
+	if err := errors.Join(err, os.MkdirAll(aside, 0o700)); err != nil {
+		return err
+	}
+	if err := os.Link(file, path.Join(aside, path.Base(file))); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if err := errors.Join(host.SyncDir(aside), host.SyncDir(path.Dir(aside))); err != nil {
+		return err
+	}
+	return errors.Join(writeDurably(file, text), os.Chmod(file, info.Mode().Perm()))
 }

@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
+	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
 )
@@ -113,7 +114,7 @@ func (f *fetcher) choosePaths(ctx context.Context) (chosen []savedPath, err erro
 				how = fmt.Sprintf("not restored, since the service %s has no anonymous volume at %s", v.Service, v.Target)
 			}
 			err = f.state.leaveOutf("%s is in the snapshot %s, but was %s.", saved.Path, f.job.snapshot(), how)
-		case f.job.mode() == refillMode:
+		case f.job.mode() == refillMode && !f.isNewVolume(saved.Path, volumes):
 			isWanted, err = f.lacksData(saved.Path)
 		}
 		if err != nil {
@@ -134,6 +135,13 @@ func partsOf(saved savedPath, declared []string) (parts []savedPath) {
 		}
 	}
 	return parts
+}
+
+// isNewVolume reports whether a path is an anonymous volume that the job has not filled. The undo of a project's leaf
+// orphans its volumes, and the next ones have only their image's files.
+func (f *fetcher) isNewVolume(dir string, present []compose.AnonymousVolume) bool {
+	isAnonymous := slices.ContainsFunc(present, func(v compose.AnonymousVolume) bool { return v.Dir == dir })
+	return isAnonymous && !slices.Contains(f.job.lines(filledVolumesFile), dir)
 }
 
 // lacksData reports whether a path has no files but declared ones.

@@ -33,6 +33,9 @@ const (
 // restic says that it has left data out.
 const rewrittenFile = "rewritten"
 
+// filledVolumesFile lists the directories of the anonymous volumes that the job has filled. It outlasts an undo.
+const filledVolumesFile = "filled-volumes"
+
 // The files of a job that record its progress, in order.
 const (
 	triedFile      = "tried"   // the database's step has begun; its item's file goes if golem rolls the leaf back

@@ -50,7 +50,7 @@ func (p *placer) place(ctx context.Context, finish func() error) error {
 	}
 	// The scratch directories go before the job is finished: after a kill, only a pending job runs again.
 	return errors.Join(
-		p.stopper.start(ctx), p.handOverAsides(), p.state.recordBaseline(ctx, p.scanner, p.item, j.Counts[j.name].Bytes),
+		p.recordVolumes(ctx), p.stopper.start(ctx), p.handOverAsides(), p.state.recordBaseline(ctx, p.scanner, p.item, j.Counts[j.name].Bytes),
 		p.jobs.removeScratchDirs(j), p.state.markRestoredDatabase(j), finish(),
 	)
 }
@@ -84,18 +84,31 @@ func (p *placer) moveFiles() error {
 		}
 	}
 	err := p.eachPlacement(files.Placement.MoveIn)
+	if err == nil && p.restoresCertificates() {
+		dir := path.Join(p.state.dirs.root, "/etc/letsencrypt")
+		err = rejoinAccounts(dir, p.asideOf(download{target: dir + "/renewal"}))
+	}
 	for _, d := range p.job.downloads() {
 		if exists(p.asideOf(d)) {
 			p.out.sayf("The earlier files are in %s.", p.asideOf(d))
 		}
 	}
-	if err == nil && p.restoresCertificates() {
-		err = rejoinAccounts(path.Join(p.state.dirs.root, "/etc/letsencrypt"))
-	}
 	if err != nil {
 		return err
 	}
 	return p.job.save(placedFile)
+}
+
+// recordVolumes notes the item's present anonymous volumes as filled.
+func (p *placer) recordVolumes(ctx context.Context) error {
+	if len(p.job.Volumes) == 0 {
+		return nil
+	}
+	_, volumes, err := p.item.allPaths(ctx, p.host)
+	for _, v := range volumes {
+		err = errors.Join(err, p.job.add(filledVolumesFile, v.Dir))
+	}
+	return err
 }
 
 func (p *placer) asideOf(d download) string {

@@ -208,6 +208,45 @@ func TestAnAnonymousVolumeComesBackByItsServiceAndMountPoint(t *testing.T) {
 	r.holds("/srv/volumes/x/file", "b")
 }
 
+// useVolume gives the project shop one anonymous volume, with a file of its image.
+func (r *rig) useVolume(name string) {
+	r.declare("compose-shop", "unit compose:shop")
+	r.write("/srv/volumes/"+name+"/README", "of the image")
+	r.units.volumes = []compose.AnonymousVolume{{Service: "db", Number: "1", Target: "/store", Dir: r.root + "/srv/volumes/" + name}}
+}
+
+func TestARepeatedRebuildFillsANewAnonymousVolumeAndSparesAFilledOne(t *testing.T) {
+	r := newRig(t)
+	r.useVolume("a")
+	r.write("/srv/volumes/a/file", "saved")
+	r.run("run")
+	r.rebuild(inputs{restore: series.Latest, takeOver: true})
+	fillAndUndo := func(volume string) {
+		r.useVolume(volume)
+		r.run("fill", "compose-shop")
+		r.run("unfill", "compose-shop")
+	}
+	fillAndUndo("x")
+	fillAndUndo("y")
+	r.holds("/srv/volumes/y/file", "saved")
+	r.write("/srv/volumes/y/file", "live")
+	fillAndUndo("y")
+	r.holds("/srv/volumes/y/file", "live")
+}
+
+func TestAnAnonymousVolumeThatIsReplacedByAnEmptyOneCountsAsLost(t *testing.T) {
+	r := newRig(t)
+	r.useVolume("a")
+	r.run("run")
+	r.useVolume("b")
+	r.must(os.Remove(r.root + "/srv/volumes/b/README"))
+	for range 2 {
+		r.refuses("golem-restic accept compose-shop", "run")
+	}
+	r.run("accept", "compose-shop")
+	r.says(r.run("run"), " is whole")
+}
+
 func TestACertificateThatARestoreKeepsRenewsWithTheRestoredAccount(t *testing.T) {
 	const accounts, renewal = "/etc/letsencrypt/accounts/acme.example/directory/", "[renewalparams]\naccount = %s\nserver = https://acme.example/directory\n"
 	r := newRig(t)
@@ -218,8 +257,13 @@ func TestACertificateThatARestoreKeepsRenewsWithTheRestoredAccount(t *testing.T)
 	r.run("run")
 	r.must(os.Rename(r.root+accounts+"1a2b", r.root+accounts+"3c4d"))
 	r.write("/etc/letsencrypt/renewal/new.conf", fmt.Sprintf(renewal, "3c4d"))
+	r.must(os.Chmod(r.root+"/etc/letsencrypt/renewal/new.conf", 0o600))
 
 	r.run("restore", "latest", "certificates")
 	r.holds(accounts+"1a2b/private_key.json", "saved")
 	r.holds("/etc/letsencrypt/renewal/new.conf", fmt.Sprintf(renewal, "1a2b"))
+	r.holds(r.glob("/etc/letsencrypt/renewal.before-restore-*")[0]+"/new.conf", fmt.Sprintf(renewal, "3c4d"))
+	if info, err := os.Stat(r.root + "/etc/letsencrypt/renewal/new.conf"); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the file is no longer private: %v, %v", info, err)
+	}
 }
