@@ -205,6 +205,7 @@ func testAGuardThatAsksTheDatabaseMakesNoPlanStale(p sharingPair) {
 func testNoHostMigratesBesideTheRunOfAKilledJob(p sharingPair) {
 	p.scroll("killed", fmt.Sprintf(ownMigration, ""))
 	p.sql("INSERT INTO hold DEFAULT VALUES")
+	p.on(0, "@all", "plan", "--out", "killed.plan", "--var", "step=killed", "killed.hcl")
 	job, _ := p.atTerminal("@all", "apply", "--auto-approve", "--var", "step=killed", "killed.hcl")
 	p.eventually("the migration runs", func() bool { return p.sql("SELECT 1 FROM attempts WHERE name = 'killed'") != "" })
 	harness.NoError(p.t, job.Process.Kill())
@@ -212,6 +213,7 @@ func testNoHostMigratesBesideTheRunOfAKilledJob(p sharingPair) {
 	said := p.apply(3, "killed.hcl", "--var", "step=killed")
 	p.t.Log(said)
 	harness.Says(p.t, said, "Another run on web1 may be running the migration command:migrate, so golem skips web2.")
+	harness.Says(p.t, p.on(3, "@all", "apply", "killed.plan").Stdout, "No further host ran the migration command:migrate, because web1 may still be running it.")
 	p.sql("DELETE FROM hold")
 	p.apply(0, "killed.hcl", "--var", "step=killed", "--lock-timeout", "5m")
 	p.selects("1", "SELECT price FROM orders")

@@ -148,6 +148,29 @@ func TestOnlyTheDestroyOfTheLastOrTheInventorysScrollLeavesAHostDrained(t *testi
 	hooks(0, "out:web1", "apply", "retire.plan")
 }
 
+func TestTheUndoOfARetiredHostsReturnLeavesItDrained(t *testing.T) {
+	t.Parallel()
+	o := servingPair(t)
+	o.want(0, "web1", "destroy", "--auto-approve")
+	o.apply(0, "web1")
+	o.saw("out:web1 out:web1 web1=1 in:web1")
+	harness.Says(t, o.want(0, "web1", "rollback", "--auto-approve").Stdout, "Left drained: web1.")
+	o.saw("out:web1")
+
+	o.failsWith("web2", "2")
+	harness.Says(t, o.apply(3, "@web", "--var", "v=2", "--batch", "1", "--rollback-all").Stdout, "Left drained: web1.")
+	o.saw("out:web1 web1=2 in:web1 out:web2 web2=2 in:web2 out:web1")
+}
+
+func TestThePlanWarnsIfItDrainsTheOnlyHostInServiceWhichIsNotFit(t *testing.T) {
+	t.Parallel()
+	o := servingPair(t)
+	o.killWhileDrained()
+	o.Write("hosts/web1/broken", "")
+	o.Write("hosts/web2/broken", "")
+	harness.Says(t, o.want(0, "@web", "plan", "--var", "v=3").Stdout, "Warning: web2 is the only host of the group web in service.")
+}
+
 func TestAJournalThatCannotRecordTheDrainFailsItsHostWhichStillServes(t *testing.T) {
 	t.Parallel()
 	o := servingPair(t)

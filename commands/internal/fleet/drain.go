@@ -61,6 +61,7 @@ type drainStatus struct {
 	isAnnounced    bool     // the plan says that the host is the last fit one of a group
 	isSpared       bool     // the rollout skipped the host for that reason
 	wasFound       bool     // an earlier rollout has left the host drained
+	wasRetired     bool     // the host lacked its destroyed scroll before the rollout
 	wasBroughtBack bool     // the "after" hooks have succeeded
 	warnings       []string // failures of "after" that did not fail the host
 }

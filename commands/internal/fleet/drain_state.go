@@ -85,6 +85,9 @@ func (f *Fleet) readDrainRecord(ctx context.Context, t *target) {
 // surveyGroups finds the broken and the drained hosts, and puts them first.
 func (f *Fleet) surveyGroups(ctx context.Context) {
 	f.drainer.Survey(ctx, (*target).plansChanges)
+	for _, t := range f.targets {
+		t.drain.wasRetired = f.drainer.Condition(t).IsRetired
+	}
 	f.order.PutFirst(func(t *target) bool { return t.plansChanges() && f.drainer.GoesFirst(t) })
 }
 

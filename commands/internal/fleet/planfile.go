@@ -39,6 +39,8 @@ type PlanFile struct {
 type savedHost struct {
 	Name   string `json:"name"`
 	Commit string `json:"commit,omitempty"`
+	// Scroll names the plan's scroll, which a host cannot tell while another run has its journal.
+	Scroll string `json:"scroll,omitempty"`
 	// Sources lists the scroll's files on the machine that made the plan. Their digest is stored in the encrypted plan.
 	Sources []scrolls.ExactText `json:"sources,omitempty"`
 	// Pins has the commits of git branches that the plan shows.

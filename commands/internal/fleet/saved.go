@@ -107,7 +107,7 @@ func (f *Fleet) savePlans() error {
 		return nil
 	}
 	hosts := convertEach(f.targets, func(t *target) savedHost {
-		t.planDownload.Pins = t.firstOutcome.commits()
+		t.planDownload.Pins, t.planDownload.Scroll = t.firstOutcome.commits(), t.scrollName
 		return t.planDownload.savedHost
 	})
 	plans := convertEach(f.targets, func(t *target) string { return t.planDownload.path })
@@ -125,7 +125,7 @@ func (f *Fleet) withSavedPlan(t *target, o JobOptions) JobOptions {
 	if f.SavedPlan != nil {
 		h := f.SavedPlan.planFor(t.Name)
 		o.SavedPlanName, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
-		o.Pins = h.Pins
+		o.Pins, t.scrollName = h.Pins, h.Scroll
 	}
 	return o
 }

@@ -35,6 +35,10 @@ func (f *Fleet) noteOnGroup(g rollout.Group[*target]) string {
 	last, hasLast := f.drainer.LastHost(g)
 	drainsLast := hasLast && slices.Contains(draining, last)
 	drainsAll := len(draining) == len(g.Hosts) && (len(draining) == 1 || f.Batch.Covers(len(draining)))
+	inService := filterTargets(g.Hosts, func(t *target) bool {
+		c := f.drainer.Condition(t)
+		return c.HasAnswered && (!c.IsDrained || c.MayReturn())
+	})
 	switch {
 	case !g.IsComplete && (drainsAll || drainsLast):
 		return "Warning: --on does not select " + port.SomeNames(f.unselectedMembers(g)) + ", so golem does not know whether any host of the group " +
@@ -46,6 +50,9 @@ func (f *Fleet) noteOnGroup(g rollout.Group[*target]) string {
 	case drainsLast:
 		last.drain.isAnnounced = true
 		return f.warnOfLastHost(g, last)
+	case len(inService) == 1 && slices.Contains(draining, inService[0]):
+		return "Warning: " + inService[0].Name + " is the only host of the group " + g.Name + " in service. It is not fit, so golem does not skip it. " +
+			"Unless another host returns first, the group does not serve while it is drained. Pass --no-hooks to change it while it serves."
 	case len(draining) == len(g.Hosts) && !f.Batch.IsSet():
 		return "golem leaves one host of the group " + g.Name + " in service until another is back."
 	}

@@ -72,6 +72,7 @@ func (r *hostRunner) runRollback(ctx context.Context, t *target) error {
 	if r.IsHalted() && t.hasBefore() && !r.fleet.isDrained(t) {
 		return errors.New("another host could not be brought back, so golem drains no more")
 	}
+	t.firstOutcome.IsDestroy = t.firstOutcome.IsDestroy || t.drain.wasRetired // the undo retires the host again
 	if err := r.fleet.drainer.Drain(ctx, t); err != nil {
 		return err
 	}

@@ -229,7 +229,7 @@ type Outcome struct {
 	Migrations []HostMigration `json:",omitempty"`
 	// RestoredDatabase is true if the command has restored a database from the backup.
 	RestoredDatabase bool `json:",omitempty"`
-	// Condition is the answer of drain-state. IsDestroy is true if the run destroys a scroll, also from a saved plan.
+	// Condition is the answer of drain-state. IsDestroy is true if the run destroys a scroll, also by a saved plan or a rollback.
 	Condition rollout.Condition `json:",omitzero"`
 	IsDestroy bool              `json:",omitempty"`
 	// Origins maps scroll names to where they were applied from. Only golem status sets it.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"golem/apply"
 	"golem/commands/internal/command"
@@ -179,12 +180,18 @@ func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goa
 	return recordEntryAfterRun(r.env, journal, g, r.report)
 }
 
+// rollsBackToNothing reports whether a plan, which may be nil, returns to a revision that had destroyed the scroll.
+func rollsBackToNothing(p *plan.Plan) bool {
+	isWholeRollback := p != nil && p.Back != 0 && p.LeftOut == nil
+	return isWholeRollback && !slices.ContainsFunc(p.Leaves, func(l *plan.Leaf) bool { return !l.Gone })
+}
+
 // reportToJob passes the report to the controller of --on. Call it before printing the report. err is the run's error.
 func (r *runner) reportToJob(events *display.Run, err error) error {
 	if r.env.Job == nil {
 		return nil
 	}
-	r.env.Job.Outcome.IsDestroy = r.goal.destroy
+	r.env.Job.Outcome.IsDestroy = r.goal.destroy || rollsBackToNothing(r.report.Plan)
 	held := errors.Is(err, fleet.ErrAwaitingApproval)
 	jobErr := r.env.Job.RecordReport(r.report, held)
 	if held && events.JSON {
