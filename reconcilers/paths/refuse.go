@@ -2,6 +2,7 @@ package paths
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -80,18 +81,34 @@ func (o *observed) refuse() error {
 	old := o.recorded.base
 	createdByGlyph := old != nil && o.recorded.beforeBase.Type == host.Absent && old.Glyph.Kind == DirectoryKind.Name
 	ownDir := o.inherits() || createdByGlyph
+	losesDir := o.original.Type == host.Dir || (o.current.Type == host.Dir && !ownDir)
 	switch want := kind.Base.Type; {
 	case o.original.Type == host.Special:
 		return fmt.Errorf("%s was a device, a socket or a pipe; golem replaces none", p)
-	case want != host.Dir && o.original.Type == host.Dir, want != host.Dir && o.current.Type == host.Dir && !ownDir:
+	case want != host.Dir && losesDir:
 		return fmt.Errorf("%s is a directory; a %s is declared there. Golem replaces no directory that was there, "+
 			"or that holds something; declare another path, or move it away", p, kind.Name)
 	case want == host.Dir && (o.original.Type == host.File || o.original.Type == host.Link):
 		return fmt.Errorf("%s is a %s; a directory is declared there. Move it away, or declare another path", p, o.original.Type)
 	case want == host.Link && o.original.Type == host.File && o.original.Links > 1:
 		return fmt.Errorf("%s has %d names (hard links); a link in its place would part it from the others for good", p, o.original.Links)
+	case want == host.Link && o.original.Type != host.Absent && o.linksToItself():
+		return fmt.Errorf("%s is its own target, so the link would replace it and lead nowhere; correct the target, or remove the glyph", p)
 	}
 	return nil
+}
+
+// linksToItself reports whether the declared link's target is the link's own path, as /usr/bin/tool is that of /bin/tool.
+func (o *observed) linksToItself() bool {
+	target := argumentsOf(o.base.Glyph.Attrs).target
+	if path.Base(target) != path.Base(o.Resource) {
+		return false
+	}
+	if !path.IsAbs(target) {
+		target = path.Join(path.Dir(o.Resource), target)
+	}
+	at, err := o.w.Resolve(target, false)
+	return err == nil && at.Real == o.Resource // a target that cannot be resolved is another path
 }
 
 // refuseForeign refuses to declare a whole file, directory or link at a path where another scroll has applied a glyph.

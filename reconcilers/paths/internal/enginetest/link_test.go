@@ -2,6 +2,7 @@ package enginetest
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"golem/reconcilers/suite/applytest"
@@ -164,5 +165,19 @@ func TestALinkCanReplaceAParentDirectoryThatGolemCreated(t *testing.T) {
 	h.MustApply(t, nil)
 	if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy does not give the host back:\n%s", diff)
+	}
+}
+
+func TestALinkToItselfReplacesNoFile(t *testing.T) {
+	for _, target := range []string{"/usr/bin/tool", "tool", "../../bin/tool"} {
+		h := applytest.HostWith(t, map[string]string{"/usr/bin/tool": "program"})
+		if err := os.Symlink("usr/bin", h.RootDir+"/bin"); err != nil {
+			t.Fatal(err)
+		}
+		_, err := h.Apply(applytest.Once(applytest.Glyph("link", scrolls.Attrs{"path": "/bin/tool", "target": target})), "run")
+		if err == nil || !strings.Contains(err.Error(), "is its own target") {
+			t.Errorf("a link to %s gives %v", target, err)
+		}
+		h.Content(t, "/usr/bin/tool", "program")
 	}
 }
