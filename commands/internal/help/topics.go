@@ -24,6 +24,8 @@ func topics() map[string]topic {
 	undo := topic{page: "undo", title: "Undo"}
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
+		"backup":          {page: "backup", title: "Back up and rebuild a server"},
+		"restore":         {page: "restore", title: "Restore from a backup"},
 		"base-system":     {page: "base-system", title: "The base system"},
 		"alternatives":    {page: "base-system", title: "Alternatives", isSection: true},
 		"apache":          {page: "base-system", title: "Apache modules, htpasswd and ufw", isSection: true},

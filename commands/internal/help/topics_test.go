@@ -31,6 +31,7 @@ func TestExplainCoversFleetTerms(t *testing.T) {
 		"reboot": "--reboot", "upgrade": "golem upgrade", "firewall": "golem add firewall", "certificate": "golem add certificate", "hosts": "`host.groups`",
 		"serial": "--batch", "run_once": "when = host.name", "delegate_to": "`before` and `after`",
 		"drain": "GOLEM_HOST", "scan": "--scan --out", "rollback": "golem rollback", "notify": "reload_on",
+		"backup": "golem add restic", "restore": "take_over",
 	} {
 		if text, err := Explain(word); err != nil || !strings.Contains(text, want) {
 			t.Errorf("golem explain %s lacks %q: %v\n%s", word, want, err, text)
