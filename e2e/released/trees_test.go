@@ -92,7 +92,7 @@ func (r releasedAnswer) compare(t *testing.T, output string) {
 	command := "golem " + strings.Join(r.Args, " ")
 	switch {
 	case slices.Contains(r.Args, "--json") || slices.Contains(r.Args, "export"):
-		if lost := lostFields("", documents(t, command, hideProtectedLine(r.Output)), documents(t, command, output)); len(lost) > 0 {
+		if lost := lostFields("", documents(t, command, advisePath(hideProtectedLine(r.Output))), documents(t, command, output)); len(lost) > 0 {
 			t.Errorf("%s: it is not what it was when it was released:\n%s", command, strings.Join(lost[:min(len(lost), 20)], "\n"))
 		}
 	case r.Args[0] == "kept" && output != r.Output:
@@ -103,6 +103,11 @@ func (r releasedAnswer) compare(t *testing.T, output string) {
 // hideProtectedLine corrects a released answer. The original /etc/issue has the mode 0640, so no diff may show its line.
 func hideProtectedLine(answer string) string {
 	return strings.ReplaceAll(answer, `found, without an end\n\\ No newline at end of file\n`, `(1 line is hidden; --show-sensitive shows it)\n`)
+}
+
+// advisePath corrects a released answer. The advice under not_in_effect names a file by its path, and no longer by a key.
+func advisePath(answer string) string {
+	return strings.ReplaceAll(answer, `restart_on = [\"entry:/etc/found.json\"]`, `restart_on = [\"/etc/found.json\"]`)
 }
 
 // documents are the JSON documents of an output.
