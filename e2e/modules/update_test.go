@@ -94,7 +94,7 @@ sed -i '/ssl_certificate_key/a\    add_header X-Edited yes;' modules/site/site.c
 	applyWithRestarts(1)
 
 	m.Write(dir+"/scroll.hcl", regexp.MustCompile(`scroll "|scroll\.|needs += \["`).ReplaceAllString(string(scroll), "${0}new-"))
-	harness.Says(t, m.Plan(), "the host does not change")
+	harness.Says(t, m.Plan(), "with no effect on the host")
 	applyWithRestarts(0)
 	hasItsData()
 

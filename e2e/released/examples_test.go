@@ -123,11 +123,23 @@ func upgradeExample(t *testing.T, commit, examples, name string, needs exampleNe
 		m.Must(slices.Concat([]string{oldGolem, "apply", "--auto-approve"}, args)...)
 	}
 	before := processes(m)
+	renewCopyOfGolem(m, args...)
 	wantNoUnmatchedTrigger(t, m.Golem(0, append([]string{"plan", "--detailed-exitcode"}, args...)...))
 	harness.Says(t, m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...).Stdout, "No changes.")
 	if now := processes(m); now != before {
 		t.Errorf("the processes were\n%s\nand are\n%s", before, now)
 	}
+}
+
+// renewCopyOfGolem applies the only change that a new golem makes by itself: it replaces the older golem that makes the dumps.
+func renewCopyOfGolem(m *machine.Machine, args ...string) {
+	m.T.Helper()
+	const user = "postgresql-shop"
+	if !m.Exists("/usr/local/lib/golem-"+user) || m.Run("golem", "for-module", "is-installed", user).Code == 0 {
+		return
+	}
+	said := m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...).Stdout
+	harness.SaysAll(m.T, said, "command:golem-for-"+user+" repair", "Plan: 1 to repair.")
 }
 
 // installReleased puts a released golem at oldGolem.

@@ -68,6 +68,7 @@ admins = { ada = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJx0vXq0n5q8bQnX3eYt5g6rV
 		wantChanges(when, true)
 	}
 	m.Must(oldGolem, "apply", "--auto-approve", dir)
+	renewCopyOfGolem(m, dir)
 	m.Golem(0, "plan", "--detailed-exitcode", dir)
 	wantChanges("as released", false)
 
