@@ -24,6 +24,7 @@ func allParts(golem string) []part {
 	return []part{
 		// Linux counts this program's peak memory as each child's, so the files are measured before other parts raise that peak.
 		filesPart(golem, usualSizes),
+		{"files-released", hasNoWatch(func() (string, error) { return releasedFilesTable(golem) })},
 		{"services", servicesTable},
 		{"server", serverTable},
 		{"modules", hasNoWatch(modulesTable)},
@@ -82,7 +83,7 @@ func selectParts(golem, selection string) ([]part, error) {
 	return nil, fmt.Errorf("select BENCH=%s: no such part\nhint: use a number of files, big, or one of %s", selection, strings.Join(names, ", "))
 }
 
-// measureParts prints each part's table. A failed part does not stop the others, since a whole run takes an hour.
+// measureParts prints each part's table. A failed part does not stop the others, since a whole run takes up to two hours.
 func measureParts(out io.Writer, parts []part) error {
 	var failures []error
 	for _, p := range parts {

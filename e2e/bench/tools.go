@@ -23,9 +23,9 @@ type tool struct {
 	argv func(b *bench, do string) (env, argv []string)
 }
 
-// installed lists golem and the other tools that are there.
-func installed(golem string) []tool {
-	tools := []tool{{name: "golem", most: math.MaxInt, write: writeScroll, argv: func(b *bench, do string) (env, argv []string) {
+// golemTool returns the tool for a binary of golem.
+func golemTool(golem string) tool {
+	return tool{name: "golem", most: math.MaxInt, write: writeScroll, argv: func(b *bench, do string) (env, argv []string) {
 		argv = []string{golem, "--root", b.path("root"), "--state", b.path("journal/planroom.db")}
 		paths := map[string]string{"SCROLL": b.path("source"), "PLAN": b.path("saved.plan")}
 		for word := range strings.FieldsSeq(do) {
@@ -35,7 +35,12 @@ func installed(golem string) []tool {
 			argv = append(argv, "--auto-approve")
 		}
 		return nil, argv
-	}}}
+	}}
+}
+
+// installed lists golem and the other tools that are there.
+func installed(golem string) []tool {
+	tools := []tool{golemTool(golem)}
 	for _, t := range []struct {
 		program string
 		tool
