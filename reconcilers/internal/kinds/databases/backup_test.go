@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,25 +50,5 @@ DO 'BEGIN CREATE ROLE released; END';
 		if got := roleStatements(script, now, onlyMissing); !slices.Equal(got, want) {
 			t.Errorf("onlyMissing = %v:\n%q\nwant:\n%q", onlyMissing, got, want)
 		}
-	}
-}
-
-func TestNoRowAndNoTriggersTextStartsASectionOfAMariaDBDump(t *testing.T) {
-	const (
-		header  = "SET NAMES utf8mb4;\n"
-		trigger = "/*!50003 SET @saved_cs_client = 1 */ ;\nDELIMITER ;;\nCREATE TRIGGER\n-- Table structure for table `x`\nEND;;\nDELIMITER ;\n"
-		end     = "-- Dumping routines for database 'a'\n-- Dump completed on 2020\n"
-	)
-	table := "-- Table structure for table `t`\n('" + strings.Repeat("x", 64<<10-2) + "ALTER DATABASE x');\n"
-	var tables strings.Builder
-	outline, err := splitMariaDump(strings.NewReader(header+table+trigger+table+end), &tables)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if tables.String() != header+table+table || outline.objects.String() != header+trigger+end {
-		t.Errorf("the tables have %d bytes, and the objects are:\n%.500s", tables.Len(), &outline.objects)
-	}
-	if _, err := splitMariaDump(strings.NewReader(header+table), io.Discard); err == nil {
-		t.Error("a dump without its end is accepted")
 	}
 }

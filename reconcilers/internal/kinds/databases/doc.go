@@ -11,7 +11,8 @@
 //   - locate.go recognizes a server whose port has changed.
 //   - refuse.go detects, while planning, the changes that a server would reject.
 //   - server.go has the interface to a server, and reads its catalog once for all glyphs.
-//   - postgresql*.go and mariadb*.go implement that interface with the server's own client program.
+//   - postgresql*.go and mariadb*.go implement that interface with the server's own client program. mariadb_scan.go
+//     tells the names in a dump from its statements.
 //
 // golem drops a database only if it created it, and only if the database is empty or has a verified dump in the backups
 // (ADR 0085). A password never leaves golem; the server gets its hash, on standard input. golem revokes only its own

@@ -1,9 +1,11 @@
 package databases
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/internal/lists"
 	"golem/scrolls/pattern"
@@ -18,11 +20,25 @@ type definerChange struct {
 	to   string
 }
 
-// definerClause's groups are the start of a statement of mariadb-dump up to its definer, and the definer.
-var definerClause = pattern.Of("(?m)^((?:/\\*!|CREATE ).*?DEFINER=)(`[^`]*`@`[^`]*`)")
+// definerClause matches a line of mariadb-dump up to a definer, which is its group.
+var definerClause = pattern.Of(`^(?:/\*!|CREATE ).*?DEFINER=(` + mariaName + "@" + mariaName + ")")
+
+// mapDefiners returns the SQL of a dump's objects, with each definer replaced by the result of replace.
+func mapDefiners(objects string, replace func(definer string) string) string {
+	var result bytes.Buffer
+	_ = eachMariaLine(strings.NewReader(objects), func(line mariaLine) error { // a string gives no error
+		text := line.text
+		if at := definerClause().FindSubmatchIndex(line.code); at != nil && line.startsLine {
+			text = slices.Concat(text[:at[2]], []byte(replace(string(text[at[2]:at[3]]))), text[at[3]:])
+		}
+		result.Write(text)
+		return nil
+	})
+	return result.String()
+}
 
 // mariaDefiners selects the accounts that may have rights on a database, and the user of the database's name.
-const mariaDefiners = "SELECT JSON_ARRAY(role, CONCAT('`', User, '`@`', Host, '`')) FROM (\n" +
+const mariaDefiners = "SELECT JSON_ARRAY(role, CONCAT('`', REPLACE(User, '`', '``'), '`@`', Host, '`')) FROM (\n" +
 	`SELECT 'known' role, User, Host FROM mysql.user WHERE Select_priv = 'Y'
 UNION SELECT 'known', User, Host FROM mysql.db WHERE %s LIKE Db
 UNION SELECT 'known', User, Host FROM mysql.tables_priv WHERE Db = %[1]s
@@ -35,9 +51,10 @@ func (c *mariaClient) findDefiners(ctx context.Context, database, objects string
 	if err != nil {
 		return change, err
 	}
-	for _, found := range definerClause().FindAllStringSubmatch(objects, -1) {
-		change.from = append(change.from, found[2])
-	}
+	mapDefiners(objects, func(definer string) string {
+		change.from = append(change.from, definer)
+		return definer
+	})
 	change.from = lists.Without(lists.Union(change.from), accounts["known"])
 	switch {
 	case len(change.from) == 0:
@@ -50,11 +67,11 @@ func (c *mariaClient) findDefiners(ctx context.Context, database, objects string
 }
 
 func (d definerChange) replaceIn(objects string) string {
-	return definerClause().ReplaceAllStringFunc(objects, func(clause string) string {
-		if found := definerClause().FindStringSubmatch(clause); slices.Contains(d.from, found[2]) {
-			return found[1] + d.to
+	return mapDefiners(objects, func(definer string) string {
+		if slices.Contains(d.from, definer) {
+			return d.to
 		}
-		return clause
+		return definer
 	})
 }
 

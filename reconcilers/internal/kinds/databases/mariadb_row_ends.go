@@ -23,6 +23,9 @@ const (
 // insertsHistory starts the line before the rows of a versioned table.
 const insertsHistory = "/*M!101100 SET @old_system_versioning_insert_history="
 
+// headerRule is the line before the server's version.
+const headerRule = "-- ------------------------------------------------------\n"
+
 // withOwnRowEnds returns a dump in which the present rows of versioned tables have this server's greatest row_end.
 func (c *mariaClient) withOwnRowEnds(ctx context.Context, dump io.Reader) (io.ReadCloser, error) {
 	isLate := false // on a 32-bit machine, no version has the late row end
@@ -35,13 +38,14 @@ func (c *mariaClient) withOwnRowEnds(ctx context.Context, dump io.Reader) (io.Re
 
 var (
 	dumpedVersion = pattern.Of(`^-- Server version\s+([0-9]+)\.([0-9]+)`)
-	definesColumn = pattern.Of("^  ((?:`[^`]*`)+) (timestamp\\(6\\) GENERATED ALWAYS AS ROW END)?")
-	listedColumn  = pattern.Of("(?:`[^`]*`)+|\\w+")
+	definesColumn = pattern.Of("^  (" + mariaName + `) (timestamp\(6\) GENERATED ALWAYS AS ROW END)?`)
+	listedColumn  = pattern.Of(mariaName + `|\w+`)
 )
 
 // A rowEndMover edits a dump. It changes only the column that ends a versioned table's period.
 type rowEndMover struct {
 	out          *bufio.Writer
+	followsRule  bool     // the last line is the header's row of dashes, which is too long for a name to imitate
 	isFromLate   bool     // the dump's server has the late row end already
 	columns      []string // of the last CREATE TABLE, quoted
 	endColumn    string
@@ -55,13 +59,14 @@ type rowEndMover struct {
 // moveRowEnds copies a dump for a server with the late row end, so that its present rows stay present.
 func moveRowEnds(dump io.Reader, to io.Writer) error {
 	m := &rowEndMover{out: bufio.NewWriter(to), endIndex: -1}
-	err := eachLinePart(dump, func(part []byte, startsLine bool) {
-		if m.endIndex < 0 && startsLine {
-			start := m.readStatement(part)
-			m.write(part[:start])
-			part = part[start:]
+	err := eachMariaLine(dump, func(line mariaLine) error {
+		start := 0
+		if m.endIndex < 0 && line.startsLine {
+			start = m.readStatement(line)
 		}
-		m.copyRows(part)
+		m.write(line.text[:start])
+		m.copyRows(line.text[start:], line.code[start:])
+		return nil
 	})
 	return errors.Join(err, m.out.Flush())
 }
@@ -69,43 +74,43 @@ func moveRowEnds(dump io.Reader, to io.Writer) error {
 func (m *rowEndMover) write(text []byte) { _, _ = m.out.Write(text) } // Flush returns the error
 
 // readStatement reads a line outside the rows of a versioned table. It returns the offset at which such rows begin, or 0.
-func (m *rowEndMover) readStatement(line []byte) int {
-	if bytes.HasPrefix(line, []byte("CREATE TABLE ")) {
+func (m *rowEndMover) readStatement(line mariaLine) int {
+	if line.starts("CREATE TABLE ") {
 		m.columns, m.endColumn, m.hasHistory = nil, "row_end", false
-	} else if bytes.HasPrefix(line, []byte(insertsHistory)) {
+	} else if line.starts(insertsHistory) {
 		m.hasHistory = !m.isFromLate
-	} else if version := dumpedVersion().FindSubmatch(line); version != nil {
+	} else if version := dumpedVersion().FindSubmatch(line.text); version != nil && m.followsRule {
 		major, _ := strconv.Atoi(string(version[1])) // only digits
 		minor, _ := strconv.Atoi(string(version[2]))
 		m.isFromLate = major*10000+minor*100 >= lateRowEndSince
-	} else if column := definesColumn().FindSubmatch(line); column != nil {
+	} else if column := definesColumn().FindSubmatch(line.text); column != nil {
 		m.columns = append(m.columns, string(column[1]))
 		if len(column[2]) > 0 {
 			m.endColumn = string(column[1])
 		}
 	}
-	if !m.hasHistory {
+	m.followsRule = line.startsStatement && string(line.text) == headerRule
+	if !m.hasHistory || !line.startsStatement {
 		return 0
 	}
-	insert := insertsRows().FindSubmatchIndex(line)
+	insert := insertsRows().FindSubmatchIndex(line.code)
 	if insert == nil {
 		return 0
 	}
 	columns := m.columns
-	if list := bytes.TrimSuffix(line[insert[3]:insert[1]], []byte(" VALUES")); len(list) > 0 {
+	if list := bytes.TrimSuffix(line.text[insert[3]:insert[1]], []byte(" VALUES")); len(list) > 0 {
 		columns = listedColumn().FindAllString(string(list), -1)
 	}
 	m.endIndex = slices.Index(columns, m.endColumn)
 	return insert[1]
 }
 
-// copyRows copies a part of a line. A row's end may be divided between two parts.
-func (m *rowEndMover) copyRows(part []byte) {
+// copyRows copies a part of a line, which comes with its mariaLine.code. A row's end may be divided between two parts.
+func (m *rowEndMover) copyRows(part, code []byte) {
 	copied := 0
 	for i := 0; i < len(part) && m.endIndex >= 0; i++ {
-		wasInText := m.values.inText
-		rows, hasEnded := m.values.scan(part[i : i+1])
-		endsValue := !wasInText && (m.values.depth == 0 || (m.values.depth == 1 && part[i] == ','))
+		rows, hasEnded := m.values.scan(code[i : i+1])
+		endsValue := m.values.depth == 0 || (m.values.depth == 1 && code[i] == ',')
 		switch {
 		case hasEnded:
 			m.endIndex = -1

@@ -7,7 +7,7 @@ import (
 
 // versionedDump is in the form of mariadb-dump 10.11. END stands for the end of a present row, and TIME for the same time in
 // another column.
-var versionedDump = strings.ReplaceAll(`-- Server version	10.11.18-MariaDB-0+deb12u1
+var versionedDump = strings.ReplaceAll(headerRule+`-- Server version	10.11.18-MariaDB-0+deb12u1
 CREATE TABLE "named" (
   "id" int(11) NOT NULL,
   "note" text DEFAULT NULL,
@@ -21,14 +21,19 @@ CREATE TABLE "named" (
 INSERT INTO "named" VALUES
 (1,'a\',b);','2027-01-02 23:43:56.337705','2027-01-02 23:43:56.342469',TIME),
 (2,'LONG','2027-01-02 23:43:56.342469',END,TIME);
+-- Table structure for table "a
+-- Server version	11.8"
 CREATE TABLE "prices" (
-  "id" int(11) NOT NULL,
+  "id
+CREATE TABLE " int(11) NOT NULL,
   "expires" timestamp(6) NULL
 ) ENGINE=InnoDB WITH SYSTEM VERSIONING;
 /*M!101100 SET @old_system_versioning_insert_history=@@session.system_versioning_insert_history, @@session.system_versioning_insert_history=1 */;
-INSERT INTO "prices" ("id", "expires", row_start, row_end) VALUES (1,TIME,'2027-01-02 23:43:56.317401',END),
+INSERT INTO "prices" ("id
+CREATE TABLE ", "expires", row_start, row_end) VALUES (1,TIME,'2027-01-02 23:43:56.317401',END),
 (2,NULL,'2027-01-02 23:43:56.317401',END);
-INSERT INTO "prices" ("id", "expires", row_start, row_end) VALUES (3,TIME,'2027-01-02 23:43:56.317401',END);
+INSERT INTO "prices" ("id
+CREATE TABLE ", "expires", row_start, row_end) VALUES (3,TIME,'2027-01-02 23:43:56.317401',END);
 CREATE TABLE "plain" (
   "row_end" timestamp(6) NULL
 ) ENGINE=InnoDB;

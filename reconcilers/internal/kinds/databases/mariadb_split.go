@@ -20,12 +20,12 @@ type mariaOutline struct {
 }
 
 var (
-	startsTable   = pattern.Of("^-- (Table|Sequence) structure for ")
-	startsObjects = pattern.Of(`^(-- (Temporary \w+ structure|Final view structure|Dumping events|Dumping routines) for |/\*!50003 SET @saved_cs_client|ALTER DATABASE )`)
-	usesSequence  = pattern.Of("^  `.* DEFAULT .*\\bnextval\\((`[^`]+`\\.`[^`]+`)\\)")
+	headsTable   = pattern.Of("^-- (Table|Sequence) structure for ")
+	headsObjects = pattern.Of(`^-- (Temporary \w+ structure|Final view structure|Dumping events|Dumping routines) for `)
+	usesSequence = pattern.Of("^  `.* DEFAULT .*\\bnextval\\((" + mariaName + `\.` + mariaName + `)\)`)
 	// choosesDatabase matches the statements of mariadb-dump --databases, which would bypass the scratch database.
 	choosesDatabase = pattern.Of("(?i)^(/\\*![0-9]+ )?(USE `|USE [^ ]+;|(CREATE|DROP) DATABASE )")
-	altersDatabase  = pattern.Of("^ALTER DATABASE (`[^`]*`)+")
+	altersDatabase  = pattern.Of("^ALTER DATABASE " + mariaName)
 )
 
 var errIncompleteDump = errors.New("it is not a whole dump of mariadb-dump")
@@ -58,44 +58,75 @@ func splitMariaFile(file string, tables io.Writer) (outline *mariaOutline, err e
 
 // splitMariaDump copies the tables of a dump, with their rows, and returns the rest. Both parts start with the dump's settings.
 func splitMariaDump(dump io.Reader, tables io.Writer) (*mariaOutline, error) {
-	const bufferSize = 64 << 10
-	outline, in, out := &mariaOutline{}, bufio.NewReaderSize(dump, bufferSize), bufio.NewWriterSize(tables, bufferSize)
-	to := io.MultiWriter(out, &outline.objects)
-	var continuesLine, inBody, isComplete bool
-	for {
-		line, err := in.ReadSlice('\n')
-		starts := func(prefix string) bool { return bytes.HasPrefix(line, []byte(prefix)) }
-		if !continuesLine && len(line) > 1 {
-			isComplete = starts("-- Dump completed")
+	s := &mariaSplitter{tables: bufio.NewWriterSize(tables, 64<<10)}
+	s.section = io.MultiWriter(s.tables, &s.outline.objects)
+	if err := eachMariaLine(dump, s.add); err != nil {
+		return nil, err
+	}
+	if !s.isComplete { // mariadb would load a dump that ends between two statements
+		return nil, errIncompleteDump
+	}
+	return &s.outline, s.tables.Flush()
+}
+
+// A mariaSplitter sorts the lines of a dump. It moves or drops only whole statements.
+type mariaSplitter struct {
+	outline mariaOutline
+	tables  *bufio.Writer
+	section io.Writer // gets the current line
+	// inComment is true after a line like "-- text". mariadb-dump continues such a line if a name has a line break.
+	inComment  bool
+	isDropping bool // the current statement is left out
+	isComplete bool
+}
+
+func (s *mariaSplitter) add(line mariaLine) (err error) {
+	text := line.text
+	if line.startsStatement {
+		if text, err = s.beginStatement(line); err != nil {
+			return err
 		}
-		switch {
-		case continuesLine || starts("("): // a row
-		case starts("DELIMITER ;"):
-			inBody = starts("DELIMITER ;;")
-		case inBody:
-		case choosesDatabase().Match(line):
-			return nil, errors.New("it chooses its own database. Make a dump without --databases")
-		case startsTable().Match(line):
-			to, outline.hasTables = out, true
-		case startsObjects().Match(line):
-			to, line = &outline.objects, altersDatabase().ReplaceAll(line, []byte("ALTER DATABASE")) // the dump may be of another database
-		case starts("LOCK TABLES `"): // the lock would shut out the sequence in a column's default
-			line = nil
-		case usesSequence().Match(line):
-			outline.sequences = append(outline.sequences, string(usesSequence().FindSubmatch(line)[1]))
+	} else if line.startsLine {
+		s.addSequence(line)
+	}
+	if s.isDropping {
+		return nil
+	}
+	s.outline.size += int64(len(text))
+	_, err = s.section.Write(text)
+	return err
+}
+
+// beginStatement chooses the section for a line between two statements, and returns the text to write.
+func (s *mariaSplitter) beginStatement(line mariaLine) ([]byte, error) {
+	isHeading := !s.inComment
+	s.inComment = bytes.HasPrefix(line.text, []byte("-- "))
+	s.isDropping = line.starts("LOCK TABLES `") // the lock would shut out the sequence in a column's default
+	if len(line.text) > 1 {
+		s.isComplete = bytes.HasPrefix(line.text, []byte("-- Dump completed"))
+	}
+	switch {
+	case choosesDatabase().Match(line.code):
+		return nil, errors.New("it chooses its own database. Make a dump without --databases")
+	case isHeading && headsTable().Match(line.text):
+		s.section, s.outline.hasTables = s.tables, true
+	case (isHeading && headsObjects().Match(line.text)) || line.starts("/*!50003 SET @saved_cs_client"):
+		s.section = &s.outline.objects
+	case line.starts("ALTER DATABASE "):
+		s.section = &s.outline.objects
+		if named := altersDatabase().Find(line.code); named != nil { // the dump may be of another database
+			return append([]byte("ALTER DATABASE"), line.text[len(named):]...), nil
 		}
-		if _, err := to.Write(line); err != nil {
-			return nil, err
-		}
-		outline.size += int64(len(line))
-		continuesLine = errors.Is(err, bufio.ErrBufferFull)
-		switch {
-		case errors.Is(err, io.EOF) && !isComplete: // mariadb would load a dump that ends between two statements
-			return nil, errIncompleteDump
-		case errors.Is(err, io.EOF):
-			return outline, out.Flush()
-		case err != nil && !continuesLine:
-			return nil, err
-		}
+	}
+	return line.text, nil
+}
+
+// addSequence notes the sequence in the default of a column, if the line defines such a column.
+func (s *mariaSplitter) addSequence(line mariaLine) {
+	if s.section == &s.outline.objects || !bytes.HasPrefix(line.code, []byte("  `")) {
+		return
+	}
+	if at := usesSequence().FindSubmatchIndex(line.code); at != nil {
+		s.outline.sequences = append(s.outline.sequences, string(line.text[at[2]:at[3]]))
 	}
 }

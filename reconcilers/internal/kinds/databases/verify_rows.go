@@ -63,12 +63,17 @@ func (c *postgresClient) countOutput(ctx context.Context, database string, from 
 	return counts, err
 }
 
-var copiedTable = pattern.Of(`^COPY (` + sqlName + `\.` + sqlName + `) `)
+var (
+	copiedTable = pattern.Of(`^COPY (` + sqlName + `\.` + sqlName + `) `)
+	startsWord  = pattern.Of(`^\w`)
+	// wholeStatement matches a text that leaves no name and no string open.
+	wholeStatement = pattern.Of(`^(?:"[^"]*"|'[^']*'|[^"'])*$`)
+)
 
 // countCopyLines counts the rows of each COPY in a script of pg_dump. The names have no quotes, which depend on the version.
 func countCopyLines(script io.Reader) (rowCounts, error) {
 	counts := rowCounts{}
-	var statement []byte // a COPY so far; a name may have a line break
+	var statement []byte // so far; a name may have a line break
 	table := ""          // whose rows follow
 	err := eachLinePart(script, func(part []byte, startsLine bool) {
 		switch {
@@ -77,12 +82,16 @@ func countCopyLines(script io.Reader) (rowCounts, error) {
 			table = ""
 		case table != "":
 			counts[table]++
-		case statement != nil || (startsLine && bytes.HasPrefix(part, []byte("COPY "))):
+		case statement == nil && !startsWord().Match(part): // a comment, or a command of psql
+		default:
 			statement = append(statement, part...)
-			found := copiedTable().FindSubmatch(statement)
-			if found != nil && bytes.HasSuffix(statement, []byte(" FROM stdin;\n")) {
-				table, statement = strings.ReplaceAll(string(found[1]), `"`, ""), nil
+			if !bytes.HasSuffix(part, []byte(";\n")) || !wholeStatement().Match(statement) {
+				return
 			}
+			if found := copiedTable().FindSubmatch(statement); found != nil {
+				table = strings.ReplaceAll(string(found[1]), `"`, "")
+			}
+			statement = nil
 		}
 	})
 	return counts, err
@@ -129,57 +138,47 @@ func (c *mariaClient) countRows(ctx context.Context, database string) (rowCounts
 }
 
 // insertsRows matches an INSERT of mariadb-dump up to its rows. Its group is the quoted table.
-var insertsRows = pattern.Of("^INSERT INTO ((?:`[^`]*`)+) (?:\\((?:(?:`[^`]*`)+|[^`)])*\\) )?VALUES")
+var insertsRows = pattern.Of("^INSERT INTO (" + mariaName + `) (?:\([^)]*\) )?VALUES`)
 
 // countInsertedRows counts the rows of each table in the output of mariadb-dump. Before MariaDB 10.7, rows share a line.
 func countInsertedRows(dump io.Reader) (rowCounts, error) {
 	counts := rowCounts{}
 	var values valuesScanner
-	table, inBody := "", false
-	err := eachLinePart(dump, func(part []byte, startsLine bool) {
-		if table == "" && startsLine {
-			if bytes.HasPrefix(part, []byte("DELIMITER ;")) {
-				inBody = bytes.HasPrefix(part, []byte("DELIMITER ;;"))
-			} else if found := insertsRows().FindSubmatch(part); found != nil && !inBody {
-				quoted := string(found[1])
-				table, part = strings.ReplaceAll(quoted[1:len(quoted)-1], "``", "`"), part[len(found[0]):]
+	table := "" // whose rows follow
+	err := eachMariaLine(dump, func(line mariaLine) error {
+		code := line.code
+		if line.startsStatement {
+			table = ""
+			if at := insertsRows().FindSubmatchIndex(code); at != nil {
+				table, code = unquoteMariaName(string(line.text[at[2]:at[3]])), code[at[1]:]
 			}
 		}
 		if table != "" {
-			rows, hasEnded := values.scan(part)
+			rows, _ := values.scan(code)
 			counts[table] += rows
-			if hasEnded {
-				table = ""
-			}
 		}
+		return nil
 	})
 	return counts, err
 }
 
 // A valuesScanner reads the rows of an INSERT, in parts.
 type valuesScanner struct {
-	depth             int // of parentheses
-	inText, isEscaped bool
+	depth int // of parentheses
 }
 
-// scan returns the number of rows that begin in a part, and reports whether the statement ends there.
-func (v *valuesScanner) scan(part []byte) (rows int64, hasEnded bool) {
-	for _, b := range part {
-		switch {
-		case v.isEscaped:
-			v.isEscaped = false
-		case b == '\'':
-			v.inText = !v.inText
-		case v.inText:
-			v.isEscaped = b == '\\'
-		case b == '(':
+// scan returns the number of rows that begin in a part of mariaLine.code, and reports whether the statement ends there.
+func (v *valuesScanner) scan(code []byte) (rows int64, hasEnded bool) {
+	for _, b := range code {
+		switch b {
+		case '(':
 			if v.depth == 0 {
 				rows++
 			}
 			v.depth++
-		case b == ')':
+		case ')':
 			v.depth--
-		case b == ';':
+		case ';':
 			return rows, true
 		}
 	}
