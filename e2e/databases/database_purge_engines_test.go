@@ -16,6 +16,7 @@ var (
 		{"ASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo", testASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo},
 		{"TheDumpIsTakenWithTheServersOwnProgram", testTheDumpIsTakenWithTheServersOwnProgram},
 		{"TheProofReachesNoOtherDatabaseAndNoReplica", testTheProofReachesNoOtherDatabaseAndNoReplica},
+		{"TheProofRunsUnderAnAccountThatOwnsNothing", testTheProofRunsUnderAnAccountThatOwnsNothing},
 		{"WhatNoDumpHoldsKeepsTheDatabase", testWhatNoDumpHoldsKeepsAPostgreSQLDatabase},
 		{"ADatabaseGoesAtOnceIfItsServerStops", testADatabaseGoesAtOnceIfItsServerStops},
 		{"ThePlanWarnsOfAnOwnerWhoCannotReadTheTables", testThePlanWarnsOfAnOwnerWhoCannotReadTheTables},
@@ -89,6 +90,12 @@ CREATE MATERIALIZED VIEW calling AS SELECT dblink_exec('dbname=outside %s', 'INS
 		}
 	}
 	h.in("outside", "DROP TABLE calls")
+}
+
+func testTheProofRunsUnderAnAccountThatOwnsNothing(t *testing.T, h dbHost) {
+	h.Sh("install -o postgres -m 0600 /etc/hostname /srv/of-postgres")
+	h.fillShop("CREATE MATERIALIZED VIEW reading AS SELECT pg_read_file('/srv/of-postgres')")
+	harness.SaysAll(t, h.purgeInAFailingLeaf(), "its dump does not load", "Permission denied")
 }
 
 func testWhatNoDumpHoldsKeepsAPostgreSQLDatabase(t *testing.T, h dbHost) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -59,10 +60,11 @@ func (c *mariaClient) prove(ctx context.Context, dir, database string, dump io.R
 	if err := c.queryJSON(ctx, mariaProofFacts, &facts); err != nil {
 		return nil, err
 	}
-	box, err := newSandbox(c.w.Host, dir, facts.DataDir, c.w.Timeout)
+	box, err := newSandbox(c.w.Host, filepath.Join(dir, "server"), c.w.Timeout)
 	if err != nil {
 		return nil, err
 	}
+	box.hidden = append(box.hidden, facts.DataDir)
 	err = facts.serve(ctx, c.w, box, func(temporary *mariaClient) error {
 		_, err := temporary.do(ctx, temporary.loader(dump))
 		if err == nil {

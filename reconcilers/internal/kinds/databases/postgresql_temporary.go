@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,11 +72,11 @@ func (c *postgresClient) prove(ctx context.Context, dir, database string, dump i
 	if err := c.query(ctx, database, postgresProofFacts, &facts); err != nil {
 		return nil, err
 	}
-	box, err := newSandbox(c.w.Host, dir, facts.DataDir, c.w.Timeout)
+	box, err := newSandbox(c.w.Host, filepath.Join(dir, "server"), c.w.Timeout)
 	if err != nil {
 		return nil, err
 	}
-	box.hidden = append(box.hidden, c.dir)
+	box.hidden = append(box.hidden, facts.DataDir, c.dir)
 	err = facts.serve(ctx, c.w, box, func(temporary *postgresClient) error {
 		_, err := temporary.do(ctx, temporary.loader(facts.Bin, io.MultiReader(strings.NewReader(facts.Setup), dump)))
 		if err != nil {

@@ -182,7 +182,7 @@ func (d *dumpFile) prove(ctx context.Context, w *port.World, s *server, name str
 		return nil, err
 	}
 	defer f.Close()
-	dir := filepath.Join(filepath.Dir(d.path), "server")
+	dir := filepath.Join(filepath.Dir(d.path), "proof")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}

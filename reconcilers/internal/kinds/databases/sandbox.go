@@ -9,14 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"golem/reconcilers/host"
 )
 
 // A sandbox isolates a temporary server and its clients from the host. Each command runs in its own namespaces: it has no
-// network, sees dir as /run, and is killed with its children when golem exits.
+// network, sees dir as /run, cannot gain privileges, and is killed with its children when golem exits.
 type sandbox struct {
 	h   *host.Host
 	dir string
@@ -26,7 +25,7 @@ type sandbox struct {
 	timeout time.Duration // of one command
 	// env is added to the environment of each command.
 	env []string
-	// passwd, if set, is the file that replaces /etc/passwd. Commands then cannot gain privileges either.
+	// passwd is the file that replaces /etc/passwd.
 	passwd string
 }
 
@@ -43,29 +42,16 @@ const (
 	serverLife = 30 * 24 * time.Hour
 )
 
-// newSandbox returns a sandbox in the empty directory dir. Its commands run as the owner of the live server's data
-// directory, and dir is chowned to that user.
-func newSandbox(h *host.Host, dir, dataDir string, timeout time.Duration) (*sandbox, error) {
-	if h.UID != 0 {
-		return nil, isolationError{errors.New("golem does not run as root")}
-	}
-	info, err := os.Stat(dataDir)
-	if err != nil {
-		return nil, err
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	box := &sandbox{h: h, dir: dir, hidden: []string{dataDir, "/tmp", "/dev/shm"}, timeout: timeout}
-	box.as = &host.Credentials{UID: int(owner.Uid), GID: int(owner.Gid)}
-	return box, os.Chown(dir, box.as.UID, box.as.GID)
-}
-
 // unownedID is the user and the group of a sandbox that owns nothing. Debian reserves this number, and gives it to no account.
 // Services that run as nobody could read the files of a sandbox that runs as nobody.
 const unownedID = 65529
 
-// newUnownedSandbox creates the directory dir, and returns a sandbox in it whose commands run under an account that exists
+// newSandbox creates the directory dir, and returns a sandbox in it whose commands run under an account that exists
 // only there. It writes that account to a file beside dir.
-func newUnownedSandbox(h *host.Host, dir string, timeout time.Duration) (*sandbox, error) {
+func newSandbox(h *host.Host, dir string, timeout time.Duration) (*sandbox, error) {
+	if h.UID != 0 {
+		return nil, isolationError{errors.New("golem does not run as root")}
+	}
 	box := &sandbox{h: h, dir: dir, hidden: []string{"/tmp", "/var/tmp", "/dev/shm"}, timeout: timeout, passwd: dir + ".passwd"}
 	box.as = &host.Credentials{UID: unownedID, GID: unownedID}
 	err := writeWhole(box.passwd, func(f *os.File) error {

@@ -59,9 +59,6 @@ func (b *sandbox) isolateThread() error {
 			return fmt.Errorf("hide %s: %w", dir, err)
 		}
 	}
-	if b.passwd == "" {
-		return nil
-	}
 	if err := unix.Mount(b.passwd, "/etc/passwd", "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("mount %s: %w", b.passwd, err)
 	}

@@ -68,7 +68,7 @@ func (s Server) Verify(ctx context.Context, request Load, dir string) (verified 
 
 // withTemporary runs a temporary server like s until use returns. If the request has no roles, it gets those of s.
 func (s Server) withTemporary(ctx context.Context, request *Load, dir string, use func(Server) error) error {
-	box, err := newUnownedSandbox(s.w.Host, filepath.Join(dir, "server"), s.w.Timeout)
+	box, err := newSandbox(s.w.Host, filepath.Join(dir, "server"), s.w.Timeout)
 	if err != nil {
 		return err
 	}
