@@ -42,6 +42,9 @@ func build(seen *observed) (desired, error) {
 	if err := b.putEdits(); err != nil {
 		return desired{}, err
 	}
+	if err := b.limitInherited(); err != nil {
+		return desired{}, err
+	}
 	if err := b.putPart(); err != nil {
 		return desired{}, err
 	}

@@ -16,7 +16,7 @@
 //     when its package changes (packaged.go, provenance.go). Its result is observed (observed.go), from which refuse.go rejects
 //     unsafe changes, and holds.go detects that nothing is to do.
 //   - The builder applies the declared layers to the original (build.go). part.go has the metadata layer, and initial.go files with
-//     overwrite = false. Its result is desired (desired.go).
+//     overwrite = false. privileges.go withholds setuid from changed content. Its result is desired (desired.go).
 //   - The describer words the difference for the plan (describe.go, judge*.go, remove.go, text.go). The redactor hides secrets
 //     (visible.go).
 //   - finish.go makes the step for the journal, and backups.go names the content that the step would lose.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -43,6 +44,9 @@ func (d *describer) judgePart(g *scrolls.Glyph, kind *port.Kind) {
 				c.Reason = ""
 			}
 			c.Reason = port.JoinReasons(c.Reason, "it exists, so golem does not write the content")
+		}
+		if d.seen.losesPrivileges {
+			c.AddNote(original.PrivilegesWithheld)
 		}
 		d.out.Declare(kind, old, g, c, acts)
 	}
@@ -84,10 +88,15 @@ func (d *describer) judgePartUndo(layer state.Layer, kind *port.Kind) {
 		c.Effect, c.Reason = port.EffectForget, "it was like this before golem; left as it is"
 	case d.seen.current.Type != host.File:
 		c.Effect, c.Reason = port.EffectForget, "already gone"
+	case back == "" && d.seen.losesPrivileges:
+		c.Effect, c.Reason = port.EffectForget, "left as it is"
 	case back == "":
 		c.Effect, c.Reason = port.EffectForget, "it is the original already"
 	default:
 		c.Reason = "as before golem: " + back
+	}
+	if d.seen.losesPrivileges {
+		c.AddNote(original.PrivilegesWithheld)
 	}
 	d.redactor.hide(&c, layer.Glyph)
 	d.out.Undeclare(kind, layer.Key, layer.Glyph, c, c.Effect == port.EffectRestore)

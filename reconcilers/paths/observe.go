@@ -48,7 +48,9 @@ func (o *observer) read(glance bool) (err error) {
 // findOriginal undoes the recorded layers in memory.
 func (o *observer) findOriginal() (err error) {
 	o.peeler = peeler{request: o.request, recorded: o.recorded, current: &o.current}
-	o.undoLayers()
+	if err := o.undoLayers(); err != nil {
+		return err
+	}
 	if o.peeler.originalErr != nil {
 		return o.peeler.originalErr
 	}
@@ -112,7 +114,7 @@ func readContent(w *port.World, path string, n host.Node) ([]byte, error) {
 }
 
 // undoLayers computes o.withoutEdits and o.original.
-func (o *observer) undoLayers() {
+func (o *observer) undoLayers() error {
 	o.withoutEdits = o.current
 	if len(o.recorded.edits) > 0 && o.current.Type != host.File {
 		_, o.peels = o.peeler.peelAll(nil, o.recorded.peelOne) // collect the lines that the edits had replaced, for a backup
@@ -131,7 +133,9 @@ func (o *observer) undoLayers() {
 	o.initialAsBase()
 	partComesOff := o.recorded.part != nil && (o.recorded.part.Changed || o.part != nil)
 	if partComesOff && !o.losesInitial() && o.withoutEdits.Type == host.File {
-		o.withoutEdits = o.recorded.inPart.off(o.withoutEdits)
+		if err := o.undoPart(); err != nil {
+			return err
+		}
 	}
 	o.made = o.recorded.made
 	switch {
@@ -154,6 +158,7 @@ func (o *observer) undoLayers() {
 	if o.original.Type == host.Absent && wasDeleted {
 		o.made = true // somebody deleted the file, and the edits recreate it
 	}
+	return nil
 }
 
 // glance reads the current state of the path into o.current, without keeping a file's content.

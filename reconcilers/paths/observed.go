@@ -24,6 +24,8 @@ type observed struct {
 	grants access.Grants     // the ACL entries that glyphs of the kind "access" added
 	peels  []port.PeelResult // the result of undoing each recorded edit
 	made   bool              // the file was missing, and golem created it to add a line or another edit
+	// losesPrivileges is true if the original lacks a setuid or setgid bit, because somebody has changed the content.
+	losesPrivileges bool
 	// hidesParent is true if the path is a directory, but is treated as missing: a file or link glyph with ensure =
 	// "absent" does not apply to directories.
 	hidesParent bool

@@ -90,7 +90,7 @@ func (o *observer) takeOriginal() {
 	}
 	if o.today.Fate == original.Replaced { // none of golem's edits is in that file, even if it has equal lines
 		_, o.peels = o.peeler.peelAll(nil, o.recorded.peelOne)
-		o.withoutEdits = o.current
+		o.withoutEdits, o.losesPrivileges = o.current, false
 		if o.recorded.base == nil {
 			o.withoutEdits = n
 		}

@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/kinds/trees"
+	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -22,6 +23,8 @@ type partInverse struct {
 	Mode *int `json:"mode,omitempty"`
 	UID  *int `json:"uid,omitempty"`
 	GID  *int `json:"gid,omitempty"`
+	// SetID is the previous state of a file that had a setuid or setgid bit, without its content. Older golems wrote none.
+	SetID *host.Node `json:"set_id,omitempty"`
 	// Initial describes the content that golem wrote for a file with overwrite = false. It is nil if golem wrote none.
 	Initial *initialContent `json:"initial,omitempty"`
 }
@@ -76,27 +79,33 @@ func (b *builder) putPart() error {
 		}
 		return b.noFile(g)
 	}
-	original, err := trees.Original(b.w, b.Resource, was)
+	previous, err := trees.Original(b.w, b.Resource, was)
 	if err != nil {
 		return err
 	}
 	const setID = 0o6000 // setuid and setgid; the undo of a recursive directory glyph restores these itself, with the owner
-	original.Mode = original.Mode&^setID | was.Mode&setID
+	previous.Mode = previous.Mode&^setID | was.Mode&setID
 	next, inv := was, partInverse{Initial: b.want.initial}
+	if original.HasSetID(was) {
+		inv.SetID = &host.Node{Type: host.File, Mode: was.Mode, UID: was.UID, GID: was.GID, Hash: b.want.withoutEdits.Hash}
+	}
 	if mode, ok := place.ModeOf(g.Attrs); ok {
-		next, inv.Mode = withMode(next, mode), &original.Mode
+		next, inv.Mode = withMode(next, mode), &previous.Mode
 	}
 	if err := place.SetOwner(b.w, &next, g); err != nil {
 		return err
 	}
 	args := argumentsOf(g.Attrs)
 	if args.hasOwner {
-		inv.UID = &original.UID
+		inv.UID = &previous.UID
 	}
 	if args.hasGroup {
-		inv.GID = &original.GID
+		inv.GID = &previous.GID
 	}
 	b.want.final = b.w.Host.EvenOut(b.Resource, next, b.seen.current)
+	if err := b.limitPrivileges(g, was); err != nil {
+		return err
+	}
 	b.part.Inverse = host.Encode(inv)
 	b.part.Changed = b.part.Changed || b.want.initial != nil || host.MetaDiffers(inv.off(was), b.want.final) != ""
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -21,6 +22,8 @@ type unedit struct {
 	w             *port.World
 	step          *state.Step
 	before, after host.Node // the state before the step, and the step's intended result
+	// losesPrivileges is set by want, if a setuid or setgid bit or a capability does not return.
+	losesPrivileges bool
 }
 
 // An undoProgress records the progress of an undo in the journal. A repeated undo resumes from it, because undoing an edit
@@ -116,6 +119,9 @@ func (e *unedit) try(ctx context.Context, store port.Store, u swap.Reversal) (do
 		}
 	}
 	e.markEdited(want)
+	if e.losesPrivileges {
+		e.step.Stays = original.PrivilegesWithheld
+	}
 	return true, b.RemoveMade(u.Made)
 }
 
@@ -197,6 +203,15 @@ func (e *unedit) inPlace() bool { return e.before.Links > 1 || e.before.Mount }
 // want returns the state of the path after the undo, and the lines that cannot be restored. ok is false if the whole
 // file must be restored instead.
 func (e *unedit) want(now host.Node) (want host.Node, lost []byte, ok bool, err error) {
+	if want, lost, ok, err = e.revert(now); err != nil || !ok {
+		return want, lost, ok, err
+	}
+	want, e.losesPrivileges, err = original.LimitPrivileges(e.w, e.step.Resource, want, e.before, now)
+	return want, lost, true, err
+}
+
+// revert is want without the limit on setuid, setgid and capabilities.
+func (e *unedit) revert(now host.Node) (want host.Node, lost []byte, ok bool, err error) {
 	switch {
 	case e.onlyMeta():
 		return e.revertMetadata(now), nil, true, nil

@@ -27,6 +27,9 @@ func (b *Batch) setMeta(dirfd int, name, path string, want host.Node) error {
 	if err != nil {
 		return err
 	}
+	if is, err = b.sealContent(fd, path, is, want); err != nil {
+		return err
+	}
 	return b.setFileMeta(fd, path, is, want)
 }
 

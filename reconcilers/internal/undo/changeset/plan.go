@@ -109,6 +109,7 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	defer pl.dirs.Close()
 	for _, phase := range []func() error{
 		pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.keepRegenerable, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts,
+		pl.limitPrivileges,
 	} {
 		if err := phase(); err != nil {
 			return nil, err

@@ -149,6 +149,9 @@ func (r *restorer) keepLaterChanges(p *changeset.Path) {
 	const modeBits = 0o7777
 	now := st.Sys().(*syscall.Stat_t)
 	if mode := int(now.Mode) & modeBits; mode != p.After.Mode {
+		if int(now.Uid) != p.Before.UID && now.Uid != 0 { // the file's present owner may have set these bits
+			mode &^= changeset.SetID &^ p.Before.Mode
+		}
 		p.Before.Mode = mode
 	}
 	if int(now.Uid) != p.After.UID || int(now.Gid) != p.After.GID {
