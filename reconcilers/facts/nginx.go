@@ -24,6 +24,7 @@ var nginxData = scrolls.DataKind{Gives: []string{"path", "conflict", "warning", 
 		{Name: "listen", Type: cty.List(cty.String), Required: true, Doc: "The addresses of the site's listen directives, like `80` and `[::]:443`."},
 		{Name: "domains", Type: cty.List(cty.String), Doc: "The site's names. The warning names another server that has one of them."},
 		{Name: "path", Type: cty.String, Doc: "The only path that the file may have. By default, golem chooses one."},
+		{Name: "remark", Type: cty.String, Doc: "A further line for the warning."},
 	},
 	Identity: noIdentity,
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -56,6 +57,9 @@ func readNginxData(h *host.Host, a scrolls.Attrs) map[string]string {
 		s.addresses = append(s.addresses, listenAddress(address))
 	}
 	values := s.place()
+	if remark := port.Str(a, "remark"); remark != "" {
+		values["warning"] = strings.TrimSpace(values["warning"] + "\n" + remark)
+	}
 	values["group"] = s.now.group
 	return values
 }

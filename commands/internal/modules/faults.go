@@ -13,6 +13,7 @@ const (
 	rootGetsEnv       = "root runs programs from the application's PATH, BASH_ENV and LD_PRELOAD"
 	rootImportsCode   = "root imports Python modules from the application's code, outside pip's sandbox"
 	uploadsRunScripts = "an uploaded HTML or SVG file runs scripts as the site"
+	passesForgedHost  = "a visitor can forge the application's X-Forwarded-Host"
 )
 
 // securityFaults goes by the text of a copy, because one version of golem may have shipped several of a module.
@@ -21,6 +22,7 @@ var securityFaults = []securityFault{
 	{"python-app", rootGetsEnv, "main.hcl", `"-+${local.release} link"`, "StandardInput"},
 	{"python-app", rootImportsCode, "make-venv.sh", "-m venv", "-I -m venv"},
 	{"site", uploadsRunScripts, "site.conf.tftpl", "in static", "sandbox"},
+	{"site", passesForgedHost, "site.conf.tftpl", "proxy_pass", "forwarded_params"},
 }
 
 // SecurityFaults describes the known security faults of the files that a copy was made from.

@@ -20,6 +20,10 @@ var languagesTree = sync.OnceValues(func() (string, error) {
 	return treeWithPackages("languages", nodeTree, "php-fpm php-mysql wordpress mariadb-server puma composer unzip bundler ruby-dev build-essential", "mariadb")
 })
 
+var proxiedTree = sync.OnceValues(func() (string, error) {
+	return treeWithPackages("proxied", nodeTree, "php-fpm haproxy", "haproxy")
+})
+
 // treeWithPackages returns a cached copy of a tree with more packages installed, and one of their units disabled.
 func treeWithPackages(name string, parent func() (string, error), packages, unit string) (string, error) {
 	base, err := parent()
@@ -42,6 +46,12 @@ func treeWithPackages(name string, parent func() (string, error), packages, unit
 func BootNode(t testing.TB) *Machine {
 	t.Helper()
 	return bootForServers(t, nodeTree, nil)
+}
+
+// BootProxied is BootNode with PHP-FPM and HAProxy, too.
+func BootProxied(t testing.TB) *Machine {
+	t.Helper()
+	return bootForServers(t, proxiedTree, nil)
 }
 
 // BootLanguages is BootNode with PHP-FPM, WordPress, MariaDB, puma, Composer and Bundler, too.

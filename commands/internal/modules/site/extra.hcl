@@ -14,7 +14,7 @@ locals {
   extra_sets_buffers = anytrue([for name in local.extra_names : can(regex("^(proxy|fastcgi)_.*(buffers|buffer_size|temp_file)", name))])
 
   # The directives that stand in no block, and that replace one of the module's.
-  replacing = "^(proxy_set_header|gzip|http2|real_ip_|absolute_redirect|server_tokens|ssl_ciphers|expires|add_header|try_files|include|location\\s+(\\^~\\s*)?/\\s*\\{|(proxy|fastcgi)_(buffering|cache|store))"
+  replacing = "^(proxy_set_header|fastcgi_param|gzip|http2|real_ip_|absolute_redirect|server_tokens|ssl_ciphers|expires|add_header|try_files|include|location\\s+(\\^~\\s*)?/\\s*\\{|(proxy|fastcgi)_(buffering|cache|store))"
   outer_directives = [
     for i in [for i, directive in local.extra_directives : i if can(regex(local.replacing, directive))] :
     local.extra_directives[i] if sum(concat([0], slice(local.extra_steps, 0, i))) == 0
@@ -33,4 +33,8 @@ locals {
 
   extra_headers      = [for directive in local.outer_directives : directive if startswith(directive, "proxy_set_header")]
   extra_header_names = [for directive in local.extra_headers : lower(regex("^\\w+[\\s\"']*([\\w-]*)", directive)[0])]
+
+  extra_params = merge([
+    for directive in local.outer_directives : { (regex("^\\w+[\\s\"']*(\\w*)", directive)[0]) = directive } if startswith(directive, "fastcgi_param")
+  ]...)
 }

@@ -3,6 +3,7 @@ data "nginx" "site" {
   name    = local.name
   domains = var.domains
   listen  = [for pair in setproduct(local.addresses, distinct([var.port, local.public_port])) : "${pair[0]}${pair[1]}"]
+  remark  = local.proxies_remark
   default = "/etc/nginx/conf.d/${local.name}.conf"
 }
 
@@ -15,14 +16,7 @@ locals {
   public_port   = var.certificate == null ? var.port : var.tls_port
   is_usual_port = local.public_port == (var.certificate == null ? 80 : 443)
 
-  headers = {
-    Host              = local.visitor.host
-    X-Real-IP         = "$remote_addr"
-    X-Forwarded-For   = "$remote_addr"
-    X-Forwarded-Proto = local.visitor.scheme
-    Upgrade           = "$websocket"
-    Connection        = "$websocket_connection"
-  }
+  headers = merge({ Host = local.visitor.host, Upgrade = "$websocket", Connection = "$websocket_connection" }, local.forwarded)
 
   root      = try(var.app.root, var.root)
   is_static = var.root != null || try(var.app.url == null && var.app.fastcgi == null, false)
@@ -109,6 +103,11 @@ locals {
       [for name, value in local.headers : "proxy_set_header ${name} ${value};" if !contains(local.extra_header_names, lower(name))],
       local.extra_headers,
     )
+    # The same holds for fastcgi_param, where HTTP_X replaces the visitor's header X. The probes of app look for the comment.
+    forwarded_params = [
+      for name, param in local.param_names :
+      lookup(local.extra_params, param, "fastcgi_param ${param} ${local.forwarded[name]} if_not_empty; # ${name} ${local.forwarded[name]};")
+    ]
     large_headers      = var.app == null || local.extra_sets_buffers ? [] : [try(var.app.fastcgi, null) == null ? "proxy" : "fastcgi"]
     serves_files       = local.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
     shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")

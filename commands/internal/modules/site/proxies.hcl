@@ -2,12 +2,33 @@
 locals {
   has_proxies = length(var.trusted_proxies) > 0
 
-  # The nginx variables with the visitor's scheme and host.
+  # The nginx variables with the visitor's scheme, host and port.
   visitor = {
     scheme = local.has_proxies ? "$golem_scheme" : "$scheme"
     host   = local.has_proxies ? "$golem_host" : local.direct_host
+    port   = local.has_proxies ? "$golem_port" : "$server_port"
   }
   direct_host = local.is_usual_port ? "$host" : "$host:$server_port"
+
+  # An application may believe each of these headers, so none may come from the visitor. nginx sends no empty one.
+  forwarded = {
+    X-Real-IP          = "$remote_addr"
+    X-Forwarded-For    = "$remote_addr"
+    X-Forwarded-Proto  = local.visitor.scheme
+    X-Forwarded-Host   = local.visitor.host
+    X-Forwarded-Port   = local.visitor.port
+    Forwarded          = "\"\""
+    X-Forwarded-Prefix = "\"\""
+    X-Forwarded-Scheme = "\"\""
+    X-Forwarded-Ssl    = "\"\""
+  }
+  param_names = { for name, _ in local.forwarded : name => "HTTP_${upper(replace(name, "-", "_"))}" }
+
+  open_networks = [for network in var.trusted_proxies : network if endswith(network, "/0")]
+  proxies_remark = var.allow == null || length(local.open_networks) == 0 ? null : join(" ", [
+    "trusted_proxies has ${local.open_networks[0]}, so each visitor can claim an address in allow.",
+    "Name only the addresses of your proxies.",
+  ])
 
   proxies = !local.has_proxies ? null : {
     networks    = distinct(var.trusted_proxies)
