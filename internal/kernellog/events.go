@@ -1,6 +1,7 @@
 package kernellog
 
 import (
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,7 +52,18 @@ var (
 	// passingField matches the fields by which two reports of one denial differ, or that tell nothing of its cause.
 	passingField = pattern.Of(` (pid|comm|fsuid|ouid|class|requested_mask)=("[^"]*"|\S+)|\x1d.*`)
 	deniedName   = pattern.Of(` name="([^"]+)"`)
+	// hexField matches a text that the kernel has encoded, because it has a space, a quote or a byte outside ASCII.
+	hexField = pattern.Of(` (name|name2|srcname|target|profile|peer)=((?:[0-9A-F]{2})+)\b`)
 )
+
+// decodeFields makes the texts of a denial readable, for people and for the masking of secrets.
+func decodeFields(denial string) string {
+	return hexField().ReplaceAllStringFunc(denial, func(field string) string {
+		name, encoded, _ := strings.Cut(field, "=")
+		text, _ := hex.DecodeString(encoded) // hexField has only whole bytes
+		return name + `="` + string(text) + `"`
+	})
+}
 
 const maxDenials = 3
 
@@ -63,7 +75,7 @@ func (e Events) Denials(text string) []string {
 		if at < 0 {
 			continue
 		}
-		quote := passingField().ReplaceAllString(line[at:], "")
+		quote := decodeFields(passingField().ReplaceAllString(line[at:], ""))
 		if slices.Contains(all, quote) {
 			continue
 		}

@@ -166,3 +166,19 @@ func TestTheReportNamesEachProcessThatTheKernelKilledForMemory(t *testing.T) {
 		t.Errorf("the run fails, or names a kill from before it:\n%s", said)
 	}
 }
+
+func TestADenialsNameInHexIsReadableAndMasked(t *testing.T) {
+	const secret = "open sesame 77"
+	h := newKernelHost(t)
+	h.probe = func() fake.Answer {
+		h.log(fmt.Sprintf(`apparmor="DENIED" operation="open" profile="nginx" name=%X pid=9 denied_mask="r"`, "/srv/my site/"+secret+"/\x1b[2J"))
+		return fake.Answer{Code: 1}
+	}
+	file := applytest.FileGlyph("/etc/token", secret)
+	file.Secret = []string{"content"}
+	_, said := h.apply(file)
+	applytest.Says(t, said, `name="/srv/my site/`)
+	if strings.Contains(said, "sesame") || strings.Contains(said, "\x1b[2J") {
+		t.Errorf("the report has the secret or a control character:\n%s", said)
+	}
+}
