@@ -317,6 +317,7 @@ func (e *engine) end(ctx context.Context, err error) (*Report, error) {
 // close adds the final state of the systemd units to the report, and releases the view of the host.
 func (e *engine) close(ctx context.Context) {
 	e.report.UnitsDone = e.verifiedUnitReports(ctx)
+	e.markQueuedUnits(ctx)
 	e.world.Close()
 	e.addClosingNotes()
 }

@@ -132,8 +132,8 @@ func Make(in Input) (*Plan, error) {
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
 		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
-		{pl.markPossibleRuns, pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
-		{pl.listCheckpoints},
+		{pl.markPossibleRuns, pl.markDeferred, pl.rejectForbiddenRestarts, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
+		{pl.listCheckpoints, pl.warnOfQueuedActions},
 	} {
 		for _, step := range phase {
 			step()

@@ -10,8 +10,9 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A Manager answers the engine's questions about running units. It changes nothing.
+// A Manager answers the engine's questions about running units. Only its Queue changes anything.
 type Manager interface {
+	Queue
 	// UnitOf returns the unit that runs a resource. It returns "" for a resource that is no unit of the system.
 	UnitOf(sort, resource string) string
 	// Related returns the real names of units, and the other units that systemd starts, stops or restarts with them.

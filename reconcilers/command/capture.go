@@ -184,7 +184,8 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 	c.To.out = out
 	t.Touches = append(t.Touches, changeset.Names(set)...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
-		t.Planned.Units = slices.Concat(stopEffects(g.Key, step.Stopped), askedEffects(g, out.Actions))
+		stopped, askErr := markRefusals(w, stopEffects(g.Key, step.Stopped))
+		t.Planned.Units, err = slices.Concat(stopped, askedEffects(g, out.Actions)), cmp.Or(err, askErr)
 	}
 	return step, err
 }

@@ -241,7 +241,10 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 		return err
 	}
 	s := work.Change.To
-	t.Units = slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions))
+	t.Units, err = markRefusals(w, slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions)))
+	if err != nil {
+		return err
+	}
 	if s.out != nil {
 		t.Units = append(t.Units, askedEffects(t.Set[0], s.out.Actions)...)
 		t.Touches = append(t.Touches, changeset.Names(capture.Set(s.out.Paths))...)

@@ -43,6 +43,24 @@ func stopEffects(key scrolls.Key, stops []string) []port.UnitEffect {
 	return all
 }
 
+// markRefusals corrects the plan's entries of the units that forbid their stop or restart. golem leaves those running.
+func markRefusals(w *port.World, effects []port.UnitEffect) ([]port.UnitEffect, error) {
+	for i, e := range effects {
+		if (e.Do != "stop" && e.Do != "restart") || !w.Host.Systemd() {
+			continue
+		}
+		u, err := systemd.Find(context.Background(), w, e.Unit)
+		if err != nil {
+			return nil, err
+		}
+		if refusal := systemd.System.Refusal(e.Do, u).Refusal; refusal != "" {
+			reason := "it says " + refusal + ", so it keeps running as it is"
+			effects[i] = port.UnitEffect{Do: "forget", Unit: e.Unit, Key: e.Key, Reason: reason, Done: reason}
+		}
+	}
+	return effects, nil
+}
+
 // unitsWith returns the unit of each action that has one of the given verbs.
 func unitsWith(actions []capture.UnitAction, verbs ...string) []string {
 	var all []string
@@ -150,6 +168,7 @@ func startUnits(ctx context.Context, w *port.World, actions []capture.UnitAction
 		case err != nil:
 		case undoing && (!u.Known() || u.Load == "masked"):
 		case undoing && a.Do != "start" && isStopped:
+		case undoing && a.Do == "restart" && u.Running() && !systemd.System.Refusal(a.Do, u).Allows():
 		case a.Do == "start", undoing && u.Active == "failed":
 			err = systemd.Start(ctx, w, a.Unit)
 		default:

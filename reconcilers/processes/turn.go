@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -217,7 +218,7 @@ var providingSetting = pattern.Of(`Root|Bind|Exec|Wants|Requires|Extension|Mount
 // Prepare finds missing parent directories and obstacles, and records the planned files and units for the rest of the plan.
 func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) error {
 	t := m.To.turn
-	if err := t.requireProgram(w, p); err != nil {
+	if err := cmp.Or(t.requireProgram(w, p), t.refuseStops(w, p)); err != nil {
 		return err
 	}
 	before, after := State{Active: t.before.Active}, State{Active: map[string]string{}, KeepsRunning: t.onlyMovesSettings()}

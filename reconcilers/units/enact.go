@@ -223,14 +223,18 @@ func (t *turn) confirm(ctx context.Context, do string) error {
 
 // stop stops the unit, along with the sockets, timers and paths that would start it again.
 func (t *turn) stop(ctx context.Context) error {
-	ids := t.triggers()
-	if t.up() {
-		ids = append(ids, t.unit.ID)
-	}
-	if err := systemd.Stop(ctx, t.w, ids...); err != nil {
+	if err := systemd.Stop(ctx, t.w, t.stopped()...); err != nil {
 		return err
 	}
 	return systemd.ForgetFailure(ctx, t.w, t.now.Active, t.unit.ID)
+}
+
+// stopped lists the units that golem tells to stop.
+func (t *turn) stopped() []string {
+	if t.up() {
+		return append(t.triggers(), t.unit.ID)
+	}
+	return t.triggers()
 }
 
 // watchStop verifies that the stopped unit stays down. If the leaf watches its units together, watchStop adds the unit to that watch.

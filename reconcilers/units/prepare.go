@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 		return nil
 	}
 	t.w = w
-	if err := t.refuseHere(); err != nil {
+	if err := cmp.Or(t.refuseHere(), t.refuseStop()); err != nil {
 		return err
 	}
 	switch {
@@ -39,7 +40,7 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 	if !t.unit.Known() || t.awaitsPackage() {
 		t.describeProvider()
 	}
-	if rewritten(w, t.unit.ID) {
+	if systemd.IsRewritten(w, t.unit.ID) {
 		t.Seen = unseen // the unit's state will differ at apply, which must not make the plan stale
 	}
 	return t.updateLedger()
@@ -135,20 +136,6 @@ func removedFileOf(w *port.World, u *systemd.Unit) string {
 		return at.Real
 	}
 	return ""
-}
-
-// rewritten reports whether this run writes a unit's file or drop-ins.
-func rewritten(w *port.World, id string) bool {
-	for p := range w.Overlay {
-		if !host.HoldsUnits(p) {
-			continue
-		}
-		dir, name := host.Split(p)
-		if name == id || name == systemd.TemplateOf(id) || strings.HasSuffix(dir, "/"+id+".d") {
-			return true
-		}
-	}
-	return false
 }
 
 // willRun reports whether a unit will be running after the changes that are planned so far.

@@ -32,11 +32,26 @@ func refuseState(u *systemd.Unit, state string) error {
 	switch {
 	case state == "running" && u.RefuseStart && !u.Running():
 		return refusal("state", "Unit cannot be started by hand", "%s says RefuseManualStart: only another unit may start it", u.ID)
-	case state == "stopped" && u.RefuseStop && u.Running():
-		return refusal("state", "Unit cannot be stopped by hand", "%s says RefuseManualStop: only another unit may stop it", u.ID)
 	case state == "running" && u.Type == "oneshot" && !u.RemainAfterExit:
 		return refusal("state", "Unit cannot stay running",
 			"%s is a oneshot without RemainAfterExit: it runs once, ends, and is never running; enable it, or start it from a timer", u.ID)
+	}
+	return nil
+}
+
+// refuseStop returns an error if the unit, or a socket, timer or path that would start it again, forbids the planned stop.
+func (t *turn) refuseStop() error {
+	if !t.does("stop") {
+		return nil
+	}
+	for _, id := range t.stopped() {
+		u := systemd.Cached(t.w, id)
+		if u == nil || systemd.IsRewritten(t.w, id) { // the apply judges the new files
+			continue
+		}
+		if err := systemd.System.Refusal("stop", u).Refused("state"); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -142,12 +157,12 @@ func (t *turn) refuseHere() error {
 		}
 		return nil
 	}
-	if !rewritten(w, id) {
+	if !systemd.IsRewritten(w, id) {
 		if err := t.refuseFile(); err != nil {
 			return err
 		}
 	}
-	isMaskedByPackage := t.unit.Load == "masked" && len(t.masks()) == 0 && !rewritten(w, id)
+	isMaskedByPackage := t.unit.Load == "masked" && len(t.masks()) == 0 && !systemd.IsRewritten(w, id)
 	if isMaskedByPackage && (t.does("start") || t.does("enable")) {
 		return refusal("unit", "Unit is masked by its package",
 			"%s is masked by what brings it (%s) and can be neither started nor enabled; a unit file of your own at %s comes before that",
@@ -177,7 +192,7 @@ func (t *turn) refuseHere() error {
 		}
 	}
 	cannotReload := !t.unit.CanReload && t.unit.Load == "loaded"
-	if len(args.reloadOn) > 0 && cannotReload && !rewritten(w, id) {
+	if len(args.reloadOn) > 0 && cannotReload && !systemd.IsRewritten(w, id) {
 		return refusal("reload_on", "Unit cannot reload",
 			"%s has no way to read its configuration again (no ExecReload=); write restart_on instead", id)
 	}

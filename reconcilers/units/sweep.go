@@ -56,6 +56,8 @@ func sweepLedger(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 		switch running := willRun(w, found[id]); {
 		case entry.Done.Started != running || !found[id].Known():
 			turns = append(turns, forgetTurn(w, id))
+		case running && !systemd.System.Refusal("stop", found[id]).Allows(): // it started as a dependency, and may stop only as one
+			turns = append(turns, forgetTurn(w, id))
 		case running:
 			entries[id], unneeded[id] = entry, found[id]
 		case entry.Done.Stopped:

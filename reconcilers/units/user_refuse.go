@@ -48,6 +48,15 @@ func refuseLostFile(w *port.World, c single.Change[userUnit]) error {
 		"this run removes %s, which is the file of %s. Keep that file, or remove this glyph, too", host.Quoted(gone), shownName(c.Resource))}
 }
 
+// refuseUserStop refuses to stop a unit that forbids it.
+func refuseUserStop(c single.Change[userUnit]) error {
+	u, stops := c.From.unit, c.From.Running && !c.To.Running
+	if !stops || u == nil || u.NeedReload {
+		return nil
+	}
+	return c.From.manager.Refusal("stop", u).Refused("state")
+}
+
 // refuseLinks refuses a change whose links systemctl could not create at this point of the run.
 func refuseLinks(w *port.World, c single.Change[userUnit]) error {
 	enables, masks := c.To.Enabled && !c.From.Enabled, c.To.Masked && !c.From.Masked

@@ -192,7 +192,7 @@ func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit])
 			return err
 		}
 	}
-	if err := refuseLinks(w, c); err != nil {
+	if err := cmp.Or(refuseLinks(w, c), refuseUserStop(c)); err != nil {
 		return err
 	}
 	user, name := splitResource(c.Resource)

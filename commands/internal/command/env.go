@@ -45,7 +45,8 @@ type Env struct {
 	Host        *host.Host
 	JournalPath string
 
-	parsed *cli.Command
+	parsed           *cli.Command
+	hasLockedJournal bool
 }
 
 // NewEnv reads the global flags of a parsed command line, and stores its output flags in u.
@@ -83,12 +84,15 @@ func (env *Env) WithHost(do func() error) (err error) {
 	defer func() { err = cmp.Or(err, env.Host.Close()) }()
 	env.configureHost()
 	if err := do(); err != nil {
+		if queueErr := env.runQueuedActions(); queueErr != nil {
+			env.UI.PrintError(queueErr)
+		}
 		return err
 	}
 	for _, sentence := range env.Host.Unanswered.Take() { // no command succeeds without naming them
 		env.UI.Warn("golem: ", sentence)
 	}
-	return nil
+	return env.runQueuedActions()
 }
 
 // ReopenHost replaces Host by a new one, which has cached nothing. Call it inside WithHost, after a long wait.
@@ -291,7 +295,9 @@ func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*sta
 	env.Host.Scratch = env.JournalPath + state.ScratchSuffix
 	o := env.JournalOptions()
 	o.LockTimeout, o.Interrupt = wait, ctx.Done()
-	return state.Open(env.JournalPath, o)
+	journal, err := state.Open(env.JournalPath, o)
+	env.hasLockedJournal = env.hasLockedJournal || err == nil
+	return journal, err
 }
 
 // NewRun describes this invocation (user, command, version, scroll) for the journal. scroll may be nil.

@@ -50,8 +50,13 @@ func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
 	}); err != nil {
 		return err
 	}
+	queued, err := reconcilers.Services.Queued(ctx, env.Host)
+	if err != nil {
+		return err
+	}
 	isUnsettled := snap.Unsettled() || reconcilers.CheckpointsOn(env.Host).HasPending()
-	if !isUnsettled && !pinned && snap.Pending == nil {
+	hasWork := isUnsettled || pinned || snap.Pending != nil || len(queued) > 0
+	if !hasWork {
 		return printRecovered(env, nil)
 	}
 	journal, err := env.OpenJournal(ctx)

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/proc"
+	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/scrolls/pattern"
 )
@@ -51,7 +52,7 @@ type fileUsers struct {
 // find returns the services that write below some paths, or whose main process lives there or owns one. It also returns the
 // processes that write there, and that golem cannot stop. ignores may be nil.
 func (u fileUsers) find(ctx context.Context, tops []string, ignores func(path string) bool) (services []string, writers []passwd.Process, err error) {
-	own := host.ServiceOf("/proc/self/cgroup")
+	own := systemd.System.OwnService(u.host)
 	isInside := func(file string) bool {
 		isBelow := file != "" && changeset.Within(file, tops...)
 		return isBelow && (ignores == nil || !ignores(file))

@@ -70,6 +70,9 @@ func ForBackup(world *port.World, journal string) Manager {
 
 // RunningOf returns the running units or containers that stop with a name. That includes the units that require it, and
 // their sockets, timers and paths. The name compose:PROJECT means the containers of that project.
+//
+// It leaves out the service that golem runs in, which may make a backup before it starts. It fails if another unit forbids
+// its stop, or would take golem down with it: a stop for a while cannot be queued.
 func (u Manager) RunningOf(ctx context.Context, name string) (running []string, _ error) {
 	if project, isProject := strings.CutPrefix(name, checkpoint.ProjectPrefix); isProject {
 		ids, err := compose.RunningContainers(ctx, u.projects(), project)
@@ -79,7 +82,7 @@ func (u Manager) RunningOf(ctx context.Context, name string) (running []string, 
 		return running, err
 	}
 	systemd.Invalidate(u.world)
-	seen := []string{host.ServiceOf("/proc/self/cgroup")} // a service may make a backup before it starts
+	var seen, following []string
 	for queue := []string{systemd.FullName(name)}; len(queue) > 0; queue = queue[1:] {
 		unit, err := u.systemd().Find(ctx, u.world, queue[0])
 		if err != nil {
@@ -88,8 +91,15 @@ func (u Manager) RunningOf(ctx context.Context, name string) (running []string, 
 		if slices.Contains(seen, unit.ID) {
 			continue
 		}
-		isNamed := len(seen) == 1
+		isNamed := len(seen) == 0
 		seen = append(seen, unit.ID)
+		verdict, err := u.systemd().Judge(ctx, u.world.Host, "stop", unit)
+		if err != nil {
+			return running, err
+		}
+		if verdict.Kills == verdict.Unit {
+			continue
+		}
 		queue = append(queue, unit.TriggeredBy...) // a socket, timer or path would start even an idle service
 		if !unit.Running() && unit.Active != "activating" {
 			if isNamed { // a cluster of PostgreSQL may run without postgresql.service
@@ -97,11 +107,14 @@ func (u Manager) RunningOf(ctx context.Context, name string) (running []string, 
 			}
 			continue
 		}
+		if !verdict.Allows() && !slices.Contains(following, unit.ID) { // systemd stops a follower, whatever its file says
+			return nil, &port.UnavailableError{Err: verdict.Err()}
+		}
 		followers, err := u.followersOf(ctx, unit)
 		if err != nil {
 			return running, err
 		}
-		running, queue = append(running, unit.ID), append(queue, followers...)
+		running, queue, following = append(running, unit.ID), append(queue, followers...), append(following, followers...)
 	}
 	return running, nil
 }
@@ -230,7 +243,7 @@ func (u Manager) unitRanSince(ctx context.Context, name string, since time.Time)
 	const started = "InactiveExitTimestampMonotonic"
 	unit, err := systemd.Properties(ctx, u.world.Host, name, "Id", "ActiveState", started)
 	var now unix.Timespec
-	if err := errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)); err != nil || unit["Id"] == host.ServiceOf("/proc/self/cgroup") {
+	if err := errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)); err != nil || unit["Id"] == systemd.System.OwnService(u.world.Host) {
 		return nil, err
 	}
 	micros, _ := strconv.ParseInt(unit[started], 10, 64) // 0 for never

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +48,7 @@ func (p properties) dependents() []string {
 // load queries the properties of the given units, and of all units that would restart with them.
 func (j judge) load(ctx context.Context, ids []string) error {
 	const names = "--property=Id,Type,LoadState,ActiveState,SubState,UnitFileState,KillMode,MainPID,Transient,Restart," +
-		"RefuseManualStop,RefuseManualStart,TriggeredBy,RequiredBy,BoundBy,ConsistsOf"
+		"TriggeredBy,RequiredBy,BoundBy,ConsistsOf"
 	if len(ids) == 0 {
 		return nil
 	}
@@ -91,7 +90,7 @@ func (j judge) takenAlong(id string) []string {
 
 // decide reports whether a service needs a restart, and sets Spared if golem must not restart it. users maps the IDs
 // of its processes to the outdated files that they use.
-func (j judge) decide(ctx context.Context, id string, users map[int]string) (_ Service, needs bool) {
+func (j judge) decide(ctx context.Context, verdict systemd.Verdict, id string, users map[int]string) (_ Service, needs bool) {
 	s, unit := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users)))}, j.units[id]
 	leavesChildren := unit["KillMode"] == "process" // a restart leaves child processes running, like sshd's sessions
 	main, _ := strconv.Atoi(unit["MainPID"])        // 0 for none
@@ -108,8 +107,12 @@ func (j judge) decide(ctx context.Context, id string, users map[int]string) (_ S
 		s.Spared, s.NeedsNoReboot = "it is masked, so it would not start again", true
 	case unit["LoadState"] == "not-found":
 		s.Spared, s.NeedsNoReboot = "its unit file is gone, so it would not start again", true
-	case unit["RefuseManualStop"] == "yes" || unit["RefuseManualStart"] == "yes":
+	case verdict.Refusal != "":
 		s.Spared = "it refuses a restart"
+	case verdict.Kills == id:
+		s.Spared, s.NeedsNoReboot = "golem runs in it", unit.isTimersJob()
+	case verdict.Kills != "":
+		s.Spared = "a restart would take " + verdict.Kills + " along"
 	default:
 		s.Spared, s.NeedsNoReboot = j.whyBusy(id), unit.isTimersJob()
 	}
@@ -131,8 +134,6 @@ func (j judge) whyBusy(id string) string {
 	switch {
 	case unit["Transient"] == "yes":
 		return "it is transient, so a restart would repeat its job"
-	case slices.ContainsFunc(ending, func(p process) bool { return p.PID == os.Getpid() }):
-		return "golem runs in it"
 	case isNamed(id, j.AlwaysRestart):
 		return ""
 	case unit.isTimersJob(), unit.isOneshot() && unit["ActiveState"] == "activating":

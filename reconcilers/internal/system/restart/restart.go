@@ -80,9 +80,17 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 	if j.overrides, err = readOverrides(h); err != nil {
 		return nil, err
 	}
+	units, err := systemd.ShowActivity(ctx, h, ids)
+	if err != nil {
+		return nil, err
+	}
 	var all []Service
-	for _, id := range ids {
-		if s, needs := j.decide(ctx, id, users[id]); needs {
+	for i, id := range ids {
+		verdict, err := systemd.System.Judge(ctx, h, "restart", units[i])
+		if err != nil {
+			return nil, err
+		}
+		if s, needs := j.decide(ctx, verdict, id, users[id]); needs {
 			s.Along = slices.DeleteFunc(s.Along, func(other string) bool { return users[other] != nil })
 			s.IsModule = s.File != "" && slices.Contains(slices.Collect(maps.Values(f.modules)), s.File)
 			all = append(all, s)

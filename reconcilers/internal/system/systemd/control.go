@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// Stop stops units with one command, and verifies that they have stopped.
+// Stop stops units with one command, and verifies that they have stopped, except those that forbid it.
 func Stop(ctx context.Context, w *port.World, ids ...string) error {
 	if len(ids) == 0 {
 		return nil
@@ -26,7 +26,7 @@ func Stop(ctx context.Context, w *port.World, ids ...string) error {
 		return err
 	}
 	for _, id := range ids {
-		if u := found[id]; u.Running() {
+		if u := found[id]; u.Running() && !u.RefuseStop {
 			return fmt.Errorf("stop %s: systemd said that it is done, but the unit is %s; something may have started it again%s",
 				id, u.Active, perhapsBy(u))
 		}

@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -14,7 +13,7 @@ import (
 // ordered after a oneshot service in which golem runs, as at boot.
 func checkDeadlock(ctx context.Context, w *port.World, id string) error {
 	own := host.Remember(&w.Host.Cache, "the service that golem runs in, while it starts", func() string {
-		name := host.ServiceOf(filepath.Join(w.Host.Root, "proc/self/cgroup"))
+		name := System.OwnService(w.Host)
 		if name == "" {
 			return ""
 		}

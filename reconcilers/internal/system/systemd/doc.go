@@ -4,6 +4,8 @@
 //   - systemctl.go runs systemctl, and retries when systemd drops the connection.
 //   - unit.go parses `systemctl show`. cache.go keeps the answers in the World, with the changes that the run plans.
 //   - control.go starts and stops units. deadlock.go refuses a start that would wait for golem to exit.
+//   - verdict.go says whether a unit may be stopped or restarted, and permit.go holds every call to that verdict.
+//     queue.go has the actions that would kill golem, until golem ends.
 //   - watch.go checks that a unit stays up, and explains a failure with its log, which log.go reads.
 //   - followers.go finds the services that are part of a unit, and waits for their jobs.
 //   - reload.go runs daemon-reload when unit files changed.

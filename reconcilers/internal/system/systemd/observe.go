@@ -17,6 +17,7 @@ type actionLog struct {
 	observer   Observer
 	times      sync.Map // the time of the latest action, by Manager.Label
 	seenSteady sync.Map // when a unit was last seen running without automatic restarts, by Manager.Label
+	queue      actionQueue
 }
 
 func actionLogOf(h *host.Host) *actionLog {

@@ -74,3 +74,17 @@ func UnitsOf(files []string) []string {
 	}
 	return ids
 }
+
+// IsRewritten reports whether this run writes a unit's file or drop-ins.
+func IsRewritten(w *port.World, id string) bool {
+	for p := range w.Overlay {
+		if !host.HoldsUnits(p) {
+			continue
+		}
+		dir, name := host.Split(p)
+		if name == id || name == TemplateOf(id) || strings.HasSuffix(dir, "/"+id+".d") {
+			return true
+		}
+	}
+	return false
+}

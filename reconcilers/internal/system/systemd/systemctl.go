@@ -65,9 +65,26 @@ func Change(ctx context.Context, w *port.World, args ...string) error {
 	return System.Change(ctx, w, args...)
 }
 
-// Change runs a systemctl command that changes the host, and clears the cached units.
+// Change runs a systemctl command that changes the host, and clears the cached units. It stops or restarts a unit only
+// as the unit's Verdict allows; see permit.
 func (m *Manager) Change(ctx context.Context, w *port.World, args ...string) error {
 	defer Invalidate(w)
+	c := parseCall(args)
+	if c == nil {
+		return m.changeObserved(ctx, w, args)
+	}
+	finishing := context.WithoutCancel(ctx) // an interrupt lets the current step finish
+	err := m.permit(finishing, w, c)
+	if err == nil && len(c.units) > 0 {
+		err = m.changeObserved(ctx, w, c.args())
+	}
+	if err != nil {
+		return err
+	}
+	return m.noteRefusals(finishing, w, c)
+}
+
+func (m *Manager) changeObserved(ctx context.Context, w *port.World, args []string) error {
 	observers := m.recordAction(w.Host, args)
 	err := m.ChangeHost(ctx, w.Host, w.Timeout, args...)
 	for _, done := range observers {
@@ -77,7 +94,7 @@ func (m *Manager) Change(ctx context.Context, w *port.World, args ...string) err
 }
 
 // ChangeHost runs a systemctl command that changes the host, and clears no cache. It finishes even if ctx is canceled.
-// On a host that is not booted, it changes only links.
+// On a host that is not booted, it changes only links. It asks for no Verdict, so use it only for golem's own units.
 func (m *Manager) ChangeHost(ctx context.Context, h *host.Host, timeout time.Duration, args ...string) error {
 	if !boot.IsUp(h) && !slices.Contains(linkVerbs, args[0]) {
 		return nil

@@ -16,6 +16,9 @@ func TestStoppingAUnitSurvivesADroppedConnectionAndAsksForNoPassword(t *testing.
 	var calls []string
 	w.Host.Sleep = func(context.Context, time.Duration) error { return nil }
 	w.Host.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		if c.Argv[1] == "show" {
+			return host.Output{Stdout: []byte("Id=app.service\nActiveState=active\n")}, nil
+		}
 		if calls = append(calls, strings.Join(c.Argv, " ")); len(calls) == 1 {
 			return host.Output{}, &host.CommandError{Code: 1, Message: "Failed to stop app.service: Connection reset by peer"}
 		}

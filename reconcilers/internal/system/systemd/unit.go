@@ -180,6 +180,10 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 	if !boot.IsUp(h) {
 		return readFromFiles(h, names), nil
 	}
+	queue, err := queueOf(ctx, h)
+	if err != nil {
+		return nil, err
+	}
 	var all []*Unit
 	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
@@ -204,6 +208,9 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 			}
 			if m == System && slices.Contains(inBackup, u.ID) {
 				u.showAsRunning()
+			}
+			if queue.hasStop(m, u.ID) {
+				u.Active, u.Sub, u.Job = "inactive", "dead", ""
 			}
 			all = append(all, u)
 		}

@@ -41,6 +41,9 @@ func (m *Manager) watch(
 	var running []port.StartedUnit // the units with a process that may still exit
 	for i, started := range units {
 		u := found[i]
+		if actionLogOf(w.Host).queue.affects(m, u.ID) {
+			continue
+		}
 		started.Restarts = u.Restarts
 		if err := m.checkUp(ctx, w, verb, started, u); err != nil {
 			return i, err

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/systemd"
@@ -104,8 +105,15 @@ func (v view) stopUnits(shipped *shipment, effects []txn.Effect) error {
 	if err != nil {
 		return err
 	}
-	own := host.ServiceOf("/proc/self/cgroup") // never stop the service that golem runs in; leave that to its package's script
-	running = slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })
+	for _, id := range slices.Clone(running) {
+		verdict, err := systemd.System.Judge(v.ctx, v.w.Host, "stop", found[id])
+		if err != nil {
+			return err
+		}
+		if !verdict.Allows() { // leave the unit to its package's script
+			running = lists.Without(running, []string{id})
+		}
+	}
 	if len(running) == 0 {
 		return nil
 	}

@@ -1,0 +1,66 @@
+package reconcilers
+
+import (
+	"context"
+	"strings"
+
+	"golem/internal/services"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/port"
+)
+
+// This file implements services.Queue.
+
+func (systemServices) WhyQueued(ctx context.Context, w *port.World, effect port.UnitEffect) (string, error) {
+	if systemd.System.OwnService(w.Host) == "" { // a user's service is inside a service of the system, too
+		return "", nil
+	}
+	m, u, err := findPlannedUnit(ctx, w, effect.Unit)
+	if err != nil || u == nil {
+		return "", err
+	}
+	v, err := m.Judge(ctx, w.Host, effect.Do, u)
+	if err != nil || v.Kills == "" {
+		return "", err
+	}
+	return v.WhyKills(), nil
+}
+
+func (systemServices) CheckRestart(ctx context.Context, w *port.World, unit string) error {
+	m, u, err := findPlannedUnit(ctx, w, unit)
+	if err != nil || u == nil || u.NeedReload || systemd.IsRewritten(w, u.ID) { // the new files may allow the restart
+		return err
+	}
+	return m.Refusal("restart", u).Refused("restart_on")
+}
+
+func (systemServices) Queued(ctx context.Context, h *host.Host) ([]services.QueuedAction, error) {
+	return systemd.Queued(ctx, h)
+}
+
+func (systemServices) RunQueued(ctx context.Context, h *host.Host) ([]services.QueuedAction, error) {
+	return systemd.RunQueued(ctx, h)
+}
+
+// findPlannedUnit looks up the unit of a plan's entry, like "web.service" or "web.service of ada". It returns no unit if
+// no running systemd has it.
+func findPlannedUnit(ctx context.Context, w *port.World, label string) (*systemd.Manager, *systemd.Unit, error) {
+	id, user, isOfUser := strings.Cut(label, " of ")
+	if !w.Host.Systemd() || systemd.CheckName("", id) != nil {
+		return nil, nil, nil
+	}
+	m := systemd.System
+	if isOfUser {
+		var err error
+		if m, err = passwd.ManagerOf(ctx, w, user); err != nil || m == nil {
+			return nil, nil, err
+		}
+		if runs, err := m.Runs(ctx, w); err != nil || !runs {
+			return nil, nil, err
+		}
+	}
+	u, err := m.Find(ctx, w, id)
+	return m, u, err
+}
