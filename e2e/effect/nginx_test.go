@@ -39,7 +39,21 @@ func TestNginx(t *testing.T) {
 	harness.Says(t, fmt.Sprint(apply(m, 0).warns().quotes().Ports), "{nginx.service [83/tcp] [81/tcp]}")
 	harness.Says(t, m.Read("/var/log/nginx/error.log"), site)
 
-	// sshd has this port.
+	// sshd has this port. The leaf fails each time, and nginx keeps the old site.
 	declare(m, fullWatch, nginx, listen(22), triggered("nginx", "reload", site))
-	harness.SaysAll(t, m.Apply("--quiet").Stdout, "Logged errors", "bind() to 0.0.0.0:22 failed")
+	const refuses = "still could not bind()"
+	for attempt := range 2 {
+		harness.SaysAll(t, m.ApplyFails(3), "it rejects its new configuration", "bind() to 0.0.0.0:22 failed")
+		m.Holds(site, "server { listen 83; root /srv; }\n")
+		m.Until("nginx gives up", func() bool { return strings.Count(m.Read("/var/log/nginx/error.log"), refuses) > attempt })
+	}
+
+	// A refusal that fails no leaf is not in effect, until a reload succeeds.
+	declare(m, fullWatch+`on_worse = "ignore"`, nginx, listen(22), triggered("nginx", "reload", site))
+	apply(m, 0).warns("It refused the reload")
+	harness.Says(t, status(m).text, "It refused the reload")
+	m.Until("nginx gives up", func() bool { return strings.Count(m.Read("/var/log/nginx/error.log"), refuses) > 2 })
+	declare(m, fullWatch, nginx, listen(84), triggered("nginx", "reload", site))
+	apply(m, 0).warns().quotes()
+	lacks(t, status(m).text, "refused the reload")
 }

@@ -97,6 +97,10 @@ type outcome struct {
 
 func (h serverHost) planAndApply(text string, hasTrigger bool) outcome {
 	h.declare(text, hasTrigger)
+	return h.planAndApplyScroll()
+}
+
+func (h serverHost) planAndApplyScroll() outcome {
 	var o outcome
 	h.Check(json.Unmarshal([]byte(h.Plan("--json")), &o.plan))
 	a := h.Run("golem", "apply", "--auto-approve", "--json", machine.Site)

@@ -347,9 +347,6 @@ func (c *collector) addFailedUnits(ctx context.Context, applied []*scrolls.Scrol
 
 // addNotInEffect lists the services that have yet to reload a file changed by a scroll.
 func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scroll) error {
-	if c.snap.NotInEffect == "" {
-		return nil
-	}
 	ignored, err := checkcmd.IgnoredChecks(c.env, applied)
 	byScroll := reconcilers.StillNotInEffect(ctx, c.world, c.snap.NotInEffect, ignored)
 	for _, scroll := range applied { // a destroyed scroll may have left a unit with its settings

@@ -5,6 +5,8 @@
 // The journal keeps a list of Pending files, for golem status and for triggers that are added later.
 // subsystems.go has the parts of the base system that load files on request, like netplan.
 // certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
+// refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, and tables.go finds
+// Postfix's unbuilt tables.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.
@@ -115,6 +117,12 @@ func describe(files []Pending, format string) Finding {
 	}
 	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Objection != "" }); i >= 0 {
 		f.Reason = fmt.Sprintf("%s needs a restart for the change of %s. It logged: %s.", unit, subject, strings.TrimSuffix(files[i].Objection, "."))
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.startOnly != "" }); i >= 0 {
+		f.Reason += fmt.Sprintf(" A reload does not apply the setting %q.", files[i].startOnly)
+	}
+	if i := slices.IndexFunc(files, func(p Pending) bool { return p.Obstacle != "" }); i >= 0 {
+		f.Reason = fmt.Sprintf("%s has not loaded %s. %s. Correct that first.", unit, host.Quoted(files[i].Path), files[i].Obstacle)
 	}
 	if s := files[0].commandSubsystem(); s != nil {
 		f.Reason, f.Fix = fmt.Sprintf("The change of %s takes effect only after %q.", subject, s.command), s.command

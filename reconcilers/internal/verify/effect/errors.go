@@ -13,7 +13,7 @@ import (
 var (
 	anyPath   = pattern.Of(`(^|[\s"'=(\[:,])/[\w./@+~-]+`)
 	errorWord = pattern.Of(`(^|[^\w.-])(\w*error|err|fatal|emerg|crit|critical|panic|failed|cannot|can't|can not|` +
-		`could not|couldn't|unable to|due to errors|` +
+		`could not|couldn't|unable to|due to errors|was not reloaded|no changes were applied|` +
 		`(unknown|invalid|bad|unrecogni[sz]ed) (config\w*|parameter|option|token|directive|setting|keyword))($|[^\w-])`)
 	// noError matches success messages that contain an error word, like "0 errors".
 	noError = pattern.Of(`\b(no|0|without|on) (errors?|failed)\b|\b(err|error|failed)"?[=:] ?(0|null|nil|<nil>|none|false|"")([\s,}]|$)`)
@@ -140,11 +140,18 @@ type LoggedError struct {
 	Line string `json:"line"`
 }
 
-// A rejectionError means that a server logged that it could not load a changed file.
+// A rejectionError means that a server logged that it could not load a changed file, or that it refused a reload.
 type rejectionError struct {
-	verb string
+	verb, cure string
 	LoggedError
 }
+
+// The cures for a rejection.
+const (
+	correctFile = "correct the file, or use restart_on if a reload cannot apply it"
+	removeCause = "remove the cause that the server names, and apply again"
+	buildTable  = "build the table with a command that runs postmap, and has the table's source in triggered_by"
+)
 
 func (e *rejectionError) Error() string {
 	return fmt.Sprintf("%s %s: it rejects its new configuration: %s", e.verb, e.Unit, e.Line)
@@ -152,6 +159,5 @@ func (e *rejectionError) Error() string {
 
 // Hint suggests how to resolve the error.
 func (e *rejectionError) Hint() string {
-	return fmt.Sprintf("correct the file, or use restart_on if a reload cannot apply it; "+
-		"if the error is harmless, add %q to the policy's ignore_checks", "log:"+e.Unit)
+	return fmt.Sprintf("%s; if the error is harmless, add %q to the policy's ignore_checks", e.cure, "log:"+e.Unit)
 }

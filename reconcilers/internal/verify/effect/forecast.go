@@ -26,13 +26,18 @@ type Forecast struct {
 	isVerified bool
 	// hasScroll is false for golem destroy, rollback and try, which have no scroll to add a reload_on to.
 	hasScroll bool
+	// tablesBefore has the tables that Postfix uses before the run, if the run changes main.cf.
+	tablesBefore []table
 }
 
 // NewForecast starts the forecast of a plan. It reads nothing from the host until a file in /etc changes.
 func NewForecast(w *port.World, stored string, ignore []string, hasScroll bool) *Forecast {
 	return &Forecast{
-		timeline: timeline{host: w.Host, blobs: w.Blobs, ignore: ignore, needsNoRestart: map[string]bool{}, sysctlBefore: map[string]string{}},
-		stored:   stored, earlier: decodePending(w, stored), hasScroll: hasScroll,
+		timeline: timeline{
+			host: w.Host, blobs: w.Blobs, ignore: ignore,
+			needsNoRestart: map[string]bool{}, startOnly: map[string]string{}, sysctlBefore: map[string]string{},
+		},
+		stored: stored, earlier: decodePending(w, stored), hasScroll: hasScroll,
 	}
 }
 
@@ -70,13 +75,16 @@ func (f *Forecast) AddTurn(t *port.Turn) {
 		wasHarmless, isRepeated := f.needsNoRestart[file]
 		f.needsNoRestart[file] = (wasHarmless || !isRepeated) && keepsProcessSettings(f.host, file, r.From, r.To)
 	}
+	if setting := changedStartOnly(f.host, file, r.From, r.To); setting != "" {
+		f.startOnly[file] = setting
+	}
 }
 
 // AddTrigger records a reload, restart or command that a change will trigger. effect is nil for a command.
 func (f *Forecast) AddTrigger(g *scrolls.Glyph, effect *port.UnitEffect) {
 	f.addHandler(g, "run")
 	f.clock++
-	f.addLoaders(g, f.clock)
+	f.addCommand(g, f.clock)
 	if effect != nil {
 		f.addEffect(*effect)
 	}
@@ -92,7 +100,7 @@ func (f *Forecast) addEffect(u port.UnitEffect) {
 	}
 }
 
-// Findings returns the plan's warnings: one for each service, then one for each ignored file.
+// Findings returns the plan's warnings: those about services, then one for each ignored file.
 func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) {
 	if len(f.changes)+len(f.omissions) > 0 {
 		pending := slices.DeleteFunc(f.pendingFiles(f.verifiedEarlier(ctx, w)), func(p Pending) bool {
@@ -100,7 +108,11 @@ func (f *Forecast) Findings(ctx context.Context, w *port.World) (all []Finding) 
 		})
 		all = f.advise(w, pending, "%s reads %s, but this run does not %s it afterwards.", func(Pending) bool { return f.hasScroll })
 	}
-	return slices.Concat(all, f.omittedCommands(), f.fileWarnings(w))
+	if _, changesTables := f.lastChange(postfixSettings); changesTables {
+		f.tablesBefore = currentTables(f.host)
+	}
+	tables := f.unbuiltTables(w, f.tablesBefore, f.hasScroll)
+	return slices.Concat(f.lockOuts(w), all, tables, f.omittedCommands(), f.fileWarnings(w))
 }
 
 // advise returns a warning for each unit that has not loaded its changed files. It suggests a reload_on or restart_on line

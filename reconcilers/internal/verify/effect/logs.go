@@ -102,6 +102,9 @@ func errorLogs(unit string, open map[string]string) map[string]string {
 			logs[file] = open[file]
 		}
 	}
+	if file := knownServerOf(unit).closedLog; file != "" {
+		logs[file] = file
+	}
 	return logs
 }
 

@@ -38,7 +38,7 @@ type Monitor struct {
 	batchBegan     time.Duration
 	earlier        []Pending
 	fired          []func(Pending) bool // one per fired trigger, like reload_on; reports whether that trigger covers a file
-	skipped        []Pending            // the files that a reload did not open, or for which it asked for a restart
+	skipped        []Pending            // the files that a reload did not open, refused, or for which it asked for a restart
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
 	accessChanges  []change // the files whose mode or owner changed, and not their content
@@ -56,8 +56,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 	m := &Monitor{
 		timeline: timeline{
 			host: w.Host, isRun: true, ignore: slices.Concat(ignore, f.ignore), needsNoRestart: f.needsNoRestart, index: f.index,
-			omitted:      f.omitted,
-			sysctlBefore: f.sysctlBefore,
+			omitted: f.omitted, sysctlBefore: f.sysctlBefore, startOnly: f.startOnly,
 		},
 		forecast: f, world: w, root: rootfs.Root(w.Host.Root), failsLeaves: failsLeaves, began: monotonicNow(),
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
@@ -116,7 +115,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 // because golem cannot reliably verify that.
 func (m *Monitor) AddTrigger(t port.Trigger, g *scrolls.Glyph, resource string) {
 	m.addHandler(g, "run")
-	m.addLoaders(g, monotonicNow())
+	m.addCommand(g, monotonicNow())
 	m.fired = append(m.fired, func(p Pending) bool { return p.isLoadedBy(t, g, resource) })
 }
 
@@ -192,16 +191,11 @@ func (m *Monitor) dropWatches(drop func(*watch) bool) {
 }
 
 // CheckUnits examines the units that golem has just started or reloaded, once they have stayed up. It returns an error,
-// with the key of the unit's glyph, if a unit has logged that it rejects a changed file.
+// with the key of the unit's glyph, if a unit has logged that it rejects a change.
 func (m *Monitor) CheckUnits(ctx context.Context) (key scrolls.Key, err error) {
 	defer m.dropWatches(func(*watch) bool { return true })
 	for _, u := range m.watches {
-		if u.opens.sawNone() && monotonicNow()-u.at >= settleTime {
-			for _, p := range u.files {
-				p.At = monotonicNow() // only a later reload or restart counts
-				m.skipped = append(m.skipped, p)
-			}
-		}
+		m.noteUnopened(u)
 	}
 	for _, u := range m.watches {
 		units := []string{u.unit}
@@ -245,6 +239,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	m.changes, m.unitFiles = slices.DeleteFunc(m.changes, byUndoneStep), slices.DeleteFunc(m.unitFiles, byUndoneStep)
 	m.omissions = slices.DeleteFunc(m.omissions, func(o omission) bool { return isUndone[o.step] })
 	m.accessChanges = slices.DeleteFunc(m.accessChanges, byUndoneStep)
+	m.permissions = slices.DeleteFunc(m.permissions, func(c permissionChange) bool { return isUndone[c.step] })
 	m.written = slices.DeleteFunc(m.written, func(file written) bool { return isUndone[file.step] })
 	m.UndoneErrors = appendNew(m.UndoneErrors, m.leafErrors...)
 	m.UndoneErrors = m.UndoneErrors[max(0, len(m.UndoneErrors)-maxUndoneErrors):]
@@ -288,8 +283,9 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	var unloaded, own, stored []Pending
 	for _, p := range slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier)) {
 		if i := slices.IndexFunc(m.skipped, p.isSameFile); i >= 0 {
-			p.Needs, p.At, p.Objection = restart, max(p.At, m.skipped[i].At), m.skipped[i].Objection
-			p.ReloadSkipped = p.Objection == ""
+			s := m.skipped[i]
+			p.Needs, p.At, p.ReloadSkipped = s.Needs, max(p.At, s.At), s.ReloadSkipped
+			p.Objection, p.Obstacle, p.isUnreadable = s.Objection, s.Obstacle, s.isUnreadable
 		}
 		if !m.isLoaded(p) {
 			unloaded = append(unloaded, p)
@@ -312,8 +308,13 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	r.PendingChanged = r.Pending != m.forecast.stored
 
 	canTrigger := func(p Pending) bool { return m.forecast.hasScroll && isDeclared(p) }
+	lockOuts := m.lockOuts(m.world)
+	own = slices.DeleteFunc(own, func(p Pending) bool {
+		return p.isUnreadable && slices.ContainsFunc(lockOuts, func(f Finding) bool { return f.Unit == p.Unit })
+	})
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
-	r.NotInEffect = slices.Concat(services, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx))
+	tables := m.unbuiltTables(m.world, m.forecast.tablesBefore, m.forecast.hasScroll)
+	r.NotInEffect = slices.Concat(lockOuts, services, tables, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx))
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r
 }

@@ -36,6 +36,8 @@ type Pending struct {
 	ReloadSkipped bool `json:"reload_skipped,omitempty"`
 	// Objection is the line in which the service logged that the change needs a restart.
 	Objection string `json:"objection,omitempty"`
+	// Obstacle is a sentence on why a reload could not load the file, if a restart would not help either.
+	Obstacle string `json:"obstacle,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
 	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
@@ -43,6 +45,8 @@ type Pending struct {
 	RemovedFrom string `json:"removed_from,omitempty"`
 
 	advisesRestart bool
+	startOnly      string // a changed setting that a reload does not apply
+	isUnreadable   bool   // the obstacle is the file's permissions
 }
 
 func newPending(c change, r reader, all []reader) Pending {
@@ -192,11 +196,11 @@ func (p Pending) isMoot(w *port.World) bool {
 	return err == nil && (version(now) == p.Loaded || now.Type == host.Dir)
 }
 
-// Status returns, by scroll name, warnings about services that have not loaded a changed file. The string argument is
-// the journal's encoded list of such files.
+// Status returns, by scroll name, warnings about services that have not loaded a changed file, and about unbuilt tables.
+// The string argument is the journal's encoded list of such files.
 func Status(ctx context.Context, w *port.World, stored string, ignore []string) map[string][]Finding {
 	all := slices.DeleteFunc(decodePending(w, stored), func(p Pending) bool { return p.isIgnored(ignore) })
-	byScroll, findings := map[string][]Pending{}, map[string][]Finding{}
+	byScroll, findings := map[string][]Pending{}, tableStatus(w, ignore)
 	for _, p := range stillPending(ctx, w, all) {
 		scroll := p.scroll(w)
 		byScroll[scroll] = append(byScroll[scroll], p)

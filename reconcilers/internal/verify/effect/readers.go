@@ -50,6 +50,7 @@ type readerIndex struct {
 	services  []*service
 	packages  []dpkg.Source         // nil until needed
 	mentions  []mention             // of certificates; nil until needed
+	named     []mention             // of all absolute paths; nil until needed
 	byPackage map[string][]*service // maps a path like /etc/nginx to the services of the package that owns it
 }
 

@@ -21,6 +21,7 @@ const invocationPrefix = "/run/systemd/units/invocation:"
 type service struct {
 	*unitfiles.Unit
 	arguments  []string // the paths in /etc that its command line names
+	operands   []string // its unit's command line, without the program
 	hasProcess bool
 }
 
@@ -46,6 +47,9 @@ func listServices(h *host.Host) (all []*service) {
 		}
 		s := &service{Unit: u}
 		argv, env := index.Command(u)
+		if len(argv) > 1 {
+			s.operands = argv[1:]
+		}
 		if processes := processesOf(root, u.ID); len(processes) > 0 {
 			s.hasProcess, argv = true, append(argv, processes[0].Arguments()...)
 		}

@@ -113,20 +113,17 @@ func (s *subsystem) hasLoaded(ctx context.Context, h *host.Host, p Pending) bool
 	return s.loadedAfter(ctx, h, p.At)
 }
 
-// A loader is a command of the run that loads a subsystem's files, like `netplan apply`.
-type loader struct {
-	subsystem *subsystem
-	at        time.Duration
-	trigger   triggers.Watch
+// A command is a command glyph that the run executes. It may load a subsystem's files, like `netplan apply`, or build a table.
+type command struct {
+	line    string
+	at      time.Duration
+	trigger triggers.Watch
 }
 
-// addLoaders records a command glyph for each subsystem whose files it loads.
-func (l *timeline) addLoaders(g *scrolls.Glyph, at time.Duration) {
-	line := strings.Join(port.Strings(g.Attrs, "run"), " ")
-	for _, s := range subsystems {
-		if line != "" && s.loaders().MatchString(line) {
-			l.loaders = append(l.loaders, loader{s, at, triggers.OfCommand(g)})
-		}
+// addCommand records a glyph if it has a command line.
+func (l *timeline) addCommand(g *scrolls.Glyph, at time.Duration) {
+	if line := strings.Join(port.Strings(g.Attrs, "run"), " "); line != "" {
+		l.commands = append(l.commands, command{line, at, triggers.OfCommand(g)})
 	}
 }
 
@@ -136,9 +133,11 @@ func (l *timeline) isLoadedBySubsystem(p Pending) bool {
 	if s == nil {
 		return false
 	}
-	loads := func(c loader) bool { return c.subsystem == s && (c.at > p.At || c.trigger.CoversFile(p.Key, p.Path)) }
+	loads := func(c command) bool {
+		return s.loaders().MatchString(c.line) && (c.at > p.At || c.trigger.CoversFile(p.Key, p.Path))
+	}
 	starts := func(a action) bool { return a.unit == s.unit && a.at > p.At && satisfies(a.verb, restart) }
-	return slices.ContainsFunc(l.loaders, loads) || slices.ContainsFunc(l.actions, starts)
+	return slices.ContainsFunc(l.commands, loads) || slices.ContainsFunc(l.actions, starts)
 }
 
 // commandBlock returns the block that makes a scroll load the files that match a triggered_by line.

@@ -89,13 +89,21 @@ type timeline struct {
 	handlers []triggers.Watch
 	// needsNoRestart has the changed unit files that a daemon-reload puts into effect.
 	needsNoRestart map[string]bool
-	index          *readerIndex // nil until needed
+	// startOnly maps a changed file to a setting that its server applies only at a start.
+	startOnly map[string]string
+	index     *readerIndex // nil until needed
 
-	loaders      []loader
+	commands     []command
 	written      []written
 	blobs        host.Blobs
 	sysctlBefore map[string]string // the text that each written sysctl file had before the run
 	mayGainFiles bool              // true in a plan whose programs may create files that it does not know
+
+	permissions []permissionChange
+	// granted has the paths whose ACLs an access glyph changes. mayChangeIdentities is true if a restarted service may get
+	// another user or other groups.
+	granted             []string
+	mayChangeIdentities bool
 }
 
 func (l *timeline) readers() *readerIndex {
@@ -125,13 +133,14 @@ func (l *timeline) addChanges(t *port.Turn, at time.Duration) {
 	l.lineage, l.changes = t.Lineage, append(l.changes, changesOf(t, at)...)
 	l.addOmissions(t, at)
 	l.addWritten(t)
+	l.addPermissions(t, at)
 	for _, g := range t.Set {
 		l.addHandler(g, "run")
-		l.addLoaders(g, at)
+		l.addCommand(g, at)
 	}
 	for _, g := range t.Drop {
 		l.addHandler(g, "undo")
-		l.addLoaders(g, 0) // a triggered command that goes is undone, runs again, or gets a warning of its own
+		l.addCommand(g, 0) // a triggered command that goes is undone, runs again, or gets a warning of its own
 	}
 }
 
@@ -166,6 +175,9 @@ func (l *timeline) pendingFiles(earlier []Pending) (all []Pending) {
 		readers := l.readers().readersOfChange(c)
 		for _, r := range readers {
 			p := newPending(c, r, readers)
+			if setting := l.startOnly[c.path]; setting != "" && knownServerOf(r.ID).startOnly != nil {
+				p.Needs, p.startOnly = restart, setting
+			}
 			p.Loaded = first[c.path].from
 			if i := slices.IndexFunc(earlier, p.isSameFile); i >= 0 {
 				p.Loaded = earlier[i].Loaded

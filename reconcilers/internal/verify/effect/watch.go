@@ -50,7 +50,11 @@ func (m *Monitor) newLines(ctx context.Context, u *watch, logs map[string]string
 	lines, _ := readJournal(ctx, m.host, u.unit, "_SYSTEMD_UNIT="+u.unit, systemd.Since(wallTime(u.at))) // the report names an incomplete log
 	for file, link := range logs {
 		if size, isKnown := u.logSizes[file]; isKnown || isCreatedAfter(link, wallTime(u.at)) {
-			lines = append(lines, readLogFile(link, size, size+maxFileBytes)...)
+			added := readLogFile(link, size, size+maxFileBytes)
+			if s := knownServerOf(u.unit); file == s.closedLog {
+				added = slices.DeleteFunc(added, func(l logLine) bool { return !s.isRefusal(l) })
+			}
+			lines = append(lines, added...)
 			if info, err := os.Stat(link); err == nil && info.Size() > size+maxFileBytes {
 				noteFlood(m.host, u.unit)
 			}
@@ -100,10 +104,8 @@ func (m *Monitor) hasLogOfLastLoad(ctx context.Context, u *watch) bool {
 	return !u.wasRunning || len(lines) > 0
 }
 
-// readErrors records a unit's new errors for the report. It returns the first error that rejects a changed file, or nil.
-func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectionError) {
-	var changed []string
-	var keys []scrolls.Key
+// changedBefore returns the files that the run changed before it started or reloaded a unit, and their glyphs.
+func (m *Monitor) changedBefore(u *watch) (changed []string, keys []scrolls.Key) {
 	for _, c := range slices.Concat(m.changes, m.accessChanges) {
 		if c.at < u.at {
 			// A server logs a file in sites-available under the name of its link in sites-enabled.
@@ -111,27 +113,45 @@ func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectio
 			keys = append(keys, c.key)
 		}
 	}
+	return changed, keys
+}
+
+// blame decides whether an error means that a unit rejects a change. If so, it returns a pattern that finds the same error
+// in the journal, and the cure. journalctl ignores case in a pattern without capitals.
+func (m *Monitor) blame(u *watch, line logLine, changed, unbuilt []string) (search, cure string) {
+	if table := line.rejectedFile(unbuilt); table != "" {
+		return regexp.QuoteMeta(table), buildTable
+	}
+	if file := line.rejectedFile(changed); file != "" {
+		return regexp.QuoteMeta(file), correctFile
+	}
+	if len(u.files) == 1 && slices.Contains(changed, u.files[0].Path) && line.rejectsReload() {
+		return "config", correctFile
+	}
+	return u.refusalIn(m.root, line), removeCause
+}
+
+// readErrors records a unit's new errors for the report. It returns the first error that rejects a change, or nil.
+func (m *Monitor) readErrors(ctx context.Context, u *watch) (rejection *rejectionError) {
+	changed, keys := m.changedBefore(u)
+	unbuilt := unbuiltFrom(m.host, u.unit, changed)
 	logs := errorLogs(u.unit, openFiles(m.root, u.unit))
 	lines := m.newLines(ctx, u, logs)
-	m.noteRestartRequest(u, lines)
+	m.noteObjection(u, lines)
 	found, b := m.newErrors(ctx, u, lines, logs, changed)
 	for _, line := range found {
 		quote := LoggedError{u.unit, m.redact(u.unit, line, keys)}
-		search := regexp.QuoteMeta(line.rejectedFile(changed))
-		blamesOnlyFile := len(u.files) == 1 && slices.Contains(changed, u.files[0].Path) && line.rejectsReload()
-		if blamesOnlyFile {
-			search = "config" // journalctl ignores case in a pattern without capitals
-		}
+		search, cure := m.blame(u, line, changed, unbuilt)
 		if search != "" && rejection == nil { // search the journal: a busy server may have logged the same error many lines ago
 			old, isComplete := m.journalBeforeRun(ctx, u.unit, "--grep="+search)
 			if len(m.withoutOld([]logLine{line}, old, b, changed)) == 0 {
 				continue
 			}
 			if isComplete && m.hasLogOfLastLoad(ctx, u) {
-				rejection = &rejectionError{u.verb, quote}
+				rejection = &rejectionError{u.verb, cure, quote}
 			}
 		}
-		if blamesOnlyFile || line.namedFile(changed) != "" {
+		if search != "" || line.namedFile(changed) != "" {
 			m.quotesOnChanges, m.leafErrors = append(m.quotesOnChanges, quote), append(m.leafErrors, line.fingerprint())
 		} else {
 			m.otherQuotes = append(m.otherQuotes, quote)
