@@ -22,6 +22,8 @@ func TestChangeSets(t *testing.T) {
 		machine.Rule{Name: "AFileThatOnlyGotAModeMayBeGone", Test: testAFileThatOnlyGotAModeMayBeGone},
 		machine.Rule{Name: "InstancesAndLinkedUnitsStopWithTheirFiles", Test: testInstancesAndLinkedUnitsStopWithTheirFiles},
 		machine.Rule{Name: "DataOfAFailedLeafGoesToTheBackups", Test: testDataOfAFailedLeafGoesToTheBackups},
+		machine.Rule{Name: "AGeneratedKeyGoesToTheBackups", Test: testAGeneratedKeyGoesToTheBackups},
+		machine.Rule{Name: "AKeyInACacheStaysWithItsOwner", Test: testAKeyInACacheStaysWithItsOwner},
 		machine.Rule{Name: "ManyFilesOfDataAreOneBackup", Test: testManyFilesOfDataAreOneBackup},
 		machine.Rule{Name: "ANewVersionOrARepairKeepsTheData", Test: testANewVersionOrARepairKeepsTheData},
 		machine.Rule{Name: "ProtectStopsAChangeThatUndoesACommand", Test: testProtectStopsAChangeThatUndoesACommand},
@@ -331,4 +333,33 @@ func TestANewVersionBacksUpTheLinesOfAnotherCommandInAnyFile(t *testing.T) {
 		m.Apply()
 	}
 	harness.SaysAll(t, m.Golem(0, "backups", "list").Stdout, "/etc/staff", "/opt/staff")
+}
+
+func testAGeneratedKeyGoesToTheBackups(t *testing.T, m *machine.Machine) {
+	declare := func(comment string) {
+		m.Declare(fmt.Sprintf(`command "dkim" {
+  run     = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", %q, "-f", "/etc/dkim"]
+  capture = true
+}`, comment))
+		m.Apply()
+	}
+	declare("first")
+	first := m.Read("/etc/dkim")
+	declare("second")
+	m.BackedUp("/etc/dkim", first)
+	second := m.Read("/etc/dkim")
+	harness.Says(t, m.Plan("--destroy"), "/etc/dkim a private key")
+	m.Destroy()
+	m.BackedUp("/etc/dkim", second)
+	m.Golem(0, "rollback", "--auto-approve", "--name", "web")
+	m.Holds("/etc/dkim", second)
+	m.Destroy()
+}
+
+func testAKeyInACacheStaysWithItsOwner(t *testing.T, m *machine.Machine) {
+	m.Try("signer", "useradd --system signer; install -d -o signer /var/cache/signer")
+	m.Sh("runuser -u signer -- ssh-keygen -q -t ed25519 -N '' -f /var/cache/signer/identity")
+	harness.Says(t, machine.KeptData(m.Untry("signer")), "/var/cache/signer")
+	harness.Says(t, m.Must("stat", "-c", "%U", "/var/cache/signer/identity"), "signer")
+	m.Sh("rm -r /var/cache/signer; userdel signer")
 }

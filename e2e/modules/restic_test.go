@@ -14,8 +14,10 @@ func TestARestoreFillsANewHostBeforeItsServerStartsAndOnlyOnce(t *testing.T) {
 	old := bootWiki(t, store)
 	statusFails(old, "no backup yet")
 	old.Write("/var/lib/forgotten/rows", "a row\n")
+	old.Write("/var/cache/signer/zone.private", "a key\n")
+	old.Write("/var/cache/pages/index", "a page\n")
 	old.Must("systemctl", "start", "golem-restic")
-	statusFails(old, "No backup covers /var/lib/forgotten.")
+	statusFails(old, "No backup covers /var/cache/signer and /var/lib/forgotten.")
 
 	m := bootWithStore(t, store)
 	m.Sh("useradd --system --uid " + strings.TrimSpace(old.Must("id", "-u", "wiki")) + " stranger")

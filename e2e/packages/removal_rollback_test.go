@@ -16,6 +16,7 @@ func TestARemovalCanBeRolledBack(t *testing.T) {
 		machine.Rule{Name: "AServiceFindsItsLinksAndEmptyDirectories", Test: testAServiceFindsItsLinksAndEmptyDirectories},
 		machine.Rule{Name: "AProcessComesBackIntoItsDirectory", Test: testAProcessComesBackIntoItsDirectory},
 		machine.Rule{Name: "TheSameKeyComesBack", Test: testTheSameKeyComesBack},
+		machine.Rule{Name: "AKeyInACacheIsNeverLost", Test: testAKeyInACacheIsNeverLost},
 		machine.Rule{Name: "OwnersComeBackThatAScriptSetsOnlyOnce", Test: testOwnersComeBack},
 		machine.Rule{Name: "PurgedDataComesBackWithItsOwner", Test: testPurgedDataComesBackWithItsOwner},
 	)
@@ -43,6 +44,36 @@ func comesBackByRollback(m *machine.Machine, y toy, purge bool, use string) {
 func testTheSameKeyComesBack(_ *testing.T, m *machine.Machine) {
 	comesBackByRollback(m, toy{name: "signer", traits: []string{"conffile", "key", "service"}}, false, "signer")
 	comesBackByRollback(m, keeper("sealer"), false, "sealer")
+}
+
+// testAKeyInACacheIsNeverLost: the package's script makes one key, and its user a second.
+func testAKeyInACacheIsNeverLost(t *testing.T, m *machine.Machine) {
+	const generated, added = "/var/cache/sealed/identity", "/var/cache/sealed/zone.private"
+	m.Repo(machine.Package{
+		Name:     "sealed",
+		Postinst: "mkdir -p /var/cache/sealed; [ -e " + generated + " ] || ssh-keygen -q -t ed25519 -N '' -f " + generated,
+		Postrm:   `[ "$1" != purge ] || rm -rf /var/cache/sealed`,
+	})
+	m.Declare(aptBlock("sealed", false))
+	m.Apply()
+	key := m.Read(generated)
+	harness.Says(t, m.Plan("--destroy"), generated)
+	m.Destroy()
+	m.BackedUp(generated, key)
+	rollBackWeb(m)
+	m.Holds(generated, key)
+
+	m.Write(added, "second\n")
+	harness.Says(t, machine.KeptData(m.Plan("--destroy")), "/var/cache/sealed")
+	m.Destroy()
+	m.Holds(added, "second\n")
+	m.Declare(aptBlock("sealed", true))
+	m.Apply()
+	m.Destroy()
+	m.Sh("[ ! -e /var/cache/sealed ]")
+	rollBackWeb(m)
+	m.Holds(added, "second\n")
+	m.Destroy()
 }
 
 // testOwnersComeBack: like that of bind9, the script sets owners and modes only beside a new key.

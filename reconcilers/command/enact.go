@@ -166,7 +166,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	}
 	rules := changeset.Rules{Mode: changeset.Plain}
 	if held.Ran {
-		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), KeepTree: func(dir, reason string) error {
+		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), BacksUpKeys: true, KeepTree: func(dir, reason string) error {
 			_, err := port.KeepTree(w, store, m.Step, dir, reason)
 			return err
 		}}

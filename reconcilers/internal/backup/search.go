@@ -20,6 +20,7 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/privatekey"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 )
@@ -288,7 +289,15 @@ func (s *search) isData(e files.Entry) bool {
 			return false
 		}
 	}
+	if host.Beneath(e.Path, "/var/cache") {
+		return s.isPrivateKey(e)
+	}
 	return !pathclass.IsPassing(e.Path)
+}
+
+func (s *search) isPrivateKey(e files.Entry) bool {
+	file := host.Node{Type: host.File, Mode: int(e.Stat.Mode &^ unix.S_IFMT), Size: e.Size()}
+	return privatekey.Is(e.Path, privatekey.OnHost(s.host, e.Path, file))
 }
 
 func (s *search) add(file, top string, isNamed bool) {

@@ -20,7 +20,8 @@ var systemNames = sync.OnceValue(func() map[string][]string {
 		"/usr":       "bin games include lib lib32 lib64 libexec sbin src",
 		"/usr/share": "doc locale man zoneinfo",
 		"/usr/local": "bin etc games go include lib libexec man sbin share src",
-		"/var":       "backups cache crash log tmp .updated",
+		"/var":       "backups crash log tmp .updated",
+		"/var/cache": "apt debconf golem-* man", // the other caches may hold a private key
 		"/var/spool": "anacron cron cups exim4 postfix rsyslog squid",
 		"/var/lib": `acme-challenge amazon apache2 apport apt apt-listchanges aspell chrony clamav cloud cni command-not-found containerd dbus dhcp
 			dhcpcd dictionaries-common dkms dpkg emacsen-common exim4 fail2ban fwupd gems ghostscript golem golem-* google grub ieee-data

@@ -92,7 +92,8 @@ func (pl *planner) whyStays(a Account, number int) (why, heir string) {
 
 // keepsNoAccount reports whether a path is no reason to keep its owner's account: a log, a cache, a device or a socket.
 func (pl *planner) keepsNoAccount(at string) bool {
-	return pathclass.IsCache(at) || pathclass.Log.Has(at) || Within(at, "/dev") || slices.Contains(pl.sockets, at)
+	isCache := pathclass.IsCache(at) && !uses.IsCachedKey(pl.w, at)
+	return isCache || pathclass.Log.Has(at) || Within(at, "/dev") || slices.Contains(pl.sockets, at)
 }
 
 // afterUndo returns a path's state after this undo and the plan's earlier undos. It returns false if none of them

@@ -45,6 +45,11 @@ type extra struct {
 
 func (e extra) is(format uint32) bool { return e.mode&unix.S_IFMT == format }
 
+// fileNode returns the mode and the size of a regular file as a node without content.
+func fileNode(mode uint32, size int64) host.Node {
+	return host.Node{Type: host.File, Mode: int(mode &^ unix.S_IFMT), Size: size}
+}
+
 // A scan is the result of walking one of the program's directories.
 type scan struct {
 	since   int64 // files older than this predate the program
@@ -200,7 +205,7 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 			e.explained = pl.now[at].SameContent(p.After)
 		default:
 			e.explained = pl.explains(at) || st.Ctim.Nano() < s.since
-			s.markIfData(at, e.is(unix.S_IFREG) && !e.explained && isContent(at, e.size))
+			s.markIfData(at, e.is(unix.S_IFREG) && !e.explained && pl.isContent(at, fileNode(e.mode, e.size)))
 			if p == nil && (!s.written || pl.rules.Mode == Evict) {
 				s.extras = append(s.extras, e)
 			}
@@ -218,9 +223,9 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 }
 
 // isContent reports whether a file may hold user data. Empty files, logs, caches, locks and generated files do not.
-// Neither do files that grant access or run code, like sudo rules and cron jobs.
-func isContent(at string, size int64) bool {
-	mayHoldData := size > 0 && !isDisposable(at, size)
+// Neither do files that grant access or run code, like sudo rules and cron jobs. A private key is never a cache.
+func (pl *planner) isContent(at string, file host.Node) bool {
+	mayHoldData := file.Size > 0 && (!isDisposable(at, file.Size) || pl.isCachedKey(at, file))
 	return mayHoldData && !givesRights(at) && !isToolWritten(at)
 }
 
@@ -237,7 +242,7 @@ func (pl *planner) isRewritten(p *Path) bool {
 		return false
 	}
 	isSettings := IsSystem(at) || IsStartFile(at) || IsTable(at)
-	return !isSettings && isContent(at, now.Size) && !pl.explains(at)
+	return !isSettings && pl.isContent(at, now) && !pl.explains(at)
 }
 
 // explains reports whether a path's current content comes from golem, another recorded program or a package manager.

@@ -172,7 +172,7 @@ func (pl *planner) measure(d *Data, since int64) (isData bool, err error) {
 		d.Unseen = "it is missing"
 	case st.Mode&unix.S_IFMT == unix.S_IFREG:
 		isOthers := pl.own[d.Path] == nil && !pl.explains(d.Path)
-		s.size, s.written = st.Size, isOthers && isContent(d.Path, st.Size) && st.Ctim.Nano() >= since
+		s.size, s.written = st.Size, isOthers && pl.isContent(d.Path, fileNode(uint32(st.Mode), st.Size)) && st.Ctim.Nano() >= since
 	case st.Mode&unix.S_IFMT == unix.S_IFDIR && !pl.w.Owners(d.Path).Any(port.ByCheckout):
 		err = pl.scanDir(d.Path, &s)
 	}

@@ -14,7 +14,7 @@
 //     that generates a file instead.
 //   - accounts_used.go finds the accounts that are in use, and runtime.go the runtime files that others use.
 //   - follow.go finds the originals that packages have replaced. accounts_back.go restores removed accounts.
-//   - packages.go has the rules for a set's packages, and keys.go those for the files that package scripts created.
+//   - packages.go has the rules for a set's packages, and keys.go those for private keys and for the files that package scripts created.
 //   - overlap.go passes a set's originals to newer sets that changed the same paths. kinds.go finds such sets among
 //     other kinds.
 //   - units.go stops the services whose files are removed. undo.go and put.go apply a Return, and text.go describes it.
@@ -22,7 +22,7 @@
 // # Invariants
 //
 //   - A data directory is either kept whole or backed up whole. In both cases, the program loses its privileges.
-//   - Content that others wrote stays in place, or is listed in Return.Backups. Caches are the exception.
+//   - Content that others wrote stays in place, or is listed in Return.Backups. Caches are the exception, but not a private key in one.
 //   - An undo may follow an interrupted change, and may run twice.
 //   - Journals store Path and List, so their JSON must not change.
 //

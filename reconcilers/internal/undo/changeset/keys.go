@@ -9,11 +9,35 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/privatekey"
 	"golem/reconcilers/swap"
 )
 
 // A package script may create a file that cannot be reproduced, like a private key. golem backs such a file up when it
 // removes the package, and a rollback restores it.
+
+// keyReason labels the backup of a private key.
+const keyReason = "a private key"
+
+// isCachedKey reports whether a file on the host is a private key in a cache.
+func (pl *planner) isCachedKey(at string, file host.Node) bool {
+	return privatekey.InCache(at, privatekey.OnHost(pl.h, at, file))
+}
+
+// backUpKeys implements Rules.BacksUpKeys.
+func (pl *planner) backUpKeys() {
+	if !pl.rules.BacksUpKeys {
+		return
+	}
+	for at, to := range pl.to {
+		now, p := pl.now[at], pl.own[at]
+		isLost := !now.SameContent(to) && pl.reasons[host.Bytes(at)] == ""
+		isShipped := p != nil && p.Package != ""
+		if isLost && !isShipped && privatekey.Is(at, privatekey.OnHost(pl.h, at, now)) {
+			pl.displace(at, to, keyReason)
+		}
+	}
+}
 
 // ComesBack reports whether golem restores a file from its saved copy when it rolls back a package's removal. It does
 // not for logs, caches, units and tools' own files, which scripts and tools recreate.
@@ -37,7 +61,7 @@ func WorthListing(files []swap.PathNode, shippedSums map[string]bool) (listed []
 		const othersRead = 0o004
 		listed = slices.DeleteFunc(listed, func(f swap.PathNode) bool {
 			isPrivate := f.Node.Mode&othersRead == 0 && !IsState(f.Path)
-			return !isPrivate && path.Ext(f.Path) != ".key"
+			return !isPrivate && path.Ext(f.Path) != ".key" && !privatekey.Is(f.Path, f.Node)
 		})
 	}
 	others = len(files) - len(listed)
@@ -74,7 +98,8 @@ func (r *Return) BackUpGenerated() (files []host.Bytes) {
 		if mayBeKey && !isBackup {
 			generated = append(generated, swap.PathNode{Path: at, Node: change.Before})
 		}
-		if (mayBeKey || isBackup) && host.Beneath(at, "/etc") {
+		isSettings := (mayBeKey || isBackup) && host.Beneath(at, "/etc")
+		if isSettings || r.reasons[change.Path] == keyReason {
 			files = append(files, change.Path)
 		}
 	}

@@ -115,6 +115,7 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 			return nil, err
 		}
 	}
+	pl.backUpKeys()
 	pl.handOver()
 	if err := pl.voidGoneFiles(); err != nil {
 		return nil, err
@@ -283,8 +284,12 @@ func (pl *planner) displace(at string, to host.Node, why string) {
 	}
 }
 
-// discard plans the removal of a log, cache or lock. Only a log is backed up.
+// discard plans the removal of a log, cache or lock. Only a log or a private key is backed up.
 func (pl *planner) discard(at string) {
+	if pl.isCachedKey(at, pl.now[at]) {
+		pl.displace(at, host.Nothing(), keyReason)
+		return
+	}
 	if pathclass.IsLog(at) {
 		pl.displace(at, host.Nothing(), "a log of the program")
 		return

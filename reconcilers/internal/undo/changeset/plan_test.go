@@ -191,6 +191,21 @@ func TestUndoRemovesADirectoryThatGainedOnlyLogsCachesLocksAndEmptyDirectories(t
 	tr.equal(tr.backups, []string{"/var/lib/app/app.log"})
 }
 
+func TestAPrivateKeyInACacheIsData(t *testing.T) {
+	const sign = "cd var/cache/dns; echo x >index; (umask 077; echo 'Private-key-format: v1.3' >zone)"
+	tr := newTree(t, "mkdir var/cache")
+	found := tr.files()
+	tr.install("dns", "mkdir var/cache/dns")
+	tr.sh(sign)
+	tr.undo("dns", Evict)
+	tr.has(found, nil)
+	tr.equal(tr.backups, []string{"/var/cache/dns/zone"})
+
+	tr.install("dns", "mkdir var/cache/dns")
+	tr.sh(sign)
+	tr.equal(tr.undo("dns", Remove), "its data stays: /var/cache/dns (27 bytes)")
+}
+
 func TestUndoKeepsANumberedDatabaseLogAsData(t *testing.T) {
 	tr := newTree(t, "")
 	tr.install("app", "mkdir var/lib/app")

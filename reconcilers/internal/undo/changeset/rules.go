@@ -44,6 +44,8 @@ type Rules struct {
 	// KeepsNewer keeps a file that others changed after the program, and that cannot be merged. By default, the undo
 	// backs the file up and restores the original.
 	KeepsNewer bool
+	// BacksUpKeys makes the undo back up each private key that it deletes or overwrites, unless a package ships that key.
+	BacksUpKeys bool
 	// Others lists the file changes of the other commands and packages that stay installed.
 	Others []Other
 	// KeepTree backs up a whole data directory as one entry, in Evict mode. If it is nil, each file gets its own entry.

@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/privatekey"
 	"golem/reconcilers/internal/system/proc"
 	"golem/reconcilers/port"
 )
@@ -133,10 +134,17 @@ func (a account) inFiles(since int64) (all []Use) {
 func (v *view) keepsNoAccount(at string) bool {
 	h := v.w.Host
 	if pathclass.KeepsNoUser.Has(path.Dir(at)) {
-		return !v.w.Needed(at) && !v.w.HasPathRecord(at)
+		return !v.w.Needed(at) && !v.w.HasPathRecord(at) && !IsCachedKey(v.w, at)
 	}
 	isScratch := h.Scratch != "" && host.Beneath(path.Join(h.Root, at), h.Scratch)
 	return isScratch || slices.ContainsFunc(h.OwnFiles, func(own string) bool { return at == own || host.Beneath(at, own) })
+}
+
+// IsCachedKey reports whether a path is a private key in a cache. Such a file keeps its owner, or the next account with the
+// same ID could read the key.
+func IsCachedKey(w *port.World, at string) bool {
+	n, err := w.Lstat(at)
+	return err == nil && privatekey.InCache(at, privatekey.OnHost(w.Host, at, n))
 }
 
 // losesAccess reports whether the plan has already removed an `access` glyph that gave the account rights to a path.

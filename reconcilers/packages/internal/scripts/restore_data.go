@@ -36,7 +36,7 @@ func isDeletion(c watch.Change) bool {
 // deletesContent reports whether a change deletes a file that may hold data.
 func deletesContent(c watch.Change) bool {
 	hadContent := c.Before.Type == host.File && c.Before.Size > 0
-	return isDeletion(c) && hadContent && changeset.ComesBack(c.Path)
+	return isDeletion(c) && hadContent && isWorthRestoring(c.Path, c.Before)
 }
 
 // isSystems reports whether a path is in a system directory for configuration or programs, like /etc or /usr.

@@ -203,7 +203,7 @@ func (r *reversal) isOthers(at string) bool {
 // the installation's recorded change to the file, or nil.
 func (t *watcher) backUp(s *span, p *changeset.Path) error {
 	was := s.Before
-	holdsNothing := was.Src == nil || was.Size == 0 || pathclass.IsCache(s.Path)
+	holdsNothing := was.Src == nil || was.Size == 0 || isCache(s.Path, was)
 	staysKnown := was.SameContent(s.After) || (p != nil && was.SameContent(p.Before))
 	onlyLostOwnLines := s.After.Type == host.File && (p == nil || p.After.Blob != "")
 	if holdsNothing || staysKnown {

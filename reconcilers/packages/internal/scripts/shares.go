@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/privatekey"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -178,7 +179,7 @@ func (s *sharer) shareGenerated(r *changeset.Return) error {
 		for _, p := range compose(s.w, s.sets[resource]) {
 			at := string(p.Path)
 			goes := changes[at] != nil && changes[at].After.Type == host.Absent
-			if changeset.IsGenerated(&p) && goes && edited[at] == nil {
+			if goes && edited[at] == nil && s.isGenerated(&p) {
 				n := changes[at].Before
 				n.Src = func() (io.ReadCloser, error) { return s.w.Host.OpenAt(at) }
 				if restored, _ := s.w.Planned(at); restored.Data != nil || restored.Blob != "" { // the run first undoes golem's edits of the file
@@ -197,6 +198,12 @@ func (s *sharer) shareGenerated(r *changeset.Return) error {
 		}
 	}
 	return nil
+}
+
+// isGenerated is changeset.IsGenerated, and includes a private key that a script has put into a cache.
+func (v view) isGenerated(p *changeset.Path) bool {
+	at, isMadeByScript := string(p.Path), p.Made() && p.Package == ""
+	return changeset.IsGenerated(p) || (isMadeByScript && privatekey.InCache(at, privatekey.OnHost(v.w.Host, at, p.After)))
 }
 
 // hasRemovalScript reports whether a package's prerm or postrm has handwritten commands.
