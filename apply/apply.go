@@ -265,6 +265,9 @@ func (e *engine) execute(ctx context.Context) error {
 	e.report.NotInEffect = e.report.NotInEffect[:0] // the run's findings replace the plan's
 	x.mayRollBack = e.record.pendingRollback != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
 	x.blockFailedUndos(e.failedUndos)
+	if e.Scroll != nil {
+		x.world.Migrate = migrationLog{e, x}.run
+	}
 	if err := e.useCheckpoints(x); err != nil {
 		return err
 	}

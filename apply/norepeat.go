@@ -29,6 +29,7 @@ type Bar struct {
 	Until    time.Time `json:"until,omitzero"` // zero if the block does not expire
 
 	isForRestore bool // a restore by hand is the cause, and no rollback
+	isCutOff     bool // the cause is a migration that was cut off, and no rollback
 	awaitsReview bool // the Bar is about no repeat, but comes from leavesToReview
 	hint         string
 	undone       []*state.Revision // the revisions that were rolled back
@@ -81,7 +82,7 @@ func (pl *planner) repeatBlocks() (blocks []Bar, err error) {
 }
 
 // preventRepeats refuses the run, or removes leaves from its plan, if it would repeat a change that was rolled back.
-// It also removes the leaves that await a review.
+// It also removes the leaves that await a review, or whose migration was cut off.
 func (pl *planner) preventRepeats(ctx context.Context) error {
 	blocks, err := pl.repeatBlocks()
 	if err != nil {
@@ -97,6 +98,11 @@ func (pl *planner) preventRepeats(ctx context.Context) error {
 			blocked[c.Leaf] = Bar{Reason: reason, hint: "revert or correct the change, or apply it with --again"}
 		}
 	}
+	cutOff, err := pl.holdOpenMigrations()
+	if err != nil {
+		return err
+	}
+	maps.Copy(blocked, cutOff)
 	maps.Copy(blocked, pl.leavesToReview())
 	if len(blocked) == 0 {
 		return nil
@@ -185,7 +191,7 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 		}
 		at := slices.IndexFunc(needs, func(need string) bool { return blocked[need] != nil })
 		if at >= 0 && blocked[leaf.Path] == nil {
-			blocked[leaf.Path] = Bar{Reason: "it needs " + needs[at] + ", which is left out", awaitsReview: awaitsReview(blocked[needs[at]])}
+			blocked[leaf.Path] = followingBar(blocked[needs[at]], "it needs "+needs[at]+", which is left out")
 		}
 	}
 	var out, rest []string
@@ -203,7 +209,7 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 		}
 		for _, leaf := range rest {
 			reason := fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), firstLineOf(err))
-			pl.excluded[leaf] = Bar{Reason: reason, awaitsReview: awaitsReview(blocked[out[0]])}
+			pl.excluded[leaf] = followingBar(blocked[out[0]], reason)
 		}
 	}
 	pl.plan = &plan.Plan{Head: pl.plan.Head}
@@ -211,6 +217,11 @@ func (pl *planner) excludeLeaves(ctx context.Context, blocked map[string]error) 
 	pl.report.setPlan(pl.plan)
 	pl.allBlocked = true
 	return nil
+}
+
+// followingBar returns the Bar of a leaf that is left out because another leaf is, for the given cause.
+func followingBar(cause error, reason string) Bar {
+	return Bar{Reason: reason, awaitsReview: awaitsReview(cause), isCutOff: isCutOff(cause)}
 }
 
 // planWithout replaces the plan by one that excludes some leaves.
@@ -229,7 +240,9 @@ func (pl *planner) planWithout(ctx context.Context, leaves []string) error {
 	}
 	world.Close()
 	pl.plan.Unplanned, pl.report.Unplanned = first.Unplanned, first.Unplanned
-	repeats := slices.DeleteFunc(slices.Clone(leaves), func(leaf string) bool { return awaitsReview(pl.excluded[leaf]) })
+	repeats := slices.DeleteFunc(slices.Clone(leaves), func(leaf string) bool {
+		return awaitsReview(pl.excluded[leaf]) || isCutOff(pl.excluded[leaf])
+	})
 	if len(repeats) > 0 {
 		pl.plan.Notes = append(pl.plan.Notes, "--no-repeat leaves out "+port.AndList(repeats)+", because of "+causeOfBlocks(pl.excluded)+".")
 	}
@@ -256,6 +269,8 @@ func (l *LeafReport) isBlocked() bool {
 type failureLog struct {
 	Attempts []failedAttempt `json:"attempts,omitempty"`
 	Restored []restoredLeaf  `json:"restored,omitempty"`
+	// Migrations lists the migrations that are running, or were cut off.
+	Migrations []openMigration `json:"migrations,omitempty"`
 	// Blameless lists the revisions of upgrades whose failure persisted after their rollback.
 	Blameless []int `json:"blameless,omitempty"`
 	// Blocks lists the package versions that unattended upgrades skip. It survives the pruning of revisions.
@@ -273,7 +288,8 @@ func (e *engine) updateFailureLog() error {
 	if err != nil {
 		return err
 	}
-	needsWrite := len(log.Attempts)+len(log.Restored) > 0
+	needsWrite := len(log.Attempts)+len(log.Restored)+len(log.Migrations) > 0
+	log.Migrations = e.migrationsAfterRun(log.Migrations)
 	if e.plan.Upgrade == nil {
 		if log.Restored, err = e.restoredLeaves(log); err != nil {
 			return err

@@ -28,6 +28,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	defer w.Close()
 	w.Ledger, w.MovedDirs = snap.Ledger, snap.MovedDirs
 	w.RollsBack = lineage == port.UpgradeLineage && rc.run.Command == CommandRollbackUpgrade
+	w.Migrate = rc.skipOpenMigrations(lineage)
 	w.SetRecords(snap.Records)
 	rc.retrier.usePolicy(w, "", scrolls.BuiltinPolicy)
 

@@ -230,6 +230,9 @@ func (l *LeafReport) summary() string {
 		if l.isBlocked() {
 			text = "left out by --no-repeat"
 		}
+		if len(l.Failures) > 0 && isCutOff(l.Failures[0].err) {
+			text = "left out, because a migration was cut off"
+		}
 		if len(l.Failures) > 0 && awaitsReview(l.Failures[0].err) {
 			text = "left out until a person approves its plan"
 		}

@@ -151,13 +151,13 @@ func TestAReleaseSurvivesAKillAndACutAtEachStep(t *testing.T) {
 		t.Log("in", step)
 		s.visit(func() {
 			s.Must("rm", s.killAt(step))
-			s.recovers()
+			s.recovers(step)
 		})
 		s.killAt(step)
 		s.Cut()
 		s.PowerOn()
 		answers(s.Machine, 80, "shop.test", "/", "200 OK")
-		s.recovers()
+		s.recovers(step)
 	}
 	s.Settled()
 }
@@ -173,11 +173,17 @@ func (s *djangoShop) killAt(step string) string {
 	return wait
 }
 
-// recovers wants a recovery to bring the release before the newest, and an apply the newest.
-func (s *djangoShop) recovers() {
+// recovers wants a recovery to bring the release before the newest, and an apply the newest. A migration needs --again.
+func (s *djangoShop) recovers(step string) {
 	s.Golem(0, "recover")
 	s.serves(s.newest - 1)
-	s.Apply()
+	if step == "migrate" {
+		harness.Says(s.T, s.ApplyFails(3), "a migration was cut off")
+		s.serves(s.newest - 1)
+		s.Apply("--again")
+	} else {
+		s.Apply()
+	}
 	s.serves(s.newest)
 }
 
@@ -324,7 +330,7 @@ func TestAnApplicationOfTheReleasedModuleIsUpdatedWithOneRestartAndNoPip(t *test
 	s.Settled()
 	s.visit(func() {
 		s.Must("rm", s.killAt("start"))
-		s.recovers()
+		s.recovers("start")
 	})
 	harness.Says(t, s.Must(shopDir+"/venv/bin/pip", "list", "--local"), "greeting")
 	s.Destroy()

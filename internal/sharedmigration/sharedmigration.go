@@ -27,7 +27,7 @@ type Migration struct {
 // In lists the migrations that a plan runs, as a change or by a trigger.
 func In(p *plan.Plan) (all []Migration) {
 	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
-		if !isMigration(g) || slices.ContainsFunc(all, func(m Migration) bool { return m.Key == g.Key }) {
+		if !Is(g) || slices.ContainsFunc(all, func(m Migration) bool { return m.Key == g.Key }) {
 			return
 		}
 		sum := sha256.Sum256(host.Encode([]any{g.Attrs["run"], g.Attrs["stdin"], g.Attrs["env"], g.Attrs["user"], g.Attrs["dir"]}))
@@ -46,7 +46,8 @@ func In(p *plan.Plan) (all []Migration) {
 	return all
 }
 
-func isMigration(g *scrolls.Glyph) bool {
+// Is reports whether a glyph is a migration.
+func Is(g *scrolls.Glyph) bool {
 	return g.Kind == commandKind && g.Attrs["retry"] == false && len(port.Strings(g.Attrs, "undo")) == 0
 }
 

@@ -45,7 +45,7 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 	if m.To.Ran == "" || m.To.way == restoring {
 		return nil
 	}
-	err := runAndCheck(ctx, w, next)
+	_, err := runAndCheck(ctx, w, next)
 	left := m.To
 	if errors.Is(err, unix.ENOENT) { // the command did not start, so it needs no undo
 		left = State{Undone: undone}

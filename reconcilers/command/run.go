@@ -146,11 +146,18 @@ func runGuard(ctx context.Context, w *port.World, c host.Command) error {
 }
 
 // runAndCheck runs a command, and fails if `creates`, `unless` and `onlyif` would then run it again.
-func runAndCheck(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
-	if err := run(ctx, w, g, "run"); err != nil {
-		return err
+// It runs nothing if World.Migrate holds the command back.
+func runAndCheck(ctx context.Context, w *port.World, g *scrolls.Glyph) (ran bool, err error) {
+	start := func() error { return run(ctx, w, g, "run") }
+	if w.Migrate == nil {
+		ran, err = true, start()
+	} else {
+		ran, err = w.Migrate(g, start)
 	}
-	return checkGuards(ctx, w, g)
+	if !ran || err != nil {
+		return ran, err
+	}
+	return true, checkGuards(ctx, w, g)
 }
 
 // checkGuards returns an error if `creates`, `unless` and `onlyif` say that a command which has just run must run again.

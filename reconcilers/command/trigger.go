@@ -95,7 +95,7 @@ func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if err := takeCheckpoint(ctx, w, declared); err != nil {
 		return false, err
 	}
-	return true, runAndCheck(ctx, w, g)
+	return runAndCheck(ctx, w, g)
 }
 
 // FiresAsStep implements port.TriggerStepper. A triggered run of a command with `capture` needs its own journal entry,

@@ -81,6 +81,9 @@ type World struct {
 	// Checkpoint, if set, copies a glyph's data before a program migrates it, once in a run. It is set for an apply only, and
 	// not in a rollback or an undo.
 	Checkpoint func(context.Context, DataSet) error
+	// Migrate, if set, calls run for a command that may migrate data. It does not if an undo would repeat a migration that
+	// was cut off.
+	Migrate func(g *scrolls.Glyph, run func() error) (ran bool, err error)
 
 	// Timeout bounds one external command.
 	Timeout time.Duration

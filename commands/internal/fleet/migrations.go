@@ -34,6 +34,13 @@ func (j *Job) recordMigrationResults(r *apply.Report) {
 	for i, m := range j.Outcome.Migrations {
 		j.Outcome.Migrations[i].Result = migrationResult(r, m.Migration)
 	}
+	for _, leaf := range r.Leaves {
+		// A migration that was cut off is left out of the plan. Another host would repeat it on a shared database.
+		if leaf.Outcome == apply.Skipped && len(leaf.Failures) > 0 && leaf.Failures[0].Key != "" {
+			m := sharedmigration.Migration{Key: scrolls.Key(leaf.Failures[0].Key), Leaf: leaf.Leaf}
+			j.Outcome.Migrations = append(j.Outcome.Migrations, HostMigration{Migration: m, Scroll: r.Name, Result: rollout.Unfinished})
+		}
+	}
 }
 
 // migrationResult judges a migration by its leaf, since a release that fails its checks must not reach the other hosts either.
