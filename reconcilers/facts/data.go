@@ -241,7 +241,7 @@ func isHiddenByDirectory(w *port.World, file string) bool {
 
 // readHTTP fetches a URL, and verifies the pinned certificate or the body's checksum.
 func readHTTP(ctx context.Context, args dataArguments) (string, error) {
-	client := &http.Client{}
+	client := &http.Client{CheckRedirect: followRedirect}
 	if pinned := bareSum(args.certificate); pinned != "" {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
@@ -281,12 +281,18 @@ func readHTTP(ctx context.Context, args dataArguments) (string, error) {
 
 // stayPinned refuses a redirect that leaves https, where no certificate could be checked.
 func stayPinned(next *http.Request, via []*http.Request) error {
-	const maxRedirects = 10
-	switch {
-	case next.URL.Scheme != "https":
+	if next.URL.Scheme != "https" {
 		return errors.New("it redirects to a URL without https, where the certificate cannot be checked; pin the answer with sha256 instead")
-	case len(via) >= maxRedirects:
+	}
+	return followRedirect(next, via)
+}
+
+// followRedirect allows some redirections, and sends no Referer with them, because the first URL may have a token.
+func followRedirect(next *http.Request, via []*http.Request) error {
+	const maxRedirects = 10
+	if len(via) >= maxRedirects {
 		return fmt.Errorf("it redirects %d times", maxRedirects)
 	}
+	next.Header.Del("Referer")
 	return nil
 }

@@ -227,6 +227,7 @@ var errNotHTTPS = errors.New("it redirects to what is not https")
 
 // onlyHTTPS follows a redirection only to HTTPS, where nobody can listen in or answer instead.
 func onlyHTTPS(req *http.Request, via []*http.Request) error {
+	req.Header.Del("Referer") // the first URL may have a token
 	switch {
 	case req.URL.Scheme != "https":
 		return errNotHTTPS
