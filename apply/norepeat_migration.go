@@ -233,8 +233,7 @@ func (pl *planner) holdOpenMigrations() (map[string]error, error) {
 			held[planned[i].Leaf] = &stepError{open.Key, bar}
 			continue
 		}
-		message := port.Sentence(bar) + " This plan runs it again: check the data first."
-		pl.plan.Warnings = append(pl.plan.Warnings, plan.Warning{Leaf: planned[i].Leaf, Key: string(open.Key), Message: message})
+		pl.warn(port.Warning{Key: open.Key, Message: port.Sentence(bar) + " This plan runs it again: check the data first."})
 	}
 	return held, nil
 }

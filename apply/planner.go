@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/addresses"
 	"golem/internal/firstboot"
 	"golem/internal/sharedmigration"
 	"golem/plan"
@@ -27,6 +28,8 @@ type planner struct {
 	store  *store
 	report *Report
 	saved  savedDiff
+
+	addresses addresses.Checker
 }
 
 // A planResult is a plan with everything that its execution needs.
@@ -87,34 +90,72 @@ func (pl *planner) planOnce(ctx context.Context) error {
 	if pl.Scroll, err = plan.Expand(ctx, w, pl.Scroll, pl.Lineage, snap); err != nil {
 		return err
 	}
-	if pl.Saved == nil { // a saved plan must be applied with the data that it was made from
-		if err := pl.refreshReconcilers(ctx, w, snap); err != nil {
-			return err
-		}
-	}
-	return pl.buildPlan(ctx, w, snap, target)
-}
-
-// refreshReconcilers lets the reconcilers update the data that the plan depends on, like apt's package lists.
-func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *state.Snapshot) error {
 	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, snap.Applied)
 	if err != nil {
 		return err
 	}
-	var declared, applied []*scrolls.Glyph
-	if pl.Scroll != nil {
-		declared = slices.DeleteFunc(picks.Of(pl.Scroll.Glyphs()), firstboot.Of(pl.Host, pl.Scroll).Holds)
+	declared := pl.selectedGlyphs(picks)
+	warnings, err := pl.checkNewAddresses(ctx, w, declared, snap)
+	if err != nil {
+		return err
 	}
+	if pl.Saved == nil { // a saved plan must be applied with the data that it was made from
+		if err := pl.refreshReconcilers(ctx, w, snap, picks, declared); err != nil {
+			return err
+		}
+	}
+	if err := pl.buildPlan(ctx, w, snap, target); err != nil {
+		return err
+	}
+	pl.warn(warnings...)
+	return nil
+}
+
+// selectedGlyphs returns the declared glyphs that this run applies.
+func (pl *planner) selectedGlyphs(picks plan.Picks) []*scrolls.Glyph {
+	if pl.Scroll == nil {
+		return nil
+	}
+	return slices.DeleteFunc(picks.Of(pl.Scroll.Glyphs()), firstboot.Of(pl.Host, pl.Scroll).Holds)
+}
+
+// checkNewAddresses downloads each source that has a new URL and an old checksum. A rollback downloads none.
+func (pl *planner) checkNewAddresses(ctx context.Context, w *port.World, declared []*scrolls.Glyph, snap *state.Snapshot) ([]port.Warning, error) {
+	if pl.Back != nil || len(declared) == 0 {
+		return nil, nil
+	}
+	usual := w.Timeout
+	defer func() { w.Timeout = usual }()
+	w.Timeout = cmp.Or(pl.longestTimeout(declared), usual)
+	return pl.addresses.Check(ctx, w, declared, snap.Applied)
+}
+
+// warn adds warnings about declared glyphs to the plan and to the report.
+func (pl *planner) warn(warnings ...port.Warning) {
+	for _, w := range warnings {
+		leaf := cmp.Or(pl.plan.InForce(w.Key), &scrolls.Glyph{}).Leaf
+		pl.plan.Warnings = append(pl.plan.Warnings, plan.Warning{Leaf: leaf, Key: string(w.Key), Argument: w.Argument, Message: pl.plan.Redact(w.Message)})
+		pl.report.Warnings = pl.plan.Warnings
+	}
+}
+
+// longestTimeout returns the longest timeout in the leaves of some glyphs, or 0.
+func (pl *planner) longestTimeout(glyphs []*scrolls.Glyph) (timeout time.Duration) {
+	for _, g := range glyphs {
+		timeout = max(timeout, scrolls.PolicyAt(pl.Scroll.Policies, g.Leaf).Timeout)
+	}
+	return timeout
+}
+
+// refreshReconcilers lets the reconcilers update the data that the plan depends on, like apt's package lists.
+func (pl *planner) refreshReconcilers(ctx context.Context, w *port.World, snap *state.Snapshot, picks plan.Picks, declared []*scrolls.Glyph) error {
+	var applied []*scrolls.Glyph
 	for _, a := range snap.Applied {
 		if a.Lineage == pl.Lineage && picks.Has(a.Key) {
 			applied = append(applied, a.Glyph)
 		}
 	}
-	var timeout time.Duration // the longest timeout of any leaf
-	for _, g := range declared {
-		timeout = max(timeout, scrolls.PolicyAt(pl.Scroll.Policies, g.Leaf).Timeout)
-	}
-	w.Timeout = cmp.Or(timeout, w.Timeout)
+	w.Timeout = cmp.Or(pl.longestTimeout(declared), w.Timeout)
 	defer reconcilers.PrefetchUnits(ctx, w, declared, snap)()
 	if pl.Refreshed {
 		return reconcilers.Download(ctx, w, declared)
@@ -274,7 +315,7 @@ func (pl *planner) compareSaved(planErr error) error {
 		return planErr
 	}
 	if len(stale) > 0 {
-		return &plan.StaleError{Why: stale}
+		return cmp.Or[error](pl.addresses.Refusal, &plan.StaleError{Why: stale}) // a new plan would not show the refusal
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ var order = []string{
 	"golem/internal/sharedmigration",
 	"golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged",
 	"golem/internal/datahistory",
-	"golem/internal/firstboot",
+	"golem/internal/firstboot", "golem/internal/addresses",
 	"golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/internal/modulecheck", "golem/reconcilers/checks", "golem/reconcilers/internal/verify/health", "golem/reconcilers/internal/verify/effect", "golem/reconcilers/facts",

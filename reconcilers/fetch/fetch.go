@@ -102,6 +102,8 @@ type DownloadError struct {
 	Err  error
 	// Final is true if a retry cannot help.
 	Final bool
+	// HasAnswer is true if the server has answered, with an error or with other bytes.
+	HasAnswer bool
 
 	hint string // "" selects the default hint
 }
@@ -133,12 +135,26 @@ func Download(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 	if err := fetch(ctx, w, args.URL, file, sum); err != nil {
 		if down, ok := errors.AsType[*DownloadError](err); ok {
 			down.From = from
-			cacheOf(w.Host).fail(sum, down)
+			if !isAtHand(w, g) {
+				cacheOf(w.Host).fail(sum, down)
+			}
 		}
 		return errors.Join(err, os.RemoveAll(dir))
 	}
+	if Local(w, g) != "" { // another URL has given the same bytes
+		return os.RemoveAll(dir)
+	}
 	cacheOf(w.Host).add(sum, file)
 	return nil
+}
+
+// isAtHand reports whether this run or the journal has the bytes of a glyph's source.
+func isAtHand(w *port.World, g *scrolls.Glyph) bool {
+	if Local(w, g) != "" {
+		return true
+	}
+	kept, _, err := w.Blobs.OpenBlob(Checksum(g.Attrs))
+	return err == nil && kept.Close() == nil
 }
 
 // File returns the path of a local file with a glyph's source. It tries the scroll's files, the journal, and then the URL.
@@ -181,13 +197,13 @@ func fetch(ctx context.Context, w *port.World, link, file, sum string) error {
 	req.Header.Set("Accept-Encoding", "identity") // the checksum covers the stored bytes, so they must not be decompressed
 	answer, err := get(req)
 	if err != nil {
-		return &DownloadError{Err: withoutURL(err), Final: errors.Is(err, errNotHTTPS)}
+		return &DownloadError{Err: withoutURL(err), Final: errors.Is(err, errNotHTTPS), HasAnswer: errors.Is(err, errNotHTTPS)}
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
 		isClientError := answer.StatusCode >= 400 && answer.StatusCode < 500
 		gone := isClientError && answer.StatusCode != http.StatusTooManyRequests && answer.StatusCode != http.StatusRequestTimeout
-		down := &DownloadError{Err: fmt.Errorf("the server answers %s", answer.Status), Final: gone}
+		down := &DownloadError{Err: fmt.Errorf("the server answers %s", answer.Status), Final: gone, HasAnswer: true}
 		if gone {
 			down.hint = "check the URL, and the login if it needs one"
 		}
@@ -279,7 +295,8 @@ func write(file string, body io.Reader, sum string) error {
 	}
 	if has := hex.EncodeToString(h.Sum(nil)); has != sum {
 		const hint = "nothing of it was used; sha256 must be that of the very file behind the URL"
-		return &DownloadError{Err: fmt.Errorf("what came (%s) has the sha256 %s, not %s", port.BytesText(n), has, sum), Final: true, hint: hint}
+		mismatch := fmt.Errorf("what came (%s) has the sha256 %s, not %s", port.BytesText(n), has, sum)
+		return &DownloadError{Err: mismatch, Final: true, HasAnswer: true, hint: hint}
 	}
 	return nil
 }
