@@ -12,6 +12,7 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "APlanListsTheCommitsAndLeavesTheCheckout", Test: testAPlanListsTheCommitsAndLeavesTheCheckout},
+		machine.Rule{Name: "ThePlanAndStatusNameEdits", Test: testThePlanAndStatusNameEdits},
 		machine.Rule{Name: "ASubjectStaysText", Test: testASubjectStaysText},
 		machine.Rule{Name: "ASlowSourceLeavesTheIDs", Test: testASlowSourceLeavesTheIDs},
 		machine.Rule{Name: "ADescriptionReplacesTheCommandLine", Test: testADescriptionReplacesTheCommandLine},
@@ -33,6 +34,21 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 		machine.Rule{Name: "ASubmoduleFollowsItsNewURL", Test: testASubmoduleFollowsItsNewURL},
 		machine.Rule{Name: "GitFindsItsSettingsWithoutHOME", Test: testGitFindsItsSettingsWithoutHOME},
 	)
+}
+
+func testThePlanAndStatusNameEdits(t *testing.T, m *machine.Machine) {
+	m.Push("echo 1 >gone")
+	m.Apply()
+	inApp(m, "touch untracked")
+	if said := m.Plan() + m.Golem(0, "status").Stdout; strings.Contains(said, "local changes") {
+		t.Errorf("an untracked file counts as an edit:\n%s", said)
+	}
+	inApp(m, "rm untracked gone; echo mine >f")
+	for _, said := range []string{m.Plan("--detailed-exitcode"), m.Apply().Stdout, m.Golem(0, "status").Stdout} {
+		t.Log(said)
+		harness.Says(t, said, "local changes in f, gone")
+	}
+	inApp(m, "git checkout -q .")
 }
 
 func testRollbackReturnsToTheCommit(t *testing.T, m *machine.Machine) {

@@ -183,6 +183,9 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	if lacks != nil && errors.As(lacks.Err, new(*programs.MissingError)) {
 		t.Missing = lacks.Err
 	}
+	if v.Now.Commit == commit { // a move to another commit is refused instead
+		t.Warnings = warnOfEdits(ctx, w, v)
+	}
 	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
 	t.FollowsSource = isAsLeft && v.Now.Commit != commit
 	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to))

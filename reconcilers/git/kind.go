@@ -6,7 +6,7 @@
 //   - kind.go declares, reads and validates the arguments.
 //   - checkout.go reads a checkout's state, and version.go resolves the commit that it should have.
 //     pins.go keeps that commit the same on all hosts of a run.
-//   - work.go and worktree.go find local changes, and settle.go keeps a plan from destroying them.
+//   - work.go and worktree.go find local changes, and settle.go keeps a plan from destroying them. edits.go names them.
 //   - enact.go clones and removes checkouts. move.go switches commits, and recovers from an interrupted switch.
 //   - repository.go runs git, remote.go fetches, and login.go keeps passwords out of URLs.
 //   - submodules.go does all of this for submodules.

@@ -50,9 +50,14 @@ func (r runner) absolute(name string) (string, error) {
 	return filepath.Join(r.dir, name), nil
 }
 
+// status returns a record "XY name" for each tracked file that differs from the index or from HEAD.
+func (r runner) status(ctx context.Context) ([]string, error) {
+	return r.list(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=no", "--ignore-submodules=all")
+}
+
 func (r runner) worktree(ctx context.Context) (worktree, error) {
 	t := worktree{map[string]entry{}, map[string]bool{}, map[string]bool{}}
-	status, err := r.list(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=no", "--ignore-submodules=all")
+	status, err := r.status(ctx)
 	if err != nil {
 		return t, err
 	}

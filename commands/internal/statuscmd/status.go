@@ -320,6 +320,7 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 	if p == nil {
 		return nil
 	}
+	c.addEditedCheckouts(name, p)
 	all := []status.Finding{}
 	for _, moved := range plan.CompareDrift(p, nil).Moved {
 		applied, _ := c.snap.InForce(moved.Key)
@@ -327,6 +328,16 @@ func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
 		all = append(all, status.Finding{Name: string(moved.Key), Cause: c.env.UI.OneLine(moved.Found), Description: description})
 	}
 	return all
+}
+
+// addEditedCheckouts adds a note for each warning of a plan about local changes in a git checkout.
+func (c *collector) addEditedCheckouts(scroll string, p *plan.Plan) {
+	for _, w := range p.Warnings {
+		if applied, _ := c.snap.InForce(scrolls.Key(w.Key)); applied.Key.Kind() == "git" && w.Argument == "version" {
+			next := host.CommandText([]string{"git", "-C", applied.Resource, "status"})
+			c.AddProblem(status.Note, scroll, c.env.UI.OneLine(w.Key+": "+strings.TrimSuffix(w.Message, ".")), next)
+		}
+	}
 }
 
 // addFailedUnits lists each failed unit under its scroll, or else under the host.
