@@ -139,7 +139,7 @@ func renewCopyOfGolem(m *machine.Machine, args ...string) {
 		return
 	}
 	said := m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...).Stdout
-	harness.SaysAll(m.T, said, "command:golem-for-"+user+" repair", "Plan: 1 to repair.")
+	harness.SaysAll(m.T, said, "command:golem-for-"+user+" run", "this golem is newer than its copy")
 }
 
 // installReleased puts a released golem at oldGolem.

@@ -66,3 +66,14 @@ func CertificateOf(g *scrolls.Glyph) string {
 	}
 	return ""
 }
+
+// CopyUserOf returns the user for which a glyph keeps a copy of golem on the host, like "restic", or "".
+func CopyUserOf(g *scrolls.Glyph) string {
+	switch argv := CommandLine(g); {
+	case slices.Equal(argv, []string{"/proc/self/exe", "restic", "install"}):
+		return "restic"
+	case len(argv) == 4 && slices.Equal(argv[:3], []string{"/proc/self/exe", "for-module", "install"}):
+		return argv[3]
+	}
+	return ""
+}

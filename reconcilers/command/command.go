@@ -237,6 +237,9 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		to.Missing = missing(ctx, w, g, now.Unsure)
 	}
 	isRepair := now.Ran == id && now.Asks != "" && hasGuards(g)
+	if isRepair && hasOlderCopy(g) {
+		to.FollowsSource, to.Reason = true, "this golem is newer than its copy"
+	}
 	if isRepair && len(w.TakenBack) > 0 && len(args.triggeredBy) > 0 { // the guards have seen the version that goes
 		to.AddNote("apply asks again")
 	}

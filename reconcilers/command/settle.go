@@ -240,6 +240,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if err != nil || !t.Acts || !ok {
 		return err
 	}
+	journalCopyAsRepair(t)
 	s := work.Change.To
 	t.Units, err = markRefusals(w, slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions)))
 	if err != nil {

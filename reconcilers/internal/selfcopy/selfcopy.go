@@ -36,6 +36,9 @@ func copyIn(lib, user, version, self string) Copy {
 	return Copy{dir: filepath.Join(lib, "golem-"+user), version: release + revision, self: self}
 }
 
+// Exists reports whether a user has a copy, of any release.
+func Exists(user string) bool { return versionIn(For(user, "").dir) != "" }
+
 // versionIn returns the version of the golem in a directory, or "" if it has none.
 func versionIn(dir string) string {
 	version, err := os.ReadFile(dir + "/version")
