@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/status"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -139,7 +141,7 @@ func (r *runner) affectsStatus(runErr error) bool {
 		return true
 	case runErr == nil:
 		return r.opts.choice() == nil && !r.isPlainRollback
-	case r.opts.isUndo():
+	case r.opts.isUndo(), r.lacksFeature(runErr):
 		return false
 	case errors.Is(runErr, fleet.ErrAwaitingApproval), errors.As(runErr, new(*command.UsageError)):
 		return false
@@ -148,6 +150,12 @@ func (r *runner) affectsStatus(runErr error) bool {
 	}
 	code := command.ExitCodeOf(runErr)
 	return r.opts.isUnattended() && (code == command.ExitFailure || code == command.ExitPartial)
+}
+
+// lacksFeature reports whether golem refused a run because the host has no apt for an upgrade, or no systemd for a rollback.
+func (r *runner) lacksFeature(runErr error) bool {
+	lacksApt := r.opts.upgrade.enabled && errors.Is(runErr, exec.ErrNotFound)
+	return lacksApt || errors.As(runErr, new(*checks.NoSystemdError))
 }
 
 // identifyScroll returns the name of the run's scroll, or "", and sets stamp.Revision. A scroll that failed to load is

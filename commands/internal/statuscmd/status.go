@@ -372,6 +372,9 @@ func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scrol
 func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	key, hasApt := reconcilers.UpgradesKey(c.world)
 	if !hasApt {
+		if c.LastUpgrade != nil && c.LastUpgrade.Outcome == status.Refused { // golem 1.5.0 noted such a refusal
+			c.LastUpgrade = nil
+		}
 		return nil
 	}
 	policies, policyErr := c.env.HostPolicies() // count the upgrades even if the policy is unreadable

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"os/exec"
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
@@ -16,6 +17,9 @@ import (
 // It returns "" if the number must not be cached, because a change to those files could go unnoticed.
 func WaitingKey(w *port.World) (key string, hasApt bool) {
 	if _, err := w.Host.ReadDir(apt.ConfigDir); err != nil {
+		return "", false
+	}
+	if _, err := exec.LookPath("apt-get"); err != nil && w.Host.Exec == nil {
 		return "", false
 	}
 	files := apt.InputsFingerprint(w.Host)
