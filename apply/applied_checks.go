@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/firstboot"
 	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
@@ -23,6 +24,8 @@ type journalReader interface {
 type storedChecks struct {
 	Revision int                `json:"revision"` // the checks are valid only while this is the newest revision
 	Leaves   []storedLeafChecks `json:"leaves"`
+	// Waiting lists the glyphs that wait for the first apply after the boot. firstboot.ReadWaiting reads it.
+	Waiting []firstboot.Waiting `json:"waiting,omitempty"`
 }
 
 type storedLeafChecks struct {
@@ -32,11 +35,12 @@ type storedLeafChecks struct {
 }
 
 // encodeChecks returns the storedChecks JSON to save after running p. Leaves that failed or were partly left out keep
-// their earlier checks. isNew is false if the journal needs no update.
+// their earlier checks, unless that part only waits for the boot. isNew is false if the journal needs no update.
 func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string]bool) (text string, isNew bool, err error) {
 	was, err := state.ChecksRow.Of(p.Name).Text(j)
-	hasNone := was == "" && len(p.AllChecks) == 0 && p.PolicyAt("").IgnoreChecks == ""
-	isPart := p.LeftOut != nil || len(p.Unplanned) > 0
+	hasNone := was == "" && len(p.AllChecks)+len(p.WaitsForBoot) == 0 && p.PolicyAt("").IgnoreChecks == ""
+	isChosenPart := p.LeftOut != nil && (len(p.WaitsForBoot) == 0 || len(p.LeftOut.Targets)+len(p.LeftOut.Excludes) > 0)
+	isPart := isChosenPart || len(p.Unplanned) > 0
 	if err != nil || hasNone || revision == 0 {
 		return "", false, err
 	}
@@ -49,6 +53,9 @@ func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string
 		earlier, err = readLeafChecks(j, p.Name, p.Revision)
 	}
 	recorded := storedChecks{Revision: revision}
+	if err == nil {
+		recorded.Waiting, err = waitingAfter(j, p, keepsEarlier)
+	}
 	for _, leaf := range earlier {
 		if keepsEarlier(leaf.Path) {
 			err = errors.Join(err, recorded.add(leaf.Path, leaf.Policy, leaf.Checks...))
@@ -68,6 +75,16 @@ func encodeChecks(j journalReader, p *plan.Plan, revision int, failed map[string
 	}
 	body, err := json.Marshal(recorded)
 	return string(body), err == nil && string(body) != was, err
+}
+
+// waitingAfter returns the glyphs that wait for the first apply after running p. Some leaves keep their earlier ones.
+func waitingAfter(j metaReader, p *plan.Plan, keepsEarlier func(leaf string) bool) ([]firstboot.Waiting, error) {
+	earlier, err1 := firstboot.ReadWaiting(j, p.Name, p.Revision)
+	own, err2 := firstboot.WaitingOf(p.WaitsForBoot)
+	earlier = slices.DeleteFunc(earlier, func(old firstboot.Waiting) bool {
+		return !keepsEarlier(old.Leaf) || slices.ContainsFunc(own, func(one firstboot.Waiting) bool { return one.Key == old.Key })
+	})
+	return append(earlier, own...), cmp.Or(err1, err2)
 }
 
 func (n *storedChecks) add(path string, policy scrolls.Policy, checks ...*scrolls.Glyph) error {

@@ -13,6 +13,7 @@ import (
 	"golem/internal/sharedmigration"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -192,6 +193,9 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 			p.Notes, pl.report.Notes = append(p.Notes, note), []string{note}
 		}
 	}
+	if err := pl.noteRollbackToPart(target); err != nil {
+		return err
+	}
 	if pl.Try {
 		pl.Try = false
 		var turns []*port.Turn
@@ -208,6 +212,24 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 	}
 	pl.due = snap.Due
 	pl.report.setPlan(p)
+	return nil
+}
+
+// noteRollbackToPart adds a note if a rollback undoes no edit of the scroll, but the run that completed it.
+func (pl *planner) noteRollbackToPart(target *Target) error {
+	if target == nil || target.Revision == 0 || target.Revision == pl.plan.Revision || pl.Lineage == port.UpgradeLineage {
+		return nil
+	}
+	earlier, err1 := pl.Journal.Revision(pl.Lineage, target.Revision)
+	newest, err2 := pl.Journal.Revision(pl.Lineage, pl.plan.Revision)
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	isSameScroll := earlier.Run.Digest != "" && earlier.Run.Digest == newest.Run.Digest
+	if isSameScroll && earlier.Run.Checkout.Partial && earlier.Run.BootID != newest.Run.BootID {
+		pl.plan.Notes = append(pl.plan.Notes, fmt.Sprintf("Revision %d is only a part of this same scroll, as after the build of an image. "+
+			"This rollback brings back no earlier release: it removes the rest.", target.Revision))
+	}
 	return nil
 }
 
@@ -247,9 +269,9 @@ func (pl *planner) planWhenOnline(ctx context.Context) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// shouldAwaitNetwork reports whether err is a network error on a host that is still booting.
+// shouldAwaitNetwork reports whether err is a network error in a run that the host's boot has started.
 func shouldAwaitNetwork(ctx context.Context, h *host.Host, err error) bool {
-	return err != nil && host.LacksNetwork(err) && h.Starting(ctx)
+	return err != nil && host.LacksNetwork(err) && (h.Starting(ctx) || checks.BeganDuringBoot(ctx, h))
 }
 
 // Saved identifies an approved, saved plan. If any of its inputs has changed since, the run changes nothing.

@@ -56,8 +56,8 @@ func (pl *planner) listWaiting() {
 		return
 	}
 	isListed, hasWork := map[scrolls.Key]bool{}, map[string]bool{}
-	add := func(leaf string, key scrolls.Key, action string) {
-		pl.plan.WaitsForBoot = append(pl.plan.WaitsForBoot, firstboot.Item{Leaf: leaf, Key: string(key), Action: action})
+	add := func(leaf string, key scrolls.Key, action string, declared *scrolls.Glyph) {
+		pl.plan.WaitsForBoot = append(pl.plan.WaitsForBoot, firstboot.Item{Leaf: leaf, Key: string(key), Action: action, Glyph: declared})
 		isListed[key], hasWork[leaf] = true, true
 	}
 	declared := make(map[*scrolls.Glyph]bool, len(pl.allGlyphs))
@@ -69,21 +69,21 @@ func (pl *planner) listWaiting() {
 		switch {
 		case !pl.chosen.Has(n.id):
 		case !pl.selection.Has(n.id) && isDeclared:
-			add(n.leaf, n.key, "apply")
+			add(n.leaf, n.key, "apply", n.glyph)
 		case !pl.selection.Has(n.id):
-			add(n.leaf, n.key, "remove")
+			add(n.leaf, n.key, "remove", nil)
 		case isDeclared && pl.waiting.HoldsStart(n.glyph):
-			add(n.leaf, n.key, "start")
+			add(n.leaf, n.key, "start", n.glyph)
 		}
 	}
 	for _, t := range pl.plan.Triggers {
 		if pl.isPending(t.ID()) && pl.chosen.Has(t.Glyph.Key) && !isListed[t.Glyph.Key] {
-			add(t.Leaf, t.Glyph.Key, t.Action)
+			add(t.Leaf, t.Glyph.Key, t.Action, nil)
 		}
 	}
 	for _, c := range pl.plan.AllChecks {
 		if pl.waiting.HoldsCheck(c.Leaf, c.Glyph) && (hasWork[c.Leaf] || pl.mustRunCheck(c)) {
-			add(c.Leaf, c.Glyph.Key, "check")
+			add(c.Leaf, c.Glyph.Key, "check", nil)
 		}
 	}
 }

@@ -53,3 +53,17 @@ func TestApplyAtTheFirstBootWaitsForWhatIsNotThereYet(t *testing.T) {
 	m.Is("daemon.service active", "late.service active")
 	harness.Says(t, m.Golem(0, "plan", "/etc/golem/host").Stdout, "No changes.")
 }
+
+func TestTheBootUnitWaitsForANetworkThatComesAfterTheBoot(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Write("/etc/golem/host/web.hcl", "name = \"web\"\napt \"daemon\" {}\n")
+	m.Repo(machine.UnitPackage("daemon"))
+	m.Write("/etc/apt/sources.list", "deb [trusted=yes] http://packages.test:8000/ ./\n")
+	m.Sh(harness.Snippet(t, harness.ReadPage(t, "../../docs/running.md"), "boot") + "apt-get clean; rm -rf /var/lib/apt/lists/*")
+	m.Reboot()
+	m.AwaitLog("golem-boot", "waiting for the network: ", 1)
+	m.Until("the boot has ended", func() bool { return m.Run("systemctl", "is-system-running").Code == 0 })
+	m.Write("/etc/apt/sources.list", "deb [trusted=yes] file:/srv/repo ./\n")
+	m.AwaitLog("golem-boot", "Applied as revision 1", 1)
+}

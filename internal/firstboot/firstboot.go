@@ -21,6 +21,8 @@ type Item struct {
 	Key  string `json:"key"`
 	// Action is "apply" or "remove" for a whole glyph, "start", "check", or the action of a trigger.
 	Action string `json:"action"`
+	// Glyph is the declaration, for the actions "apply" and "start".
+	Glyph *scrolls.Glyph `json:"-"`
 }
 
 // A List holds the decisions for one scroll on one host. In the nil List, as on a booted host, nothing waits.

@@ -12,6 +12,7 @@ import (
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/remote"
+	"golem/internal/firstboot"
 	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
@@ -227,6 +228,19 @@ func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error
 func PlanRepair(ctx context.Context, env *command.Env, name string, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	env.Host.SkipsCommits = true
 	return newPlanner(env, &plannerOptions{}).planCurrentRevision(ctx, goal{lineage: name}, journal, snap)
+}
+
+// PlanFirstApply plans a scroll's newest revision together with the glyphs that wait for the first apply after the boot.
+func PlanFirstApply(ctx context.Context, env *command.Env, name string, journal *state.Reader, snap *state.Snapshot, waiting []firstboot.Waiting) (*plan.Plan, error) {
+	t, err := apply.FindTarget(journal, name, apply.Back{To: snap.Revision(name)}, false)
+	if err != nil {
+		return nil, err
+	}
+	if err := firstboot.Complete(t.Scroll, waiting); err != nil {
+		return nil, err
+	}
+	env.Host.SkipsCommits = true
+	return newPlanner(env, &plannerOptions{}).planFromSnapshot(ctx, goal{lineage: name, scroll: t.Scroll}, journal, snap)
 }
 
 // planCurrentRevision plans towards the newest revision of g's lineage, or towards the empty scroll if there is none.

@@ -30,6 +30,7 @@ type ProblemKind string
 const (
 	NoAnswer ProblemKind = "no_answer"
 	Undo     ProblemKind = "undo"
+	Waiting  ProblemKind = "waiting"
 	Check    ProblemKind = "check"
 	Unit     ProblemKind = "unit"
 	Failed   ProblemKind = "failed"
@@ -56,7 +57,7 @@ const (
 )
 
 var kindsBySeverity = [...]ProblemKind{
-	NoAnswer, Undo, Check, Unit, Failed, Drained, Drift, MissedRollback, NotApplied, Behind, Differs,
+	NoAnswer, Undo, Waiting, Check, Unit, Failed, Drained, Drift, MissedRollback, NotApplied, Behind, Differs,
 	Confirm, Effect, Paused, RolledBack, Clock, OtherUnit, Reboot, KeptBack, Upgrade, Note,
 }
 

@@ -43,7 +43,8 @@ func StatusCommand() *command.Spec {
 	return &command.Spec{
 		Name: "status", Usage: "show how each scroll and the host are, the worst first",
 		Description: "Needs no scroll, takes no lock and changes nothing. Exits 3 for a failed last\nrun, drift, a failing check, " +
-			"a failed unit of a scroll, a pending undo, a drained\nhost, or one that does not answer. With --on, it also shows the hosts that are\nbehind.",
+			"a failed unit of a scroll, a pending undo, an image\nthat awaits its first apply, a drained host, or one that does not answer. With\n" +
+			"--on, it also shows the hosts that are behind.",
 		Flags: []cli.Flag{
 			command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0"),
 			command.OptionalFlag(&opts.expect, "expect", "exit 3 unless each host matches `COMMIT`, like HEAD"),
@@ -252,6 +253,9 @@ func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error
 	if last != nil {
 		own.Origin.Checkout = last.Run.Checkout
 		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.NormalizeTime(last.At)
+	}
+	if err := c.addWaiting(ctx, &own); err != nil {
+		return err
 	}
 	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, c.snap, scroll) {
 		if r.Outcome != checkcmd.Skipped {
