@@ -250,6 +250,29 @@ scroll "app" {
 	}
 }
 
+func TestRollbackNamesTheHostsThatStillHaveAnUndoneCheckout(t *testing.T) {
+	t.Parallel()
+	w := newTeam(t)
+	w.join("web1")
+	w.join("web2")
+	w.sh(0, ".", `mkdir plain; echo 'git "/srv/shop" { source = "/srv/origin" }' >plain/main.hcl`)
+	release := func(name, groupOfWeb1 string) {
+		w.sh(0, "plain", `printf 'group "all" { scroll = "." }\nhost "web1" { groups = ["%s"] }\nhost "web2" { groups = ["web"] }\n' `+groupOfWeb1+` >golem.hosts.hcl`)
+		w.merge(name)
+		w.sh(0, "plain", "golem --on web1 apply --auto-approve; sleep 1; golem --on @all apply --auto-approve")
+	}
+	release("one", "web")
+	release("two", "web")
+	said := w.sh(3, "plain", "golem --on @all rollback --auto-approve")
+	t.Log(said)
+	harness.SaysAll(t, said, "/srv/shop still has commit", "golem --on web1 rollback --name plain")
+	w.sh(0, "plain", "golem --on web1 rollback --name plain --auto-approve")
+	w.hosts["web1"].Holds("/srv/shop/release", "one\n")
+
+	release("three", "canary")
+	harness.Says(t, w.sh(0, "plain", "golem --on @all rollback --auto-approve"), "On web1, /srv/shop still has commit")
+}
+
 func TestOnlyAFileThatTheLoadReadsMakesACommitDirty(t *testing.T) {
 	hereAndOn(t, func(t *testing.T, o *office, golem golemFunc) {
 		commit := o.commit("app", "new", "README", "", "old.hcl", "# old\n", "glob.hcl", `output "all" { value = fileset(".", "**/*.conf") }`)

@@ -12,6 +12,7 @@
 //     explains a failed login. conn.go sends requests in the format of wire.go.
 //   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
 //   - rollout.go plans, and asks for approval once. rollback.go chooses the release that a rollback undoes.
+//     undone_checkouts.go then finds the hosts that still have its code.
 //     norepeat.go extends the blocks of --no-repeat from one host to others.
 //   - Package rollout decides which host is next, and host_runner.go does that work: reboot.go waits for a reboot,
 //     undo.go rolls a host back, and dependents.go checks the hosts that need a changed one.

@@ -170,6 +170,9 @@ type target struct {
 	// queryPastRuns sets these fields.
 	past            *apply.PastRuns
 	missedRollbacks []notes.MissedRollback
+	checkouts       []checkout
+
+	undoneCommits []string // phrases on the checkouts that have a commit which another host has rolled back
 
 	isHeld   bool      // the host's undo waited for another host's, which is not done
 	staysFor []*target // the hosts whose failed undo kept --rollback-all from undoing this host

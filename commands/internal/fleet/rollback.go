@@ -275,7 +275,7 @@ func (f *Fleet) queryPastRuns(ctx context.Context, t *target, name string) (*app
 			}
 		}
 	}
-	t.past, t.missedRollbacks = a.Runs, a.MissedRollbacks
+	t.past, t.missedRollbacks, t.checkouts = a.Runs, a.MissedRollbacks, a.Checkouts
 	return a.Runs, nil
 }
 

@@ -109,6 +109,9 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		newHostRunner(f).rollOut(ctx, batches)
 	}
 	f.release.recordMissedHosts(ctx)
+	if f.Command.Words[0] == "rollback" && !f.Command.IsUpgrade {
+		f.release.findUndoneCommits(ctx)
+	}
 	f.progress.stop()
 	f.showResults()
 	f.showRestoreAdvice()

@@ -178,7 +178,14 @@ func handleQuery(here LocalHost, r request, a *response) (readErr, failed error)
 	case r.QueryRuns != nil:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
 			a.Now, a.MissedRollbacks = time.Now(), notes.BesideJournal(here.JournalPath).MissedRollbacks()
-			a.Runs, err = r.Selection.ReadPastRuns(journal, *r.QueryRuns)
+			if a.Runs, err = r.Selection.ReadPastRuns(journal, *r.QueryRuns); err == nil {
+				a.Checkouts, err = readCheckouts(journal)
+			}
+			return err
+		})
+	case r.QueryCheckouts:
+		failed = here.Journal(func(journal *state.Reader) (err error) {
+			a.Checkouts, err = readCheckouts(journal)
 			return err
 		})
 	case r.RecordRollback != nil:

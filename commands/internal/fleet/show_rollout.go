@@ -29,7 +29,7 @@ func showDecisions(out *plan.Printer, targets []*target) (err error) {
 	for _, g := range groupBy(targets, func(t *target) string { return t.health.notChecked }) {
 		sentences = append(sentences, "Not checked after the changes on the hosts that it needs: "+joinNames(g.targets)+" ("+plan.Printable(g.key)+").")
 	}
-	sentences = slices.Concat(sentences, drainDecisions(targets), healthNotes(targets), deletionNotes(targets))
+	sentences = slices.Concat(sentences, drainDecisions(targets), healthNotes(targets), deletionNotes(targets), undoneCommitNotes(targets))
 	for _, sentence := range sentences {
 		err = errors.Join(err, out.Say("%s", sentence))
 	}

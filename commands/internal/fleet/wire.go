@@ -102,6 +102,7 @@ type request struct {
 	QueryRuns         *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
 	Selection         apply.Selection    `json:",omitzero"`  // narrows QueryRuns
 	QueryCommit       *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
+	QueryCheckouts    bool               `json:",omitempty"` // asks for the checkouts of all scrolls
 	QueryClones       bool               `json:",omitempty"` // asks for the AppliedClones
 	QueryReboot       bool               `json:",omitempty"` // asks for the progress of the last reboot
 	QueryOutcome      string             `json:",omitempty"` // asks for the outcome of an earlier job, by its OutcomeID
@@ -137,6 +138,7 @@ type response struct {
 	Outcome *Outcome              `json:",omitempty"`
 
 	MissedRollbacks []notes.MissedRollback `json:",omitempty"` // sent with Runs
+	Checkouts       []checkout             `json:",omitempty"` // sent with Runs, too
 }
 
 // JobOptions holds the options with which the remote golem runs a command.
