@@ -89,7 +89,8 @@ func (h checkpointHistory) describeWayBack(of []*reconcilers.Checkpoint) string 
 	if len(of) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The data of %s stays as it is, and may be migrated. To restore the earlier code with its data, run: %s", listKeysOf(of), h.commandFor(of))
+	return fmt.Sprintf("The data of %s stays as it is, and may be migrated. A restore sets aside everything that was written since the checkpoint. "+
+		"To restore the earlier code with its data, run: %s", listKeysOf(of), h.commandFor(of))
 }
 
 func listKeysOf(all []*reconcilers.Checkpoint) string {

@@ -292,9 +292,25 @@ func (h checkpointHistory) listChoices(why string) error {
 		case h.hasSucceeded(c):
 			before = "a release"
 		}
-		lines = append(lines, fmt.Sprintf("  --data-from %s  %s, before %s: %s, %s", h.data.NameOf(c), plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
+		lines = append(lines, fmt.Sprintf("  %s  %s, before %s: %s, %s", h.flagsFor(c), plan.DescribeAge(c.TakenAt, time.Now()), before, c.Key, port.DescribeData(c.Data())))
 	}
-	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), "choose one with " + h.command("--data-from", "REV") + ", or restore the code alone with " + h.limitedTo().command()}
+	choice := h.command("--data-from", "REV")
+	if strings.Contains(strings.Join(lines[1:], ""), " --target ") {
+		choice += " and its --target"
+	}
+	hint := "choose one with " + choice + ", or restore the code alone with " + h.limitedTo().command()
+	return &NoTargetError{h.lineage, strings.Join(lines, "\n"), hint}
+}
+
+// flagsFor returns the flags that choose a checkpoint. They name its leaf if later releases have changed other leaves, which a
+// whole rollback would undo, too.
+func (h checkpointHistory) flagsFor(c *reconcilers.Checkpoint) string {
+	flags := []string{"--data-from", h.data.NameOf(c)}
+	isRelease := h.lineage != port.UpgradeLineage && !c.IsDisplaced && h.data.IsKnown(c)
+	if isRelease && len(h.targets) == 0 && h.canGoBackAlone([]*reconcilers.Checkpoint{c}, c.Revision) {
+		flags = append(flags, "--target", c.Leaf)
+	}
+	return host.CommandText(flags)
 }
 
 // command returns a rollback of the selected leaves with some flags.

@@ -3,6 +3,7 @@ package fleet
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -49,6 +50,20 @@ func TestAKilledRolloutLeavesItsDrainInTheJournalAndTheNextOneEndsIt(t *testing.
 	harness.Says(t, o.apply(0, "@web", "--batch", "1", "--var", "v=2").Stdout, "Brought back after an earlier rollout: web1.")
 	o.saw("in:web1 out:web2 web2=2 in:web2")
 	o.want(0, "@web", "status")
+}
+
+func TestAJobThatMeetsAnotherRolloutIsToldToWait(t *testing.T) {
+	t.Parallel()
+	o := servingPair(t)
+	o.killWhileDrained()
+	lock, err := os.Open(o.Dir + "/hosts/web1/state/planroom.db.lock")
+	o.Must(err)
+	defer lock.Close()
+	o.Must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
+	said := o.apply(3, "@web", "--var", "v=3").Stdout
+	t.Log(said)
+	harness.Says(t, said, "Another run is at work on web1: wait")
+	saysNot(t, said, "--drain-last")
 }
 
 func TestADrainedHostReturnsOnlyIfItIsFitAndNotPaused(t *testing.T) {

@@ -106,6 +106,15 @@ func TestAnApplyAndADestroyInAChrootLeaveTheBuilderAsItWas(t *testing.T) {
 	same(t, "after the destroy, the image", files, image.Paths())
 }
 
+func TestALayerThatRemovesAPackageSaysWhereItsServiceCameFrom(t *testing.T) {
+	t.Parallel()
+	image, _ := machine.Chroot(t, "")
+	image.Repo(machine.UnitPackage("daemon"))
+	image.Declare("apt \"daemon\" {}\nservice \"daemon\" { enabled = true }\n")
+	image.Apply()
+	harness.Says(t, image.Plan("--destroy"), "its package set it up")
+}
+
 func TestADestroyAfterTheFirstBootIsAsExactAsOnABootedHost(t *testing.T) {
 	t.Parallel()
 	image, builder := machine.Chroot(t, "")

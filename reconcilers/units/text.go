@@ -182,6 +182,8 @@ func (t *turn) staysText() string {
 		return "no state was declared; left as it is"
 	case t.isOffline() && len(t.did.Made)+len(t.did.Taken) > 0:
 		return ""
+	case t.isOffline() && t.cameWithPackage():
+		return "its package set it up; left as it is"
 	case t.isOffline():
 		return "it was like this before golem; left as it is"
 	case t.neededBy() != "":

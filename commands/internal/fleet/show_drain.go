@@ -72,7 +72,19 @@ func (f *Fleet) warnOfLastHost(g rollout.Group[*target], last *target) string {
 	if isAllowed || f.Command.IsUndo || last.isDestroy() {
 		return warning
 	}
+	if busy := filterTargets(others, (*target).wasLockedForPlan); len(busy) > 0 {
+		return warning + " An unattended run skips " + last.Name + " instead. " + adviceToWait(busy)
+	}
 	return warning + " An unattended run skips " + last.Name + " instead, unless you pass --drain-last or --no-hooks."
+}
+
+// wasLockedForPlan reports whether another run held the host's journal when this run planned.
+func (t *target) wasLockedForPlan() bool {
+	return t.firstOutcome != nil && t.firstOutcome.Code == exitLocked && t.firstOutcome.Paused == nil
+}
+
+func adviceToWait(busy []*target) string {
+	return "Another run is at work on " + joinNames(busy) + ": wait until it has ended, and then try again."
 }
 
 // describeConditions lists hosts with the reasons why they do not serve, like "web1, web2 (it was not reached)".
@@ -100,8 +112,11 @@ func drainDecisions(targets []*target) (sentences []string) {
 		}
 	}
 	if spared := filterTargets(targets, func(t *target) bool { return t.drain.isSpared }); len(spared) > 0 {
-		sentences = append(sentences, "Skipped, because no other host of its group is fit and in service: "+joinNames(spared)+
-			". Mend another host first. Or pass --no-hooks to change it while it serves, or --drain-last to drain it anyway.")
+		advice := "Mend another host first. Or pass --no-hooks to change it while it serves, or --drain-last to drain it anyway."
+		if busy := filterTargets(targets, (*target).wasLockedForPlan); len(busy) > 0 {
+			advice = adviceToWait(busy)
+		}
+		sentences = append(sentences, "Skipped, because no other host of its group is fit and in service: "+joinNames(spared)+". "+advice)
 	}
 	return sentences
 }

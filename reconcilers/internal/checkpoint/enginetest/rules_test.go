@@ -51,7 +51,7 @@ func TestAPlainRollbackLeavesTheDataAndNamesTheCommandForIt(t *testing.T) {
 	s := updatedShop(t, newUnit)
 	r, err := s.run(apply.Options{Back: &apply.Back{}})
 	s.succeeds(r, err)
-	says(t, r.Notes, "run: golem rollback --data]")
+	says(t, r.Notes, "sets aside everything that was written since", "run: golem rollback --data]")
 	s.wantState("code 1, schema 2, [row000 row001]")
 	s.succeeds(s.rollBack(0))
 	s.wantState(beforeUpdate)

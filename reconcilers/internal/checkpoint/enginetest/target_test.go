@@ -85,6 +85,15 @@ func TestATargetRollsBackOnlyItsLeafWithItsData(t *testing.T) {
 	s.wantOthers("1 old new")
 }
 
+func TestAChoiceHasATargetIfALaterReleaseChangedAnotherLeaf(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "/srv/wiki")
+	s.succeeds(s.release("2", "1", "old"))
+	s.succeeds(s.release("2", "1", "new"))
+	_, err := s.rollBack(0)
+	says(t, err, "--data-from 3 --target shop  today")
+}
+
 func TestAWholeRollbackLeavesTheDataThatATargetHasRestored(t *testing.T) {
 	t.Parallel()
 	s := updatedSite(t)
