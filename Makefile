@@ -181,7 +181,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := site large upgrades programs compose packages failures servers chores sandbox qemu debian11 debian13 debian12to13 ubuntu
+PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -202,6 +202,7 @@ release-test-programs: build ; @$(call part,programs,Programs)
 release-test-packages: build ; @$(call part,packages,Packages)
 release-test-failures: build ; @$(call part,failures,Failures)
 release-test-servers:  build ; @$(call part,servers,Servers)
+release-test-examples: build ; @export GOLEM_SUITE=trixie; $(call part,examples,Examples)
 release-test-chores:   build ; @$(call part,chores,Chores)
 release-test-sandbox:  build ; @$(call part,sandbox,Sandbox)
 release-test-qemu:     build ; @$(call part,qemu,Qemu)

@@ -157,7 +157,7 @@ func TestTheImagesJournalLiesInTheImage(t *testing.T) {
 func TestExamplesAreFormattedAndTheirVariablesRequired(t *testing.T) {
 	for _, name := range []string{
 		"hardened-server", "dotfiles", "image", "nginx-site", "release", "hardening", "binary-service", "web-sites",
-		"postgresql", "web-app", "server",
+		"postgresql", "web-app", "server", "mail", "dns", "monitoring",
 	} {
 		harness.Call{}.Must(t, 0, "fmt", "--check", "../../examples/"+name)
 		if _, err := os.Stat("../../examples/" + name + "/README.md"); err != nil {

@@ -18,6 +18,7 @@ type exampleNeeds struct {
 	prepare string // a script that runs in the example's directory
 	below   string // the scroll's directory in the example
 	args    []string
+	isFresh bool // the host that boot returns has nothing installed
 }
 
 func bootPodman(t testing.TB) *machine.Machine { return machine.BootPodman(t) }
@@ -46,10 +47,13 @@ var needsOfExamples = map[string][]exampleNeeds{
 		boot: bootPodman, args: []string{"--var", "image=localhost/site:1"},
 		prepare: `tar -C /srv/repo/pod -cf - pod | podman import --quiet --change 'ENTRYPOINT ["/pod", "serve", "80", "one"]' - localhost/site:1`,
 	}},
-	"dotfiles":  {{args: []string{"--var", "home=/root"}}},
-	"fleet":     {fleetHost("web1", "web"), fleetHost("db1", "db")},
-	"hardening": {{args: []string{"--var", `parameters={ "net.ipv4.conf.all.accept_redirects" = "0" }`}}}, // the others are the shared kernel's
-	"image":     {{prepare: "mkdir -p /srv/tree/etc; cp /etc/passwd /etc/group /srv/tree/etc", args: []string{"--root", "/srv/tree", "--state", "/var/lib/golem/tree.db"}}},
+	"dns":        {{boot: machine.ServerExamplesHost, isFresh: true}},
+	"mail":       {{boot: machine.ServerExamplesHost, isFresh: true}},
+	"monitoring": {{boot: machine.ServerExamplesHost, isFresh: true, prepare: "mkdir -p /run/udev/data"}}, // its exporter misses udev
+	"dotfiles":   {{args: []string{"--var", "home=/root"}}},
+	"fleet":      {fleetHost("web1", "web"), fleetHost("db1", "db")},
+	"hardening":  {{args: []string{"--var", `parameters={ "net.ipv4.conf.all.accept_redirects" = "0" }`}}}, // the others are the shared kernel's
+	"image":      {{prepare: "mkdir -p /srv/tree/etc; cp /etc/passwd /etc/group /srv/tree/etc", args: []string{"--root", "/srv/tree", "--state", "/var/lib/golem/tree.db"}}},
 	"server": {{boot: bootWhole, args: []string{"--var", "repository=/srv/repo/shop"}, prepare: `systemctl enable --now postgresql 2>&1
 apt-get install -y -qq --no-install-recommends git >/dev/null 2>&1
 echo '{ services: { web: { image: "` + machine.PodImage + `", command: [serve, "80", one] } } }' >compose.yaml

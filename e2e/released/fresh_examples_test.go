@@ -25,7 +25,7 @@ func freshNeeds(name string) []exampleNeeds {
 	if name == "ansible" { // outside a checkout, the backup rightly names the playbook beside the scroll
 		needs.prepare += "\napt-get install -y -qq --no-install-recommends git 2>&1; git init -q; git add ."
 	}
-	if needs.boot == nil {
+	if needs.boot == nil || needs.isFresh {
 		return all
 	}
 	needs.boot = func(t testing.TB) *machine.Machine { return machine.BootWithoutEngines(t) }

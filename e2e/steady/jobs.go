@@ -20,6 +20,7 @@ const (
 	Qemu         Job = "qemu"         // a virtual machine with a kernel of its own
 	Packages     Job = "packages"     // a hundred of Debian's packages
 	Servers      Job = "servers"      // mistakes on thirty of Debian's servers
+	Examples     Job = "examples"     // the examples mail, dns and monitoring, with real clients
 	Chores       Job = "chores"       // twenty chores of the base system, and their undo
 	Sandbox      Job = "sandbox"      // golem test with every module and example, and with twenty mistakes
 	Programs     Job = "programs"     // golem's Debian package, and other people's programs around golem
@@ -35,7 +36,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Chores, Sandbox, Programs, Compose, Site, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, Packages, Servers, Examples, Chores, Sandbox, Programs, Compose, Site, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))

@@ -101,6 +101,13 @@ func MailAndWebHost(t testing.TB) *Machine {
 	return bootForServers(t, mailAndWebTree, nil)
 }
 
+// ServerExamplesHost is ServerHost with the packages of the examples mail, dns and monitoring in the archive.
+func ServerExamplesHost(t testing.TB) *Machine {
+	t.Helper()
+	return HostWithArchive(t, strings.Fields(`postfix dovecot-imapd dovecot-lmtpd bind9 bind9-dnsutils
+		prometheus prometheus-alertmanager prometheus-node-exporter curl restic`))
+}
+
 // HostWithArchive is ServerHost with the given packages in the archive.
 func HostWithArchive(t testing.TB, names []string, args ...string) *Machine {
 	t.Helper()
