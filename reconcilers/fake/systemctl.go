@@ -71,7 +71,7 @@ func (s *Systemd) tell(m *memory, verb, name string) Answer {
 		if l == nil && !p.known() {
 			return Answer{Err: fmt.Sprintf("Failed to stop %s: Unit %s not loaded.", name, name), Code: 5}
 		}
-		s.stop(m, p.id)
+		m.logStops(func() { s.stop(m, p.id) })
 		return Answer{}
 	case "restart":
 		return s.restart(m, p.id)
@@ -142,6 +142,7 @@ func (s *Systemd) start(m *memory, name string) Answer {
 	}
 	l.Active, l.Sub, l.Result, l.Restarts, l.Code, l.Status = "active", "running", "success", 0, 0, 0
 	l.Entered = m.Now
+	delete(m.IsStopped, name)
 	for _, dep := range slices.Concat(d.list("Unit", "Requires"), d.list("Unit", "BindsTo"), d.list("Unit", "Wants")) {
 		if a := s.start(m, dep); a.Code != 0 && !slices.Contains(d.list("Unit", "Wants"), dep) {
 			return failed("dependency")
@@ -165,6 +166,10 @@ func (s *Systemd) startService(m *memory, name string, l *life, d definition, fa
 	m.Pids++
 	l.PID = m.Pids
 	switch {
+	case strings.HasPrefix(exec, readsConfig):
+		if !s.load(m, name, "start") {
+			return failed("exit-code")
+		}
 	case strings.HasPrefix(exec, "/fake/fail") && typ != "simple":
 		return failed("exit-code")
 	case strings.HasPrefix(exec, "/fake/slow"):

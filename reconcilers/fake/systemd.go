@@ -36,6 +36,7 @@ type Answer struct {
 //	/fake/slow   becomes ready after three seconds
 //	/fake/waits  is started after eight seconds, since it waits for another unit; systemctl gives up
 //	/fake/stuck  runs, and fails when it is stopped
+//	/fake/reads  reads the directory in its argument at each start and reload; see Load
 //
 // With ExecReload=/fake/fail a reload fails, and with /fake/dies the unit fails soon after it.
 type Systemd struct {
@@ -63,6 +64,9 @@ type memory struct {
 	// Calls counts the systemctl calls by verb and unit, like "reload x.service".
 	Calls map[string]int
 	Pids  int
+	Loads map[string][]Load
+	// IsStopped marks the units whose last job was a stop.
+	IsStopped map[string]bool
 
 	dontBlock bool // the current command has --no-block
 }
@@ -81,6 +85,7 @@ type life struct {
 	Exited                 int64 // the time at which the program exited by itself; 0 for never
 	Skipped                bool  // the unit's start condition was not met
 	ReloadFailed           bool
+	EndsWell               bool // the program's configuration makes it exit with 0
 }
 
 func (l *life) up() bool { return l != nil && (l.Active == "active" || l.Active == "reloading") }
@@ -176,6 +181,7 @@ func (s *Systemd) Print() string {
 // with loads the runtime state, calls do, and saves the state.
 func (s *Systemd) with(do func(*memory) Answer) Answer {
 	m := &memory{Lives: map[string]*life{}, Logs: map[string][]string{}, Calls: map[string]int{}, Now: 5_000_000, Pids: 100}
+	m.Loads, m.IsStopped = map[string][]Load{}, map[string]bool{}
 	if s.State == "" {
 		s.held = cmp.Or(s.held, m)
 		s.tick(s.held)
@@ -231,7 +237,7 @@ func (s *Systemd) ended(m *memory, name string, l *life) {
 		l.Ends = at + lifetime(u)
 		return
 	}
-	well := strings.HasPrefix(u.one("Service", "ExecStart"), "/fake/ends")
+	well := l.EndsWell || strings.HasPrefix(u.one("Service", "ExecStart"), "/fake/ends")
 	m.logExit(name, well)
 	l.Code, l.Status, l.Result = 1, 0, "success"
 	l.Active, l.Sub = "inactive", "dead"
@@ -272,6 +278,9 @@ func (m *memory) journal(args []string) Answer {
 				return answerOf(err)
 			}
 		}
+	}
+	if unit, isOfSystemd := strings.CutPrefix(name, exitLogPrefix); isOfSystemd && m.IsStopped[unit] && slices.Contains(args, "--output=json") {
+		return Answer{Out: `{"MESSAGE":"Stopped ` + unit + `.","JOB_TYPE":"stop","JOB_RESULT":"done"}` + "\n"}
 	}
 	lines := m.Logs[name]
 	lines = slices.Clone(lines[max(0, len(lines)-most):])

@@ -29,7 +29,7 @@ func (s *Systemd) reload(m *memory, name string) Answer {
 	}
 	l := m.Lives[name]
 	program := parse(l.Text).one("Service", "ExecReload")
-	l.ReloadFailed = program == "/fake/fail"
+	l.ReloadFailed = program == "/fake/fail" || (program == readsConfig && !s.load(m, name, "reload"))
 	if l.ReloadFailed {
 		m.log(name, "fake: bad configuration")
 		return Answer{Err: "Job for " + name + " failed.", Code: 1}
