@@ -163,7 +163,7 @@ type engine struct {
 
 func newEngine(o Options) *engine {
 	o.Now = o.clock()
-	report := &Report{secrets: &o.Host.Secrets}
+	report := &Report{secrets: &o.Host.Secrets, unitActions: unitActions{}}
 	return &engine{
 		Options: o, report: report, events: newEmitter(o),
 		store: &store{o.Journal, o.Host, &report.Kept}, writer: &journalWriter{journal: o.Journal, host: o.Host},
@@ -194,7 +194,7 @@ func (e *engine) recover(ctx context.Context) (err error) {
 	if e.overdueRollback, err = rc.rollBackOverdue(ctx); err != nil {
 		return err
 	}
-	e.failedUndos = rc.failedUndos
+	e.failedUndos, e.report.unitActions = rc.failedUndos, rc.unitActions
 	return removeStaleUnits(ctx, e.Journal, e.Host)
 }
 
@@ -233,16 +233,20 @@ func (e *engine) approve(ctx context.Context) error {
 // start records the approval time, prepares the runRecord, and journals the directories that somebody has moved.
 func (e *engine) start() error {
 	e.report.approvedAt = e.Now()
-	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, triggers: newTriggerLog(e.plan)}
+	policy, err := runPolicy(e.Options, e.plan)
+	if err != nil {
+		return err
+	}
+	e.record = &runRecord{Run: e.Run, host: e.Host, now: e.Now, triggers: newTriggerLog(e.plan, policy)}
 	e.record.Lineage, e.record.Checkout = e.Lineage, cmp.Or(e.Run.Checkout, e.plan.Checkout)
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {
 		e.record.bindTo = e.Scroll
 	}
-	e.writer.beforeCommit = func() {
+	e.writer.beforeCommit = append(e.writer.beforeCommit, func() {
 		if e.record.hasBegun {
 			e.events.outputs.flush(e.writer, &e.record.Run)
 		}
-	}
+	})
 	return e.journalMovedDirs()
 }
 
@@ -267,6 +271,9 @@ func (e *engine) execute(ctx context.Context) error {
 	x.blockFailedUndos(e.failedUndos)
 	if e.Scroll != nil {
 		x.world.Migrate = migrationLog{e, x}.run
+	}
+	if err := x.journalQueue(); err != nil {
+		return err
 	}
 	if err := e.useCheckpoints(x); err != nil {
 		return err

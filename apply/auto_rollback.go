@@ -155,7 +155,7 @@ func (rc *recoverer) rollBackUnhealthy() (*Returned, error) {
 	defer rc.events.beginActivity(Activity{What: "rolling back the run, because the host got worse"})()
 	o := Options{Journal: rc.journal, Host: rc.host, Scroll: rc.scroll, Run: rc.run, Now: rc.retrier.now}
 	silent := newRecoverer(o, newEmitter(o)) // emit no events after the leaves' "leaf_ended"
-	silent.failedUndos, silent.events.outputs = rc.failedUndos, rc.events.outputs
+	silent.failedUndos, silent.events.outputs, silent.unitActions = rc.failedUndos, rc.events.outputs, rc.unitActions
 	return silent.rollBackPending(snap, p)
 }
 
@@ -163,7 +163,9 @@ func (rc *recoverer) rollBackUnhealthy() (*Returned, error) {
 func (e *engine) rollBackOwnRun() error {
 	e.report.isCommitted = false // until the rollback is on disk
 	e.Run = e.record.Run
-	back, err := newRecoverer(e.Options, e.events).rollBackUnhealthy()
+	rc := newRecoverer(e.Options, e.events)
+	rc.unitActions = e.report.unitActions
+	back, err := rc.rollBackUnhealthy()
 	if err != nil {
 		return err
 	}

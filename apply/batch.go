@@ -49,7 +49,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 	for _, t := range b.turns {
 		x.world.SetRecord(t.Step, t.Step.After)
 		x.shared.recordStep(x.plan, t.Step)
-		x.triggers.clearForStartedUnit(t)
+		x.triggers.serveStartedUnit(t)
 		x.monitor.AddTurn(t)
 		t.ReleaseMemory()
 	}

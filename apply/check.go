@@ -14,16 +14,27 @@ import (
 // runChecks runs a leaf's due checks, and waits until the units that it started have stayed up. If a unit had to be
 // restarted meanwhile, the checks that had already passed run again.
 func (x *executor) runChecks(ctx context.Context, leaf string) error {
-	var early []plan.Check // checks that passed while units were still starting
 	restarts := x.watch.restarts
+	early, err := x.runDueChecks(ctx, leaf)
+	if err != nil {
+		return err
+	}
+	x.scheduler.share()
+	if err := x.awaitUnits(ctx, leaf); err != nil || x.watch.restarts == restarts {
+		return err
+	}
+	return x.repeatChecks(ctx, leaf, early)
+}
+
+// runDueChecks runs a leaf's due checks. It returns those that passed while units were still starting.
+func (x *executor) runDueChecks(ctx context.Context, leaf string) (early []plan.Check, err error) {
 	for _, c := range x.plan.ChecksOf(leaf) {
-		id := dueID{leaf, c.Name()}
-		if c.Left || !x.triggers.isDue(id) {
+		if c.Left || !x.triggers.IsDue(checkIDOf(c)) {
 			continue
 		}
 		if !c.Skipped && x.guard.canFailLeaf(c) {
 			if err := x.runCheck(ctx, leaf, c); err != nil {
-				return err
+				return nil, err
 			}
 			x.report.leaf(leaf).passedChecks++
 			x.watch.passed = append(x.watch.passed, c)
@@ -31,13 +42,9 @@ func (x *executor) runChecks(ctx context.Context, leaf string) error {
 				early = append(early, c)
 			}
 		}
-		x.triggers.clearDue(id)
+		x.triggers.Clear(checkIDOf(c))
 	}
-	x.scheduler.share()
-	if err := x.awaitUnits(ctx, leaf); err != nil || x.watch.restarts == restarts {
-		return err
-	}
-	return x.repeatChecks(ctx, leaf, early)
+	return early, nil
 }
 
 func (x *executor) repeatChecks(ctx context.Context, leaf string, passed []plan.Check) error {

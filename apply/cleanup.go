@@ -101,7 +101,7 @@ func (n *neededPaths) keep(turns []*port.Turn) {
 	}
 }
 
-// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. runOrSkipLeaf cancels most of
+// keepPostponed cancels the removals that failed leaves had postponed to the cleanup. skipLeaf cancels most of
 // them, but never sees a part of a split leaf that consists only of postponed removals.
 func (x *executor) keepPostponed() {
 	for _, part := range x.plan.Leaves {

@@ -7,7 +7,9 @@
 //   - A plan is approved in engine.approve (apply.go), which calls Options.Approve.
 //   - A leaf is applied in executor.runLeaf (leaf.go), one batch at a time (batch.go).
 //   - Light leaves share their watch: executor.schedule (open_leaves.go) hands them to the scheduler (scheduler.go).
+//   - Leaves that write files for one unit share its reload or restart in a leafGroup (leaf_group.go).
 //   - A failed leaf is undone in executor.undoFailedLeaf (leaf_undo.go).
+//   - A trigger's failure is charged to the leaves that fired it by a faultSearch (fault_search.go).
 //
 // Four types share the work:
 //

@@ -3,10 +3,14 @@ package apply
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"golem/internal/due"
 	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -39,12 +43,32 @@ func (x *executor) checkUnitLogs(ctx context.Context) error {
 func (e *engine) reportEffects(ctx context.Context) {
 	r, result := e.report, e.monitor.Result(context.WithoutCancel(ctx), e.guard.requiresRollback())
 	r.NotInEffect = append(r.NotInEffect, result.NotInEffect...)
+	e.reportLeftTriggers(context.WithoutCancel(ctx))
 	r.LoggedErrors, r.Ports = result.LoggedErrors, result.Ports
 	if result.PendingChanged {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.NotInEffectRow.SetText(tx, result.Pending) })
 	}
 	if len(result.LoggedErrors) > 0 {
 		e.writer.enqueue(func(tx *state.Tx) error { return state.UndoneErrorsRow.Store(tx, e.monitor.UndoneErrors) })
+	}
+}
+
+// reportLeftTriggers names each running unit that has not loaded a leaf's change, because the leaf with its trigger has failed.
+func (e *engine) reportLeftTriggers(ctx context.Context) {
+	r, queue := e.report, e.world.Due
+	for _, t := range e.plan.Triggers {
+		unit, id := reconcilers.Services.UnitOf(t.Sort, t.Resource), dueIDOf(t)
+		isLeft := unit != "" && !t.Left && queue.Waits(id) && !r.hasSucceeded(t.Leaf)
+		if !isLeft || e.guard.requiresRollback() || slices.ContainsFunc(r.NotInEffect, func(n reconcilers.NotInEffect) bool { return n.Unit == unit }) {
+			continue
+		}
+		causes := queue.Unproven(id)
+		at := slices.IndexFunc(causes, func(c due.Cause) bool { return r.hasSucceeded(c.Leaf) })
+		if at < 0 || reconcilers.Services.Look(ctx, e.world, []port.StartedUnit{{Unit: unit, Restarts: math.MaxInt}})[0].Err != nil {
+			continue
+		}
+		reason := fmt.Sprintf("%s was not %s, because the leaf with its trigger, %s, is not done. The next apply does that.", unit, pastTense[t.Action], t.Leaf)
+		r.NotInEffect = append(r.NotInEffect, reconcilers.NotInEffect{Key: r.secrets.Redact(causes[at].Key), Unit: unit, Reason: reason})
 	}
 }
 

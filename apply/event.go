@@ -54,16 +54,21 @@ type emitter struct {
 	mu       sync.Mutex  // heartbeats come from another goroutine
 	listener func(Event) // nil discards the events
 	seq      int
+	heldEnds map[string]*Event // see holdEnd
 }
 
 func newEmitter(o Options) *emitter {
-	return &emitter{host: o.Host, now: o.clock(), outputs: &outputQueue{}, listener: o.Tell}
+	return &emitter{host: o.Host, now: o.clock(), outputs: &outputQueue{}, listener: o.Tell, heldEnds: map[string]*Event{}}
 }
 
 func (e *emitter) emit(ev Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.delayHeartbeat(firstHeartbeatDelay)
+	if _, isHeld := e.heldEnds[ev.Leaf]; isHeld && ev.Type == "leaf_ended" {
+		e.heldEnds[ev.Leaf] = &ev
+		return
+	}
 	if e.listener == nil {
 		return
 	}
@@ -72,6 +77,23 @@ func (e *emitter) emit(ev Event) {
 	ev.redact(&e.host.Secrets)
 	ev.Time = e.now().UTC().Format(time.RFC3339Nano)
 	e.listener(ev)
+}
+
+// holdEnd delays a leaf's "leaf_ended" until releaseEnd, so that the leaves of a group end in source order.
+func (e *emitter) holdEnd(leaf string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.heldEnds[leaf] = nil
+}
+
+func (e *emitter) releaseEnd(leaf string) {
+	e.mu.Lock()
+	held := e.heldEnds[leaf]
+	delete(e.heldEnds, leaf)
+	e.mu.Unlock()
+	if held != nil {
+		e.emit(*held)
+	}
 }
 
 // mute discards the events until the result is called. Activities are still reported.

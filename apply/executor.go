@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -13,6 +14,8 @@ import (
 // An executor carries out an approved plan, leaf by leaf, and undoes each leaf that fails.
 type executor struct {
 	planResult
+	leafState // of the running leaf
+
 	record    *runRecord
 	report    *Report
 	events    *emitter
@@ -20,18 +23,17 @@ type executor struct {
 	monitor   *reconcilers.Monitor
 	store     *store
 	writer    *journalWriter
-	retrier   *retrier
 	scheduler *scheduler
 	undoer    undoer
 	triggers  *triggerQueue
 	paths     neededPaths
 	shared    sharedKeys
 	changes   changeTracker
-	watch     unitWatch
 
 	checkpoints *checkpointTaker // nil unless the run may take checkpoints
 	mover       *dataMover       // nil unless the run has moved data
 
+	history           leafHistory
 	unfinishedLeaves  map[string]*leafProgress // split leaves that have finished a part, by path
 	blockedResources  map[string]string        // record key -> the leaf whose change to it could not be undone
 	failedUndos       undoFailures             // from earlier runs; shared with the engine, which reports them
@@ -39,20 +41,35 @@ type executor struct {
 	undoneLeaders     []scrolls.Key            // in a rollback, the commands whose followers fire even if the command is idle
 	removedUnitErrors []error                  // from the triggers of removed service glyphs; they fail the cleanup
 	mayRollBack       bool                     // the whole run may be rolled back after its commit
-	isRefiring        bool                     // triggers are firing after the undo of their leaf
 }
 
 func newExecutor(planned planResult, record *runRecord, report *Report, events *emitter, guard *healthGuard, store *store, writer *journalWriter) *executor {
-	retrier := newRetrier(record.host, events, record.now)
 	x := &executor{
-		planResult: planned, record: record, report: report, events: events, guard: guard,
-		store: store, writer: writer, retrier: retrier, scheduler: retrier.scheduler, undoer: undoer{planned.world, store, writer, retrier},
-		triggers: newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due, writer)),
-		paths:    neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
+		planResult: planned, record: record, report: report, events: events, guard: guard, store: store, writer: writer,
+		leafState: leafState{retrier: *newRetrier(record.host, events, record.now)},
+		triggers:  newTriggerQueue(planned.plan, newDueSet(record.Lineage, planned.due), writer),
+		paths:     neededPaths{plan: planned.plan, world: planned.world}, shared: newSharedKeys(), changes: newChangeTracker(),
+		history:          newLeafHistory(record.triggers.Ties),
 		unfinishedLeaves: map[string]*leafProgress{}, blockedResources: map[string]string{},
 	}
+	x.scheduler, x.undoer = x.retrier.scheduler, undoer{planned.world, store, writer, &x.retrier}
+	x.world.Due = x.triggers.Queue
 	x.world.Needed = x.paths.isNeeded
 	return x
+}
+
+// journalQueue makes the journal follow the queue: a unit's note at once, and all else with each commit.
+func (x *executor) journalQueue() error {
+	notes, err := openUnitNotes(x.triggers.Queue, x.writer.journal, x.world.Host, x.unitsRan)
+	x.triggers.BeforeAction = func(u *due.Unit) error {
+		x.actedOn = append(x.actedOn, u)
+		return notes.journalNote(u, x.record.ID)
+	}
+	x.writer.beforeCommit = append(x.writer.beforeCommit, func() {
+		x.writer.enqueue(x.triggers.takeWrites())
+		x.writer.enqueue(notes.takeWrite())
+	})
+	return err
 }
 
 // run applies each leaf, cleans up, and fires the triggers that are still due. A leaf's failure is added to the report,
@@ -67,7 +84,9 @@ func (x *executor) run(ctx context.Context) error {
 			x.report.leaf(leaf.Path).Outcome = Settled
 		}
 	}
+	closeRunning(ctx, x.world, x.triggers.Units()) // somebody may have started a unit that an earlier run took down
 	defer x.scheduler.abandon()
+	defer x.report.unitActions.add(x.triggers.Queue)
 	if err := x.runLeaves(ctx, active); err != nil {
 		return err
 	}
@@ -84,24 +103,38 @@ func (x *executor) run(ctx context.Context) error {
 	return nil
 }
 
-// runLeaves begins and ends the leaves in order. Light leaves share their watch; see open_leaves.go.
+// runLeaves begins and ends the leaves in order. Light leaves share their watch (open_leaves.go), and the leaves of a
+// group share an action (leaf_group.go).
 func (x *executor) runLeaves(ctx context.Context, leaves []*plan.Leaf) error {
-	for i, leaf := range leaves {
-		later := leaves[i+1:]
-		isFollowed := func() bool { return len(later) > 0 && x.lightWorkOf(later[0]) != nil }
-		err := x.schedule(ctx, x.lightWorkOf(leaf), isFollowed, func() error {
-			x.world.NeededBy = leavesNeeding(leaf.Path, later)
-			if err := x.runOrSkipLeaf(ctx, leaf, len(later) == 0 && len(x.plan.Wave) == 0); err != nil {
-				return err
+	for len(leaves) > 0 {
+		group := x.groupAt(leaves)
+		later := leaves[len(group):]
+		isFollowed := func() bool { return len(later) > 0 && x.lightWorkOf(x.groupAt(later)) != nil }
+		err := x.schedule(ctx, x.lightWorkOf(group), isFollowed, func() error {
+			if len(group) > 1 {
+				return x.newLeafGroup(group, later).run(ctx)
 			}
-			x.startStoppedAfter(ctx, leaf.Path)
-			return nil
+			return x.runAlone(ctx, group[0], later)
 		})
 		if err != nil {
 			return err
 		}
+		leaves = later
 	}
 	return x.scheduler.finish(ctx)
+}
+
+// runAlone runs or skips a leaf that shares no action. The later leaves follow it in the run.
+func (x *executor) runAlone(ctx context.Context, leaf *plan.Leaf, later []*plan.Leaf) error {
+	x.world.NeededBy = leavesNeeding(leaf.Path, later)
+	isSkipped, err := x.skipLeaf(ctx, leaf)
+	if err == nil && !isSkipped {
+		err = x.runLeaf(ctx, x.adjustSharedTurns(x.postponeRemovals(leaf)), len(later) == 0 && len(x.plan.Wave) == 0)
+	}
+	if err == nil {
+		x.startStoppedAfter(ctx, leaf.Path)
+	}
+	return err
 }
 
 func leavesNeeding(needed string, leaves []*plan.Leaf) (paths []string) {
@@ -113,19 +146,19 @@ func leavesNeeding(needed string, leaves []*plan.Leaf) (paths []string) {
 	return paths
 }
 
-// runOrSkipLeaf runs a leaf, unless it has already failed, the run is interrupted, or a leaf that it needs has failed.
-func (x *executor) runOrSkipLeaf(ctx context.Context, leaf *plan.Leaf, isLast bool) error {
+// skipLeaf skips a leaf if it has already failed, the run is interrupted, or a leaf that it needs has failed.
+func (x *executor) skipLeaf(ctx context.Context, leaf *plan.Leaf) (isSkipped bool, err error) {
 	switch failedNeeds := x.report.failedNeeds(leaf.Needs); {
 	case x.report.leaf(leaf.Path).hasEnded: // an earlier part of this split leaf failed
 	case ctx.Err() != nil && x.unfinishedLeaves[leaf.Path] == nil:
 		x.endLeaf(leaf.Path, Skipped)
 	case len(failedNeeds) > 0:
-		return x.skipForFailedNeeds(ctx, leaf, failedNeeds)
+		return true, x.skipForFailedNeeds(ctx, leaf, failedNeeds)
 	default:
-		return x.runLeaf(ctx, x.adjustSharedTurns(x.postponeRemovals(leaf)), isLast)
+		return false, nil
 	}
 	x.paths.keep(leaf.Turns)
-	return nil
+	return true, nil
 }
 
 // retry retries an operation under the leaf's policy, and records the attempts in the report.
@@ -145,24 +178,6 @@ func (x *executor) beginHostWrite() (end func()) {
 	return markUnsynced(x.world.Host)
 }
 
-// failedNeeds returns the leaves that failed, among the given leaves and their direct or indirect dependencies. The
-// search stops at a failed leaf, but continues through one that was skipped because a dependency failed.
-func (r *Report) failedNeeds(needs []string) []string {
-	var failed []string
-	for _, need := range needs {
-		l := r.leafByPath[need]
-		if hasEnded := l != nil && l.hasEnded; hasEnded && l.Outcome != Settled && len(l.UnmetNeeds) == 0 {
-			failed = append(failed, need)
-			continue
-		}
-		if i := slices.IndexFunc(r.Plan.Leaves, func(l *plan.Leaf) bool { return l.Path == need }); i >= 0 {
-			failed = append(failed, r.failedNeeds(r.Plan.Leaves[i].Needs)...)
-		}
-	}
-	slices.Sort(failed)
-	return slices.Compact(failed)
-}
-
 // skipForFailedNeeds skips a leaf whose needed leaves failed. Parts of it that already ran are always undone.
 func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, failed []string) error {
 	failure := &plan.NeedsError{Leaves: failed, Why: "failed"}
@@ -171,12 +186,14 @@ func (x *executor) skipForFailedNeeds(ctx context.Context, leaf *plan.Leaf, fail
 		whole.Turns, whole.Policy.OnExhaust = slices.Concat(begun.turns, leaf.Turns), "rollback"
 		x.events.emit(Event{Type: "leaf_resumed", Leaf: leaf.Path})
 		x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
-		return x.undoFailedLeaf(ctx, &whole, nil, slices.Clip(begun.steps), nil, failure)
+		x.firings, x.actedOn = nil, nil
+		return x.undoFailedLeaf(ctx, &leafRun{leaf: &whole, done: slices.Clip(begun.steps), failure: failure})
 	}
 	x.report.addFailure(leaf.Path, failure)
 	x.report.leaf(leaf.Path).Outcome = Skipped
 	x.paths.keep(leaf.Turns)
 	x.report.leaf(leaf.Path).hasEnded = true
+	x.triggers.SetFailed(leaf.Path, true)
 	x.events.emit(Event{Type: "leaf_ended", Leaf: leaf.Path, Outcome: Skipped, Message: failure.Error()})
 	return nil
 }

@@ -208,12 +208,14 @@ func (g *healthGuard) checkAfterRun(ctx context.Context) {
 		return
 	}
 	defer g.events.beginActivity(Activity{What: "checking that the host still works"})()
+	var started []string
 	if slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack }) {
-		g.cached = checkResults{messages: g.restartFailedUnits(ctx, g.baseline.Before, expectedEffects(r))}
+		g.cached, started = checkResults{}, g.restartFailedUnits(ctx, g.baseline.Before, expectedEffects(r))
+		r.unitActions.addStarts(started)
 	}
 	r.Worse = append(r.Worse, g.compare(ctx, true)...)
 	if !g.requiresRollback() { // a rollback runs the checks again, and reports its own messages
-		r.Notes = append(r.Notes, g.cached.messages...)
+		r.Notes = slices.Concat(r.Notes, describeStarts(started, r.Worse), g.cached.messages)
 	}
 }
 

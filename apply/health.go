@@ -155,15 +155,20 @@ func (c healthChecker) brokenChecks(ctx context.Context, before passedChecks, ex
 	return worse, notes
 }
 
-// restartFailedUnits tries once to start each unit that ran before and has failed. It returns a message naming the
-// units that it started, if any.
-func (c healthChecker) restartFailedUnits(ctx context.Context, before passedChecks, expected checks.Expected) (notes []string) {
+// restartFailedUnits tries once to start each unit that ran before and has failed. It returns the units that it started.
+func (c healthChecker) restartFailedUnits(ctx context.Context, before passedChecks, expected checks.Expected) (started []string) {
 	w := c.newWorld()
 	defer w.Close()
-	if started := before.BuiltIn.StartFailed(ctx, w, expected); len(started) > 0 {
-		return []string{"Started again after the rollback: " + port.AndList(started) + "."}
+	return before.BuiltIn.StartFailed(ctx, w, expected)
+}
+
+// describeStarts returns a message that names the units of restartFailedUnits, except those that have failed again.
+func describeStarts(started []string, worse []checks.Failure) (notes []string) {
+	started = slices.DeleteFunc(slices.Clone(started), func(unit string) bool { return slices.Contains(checkNames(worse), unitCheckPrefix+unit) })
+	if len(started) == 0 {
+		return nil
 	}
-	return nil
+	return []string{"Started again after the rollback: " + port.AndList(started) + "."}
 }
 
 // runInParallel calls run for each check, and returns the errors by index.
@@ -281,7 +286,8 @@ func (rc *recoverer) checkAfterUndo(ctx context.Context, run int64, leaves []sta
 	c := healthChecker{host: rc.host, upTime: scrolls.BuiltinPolicy.UpTime()}
 	started := c.restartFailedUnits(ctx, b.Before, expected)
 	worse, notes := c.brokenChecks(ctx, b.Before.withoutReplaced(leaves), expected)
-	return healthAfterUndo{worse, append(started, notes...), b.OnWorse == rollBackOnWorse && len(worse) > 0}, ctx.Err()
+	rc.unitActions.addStarts(started)
+	return healthAfterUndo{worse, append(describeStarts(started, worse), notes...), b.OnWorse == rollBackOnWorse && len(worse) > 0}, ctx.Err()
 }
 
 // text formats the result for users. Each sentence starts with a space.

@@ -23,8 +23,8 @@ type journalWriter struct {
 	journal *state.Journal
 	host    *host.Host
 	queue   []func(*state.Tx) error
-	// beforeCommit, if set, may queue more writes for each transaction.
-	beforeCommit func()
+	// beforeCommit has the functions that may queue more writes for each transaction.
+	beforeCommit []func()
 }
 
 // enqueue defers a write until the next commit.
@@ -33,8 +33,8 @@ func (w *journalWriter) enqueue(write func(*state.Tx) error) { w.queue = append(
 // commitWithoutSync runs the queued writes and fn in one transaction. It must not be used to record a change to the
 // host as finished.
 func (w *journalWriter) commitWithoutSync(fn func(*state.Tx) error) error {
-	if w.beforeCommit != nil {
-		w.beforeCommit()
+	for _, enqueueMore := range w.beforeCommit {
+		enqueueMore()
 	}
 	err := w.journal.Do(inSequence(append(slices.Clip(w.queue), fn)))
 	if err == nil {

@@ -14,64 +14,79 @@ import (
 )
 
 // fireLateTriggers fires the triggers that became due after their own leaf had ended, each under that leaf's policy. A
-// trigger that fails stays due, and its leaf keeps its changes. Triggers of failed leaves are left for the next run.
+// failure is charged to the leaves that fired the trigger. Otherwise the trigger stays due, and its leaf keeps its changes.
+// Triggers of failed leaves are left for the next run.
 func (x *executor) fireLateTriggers(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return nil
-	}
-	x.retrier.usePolicy(x.world, plan.WaveLeaf, x.plan.PolicyAt(""))
-	if err := x.flushReconcilers(ctx, plan.WaveLeaf); err != nil {
-		x.failFinishedLeaf(plan.WaveLeaf, err)
-	}
-	settled := func(leaf string) bool { return leaf == plan.WaveLeaf || x.report.leaf(leaf).Outcome == Settled }
-	fire, redundant := x.plan.Firing(func(name string) bool {
-		return x.triggers.isTriggerDue(name) && settled(x.plan.Trigger(name).Leaf)
-	}, "", true)
-	defer func() { // clear redundant triggers last, because a command glyph fired below may request them again
-		for _, t := range redundant {
-			x.triggers.clearDue(dueIDOf(t))
-		}
-	}()
-	if len(fire) > 0 {
-		if err := x.ensureBegun(); err != nil {
-			x.failFinishedLeaf(plan.WaveLeaf, err)
+	for undos := -1; undos != x.history.undos; { // the undo of a finished leaf makes triggers due again
+		if ctx.Err() != nil {
 			return nil
 		}
-	}
-	triggersOf := map[string][]plan.Trigger{}
-	for _, t := range fire {
-		triggersOf[t.Leaf] = append(triggersOf[t.Leaf], t)
-	}
-	leaves := append(slices.Clone(x.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt("")})
-	leaves = slices.DeleteFunc(leaves, func(l *plan.Leaf) bool { return len(triggersOf[l.Path]) == 0 || l.GoesOn || !settled(l.Path) })
-	for i, leaf := range leaves {
-		own := triggersOf[leaf.Path]
-		err := x.schedule(ctx, x.lightTriggersOf(leaf, own), func() bool { return i < len(leaves)-1 }, func() error {
-			x.fireLateTriggersOf(ctx, leaf, own)
-			return nil
-		})
-		if err != nil {
+		undos = x.history.undos
+		if err := x.fireLateRound(ctx); err != nil {
 			return err
 		}
-	}
-	if err := x.scheduler.finish(ctx); err != nil {
-		return err
 	}
 	x.retryUnitRepairs(ctx)
 	return nil
 }
 
+// fireLateRound fires the waiting triggers of each settled leaf, and runs the checks that another leaf's action has made due.
+func (x *executor) fireLateRound(ctx context.Context) error {
+	x.retrier.usePolicy(x.world, plan.WaveLeaf, x.plan.PolicyAt(""))
+	if err := x.flushReconcilers(ctx, plan.WaveLeaf); err != nil {
+		x.failFinishedLeaf(plan.WaveLeaf, err)
+	}
+	if !x.triggers.HasDue() {
+		return nil
+	}
+	triggersOf := map[string][]plan.Trigger{}
+	for _, t := range x.plan.Waiting(x.triggers.Queue, "", true) {
+		triggersOf[t.Leaf] = append(triggersOf[t.Leaf], t)
+	}
+	isSettled := func(leaf *plan.Leaf) bool { return leaf.Path == plan.WaveLeaf || x.report.hasSucceeded(leaf.Path) }
+	hasWork := func(leaf *plan.Leaf) bool {
+		return len(triggersOf[leaf.Path]) > 0 || x.triggers.hasDueChecks(leaf.Path)
+	}
+	leaves := append(slices.Clone(x.plan.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Policy: x.plan.PolicyAt("")})
+	for i, leaf := range leaves {
+		if leaf.GoesOn || !isSettled(leaf) || !hasWork(leaf) {
+			continue
+		}
+		own := triggersOf[leaf.Path]
+		isFollowed := func() bool { return slices.ContainsFunc(leaves[i+1:], hasWork) }
+		err := x.schedule(ctx, x.lightTriggersOf(leaf, own), isFollowed, func() error {
+			if !isSettled(leaf) { // an earlier trigger's failure has undone the leaf
+				return nil
+			}
+			return x.fireLateTriggersOf(ctx, leaf, own)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return x.scheduler.finish(ctx)
+}
+
 // fireLateTriggersOf fires one leaf's late triggers, watches their units together, and then repeats the leaf's checks.
-func (x *executor) fireLateTriggersOf(ctx context.Context, leaf *plan.Leaf, triggers []plan.Trigger) {
+// An error comes from the journal.
+func (x *executor) fireLateTriggersOf(ctx context.Context, leaf *plan.Leaf, triggers []plan.Trigger) error {
+	if err := x.ensureBegun(); err != nil {
+		x.failFinishedLeaf(plan.WaveLeaf, err)
+		return nil
+	}
 	x.monitor.BeginLeaf()
 	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
+	x.firings, x.actedOn = nil, nil
 	defer x.endUnitWatch()
 	var fired []plan.Trigger
+	var failures []error
 	for _, t := range triggers {
+		waits := x.triggers.Waits(dueIDOf(t))
 		x.fireLate(ctx, t, func(err error) {
 			if err != nil {
-				x.failFinishedLeaf(leaf.Path, err)
-			} else {
+				x.scheduler.recordFailure()
+				failures = append(failures, err)
+			} else if waits {
 				fired = append(fired, t)
 			}
 		})
@@ -82,18 +97,33 @@ func (x *executor) fireLateTriggersOf(ctx context.Context, leaf *plan.Leaf, trig
 	if cleanup := x.report.leafByPath[plan.WaveLeaf]; leaf.Path == plan.WaveLeaf && cleanup != nil && cleanup.Outcome == Skipped {
 		cleanup.Outcome = Settled // the cleanup had only triggers to fire
 	}
-	if err == nil && len(fired) > 0 {
+	if err == nil && (len(fired) > 0 || len(failures) == 0) {
 		x.triggers.repeatChecks(leaf.Path, fired)
 		err = cmp.Or(x.runChecks(ctx, leaf.Path), x.checkUnitLogs(ctx))
 	}
 	if err != nil {
-		x.failFinishedLeaf(leaf.Path, err)
+		failures = append(failures, err)
 	}
+	if len(failures) == 0 {
+		x.closeNotes()
+		return nil
+	}
+	x.closeNotesAfterUndo(ctx)
+	for _, failure := range failures {
+		works, err := x.chargeLateFailure(ctx, failure)
+		if err != nil {
+			return err
+		}
+		if !works {
+			x.failFinishedLeaf(leaf.Path, failure)
+		}
+	}
+	return nil
 }
 
 // fireLate fires a late trigger if it is due. It calls end with the result, at the latest when the leaf's watch is over.
 func (x *executor) fireLate(ctx context.Context, t plan.Trigger, end func(error)) {
-	if ctx.Err() != nil || t.Removed || !x.triggers.isDue(dueIDOf(t)) {
+	if ctx.Err() != nil || t.Removed || !x.triggers.Waits(dueIDOf(t)) {
 		_, err := x.fireIfDue(ctx, t)
 		end(err)
 		return
@@ -147,4 +177,5 @@ func (x *executor) failFinishedLeaf(leaf string, err error) {
 	x.scheduler.recordFailure()
 	x.events.leafFailed(x.report, leaf, err)
 	x.report.leaf(leaf).Outcome = Kept
+	x.triggers.SetFailed(leaf, true)
 }

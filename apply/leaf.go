@@ -22,29 +22,45 @@ type leafProgress struct {
 	pausedAt     time.Time // when the leaf's latest part finished
 }
 
-// runLeaf applies a leaf, or one part of it, batch by batch, and calls undoFailedLeaf if anything fails. A returned
-// error comes from the journal, and ends the run. Set last for the run's final leaf.
+// A leafRun is a leaf that has begun, together with its earlier parts.
+type leafRun struct {
+	leaf    *plan.Leaf
+	done    []*state.Step // the steps of the finished batches, and of triggers
+	earlier int           // the number of steps in done that earlier parts have made
+
+	failure error         // nil unless the leaf has failed
+	batch   []*port.Turn  // the failed batch, or nil
+	failed  []*state.Step // the steps of that batch
+}
+
+// runLeaf applies a leaf, or one part of it, and calls undoFailedLeaf if anything fails. A returned error comes from the
+// journal, and ends the run. Set last for the run's final leaf.
 func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error {
-	var done []*state.Step
-	rest := leaf.Turns
-	begun := x.unfinishedLeaves[leaf.Path]
-	if begun != nil {
-		whole := *leaf
-		whole.Turns = slices.Concat(begun.turns, leaf.Turns)
-		leaf, done = &whole, slices.Clip(begun.steps)
-		x.events.emit(Event{Type: "leaf_resumed", Leaf: leaf.Path})
-	} else {
-		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeafGlyphs(x.plan, leaf)})
-	}
-	x.monitor.BeginLeaf()
-	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
-	x.beginUnitWatch(leaf.Policy)
 	defer x.endUnitWatch()
-	if begun != nil && !begun.firstFailure.IsZero() {
-		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.pausedAt)) // exclude the time spent in other leaves
+	run, err := x.writeLeaf(ctx, leaf)
+	switch {
+	case err != nil:
+		return err
+	case run.failure != nil:
+		return x.undoFailedLeaf(ctx, run)
+	case leaf.GoesOn:
+		return x.commitLeafPart(ctx, run)
 	}
+	for {
+		if run.failure = x.verifyLeaf(ctx, leaf.Path, &run.done); run.failure == nil {
+			return x.commitLeaf(run, last)
+		}
+		if mayGoOn, err := x.settleFailure(ctx, run); err != nil || !mayGoOn {
+			return err
+		}
+	}
+}
+
+// writeLeaf begins or resumes a leaf, and applies its turns batch by batch. A returned error comes from the journal.
+func (x *executor) writeLeaf(ctx context.Context, leaf *plan.Leaf) (run *leafRun, err error) {
+	run = x.beginLeaf(leaf)
 	hasImages := false
-	for len(rest) > 0 {
+	for rest := leaf.Turns; len(rest) > 0 && run.failure == nil; {
 		if rest[0].Step == nil {
 			rest = rest[1:]
 			continue
@@ -53,55 +69,75 @@ func (x *executor) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) erro
 		rest = rest[len(batch):]
 		if !hasImages && reconcilers.NeedsImagesAhead(batch[0]) {
 			if err := x.ensureBegun(); err != nil {
-				return err
+				return nil, err
 			}
-			if err := x.pullAhead(ctx, leaf.Path, batch[0]); err != nil {
-				return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+			if run.failure = x.pullAhead(ctx, leaf.Path, batch[0]); run.failure != nil {
+				return run, nil
 			}
 			hasImages = true
 		}
-		if !onlyWritesOrStops(batch) {
-			if err := x.awaitStops(ctx, leaf.Path); err != nil {
-				return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
-			}
-		}
-		x.prefetch(ctx, leaf.Path, batch[0], done)
-		if err := x.fireBeforeBatch(ctx, leaf.Path, batch, &done); err != nil {
-			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
-		}
-		if err := x.awaitUnitsIfUsed(ctx, leaf.Path, keyOfTurn(batch[0])); err != nil {
-			return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
-		}
-		steps, failure, err := x.runBatch(ctx, leaf.Path, batch)
-		x.recordUnitStart()
-		if err != nil {
-			return err
-		}
-		if failure != nil {
-			return x.undoFailedLeaf(ctx, leaf, batch, done, steps, failure)
-		}
-		done = append(done, steps...)
-		if whyIrreversible(steps) != nil { // journal the steps as done now, so that a crash recovery keeps them
-			if err := x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
-				return err
-			}
+		if err := x.writeBatch(ctx, run, batch); err != nil {
+			return nil, err
 		}
 	}
-	if err := x.awaitStops(ctx, leaf.Path); err != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+	if run.failure == nil {
+		run.failure = x.awaitStops(ctx, leaf.Path)
 	}
-	if leaf.GoesOn {
-		return x.commitLeafPart(ctx, leaf, done)
+	if run.failure == nil && !leaf.GoesOn {
+		run.failure, err = x.prepareHolderChanges(leaf.Path)
 	}
-	if failure, err := x.prepareHolderChanges(leaf.Path); err != nil {
+	return run, err
+}
+
+// beginLeaf gives the executor a leaf's policy and an empty watch.
+func (x *executor) beginLeaf(leaf *plan.Leaf) *leafRun {
+	run, begun := &leafRun{leaf: leaf}, x.unfinishedLeaves[leaf.Path]
+	if begun != nil {
+		whole := *leaf
+		whole.Turns = slices.Concat(begun.turns, leaf.Turns)
+		run.leaf, run.done, run.earlier = &whole, slices.Clip(begun.steps), len(begun.steps)
+	}
+	if begun != nil || x.report.leaf(leaf.Path).isRepeated {
+		x.events.emit(Event{Type: "leaf_resumed", Leaf: leaf.Path})
+	} else {
+		x.events.emit(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: countLeafGlyphs(x.plan, leaf)})
+	}
+	x.monitor.BeginLeaf()
+	x.retrier.usePolicy(x.world, leaf.Path, leaf.Policy)
+	x.firings, x.actedOn = nil, nil
+	x.beginUnitWatch(leaf.Policy)
+	if begun != nil && !begun.firstFailure.IsZero() {
+		x.retrier.firstFailure = begun.firstFailure.Add(x.record.now().Sub(begun.pausedAt)) // exclude the time spent in other leaves
+	}
+	return run
+}
+
+// writeBatch applies one batch of a leaf, and records its steps or its failure in run.
+func (x *executor) writeBatch(ctx context.Context, run *leafRun, batch []*port.Turn) error {
+	leaf := run.leaf.Path
+	if !onlyWritesOrStops(batch) {
+		if run.failure = x.awaitStops(ctx, leaf); run.failure != nil {
+			return nil
+		}
+	}
+	x.prefetch(ctx, leaf, batch[0], run.done)
+	if run.failure = x.fireBeforeBatch(ctx, leaf, batch, &run.done); run.failure != nil {
+		return nil
+	}
+	if run.failure = x.awaitUnitsIfUsed(ctx, leaf, keyOfTurn(batch[0])); run.failure != nil {
+		return nil
+	}
+	steps, failure, err := x.runBatch(ctx, leaf, batch)
+	x.recordUnitStart()
+	if err != nil || failure != nil {
+		run.failure, run.batch, run.failed = failure, batch, steps
 		return err
-	} else if failure != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, failure)
 	}
-	if err := x.verifyLeaf(ctx, leaf.Path, &done); err != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+	run.done = append(run.done, steps...)
+	if whyIrreversible(steps) != nil { // journal the steps as done now, so that a crash recovery keeps them
+		return x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, run.done) })
 	}
-	return x.commitLeaf(leaf, done, last)
+	return nil
 }
 
 // pullAhead pulls the images of the compose projects that follow the current turn in its leaf.
@@ -130,57 +166,80 @@ func (x *executor) pullAhead(ctx context.Context, leaf string, current *port.Tur
 // verifyLeaf fires a leaf's triggers, runs its checks, and syncs its changes to disk. It appends the steps of triggers
 // to *done. An error fails the leaf.
 func (x *executor) verifyLeaf(ctx context.Context, leaf string, done *[]*state.Step) error {
-	err := x.runTriggersAndChecks(ctx, leaf, done)
-	if err == nil {
-		err = x.checkUnitLogs(ctx)
+	if err := x.runTriggers(ctx, leaf, done); err != nil {
+		return err
 	}
-	if err == nil {
-		err = x.awaitEarlierLeaves(ctx, leaf)
+	x.scheduler.awaitServers(ctx, x.world.UpTime)
+	if err := x.runChecks(ctx, leaf); err != nil {
+		return err
 	}
-	if err == nil && x.record.hasBegun {
-		err = x.guard.checkAfterLeaf(ctx, leaf)
+	return x.verifyEnd(ctx, leaf)
+}
+
+// verifyEnd looks at the result of one leaf or a group after the watch, and syncs the changes to disk.
+func (x *executor) verifyEnd(ctx context.Context, leaves ...string) error {
+	first := leaves[0]
+	if err := x.checkUnitLogs(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = x.syncLeaf(leaf)
+	if err := x.awaitEarlierLeaves(ctx, leaves); err != nil {
+		return err
 	}
-	if err == nil && leaf != plan.WaveLeaf {
-		err = ctx.Err() // an interrupt during the leaf's last step
+	for _, leaf := range leaves {
+		if !x.record.hasBegun {
+			break
+		}
+		if err := x.guard.checkAfterLeaf(ctx, leaf); err != nil {
+			return err
+		}
 	}
-	return err
+	if err := x.syncLeaf(first); err != nil || first == plan.WaveLeaf {
+		return err
+	}
+	return ctx.Err() // an interrupt during the leaf's last step
 }
 
 // commitLeaf journals the end of a leaf that succeeded. The last leaf shares the revision's transaction (ADR 0007).
-func (x *executor) commitLeaf(leaf *plan.Leaf, done []*state.Step, last bool) error {
-	r := x.report.leaf(leaf.Path)
-	r.Outcome = r.successOutcome()
-	shares := x.updateShares(leaf.Path, r.Outcome)
-	end := func(tx *state.Tx) error {
-		return errors.Join(x.journalLeafEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
-	}
+func (x *executor) commitLeaf(run *leafRun, last bool) error {
+	r := x.report.leaf(run.leaf.Path)
+	x.closeNotes()
+	x.enqueueEnd(run, x.updateShares(r.Leaf, r.successOutcome()))
 	if last {
-		x.writer.enqueue(end) // commitRevision commits this write, and emits "leaf_ended"
-		return nil
+		return nil // commitRevision commits the queued write, and emits "leaf_ended"
 	}
-	if err := x.writer.commit(end); err != nil {
+	if err := x.writer.commit(noExtraWrite); err != nil {
 		return err
 	}
-	x.endLeaf(leaf.Path, r.Outcome)
+	x.endLeaf(r.Leaf, r.Outcome)
 	return nil
 }
 
+// enqueueEnd queues the end of a leaf that succeeded, together with the write from updateShares.
+func (x *executor) enqueueEnd(run *leafRun, shares func(*state.Tx) error) {
+	r := x.report.leaf(run.leaf.Path)
+	r.Outcome = r.successOutcome()
+	x.history.add(run)
+	x.writer.enqueue(func(tx *state.Tx) error {
+		return errors.Join(x.journalLeafEnd(tx, r.Leaf, r.Outcome, run.done), shares(tx))
+	})
+}
+
 // commitLeafPart journals one part of a split leaf as done. Until the leaf ends, a recovery would still undo it.
-func (x *executor) commitLeafPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
-	if err := x.flushReconcilers(ctx, leaf.Path); err != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+func (x *executor) commitLeafPart(ctx context.Context, run *leafRun) error {
+	leaf := run.leaf.Path
+	run.failure = x.flushReconcilers(ctx, leaf)
+	if run.failure == nil {
+		run.failure = x.awaitUnits(ctx, leaf)
 	}
-	if err := x.awaitUnits(ctx, leaf.Path); err != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+	if run.failure == nil {
+		run.failure = x.syncLeaf(leaf)
 	}
-	if err := x.syncLeaf(leaf.Path); err != nil {
-		return x.undoFailedLeaf(ctx, leaf, nil, done, nil, err)
+	if run.failure != nil {
+		return x.undoFailedLeaf(ctx, run)
 	}
-	x.unfinishedLeaves[leaf.Path] = &leafProgress{leaf.Turns, done, x.retrier.firstFailure, x.record.now()}
-	return x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, done) })
+	x.closeNotes()
+	x.unfinishedLeaves[leaf] = &leafProgress{run.leaf.Turns, run.done, x.retrier.firstFailure, x.record.now()}
+	return x.writer.commit(func(tx *state.Tx) error { return journalDone(tx, run.done) })
 }
 
 // countLeafGlyphs counts the glyphs in all parts of a leaf, given its first part.
@@ -222,7 +281,7 @@ func (x *executor) journalLeafEnd(tx *state.Tx, leaf string, outcome state.Outco
 	if err := x.journalOrder(tx, done); err != nil {
 		return err
 	}
-	return tx.LeafEnd(x.record.ID, x.report.leaf(leaf).toJournal(outcome))
+	return x.record.journalOutcome(tx, x.report.leaf(leaf).toJournal(outcome))
 }
 
 // journalDone marks steps as done in the journal, skipping those that are already marked.
@@ -240,6 +299,7 @@ func (x *executor) syncLeaf(leaf string) error {
 func (x *executor) endLeaf(leaf string, outcome state.Outcome) {
 	x.report.leaf(leaf).Outcome = outcome
 	x.changes.recordLeafOutcome(outcome)
+	x.triggers.SetFailed(leaf, outcome != Settled)
 	x.events.leafEnded(x.report.leaf(leaf))
 }
 

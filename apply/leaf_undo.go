@@ -17,60 +17,85 @@ import (
 	"golem/state"
 )
 
+// A leafUndo is the undo of a leaf whose end is not journaled yet.
+type leafUndo struct {
+	*undoRequest
+	leaf *plan.Leaf
+	err  error // from the triggers after the undo
+}
+
 // undoFailedLeaf undoes a failed leaf, newest step first, and journals the result. It keeps the leaf's changes instead
-// if they are irreversible, or if the policy is on_exhaust = "keep" and the run was not interrupted. The slices done
-// and failed hold the steps of the finished batches and of the failed batch.
-func (x *executor) undoFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
+// if they are irreversible, or if the policy is on_exhaust = "keep" and the run was not interrupted.
+func (x *executor) undoFailedLeaf(ctx context.Context, run *leafRun) error {
 	x.endUnitWatch()
+	if why := whyIrreversible(run.done); why != nil {
+		run.failure = &irreversibleError{run.failure, why}
+	}
+	if run.isKept(ctx) {
+		x.scheduler.beginUndo()
+		return x.keepFailedLeaf(ctx, run.leaf, run.batch, run.done, run.failed, run.failure)
+	}
+	x.events.leafFailed(x.report, run.leaf.Path, run.failure)
+	fired := len(x.firings)
+	return x.settleUndo(ctx, x.undoLeaf(run), fired)
+}
+
+// isKept reports whether a failed leaf keeps its changes.
+func (run *leafRun) isKept(ctx context.Context) bool {
+	isKeptByPolicy := run.leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil
+	return isKeptByPolicy || whyIrreversible(run.done) != nil || errors.As(run.failure, new(*irreversibleError))
+}
+
+// undoLeaf undoes a leaf's steps, fires its triggers again, and waits for its units and for its turn.
+func (x *executor) undoLeaf(run *leafRun) *leafUndo {
+	leaf, steps := run.leaf.Path, slices.Concat(run.done, run.failed)
 	undone := x.scheduler.beginUndo()
-	if why := whyIrreversible(done); why != nil {
-		failure = &irreversibleError{failure, why}
-	}
-	if (leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil) || errors.As(failure, new(*irreversibleError)) {
-		return x.keepFailedLeaf(ctx, leaf, batch, done, failed, failure)
-	}
-	steps := append(done, failed...)
-	x.events.leafFailed(x.report, leaf.Path, failure)
-	ctx = unanswered.InUndo(context.Background()) // an interrupt must not end an undo half way
-	x.report.markUndone(leaf.Path, steps)
-	x.report.markFailedGlyph(leaf.Path, failure)
+	ctx := unanswered.InUndo(context.Background()) // an interrupt must not end an undo half way
+	x.report.markUndone(leaf, steps)
+	x.report.markFailedGlyph(leaf, run.failure)
 	x.changes.recordLeafOutcome(RolledBack) // a later leaf may be under way
-	u := x.restoreLeafSteps(ctx, leaf.Path, steps, len(done), failure)
+	u := x.restoreLeafSteps(ctx, leaf, steps, len(run.done), run.failure)
 	x.isRefiring = true
-	err := x.refireLeaf(ctx, leaf.Path, u, refusedSteps(failed, failure))
+	err := x.refireLeaf(ctx, leaf, u, refusedSteps(run.failed, run.failure))
 	undone()
-	x.awaitUndo(ctx, leaf.Path, u)
+	x.awaitUndo(ctx, leaf, u)
 	x.isRefiring = false
 	err = errors.Join(err, x.scheduler.awaitTurn(ctx)) // so that no other leaf commits this undo without its end
-	x.finishLeafUndo(ctx, leaf.Path, u)
+	x.finishLeafUndo(ctx, leaf, u)
 	for _, f := range u.failedTriggers {
-		x.triggers.addDue(f.id, 0)
+		x.triggers.Renew(f.id)
 		err = errors.Join(err, f.err)
 	}
 	if err == nil {
 		err = x.retryUnavailableUndos(ctx, u)
 	}
-	x.report.addUndoResult(u)
-	if err != nil {
-		x.report.addFailure(leaf.Path, fmt.Errorf("after undoing it: %w", err))
+	x.closeNotesAfterUndo(ctx)
+	x.triggers.resetChecks(leaf, u.undoneSteps())
+	return &leafUndo{u, run.leaf, err}
+}
+
+// endUndoneLeaf reports the result of a leaf's undo, and journals that the leaf is rolled back.
+func (x *executor) endUndoneLeaf(u *leafUndo) error {
+	leaf := u.leaf.Path
+	x.report.addUndoResult(u.undoRequest)
+	if u.err != nil {
+		x.report.addFailure(leaf, fmt.Errorf("after undoing it: %w", u.err))
 	}
-	x.triggers.resetChecks(leaf.Path, u.undoneSteps())
-	x.triggers.resetTriggers(leaf.Path, u.undoneSteps())
 	if x.record.hasBegun {
 		err := x.writer.commit(func(tx *state.Tx) error {
-			if leaf.Path == plan.WaveLeaf && !Interrupted(failure) {
-				if err := journalFailedCleanup(tx, steps); err != nil {
+			if leaf == plan.WaveLeaf && !Interrupted(u.failure) {
+				if err := journalFailedCleanup(tx, u.steps); err != nil {
 					return err
 				}
 			}
-			return x.journalLeafEnd(tx, leaf.Path, RolledBack, nil)
+			return x.journalLeafEnd(tx, leaf, RolledBack, nil)
 		})
 		if err != nil {
-			return errors.Join(failure, err)
+			return errors.Join(u.failure, err)
 		}
 	}
-	x.paths.keep(leaf.Turns)
-	x.endLeaf(leaf.Path, RolledBack)
+	x.paths.keep(u.leaf.Turns)
+	x.endLeaf(leaf, RolledBack)
 	return nil
 }
 
@@ -204,6 +229,8 @@ func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 		return errors.Join(failure, err)
 	}
 	x.report.leaf(leaf.Path).Outcome = Kept
+	x.history.add(&leafRun{leaf: leaf, done: done})
+	x.closeNotesAfterUndo(ctx)
 	applied := resourcesOf(done)
 	x.paths.keep(slices.DeleteFunc(slices.Clone(leaf.Turns), func(t *port.Turn) bool { return applied[host.RecordKey(t.Sort, t.Resource)] }))
 	if x.record.hasBegun {
@@ -224,7 +251,7 @@ func (x *executor) keepFailedLeaf(ctx context.Context, leaf *plan.Leaf, batch []
 func (x *executor) undoPartOfLeaf(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) (bool, error) {
 	u := x.undoLeafSteps(ctx, leaf, steps, finished, failure)
 	x.report.addUndoResult(u)
-	x.triggers.resetTriggers(leaf, u.undoneSteps())
+	x.triggers.recordUndo(u.undoneSteps(), leaf)
 	if len(steps) > 0 {
 		if err := x.writer.commit(noExtraWrite); err != nil {
 			return false, err

@@ -447,7 +447,8 @@ func (l *LeafReport) failedAfterChange() bool {
 		return false
 	}
 	failure := l.Failures[0]
-	if Interrupted(failure.err) || failure.isRejectedByUser() || len(l.UnmetNeeds) > 0 {
+	isByOthers := len(l.UnmetNeeds) > 0 || failure.isForOtherLeaf()
+	if Interrupted(failure.err) || failure.isRejectedByUser() || isByOthers {
 		return false
 	}
 	wasChanged := func(g GlyphReport) bool { return g.Outcome == RolledBack && !g.verb.Silent() }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/apply/internal/overlap"
+	"golem/internal/due"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -18,15 +19,37 @@ import (
 // A light leaf only writes files, and starts, restarts or reloads units. It stays open during its watch, and the next
 // light leaf begins (ADR 0181). An open leaf's steps stay intended in the journal, so a recovery undoes all open leaves.
 
-// lightWork is the work of a light leaf, or a leaf's late triggers.
+// lightWork is the work of a light leaf, of a group of such leaves, or of a leaf's late triggers.
 type lightWork struct {
-	leaf  *plan.Leaf
-	turns []*port.Turn
-	units []string // the units that the turns and triggers act on
+	leaves   []*plan.Leaf
+	turns    []*port.Turn
+	triggers []plan.Trigger
+	units    []string // the units that the turns and triggers act on
 }
 
-// lightWorkOf returns nil if a leaf must run alone. In a rollback, a light leaf may also remove files and stop units.
-func (x *executor) lightWorkOf(leaf *plan.Leaf) *lightWork {
+// lightWorkOf returns nil unless all leaves of a group are light.
+func (x *executor) lightWorkOf(group []*plan.Leaf) *lightWork {
+	all := &lightWork{leaves: group}
+	for _, leaf := range group {
+		work := x.lightWorkOfLeaf(leaf)
+		if work == nil {
+			return nil
+		}
+		all.turns, all.units = append(all.turns, work.turns...), append(all.units, work.units...)
+		all.triggers = append(all.triggers, work.triggers...)
+	}
+	return all
+}
+
+func (w *lightWork) needs() (all []string) {
+	for _, leaf := range w.leaves {
+		all = append(all, leaf.Needs...)
+	}
+	return all
+}
+
+// lightWorkOfLeaf returns nil if a leaf must run alone. In a rollback, a light leaf may also remove files and stop units.
+func (x *executor) lightWorkOfLeaf(leaf *plan.Leaf) *lightWork {
 	hasNoSecondChance := leaf.Policy.OnExhaust == "keep" || leaf.Policy.Retry.MaxAttempts == 1
 	movesData := x.mover != nil && slices.Contains(x.mover.waiting, leaf.Path)
 	if hasNoSecondChance || movesData || leaf.GoesOn {
@@ -75,7 +98,7 @@ func (x *executor) lightTriggersOf(leaf *plan.Leaf, triggers []plan.Trigger) *li
 	if leaf.Policy.UpTime() == 0 {
 		return nil
 	}
-	work := &lightWork{leaf: leaf}
+	work := &lightWork{leaves: []*plan.Leaf{leaf}, triggers: triggers}
 	for _, t := range triggers {
 		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
 		if unit == "" {
@@ -104,7 +127,7 @@ func (x *executor) schedule(ctx context.Context, work *lightWork, isFollowed fun
 	isGoingWell := func() bool { return ctx.Err() == nil && s.err == nil && !s.open.HasFailed() }
 	for work != nil && isGoingWell() && x.world.Host.Systemd() {
 		hasWatchToShare := !s.open.IsEmpty() || (len(work.units) > 0 && isFollowed())
-		if !hasWatchToShare || len(x.report.failedNeeds(work.leaf.Needs)) > 0 {
+		if !hasWatchToShare || len(x.report.failedNeeds(work.needs())) > 0 {
 			break
 		}
 		s.runUntil(ctx, s.open.OnlyWatch)
@@ -113,7 +136,7 @@ func (x *executor) schedule(ctx context.Context, work *lightWork, isFollowed fun
 			break // the leaf runs alone, and reports the error if it lasts
 		}
 		if isGoingWell() && s.open.MayBegin(f) {
-			s.begin(x.newTask(work.leaf.Path), f, run)
+			s.begin(x.newTask(work.leaves[0].Path), f, run)
 			return nil
 		}
 		s.runUntil(ctx, func() bool { return s.open.MayBegin(f) }) // the servers may change meanwhile, so look again
@@ -126,10 +149,17 @@ func (x *executor) schedule(ctx context.Context, work *lightWork, isFollowed fun
 
 // footprintOf lists the leaves, paths and units that light work touches. A leaf changes itself, and uses the leaves that it
 // needs or triggers. It uses the directories above its paths, and the resources that it declares without changing them.
+// It also uses the resources of the earlier leaves that its triggers' failure would undo.
 func (x *executor) footprintOf(ctx context.Context, work *lightWork) (f overlap.Footprint, err error) {
 	leafName := func(path string) string { return host.RecordKey("leaf", path) }
 	unitName := func(unit string) string { return host.RecordKey(port.UnitSort, unit) }
-	changes, uses := map[string]bool{leafName(work.leaf.Path): true}, map[string]bool{}
+	changes, uses := map[string]bool{}, map[string]bool{}
+	for _, leaf := range work.leaves {
+		changes[leafName(leaf.Path)] = true
+	}
+	for _, s := range x.stepsThatFired(work.triggers) {
+		uses[port.ResourceName(s.Sort, s.Resource)] = true
+	}
 	var steps []*state.Step
 	for _, t := range work.turns {
 		names := uses
@@ -150,7 +180,7 @@ func (x *executor) footprintOf(ctx context.Context, work *lightWork) (f overlap.
 			}
 		}
 	}
-	for need := range x.allNeeds(work.leaf.Needs) {
+	for need := range x.report.needs.all(work.needs()) {
 		uses[leafName(need)] = true
 	}
 	for _, t := range x.plan.Triggers {
@@ -169,49 +199,21 @@ func (x *executor) footprintOf(ctx context.Context, work *lightWork) (f overlap.
 	return f, err
 }
 
-// allNeeds returns the given leaves, and all leaves that they need, directly or not.
-func (x *executor) allNeeds(needs []string) map[string]bool {
-	all := map[string]bool{}
-	for todo := slices.Clone(needs); len(todo) > 0; todo = todo[1:] {
-		if all[todo[0]] {
-			continue
-		}
-		all[todo[0]] = true
-		if i := slices.IndexFunc(x.plan.Leaves, func(l *plan.Leaf) bool { return l.Path == todo[0] }); i >= 0 {
-			todo = append(todo, x.plan.Leaves[i].Needs...)
+// stepsThatFired returns the steps of the finished leaves whose changes the triggers bring to their units.
+func (x *executor) stepsThatFired(triggers []plan.Trigger) (steps []*state.Step) {
+	for _, t := range triggers {
+		for _, leaf := range x.triggers.FiredBy(dueIDOf(t), due.Restart) {
+			if run := x.history.finished[leaf]; run != nil {
+				steps = append(steps, run.done...)
+			}
 		}
 	}
-	return all
-}
-
-// leafState is the part of the executor, its World and its Host that belongs to the running leaf.
-type leafState struct {
-	watch                    unitWatch
-	retrier                  retrier
-	isRefiring               bool
-	started                  *port.StartedUnits
-	timeout, upTime          time.Duration
-	neededBy                 []string
-	unitFiles, userUnitFiles []string
-}
-
-// swapState exchanges the running leaf's state with s.
-func (x *executor) swapState(s *leafState) {
-	w, h := x.world, x.world.Host
-	x.watch, s.watch = s.watch, x.watch
-	*x.retrier, s.retrier = s.retrier, *x.retrier
-	x.isRefiring, s.isRefiring = s.isRefiring, x.isRefiring
-	w.Started, s.started = s.started, w.Started
-	w.Timeout, s.timeout = s.timeout, w.Timeout
-	w.UpTime, s.upTime = s.upTime, w.UpTime
-	w.NeededBy, s.neededBy = s.neededBy, w.NeededBy
-	h.UnitFiles, s.unitFiles = s.unitFiles, h.UnitFiles
-	h.UserUnitFiles, s.userUnitFiles = s.userUnitFiles, h.UserUnitFiles
+	return steps
 }
 
 // newTask returns a task with its own leafState.
 func (x *executor) newTask(leaf string) *task {
-	own := &leafState{retrier: *x.retrier}
+	own := x.newSavedState()
 	leave := func(hasEnded bool) {
 		x.swapState(own)
 		if !hasEnded {
@@ -227,13 +229,19 @@ func (x *executor) newTask(leaf string) *task {
 
 // awaitEarlierLeaves waits until the leaves before the running one have ended. If one of them was undone, the leaf
 // repeats its watch and its checks, because it may have relied on that leaf without saying so.
-func (x *executor) awaitEarlierLeaves(ctx context.Context, leaf string) error {
+func (x *executor) awaitEarlierLeaves(ctx context.Context, leaves []string) error {
+	leaf := leaves[0]
 	if err := x.scheduler.awaitTurn(ctx); err != nil {
 		return err
 	}
 	since, wasUndone := x.scheduler.sinceEarlierUndo()
 	if !wasUndone {
 		return nil
+	}
+	for _, path := range leaves { // a failed trigger may have undone a leaf that had ended
+		if failed := x.report.failedNeeds(x.report.needs[path]); len(failed) > 0 {
+			return &plan.NeedsError{Leaves: failed, Why: "failed"}
+		}
 	}
 	x.world.Started.Units, x.watch.lastStart = x.watch.proven, x.record.now().Add(-since)
 	x.retrier.firstFailure = time.Time{}

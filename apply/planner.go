@@ -38,6 +38,7 @@ type planResult struct {
 	plan       *plan.Plan
 	world      *port.World           // the view of the host in which the plan is executed
 	due        []state.Due           // the journal's due triggers and checks
+	unitsRan   string                // the value of state.UnitsRanRow
 	excluded   map[string]error      // the leaves that were left out of the plan, with the reasons
 	move       *reconcilers.DataMove // set for a rollback with data
 	allBlocked bool                  // the plan is empty only because a Bar left out every change
@@ -210,7 +211,7 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 			return err
 		}
 	}
-	pl.due = snap.Due
+	pl.due, pl.unitsRan = snap.Due, snap.UnitsRan
 	pl.report.setPlan(p)
 	return nil
 }

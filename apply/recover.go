@@ -33,7 +33,7 @@ type Recovered struct {
 	// Worse has the checks that passed before the interrupted run, and fail after the recovery.
 	Worse []checks.Failure `json:"worse,omitempty"`
 
-	// Notes are sentences about checkpoints and their data.
+	// Notes are sentences about units, and about checkpoints and their data.
 	Notes []string `json:"notes,omitempty"`
 
 	hasFailedMove bool
@@ -56,13 +56,16 @@ type recoverer struct {
 
 	failedUndos undoFailures
 	backups     []state.Kept // made by the latest recovery or rollback
+	unitActions unitActions
+	isDown      map[string]bool // the noted units that the undos could not start
+	notes       []string        // sentences for Recovered.Notes
 }
 
 func newRecoverer(o Options, events *emitter) *recoverer {
 	return &recoverer{
 		journal: o.Journal, host: o.Host, events: events, run: o.Run, scroll: o.Scroll, failedUndos: undoFailures{},
 		writer:  &journalWriter{journal: o.Journal, host: o.Host},
-		retrier: newRetrier(o.Host, events, o.clock()),
+		retrier: newRetrier(o.Host, events, o.clock()), unitActions: unitActions{}, isDown: map[string]bool{},
 	}
 }
 
@@ -146,15 +149,16 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 	if err := rc.holdForUndo(ctx, dead.Run); err != nil {
 		return nil, err
 	}
-	u := &undoRequest{steps: dead.Steps, cause: causeCrash, hasRebooted: dead.Run.BootID != "" && dead.Run.BootID != rc.host.BootID()}
-	failed, err := rc.undoEarlierRun(ctx, snap, dead.Run.Lineage, u)
+	undone, err := rc.undoCrashedRun(ctx, snap)
 	if err != nil {
 		return nil, err
 	}
-	r := describeRecovery(dead, u, failed)
+	r := describeRecovery(dead, undone)
 	if r.health, err = rc.checkAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
 		return nil, err
 	}
+	r.health.addDownUnits(rc, undone.failed)
+	r.Notes = rc.notes
 	r.Worse = r.health.broken
 	r.health.recordFailedChecks(r.Leaves)
 	redactOutcomes(&rc.host.Secrets, r.Leaves)
@@ -174,7 +178,7 @@ func (rc *recoverer) recoverCrashedRun(ctx context.Context, snap *state.Snapshot
 	})
 	r.Revision = rev.Number
 	if wayBack := rc.wayBackAfter(r.Lineage, r.Revision); err == nil && wayBack != "" && !dead.Run.GoesBack() {
-		r.Notes = []string{wayBack}
+		r.Notes = append(r.Notes, wayBack)
 	}
 	return r, err
 }
@@ -221,11 +225,10 @@ func newRecovered(lineage string) *Recovered {
 	return &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}, UndoComplete: true}
 }
 
-func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) *Recovered {
-	r := newRecovered(dead.Run.Lineage)
-	r.Command, r.Started, r.UndoComplete = dead.Run.Command, formatTime(dead.Run.Started), u.isComplete()
-	r.Leaves = append(r.Leaves, dead.Leaves...)
-	for _, s := range dead.Steps {
+// addUndo adds the steps of one undo to the leaves and keys of a recovery.
+func (r *Recovered) addUndo(u *undoRequest) {
+	r.UndoComplete = r.UndoComplete && u.isComplete()
+	for _, s := range u.steps {
 		at := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })
 		if at < 0 { // not listed yet, so the crash interrupted this leaf
 			at = len(r.Leaves)
@@ -241,9 +244,18 @@ func describeRecovery(dead *state.Dead, u *undoRequest, failed []failedTrigger) 
 		}
 	}
 	r.Stays = append(r.Stays, u.describeFailedReruns()...)
-	for _, f := range failed {
+}
+
+func describeRecovery(dead *state.Dead, undone crashUndo) *Recovered {
+	r := newRecovered(dead.Run.Lineage)
+	r.Command, r.Started = dead.Run.Command, formatTime(dead.Run.Started)
+	r.Leaves = append(r.Leaves, dead.Leaves...)
+	for _, u := range undone.undos {
+		r.addUndo(u)
+	}
+	for _, f := range undone.failed {
 		at := len(r.Leaves) - 1
-		if own := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == f.id.leaf }); own >= len(dead.Leaves) {
+		if own := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == f.id.Leaf }); own >= len(dead.Leaves) {
 			at = own
 		}
 		if at >= 0 {

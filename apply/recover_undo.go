@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 
+	"golem/internal/due"
 	"golem/internal/firstboot"
 	"golem/internal/unanswered"
 	"golem/plan"
@@ -22,7 +22,7 @@ const CommandRollbackUpgrade = "rollback --upgrade"
 // returns the failed triggers, which stay due.
 func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, lineage string, u *undoRequest) ([]failedTrigger, error) {
 	plan.LearnSecrets(&rc.host.Secrets, rc.scroll, snap, u.steps)
-	due := newDueSet(lineage, snap.Due, rc.writer)
+	stored := newDueSet(lineage, snap.Due)
 	store := &store{rc.journal, rc.host, &rc.backups}
 	w := port.NewWorld(rc.host, store)
 	defer w.Close()
@@ -31,28 +31,47 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	w.Migrate = rc.skipOpenMigrations(lineage)
 	w.SetRecords(snap.Records)
 	rc.retrier.usePolicy(w, "", scrolls.BuiltinPolicy)
+	notes, err := openUnitNotes(w.Due, rc.journal, rc.host, snap.UnitsRan)
+	if err != nil {
+		return nil, err
+	}
+	var crashed int64
+	if u.cause == causeCrash {
+		crashed = snap.Dead.Run.ID
+		w.Due.TakeOver(crashed)
+	}
+	w.Due.BeforeAction = func(unit *due.Unit) error { return notes.journalNote(unit, crashed) }
+	defer rc.unitActions.add(w.Due)
 
 	undoer := undoer{w, store, rc.writer, rc.retrier}
 	if err := undoer.restoreSteps(ctx, u); err != nil {
 		return nil, err
 	}
-	if err := rc.refire(w, snap, due, u); err != nil {
+	if err := rc.refire(w, snap, stored, u); err != nil {
 		return nil, err
+	}
+	if u.cause == causeCrash && !rc.isMovingData() {
+		rc.startNotedUnits(w, crashed, u)
 	}
 	if err := undoer.finish(ctx, u); err != nil {
 		return nil, err
 	}
+	closeRunning(ctx, w, w.Due.Units())
+	for _, unit := range w.Due.Units() {
+		rc.isDown[unit.Name] = unit.IsOpen()
+	}
+	rc.writer.enqueue(notes.takeWrite())
 	maps.Copy(rc.failedUndos, u.failed)
 	ended := u.steps
 	if u.cause.keepsRunPending() {
 		ended = u.undoneSteps() // steps whose undo failed stay applied, so their triggers stay due
 	}
-	rc.writer.enqueue(func(tx *state.Tx) error { return due.journalAfterUndo(tx, ended, u.failedTriggers) })
+	rc.writer.enqueue(func(tx *state.Tx) error { return stored.journalAfterUndo(tx, ended, u.failedTriggers) })
 	return u.failedTriggers, nil
 }
 
 // refire fires the triggers that the undone steps had requested. An error comes from the journal.
-func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u *undoRequest) error {
+func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, stored *dueSet, u *undoRequest) error {
 	ctx := unanswered.InUndo(context.Background())
 	if _, err := rc.retrier.runForKey(ctx, plan.WaveLeaf, "", func() error { return reconcilers.Flush(ctx, w) }); err != nil {
 		u.failedTriggers = append(u.failedTriggers, failedTrigger{err: err})
@@ -67,7 +86,7 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 		return err
 	}
 	plan.LearnSecrets(&rc.host.Secrets, nil, nil, steps)
-	logged, declared := log.triggersOf(snap, glyphsWithTriggers(snap, due.lineage, steps))
+	logged, declared := log.triggersOf(snap, glyphsWithTriggers(snap, stored.lineage, steps))
 	again := refiring{
 		undo: u, restored: u.undoneSteps(), ranBefore: log.mayHaveRun,
 		triggers: plan.UndoTriggers(logged, declared, isUnmanagedIn(w)),
@@ -79,7 +98,7 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, due *dueSet, u 
 			}
 			ran, err := rc.fire(ctx, w, t)
 			if err == nil {
-				due.clearDue(dueIDOf(t))
+				rc.writer.enqueue(stored.clear(dueIDOf(t)))
 			}
 			return ran, err
 		},
@@ -107,24 +126,4 @@ func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (r
 		rc.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
 	return ran, err
-}
-
-// journalAfterUndo clears the triggers and checks that the steps had requested, and marks the failed triggers as due.
-func (s *dueSet) journalAfterUndo(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
-	for _, d := range s.due {
-		if slices.ContainsFunc(steps, func(step *state.Step) bool { return step.ID == d.Step }) {
-			if err := tx.ClearDue(d); err != nil {
-				return err
-			}
-		}
-	}
-	for _, f := range failed {
-		if f.id.name == "" {
-			continue
-		}
-		if err := tx.SetDue(state.Due{Lineage: s.lineage, Leaf: f.id.leaf, Name: f.id.name}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

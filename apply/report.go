@@ -67,6 +67,8 @@ type Report struct {
 	Plan *plan.Plan `json:"-"`
 
 	leafByPath    map[string]*LeafReport
+	needs         needsGraph
+	unitActions   unitActions
 	removalByKey  map[scrolls.Key]*GlyphReport
 	approvedAt    time.Time
 	secrets       *scrolls.Secrets // the values to redact; nil in a report that Run did not create
@@ -104,6 +106,8 @@ type LeafReport struct {
 	passedChecks      int
 	postponedRemovals int  // see executor.postponeRemovals
 	hasEnded          bool // the "leaf_ended" event was emitted
+	foundFault        bool // one of the leaf's triggers failed, and another leaf was at fault
+	isRepeated        bool // golem has undone the leaf, to apply it again
 	// rolledBackWithRun is true if the leaf succeeded, and was then rolled back with the whole run.
 	rolledBackWithRun bool
 }
@@ -146,6 +150,7 @@ func (r *Report) setPlan(p *plan.Plan) {
 	r.Remains, r.byProducts, r.isData = []plan.Remaining{}, map[plan.Remaining]port.ByProduct{}, map[plan.Remaining]bool{}
 	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
 	r.leafByPath, r.removalByKey = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
+	r.needs = newNeedsGraph(p)
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()
@@ -162,6 +167,19 @@ func (r *Report) setPlan(p *plan.Plan) {
 		r.Outcome, r.isCommitted = Settled, true
 		for _, l := range r.Leaves {
 			l.Outcome = Settled
+		}
+	}
+}
+
+// forgetUndo resets the report of an undone leaf that golem applies again.
+func (l *LeafReport) forgetUndo() {
+	l.Outcome, l.Attempts, l.Failures, l.hasEnded, l.isRepeated = Skipped, 0, []Failure{}, false, true
+	l.undoneSteps, l.passedChecks = 0, 0
+	clear(l.fireCounts)
+	clear(l.refireCounts)
+	for i := range l.Glyphs {
+		if g := &l.Glyphs[i]; g.Outcome != Applied {
+			g.Outcome, g.Attempts = NotReached, 0
 		}
 	}
 }

@@ -198,6 +198,9 @@ func (l *LeafReport) summary() string {
 	if slices.ContainsFunc(l.Failures, Failure.isRejectedByUser) {
 		end = "it was not kept"
 	}
+	if slices.ContainsFunc(l.Failures, Failure.isForOtherLeaf) {
+		end = "another leaf failed"
+	}
 	if at := slices.IndexFunc(l.Failures, func(f Failure) bool { return errors.As(f.err, new(*plan.NeedsError)) }); at >= 0 {
 		end = l.Failures[at].Message
 	}
@@ -392,7 +395,12 @@ func (r *Report) writeUnits(out *plan.Printer, b *strings.Builder) {
 // because unchanged leaves count as successful.
 func (r *Report) onlyRolledBack() bool {
 	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.hasActivity() },
-		func(l *LeafReport) bool { return !l.hasActivity() })
+		func(l *LeafReport) bool { return !l.hasActivity() || l.onlyServedUndo() })
+}
+
+// onlyServedUndo reports whether a leaf without changes has only brought its unit back to another leaf's restored files.
+func (l *LeafReport) onlyServedUndo() bool {
+	return l.Outcome == Settled && len(l.Glyphs) == 0 && l.foundFault
 }
 
 // summary returns the line that sums up the run.

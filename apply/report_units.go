@@ -21,6 +21,9 @@ type UnitReport struct {
 	Do        string `json:"do"`         // one of port.UnitVerbs
 	TakenBack bool   `json:"taken_back"` // its leaf was rolled back, or its step failed
 	Text      string `json:"text"`
+	// Restarts and Reloads count the actions on the unit in the whole run, with retries and undos. Only its last entry has them.
+	Restarts int `json:"restarts,omitempty"`
+	Reloads  int `json:"reloads,omitempty"`
 }
 
 const unchangedSuffix = "; it is as it was before this run"
@@ -48,7 +51,7 @@ func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; it is not running now"
 		}
 	}
-	return list
+	return e.report.unitActions.addTo(list, &e.Host.Secrets)
 }
 
 // unitReports lists the units whose change was applied, and then those whose change was undone.

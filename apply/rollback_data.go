@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -152,7 +153,7 @@ func (e *engine) moveData(ctx context.Context) (context.Context, error) {
 	}
 	approved.world.Close()
 	e.plan.Checkpoints, e.report.Checkpoints = approved.plan.Checkpoints, approved.plan.Checkpoints
-	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan), e.plan
+	e.mover.store, e.record.triggers, e.guard.plan = reconcilers.CheckpointsIn(e.world), newTriggerLog(e.plan, scrolls.Policy{OnWorse: reportOnWorse}), e.plan
 	return ctx, nil
 }
 

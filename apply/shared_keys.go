@@ -20,6 +20,7 @@ type sharedKeys struct {
 	versions    map[scrolls.Key][]keyVersion   // oldest first
 	wanted      map[*plan.Share]*scrolls.Glyph // the glyph that each started turn should leave applied
 	substitutes map[*state.Step]*port.Turn     // maps a substitute's placeholder step to the planned turn
+	written     map[string]bool                // the leaves of a group that wait for their shared action
 }
 
 // A keyVersion is the glyph of a shared key after one change. glyph is nil if the key was removed, and step is nil if
@@ -30,7 +31,7 @@ type keyVersion struct {
 }
 
 func newSharedKeys() sharedKeys {
-	return sharedKeys{map[scrolls.Key][]keyVersion{}, map[*plan.Share]*scrolls.Glyph{}, map[*state.Step]*port.Turn{}}
+	return sharedKeys{map[scrolls.Key][]keyVersion{}, map[*plan.Share]*scrolls.Glyph{}, map[*state.Step]*port.Turn{}, map[string]bool{}}
 }
 
 // currentGlyph returns the glyph that is now applied for a shared key, or nil.
@@ -66,6 +67,11 @@ func (r *Report) hasSucceeded(leaf string) bool {
 	return l != nil && l.Outcome == Settled
 }
 
+// hasSucceeded reports whether later leaves can rely on a leaf's shared keys.
+func (x *executor) hasSucceeded(leaf string) bool {
+	return x.shared.written[leaf] || x.report.hasSucceeded(leaf)
+}
+
 // adjustSharedTurns returns the leaf with a substitute turn for each key that it shares with an earlier, failed leaf.
 func (x *executor) adjustSharedTurns(leaf *plan.Leaf) *plan.Leaf {
 	own := leaf
@@ -75,7 +81,7 @@ func (x *executor) adjustSharedTurns(leaf *plan.Leaf) *plan.Leaf {
 			continue
 		}
 		x.shared.wanted[s] = s.After
-		if s.AtRest() || !slices.ContainsFunc(s.Earlier(), func(o *plan.Share) bool { return !x.report.hasSucceeded(o.Leaf) }) {
+		if s.AtRest() || !slices.ContainsFunc(s.Earlier(), func(o *plan.Share) bool { return !x.hasSucceeded(o.Leaf) }) {
 			continue
 		}
 		if own == leaf {
@@ -93,7 +99,7 @@ func (x *executor) adjustSharedTurns(leaf *plan.Leaf) *plan.Leaf {
 // substituteTurn returns a turn that takes a shared key from its actual state to the state that this leaf declares.
 func (x *executor) substituteTurn(planned *port.Turn, s *plan.Share) *port.Turn {
 	current := x.shared.currentGlyph(s)
-	next := s.Next(current, x.report.hasSucceeded)
+	next := s.Next(current, x.hasSucceeded)
 	x.shared.wanted[s] = next
 	if next == nil {
 		return planned

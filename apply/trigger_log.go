@@ -16,6 +16,10 @@ type triggerLog struct {
 	Run      int64           `json:"run"`
 	Triggers []loggedTrigger `json:"triggers"`      // in the scroll's order
 	Ran      []scrolls.Key   `json:"ran,omitempty"` // the commands that ran by their trigger, and have followers
+	// Ties is nil unless a leaf can fire another leaf's trigger.
+	Ties *leafTies `json:"ties,omitempty"`
+	// Outcomes has the latest outcome of each leaf that golem has undone after its end, which the journal cannot change.
+	Outcomes map[string]state.LeafOutcome `json:"outcomes,omitempty"`
 }
 
 type loggedTrigger struct {
@@ -24,7 +28,11 @@ type loggedTrigger struct {
 	On     []string    `json:"on"`
 }
 
-func newTriggerLog(p *plan.Plan) (log triggerLog) {
+// newTriggerLog takes the policy of the whole run.
+func newTriggerLog(p *plan.Plan, policy scrolls.Policy) (log triggerLog) {
+	if len(p.Triggers) > 0 && len(p.Leaves) > 1 {
+		log.Ties = newLeafTies(p, policy)
+	}
 	for _, t := range p.Triggers {
 		log.Triggers = append(log.Triggers, loggedTrigger{t.Glyph.Key, t.Action, t.On})
 	}
@@ -37,6 +45,29 @@ func (r *runRecord) storeTriggers(tx *state.Tx) error {
 	}
 	r.triggers.Run = r.ID
 	return state.TriggersRow.Store(tx, r.triggers)
+}
+
+// journalOutcome journals the end of a leaf, or its new outcome if the leaf was reopened.
+func (r *runRecord) journalOutcome(tx *state.Tx, outcome state.LeafOutcome) error {
+	if _, isReopened := r.triggers.Outcomes[outcome.Leaf]; !isReopened {
+		return tx.LeafEnd(r.ID, outcome)
+	}
+	r.triggers.Outcomes[outcome.Leaf] = outcome
+	return state.TriggersRow.Store(tx, r.triggers)
+}
+
+// reopen journals that a leaf which has ended is about to be undone. After a crash, the recovery finishes that undo.
+func (log *triggerLog) reopen(tx *state.Tx, leaf string, steps []*state.Step) error {
+	for _, s := range steps {
+		if err := tx.MarkUndoPending(s); err != nil {
+			return err
+		}
+	}
+	if log.Outcomes == nil {
+		log.Outcomes = map[string]state.LeafOutcome{}
+	}
+	log.Outcomes[leaf] = state.LeafOutcome{Leaf: leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}}
+	return state.TriggersRow.Store(tx, log)
 }
 
 // logLeader journals that a command has run by its trigger, before any of its followers fires.

@@ -13,34 +13,29 @@ import (
 	"golem/state"
 )
 
-// runTriggersAndChecks fires a leaf's due triggers, appends their steps to *done, and then runs its due checks.
-func (x *executor) runTriggersAndChecks(ctx context.Context, leaf string, done *[]*state.Step) error {
-	if x.record.hasBegun || len(x.triggers.due) > 0 {
+// runTriggers fires a leaf's waiting triggers, appends their steps to *done, and makes the leaf's checks due.
+func (x *executor) runTriggers(ctx context.Context, leaf string, done *[]*state.Step) error {
+	if x.record.hasBegun || x.triggers.HasDue() {
 		if err := x.flushReconcilers(ctx, leaf); err != nil {
 			return err
 		}
 	}
-	fire, redundant := x.plan.Firing(x.triggers.isTriggerDue, leaf, false)
-	checksDue := slices.ContainsFunc(x.plan.ChecksOf(leaf), func(c plan.Check) bool { return !c.Left && x.triggers.isDue(dueID{leaf, c.Name()}) })
-	if len(fire) > 0 || checksDue {
+	fire := x.plan.Waiting(x.triggers.Queue, leaf, false)
+	if len(fire) > 0 || x.triggers.hasDueChecks(leaf) {
 		if err := x.fireAll(ctx, fire, done); err != nil {
 			return err
 		}
-	}
-	for _, t := range redundant {
-		x.triggers.clearDue(dueIDOf(t))
 	}
 	if err := x.startServices(ctx, leaf); err != nil {
 		return err
 	}
 	x.triggers.repeatChecks(leaf, fire)
-	x.scheduler.awaitServers(ctx, x.world.UpTime)
-	return x.runChecks(ctx, leaf)
+	return nil
 }
 
 // fireBeforeBatch fires the due command glyphs that a batch's units need to start, and appends their steps to *done.
 func (x *executor) fireBeforeBatch(ctx context.Context, leaf string, batch []*port.Turn, done *[]*state.Step) error {
-	fire := x.plan.FiringBefore(x.triggers.isTriggerDue, leaf, batch...)
+	fire := x.plan.WaitingBefore(x.triggers.Queue, leaf, batch...)
 	if len(fire) == 0 {
 		return nil
 	}
@@ -74,9 +69,9 @@ func (x *executor) flushReconcilers(ctx context.Context, leaf string) error {
 	return x.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, x.world) })
 }
 
-// fireIfDue fires a trigger if it is due. A trigger chained to a command glyph becomes due when that command runs.
+// fireIfDue fires a trigger unless another action has served it. A trigger chained to a command waits once that command has run.
 func (x *executor) fireIfDue(ctx context.Context, t plan.Trigger) ([]*state.Step, error) {
-	if ctx.Err() != nil || !x.triggers.isDue(dueIDOf(t)) {
+	if ctx.Err() != nil || !x.triggers.Waits(dueIDOf(t)) {
 		return nil, ctx.Err()
 	}
 	if t.Removed {
@@ -127,39 +122,74 @@ func (x *executor) queueFollowers(t plan.Trigger, ran bool) error {
 	return x.logLeader(t)
 }
 
-// runTrigger runs a trigger's action with retries, and reports whether there was anything to do.
+// runTrigger runs a trigger's action with retries, and reports whether there was anything to do. The action serves all
+// waiting triggers of its unit.
 func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*state.Step, ran bool, err error) {
 	if err := x.awaitUnitsIfUsed(ctx, t.Leaf, t.Glyph.Key); err != nil {
 		return nil, false, err
 	}
-	x.changes.recordProgram()
-	defer x.beginHostWrite()()
-	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
-	if stepper := stepperOf(t); stepper != nil {
-		steps, err = x.fireAsStep(ctx, stepper, t)
-		ran = len(steps) > 0
-	} else {
-		firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
-		err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-			ran, err = firer.Fire(ctx, x.world, t.Glyph, t.Resource, t.Action)
-			return err
-		})
+	id, action := dueIDOf(t), x.triggers.actionOf(t)
+	unit := x.triggers.UnitOf(id)
+	if unit != nil {
+		x.firings = append(x.firings, firing{t, unit, x.triggers.FiredBy(id, action)})
+	}
+	steps, ran, err = x.runAction(ctx, t, action)
+	if err == nil || (unit != nil && !isRefusedAtOnce(err)) {
+		x.recordLoad(t, action, ran && err == nil)
 	}
 	if err != nil {
 		return nil, false, &stepError{t.Glyph.Key, err}
 	}
 	if ran {
-		x.monitor.AddTrigger(t.Trigger, t.Glyph, t.Resource)
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
-		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action, Description: reconcilers.Description(t.Glyph)})
+		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: action, Description: reconcilers.Description(t.Glyph)})
 	}
 	return steps, ran, nil
+}
+
+func (x *executor) runAction(ctx context.Context, t plan.Trigger, action string) (steps []*state.Step, ran bool, err error) {
+	x.changes.recordProgram()
+	defer x.beginHostWrite()()
+	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: action})()
+	if stepper := stepperOf(t); stepper != nil {
+		steps, err = x.fireAsStep(ctx, stepper, t)
+		return steps, len(steps) > 0, err
+	}
+	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
+	err = x.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
+		ran, err = firer.Fire(ctx, x.world, t.Glyph, t.Resource, action)
+		return x.finalIfShared(err)
+	})
+	return nil, ran, err
+}
+
+// isRefusedAtOnce reports whether a unit's configuration test failed at the first attempt, so that the unit loaded nothing.
+func isRefusedAtOnce(err error) bool {
+	return reconcilers.ConfigRefused(err) && !errors.As(err, new(*retriesError))
+}
+
+// recordLoad records that an action has run for t, and so for all waiting triggers of its unit.
+func (x *executor) recordLoad(t plan.Trigger, action string, hasSucceeded bool) {
+	served := x.triggers.Load(dueIDOf(t), action)
+	if !x.isRefiring {
+		x.triggers.requestServedChecks(t.Leaf, served)
+	}
+	if !hasSucceeded {
+		return
+	}
+	x.monitor.AddTrigger(t.Trigger, t.Glyph, t.Resource)
+	for _, other := range x.plan.Triggers {
+		if other.Resource == t.Resource && dueIDOf(other) != dueIDOf(t) && slices.Contains(served, dueIDOf(other)) {
+			x.monitor.AddTrigger(other.Trigger, other.Glyph, other.Resource)
+		}
+	}
 }
 
 // fireAgain continues the attempts of a trigger whose unit did not stay up. If they fail, the trigger counts as not fired.
 func (x *executor) fireAgain(ctx context.Context, t plan.Trigger, failure error) error {
 	defer x.beginHostWrite()()
 	r, key := x.report.leaf(t.Leaf), t.Glyph.Key
+	t.Action = x.triggers.actionOf(t)
 	tries, err := x.retrier.fireAgain(ctx, x.world, t, failure)
 	if !x.isRefiring {
 		r.recordAttempts(tries)

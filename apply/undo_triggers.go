@@ -2,11 +2,11 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"golem/internal/due"
 	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"
@@ -25,12 +25,16 @@ type refiring struct {
 	fire      func(plan.Trigger) (ran bool, err error)
 	// retry continues the attempts of a trigger whose unit did not stay up.
 	retry func(ctx context.Context, t plan.Trigger, failure error) error
+	// succeeded, if set, is called when a trigger's units have stayed up.
+	succeeded func(plan.Trigger)
 }
 
-// A failedTrigger is a trigger that could not be fired, and stays due. An empty id means that reconcilers.Flush failed.
+// A failedTrigger is a trigger that could not be fired, and stays due. The id is empty if no trigger
+// has failed, but reconcilers.Flush or the start of a unit.
 type failedTrigger struct {
-	id  dueID
-	err error
+	id   due.ID
+	unit string // the system's unit, or ""
+	err  error
 }
 
 // run fires the requested triggers, and continues after a failure. It skips a trigger that runs as a step, which is
@@ -38,6 +42,7 @@ type failedTrigger struct {
 // join the undo's watch, so undo.failedTriggers is complete only after that watch.
 func (r refiring) run() {
 	ranNow := map[scrolls.Key]bool{}
+	served := map[[2]string]bool{} // by unit and action, since the last command
 	for _, t := range requestedTriggers(r.triggers, r.restored) {
 		leaderRan := slices.ContainsFunc(r.triggers, func(leader plan.Trigger) bool {
 			key := leader.Glyph.Key
@@ -46,14 +51,26 @@ func (r refiring) run() {
 		if stepperOf(t) != nil || (!leaderRan && !isRequestedBy(t, r.restored)) {
 			continue
 		}
+		unit := reconcilers.Services.UnitOf(t.Sort, t.Resource)
+		if unit == "" {
+			clear(served)
+		} else if served[[2]string{unit, t.Action}] {
+			continue
+		}
+		served[[2]string{unit, t.Action}] = true
 		recordFailure := func(err error) {
 			if err != nil {
-				r.undo.failedTriggers = append(r.undo.failedTriggers, failedTrigger{dueIDOf(t), err})
+				r.undo.failedTriggers = append(r.undo.failedTriggers, failedTrigger{dueIDOf(t), unit, err})
+			}
+		}
+		end := func(err error) {
+			if recordFailure(err); err == nil && r.succeeded != nil {
+				r.succeeded(t)
 			}
 		}
 		ran := false
 		err := r.undo.watch.do(unanswered.InUndo(context.Background()), &watchedAction{
-			key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: recordFailure,
+			key: t.Glyph.Key, sort: t.Sort, resource: t.Resource, end: end,
 			run: func() (err error) {
 				ran, err = r.fire(t)
 				return err
@@ -101,9 +118,14 @@ func isUnmanagedIn(w *port.World) func(plan.Trigger) bool {
 }
 
 // refireLeaf fires a leaf's triggers after its undo. The refused steps, which are the last of u.steps, changed nothing
-// and fire nothing.
+// and fire nothing. A leaf that waits for a shared action fires nothing either, because the unit has not loaded its files.
 func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, refused []*state.Step) error {
 	err := x.flushReconcilers(ctx, leaf)
+	if x.isInGroup {
+		x.triggers.recordUndo(u.undoneSteps())
+		return err
+	}
+	x.triggers.recordUndo(u.undoneSteps(), leaf)
 	own := slices.DeleteFunc(slices.Clone(x.plan.Triggers), func(t plan.Trigger) bool { return t.Leaf != leaf })
 	hasFired := func(key scrolls.Key) bool { return x.report.leaf(leaf).fireCounts[key] > 0 }
 	isRemoved := isUnmanagedIn(x.world)
@@ -118,20 +140,27 @@ func (x *executor) refireLeaf(ctx context.Context, leaf string, u *undoRequest, 
 		hasStep := slices.ContainsFunc(u.steps, func(s *state.Step) bool { return keyOfStep(s) == t.Glyph.Key })
 		return t.IsRemovedCommand() && !hasStep && !hasFired(t.Glyph.Key)
 	}
-	again := refiring{
-		undo: u, restored: u.steps[:len(u.steps)-len(refused)], ranBefore: hasFired,
-		triggers: slices.DeleteFunc(plan.UndoTriggers(own, nil, isRemoved), neverRan),
-		fire:     func(t plan.Trigger) (bool, error) { return x.refire(ctx, t) },
+	again := x.newRefiring(u, slices.DeleteFunc(plan.UndoTriggers(own, nil, isRemoved), neverRan))
+	again.restored, again.ranBefore = u.steps[:len(u.steps)-len(refused)], hasFired
+	again.run()
+	return err
+}
+
+// newRefiring returns the refiring of triggers after an undo in this run.
+func (x *executor) newRefiring(u *undoRequest, triggers []plan.Trigger) refiring {
+	ctx := unanswered.InUndo(context.Background())
+	return refiring{
+		undo: u, triggers: triggers, restored: u.steps, succeeded: x.triggers.markFired,
+		ranBefore: func(scrolls.Key) bool { return false },
+		fire:      func(t plan.Trigger) (bool, error) { return x.refire(ctx, t) },
 		retry: func(ctx context.Context, t plan.Trigger, failure error) error {
 			err := x.fireAgain(ctx, t, failure)
 			if err != nil {
-				x.report.leaf(leaf).refireCounts[t.Glyph.Key]--
+				x.report.leaf(t.Leaf).refireCounts[t.Glyph.Key]--
 			}
 			return err
 		},
 	}
-	again.run()
-	return err
 }
 
 // refire fires one trigger after the undo of its leaf, and updates the report.
@@ -139,10 +168,7 @@ func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err er
 	r, key := x.report.leaf(t.Leaf), t.Glyph.Key
 	before := r.fireCounts[key]
 	// A service that refused its configuration at the first attempt never loaded the changes, so needs no reload.
-	isConfigRefused := func(why error) bool {
-		firstAttempt := before == 0 && !errors.As(why, new(*retriesError))
-		return firstAttempt && failedKey(why) == key && reconcilers.ConfigRefused(why)
-	}
+	isConfigRefused := func(why error) bool { return before == 0 && failedKey(why) == key && isRefusedAtOnce(why) }
 	if slices.ContainsFunc(r.Failures, func(f Failure) bool { return isConfigRefused(f.err) }) {
 		return false, nil
 	}
@@ -151,9 +177,6 @@ func (x *executor) refire(ctx context.Context, t plan.Trigger) (ran bool, err er
 		return false, nil
 	}
 	_, ran, err = x.runTrigger(ctx, t)
-	if err == nil {
-		x.triggers.markFired(t)
-	}
 	if isConfigRefused(err) { // the service rejects the restored configuration, so it was broken before the run
 		return false, nil
 	}
@@ -178,7 +201,7 @@ func (x *executor) fireRemoved(ctx context.Context, t plan.Trigger) error {
 		}
 	}
 	// The plan omits the trigger of a unit that goes with its package, which may happen only in the cleanup.
-	if t.Leaf == plan.WaveLeaf || slices.ContainsFunc(x.plan.Due, func(d plan.Due) bool { return d.ID() == t.ID() }) {
+	if t.Leaf == plan.WaveLeaf || slices.ContainsFunc(x.plan.Due, func(d plan.Due) bool { return slices.Contains(d.Serves, dueIDOf(t)) }) {
 		if err := x.awaitOwnUnits(ctx, t.Leaf); err != nil {
 			return err
 		}
@@ -190,6 +213,6 @@ func (x *executor) fireRemoved(ctx context.Context, t plan.Trigger) error {
 		}
 		report(err)
 	}
-	x.triggers.clearDue(dueIDOf(t))
+	x.triggers.Clear(dueIDOf(t))
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/due"
 	"golem/internal/services"
 	"golem/plan"
 	"golem/reconcilers"
@@ -80,7 +81,7 @@ func (x *executor) awaitOwnUnits(ctx context.Context, leaf string) error {
 			}
 			x.watch.proven = slices.Clone(x.world.Started.Units)
 			down, err = x.scheduler.awaitStarted(ctx, x.world, max(x.record.now().Sub(x.watch.lastStart), 0))
-			return down.Key, err
+			return down.Key, x.finalIfShared(err)
 		}, func(error) error { return nil })
 		if r := x.report.leafByPath[leaf]; r != nil {
 			r.recordAttempts(tries)
@@ -100,6 +101,33 @@ func (x *executor) restartUnit(ctx context.Context, u port.StartedUnit) error {
 	defer x.beginHostWrite()()
 	defer x.recordUnitStart()
 	return reconcilers.StartAgain(ctx, x.world, u)
+}
+
+// closeNotes records that the units which the running leaf has restarted or reloaded have stayed up.
+func (x *executor) closeNotes() {
+	for _, u := range x.actedOn {
+		u.Close()
+	}
+	x.actedOn = nil
+}
+
+// closeNotesAfterUndo is closeNotes after a failure. The journal keeps the note of a unit that is down, or whose state is
+// unknown, so that a later trigger starts it.
+func (x *executor) closeNotesAfterUndo(ctx context.Context) {
+	closeRunning(context.WithoutCancel(ctx), x.world, x.actedOn)
+	x.actedOn = nil
+}
+
+// closeRunning closes the notes of the units that run.
+func closeRunning(ctx context.Context, w *port.World, units []*due.Unit) {
+	for i, u := range units {
+		if !u.IsOpen() || slices.Contains(units[:i], u) {
+			continue
+		}
+		if isDown, err := reconcilers.UnitIsDown(ctx, w, u.Name); err == nil && !isDown {
+			u.Close()
+		}
+	}
 }
 
 // watchApart returns the watch for the running leaf's units that cannot fail it.

@@ -12,6 +12,7 @@ import (
 // schedules the triggers that they cause.
 func (pl *planner) assembleLeaves() {
 	pl.plan.Leaves = pl.orderLeafParts()
+	pl.openQueue()
 	for _, leaf := range pl.plan.Leaves {
 		planned := leaf.Turns
 		leaf.Turns = make([]*port.Turn, 0, len(planned))
@@ -23,16 +24,9 @@ func (pl *planner) assembleLeaves() {
 			pl.prepareBatch(leaf, batch)
 			planned = planned[len(batch):]
 		}
-		for _, t := range leaf.Turns {
-			pl.scheduleTriggers(pl.plan.FiringBefore(pl.isPending, leaf.Path, t), false)
-			pl.updatePendingTriggers(t)
-		}
-		if !leaf.GoesOn {
-			pl.schedulePendingTriggers(leaf.Path, false)
-		}
+		pl.scheduleTriggersOf(leaf)
 	}
 	pl.World.Before = pl.sourceOrderFunc(nil)
-	pl.schedulePendingTriggers("", true)
 }
 
 func (pl *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {

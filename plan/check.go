@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"golem/internal/due"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -45,14 +46,16 @@ func (pl *planner) scheduleChecks() {
 	}
 }
 
-// mustRunCheck reports whether c is pending from an earlier run, or this run changes c's leaf or fires a trigger in it.
+// mustRunCheck reports whether c is pending from an earlier run, or this run changes c's leaf or serves a trigger in it.
 // For a check with monitor = true, it reports just whether c is pending: monitors normally run with the host's health
 // checks before and after the run, which a plan does not list.
 func (pl *planner) mustRunCheck(c Check) bool {
 	if checks.IsMonitor(c.Glyph) {
 		return pl.plan.isCarriedOver(c.Leaf, c.Name())
 	}
-	if pl.plan.isCarriedOver(c.Leaf, c.Name()) || slices.ContainsFunc(pl.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
+	isOfLeaf := func(id due.ID) bool { return id.Leaf == c.Leaf }
+	servesLeaf := func(d Due) bool { return d.Leaf == c.Leaf || (!c.Left && slices.ContainsFunc(d.Serves, isOfLeaf)) }
+	if pl.plan.isCarriedOver(c.Leaf, c.Name()) || slices.ContainsFunc(pl.plan.Due, servesLeaf) {
 		return true
 	}
 	return slices.ContainsFunc(pl.plan.Leaves, func(leaf *Leaf) bool {

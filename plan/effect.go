@@ -20,7 +20,6 @@ func (pl *planner) addOverdueTriggers() {
 	for _, t := range pl.plan.Triggers {
 		if !t.Left && !t.Removed && forecast.IsOverdue(pl.Context, pl.World, t.Trigger, t.Glyph, t.Resource) {
 			pl.carryOverPending(state.Due{Lineage: pl.Lineage}, t.Leaf, t.Name())
-			pl.pendingTriggers[t.ID()] = &Due{Trigger: t}
 		}
 	}
 }
@@ -52,8 +51,7 @@ func (pl *planner) warnNotInEffect() {
 			p.forecast.AddTurn(t)
 		}
 		for _, d := range p.Due {
-			firesAtLeafEnd := !d.Late && d.Leaf == leaf.Path && !leaf.GoesOn
-			if firesAtLeafEnd || (d.Late && leaf.Path == WaveLeaf) {
+			if d.lastLeaf() == leaf.Path && !leaf.GoesOn {
 				p.forecast.AddTrigger(d.Glyph, d.Effect)
 			}
 		}

@@ -77,7 +77,7 @@ func (pl *planner) listWaiting() {
 		}
 	}
 	for _, t := range pl.plan.Triggers {
-		if pl.isPending(t.ID()) && pl.chosen.Has(t.Glyph.Key) && !isListed[t.Glyph.Key] {
+		if pl.queue.Waits(t.dueID()) && pl.chosen.Has(t.Glyph.Key) && !isListed[t.Glyph.Key] {
 			add(t.Leaf, t.Glyph.Key, t.Action, nil)
 		}
 	}

@@ -139,7 +139,7 @@ func (pl *planner) listStillPending() {
 		return
 	}
 	for _, t := range pl.plan.Triggers {
-		if t.Left && pl.pendingTriggers[t.ID()] != nil {
+		if t.Left && pl.queue.Waits(t.dueID()) {
 			left.Due = append(left.Due, t.Name())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/due"
 	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -72,10 +73,11 @@ type planner struct {
 	oldPositions         map[scrolls.Key]int // index of each key in the last applied scroll
 	firstRemovedPosition int                 // the lowest oldPosition of any removed glyph; math.MaxInt if none
 	resources            map[string]*resource
-	resourceOrder        []*resource     // in order of first mention
-	firstLeafInDir       map[string]int  // the first leaf that declares a path beneath each directory; built lazily
-	pendingTriggers      map[string]*Due // by Trigger.ID: the triggers that are set off but not yet in Plan.Due
-	omittedTriggers      []Trigger       // the restarts and commands that do not fire, because their glyphs are removed
+	resourceOrder        []*resource    // in order of first mention
+	firstLeafInDir       map[string]int // the first leaf that declares a path beneath each directory; built lazily
+	queue                *due.Queue     // the triggers that are set off but not yet in Plan.Due
+	group                *leafGroup     // the leaves that the next leaf may join; nil for none
+	omittedTriggers      []Trigger      // the restarts and commands that do not fire, because their glyphs are removed
 
 	// newVersions[i] is the scroll's glyph with the key of snap.Applied[i], or nil.
 	newVersions  []*scrolls.Glyph
@@ -117,7 +119,7 @@ func Make(in Input) (*Plan, error) {
 	pl := &planner{
 		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}},
 		applied: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafIndex: map[string]int{},
-		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt, pendingTriggers: map[string]*Due{},
+		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt,
 	}
 	if err := pl.loadSnapshot(); err != nil {
 		return nil, err
@@ -131,7 +133,7 @@ func Make(in Input) (*Plan, error) {
 		{pl.rejectContradictedScrolls},
 		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded, pl.rejectReplacingShared},
 		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.holdTriggers, pl.listChecks, pl.loadPending, pl.addOverdueTriggers, pl.planAllTurns},
-		{pl.assembleLeaves, pl.planCleanup, pl.markRerunCommands, pl.forecastOmittedTriggers},
+		{pl.assembleLeaves, pl.planCleanup, pl.scheduleLateTriggers, pl.markRerunCommands, pl.forecastOmittedTriggers},
 		{pl.markPossibleRuns, pl.markDeferred, pl.rejectForbiddenRestarts, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.listWaiting, pl.markAdoptions, pl.checkProtection},
 		{pl.listCheckpoints, pl.warnOfQueuedActions},
 	} {

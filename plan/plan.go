@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/due"
 	"golem/internal/firstboot"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -91,6 +92,7 @@ type Plan struct {
 	policies         map[string]scrolls.Policy
 	secrets          *scrolls.Secrets
 	forecast         *reconcilers.Forecast
+	postponed        []due.ID // see planner.postponeLeftTriggers
 
 	// The next three fields describe the state after the run, across all lineages.
 	neededPaths    []string // the paths and other resources (as port.ResourceName) that glyphs need, sorted

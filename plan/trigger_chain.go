@@ -3,9 +3,7 @@ package plan
 import (
 	"slices"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 // A command glyph that is run by its trigger counts as changed, so it sets off the triggers that watch it. Only
@@ -37,17 +35,4 @@ func Followers(triggers []Trigger, leader Trigger) (all []Trigger) {
 // Followers calls [Followers] with the plan's triggers.
 func (p *Plan) Followers(leader Trigger) (all []Trigger) {
 	return Followers(p.Triggers, leader)
-}
-
-// markPending records that t must fire because the given key changes.
-func (pl *planner) markPending(t Trigger, because scrolls.Key) {
-	d := pl.pendingTriggers[t.ID()]
-	if d == nil {
-		d = &Due{Trigger: t}
-		pl.pendingTriggers[t.ID()] = d
-	}
-	if len(d.Because) == 0 {
-		d.firstCause = reconcilers.Description(pl.plan.InForce(because))
-	}
-	d.Because = append(d.Because, because)
 }

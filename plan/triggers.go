@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/due"
 	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -65,8 +66,24 @@ type Due struct {
 	Late bool
 	// Effect is the predicted effect of firing, or nil if there is none.
 	Effect *port.UnitEffect
+	// Serves lists the triggers that this one action serves, in whichever leaf. If one of them is a restart, so is Action.
+	Serves []due.ID
+	// SharedBy lists the consecutive leaves that share the action, which follows the last of them. It is nil for one leaf.
+	SharedBy []string
 
-	firstCause string // the description of the command Because[0], or ""
+	firstCause string               // the description of the command Because[0], or ""
+	isCause    map[scrolls.Key]bool // the keys in Because
+}
+
+// lastLeaf returns the leaf at whose end the trigger fires.
+func (d *Due) lastLeaf() string {
+	switch {
+	case d.Late:
+		return WaveLeaf
+	case len(d.SharedBy) > 0:
+		return d.SharedBy[len(d.SharedBy)-1]
+	}
+	return d.Leaf
 }
 
 // listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. It then
@@ -120,13 +137,11 @@ func (pl *planner) loadPending() {
 		if !strings.HasPrefix(d.Name, checkPrefix) {
 			if t := pl.plan.resolvePendingTrigger(d); t != nil {
 				pl.carryOverPending(d, t.Leaf, t.Name())
-				pl.pendingTriggers[t.ID()] = &Due{Trigger: *t}
 			} else if pl.selection != nil {
 				pl.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll may drop an undeclared trigger
 			} else if t := triggerOfRemovedGlyph(d); t != nil {
 				pl.plan.Triggers = append(pl.plan.Triggers, *t)
 				pl.carryOverPending(d, t.Leaf, d.Name)
-				pl.pendingTriggers[d.Name] = &Due{Trigger: *t}
 			}
 			continue
 		}
@@ -207,132 +222,12 @@ func (p *Plan) resolvePendingTrigger(d state.Due) (match *Trigger) {
 	return match
 }
 
-// updatePendingTriggers marks the triggers that t sets off as pending, and clears those that t makes unnecessary.
-func (pl *planner) updatePendingTriggers(t *port.Turn) {
-	if t.Step == nil {
-		return
-	}
-	for _, part := range t.Step.Glyphs {
-		for name, d := range pl.pendingTriggers {
-			if t.ReadsChanges && d.Glyph.Key == part.Key {
-				delete(pl.pendingTriggers, name)
-			}
-		}
-		for _, trigger := range pl.plan.Triggers {
-			if trigger.isCalledByPart(t.Step, part) {
-				pl.markPending(trigger, part.Key)
-			}
-		}
-	}
-}
-
-// Firing selects the triggers for the end of leaf, or for the end of the run if late is set. The due callback reports
-// whether a trigger ID is pending.
-//
-// The first result lists the triggers to fire, in source order, including those that an earlier one will set off (see
-// Followers). The second lists the triggers that can be skipped because their unit restarts anyway.
-func Firing(triggers []Trigger, due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
-	here := func(t Trigger) bool { return !t.Left && (late || t.Leaf == leaf) }
-	fires := func(t Trigger) bool { return here(t) && due(t.ID()) }
-	for _, t := range triggers {
-		if isFollower := here(t) && slices.ContainsFunc(fire, t.isTriggeredBy); !fires(t) && !isFollower {
-			continue
-		}
-		restarts := func(o Trigger) bool {
-			isSameUnit := o.Sort == t.Sort && o.Resource == t.Resource
-			return isSameUnit && o.Action == "restart" && fires(o)
-		}
-		if t.Action != "restart" && slices.ContainsFunc(triggers, restarts) {
-			met = append(met, t)
-		} else {
-			fire = append(fire, t)
-		}
-	}
-	return fire, met
-}
-
-// Firing calls [Firing] with the plan's triggers.
-func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
-	return Firing(p.Triggers, due, leaf, late)
-}
-
-// FiringBefore returns the pending triggers of command glyphs that must fire before the given turns, instead of at the
-// leaf's end. A command runs early if a turn starts a unit that watches it and is declared below it, so that the unit
-// starts with the command's result. If an early command watches another pending command, the watched one runs first.
-func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*port.Turn) []Trigger {
-	var starting []scrolls.Key
-	for _, t := range turns {
-		if t.ReadsChanges && t.Step != nil {
-			for _, part := range t.Step.Glyphs {
-				starting = append(starting, part.Key)
-			}
-		}
-	}
-	if len(starting) == 0 {
-		return nil
-	}
-	fire, _ := p.Firing(due, leaf, false)
-	var before []Trigger
-	for _, command := range slices.Backward(fire) {
-		if !command.runsCommand() || !due(command.ID()) { // a chained trigger that is not pending yet waits for the leaf's end
-			continue
-		}
-		at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.Glyph == command.Glyph })
-		unitNeedsIt := slices.ContainsFunc(p.Triggers[at+1:], func(t Trigger) bool {
-			unitStarts := t.Leaf == leaf && !t.runsCommand() && slices.Contains(starting, t.Glyph.Key)
-			return unitStarts && t.Matches(command.Glyph.Key)
-		})
-		if unitNeedsIt || slices.ContainsFunc(before, func(t Trigger) bool { return t.isTriggeredBy(command) }) {
-			before = slices.Insert(before, 0, command)
-		}
-	}
-	return before
-}
-
 // runsCommand reports whether the trigger reruns a command glyph, rather than acting on a unit or a directory.
 func (t Trigger) runsCommand() bool { return t.Action == "run" }
 
 // startsProgram reports whether the trigger runs an external program, whose effects a plan cannot predict. That is true
 // of every action except "check", which rechecks a recursive directory.
 func (t Trigger) startsProgram() bool { return t.Action != "check" }
-
-func (pl *planner) isPending(name string) bool { return pl.pendingTriggers[name] != nil }
-
-// schedulePendingTriggers schedules the triggers that fire at the end of leaf, or of the run if late is set.
-func (pl *planner) schedulePendingTriggers(leaf string, late bool) {
-	fire, met := pl.plan.Firing(pl.isPending, leaf, late)
-	pl.scheduleTriggers(fire, late)
-	for _, t := range met {
-		delete(pl.pendingTriggers, t.ID())
-	}
-}
-
-// scheduleTriggers appends the triggers to Plan.Due, with their predicted effects.
-func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
-	pl.World.AfterPrograms = pl.World.AfterPrograms || slices.ContainsFunc(fire, Trigger.startsProgram)
-	for _, t := range fire {
-		d := pl.pendingTriggers[t.ID()]
-		delete(pl.pendingTriggers, t.ID())
-		for _, follower := range pl.plan.Followers(t) {
-			// A command glyph that several leaves share may run in each leaf; list it as a cause only once.
-			if due := pl.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) {
-				pl.markPending(follower, t.Glyph.Key)
-			}
-		}
-		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
-		if err != nil {
-			pl.problems.addUncounted(err)
-			return
-		}
-		if effect == nil && t.Removed {
-			continue
-		}
-		if d.Late, d.Effect = late, effect; effect != nil {
-			effect.Key, effect.Reason = t.Glyph.Key, port.JoinReasons(d.reason(), effect.Reason)
-		}
-		pl.plan.Due = append(pl.plan.Due, *d)
-	}
-}
 
 func (d *Due) reason() string {
 	switch n := len(d.Because); n {

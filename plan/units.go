@@ -3,15 +3,52 @@ package plan
 import (
 	"cmp"
 	"slices"
+	"strings"
 
+	"golem/internal/due"
+	"golem/internal/lists"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 )
 
 // Effects returns the strongest effect on each systemd unit, with the reasons of all its effects combined. The result
-// is sorted by port.UnitVerbs, and then in execution order.
+// is sorted by port.UnitVerbs, and then in execution order. If a unit gets several restarts or reloads, the reason says so.
 func (p *Plan) Effects() []port.UnitEffect {
-	return p.EffectsOf(func(string, port.UnitEffect, bool) bool { return true })
+	effects := p.EffectsOf(func(string, port.UnitEffect, bool) bool { return true })
+	counts := p.actionCounts()
+	for i, e := range effects {
+		if c := counts[e.Unit]; c.Restarts+c.Reloads > 1 {
+			effects[i].Reason = c.Text(e.Do) + ": " + e.Reason
+		}
+	}
+	return effects
+}
+
+// actionCounts returns how often the triggers, services and processes restart and reload each unit.
+func (p *Plan) actionCounts() map[string]due.Count {
+	counts := map[string]due.Count{}
+	add := func(e port.UnitEffect) {
+		for _, unit := range append([]string{e.Unit}, e.Along...) {
+			c := counts[unit]
+			c.Add(e.Do)
+			counts[unit] = c
+		}
+	}
+	for _, leaf := range p.leavesAndCleanup() {
+		for _, t := range leaf.Turns {
+			for _, e := range t.Units {
+				if reconcilers.Services.UnitOf(t.Sort, t.Resource) != "" && e.Todo == "" {
+					add(e)
+				}
+			}
+		}
+	}
+	for _, d := range p.Due {
+		if d.Effect != nil && d.Effect.Unit != "" {
+			add(*d.Effect)
+		}
+	}
+	return counts
 }
 
 // EffectsOf is like Effects, but includes only the effects for which the happened callback returns true. The callback
@@ -31,10 +68,9 @@ func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, happened func(leaf
 				}
 			}
 		}
-		late := leaf.Path == WaveLeaf
 		for _, d := range p.Due {
 			affectsUnit := d.Effect != nil && d.Effect.Unit != ""
-			firesHere := d.Late == late && (late || (d.Leaf == leaf.Path && !leaf.GoesOn))
+			firesHere := d.lastLeaf() == leaf.Path && !leaf.GoesOn
 			if affectsUnit && firesHere && happened(d.Leaf, *d.Effect, true) {
 				all = append(all, newUnitEffect(*d.Effect, d.reason()))
 			}
@@ -107,7 +143,7 @@ func mergeEffectsByUnit(all []unitEffect) []port.UnitEffect {
 	return units
 }
 
-// addDependentUnits adds to each stop effect the units that systemd stops along with it.
+// addDependentUnits adds to each stop, and to the restart of a process, the units that systemd takes along.
 func (pl *planner) addDependentUnits() {
 	effects := pl.plan.Effects()
 	isListed := func(unit string) bool {
@@ -118,12 +154,18 @@ func (pl *planner) addDependentUnits() {
 	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for i, u := range t.Units {
-				if u.Do != "stop" {
+				isRestart := u.Do == "restart" && u.Todo == "" && u.Unit == reconcilers.Services.UnitOf(t.Sort, t.Resource)
+				if u.Do != "stop" && !isRestart {
 					continue
 				}
 				along, err := reconcilers.StopsWith(pl.Context, pl.World, u.Unit)
 				pl.problems.addUncounted(err)
-				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, isListed)...)
+				if isRestart {
+					along = slices.DeleteFunc(along, func(unit string) bool { return !strings.HasSuffix(unit, ".service") })
+				} else {
+					along = slices.DeleteFunc(along, isListed)
+				}
+				t.Units[i].Along = lists.AppendMissing(u.Along, along)
 			}
 		}
 	}
@@ -170,16 +212,20 @@ type UnitJSON struct {
 	Unit   string `json:"unit"`
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
+	// Restarts and Reloads count the actions of triggers, services and processes on the unit.
+	Restarts int `json:"restarts,omitempty"`
+	Reloads  int `json:"reloads,omitempty"`
 }
 
 // unitsJSON groups effects by verb. No list is nil, so JSON shows [] instead of null.
-func unitsJSON(effects []port.UnitEffect) Units {
-	lists := map[string][]UnitJSON{}
+func unitsJSON(effects []port.UnitEffect, counts map[string]due.Count) Units {
+	byVerb := map[string][]UnitJSON{}
 	for _, verb := range port.UnitVerbs {
-		lists[verb] = []UnitJSON{}
+		byVerb[verb] = []UnitJSON{}
 	}
 	for _, e := range effects {
-		lists[e.Do] = append(lists[e.Do], UnitJSON{validUTF8(e.Unit), string(e.Key), validUTF8(e.Reason)})
+		c := counts[e.Unit]
+		byVerb[e.Do] = append(byVerb[e.Do], UnitJSON{validUTF8(e.Unit), string(e.Key), validUTF8(e.Reason), c.Restarts, c.Reloads})
 	}
-	return Units{lists["stop"], lists["restore"], lists["forget"], lists["start"], lists["reload"], lists["restart"]}
+	return Units{byVerb["stop"], byVerb["restore"], byVerb["forget"], byVerb["start"], byVerb["reload"], byVerb["restart"]}
 }

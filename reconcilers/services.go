@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/due"
 	"golem/internal/services"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
@@ -66,6 +67,16 @@ func (systemServices) Watch(ctx context.Context, w *port.World, units []port.Sta
 func (systemServices) StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error) {
 	defer w.Forget()
 	return systemd.StaysDown(ctx, w, units...)
+}
+
+func (systemServices) TestConfig(ctx context.Context, w *port.World, action, unit string) error {
+	defer w.Forget()
+	return systemd.CheckConfig(ctx, w, action, unit)
+}
+
+func (systemServices) StartNoted(ctx context.Context, w *port.World, note *due.Note) (left []string, err error) {
+	defer w.Forget()
+	return systemd.StartNoted(ctx, w, note)
 }
 
 func (systemServices) Announce(w *port.World) (end func()) {

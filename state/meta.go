@@ -28,6 +28,7 @@ var (
 
 	NotInEffectRow  = Row{"not_in_effect"} // the changed files that running services have not loaded
 	UndoneErrorsRow = Row{"undone_errors"} // hashes of the errors that services logged about changes which were undone
+	UnitsRanRow     = Row{"units_ran"}     // the units that ran before an action, and have not stayed up since
 )
 
 // AliasRow holds the inventory's name for the host with the given hostname.

@@ -32,7 +32,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		if whole {
 			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs, d.readNotInEffect, d.readClaims)
 		}
-		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readInterruptedRun, d.readPendingUndos) {
+		for _, read := range append(parts, d.readStuck, d.readDue, d.readUnitsRan, d.readPending, d.readPendingUndos, d.readInterruptedRun) {
 			if err == nil {
 				err = read(snap)
 			}
@@ -83,6 +83,11 @@ func (s *store) Names() (*Snapshot, error) {
 		}
 		return (&decoder{c: c}).readLineages(snap)
 	})
+}
+
+func (d *decoder) readUnitsRan(snap *Snapshot) (err error) {
+	snap.UnitsRan, err = d.c.meta(UnitsRanRow.name)
+	return err
 }
 
 func (d *decoder) readNotInEffect(snap *Snapshot) (err error) {
@@ -266,8 +271,9 @@ func (d *decoder) readInterruptedRun(snap *Snapshot) error {
 	}
 	steps, err := d.readSteps("s.run = ?", id)
 	for _, s := range steps {
+		awaitsUndo := slices.ContainsFunc(snap.Owed, func(owed *Step) bool { return owed.ID == s.ID })
 		switch {
-		case s.Status == Intended, s.Status == Done && !ended[s.Leaf]:
+		case s.Status == Intended, s.Status == Done && (!ended[s.Leaf] || awaitsUndo):
 			dead.Steps = append(dead.Steps, s)
 		case s.Status == Done:
 			dead.Settled = append(dead.Settled, s)

@@ -260,7 +260,7 @@ type Pending struct {
 type Dead struct {
 	Run     Run
 	Leaves  []LeafOutcome // the leaves that had finished
-	Steps   []*Step       // unfinished steps, and done steps of unfinished leaves, oldest first; recovery undoes them
+	Steps   []*Step       // the steps of unfinished leaves, and those whose undo is pending, oldest first; recovery undoes them
 	Settled []*Step       // the done steps of the finished leaves, oldest first
 }
 
@@ -285,6 +285,7 @@ type Snapshot struct {
 	MovedDirs []MovedDir
 	// NotInEffect is the value of NotInEffectRow: the changed files that running services have not loaded.
 	NotInEffect string
+	UnitsRan    string            // the value of UnitsRanRow
 	Claims      map[string]Claims // by lineage
 
 	lineageIDs map[string]int64

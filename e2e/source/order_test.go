@@ -82,6 +82,7 @@ var order = []string{
 	"golem/internal/kills",
 	"golem/internal/unanswered",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/scrolls/internal/usage", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
+	"golem/internal/due",
 	"golem/internal/othertools",
 	"golem/internal/lists",
 	"golem/internal/privilege",

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/due"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -25,6 +26,11 @@ type Manager interface {
 	Watch(ctx context.Context, w *port.World, units []port.StartedUnit) Down
 	// StayDown fails if one of the stopped units soon runs again. With an error, it returns that unit's index.
 	StayDown(ctx context.Context, w *port.World, units ...string) (failed int, err error)
+	// TestConfig runs the configuration tests that precede a unit's reload or restart, and nothing else.
+	TestConfig(ctx context.Context, w *port.World, action, unit string) error
+	// StartNoted starts the units of a note that went down, and watches the noted unit. It returns the units that it leaves
+	// stopped, because somebody has stopped or masked them.
+	StartNoted(ctx context.Context, w *port.World, note *due.Note) (left []string, err error)
 	// Announce shows that golem waits for the units in w.Started, until end is called.
 	Announce(w *port.World) (end func())
 }

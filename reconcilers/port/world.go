@@ -6,6 +6,7 @@ import (
 	"path"
 	"time"
 
+	"golem/internal/due"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/state"
@@ -92,6 +93,8 @@ type World struct {
 	// Started, if set, collects the started units, so that a single wait can verify that all stay up. If it is nil, golem
 	// waits after each start.
 	Started *StartedUnits
+	// Due has the triggers that must still run, and an owner for each unit that golem restarts or reloads.
+	Due *due.Queue
 
 	// Overlay holds the predicted state of paths. Seen caches their observed state, without content.
 	// The nodes are shared, and must not be modified.
@@ -128,7 +131,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
 		UpTime:     scrolls.BuiltinPolicy.UpTime(),
 		Overlay:    map[string]*host.Node{}, Seen: map[string]*host.Node{},
-		Cache: &host.Cache{}, bySort: &host.Cache{}, Dirs: h.NewDirs(),
+		Cache: &host.Cache{}, bySort: &host.Cache{}, Dirs: h.NewDirs(), Due: &due.Queue{},
 	}
 }
 

@@ -83,7 +83,7 @@ func (t *turn) apply(ctx context.Context) error {
 		switch a.do {
 		case "stop":
 			err = t.stop(ctx)
-			triggeredUnits(t.w.Host).Delete(t.unit.ID) // or a later reload_on or restart_on would start it again
+			t.w.Due.Forget(t.unit.ID) // or a later reload_on or restart_on would start it again
 		case "start":
 			err = t.start(ctx)
 		default:

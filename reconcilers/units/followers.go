@@ -168,7 +168,7 @@ func RepairAgain(ctx context.Context, w *port.World, follower port.StartedUnit) 
 func undoFollowers(ctx context.Context, w *port.World, before map[string]string) error {
 	for _, id := range slices.Sorted(maps.Keys(before)) {
 		if before[id] == "activating" { // it was in a restart loop, which may continue
-			triggeredUnits(w.Host).Delete(id)
+			w.Due.Forget(id)
 			continue
 		}
 		if err := undoStart(ctx, w, id, unitState{Active: before[id]}, expect{}); err != nil {
@@ -179,25 +179,21 @@ func undoFollowers(ctx context.Context, w *port.World, before map[string]string)
 }
 
 // triggeredFollowers returns the services that are PartOf= u and must run after golem reloads or restarts u. They are
-// running now, or were running at golem's previous attempt.
+// running now, or went down after golem's previous action.
 func triggeredFollowers(ctx context.Context, w *port.World, u *systemd.Unit) ([]*systemd.Unit, error) {
-	all, err := systemd.Followers(ctx, w, u)
-	if err != nil {
+	noted := systemd.Unit{Parts: u.Parts}
+	if note := w.Due.Unit(u.ID).Note(); note != nil { // systemd drops stopped template instances from u.Parts
+		noted.Parts = slices.Concat(u.Parts, note.Followers)
+	}
+	all, err := systemd.Followers(ctx, w, &noted)
+	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	for _, f := range all {
+	down, err := notedAndDown(ctx, w, u.ID)
+	return slices.DeleteFunc(all, func(f *systemd.Unit) bool {
 		unrepaired := slices.ContainsFunc(slices.Collect(maps.Keys(FailedRepairs(w.Host))), func(r port.StartedUnit) bool { return r.Unit == f.ID })
-		if f.Running() && !unrepaired {
-			triggeredUnits(w.Host).Store(f.ID, u.ID)
-		}
-	}
-	told := systemd.Unit{} // list the PartOf= services from golem's own cache: systemd drops stopped template instances
-	for id, leader := range triggeredUnits(w.Host).Range {
-		if leader == u.ID {
-			told.Parts = append(told.Parts, id.(string))
-		}
-	}
-	return systemd.Followers(ctx, w, &told)
+		return unrepaired || (!f.Running() && !slices.Contains(down, f.ID))
+	}), err
 }
 
 // actWithFollowers restarts or reloads a unit, and returns its PartOf= services, which must then stay up. It also
@@ -229,14 +225,13 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 	var watch []port.StartedUnit
 	for _, f := range followers {
 		switch {
-		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)), f.Running() && slices.Contains(reloaded, f.ID):
+		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)):
+			err = systemd.AwaitFollower(ctx, w, action, f.ID)
+		case f.Running() && slices.Contains(reloaded, f.ID):
+			w.Due.Unit(f.ID).Add(action)
 			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		case !f.Running():
-			// Try a plain start first. systemd.Start resets the failed state, and if golem were killed right then, the next run
-			// would assume that the unit was stopped on purpose.
-			if f.Loops() || systemd.Change(ctx, w, "start", "--", f.ID) != nil {
-				err = systemd.Start(ctx, w, f.ID)
-			}
+			err = systemd.Start(ctx, w, f.ID)
 		default:
 			continue
 		}

@@ -31,8 +31,8 @@ func formOf(a scrolls.Attrs) *port.Kind {
 var words = scrolls.Kind{
 	Name: "service", Version: 1, LabelAttr: "unit", Combines: true,
 	Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem records " +
-		"the unit's original state before it first changes it. Without `state`, golem never starts or stops the unit; it only " +
-		"reloads or restarts it while it runs. If systemd cannot load a unit whose file the scroll writes, and that unit runs " +
+		"the unit's original state before it first changes it. Without `state`, golem only reloads or restarts the unit " +
+		"while it runs, and starts it again if that takes it down. If systemd cannot load a unit whose file the scroll writes, and that unit runs " +
 		"or is declared, the leaf fails and the old file comes back.\n\n" +
 		"When golem stops a service, it also stops the sockets, timers and paths that would start it again. Units that golem " +
 		"started because this one needs them stop with it, once nothing else needs them. Any type of unit works; a name " +

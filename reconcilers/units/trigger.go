@@ -2,10 +2,9 @@ package units
 
 import (
 	"context"
-	"sync"
+	"slices"
 
 	"golem/internal/boot"
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -59,14 +58,26 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 		effect.Do, effect.Reason = "restart", "it failed"
 		return effect, nil
 	}
-	return nil, nil
+	down, err := notedAndDown(context.Background(), w, u.ID)
+	if err != nil || !slices.Contains(down, u.ID) {
+		return nil, err
+	}
+	effect.Do, effect.Reason, effect.Along = "restart", "it went down in an earlier run", down[1:]
+	return effect, nil
 }
 
 // triggeredWith lists the running services that systemd restarts or reloads together with a unit.
 func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []string, err error) {
-	ids := u.RequiredBy
+	ctx := context.Background() // Foretell has no context; the queries have a timeout
+	var ids []string
 	if action == "reload" {
-		ids, err = systemd.ReloadsWith(context.Background(), w, u) // Foretell has no context; the query has a timeout
+		ids, err = systemd.ReloadsWith(ctx, w, u)
+	} else {
+		var dependents []*systemd.Unit
+		dependents, err = systemd.RunningDependents(ctx, w, u)
+		for _, o := range dependents {
+			ids = append(ids, o.ID)
+		}
 	}
 	for _, id := range ids {
 		if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
@@ -77,7 +88,7 @@ func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []strin
 }
 
 // Fire reloads or restarts a unit for reload_on or restart_on, but skips a stopped unit. It restarts a failed unit that is
-// declared running, or that ran until golem's previous attempt, because the changed files may have caused the failure.
+// declared running, or that ran until golem's previous action, because the changed files may have caused the failure.
 func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, action string) (did bool, err error) {
 	defer w.Forget()
 	if !w.Host.Systemd() {
@@ -92,12 +103,11 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 		return false, err
 	}
 	if !u.Running() {
-		if !triggerStarts(w, g, u) {
-			return false, nil
+		if starts, err := triggerStarts(ctx, w, g, u); !starts {
+			return false, err
 		}
 		action = "restart"
 	}
-	triggeredUnits(w.Host).LoadOrStore(u.ID, "")
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
@@ -118,21 +128,29 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 }
 
 // triggerStarts reports whether reload_on or restart_on should start a unit that is not running.
-func triggerStarts(w *port.World, g *scrolls.Glyph, u *systemd.Unit) bool {
+func triggerStarts(ctx context.Context, w *port.World, g *scrolls.Glyph, u *systemd.Unit) (bool, error) {
 	if (leaves(w, g) && !w.RollsBack) || !u.Startable() { // a rollback may have removed its package
-		return false
-	}
-	if _, ran := triggeredUnits(w.Host).Load(u.ID); ran {
-		return true
+		return false, nil
 	}
 	// When an earlier run is undone, that run may have caused the failure.
 	mustRun := argumentsOf(g.Attrs).state == "running" && !leaves(w, g)
-	return u.Active == "failed" && (!w.Applying || mustRun)
+	if u.Active == "failed" && (!w.Applying || mustRun) {
+		return true, nil
+	}
+	down, err := notedAndDown(ctx, w, u.ID)
+	return slices.Contains(down, u.ID), err
 }
 
-// triggeredUnits returns the units that were running when this process reloaded or restarted them, so that a retry or
-// rollback can start them again if they fail. The value is the unit that each is part of, or "". The map is cached in h,
-// because port.World's cache is cleared after each change.
-func triggeredUnits(h *host.Host) *sync.Map {
-	return host.Remember(&h.Cache, "units that were told to read their files", func() *sync.Map { return &sync.Map{} })
+// notedAndDown returns the units that ran before golem's last action on a unit, and went down by themselves.
+// If the unit itself is among them, it comes first.
+func notedAndDown(ctx context.Context, w *port.World, id string) (ids []string, err error) {
+	note := w.Due.Unit(id).Note()
+	if note == nil {
+		return nil, nil
+	}
+	down, _, err := systemd.WentDown(ctx, w, note)
+	for _, u := range down {
+		ids = append(ids, u.ID)
+	}
+	return ids, err
 }

@@ -88,7 +88,7 @@ func undoStart(ctx context.Context, w *port.World, id string, before unitState, 
 		if name != id && before.Beside[name] == "active" {
 			continue
 		}
-		triggeredUnits(w.Host).Delete(u.ID) // or the rollback's trigger would start it again
+		w.Due.Forget(u.ID) // or the rollback's trigger would start it again
 		if isBusy(u) {
 			up = append(up, u.ID)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -53,7 +54,10 @@ func newClockHost(t applytest.Cleaner) *clockHost {
 			}
 			return ctx.Err()
 		}
+		var mu sync.Mutex // the checks of the host run side by side
 		opened.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
+			mu.Lock()
+			defer mu.Unlock()
 			h.step(c.Argv[0])
 			h.programs = append(h.programs, timedProgram{strings.Join(c.Argv, " "), h.clock})
 			if c.Argv[0] != "probe" {

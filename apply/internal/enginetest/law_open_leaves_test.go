@@ -141,19 +141,6 @@ func (c lightRelease) compareWithSerialRun(t applytest.Cleaner) (serial releaseE
 	return serial, steps
 }
 
-// finishStarts starts the units that a killed golem had just reset, in order to start them. Open leaves or not, a recovery
-// takes such a unit for one that somebody has stopped.
-func (h *clockHost) finishStarts() {
-	for _, p := range slices.Backward(h.programs) {
-		if strings.Contains(p.line, "start -- ") {
-			return
-		}
-		if _, unit, isReset := strings.Cut(p.line, "reset-failed -- "); isReset {
-			h.Ctl("start", unit)
-		}
-	}
-}
-
 // killAt kills the release at a step. Each leaf must then be whole or undone, and the next apply must end as a serial run.
 func (c lightRelease) killAt(t applytest.Cleaner, step int, serial releaseEnd) {
 	h, left := c.newHost(t), step
@@ -167,9 +154,6 @@ func (c lightRelease) killAt(t applytest.Cleaner, step int, serial releaseEnd) {
 	}
 	h.onStep = nil
 	reported := h.order("leaf_ended")
-	if !c.IsFirst {
-		h.finishStarts()
-	}
 	h.recover()
 	isNew := func(path string) bool {
 		text, _ := os.ReadFile(h.RootDir + path) // an undone first release has no file

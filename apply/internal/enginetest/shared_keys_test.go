@@ -252,7 +252,7 @@ func sites(a, b string) *scrolls.Scroll {
 	return applytest.Leaves(site("/a", a), site("/b", b))
 }
 
-func TestTriggersOfASharedKeyFireInTheirOwnLeaf(t *testing.T) {
+func TestTriggersOfASharedKeyFireInTheFirstLeafThatTheyServe(t *testing.T) {
 	t.Parallel()
 	h := applytest.NewUnitHost(t)
 	h.MustApply(t, sites("1", "1"))
@@ -273,7 +273,7 @@ func TestTriggersOfASharedKeyFireInTheirOwnLeaf(t *testing.T) {
 	for i, step := range []struct {
 		scroll *scrolls.Scroll
 		want   string
-	}{{sites("1", "2"), "b"}, {sites("3", "3"), "a b"}, {failing, "b b"}, {sites("3", "3"), ""}, {sites("", "3"), "a"}} {
+	}{{sites("1", "2"), "b"}, {sites("3", "3"), "a"}, {failing, "b b"}, {sites("3", "3"), ""}, {sites("", "3"), "a"}} {
 		if got := reloads(step.scroll, nil); got != step.want {
 			t.Errorf("run %d reloads in %q, want %q", i, got, step.want)
 		}

@@ -104,7 +104,9 @@ func TestLateTriggersShareOneWatchAndFailAlone(t *testing.T) {
 			}
 			all = append(all, withoutJitter(applytest.LeafOf(strings.Fields(names)[0], glyphs...)))
 		}
-		return append(all, applytest.LeafOf("cert", applytest.FileGlyph("/etc/cert", version)))
+		cert := applytest.LeafOf("cert", applytest.FileGlyph("/etc/cert", version))
+		cert.Policy.OnExhaust = "keep" // or the failed trigger would undo it
+		return append(all, cert)
 	}
 	h.run(leaves("1", "web docker", "plain dies")...)
 	h.Ctl("start", "web.service", "docker.service", "plain.service")

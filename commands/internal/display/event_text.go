@@ -45,6 +45,8 @@ func eventText(ev apply.Event) string {
 		if ev.Elapsed > 0 {
 			text = fmt.Sprintf("still running after %s: %s", plan.Seconds(ev.Elapsed), text)
 		}
+	case "undone":
+		text = "undone " + ev.Message
 	case "armed":
 		text = ev.Message
 	case "failed":

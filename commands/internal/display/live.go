@@ -91,6 +91,8 @@ func (v *liveView) handleEvent(ev apply.Event) {
 		l.done++
 	case "retrying":
 		l.attempt, l.waiting = ev.Attempt+1, fmt.Sprintf("attempt %d", ev.Attempt+1)
+	case "undone":
+		l.done, l.failed, l.outcome = 0, false, ""
 	case "failed":
 		l.failed = true
 	case "leaf_ended":

@@ -121,5 +121,5 @@ func TestAPlanListsTriggersAndChecksWithTheirCauses(t *testing.T) {
 		"Units restart web.service file:/x and 1 other changes", "Triggered run command:c file:/x changes", "Checks web ")
 	doc := p.Document()
 	equal(t, "due", doc.Due, "[service:web.service restart command:c run "+p.Checks[0].Name()+"]")
-	equal(t, "restarts", doc.Units.Restart, "[{web.service service:web.service file:/x and 1 other changes}]")
+	equal(t, "restarts", doc.Units.Restart, "[{web.service service:web.service file:/x and 1 other changes 1 0}]")
 }

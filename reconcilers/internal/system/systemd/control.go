@@ -18,6 +18,9 @@ func Stop(ctx context.Context, w *port.World, ids ...string) error {
 		return nil
 	}
 	w.Started.Drop(ids...)
+	for _, id := range ids {
+		w.Due.Forget(id)
+	}
 	if err := Change(ctx, w, append([]string{"stop", "--"}, ids...)...); err != nil {
 		return fmt.Errorf("stop %s: %w", strings.Join(ids, ", "), err)
 	}
@@ -65,27 +68,31 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 	if !boot.IsUp(w.Host) { // as in the undo of a step from before the shutdown
 		return nil
 	}
-	if m == System {
-		if err := checkDeadlock(ctx, w, id); err != nil {
-			return err
-		}
-		if err := CheckConfig(ctx, w, verb, id); err != nil {
-			return err
-		}
-	}
-	before := w.Host.ChangeCount()
-	err := m.Change(ctx, w, verb, "--", id)
-	if err == nil {
-		if verb == "reload" {
-			configtest.KeepPass(w.Host, id, before)
+	if m != System {
+		if err := m.Change(ctx, w, verb, "--", id); err != nil {
+			return m.Explain(ctx, w, verb, id, err)
 		}
 		return nil
 	}
-	err = m.Explain(ctx, w, verb, id, err)
-	if m != System {
+	if err := checkDeadlock(ctx, w, id); err != nil {
 		return err
 	}
-	return errors.Join(err, cancelJob(context.WithoutCancel(ctx), w, id))
+	if err := CheckConfig(ctx, w, verb, id); err != nil {
+		return err
+	}
+	finishing := context.WithoutCancel(ctx) // an interrupt lets the current step finish
+	a, err := beginAction(finishing, w, verb, id)
+	if err != nil {
+		return err
+	}
+	before := w.Host.ChangeCount()
+	if err := m.Change(ctx, w, verb, "--", id); err != nil {
+		return errors.Join(m.Explain(ctx, w, verb, id, err), cancelJob(finishing, w, id), a.end(finishing, w, false))
+	}
+	if verb == "reload" {
+		configtest.KeepPass(w.Host, id, before)
+	}
+	return a.end(finishing, w, true)
 }
 
 // cancelJob cancels the pending job of a unit, if it has one.
@@ -103,6 +110,7 @@ func cancelJob(ctx context.Context, w *port.World, id string) error {
 // ForgetFailure clears the "failed" state of a unit that failed while golem stopped it. It takes the unit's ActiveState
 // from before the stop, and does nothing if the unit had failed already.
 func ForgetFailure(ctx context.Context, w *port.World, before, id string) error {
+	w.Due.Forget(id)
 	u, err := Find(ctx, w, id)
 	if err != nil || u.Active != "failed" || before == "failed" {
 		return err
