@@ -37,7 +37,45 @@ func growthTable(golem string) (string, error) {
 		what := fmt.Sprintf("1,000 / 100 %s (%.2f s / %.2f s)", row.what, took[1], took[0])
 		goals = append(goals, goal{what: what, is: took[1] / took[0], most: mostGrowth})
 	}
-	return goalsText(goals), nil
+	needs, err := layeredNeedsGoal(golem)
+	return goalsText(append(goals, needs)), err
+}
+
+// layeredNeedsGoal compares 8 blocks of 15 leaves with 4 such blocks. Each block needs the one before, so the edges grow by 7 to 3.
+func layeredNeedsGoal(golem string) (goal, error) {
+	var took [2]float64
+	for i, blocks := range []int{4, 8} {
+		dir, err := os.MkdirTemp("", "golem-bench")
+		if err != nil {
+			return goal{}, err
+		}
+		r, err := applyLayers(golem, dir, blocks)
+		if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
+			return goal{}, err
+		}
+		took[i] = r.cpu.Seconds()
+	}
+	what := fmt.Sprintf("8 / 4 blocks of 15 leaves with layered `needs` (%.2f s / %.2f s)", took[1], took[0])
+	return goal{what: what, is: took[1] / took[0], most: 2.4}, nil
+}
+
+func applyLayers(golem, dir string, blocks int) (run, error) {
+	var text strings.Builder
+	for block := range blocks {
+		fmt.Fprintf(&text, "scroll \"b%d\" {\n", block)
+		if block > 0 {
+			fmt.Fprintf(&text, "needs = [\"b%d\"]\n", block-1)
+		}
+		for leaf := range 15 {
+			fmt.Fprintf(&text, "scroll \"l%d\" {\nfile \"/f%d-%[1]d\" { content = \"\" }\n}\n", leaf, block)
+		}
+		text.WriteString("}\n")
+	}
+	scroll, root := filepath.Join(dir, "layers.hcl"), filepath.Join(dir, "root")
+	if err := errors.Join(os.Mkdir(root, 0o755), os.WriteFile(scroll, []byte(text.String()), 0o644)); err != nil {
+		return run{}, err
+	}
+	return timed(nil, golem, "--root", root, "--state", filepath.Join(dir, "planroom.db"), "apply", "--auto-approve", scroll)
 }
 
 // changeLeaves measures the second of two applies. glyph is a format for the leaf's number and the apply's.

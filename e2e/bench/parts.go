@@ -26,6 +26,7 @@ func allParts(golem string) []part {
 		filesPart(golem, usualSizes),
 		{"files-released", hasNoWatch(func() (string, error) { return releasedFilesTable(golem) })},
 		{"services", servicesTable},
+		{"sites", sitesTable},
 		{"server", serverTable},
 		{"modules", hasNoWatch(modulesTable)},
 		{"destroy", destroyTable},

@@ -1,0 +1,31 @@
+package main
+
+import "fmt"
+
+// sitesTable measures changes of twelve sites that each have a leaf, and that all reload nginx.
+func sitesTable() (string, error) {
+	said, err := goTool("test", "golem/e2e/units", "-vet=off", "-run", "^$", "-bench", "^BenchmarkTwelveSites$", "-benchtime", "1x", "-timeout", "1h")
+	if err != nil {
+		return "", err
+	}
+	return sitesText(said), nil
+}
+
+// sitesText makes the table of the benchmark's output.
+func sitesText(said string) string {
+	const mostSeconds = 3 + 2 // one watch and two seconds
+	seconds := func(tool, job string) float64 { return medianOf(said, "TwelveSites", tool+"-ms/"+job) / 1000 }
+	if seconds("golem", "all") == 0 {
+		return "Twelve sites are not measured: that needs git's history, and " + needsHost + ".\n"
+	}
+	text := "| twelve sites in twelve leaves, s | golem | 1.5.0 (552d565e) | bare commands | Puppet | golem / Puppet | reached |\n" +
+		"|---|---:|---:|---:|---:|---:|---|\n"
+	for _, form := range [][2]string{{"files", ""}, {"the module `site`", "-modules"}} {
+		for _, row := range [][3]string{{"all change", "all", "all"}, {"one changes", "one", "one"}, {"the rollback of all", "rollback", "all"}} {
+			golem, puppet := seconds("golem"+form[1], row[1]), seconds("puppet", row[2])
+			text += fmt.Sprintf("| %s: %s | %.1f | %.1f | %.2f | %.1f | %.2f | %s |\n", form[0], row[0],
+				golem, seconds("released"+form[1], row[1]), seconds("bare", row[2]), puppet, golem/puppet, yesNo(golem <= mostSeconds && golem < puppet))
+		}
+	}
+	return text + "\nThe goal is one watch and two seconds, and less than Puppet's time. The other tools only write the files, and have no rollback.\n"
+}
