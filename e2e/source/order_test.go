@@ -75,7 +75,7 @@ var order = []string{
 	"golem/internal/services",
 	"golem/internal/batching", "golem/reconcilers/internal/parallel",
 	"golem/internal/boot",
-	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/system/privatekey",
+	"golem/reconcilers/port", "golem/internal/links/linktest", "golem/internal/links", "golem/reconcilers/swap", "golem/reconcilers/internal/system/privatekey",
 	"golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
 	"golem/reconcilers/internal/system/proc",

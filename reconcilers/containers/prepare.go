@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -56,7 +57,7 @@ func (containers) Prepare(w *port.World, t *port.Turn, c change) error {
 
 // willExist reports whether a path will exist after the changes that are planned so far.
 func willExist(w *port.World, p string) (bool, error) {
-	at, err := w.Resolve(p, true)
+	at, err := links.Rule{Host: w.Host, Paths: w}.Resolve(p, true) // only the engine follows the path
 	if err != nil {
 		return false, err
 	}

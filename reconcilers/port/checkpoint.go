@@ -16,7 +16,7 @@ type DataSet struct {
 	Declared []string
 	// Outside names the glyph's other data, for the plan of a rollback.
 	Outside []string
-	// Mounts has the paths that the glyph's containers mount. No copy may lie there, and golem follows no link there.
+	// Mounts has the paths that the glyph's containers mount. No copy may lie there, and golem follows no link out of them.
 	Mounts []string
 	// Services has the units, and the projects as "compose:NAME", that stop while golem copies or moves the files.
 	Services []string

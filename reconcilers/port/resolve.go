@@ -3,15 +3,16 @@ package port
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
-	"strings"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/state"
 )
 
 // MaxLinks is how many links one path may lead through, as in the kernel.
-const MaxLinks = 40
+const MaxLinks = links.Max
 
 // A Place is a resolved path, as returned by Resolve.
 type Place struct {
@@ -26,45 +27,36 @@ type Place struct {
 // Resolve resolves the symbolic links in p, including links that the plan will create. It follows a link in the final
 // component only if last is set. Components that do not exist are appended unchanged.
 //
-// To prevent symlink attacks, Resolve follows no link below a directory that another user can write to. It rejects every
-// path below a world-writable directory without the sticky bit.
+// To prevent symlink attacks, Resolve follows no link below a directory that another user can write to, and none that a
+// container may have made to leave its mount. It rejects every path below a world-writable directory without the sticky bit.
 func (w *World) Resolve(p string, last bool) (Place, error) {
-	at := Place{Real: "/"}
-	todo := host.Elements(host.Relative(p))
-	for links := 0; len(todo) > 0; {
-		if err := w.Enter(&at); err != nil {
-			return Place{}, err
-		}
-		name := todo[0]
-		todo = todo[1:]
-		if name == ".." {
-			at.Real = path.Dir(at.Real)
-			continue
-		}
-		next := path.Join(at.Real, name)
-		n, err := w.Look(next)
-		if err != nil {
-			return Place{}, err
-		}
-		if n.Type != host.Link || (len(todo) == 0 && !last) {
-			at.Real = next
-			continue
-		}
-		if links++; links > MaxLinks {
-			return Place{}, fmt.Errorf("resolve %s: too many links", host.Quoted(p))
-		}
-		if at.Owners != nil {
-			return Place{}, fmt.Errorf("resolve %s: %s is a link in a directory that other users may write to; golem follows none there",
-				host.Quoted(p), host.Quoted(next))
-		}
-		at.Via = append(at.Via, next)
-		target := string(n.Target)
-		todo = append(linkElements(target), todo...)
-		if strings.HasPrefix(target, "/") {
-			at.Real = "/"
-		}
+	way, err := w.linkRule().Resolve(p, last)
+	at := Place{Real: way.Real, Owners: way.Owners}
+	for _, link := range way.Links {
+		at.Via = append(at.Via, link.Path)
 	}
-	return at, nil
+	return at, err
+}
+
+func (w *World) linkRule() links.Rule {
+	return links.Rule{Host: w.Host, Paths: w, Containers: containersOf{w}}
+}
+
+// containersOf implements links.Containers.
+type containersOf struct{ w *World }
+
+func (c containersOf) WritableMounts() []string {
+	return Remember(c.w, "containers' writable mounts", func() []string {
+		return links.WritableMounts(c.w.Host, c.w, maps.Values(c.w.Records))
+	})
+}
+
+func (c containersOf) Followed() []links.Followed {
+	return links.FollowedIn(maps.Values(c.w.Records))
+}
+
+func (c containersOf) Declares(link links.Link) bool {
+	return link.IsRecorded(maps.Values(c.w.Records)) || c.w.linkRule().IsDeclared(link, c.w.Glyphs)
 }
 
 // Ways caches resolved directories, for callers that resolve many paths. It is valid until a link changes.
@@ -100,43 +92,13 @@ func (ways Ways) Resolve(w *World, p string, last bool) (Place, error) {
 	return at, err
 }
 
-// linkElements splits the text of a link, which may hold double slashes and dots.
-func linkElements(target string) []string {
-	var names []string
-	for _, name := range strings.Split(target, "/") {
-		if name != "" && name != "." {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // Enter checks that the directory at.Real is safe to descend into. If other users can write to it, golem may change
 // only the files of root, of its own user and of the directory's owner. Enter adds those uids to at.Owners.
 func (w *World) Enter(at *Place) error {
-	n, err := w.Look(at.Real)
-	if err != nil {
-		return err
-	}
-	isKernels := w.Host.Booted && at.Real == "/proc" // in a user namespace, nobody owns /proc
-	if n.Type != host.Dir || n.Mode == host.Any || isKernels {
-		return nil
-	}
-	const others, group, sticky = 0o002, 0o020, 0o1000
-	if n.Mode&others != 0 && n.Mode&sticky == 0 {
-		return fmt.Errorf("%s is unsafe: everybody may write to it and rename what is in it (mode %04o)", host.Quoted(at.Real), n.Mode)
-	}
-	trusted := n.UID == 0 || n.UID == w.Host.UID || n.UID == host.Any
-	hasOtherGroup := n.GID != 0 && n.GID != w.Host.GID && n.GID != host.Any
-	shared := n.Mode&group != 0 && hasOtherGroup
-	if trusted && !shared && n.Mode&others == 0 {
-		return nil
-	}
-	if at.Owners == nil {
-		at.Owners = map[int]bool{0: true, w.Host.UID: true}
-	}
-	at.Owners[n.UID] = true
-	return nil
+	way := links.Way{Real: at.Real, Owners: at.Owners}
+	err := w.linkRule().Enter(&way)
+	at.Owners = way.Owners
+	return err
 }
 
 // CheckPlace returns an error if golem must not change a resolved path: links lead to a protected directory like /etc,

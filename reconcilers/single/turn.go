@@ -2,11 +2,13 @@ package single
 
 import (
 	"context"
+	"errors"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
+	"golem/internal/links"
 	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,13 +20,19 @@ func (r Reconciler[S]) Locate(
 	ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone,
 ) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
 	spots, all := map[*scrolls.Glyph]port.Spot{}, map[string]bool{}
-	first, twice := map[string]*scrolls.Glyph{}, []port.Mistake(nil)
+	first, problems := map[string]*scrolls.Glyph{}, []port.Mistake(nil)
 	for _, g := range glyphs {
-		spots[g] = r.locate(w, g)
-		at := spots[g].Resource
+		spot, refusal := r.locate(w, g)
+		if refusal != nil {
+			problems = append(problems, port.Mistake{Glyph: g, Problem: scrolls.Problem{
+				Attr: r.kind.LabelAttr, Summary: "Path cannot be used", Detail: port.Sentence(refusal),
+			}})
+		}
+		at := spot.Resource
+		spots[g] = spot
 		all[at] = true
 		if other := first[at]; other != nil {
-			twice = append(twice, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
+			problems = append(problems, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
 				Attr: r.kind.LabelAttr, Summary: "Two glyphs for one " + r.kind.Name,
 				Detail: fmt.Sprintf("%s and %s declare the same thing on this host. Keep one of the two.", other.Key, g.Key),
 			}})
@@ -36,26 +44,28 @@ func (r Reconciler[S]) Locate(
 		if len(glyphs) == 0 && len(gone) > 0 {
 			return nil, nil, problem.RemovalOnTree(gone[0].Key)
 		}
-		return spots, append(twice, problem.OfAll(glyphs, "", "Needs a live host", why)...), nil
+		return spots, append(problems, problem.OfAll(glyphs, "", "Needs a live host", why)...), nil
 	}
 	for _, a := range gone {
 		all[a.Resource] = true
 	}
 	mistakes, err := r.own.Preload(ctx, w, glyphs, slices.Sorted(maps.Keys(all)))
-	return spots, append(twice, mistakes...), err
+	return spots, append(problems, mistakes...), err
 }
 
 // locate returns g's resource. That of a PathNamer is its real path, unless the journal has it under the written one.
-func (r Reconciler[S]) locate(w *port.World, g *scrolls.Glyph) port.Spot {
+// The error is for a link that golem does not follow.
+func (r Reconciler[S]) locate(w *port.World, g *scrolls.Glyph) (port.Spot, *links.RefusedError) {
 	name := r.resource(w, g)
 	if _, isPath := r.own.(PathNamer); !isPath || w.Record(r.kind.Sort, name) != nil {
-		return port.Spot{Resource: name}
+		return port.Spot{Resource: name}, nil
 	}
 	at, err := w.Resolve(name, false)
-	if err != nil { // golem follows no link there, and the kind refuses a path that has one
-		return port.Spot{Resource: name}
+	if err != nil { // the kind reports the other errors
+		refusal, _ := errors.AsType[*links.RefusedError](err)
+		return port.Spot{Resource: name}, refusal
 	}
-	return port.Spot{Resource: at.Real, Via: at.Via}
+	return port.Spot{Resource: at.Real, Via: at.Via}, nil
 }
 
 // resource returns the name of g's resource. A renamed glyph (Kind.Renames) keeps the resource of its old key.

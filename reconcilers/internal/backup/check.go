@@ -15,7 +15,6 @@ import (
 	"golem/reconcilers/internal/backup/interlock"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/engines"
-	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/proc"
 	"golem/scrolls/pattern"
 )
@@ -26,7 +25,7 @@ type checker struct {
 	dirs      *dirs
 	out       *output
 	state     *hostState
-	mounts    files.Mounts
+	resolver  *resolver
 	inventory *inventory
 	searcher  *searcher
 	users     fileUsers
@@ -186,7 +185,7 @@ func (c *checker) checkPathsExist(it *item) error {
 		return err
 	}
 	missing := slices.DeleteFunc(slices.Clone(it.lines["path"]), func(declared string) bool {
-		resolved, _, err := c.mounts.Resolve(declared)
+		resolved, err := c.resolver.locate(declared)
 		return err != nil || exists(resolved)
 	})
 	switch {

@@ -26,26 +26,11 @@ func readDeclared(ctx context.Context, h *host.Host, journalFile string, all ite
 	for _, file := range all.values("declared") {
 		d.claims.Add(file, claims.Whole)
 	}
-	journal, err := state.Read(journalFile, state.Options{})
+	records, sources, err := readRecords(journalFile)
 	if err != nil {
 		return d, err
 	}
-	defer journal.Close()
-	snap, err := journal.Snapshot()
-	if err != nil {
-		return d, err
-	}
-	for _, lineage := range snap.Lineages {
-		d.sources = append(d.sources, lineage.Source)
-	}
-	records := slices.Collect(maps.Values(snap.Records))
-	if snap.Dead != nil { // the unfinished leaf of the apply that has started this program
-		for _, step := range snap.Dead.Steps {
-			if step.After != nil {
-				records = append(records, step.After)
-			}
-		}
-	}
+	d.sources = sources
 	for _, record := range records {
 		for _, layer := range record.Layers {
 			if layer.Glyph != nil && !port.Absent(layer.Glyph.Attrs) {
@@ -57,6 +42,31 @@ func readDeclared(ctx context.Context, h *host.Host, journalFile string, all ite
 		}
 	}
 	return d, nil
+}
+
+// readRecords returns the journal's records, and the paths of its scrolls.
+func readRecords(journalFile string) (records []*state.Record, sources []string, _ error) {
+	journal, err := state.Read(journalFile, state.Options{})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer journal.Close()
+	snap, err := journal.Snapshot()
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, lineage := range snap.Lineages {
+		sources = append(sources, lineage.Source)
+	}
+	records = slices.Collect(maps.Values(snap.Records))
+	if snap.Dead != nil { // the unfinished leaf of the apply that has started this program
+		for _, step := range snap.Dead.Steps {
+			if step.After != nil {
+				records = append(records, step.After)
+			}
+		}
+	}
+	return records, sources, nil
 }
 
 // glyphOf returns the glyph that has one of some keys, or nil.

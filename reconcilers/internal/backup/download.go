@@ -50,12 +50,13 @@ func (j *job) scratchDirs() (dirs []string) {
 func (f *fetcher) planDownloads(paths []savedPath, excluded exclusions) error {
 	var rows []string
 	scratchOf, own := map[string]string{}, restic.Parse(f.scope.ownPatterns())
-	for _, saved := range paths {
-		top, _, err := f.scope.mounts.Resolve(saved.Path)
-		if err == nil {
-			err = f.preparer.createParents(f.job, top)
-		}
-		if err != nil {
+	tops, err := f.resolveAll(paths)
+	if err != nil {
+		return err
+	}
+	for i, saved := range paths {
+		top := tops[i]
+		if err := f.preparer.createParents(f.job, top); err != nil {
 			return err
 		}
 		below := slices.DeleteFunc(f.scope.mounts.Paths(), func(at string) bool {
@@ -75,6 +76,21 @@ func (f *fetcher) planDownloads(paths []savedPath, excluded exclusions) error {
 		}
 	}
 	return f.job.save(targetsFile, rows...)
+}
+
+// resolveAll returns the place of each path on this host, without links.
+func (f *fetcher) resolveAll(paths []savedPath) (tops []string, _ error) {
+	for _, saved := range paths {
+		way, err := f.links.Resolve(saved.Path, true)
+		if err == nil {
+			err = f.checkSamePlace(saved, way)
+		}
+		if err != nil {
+			return nil, err
+		}
+		tops = append(tops, way.Real)
+	}
+	return tops, nil
 }
 
 // deviceOf returns the device number of a directory, or 0 if there is no such directory.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
@@ -30,6 +31,7 @@ type fetcher struct {
 	accounts   *accounts
 	preparer   *preparer
 	downloader *downloader
+	links      links.Rule
 }
 
 // fetch downloads the files, and counts them.
@@ -146,11 +148,11 @@ func (f *fetcher) isNewVolume(dir string, present []compose.AnonymousVolume) boo
 
 // lacksData reports whether a path has no files but declared ones.
 func (f *fetcher) lacksData(file string) (bool, error) {
-	resolved, _, err := f.scope.mounts.Resolve(file)
+	way, err := f.links.Resolve(file, true)
 	if err != nil {
 		return false, err
 	}
-	hasFiles, err := files.HasFiles(f.host, resolved, func(file string) bool { return f.declared.claims[file].Content })
+	hasFiles, err := files.HasFiles(f.host, way.Real, func(file string) bool { return f.declared.claims[file].Content })
 	return !hasFiles, err
 }
 

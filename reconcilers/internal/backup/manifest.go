@@ -9,17 +9,17 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/kinds/compose"
-	"golem/reconcilers/internal/system/files"
 )
 
 // A manifest describes an item's copy in a snapshot. It is a directory in dirs.meta, and later a part of a job.
 // The unexported fields each have a file in golem 1.2's format. The others are in detailsFile, which older snapshots lack.
 type manifest struct {
 	paths         []savedPath
-	links         []files.Link // the links on the way to the paths
+	links         []links.Link // the links on the way to the paths
 	users, groups []account
 	mounts        []string // all mount points of the host
 	dumps         []string // "dump-roles" and "dump", if the snapshot has ITEM.dump-roles and ITEM.dump in dirs.stage
@@ -38,6 +38,8 @@ type manifest struct {
 	Images projectImages `json:"images,omitempty"`
 	// Volumes has the anonymous volumes of that project.
 	Volumes []compose.AnonymousVolume `json:"anonymous_volumes,omitempty"`
+	// ContainerMounts has the writable mounts of containers around the paths.
+	ContainerMounts []string `json:"container_mounts,omitempty"`
 	// IsUndeclared is true if no step of a scroll restores the item; see pending.Undeclared.
 	IsUndeclared bool `json:"undeclared,omitempty"`
 	// Faults say why the copy is not good.
@@ -115,7 +117,7 @@ func readManifest(dir *folder) (m manifest, err error) {
 		m.paths = append(m.paths, savedPath{row[0], row[1], row[2], uint32(mode), seconds, row[5] == "directory"})
 	}
 	for _, row := range dir.rows("links", "\t", 2) {
-		m.links = append(m.links, files.Link{Path: row[0], Target: row[1]})
+		m.links = append(m.links, links.Link{Path: row[0], Target: row[1]})
 	}
 	for _, row := range dir.rows("users", ":", 6) {
 		m.users = append(m.users, account{row[0], row[1], row[2], row[3], row[4], row[5]})

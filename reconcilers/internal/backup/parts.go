@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 
+	"golem/internal/links"
 	"golem/reconcilers/internal/backup/dumplog"
 	"golem/reconcilers/internal/system/files"
 )
@@ -31,7 +32,8 @@ func newParts(sys system) (*parts, error) {
 	}
 	p := &parts{system: sys, dumpLog: dumplog.Store(sys.dirs.state)}
 	p.state = &hostState{folder: records, host: p.host, dirs: p.dirs, out: p.out, address: p.settings.repository}
-	p.scope = &scope{mounts: mounts, dirs: p.dirs, directory: p.settings.directory, exclude: p.settings.exclude}
+	resolver := newResolver(p.host, p.rooted, mounts, p.settings.journal())
+	p.scope = &scope{mounts: mounts, resolver: resolver, dirs: p.dirs, directory: p.settings.directory, exclude: p.settings.exclude}
 	p.repository = &repository{restic: p.restic, host: p.host, dirs: p.dirs, metas: map[string]*folder{}}
 	p.accounts = &accounts{host: p.host, world: p.world, state: p.state, out: p.out}
 	p.jobs = &jobQueue{host: p.host, dirs: p.dirs, state: p.state}
@@ -40,7 +42,7 @@ func newParts(sys system) (*parts, error) {
 }
 
 func (p *parts) backup(acceptsEmpty bool) *backup {
-	scanner := p.scanner()
+	scanner := p.scanner(func(ctx context.Context) links.Rule { return p.scope.resolver.ruleForBackup(ctx, p.repository) })
 	b := &backup{
 		lock: p.lock, dirs: p.dirs, out: p.out, state: p.state, repository: p.repository, jobs: p.jobs,
 		inventory: p.inventory(), scanner: scanner, stopper: p.stopper(p.state.folder), maintenance: p.maintenance(), searcher: p.searcher(),
@@ -70,8 +72,8 @@ func (p *parts) inventory() *inventory {
 	}
 }
 
-func (p *parts) scanner() *scanner {
-	return &scanner{host: p.host, out: p.out, scope: p.scope, accounts: p.accounts, restic: p.restic}
+func (p *parts) scanner(linkRule func(context.Context) links.Rule) *scanner {
+	return &scanner{host: p.host, out: p.out, scope: p.scope, accounts: p.accounts, restic: p.restic, linkRule: linkRule}
 }
 
 func (p *parts) stopper(record *folder) *stopper {
@@ -92,13 +94,13 @@ func (p *parts) searcher() *searcher {
 
 func (p *parts) checker() *checker {
 	return &checker{
-		host: p.host, dirs: p.dirs, out: p.out, state: p.state, mounts: p.scope.mounts,
+		host: p.host, dirs: p.dirs, out: p.out, state: p.state, resolver: p.scope.resolver,
 		inventory: p.inventory(), searcher: p.searcher(), users: p.users(), schedule: p.settings.schedule,
 	}
 }
 
 func (p *parts) preparer() *preparer {
-	return &preparer{host: p.host, mounts: p.scope.mounts, accounts: p.accounts}
+	return &preparer{host: p.host, mounts: p.scope.mounts, resolver: p.scope.resolver, accounts: p.accounts}
 }
 
 func (p *parts) joiner() *joiner {
@@ -123,17 +125,17 @@ func (p *parts) restore(ctx context.Context, j *job) (*restore, error) {
 	if err != nil {
 		return nil, err
 	}
-	downloader := &downloader{restic: p.restic, out: p.out}
+	downloader, linkRule := &downloader{restic: p.restic, out: p.out}, p.scope.resolver.ruleForJob(j)
 	return &restore{
 		job: j, item: it, dirs: p.dirs, state: p.state, jobs: p.jobs,
 		fetcher: &fetcher{
 			job: j, item: it, declared: declared, host: p.host, out: p.out, state: p.state, scope: p.scope,
-			accounts: p.accounts, preparer: p.preparer(), downloader: downloader,
+			accounts: p.accounts, preparer: p.preparer(), downloader: downloader, links: linkRule,
 		},
 		loader: &loader{job: j, item: it, declared: declared, host: p.host, dirs: p.dirs, out: p.out, state: p.state, jobs: p.jobs, downloader: downloader, log: p.dumpLog},
 		placer: &placer{
 			job: j, item: it, declared: declared, host: p.host, out: p.out, state: p.state, scope: p.scope,
-			jobs: p.jobs, scanner: p.scanner(), users: p.users(), stopper: p.stopper(j.folder),
+			jobs: p.jobs, scanner: p.scanner(func(context.Context) links.Rule { return linkRule }), users: p.users(), stopper: p.stopper(j.folder),
 		},
 	}, nil
 }

@@ -17,6 +17,7 @@ import (
 type preparer struct {
 	host     *host.Host
 	mounts   files.Mounts
+	resolver *resolver
 	accounts *accounts
 }
 
@@ -35,9 +36,10 @@ func (p *preparer) preparePathsInput(ctx context.Context, d *dirs) error {
 
 // prepare creates the missing links and directories of a job's paths.
 func (p *preparer) prepare(j *job) error {
+	rule := p.resolver.ruleForJob(j)
 	for _, link := range j.links {
-		dir, _, err := p.mounts.Resolve(path.Dir(link.Path))
-		file := path.Join(dir, path.Base(link.Path))
+		dir, err := rule.Resolve(path.Dir(link.Path), true)
+		file := path.Join(dir.Real, path.Base(link.Path))
 		if err == nil && !exists(file) && !p.awaitsMount(j, file) {
 			err = errors.Join(p.createParents(j, file), files.With(p.host, file, func(e files.Entry) error { return unix.Symlinkat(link.Target, e.Dir, e.Name) }))
 		}
@@ -46,7 +48,8 @@ func (p *preparer) prepare(j *job) error {
 		}
 	}
 	for _, saved := range j.paths {
-		dir, _, err := p.mounts.Resolve(saved.Path)
+		way, err := rule.Resolve(saved.Path, true)
+		dir := way.Real
 		if err == nil && saved.IsDir && !p.awaitsMount(j, dir) {
 			err = errors.Join(p.createParents(j, dir), p.createDir(dir, saved))
 		}

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
@@ -32,6 +33,7 @@ type scanner struct {
 	scope    *scope
 	accounts *accounts
 	restic   resticClient
+	linkRule func(context.Context) links.Rule
 
 	exclude []string        // patterns for restic
 	omitted []string        // paths that restic must not read: dead mounts, and the journals of SQLite files
@@ -123,7 +125,8 @@ func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
 		}
 	}
 	for _, declared := range paths {
-		resolved, links, err := s.scope.mounts.Resolve(declared)
+		way, err := s.linkRule(ctx).Resolve(declared, true)
+		resolved := way.Real
 		switch {
 		case err != nil:
 			c.addFaultf("%s is not saved: %s.", declared, causeOf(err))
@@ -134,9 +137,10 @@ func (s *scanner) findPaths(ctx context.Context, c *itemCopy) {
 		case !exists(resolved), restic.Parse(slices.Concat(s.scope.exclusionsFor(c.item, declared, resolved), s.scope.ownPatterns())).Match(resolved):
 			c.Counts[declared] = series.Count{}
 		default:
-			c.paths, c.links = append(c.paths, savedPath{Path: declared, Real: resolved}), append(c.links, links...)
+			c.paths, c.links = append(c.paths, savedPath{Path: declared, Real: resolved}), append(c.links, way.Links...)
 		}
 	}
+	c.ContainerMounts = s.scope.resolver.mountsAbove(&c.manifest)
 }
 
 func (s *scanner) scanItem(ctx context.Context, c *itemCopy, excluded restic.Patterns) {

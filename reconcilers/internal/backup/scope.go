@@ -16,6 +16,7 @@ import (
 // A scope decides which files below an item's paths belong to that item.
 type scope struct {
 	mounts    files.Mounts
+	resolver  *resolver
 	dirs      *dirs
 	directory string   // the repository, if it is on this host
 	exclude   []string // the module's input
@@ -38,7 +39,7 @@ func (s *scope) ownPatterns() []string {
 
 // repositoryDir returns the repository's path without links, or "" for a remote repository.
 func (s *scope) repositoryDir() string {
-	if resolved, _, err := s.mounts.Resolve(s.directory); err == nil && s.directory != "" {
+	if resolved, err := s.resolver.locate(s.directory); err == nil && s.directory != "" {
 		return resolved
 	}
 	return s.directory
@@ -83,7 +84,7 @@ func (s *scope) exclusionsOf(it *item, saved []savedPath) (exclusions, error) {
 	}
 	byTop := map[string][]string{}
 	for _, declared := range paths {
-		top, _, err := s.mounts.Resolve(declared)
+		top, err := s.resolver.locate(declared)
 		if err != nil {
 			return exclusions{}, err
 		}

@@ -184,7 +184,7 @@ func (r *searcher) newSearch(ctx context.Context, all items, d *declared, server
 
 func (s *search) inodeAt(file string) (inode, bool) {
 	var st unix.Stat_t
-	resolved, _, err := s.scope.mounts.Resolve(file)
+	resolved, err := s.scope.resolver.locate(file)
 	isThere := err == nil && path.IsAbs(file) && unix.Lstat(resolved, &st) == nil
 	return inodeOf(&st), isThere
 }

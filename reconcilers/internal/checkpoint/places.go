@@ -2,14 +2,18 @@ package checkpoint
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"path"
-	"strings"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/undo/changeset"
+	"golem/state"
 )
 
 // PlaceName is the directory for checkpoints at the top of a file system that does not have the catalog.
@@ -28,27 +32,49 @@ func (s Store) newLocator(shared []string) (locator, error) {
 	return locator{s, mounts, shared}, err
 }
 
-// resolve returns a path without links. It follows only root's links, and none that a container may have made.
+// resolve returns a path without links.
 func (l locator) resolve(file string) (string, error) {
-	resolved, links, err := l.mounts.Resolve(l.real(file))
+	way, err := l.mounts.LinkRule(l.Host, l).Resolve(file, true)
 	if err != nil {
 		return "", err
 	}
-	for _, link := range links {
-		if at := l.inRoot(link.Path); changeset.Within(path.Dir(at), l.shared...) {
-			return "", fmt.Errorf("a container may have made the link %s, so golem does not follow it: name its target instead", at)
-		}
-	}
-	resolved = l.inRoot(resolved)
+	resolved := way.Real
 	if isSystems(resolved) || changeset.Within(l.catalog(), resolved) || changeset.Within(resolved, l.catalog()) {
 		return "", fmt.Errorf("%s belongs to the system or to golem: name the application's own directory", resolved)
 	}
 	return resolved, nil
 }
 
-// inRoot is the inverse of Store.real.
-func (l locator) inRoot(file string) string {
-	return path.Join("/", strings.TrimPrefix(file, l.Host.Root))
+// records returns the journal's records.
+func (l locator) records() iter.Seq[*state.Record] {
+	if l.world == nil {
+		return slices.Values([]*state.Record{})
+	}
+	return maps.Values(l.world.Records)
+}
+
+// WritableMounts implements links.Containers. It includes the glyph's own mounts, which the journal may not have yet.
+func (l locator) WritableMounts() []string {
+	return append(links.WritableMounts(l.Host, l.mounts.LinkRule(l.Host, nil).Paths, l.records()), l.shared...)
+}
+
+// Declares implements links.Containers.
+func (l locator) Declares(link links.Link) bool {
+	return link.IsRecorded(l.records()) || (l.world != nil && l.mounts.LinkRule(l.Host, nil).IsDeclared(link, l.world.Glyphs))
+}
+
+// Followed implements links.Containers.
+func (l locator) Followed() []links.Followed {
+	all := links.FollowedIn(l.records())
+	earlier, _ := l.List() // a checkpoint that cannot be read allows no link
+	for _, c := range earlier {
+		for _, p := range c.Parts {
+			if path.IsAbs(p.Name) {
+				all = append(all, links.Followed{Declared: p.Name, Real: p.Path})
+			}
+		}
+	}
+	return all
 }
 
 // stat returns zero for a path that golem cannot read.

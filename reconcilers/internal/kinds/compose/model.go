@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
@@ -143,7 +144,7 @@ func (s *service) addMounts(w *port.World, mounts []mount) {
 
 // realPath follows the links in a path. It returns a path that it cannot follow unchanged.
 func realPath(w *port.World, p string) string {
-	if at, err := w.Resolve(p, true); err == nil {
+	if at, err := (links.Rule{Host: w.Host, Paths: w}).Resolve(p, true); err == nil { // docker follows a link in a mount, too
 		return at.Real
 	}
 	return p

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/links"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/mountinfo"
 )
@@ -85,41 +86,36 @@ func (m Mounts) Probe(at string) error {
 	return m.probed[at]
 }
 
-// A Link is a symbolic link on the way to a path.
-type Link struct{ Path, Target string }
+// LinkRule returns the rule for the paths of data on a host. It does not hang on a dead network mount. containers may be nil.
+func (m Mounts) LinkRule(h *host.Host, containers links.Containers) links.Rule {
+	return links.Rule{Host: h, Paths: prober{m, h.Root}, Containers: containers, EntersUsersDirs: true}
+}
 
-// Resolve returns a path without links, and the links that it followed. The path need not exist.
-// It refuses a link that belongs to an ordinary user, who could point it at any file of the host.
-func (m Mounts) Resolve(file string) (resolved string, links []Link, err error) {
-	const maxLinks = 40
-	resolved = "/"
-	for rest := strings.Split(file, "/"); len(rest) > 0; {
-		resolved, rest = path.Join(resolved, rest[0]), rest[1:]
-		if err := m.Probe(resolved); err != nil {
-			return "", nil, err
-		}
-		e := Entry{Path: resolved}
-		if err := unix.Lstat(resolved, &e.Stat); err != nil && !host.NoDir(err) {
-			return "", nil, host.Wrap(err, "read", resolved)
-		}
-		if !e.IsLink() {
-			continue
-		}
-		if e.Stat.Uid != 0 {
-			return "", nil, fmt.Errorf("the link %s is not root's, so golem does not follow it: name its target instead", resolved)
-		}
-		target, err := os.Readlink(resolved)
-		if err != nil {
-			return "", nil, err
-		}
-		if len(links) == maxLinks {
-			return "", nil, host.Wrap(unix.ELOOP, "resolve", file)
-		}
-		links, rest = append(links, Link{resolved, target}), append(strings.Split(target, "/"), rest...)
-		resolved = path.Dir(resolved)
-		if path.IsAbs(target) {
-			resolved = "/"
-		}
+// A prober implements links.Looker for the host below a root.
+type prober struct {
+	mounts Mounts
+	root   string
+}
+
+func (p prober) Look(file string) (host.Node, error) {
+	real := path.Join(p.root, file)
+	if err := p.mounts.Probe(real); err != nil {
+		return host.Node{}, err
 	}
-	return resolved, links, nil
+	var e Entry
+	if err := unix.Lstat(real, &e.Stat); err != nil && !host.NoDir(err) {
+		return host.Node{}, host.Wrap(err, "read", file)
+	}
+	n := host.Node{Type: host.File, Mode: int(e.Mode()), UID: int(e.Stat.Uid), GID: int(e.Stat.Gid)}
+	switch {
+	case !e.Exists():
+		n.Type = host.Absent
+	case e.IsDir():
+		n.Type = host.Dir
+	case e.IsLink():
+		target, err := os.Readlink(real)
+		n.Type, n.Target = host.Link, host.Bytes(target)
+		return n, err
+	}
+	return n, nil
 }
