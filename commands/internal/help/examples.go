@@ -49,7 +49,7 @@ var examples = []struct {
 	{"golem status", []string{
 		"golem status",
 		"golem --on @all status --expect HEAD",
-		"golem status --prometheus > golem.prom",
+		"golem status --prometheus --out golem.prom",
 	}},
 	{"golem pause", []string{
 		"golem pause 'hotfix in nginx.conf, ask Ann'",

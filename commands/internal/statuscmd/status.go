@@ -35,6 +35,7 @@ import (
 type statusOptions struct {
 	prometheus bool
 	expect     command.Optional[string]
+	out        command.Optional[string]
 }
 
 // StatusCommand defines golem status.
@@ -48,9 +49,10 @@ func StatusCommand() *command.Spec {
 		Flags: []cli.Flag{
 			command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0"),
 			command.OptionalFlag(&opts.expect, "expect", "exit 3 unless each host matches `COMMIT`, like HEAD"),
+			command.OptionalFlag(&opts.out, "out", "replace `FILE` with the output, in one step"),
 		},
 		CheckArgs: command.NoArgs, ReadOnly: true, OnForgottenSudo: command.Refuse,
-		Prepare: opts.checkFlags, Run: opts.run, RunRemote: opts.runRemote,
+		Prepare: opts.checkFlags, Run: opts.withOut(opts.run), RunRemote: opts.withOut(opts.runRemote),
 	}
 }
 
