@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/internal/backup/series"
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/room"
+	"golem/reconcilers/port"
 )
 
 // A download is the part of a saved path that goes to one file system. restic writes it to a scratch directory there, so
@@ -29,6 +30,9 @@ type download struct {
 
 // fetched returns the place of a path of the snapshot in the scratch directory.
 func (d download) fetched(source string) string { return d.scratch + "/tree" + source }
+
+// markers returns the directory for golem's notes while the files move into place.
+func (d download) markers() string { return d.scratch + "/markers-" + port.HashText(d.target)[:16] }
 
 func (j *job) downloads() (all []download) {
 	for _, row := range j.rows(targetsFile, "\t", 3) {

@@ -69,7 +69,9 @@ func (p *placer) stopAndMove(ctx context.Context) (err error) {
 
 func (p *placer) handOverAsides() (err error) {
 	for _, d := range p.job.downloads() {
-		err = errors.Join(err, files.HandOver(p.host, p.asideOf(d)))
+		if p.job.mode() == replaceMode {
+			err = errors.Join(err, files.HandOver(p.host, p.asideOf(d), d.markers()))
+		}
 	}
 	return err
 }
@@ -120,7 +122,8 @@ func (p *placer) asideOf(d download) string {
 func (p *placer) eachPlacement(phase func(files.Placement) error) error {
 	for _, d := range p.job.downloads() {
 		one := files.Placement{
-			Host: p.host, Aside: p.asideOf(d), Replaces: p.job.mode() == replaceMode, KeepsExtraChildren: p.restoresCertificates(),
+			Host: p.host, Aside: p.asideOf(d), Markers: d.markers(),
+			Replaces: p.job.mode() == replaceMode, KeepsExtraChildren: p.restoresCertificates(),
 			ClaimOn: func(file string) claims.Claim { return p.claimOn(d, file) }, Spares: p.spares,
 		}
 		err := p.withFetched(d, d.source, func(restored files.Entry) error {

@@ -88,10 +88,13 @@ func describeLacking(lacking []string) string {
 // skipper returns a function that reports whether a path is at or below a path in Except.
 // Except may list thousands of an archive's files.
 func (p Part) skipper() func(file string) bool {
-	isExcepted := memberOf(p.Except)
+	isExcepted, longest := memberOf(p.Except), 0
+	for _, file := range p.Except {
+		longest = max(longest, len(file))
+	}
 	return func(file string) bool {
-		for ; len(file) > 1; file = path.Dir(file) {
-			if isExcepted(file) {
+		for end := min(len(file), longest); end > 1; end-- { // so the work does not grow with a file's depth
+			if (end == len(file) || file[end] == '/') && isExcepted(file[:end]) {
 				return true
 			}
 		}

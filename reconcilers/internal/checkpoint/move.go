@@ -138,7 +138,7 @@ func (l locator) surveyPresent(ctx context.Context, source *Checkpoint, i int, p
 	if lacking, err = l.spareDeclared(ctx, source, i, present); err != nil {
 		return nil, err
 	}
-	_, err = l.measure(present)
+	_, err = l.measure(ctx, present)
 	return lacking, err
 }
 

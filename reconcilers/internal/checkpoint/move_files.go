@@ -22,6 +22,9 @@ type transfer struct {
 	staged, aside, kept string
 }
 
+// markers returns the directory for golem's notes during the move.
+func (t transfer) markers() string { return t.aside + ".markers" }
+
 // byPresentPath turns a test of the present paths into one of the paths in source.
 func (t transfer) byPresentPath(test func(string) bool) func(string) bool {
 	return func(file string) bool { return test(t.present.Path + strings.TrimPrefix(file, t.source)) }
@@ -90,7 +93,7 @@ func (s Store) withPlacement(t transfer, use func(files.Placement) error) error 
 	return s.withOwn(t.staged, func(staged files.Entry) error {
 		return files.With(s.Host, t.present.Path, func(present files.Entry) error {
 			return use(files.Placement{
-				Host: s.Host, Restored: staged, Target: present, Aside: t.aside, Replaces: true, Spares: skips,
+				Host: s.Host, Restored: staged, Target: present, Aside: t.aside, Markers: t.markers(), Replaces: true, Spares: skips,
 				ClaimOn: func(file string) claims.Claim { return claims.Claim{Content: skips(file), Exists: isGolemsDir(file)} },
 			})
 		})
@@ -109,7 +112,7 @@ func (s Store) moveAside(t transfer) error {
 			if aside.Exists() && !files.IsCopyOf(p.Target, aside) {
 				return fmt.Errorf("move aside %s: a program has created it again; stop that program, and move the file away", p.Target.Path)
 			}
-			return files.MoveOut(s.Host, p.Target, aside)
+			return p.MoveOut(p.Target, aside)
 		})
 	})
 }
@@ -118,11 +121,11 @@ func (s Store) moveIn(t transfer) error { return s.withPlacement(t, files.Placem
 
 // keepDisplaced completes the checkpoints of the present data.
 func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
-	if err := s.noteLateWriters(m); err != nil {
+	if err := s.noteLateWriters(ctx, m); err != nil {
 		return err
 	}
 	err := m.eachPath(func(t transfer) (err error) {
-		if err := files.HandOver(s.Host, t.aside); err != nil {
+		if err := files.HandOver(s.Host, t.aside, t.markers()); err != nil {
 			return err
 		}
 		if t.aside != t.kept {
@@ -151,6 +154,9 @@ func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
 // clearWork deletes the present files from the places that services can reach, once a checkpoint has them.
 func (s Store) clearWork(m *Move) error {
 	return m.eachPath(func(t transfer) error {
+		if err := files.RemoveAll(s.Host, t.markers()); err != nil {
+			return err
+		}
 		isHome := slices.ContainsFunc(t.owner.Parts, func(p Part) bool { return p.Home == t.present.Work })
 		switch {
 		case t.aside == t.kept:

@@ -90,7 +90,7 @@ func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem,
 	}
 	for _, p := range parts {
 		l.place(&p)
-		mounted, err := l.measure(&p)
+		mounted, err := l.measure(ctx, &p)
 		if err != nil {
 			return err
 		}
@@ -100,15 +100,15 @@ func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem,
 }
 
 // measure sets the size of a part's present files. It leaves out the file systems that are mounted inside, and returns them.
-func (l locator) measure(p *Part) (mounted []string, err error) {
+func (l locator) measure(ctx context.Context, p *Part) (mounted []string, err error) {
 	p.Bytes = absent
 	var device uint64
-	isExcepted := p.skipper()
+	isExcepted, root := p.skipper(), strings.TrimSuffix(l.real("/"), "/")
 	skips := func(file string) bool {
 		if isExcepted(file) {
 			return true
 		}
-		isMount := file != p.Path && l.mounts.Has(l.real(file))
+		isMount := file != p.Path && l.mounts.Has(root+file)
 		if isMount {
 			mounted = append(mounted, file)
 		}
@@ -123,7 +123,7 @@ func (l locator) measure(p *Part) (mounted []string, err error) {
 			return fs.SkipDir
 		}
 		p.Bytes += e.Allocated()
-		return nil
+		return ctx.Err()
 	}}.Walk(l.Host, p.Path)
 	p.Except = slices.Concat(p.Except, mounted)
 	return mounted, err

@@ -37,7 +37,7 @@ func (s Store) fill(ctx context.Context, c *Checkpoint) (notes []string, err err
 			return nil, err
 		}
 	}
-	before, err := s.stampOf(c)
+	before, err := s.stampOf(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (s Store) fill(ctx context.Context, c *Checkpoint) (notes []string, err err
 		}
 		notes = append(notes, more...)
 	}
-	if err := s.checkUnchanged(c, before); err != nil {
+	if err := s.checkUnchanged(ctx, c, before); err != nil {
 		return nil, err
 	}
 	return notes, s.sync(c)

@@ -71,11 +71,11 @@ func (s Store) isInUnit(cgroups, name string) bool {
 
 // writersBelow returns a clause like "worker (process 7) has /srv/a.db open for writing" for each writer at or below a path.
 // In a directory, it looks only at open files with a matching name, because a look at a dead network mount would hang.
-func (open openFiles) writersBelow(h *host.Host, top string, skips func(string) bool) ([]string, error) {
+func (open openFiles) writersBelow(ctx context.Context, h *host.Host, top string, skips func(string) bool) ([]string, error) {
 	byPID := map[int]string{}
 	err := files.Walker{Skips: skips, Visit: func(e files.Entry) error {
-		if !e.IsFile() {
-			return nil
+		if err := ctx.Err(); err != nil || !e.IsFile() {
+			return err
 		}
 		candidates := open[e.Name]
 		if e.Path == top { // a single file may be mounted under another name
@@ -119,7 +119,7 @@ func (s Store) refuseOtherWriters(ctx context.Context, m *Move) error {
 		return err
 	}
 	return m.eachPath(func(t transfer) error {
-		writers, err := open.writersBelow(s.Host, t.present.Path, t.present.skipper())
+		writers, err := open.writersBelow(ctx, s.Host, t.present.Path, t.present.skipper())
 		if len(writers) > 0 {
 			return port.WithHint(strings.Join(writers, "; "),
 				"golem does not stop that program, and its writes would miss the restored data; stop it, and roll back again")
@@ -129,13 +129,13 @@ func (s Store) refuseOtherWriters(ctx context.Context, m *Move) error {
 }
 
 // noteLateWriters names the programs that have opened a present file since refuseOtherWriters, as after a kill of golem.
-func (s Store) noteLateWriters(m *Move) error {
+func (s Store) noteLateWriters(ctx context.Context, m *Move) error {
 	open, err := s.readOpenFiles(nil)
 	if err != nil {
 		return err
 	}
 	return m.eachPath(func(t transfer) error {
-		writers, err := open.writersBelow(s.Host, t.aside, nil)
+		writers, err := open.writersBelow(ctx, s.Host, t.aside, nil)
 		for _, writer := range writers {
 			m.Notes = append(m.Notes, "The program "+writer+". Restart it now: the rollback has replaced that file, so the writes miss the restored data.")
 		}
@@ -150,7 +150,7 @@ type stamp struct {
 }
 
 // stampOf leaves the directories out of the sum, since their times also change with excluded files.
-func (s Store) stampOf(c *Checkpoint) (result stamp, _ error) {
+func (s Store) stampOf(ctx context.Context, c *Checkpoint) (result stamp, _ error) {
 	var latest int64
 	visit := func(e files.Entry) error {
 		changed := e.Stat.Ctim.Nano()
@@ -162,7 +162,7 @@ func (s Store) stampOf(c *Checkpoint) (result stamp, _ error) {
 			fmt.Fprintln(hash, e.Path, e.Stat.Size, changed)
 			result.sum += hash.Sum64()
 		}
-		return nil
+		return ctx.Err()
 	}
 	for _, p := range c.Parts {
 		if p.Path == "" {
@@ -177,8 +177,8 @@ func (s Store) stampOf(c *Checkpoint) (result stamp, _ error) {
 }
 
 // checkUnchanged fails if the files of a checkpoint's data have changed since a stamp.
-func (s Store) checkUnchanged(c *Checkpoint, before stamp) error {
-	after, err := s.stampOf(c)
+func (s Store) checkUnchanged(ctx context.Context, c *Checkpoint, before stamp) error {
+	after, err := s.stampOf(ctx, c)
 	if err != nil || after.sum == before.sum {
 		return err
 	}

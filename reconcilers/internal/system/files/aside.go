@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -15,108 +14,133 @@ import (
 	"golem/reconcilers/internal/claims"
 )
 
-// modelName is an empty directory in Placement.Aside. It keeps the owner and mode of the target until HandOver, because MoveIn
-// gives the target those of the snapshot.
-const modelName = ".golem-owner-and-mode"
+const (
+	// modelName is an empty directory in Placement.Markers. It keeps the owner and mode of the target until HandOver, because
+	// MoveIn gives the target those of the snapshot.
+	modelName = "owner-and-mode"
+	// oldModelName is where golem 1.5 and earlier kept that directory, inside Placement.Aside.
+	oldModelName = ".golem-owner-and-mode"
+)
 
-// openAside opens a directory for present files. It creates a missing one like the directory that the files come from.
-func (p Placement) openAside(dir string) (*os.File, error) {
-	if dir == p.Aside {
-		return p.openTop()
-	}
-	opened, err := OpenDir(p.Host, dir)
-	if !errors.Is(err, fs.ErrNotExist) || !host.Beneath(dir, p.Aside) {
-		return opened, err
-	}
-	parent, err := p.openAside(path.Dir(dir))
-	if err != nil {
-		return nil, err
-	}
-	defer parent.Close()
-	model, err := OpenDir(p.Host, p.Target.Path+strings.TrimPrefix(dir, p.Aside))
-	if err != nil {
-		return nil, err
-	}
-	defer model.Close()
-	opened, err = PrivateDir(p.Host, dir)
-	if err != nil {
-		return nil, err
-	}
-	copyFlags(model, opened)
-	if err := CopyMetadata(model, opened, claims.Claim{}); err != nil {
-		return nil, errors.Join(err, opened.Close())
-	}
-	return opened, nil
+// A mirror is the counterpart in Placement.Aside of a present directory. It is created when it is first needed. All access
+// goes through open directories, since a path of the data may be too long for a system call.
+type mirror struct {
+	placement Placement
+	parent    *mirror // nil for the target
+	present   *os.File
+	opened    *os.File
 }
 
-// openTop opens p.Aside. If all files move aside, it first notes the target's owner and mode there.
-func (p Placement) openTop() (*os.File, error) {
+// asideOf returns the place in p.Aside of a present path.
+func (p Placement) asideOf(file string) string {
+	return p.Aside + strings.TrimPrefix(file, p.Target.Path)
+}
+
+// open returns the directory, which stays open until close. It creates a missing one like the present directory.
+func (m *mirror) open() (_ *os.File, err error) {
+	switch {
+	case m.opened != nil:
+	case m.parent == nil:
+		m.opened, err = m.placement.openTop(m.present)
+	default:
+		err = m.openInParent()
+	}
+	return m.opened, err
+}
+
+func (m *mirror) openInParent() error {
+	parent, err := m.parent.open()
+	if err != nil {
+		return err
+	}
+	e, err := At(int(parent.Fd()), m.placement.asideOf(m.present.Name()))
+	if err != nil {
+		return err
+	}
+	isNew := !e.Exists()
+	if isNew {
+		if err := unix.Mkdirat(e.Dir, e.Name, 0o700); err != nil {
+			return host.Wrap(err, "create", e.Path)
+		}
+	}
+	e.Stat.Mode = unix.S_IFDIR // so that Open refuses any other type
+	if m.opened, err = e.Open(); err != nil || !isNew {
+		return err
+	}
+	copyFlags(m.present, m.opened)
+	return CopyMetadata(m.present, m.opened, claims.Claim{})
+}
+
+// create creates the directory, even if no file moves there.
+func (m *mirror) create() error {
+	opened, err := m.open()
+	if err != nil {
+		return err
+	}
+	return CopyMetadata(m.present, opened, claims.Claim{}) // a crash may have come right after its creation
+}
+
+func (m *mirror) close() {
+	if m.opened != nil {
+		m.opened.Close()
+	}
+}
+
+// openTop opens p.Aside. If all files move aside, it first notes the target's owner and mode.
+func (p Placement) openTop(target *os.File) (*os.File, error) {
 	top, err := PrivateDir(p.Host, p.Aside)
 	if err != nil || !p.Replaces {
 		return top, err
 	}
-	if err := p.noteModel(top); err != nil {
+	if err := p.noteModel(target, top); err != nil {
 		return nil, errors.Join(err, top.Close())
 	}
 	return top, nil
 }
 
-// noteModel writes the model while top has nothing else. So a crash in between is mended, and no directory that was there
+// noteModel writes the model while top is empty. So a crash in between is mended, and no directory that was there
 // before ever gets a model.
-func (p Placement) noteModel(top *os.File) error {
-	names, err := top.Readdirnames(2)
-	if err != nil && !errors.Is(err, io.EOF) {
+func (p Placement) noteModel(target, top *os.File) error {
+	if _, err := top.Readdirnames(1); !errors.Is(err, io.EOF) {
 		return err
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return name != modelName }) {
-		return nil
+	markers, err := PrivateDir(p.Host, p.Markers)
+	if err != nil {
+		return err
 	}
-	if err := unix.Mkdirat(int(top.Fd()), modelName, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return host.Wrap(err, "create a directory in", p.Aside)
+	defer markers.Close()
+	if err := unix.Mkdirat(int(markers.Fd()), modelName, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return host.Wrap(err, "create a directory in", p.Markers)
 	}
-	model, err := openModel(top)
+	model, err := openChild(markers, modelName)
 	if err != nil {
 		return err
 	}
 	defer model.Close()
-	target, err := p.Target.Open()
-	if err != nil {
-		return err
-	}
-	defer target.Close()
 	return CopyMetadata(target, model, claims.Claim{})
 }
 
-func openModel(top *os.File) (*os.File, error) {
-	model, err := At(int(top.Fd()), path.Join(top.Name(), modelName))
-	if err != nil {
-		return nil, err
-	}
-	return model.Open()
+func openChild(dir *os.File, name string) (*os.File, error) {
+	return Entry{Dir: int(dir.Fd()), Name: name, Path: path.Join(dir.Name(), name), Stat: unix.Stat_t{Mode: unix.S_IFDIR}}.Open()
 }
 
-// mirrorDir creates the counterpart of a present directory in p.Aside, even if no file moves there.
-func (p Placement) mirrorDir(present *os.File) error {
-	mirror, err := p.openAside(p.Aside + strings.TrimPrefix(present.Name(), p.Target.Path))
-	if err != nil {
-		return err
-	}
-	defer mirror.Close()
-	return CopyMetadata(present, mirror, claims.Claim{}) // a crash may have come right after its creation
-}
-
-// HandOver gives a Placement's Aside the owner and mode that its target had. Call it once MoveIn is durably done. It can be repeated.
-func HandOver(h *host.Host, aside string) error {
+// HandOver gives the Aside of a Placement with Replaces the owner and mode that its target had. Call it once MoveIn is
+// durably done. It can be repeated as long as the markers are there.
+func HandOver(h *host.Host, aside, markers string) error {
 	top, err := OpenDir(h, aside)
-	if host.NoDir(err) || errors.Is(err, unix.ELOOP) {
+	if host.NoDir(err) {
 		return nil // nothing has moved aside, or only a file or link
 	}
 	if err != nil {
 		return err
 	}
 	defer top.Close()
-	model, err := openModel(top)
-	if errors.Is(err, fs.ErrNotExist) {
+	model, err := OpenDir(h, path.Join(markers, modelName))
+	isOld := host.NoDir(err)
+	if isOld {
+		model, err = openChild(top, oldModelName)
+	}
+	if host.NoDir(err) {
 		return nil
 	}
 	if err != nil {
@@ -127,8 +151,11 @@ func HandOver(h *host.Host, aside string) error {
 	if err == nil && int(self.Stat.Uid) == h.UID { // otherwise, its owner has it already
 		err = CopyMetadata(model, top, claims.Claim{})
 	}
-	if err != nil {
+	if err != nil || !isOld {
 		return err
 	}
-	return host.Wrap(unix.Unlinkat(int(top.Fd()), modelName, unix.AT_REMOVEDIR), "finish", aside)
+	if err := unix.Unlinkat(int(top.Fd()), oldModelName, unix.AT_REMOVEDIR); !errors.Is(err, unix.ENOTEMPTY) {
+		return host.Wrap(err, "finish", aside)
+	}
+	return nil // the application has files under that name
 }

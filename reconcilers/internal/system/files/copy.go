@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -88,7 +87,7 @@ func (c *Copier) copyDir(ctx context.Context, from, to Entry) error {
 	defer target.Close()
 	copyFlags(source, target)
 	err = eachName(source, func(name string) error {
-		file := path.Join(from.Path, name)
+		file := childOf(from.Path, name)
 		if c.Skips != nil && c.Skips(file) {
 			return nil
 		}
@@ -96,7 +95,7 @@ func (c *Copier) copyDir(ctx context.Context, from, to Entry) error {
 		if err != nil {
 			return err
 		}
-		return c.copy(ctx, child, Entry{Dir: int(target.Fd()), Name: name, Path: path.Join(to.Path, name)})
+		return c.copy(ctx, child, Entry{Dir: int(target.Fd()), Name: name, Path: childOf(to.Path, name)})
 	})
 	if err != nil {
 		return err

@@ -28,6 +28,9 @@ type Placement struct {
 	Target   Entry
 	// Aside is the path for the present files. It is created when needed, and only root can enter it until HandOver.
 	Aside string
+	// Markers is the path for golem's own notes on the placement, in a directory that only root can enter, and on the file
+	// system of Aside. It is created when needed. The caller deletes it after HandOver.
+	Markers string
 	// Replaces moves all present files aside, and not only those that the snapshot has, too.
 	Replaces bool
 	// KeepsExtraChildren leaves a direct child of Target in place if the snapshot lacks that child, even with Replaces.
@@ -42,12 +45,12 @@ type Placement struct {
 // With Replaces, Aside gets each directory, too: a database refuses its files without the empty ones.
 func (p Placement) MakeRoom() error {
 	if p.Restored.IsDir() {
-		return p.makeRoomIn(p.Restored, p.Target)
+		return p.makeRoomIn(p.Restored, p.Target, nil)
 	}
 	for _, suffix := range JournalSuffixes {
 		journal, err := At(p.Target.Dir, p.Target.Path+suffix)
 		if err == nil && journal.IsFile() {
-			err = p.moveAside(journal)
+			err = p.moveAside(journal, nil)
 		}
 		if err != nil {
 			return err
@@ -56,8 +59,9 @@ func (p Placement) MakeRoom() error {
 	return nil
 }
 
-// makeRoomIn handles one present directory. The snapshot's entry of that name need not exist.
-func (p Placement) makeRoomIn(restored, present Entry) error {
+// makeRoomIn handles one present directory. The snapshot's entry of that name need not exist. In this file, the mirror
+// above is that of the entry's directory, and nil for the target.
+func (p Placement) makeRoomIn(restored, present Entry, above *mirror) error {
 	if !present.IsDir() || (!restored.IsDir() && !p.Replaces) {
 		return nil
 	}
@@ -75,15 +79,18 @@ func (p Placement) makeRoomIn(restored, present Entry) error {
 		defer other.Close()
 		inSnapshot = func(file string) (Entry, error) { return At(int(other.Fd()), file) }
 	}
-	if p.Replaces && present.Path != p.Target.Path {
-		if err := p.mirrorDir(dir); err != nil {
+	own := &mirror{placement: p, parent: above, present: dir}
+	defer own.close()
+	if p.Replaces && above != nil {
+		if err := own.create(); err != nil {
 			return err
 		}
 	}
-	return eachName(dir, func(name string) error { return p.makeRoomAt(int(dir.Fd()), path.Join(present.Path, name), inSnapshot) })
+	return eachName(dir, func(name string) error { return p.makeRoomAt(own, childOf(present.Path, name), inSnapshot) })
 }
 
-func (p Placement) makeRoomAt(dir int, file string, inSnapshot func(string) (Entry, error)) error {
+func (p Placement) makeRoomAt(above *mirror, file string, inSnapshot func(string) (Entry, error)) error {
+	dir := int(above.present.Fd())
 	// SQLite would apply a stale journal to the restored database, and corrupt it.
 	isStaleJournal := slices.ContainsFunc(JournalSuffixes, func(suffix string) bool {
 		database, hasSuffix := strings.CutSuffix(file, suffix)
@@ -107,13 +114,13 @@ func (p Placement) makeRoomAt(dir int, file string, inSnapshot func(string) (Ent
 	}
 	if !present.IsDir() {
 		if p.Replaces || isStaleJournal {
-			return p.moveAside(present)
+			return p.moveAside(present, above)
 		}
 		return nil
 	}
 	restored, err := inSnapshot(file)
 	if err == nil {
-		err = p.makeRoomIn(restored, present)
+		err = p.makeRoomIn(restored, present, above)
 	}
 	isSurplus := p.Replaces && !restored.IsDir() && !p.ClaimOn(file).Exists
 	if err != nil || !isSurplus {
@@ -126,9 +133,9 @@ func (p Placement) makeRoomAt(dir int, file string, inSnapshot func(string) (Ent
 }
 
 // MoveIn moves the restored files to the target.
-func (p Placement) MoveIn() error { return p.moveIn(p.Restored, p.Target.Dir, p.Target.Path) }
+func (p Placement) MoveIn() error { return p.moveIn(p.Restored, p.Target.Dir, p.Target.Path, nil) }
 
-func (p Placement) moveIn(restored Entry, dir int, file string) error {
+func (p Placement) moveIn(restored Entry, dir int, file string, above *mirror) error {
 	present, err := At(dir, file)
 	switch {
 	case err != nil, !restored.Exists():
@@ -137,17 +144,17 @@ func (p Placement) moveIn(restored Entry, dir int, file string) error {
 	case p.ClaimOn(file).Content:
 		return host.Wrap(os.RemoveAll(host.ProcPath(restored.Dir, restored.Name)), "drop the snapshot's", file)
 	case restored.IsDir() && present.IsDir():
-		return errors.Join(removeTransit(dir), p.mergeDirs(restored, present)) // a crash may have come right after a copy
+		return errors.Join(p.removeTransit(dir), p.mergeDirs(restored, present, above)) // a crash may have come right after a copy
 	case !haveSameContent(restored, present):
-		if err := p.moveAside(present); err != nil {
+		if err := p.moveAside(present, above); err != nil {
 			return err
 		}
 	}
-	return moveRestored(p.Host, restored, present)
+	return p.moveRestored(restored, present)
 }
 
 // mergeDirs keeps the present directory, since it may be a mount point, or be mounted in a container.
-func (p Placement) mergeDirs(restored, present Entry) error {
+func (p Placement) mergeDirs(restored, present Entry, above *mirror) error {
 	from, err := restored.Open()
 	if err != nil {
 		return err
@@ -161,15 +168,17 @@ func (p Placement) mergeDirs(restored, present Entry) error {
 	if err := CopyMetadata(from, to, p.ClaimOn(present.Path)); err != nil { // first, so that no private file is open meanwhile
 		return err
 	}
+	own := &mirror{placement: p, parent: above, present: to}
+	defer own.close()
 	for hasMoved := true; hasMoved; { // some file systems skip names while a directory shrinks
 		hasMoved = false
 		err := eachName(from, func(name string) error {
-			child, err := At(int(from.Fd()), path.Join(present.Path, name))
+			child, err := At(int(from.Fd()), childOf(present.Path, name))
 			if err != nil {
 				return err
 			}
 			hasMoved = true
-			return p.moveIn(child, int(to.Fd()), child.Path)
+			return p.moveIn(child, int(to.Fd()), child.Path, own)
 		})
 		if _, seekErr := from.Seek(0, io.SeekStart); err != nil || seekErr != nil {
 			return errors.Join(err, seekErr)
@@ -189,13 +198,17 @@ func haveSameContent(a, b Entry) bool {
 }
 
 // moveAside moves a present entry to its place at or below p.Aside. It overwrites no other content there.
-func (p Placement) moveAside(e Entry) error {
-	place := p.Aside + strings.TrimPrefix(e.Path, p.Target.Path)
-	dir, err := p.openAside(path.Dir(place))
+func (p Placement) moveAside(e Entry, above *mirror) (err error) {
+	place := p.asideOf(e.Path)
+	var dir *os.File
+	if above != nil {
+		dir, err = above.open()
+	} else if dir, err = OpenDir(p.Host, path.Dir(place)); err == nil {
+		defer dir.Close()
+	}
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
 	free, err := At(int(dir.Fd()), place)
 	for n := 1; err == nil && free.Exists() && !IsCopyOf(e, free); n++ {
 		free, err = At(int(dir.Fd()), fmt.Sprintf("%s.~%d~", place, n))
@@ -203,7 +216,7 @@ func (p Placement) moveAside(e Entry) error {
 	if err != nil {
 		return err
 	}
-	return MoveOut(p.Host, e, free)
+	return p.MoveOut(e, free)
 }
 
 // IsCopyOf reports whether an entry is the copy of a file that an interrupted MoveOut has made.

@@ -18,7 +18,7 @@ import (
 // drawTree creates random files, directories and links to outside. Each file's content is its first path.
 func drawTree(t *rapid.T, dir, outside string, depth int) {
 	err := os.Mkdir(dir, 0o755)
-	for _, name := range []string{"a", "a-wal", "line\nbreak"} {
+	for _, name := range []string{"a", "a-wal", "line\nbreak", oldModelName, ".golem-in-transit"} {
 		switch file := dir + "/" + name; rapid.IntRange(0, min(3, depth+2)).Draw(t, "type") {
 		case 1:
 			err = errors.Join(err, os.WriteFile(file, []byte(file), 0o644))
@@ -62,7 +62,7 @@ func TestLawAPlacementThatCrashesAnywhereLosesNoFileAndFollowsNoLink(t *testing.
 		drawTree(r, top+"/restored", outside, 2)
 		drawTree(r, top+"/target", outside, 2)
 		before, stepsLeft := placesIn(r, top), rapid.IntRange(1, 30).Draw(r, "steps before the crash")
-		p := Placement{Host: h, Aside: top + "/aside", Replaces: rapid.Bool().Draw(r, "replaces"), Spares: func(string) bool { return false }}
+		p := Placement{Host: h, Aside: top + "/aside", Markers: top + "/markers", Replaces: rapid.Bool().Draw(r, "replaces"), Spares: func(string) bool { return false }}
 		p.ClaimOn = func(string) claims.Claim {
 			stepsLeft--
 			if stepsLeft == 0 {

@@ -74,7 +74,7 @@ func TestLawWhereARenameAnswersEXDEVAPlacementThatCrashesAnywhereIsExact(t *test
 				r.Fatal(err)
 			}
 		}
-		if err := HandOver(h, own+"/aside"); err != nil {
+		if err := HandOver(h, own+"/aside", own+"/markers"); err != nil {
 			r.Fatal(err)
 		}
 		if got := listTree(r, data); !maps.Equal(got, restored) {
@@ -92,7 +92,7 @@ func place(h *host.Host, own, data string, phase func(Placement) error) error {
 	return With(h, own+"/restored", func(restored Entry) error {
 		return With(h, data, func(target Entry) error {
 			return phase(Placement{
-				Host: h, Restored: restored, Target: target, Aside: own + "/aside", Replaces: true,
+				Host: h, Restored: restored, Target: target, Aside: own + "/aside", Markers: own + "/markers", Replaces: true,
 				Spares: func(string) bool { return false }, ClaimOn: func(string) claims.Claim { return claims.Claim{} },
 			})
 		})

@@ -1,7 +1,7 @@
 // Package files reads, copies and moves trees of data, for backups and checkpoints. Their owners can change them at any time,
 // so all access goes through open directories, and follows no link but root's. Memory does not grow with the number of files.
 //
-//   - walk.go visits a tree, and mounts.go resolves a path without hanging on a dead network mount.
+//   - walk.go visits a tree, and mounts.go lets package links resolve a path without hanging on a dead network mount.
 //   - owners.go gives restored files the numbers that their owners have on this host.
 //   - place.go moves a restored tree into place, and present files aside. aside.go makes the directories for those.
 //   - copy.go copies a tree. rename.go moves one entry, by a copy if it must.
@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -91,6 +92,9 @@ func (e Entry) Open() (*os.File, error) {
 
 func (e Entry) xattrs() host.LinkXattrs { return host.LinkXattrs{Path: host.ProcPath(e.Dir, e.Name)} }
 
+// childOf is path.Join for a clean directory. Cleaning each path anew would make a deep tree slow.
+func childOf(dir, name string) string { return strings.TrimSuffix(dir, "/") + "/" + name }
+
 // eachName calls visit for each name in an open directory.
 func eachName(dir *os.File, visit func(name string) error) error {
 	for {
@@ -152,7 +156,7 @@ func (w Walker) WalkAt(parent int, file string) error {
 	defer dir.Close()
 	var visitErr error
 	err = eachName(dir, func(name string) error {
-		visitErr = w.WalkAt(int(dir.Fd()), path.Join(file, name))
+		visitErr = w.WalkAt(int(dir.Fd()), childOf(file, name))
 		return visitErr
 	})
 	if visitErr != nil {
