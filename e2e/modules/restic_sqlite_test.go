@@ -50,3 +50,41 @@ func TestTwentySnapshotsOfABusySQLiteFileAreSoundAndNoWriteFails(t *testing.T) {
 	m.Sh("golem-restic accept app; golem-restic run")
 	backUpWhole(m)
 }
+
+// oddDatabases makes databases in both modes, each with another file or link under the name of a side file. Two more are
+// as a crash leaves them: one in a transaction, and one whose committed rows are only in its log.
+const oddDatabases = `import os, sqlite3
+os.makedirs("/srv/app"); os.chdir("/srv/app")
+def create(name, mode):
+    db = sqlite3.connect(name, isolation_level=None)
+    db.executescript("PRAGMA journal_mode = %s; PRAGMA cache_size = 1; CREATE TABLE rows (body); INSERT INTO rows VALUES (1), (2)" % mode)
+    return db
+for mode in "DELETE", "WAL":
+    create(mode + ".db", mode).close()
+    for suffix in "-journal", "-wal", "-shm":
+        create(mode + suffix + ".db", mode).close()
+        open(mode + suffix + ".db" + suffix, "w").write("an upload")
+create("link.db", "DELETE").close()
+os.symlink("DELETE-wal.db-wal", "link.db-journal")
+crashed, logged = create("crashed.db", "DELETE"), create("logged.db", "WAL")
+crashed.executescript("BEGIN; INSERT INTO rows SELECT zeroblob(900000) FROM rows")
+os.remove("logged.db-shm")
+os._exit(0)
+`
+
+func TestABackupChangesNoFileBesideASQLiteFile(t *testing.T) {
+	t.Parallel()
+	m := bootWithStore(t, t.TempDir())
+	installPython(m)
+	m.Must("python3", "-c", oddDatabases)
+	declareWithBackup(m, datasetLeaf("app"))
+	m.Apply()
+	const fingerprint = "cd /srv/app; find . ! -type d -printf '%p %y %m %T@\\n' | sort; md5sum *"
+	before := m.Sh(fingerprint)
+	backUpWhole(m)
+	wantOutput(m, fingerprint, before)
+
+	m.Sh("golem-restic restore latest app")
+	wantOutput(m, "cd /srv/app; cat *.db-* | wc -c; readlink link.db-journal; rm *.db-*", "63\nDELETE-wal.db-wal\n")
+	wantOutput(m, "for db in /srv/app/*; do "+checkSQLite+"$db; done | uniq -c | xargs", "11 ok 2\n")
+}

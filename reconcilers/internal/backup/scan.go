@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"golem/internal/links"
+	"golem/internal/lists"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/restic"
 	"golem/reconcilers/internal/backup/series"
@@ -24,6 +25,7 @@ type sqliteFile struct {
 	path    string
 	in      string       // the item's path that has the file
 	counted series.Count // the file and its journals, at the time of the scan
+	foreign []string     // the suffixes of journals whose names belong to other files
 }
 
 // A scanner finds and counts the files of items, and works out which ones restic must leave out.
@@ -243,13 +245,13 @@ func (s *scan) visit(e files.Entry) {
 		return
 	}
 	s.copy.HasDatabaseFiles = true
-	counted := series.Count{Files: 1, Bytes: e.Size()}
-	for _, suffix := range files.JournalSuffixes {
+	counted, sides := series.Count{Files: 1, Bytes: e.Size()}, sqlitecopy.SideFilesOf(e)
+	for _, suffix := range sides.Own {
 		if journal, err := os.Lstat(e.Path + suffix); err == nil && e.Path != s.top.Real && !s.excluded.Match(e.Path+suffix) {
 			counted.Files, counted.Bytes = counted.Files+1, counted.Bytes+journal.Size()
 		}
 	}
-	s.copy.sqliteFiles = append(s.copy.sqliteFiles, sqliteFile{e.Path, s.top.Path, counted})
+	s.copy.sqliteFiles = append(s.copy.sqliteFiles, sqliteFile{e.Path, s.top.Path, counted, sides.Foreign})
 }
 
 // copySQLiteFiles replaces each SQLite file and its journals by a consistent copy, in restic's view and in the counts.
@@ -269,7 +271,7 @@ func (s *scanner) copySQLiteFiles(ctx context.Context, view *sqlitecopy.View, co
 				}
 				continue
 			}
-			for _, suffix := range files.JournalSuffixes {
+			for _, suffix := range lists.Without(files.JournalSuffixes, db.foreign) {
 				s.omitted = append(s.omitted, db.path+suffix)
 			}
 			count := c.Counts[db.in]

@@ -21,19 +21,24 @@ import (
 
 // The first arguments by which golem starts itself as the child.
 const (
-	copyVerb  = "--copy-sqlite-file"
-	checkVerb = "--check-sqlite-file"
+	copyVerb    = "--copy-sqlite-file"
+	recoverVerb = "--recover-sqlite-file" // copyVerb for a private copy, which SQLite may repair
+	checkVerb   = "--check-sqlite-file"
 )
 
 // Inside runs the child if args are a child's. It must be called before golem does anything else.
 func Inside(args []string) (code int, did bool) {
-	if len(args) != 3 || (args[1] != copyVerb && args[1] != checkVerb) {
+	if len(args) != 3 || !slices.Contains([]string{copyVerb, recoverVerb, checkVerb}, args[1]) {
 		return 0, false
 	}
 	name, err := becomeOwner(args[2])
-	if err == nil && args[1] == copyVerb {
-		err = copyDatabase(name, os.Stdout)
-	} else if err == nil {
+	switch {
+	case err != nil:
+	case args[1] == copyVerb:
+		err = copyLive(name, os.Stdout)
+	case args[1] == recoverVerb:
+		err = copyPages(name, "mode=rw", os.Stdout)
+	default:
 		err = checkDatabase(name)
 	}
 	if err != nil {
@@ -74,17 +79,37 @@ func hasCode(err error, codes ...int) bool {
 	return ok && slices.Contains(codes, failed.Code()&0xff)
 }
 
-// copyDatabase leaves the directory as it was. A read-only connection does not checkpoint an existing write-ahead log, but
-// only a writable one removes the log that it has created itself.
-func copyDatabase(name string, to io.Writer) error {
-	if _, err := os.Lstat(name + "-wal"); err == nil {
-		return copyPages(name, "mode=ro", to)
+var errNeedsRecovery = errors.New("a crash has left its journal")
+
+// copyLive leaves the directory as it was. A read-only connection rolls no journal back, and does not checkpoint an existing
+// write-ahead log. But only a writable one removes the log that it has created itself.
+func copyLive(name string, to io.Writer) error {
+	_, noLog := os.Lstat(name + "-wal")
+	if noLog == nil || !isInWALMode(name) {
+		err := copyPages(name, "mode=ro", to)
+		if failed, ok := errors.AsType[*sqlite.Error](err); ok && failed.Code() == sqlite3.SQLITE_READONLY_ROLLBACK {
+			return errNeedsRecovery
+		}
+		return err
 	}
 	err := copyPages(name, "mode=rw", to)
 	if hasCode(err, sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_READONLY) {
 		return copyPages(name, "mode=ro&immutable=1", to) // no log can be created here, so the owner does not write
 	}
 	return err
+}
+
+// isInWALMode reads a database's header. Call it while SQLite has no lock, which closing the file would release.
+func isInWALMode(name string) bool {
+	const writeVersionAt, walVersion = 18, 2
+	f, err := os.Open(name)
+	if err != nil {
+		return false // SQLite reports the error
+	}
+	defer f.Close()
+	var version [1]byte
+	_, err = f.ReadAt(version[:], writeVersionAt)
+	return err == nil && version[0] == walVersion
 }
 
 // copyPages writes a database's pages as of one moment. In WAL mode it blocks no writer; otherwise, writers wait for it.

@@ -2,6 +2,7 @@
 //
 // A child process (child.go) reads the pages in one transaction, as the file's owner. The copy is then mounted over the
 // original, in a mount namespace that only restic sees. So any restic restores the copy, and the application notices nothing.
+// side_files.go keeps SQLite from changing the files beside a database.
 package sqlitecopy
 
 import (
@@ -79,9 +80,13 @@ func (v *View) Substitute(ctx context.Context, database string) (size int64, err
 		return 0, err
 	}
 	defer copied.Close()
-	err = v.copyWhileRoomLasts(ctx, database, copied)
+	inside, err := host.OpenHost("") // v.host has the root of the host's own namespace
 	if err == nil {
-		err = v.checkAndMount(ctx, copied, database)
+		defer inside.Close()
+		err = v.copyWhileRoomLasts(ctx, inside, database, copied)
+	}
+	if err == nil {
+		err = v.checkAndMount(ctx, inside, copied, database)
 	}
 	if err != nil {
 		return 0, errors.Join(err, os.Remove(copied.Name()))
@@ -90,7 +95,7 @@ func (v *View) Substitute(ctx context.Context, database string) (size int64, err
 	return v.sizes[database], err
 }
 
-func (v *View) copyWhileRoomLasts(ctx context.Context, database string, to *os.File) error {
+func (v *View) copyWhileRoomLasts(ctx context.Context, inside *host.Host, database string, to *os.File) error {
 	original, err := os.Lstat(database)
 	if err != nil {
 		return err
@@ -99,7 +104,7 @@ func (v *View) copyWhileRoomLasts(ctx context.Context, database string, to *os.F
 	if err := margin.Check(v.dir, original.Size()); err != nil {
 		return err
 	}
-	return margin.Watch(ctx, v.dir, func(ctx context.Context) error { return v.runChild(ctx, copyVerb, database, to) })
+	return margin.Watch(ctx, v.dir, func(ctx context.Context) error { return v.copyDatabase(ctx, inside, database, to) })
 }
 
 var malformed = pattern.Of(`malformed|not a database|unsupported file format|^it is damaged`)
@@ -119,12 +124,7 @@ func (v *View) enter() error {
 	return host.Wrap(err, "create", "a mount namespace")
 }
 
-func (v *View) checkAndMount(ctx context.Context, copied *os.File, database string) (err error) {
-	inside, err := host.OpenHost("") // v.host has the root of the host's own namespace
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, inside.Close()) }()
+func (v *View) checkAndMount(ctx context.Context, inside *host.Host, copied *os.File, database string) error {
 	return files.With(inside, database, func(e files.Entry) error {
 		original, err := e.Open()
 		if err != nil {
