@@ -80,19 +80,23 @@ func (v *View) Substitute(ctx context.Context, database string) (size int64, err
 		return 0, err
 	}
 	defer copied.Close()
-	inside, err := host.OpenHost("") // v.host has the root of the host's own namespace
-	if err == nil {
-		defer inside.Close()
-		err = v.copyWhileRoomLasts(ctx, inside, database, copied)
-	}
-	if err == nil {
-		err = v.checkAndMount(ctx, inside, copied, database)
-	}
-	if err != nil {
+	if err := v.copyAndMount(ctx, database, copied); err != nil {
 		return 0, errors.Join(err, os.Remove(copied.Name()))
 	}
 	v.sizes[database], err = copied.Seek(0, io.SeekEnd)
 	return v.sizes[database], err
+}
+
+func (v *View) copyAndMount(ctx context.Context, database string, copied *os.File) (err error) {
+	inside, err := host.OpenHost("") // v.host has the root of the host's own namespace
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, inside.Close()) }()
+	if err := v.copyWhileRoomLasts(ctx, inside, database, copied); err != nil {
+		return err
+	}
+	return v.checkAndMount(ctx, inside, copied, database)
 }
 
 func (v *View) copyWhileRoomLasts(ctx context.Context, inside *host.Host, database string, to *os.File) error {
