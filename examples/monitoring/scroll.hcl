@@ -28,7 +28,7 @@ scroll "node" {
     restart_on = ["/etc/default/prometheus-node-exporter"]
   }
   process "golem-metrics" {
-    command  = ["/bin/sh", "-c", "cd /var/lib/prometheus/node-exporter && golem status --prometheus > golem.new && mv golem.new golem.prom"]
+    command  = ["golem", "status", "--prometheus", "--out", "/var/lib/prometheus/node-exporter/golem.prom"]
     schedule = "*:0/5"
   }
   check "http" { url = "http://${local.addresses.node}/" }
