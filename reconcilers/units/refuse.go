@@ -13,8 +13,13 @@ import (
 	"golem/scrolls"
 )
 
-// refusal is an error about one argument of a service.
+// refusal is an error about one argument of a service. It stops only the leaves that need the unit.
 func refusal(attr, summary, format string, args ...any) error {
+	return &port.UnavailableError{Err: conflict(attr, summary, format, args...)}
+}
+
+// conflict is an error about a service and another glyph. It stops the whole run, since either may be the mistake.
+func conflict(attr, summary, format string, args ...any) error {
 	return &port.AttrError{Attr: attr, Summary: summary, Err: fmt.Errorf(format, args...)}
 }
 
@@ -131,7 +136,7 @@ func (t *turn) unknownUnit() error {
 	}
 	below := t.w.Glyphs[len(t.w.Above(t.glyph)):]
 	if i := slices.IndexFunc(below, bringsUnit); i >= 0 {
-		return refusal("unit", "Unit is declared too early",
+		return conflict("unit", "Unit is declared too early",
 			"systemd knows no unit %s yet. %s may bring it, but comes later, in %s:%d. Move that block above this one: golem applies blocks from "+
 				"top to bottom, and files in the order of their names", id, below[i].Key, path.Base(below[i].At.Filename), below[i].At.Start.Line)
 	}
@@ -169,10 +174,10 @@ func (t *turn) refuseHere() error {
 			id, host.Quoted(t.unit.Fragment), host.Quoted(systemd.Dir+"/"+id))
 	}
 	if key := systemd.RemovedWith(w, id); key != "" {
-		return refusal("unit", "Unit is removed in this run", "this run takes %s away, which brings %s", key, id)
+		return conflict("unit", "Unit is removed in this run", "this run takes %s away, which brings %s", key, id)
 	}
 	if gone := removedFileOf(w, t.unit); gone != "" {
-		return refusal("unit", "Unit is removed in this run", "this run takes %s away, which is the file of %s", host.Quoted(gone), id)
+		return conflict("unit", "Unit is removed in this run", "this run takes %s away, which is the file of %s", host.Quoted(gone), id)
 	}
 	if t.does("mask") {
 		p := systemd.Dir + "/" + id

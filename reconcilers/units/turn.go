@@ -140,7 +140,7 @@ func (t *turn) readRecord() error {
 		return nil
 	}
 	if !t.Owns(*t.layer) && t.glyph != nil {
-		return refusal("unit", "Unit belongs to another scroll",
+		return conflict("unit", "Unit belongs to another scroll",
 			"%s is %s in the scroll %q; to share the unit, write the same name here", t.glyph.Key, t.layer.Key, t.layer.Lineage)
 	}
 	if len(t.layer.Inverse) == 0 {

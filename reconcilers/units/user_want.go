@@ -3,7 +3,6 @@ package units
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -57,15 +56,15 @@ func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userU
 		}
 	case now.unit == nil: // the state is predicted from a pending crash recovery, so there is no unit to check
 	case !now.unit.Known() && now.unit.File == "" && !t.To.Masked:
-		t.Missing = &port.AttrError{Attr: "unit", Summary: "No such unit", Err: fmt.Errorf(
-			"the systemd of %s has no %s. Declare its file in ~%[1]s/.config/systemd/user before this glyph", user, name)}
+		t.Missing = refusal("unit", "No such unit",
+			"the systemd of %s has no %s. Declare its file in ~%[1]s/.config/systemd/user before this glyph", user, name)
 	case now.unit.File == "static" && t.To.Enabled: // no [Install] section yet, but this run may rewrite the unit's file
-		t.Missing = &port.AttrError{Attr: "enabled", Summary: "Unit cannot be enabled", Err: fmt.Errorf(
-			"%s has no section [Install]. Add one with WantedBy=default.target, or remove enabled", name)}
+		t.Missing = refusal("enabled", "Unit cannot be enabled",
+			"%s has no section [Install]. Add one with WantedBy=default.target, or remove enabled", name)
 	case t.To.Masked && t.To.Running && !now.Running:
-		return t, &port.AttrError{Attr: "state", Summary: "Unit is masked", Err: errors.New("a masked unit cannot start. Write masked = false")}
+		return t, refusal("state", "Unit is masked", "a masked unit cannot start. Write masked = false")
 	case t.To.Masked && t.To.Enabled && !now.Enabled:
-		return t, &port.AttrError{Attr: "enabled", Summary: "Unit is masked", Err: errors.New("a masked unit cannot be enabled. Write masked = false")}
+		return t, refusal("enabled", "Unit is masked", "a masked unit cannot be enabled. Write masked = false")
 	case relinks && now.unit.File != "":
 		also, err := now.manager.Also(ctx, w, now.unit)
 		if err != nil {
