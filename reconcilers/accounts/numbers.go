@@ -38,7 +38,7 @@ func (n numbering) checkKept(g *scrolls.Glyph, name string, id int) error {
 // It fails if the declared number is taken, or if a network service like LDAP has an account of that name.
 func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, name string, left int) (int, error) {
 	if w.Host.Booted {
-		if id, ok := w.Host.NSSID(n.database, name); ok {
+		if id, ok := w.Host.NSSID(n.database, name); ok && !n.isOnDisk(w.Host, name) {
 			return 0, attrError("name", n.title+" is not local", "the %s %s (%s %d) comes from the network, not from %s; golem keeps local %ss only",
 				n.sort, name, n.attr, id, n.file, n.sort)
 		}
@@ -61,6 +61,11 @@ func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, nam
 		return w.Host.PlaceholderID(n.sort, name), nil
 	}
 	return n.freeID(w, all, g)
+}
+
+// isOnDisk reports whether the host's file has an account now. A plan may have removed it, as in a simulated recovery.
+func (n numbering) isOnDisk(h *host.Host, name string) bool {
+	return strings.Contains("\n"+port.ReadSmall(h, n.file), "\n"+name+":")
 }
 
 // homeOwners returns the uids and gids of the directories in /home and next to the glyph's home, except that home itself.
