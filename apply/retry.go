@@ -73,6 +73,9 @@ func (r *retrier) run(ctx context.Context, leaf string, attempt func() (scrolls.
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err
 		}
+		if !r.isExplicit && reconcilers.Services.LostItsPort(last) { // each retry would prolong the outage
+			return tries, err
+		}
 		if !r.isExplicit && reconcilers.ConfigRejected(last) {
 			rejections[key]++
 		}

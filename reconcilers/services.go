@@ -2,6 +2,7 @@ package reconcilers
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"golem/internal/due"
@@ -81,4 +82,9 @@ func (systemServices) StartNoted(ctx context.Context, w *port.World, note *due.N
 
 func (systemServices) Announce(w *port.World) (end func()) {
 	return systemd.System.AnnounceWatch(w, w.Started.Units)
+}
+
+func (systemServices) LostItsPort(err error) bool {
+	failed, isOfUnit := errors.AsType[*systemd.Error](err)
+	return isOfUnit && failed.LostItsPort()
 }

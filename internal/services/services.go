@@ -31,6 +31,8 @@ type Manager interface {
 	// StartNoted starts the units of a note that went down, and watches the noted unit. It returns the units that it leaves
 	// stopped, because somebody has stopped or masked them.
 	StartNoted(ctx context.Context, w *port.World, note *due.Note) (left []string, err error)
+	// LostItsPort reports whether an error is that of a server which was serving, is down, and whose port another process has.
+	LostItsPort(err error) bool
 	// Announce shows that golem waits for the units in w.Started, until end is called.
 	Announce(w *port.World) (end func())
 }

@@ -18,6 +18,7 @@ type Listener struct {
 	// Program is the name of the oldest process that has the socket. It is "" for the kernel's own sockets, and for those
 	// of another user without root.
 	Program string
+	Service string // the systemd service of Program; "" for none
 	inode   string
 }
 
@@ -69,7 +70,7 @@ func Listeners(h *host.Host, isWanted func(Listener) bool) []Listener {
 	}
 	for i, l := range all {
 		if process, isKnown := holders[l.inode]; isKnown {
-			all[i].Program = process.Name()
+			all[i].Program, all[i].Service = process.Name(), process.Service()
 		}
 	}
 	return all

@@ -3,6 +3,7 @@ package systemd
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golem/reconcilers/host"
@@ -17,7 +18,11 @@ type actionLog struct {
 	observer   Observer
 	times      sync.Map // the time of the latest action, by Manager.Label
 	seenSteady sync.Map // when a unit was last seen running without automatic restarts, by Manager.Label
+	ranBefore  sync.Map // has the units that were seen running before golem's first action on them, by Manager.Label
+	logSizes   sync.Map // the arguments of SetLogSizes, by unit
 	queue      actionQueue
+	// awaitedStarts is the time.Duration that AwaitQueuedStart has waited.
+	awaitedStarts atomic.Int64
 }
 
 func actionLogOf(h *host.Host) *actionLog {

@@ -203,6 +203,9 @@ func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string
 			if u.ID == "" || u.Active == "" {
 				return nil, fmt.Errorf("ask %s about %s: it did not say its name and state", m, host.Quoted(name))
 			}
+			if _, hasActed := actionLogOf(h).times.Load(m.Label(u.ID)); u.Running() && !hasActed {
+				actionLogOf(h).ranBefore.Store(m.Label(u.ID), true)
+			}
 			if u.Running() && u.Restarts == 0 {
 				actionLogOf(h).seenSteady.Store(m.Label(u.ID), began)
 			}

@@ -321,12 +321,14 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 		}
 	}
 	Invalidate(w)
+	isDown := false
 	if u, err := m.Find(ctx, w, id); err == nil {
-		e.Result = resultText(u)
+		e.Result, isDown = resultText(u), !u.Running() || u.Restarts > 0
 	}
 	e.Lines = m.lastLog(ctx, w, verb, id)
-	if taken := describeTakenPort(w.Host, e.Lines); taken != "" {
-		e.Err = fmt.Errorf("%w: %s", e.Err, taken)
+	if taken := findTakenPort(w.Host, slices.Concat(e.Lines, newFileLines(w.Host, e.Unit))); taken != nil {
+		_, ranBefore := actionLogOf(w.Host).ranBefore.Load(e.Unit)
+		e.Err = &takenPortError{e.Err, *taken, ranBefore && isDown && taken.Service != id}
 	}
 	return e
 }

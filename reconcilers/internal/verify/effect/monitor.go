@@ -155,6 +155,7 @@ func (m *Monitor) followers(unit string) (ids []string) {
 
 func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 	u := &watch{action: action{verb, unit, monotonicNow()}, wasRunning: len(open) > 0, logSizes: logSizes(m.root, unit, open)}
+	systemd.SetLogSizes(m.host, unit, u.logSizes)
 	for file, size := range u.logSizes {
 		if _, isKnown := m.firstLogSizes[file]; !isKnown {
 			m.firstLogSizes[file] = size
