@@ -297,7 +297,11 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 		if x.shared.isSubstitute(planned) {
 			x.report.addSubstitute(b.leaf, x.shared.substitutes[planned.Step], t)
 		}
-		if t.Step == nil && planned.Deferred != nil {
+		hasHealed := t.Step == nil && onlyRepairs(planned)
+		if hasHealed {
+			x.report.addSubstitute(b.leaf, planned, t) // so the report names no action on its units
+		}
+		if hasHealed || (t.Step == nil && planned.Deferred != nil) {
 			x.report.markNothingToDo(b.leaf, planned)
 		}
 	}
@@ -323,6 +327,11 @@ func (x *executor) replanBatch(ctx context.Context, b *batch) ([]*port.Turn, err
 		}
 	}
 	return turns, nil
+}
+
+// onlyRepairs reports whether a turn only repairs drift, which may end by itself.
+func onlyRepairs(t *port.Turn) bool {
+	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c port.Change) bool { return c.Op != state.Repair })
 }
 
 func isDeferred(t *port.Turn) bool { return t.Deferred != nil }

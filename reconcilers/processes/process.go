@@ -174,7 +174,9 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 		return now, err
 	}
 	for _, unit := range unitsOf(t.name) {
-		now.Active[unit] = found[unit].Active
+		if now.Active[unit], err = t.activeState(ctx, w, found[unit]); err != nil {
+			return now, err
+		}
 		if running, planned := systemd.Planned(w, unit); planned {
 			now.Active[unit] = map[bool]string{true: "active", false: "inactive"}[running]
 		}
@@ -185,6 +187,21 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 	t.keepFormatting(now)
 	t.before, t.after = now, now
 	return now, nil
+}
+
+// activeState returns a unit's ActiveState. A queued start of the unit that should run counts as "activating".
+func (t *turn) activeState(ctx context.Context, w *port.World, u *systemd.Unit) (string, error) {
+	if u.Name != t.want.main || !t.want.running {
+		return u.Active, nil
+	}
+	u, err := systemd.AwaitQueuedStart(ctx, w, u)
+	switch {
+	case err != nil:
+		return "", err
+	case u.HasQueuedStart():
+		return "activating", nil
+	}
+	return u.Active, nil
 }
 
 // inOrder sorts paths in the order in which they are made: bundles, then unit files, then the
@@ -218,10 +235,11 @@ func (process) Compared(s State) any {
 }
 
 // Resting returns the state to compare with the approved plan. It omits whether a timer's service is running, because
-// that may change at any moment.
+// that may change at any moment. It also omits the unit whose state is declared, which may reach that state by itself.
 func (process) Resting(s State) State {
+	s.Active = maps.Clone(s.Active)
+	delete(s.Active, s.turn.want.main)
 	if s.turn.old.timed {
-		s.Active = maps.Clone(s.Active)
 		delete(s.Active, port.ServiceOf(s.turn.name))
 	}
 	return s

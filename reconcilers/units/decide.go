@@ -17,7 +17,7 @@ func (t *turn) decide() error {
 		return nil // the original state is unknown, or golem never changed it
 	}
 	u := t.unit
-	isBetweenStates := u.Known() && u.Changing() && !u.Loops()
+	isBetweenStates := u.Known() && u.Changing() && !u.Loops() && !u.HasQueuedStart() // golem's start joins that job, and its stop cancels it
 	if t.want.state != "" && isBetweenStates {
 		return refusal("state", "Unit is still starting or stopping", "%s is %s (%s) and did not finish in %s; see what it waits for with: systemctl status %s",
 			u.ID, u.Active, u.Sub, systemd.ChangeTime, u.ID)

@@ -29,5 +29,6 @@ var (
 	_ single.Comparer[userUnit]   = userUnits{}
 	_ single.Preparer[userUnit]   = userUnits{}
 
-	_ port.Sight = sight("")
+	_ port.Sight         = sight{}
+	_ port.Fingerprinter = sight{}
 )

@@ -48,31 +48,48 @@ func readStep(s *state.Step) (before unitState, does expect, err error) {
 
 // A sight is a fingerprint of the unit state that the planned actions depend on. If it differs at apply, the host has
 // changed since the plan was approved.
-type sight string
-
-// Same reports whether the unit's state still matches other, the fingerprint taken while planning.
-func (s sight) Same(other any) bool {
-	was, ok := other.(sight)
-	return !ok || s == was || was == unseen
+type sight struct {
+	activity, links string
+	starts, stops   bool // the actions that this state needs
+	isUnseen        bool // this run creates or rewrites the unit, so any state matches
 }
 
-// unseen is the fingerprint of a unit that this run creates or rewrites. It matches any state.
-const unseen sight = "unseen"
+var unseen = sight{isUnseen: true}
+
+// Same reports whether the unit's state still matches other, the fingerprint taken while planning. Units start and stop by
+// themselves, so another activity matches unless it needs an action that nobody has approved.
+func (s sight) Same(other any) bool {
+	was, ok := other.(sight)
+	if !ok || was.isUnseen {
+		return true
+	}
+	needsMore := s.stops || (s.starts && !was.starts)
+	return !s.isUnseen && s.links == was.links && (s.activity == was.activity || !needsMore)
+}
+
+// Print implements port.Fingerprinter.
+func (s sight) Print() string {
+	if s.isUnseen {
+		return string(host.Encode("unseen"))
+	}
+	parts := slices.DeleteFunc([]string{s.activity, s.links}, func(part string) bool { return part == "" })
+	return string(host.Encode(strings.Join(parts, "; ")))
+}
 
 func (t *turn) sight() sight {
 	lacksState := t.isOffline() && t.unit.File == "" // systemctl comes with a package
 	if !t.unit.Known() || lacksState {
 		return unseen
 	}
-	var parts []string
-	if t.want.state != "" || t.does("stop") {
-		parts = append(parts, fmt.Sprintf("running %v", t.up()), "beside "+string(host.Encode(t.now.Beside)))
+	s := sight{starts: t.does("start"), stops: t.does("stop")}
+	if t.want.state != "" || s.stops {
+		s.activity = fmt.Sprintf("running %v; beside %s", t.up(), host.Encode(t.now.Beside))
 	}
 	declaresLinks := t.want.enabled != nil || t.want.masked != nil
 	if declaresLinks || t.does("take") || t.does("put") {
-		parts = append(parts, "file "+t.now.File, "links "+string(host.Encode(t.now.Links)))
+		s.links = fmt.Sprintf("file %s; links %s", t.now.File, host.Encode(t.now.Links))
 	}
-	return sight(strings.Join(parts, "; "))
+	return s
 }
 
 // makeStep builds the plan's entries and the journal's undo data from the planned actions.

@@ -172,7 +172,7 @@ func (t *turn) look(ctx context.Context) error {
 	}
 	aboutState := t.want.state != "" || (t.layer != nil && wishOf(t.layer.Glyph).state != "")
 	if aboutState {
-		if u, err = systemd.AwaitStable(ctx, t.w, u); err != nil {
+		if u, err = t.settledUnit(ctx, u); err != nil {
 			return err
 		}
 	}
@@ -197,6 +197,34 @@ func (t *turn) look(ctx context.Context) error {
 	}
 	t.readEntry()
 	return t.lookAtFollowers(ctx)
+}
+
+// settledUnit waits briefly for a unit that starts or stops. If an earlier run has declared the unit running, and systemd
+// has queued its start, the unit counts as running.
+func (t *turn) settledUnit(ctx context.Context, u *systemd.Unit) (_ *systemd.Unit, err error) {
+	if t.want.state != "running" || !u.HasQueuedStart() {
+		return systemd.AwaitStable(ctx, t.w, u)
+	}
+	if u, err = systemd.AwaitQueuedStart(ctx, t.w, u); err != nil {
+		return nil, err
+	}
+	ranBefore := t.layer != nil && wishOf(t.layer.Glyph).state == "running"
+	if !u.HasQueuedStart() || !ranBefore || t.hasPlannedStart() {
+		return systemd.AwaitStable(ctx, t.w, u)
+	}
+	systemd.SetPlanned(t.w, true, t.Resource) // it may be up when its triggers fire
+	running := *u
+	running.Active, running.Sub = "active", "running"
+	return &running, nil
+}
+
+// hasPlannedStart reports whether the approved plan starts the unit. It is false while planning.
+func (t *turn) hasPlannedStart() bool {
+	if t.Planned == nil {
+		return false
+	}
+	planned, ok := t.Planned.Work.(*turn)
+	return ok && planned.does("start")
 }
 
 // readEntry handles a unit that an earlier run left stopped or started as a dependency, and that is still in that

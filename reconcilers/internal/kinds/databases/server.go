@@ -9,6 +9,7 @@ import (
 
 	"golem/internal/lists"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
 )
 
@@ -249,10 +250,27 @@ func connect(ctx context.Context, w *port.World, at address, lastPort int) (*ser
 	if known {
 		return a.server, a.err
 	}
+	a = all.ask(ctx, w, at, lastPort)
+	if why := troubleOf(a.err); why != nil && why.trouble == down {
+		if hasWaited, err := awaitQueuedStart(ctx, w, at.Engine); err != nil {
+			return nil, err
+		} else if hasWaited {
+			clear(all.bySocket)
+			a = all.ask(ctx, w, at, lastPort)
+		}
+	}
+	all.byPort[asked] = a
+	return a.server, a.err
+}
+
+// ask finds a server, and reads its catalog unless that is cached.
+func (all *servers) ask(ctx context.Context, w *port.World, at address, lastPort int) answer {
 	c, err := engines[at.Engine].find(ctx, w, at.Port, lastPort)
 	if err != nil {
-		a.err = err
-	} else if a, known = all.bySocket[c.socket()]; !known {
+		return answer{err: err}
+	}
+	a, known := all.bySocket[c.socket()]
+	if !known {
 		read, err := c.catalog(ctx)
 		a.err = err
 		if err == nil {
@@ -260,8 +278,23 @@ func connect(ctx context.Context, w *port.World, at address, lastPort int) (*ser
 		}
 		all.bySocket[c.socket()] = a
 	}
-	all.byPort[asked] = a
-	return a.server, a.err
+	return a
+}
+
+// awaitQueuedStart waits while systemd is about to start an engine's servers, as during a boot.
+func awaitQueuedStart(ctx context.Context, w *port.World, engine string) (hasWaited bool, _ error) {
+	if !w.Host.Systemd() {
+		return false, nil
+	}
+	u, err := systemd.Find(ctx, w, engine+".service")
+	if err != nil {
+		return false, err
+	}
+	waited, err := systemd.AwaitQueuedStarts(ctx, w, w.Timeout, append([]string{u.Name}, u.Parts...)...)
+	if waited > 0 {
+		clear(w.Seen) // the server has made its socket
+	}
+	return waited > 0, err
 }
 
 // reconnect clears the cache and calls connect.

@@ -6,6 +6,7 @@
 //   - control.go starts and stops units. deadlock.go refuses a start that would wait for golem to exit.
 //   - verdict.go says whether a unit may be stopped or restarted, and permit.go holds every call to that verdict.
 //     queue.go has the actions that would kill golem, until golem ends.
+//   - starting.go waits for the starts that systemd has queued, as during a boot.
 //   - watch.go checks that a unit stays up, and explains a failure with its log, which log.go reads.
 //   - followers.go finds the services that are part of a unit, and waits for their jobs.
 //   - reload.go runs daemon-reload when unit files changed.
