@@ -17,7 +17,7 @@ func TestARestoreFillsANewHostBeforeItsServerStartsAndOnlyOnce(t *testing.T) {
 	old.Write("/var/cache/signer/zone.private", "a key\n")
 	old.Write("/var/cache/pages/index", "a page\n")
 	old.Must("systemctl", "start", "golem-restic")
-	statusFails(old, "No backup covers /var/cache/signer and /var/lib/forgotten.")
+	statusFails(old, "No backup covers /var/cache/signer, /var/lib/forgotten.")
 
 	m := bootWithStore(t, store)
 	m.Sh("useradd --system --uid " + strings.TrimSpace(old.Must("id", "-u", "wiki")) + " stranger")
