@@ -118,6 +118,9 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 	}
 	all = withParents(w, all)
 	changeset.Sort(all)
+	if err := changeset.Rebase(w, store, t, was.paths(), all, others); err != nil {
+		return err
+	}
 	changeset.Stamp(all, was.paths(), others)
 	if err := changeset.Keep(w, store, all); err != nil {
 		return err

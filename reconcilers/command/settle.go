@@ -207,7 +207,7 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 		return to, nil
 	}
 	s.undoes = stepsToUndo(w, v.Resource, v.Now.Ran, v.Glyph)
-	if s.back, err = planRestore(w, v, s.undoes, s.found); err != nil {
+	if s.back, err = planRestore(w, v, held, s.undoes, s.found); err != nil {
 		return to, err
 	}
 	var since []capture.UnitAction

@@ -166,13 +166,14 @@ func doesMoreThanFiles(rec *state.Record) bool {
 }
 
 // planRestore plans how a rollback reverts the given runs of a command, to restore the files of an earlier version.
-// found.DataPaths lists the current version's application data, like a database directory.
-func planRestore(w *port.World, v view, steps []*Held, found *changeset.Return) (*changeset.Return, error) {
+// held has the current version's changes, and may be nil. found.DataPaths lists the current version's application data, like a database directory.
+func planRestore(w *port.World, v view, held *Held, steps []*Held, found *changeset.Return) (*changeset.Return, error) {
 	rules, err := rulesFor(w, v.Resource, nil, changeset.Downgrade)
 	if err != nil {
 		return nil, err
 	}
-	rules.Data = found.DataPaths()
+	own := changeset.Index(held.paths())
+	rules.Data, rules.IsGivenUp = found.DataPaths(), func(at string) bool { return own[at] == nil }
 	var since []changeset.Path
 	for _, step := range steps {
 		since = changeset.Compose(w.Host, w.Blobs, since, step.paths())

@@ -47,6 +47,9 @@ func install(version string) error {
 		}
 		return err
 	}
+	if line, ok := strings.CutPrefix(version, "user "); ok {
+		return setUser(line)
+	}
 	if name, ok := strings.CutPrefix(version, "shared"); ok {
 		err := os.MkdirAll("/opt/shared/in", 0o755)
 		if name != "" {

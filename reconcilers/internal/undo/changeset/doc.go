@@ -15,8 +15,9 @@
 //   - accounts_used.go finds the accounts that are in use, and runtime.go the runtime files that others use.
 //   - follow.go finds the originals that packages have replaced. accounts_back.go restores removed accounts.
 //   - packages.go has the rules for a set's packages, and keys.go those for private keys and for the files that package scripts created.
+//   - declared.go has the rules for paths that a glyph manages, too. readback.go checks an applied undo.
 //   - overlap.go passes a set's originals to newer sets that changed the same paths. kinds.go finds such sets among
-//     other kinds.
+//     other kinds, and rebase.go reorders them when a program runs again.
 //   - units.go stops the services whose files are removed. undo.go and put.go apply a Return, and text.go describes it.
 //
 // # Invariants

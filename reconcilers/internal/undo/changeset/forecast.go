@@ -25,7 +25,7 @@ func (r *Return) SetPlanned(w *port.World, owner string) {
 	f.gone[owner] = true
 	for _, p := range r.Paths {
 		f.nodes[string(p.Path)] = p.After
-		if p.After.Type == host.Absent {
+		if p.After.Type == host.Absent || isPartlyManaged(w, string(p.Path), p.After) {
 			w.SetPlanned(string(p.Path), p.After)
 		}
 	}

@@ -88,10 +88,20 @@ func Stamp(paths, own []Path, others []Other) {
 
 // newer returns the changes that other programs made to p's path after p, oldest first.
 func (pl *planner) newer(p *Path) []holder {
-	if pl.rules.Mode == Plain {
+	if pl.rules.Mode == Plain || pl.bringsBack(p) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(pl.shared[string(p.Path)]), func(h holder) bool { return !h.newer && compareAge(h.path, p) <= 0 })
+}
+
+// bringsBack reports whether the undo of p gives the program a path back that it had given up.
+func (pl *planner) bringsBack(p *Path) bool {
+	return pl.rules.IsGivenUp != nil && pl.rules.IsGivenUp(string(p.Path))
+}
+
+// overwritesOthers reports whether bringing a path back would replace another program's version, which cannot be merged.
+func (pl *planner) overwritesOthers(p *Path, now host.Node) bool {
+	return pl.bringsBack(p) && len(pl.shared[string(p.Path)]) > 0 && pl.revert(p, now).foreign
 }
 
 // undoesLastWrite reports whether the undo is a downgrade, and nobody has written the file since the change p. The

@@ -137,7 +137,7 @@ func (pl *planner) leaves(p *Path) bool {
 	if pl.rules.Mode != Remove {
 		return false
 	}
-	if key := pl.managedBy(at); key != "" {
+	if key, claim := pl.managedBy(at); key != "" && (claim.Content || !pl.onlyEdits(p)) {
 		pl.stay(at, "", key+" manages it")
 		return true
 	}
@@ -149,20 +149,6 @@ func (pl *planner) leaves(p *Path) bool {
 		return true
 	}
 	return false
-}
-
-// managedBy returns the key of the file, link or directory glyph that manages a path at this point of the run, or "".
-func (pl *planner) managedBy(at string) string {
-	rec := pl.w.Record(port.PathSort, at)
-	if rec == nil {
-		return ""
-	}
-	for _, l := range rec.Layers {
-		if slices.Contains([]string{"file", "link", "directory"}, l.Glyph.Kind) && pl.w.InForce(l.Key) != nil {
-			return string(l.Key)
-		}
-	}
-	return ""
 }
 
 // stay records that the undo keeps a path, or a part of it like "line 3".
@@ -191,10 +177,13 @@ func (pl *planner) undoFiles() error {
 			pl.change(at, withoutPrivileges(p, now))
 		case len(pl.newer(p)) > 0 && !pl.undoesLastWrite(p, now):
 			pl.change(at, pl.beneath(p, now))
+		case pl.overwritesOthers(p, now):
+			pl.stay(at, "", "another command has changed it since")
 		case pl.passLink(p):
 		default:
 			pl.undoPath(p, now)
 		}
+		pl.keepDeclaredMetadata(at)
 	}
 	return nil
 }

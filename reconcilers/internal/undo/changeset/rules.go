@@ -48,6 +48,9 @@ type Rules struct {
 	BacksUpKeys bool
 	// Others lists the file changes of the other commands and packages that stay installed.
 	Others []Other
+	// IsGivenUp, if set, reports whether the change of a path ended the program's hold on it, as its removal does. Undoing
+	// that change brings the program's part back, on top of the changes of all Others.
+	IsGivenUp func(at string) bool
 	// KeepTree backs up a whole data directory as one entry, in Evict mode. If it is nil, each file gets its own entry.
 	KeepTree func(dir, reason string) error
 	// IsLogged is true if the caller has already saved every file that the undo changes, so no safety copies are needed.
