@@ -278,7 +278,9 @@ func (e *engine) execute(ctx context.Context) error {
 	if err := e.useCheckpoints(x); err != nil {
 		return err
 	}
-	return x.run(ctx)
+	err = x.run(ctx)
+	x.undoer.times.restore(x.hasDueTrigger)
+	return err
 }
 
 // checkAfter reports the checks that passed before the run and fail now.

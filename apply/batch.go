@@ -34,6 +34,7 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 	}
 	defer x.events.beginActivity(Activity{Leaf: leaf, Key: keyOfTurn(planned[0])})()
 	b := &batch{leaf: leaf, reconciler: reconcilers.Of(planned[0].Request), planned: planned}
+	x.undoer.times.beforeBatch(planned)
 	x.monitor.BeforeBatch(planned[0].Sort)
 	at, failure := x.applyWithRetries(ctx, b)
 	if journal, ok := errors.AsType[*journalError](failure); ok {
@@ -53,7 +54,9 @@ func (x *executor) runBatch(ctx context.Context, leaf string, planned []*port.Tu
 		x.monitor.AddTurn(t)
 		t.ReleaseMemory()
 	}
+	x.undoer.times.expect(x.plan.Triggers)
 	x.reportApplied(leaf, b.turns)
+	x.report.addUnfinishedRemovals(leaf, b.steps)
 	return b.steps, nil, nil
 }
 
@@ -68,7 +71,7 @@ func (x *executor) applyWithRetries(ctx context.Context, b *batch) (failed int, 
 			}
 		}
 		var err error
-		if failed, err = x.applyTurns(ctx, b); err != nil {
+		if failed, err = x.undoLook.around(ctx, b.reconciler, b.turns, func() (int, error) { return x.applyTurns(ctx, b) }); err != nil {
 			return keyOfTurn(b.turns[failed]), err
 		}
 		return "", nil

@@ -29,6 +29,7 @@ type executor struct {
 	paths     neededPaths
 	shared    sharedKeys
 	changes   changeTracker
+	undoLook  undoLook
 
 	checkpoints *checkpointTaker // nil unless the run may take checkpoints
 	mover       *dataMover       // nil unless the run has moved data
@@ -52,9 +53,10 @@ func newExecutor(planned planResult, record *runRecord, report *Report, events *
 		history:          newLeafHistory(record.triggers.Ties),
 		unfinishedLeaves: map[string]*leafProgress{}, blockedResources: map[string]string{},
 	}
-	x.scheduler, x.undoer = x.retrier.scheduler, undoer{planned.world, store, writer, &x.retrier}
+	x.scheduler, x.undoer = x.retrier.scheduler, newUndoer(planned.world, store, writer, &x.retrier)
 	x.world.Due = x.triggers.Queue
 	x.world.Needed = x.paths.isNeeded
+	x.undoLook = newUndoLook(&x.undoer, x.plan)
 	return x
 }
 

@@ -37,6 +37,7 @@ type Recovered struct {
 	Notes []string `json:"notes,omitempty"`
 
 	hasFailedMove bool
+	hasIdleScript bool // the `undo` of a command has left the command's result
 	health        healthAfterUndo
 	rollback      *Returned // the rollback of the whole run; nil for none
 	backups       int       // the number of backups that the undo made
@@ -235,6 +236,7 @@ func (r *Recovered) addUndo(u *undoRequest) {
 			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}})
 		}
 		u.addToOutcome(&r.Leaves[at], s)
+		r.hasIdleScript = r.hasIdleScript || (s.NotRestored && reconcilers.HasUndoScript(s))
 		if stays := u.describeLeftover(s); stays != "" {
 			r.Stays = append(r.Stays, stays)
 		} else if u.failed[s] == nil {
@@ -267,14 +269,14 @@ func describeRecovery(dead *state.Dead, undone crashUndo) *Recovered {
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// NeedsAttention reports whether the recovery left broken checks, kept an unchecked upgrade, or finished a rollback
-// of data that failed. r may be nil.
+// NeedsAttention reports whether the recovery left broken checks, kept an unchecked upgrade, ran an undo script without effect,
+// or finished a rollback of data that failed. r may be nil.
 func (r *Recovered) NeedsAttention() bool {
 	if r == nil {
 		return false
 	}
 	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
-	return len(r.Worse) > 0 || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked)
+	return len(r.Worse) > 0 || r.hasIdleScript || r.hasFailedMove || slices.ContainsFunc(r.Leaves, isUnchecked)
 }
 
 // Sentence describes the recovery for users.

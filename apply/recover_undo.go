@@ -43,7 +43,7 @@ func (rc *recoverer) undoEarlierRun(ctx context.Context, snap *state.Snapshot, l
 	w.Due.BeforeAction = func(unit *due.Unit) error { return notes.journalNote(unit, crashed) }
 	defer rc.unitActions.add(w.Due)
 
-	undoer := undoer{w, store, rc.writer, rc.retrier}
+	undoer := newUndoer(w, store, rc.writer, rc.retrier)
 	if err := undoer.restoreSteps(ctx, u); err != nil {
 		return nil, err
 	}
@@ -96,6 +96,7 @@ func (rc *recoverer) refire(w *port.World, snap *state.Snapshot, stored *dueSet,
 					return false, err
 				}
 			}
+			u.times.renew(t)
 			ran, err := rc.fire(ctx, w, t)
 			if err == nil {
 				rc.writer.enqueue(stored.clear(dueIDOf(t)))

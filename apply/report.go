@@ -232,9 +232,12 @@ func Nothing(p *plan.Plan) *Report {
 	return r
 }
 
-// successOutcome returns the outcome of a leaf that ran without an error: Settled, unless removals were postponed.
+// successOutcome returns the outcome of a leaf that ran without an error: Settled, unless removals were postponed or
+// have left something behind.
 func (l *LeafReport) successOutcome() state.Outcome {
 	switch {
+	case l.hasFailedLook():
+		return Kept
 	case l.postponedRemovals == 0:
 		return Settled
 	case l.count(func(g GlyphReport) bool { return g.Outcome == Applied }) > 0:
@@ -289,6 +292,9 @@ func (r *Report) addFailure(leaf string, err error) {
 	l := r.leaf(leaf)
 	if needs, ok := errors.AsType[*plan.NeedsError](err); ok {
 		l.UnmetNeeds = needs.Leaves
+	}
+	if errors.As(err, new(*notUndoneError)) {
+		r.markUndoIncomplete(leaf)
 	}
 	l.Failures = append(l.Failures, f)
 }

@@ -170,7 +170,11 @@ func (l *LeafReport) writeText(out *plan.Printer, b *strings.Builder, width int)
 		return
 	}
 	l.writeKeys(out, b, Applied, "done")
-	l.writeKeys(out, b, RolledBack, "rolled back")
+	if l.hasFailedLook() { // "rolled back" would read as if the undo had worked
+		l.writeKeys(out, b, RolledBack, "as before")
+	} else {
+		l.writeKeys(out, b, RolledBack, "rolled back")
+	}
 	l.writeKeys(out, b, Failed, "failed")
 	l.writeKeys(out, b, NotReached, "not reached")
 }
@@ -204,9 +208,14 @@ func (l *LeafReport) summary() string {
 	if at := slices.IndexFunc(l.Failures, func(f Failure) bool { return errors.As(f.err, new(*plan.NeedsError)) }); at >= 0 {
 		end = l.Failures[at].Message
 	}
+	if l.hasFailedLook() {
+		end = "the undo is not complete"
+	}
 	switch l.Outcome {
 	case RolledBack:
 		switch {
+		case l.hasFailedLook() && len(l.Failures) == 1:
+			text = end + ", so golem left the leaf as it was before this run"
 		case !l.UndoComplete:
 			text = end + ", and not all of its changes could be undone"
 		case l.hasLeftovers:
@@ -220,6 +229,8 @@ func (l *LeafReport) summary() string {
 		switch {
 		case l.postponedRemovals > 0:
 			text = strings.TrimPrefix(fmt.Sprintf("%s, %d to remove later", text, l.postponedRemovals), ", ")
+		case text == "" && l.hasFailedLook():
+			text = end
 		case text == "":
 			text = end + " before it changed anything"
 		default:

@@ -36,6 +36,22 @@ func (r *Report) addUndoResult(u *undoRequest) {
 	}
 }
 
+// addUnfinishedRemovals reports the applied steps whose removal has left something behind, and is not tried again.
+func (r *Report) addUnfinishedRemovals(leaf string, steps []*state.Step) {
+	for _, s := range steps {
+		if s.NotRestored && s.After == nil {
+			left := port.WithHint(s.Stays, "golem no longer manages it; remove that yourself, unless it is meant to stay")
+			r.markNotUndone(leaf, s)
+			r.addFailure(leaf, &stepError{keyOfStep(s), &notUndoneError{left}})
+		}
+	}
+}
+
+// hasFailedLook reports whether one of the leaf's removals, or its part of a rollback, was not seen to take effect.
+func (l *LeafReport) hasFailedLook() bool {
+	return slices.ContainsFunc(l.Failures, func(f Failure) bool { return errors.As(f.err, new(*notUndoneError)) })
+}
+
 // redoneKeys lists the glyphs that the leaf's undo applied again.
 func (l *LeafReport) redoneKeys() (keys []scrolls.Key) {
 	for _, f := range l.Failures {

@@ -149,6 +149,7 @@ func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*sta
 
 func (x *executor) runAction(ctx context.Context, t plan.Trigger, action string) (steps []*state.Step, ran bool, err error) {
 	x.changes.recordProgram()
+	x.undoer.times.renewFor(t, x.plan.Triggers)
 	defer x.beginHostWrite()()
 	defer x.events.beginActivity(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: action})()
 	if stepper := stepperOf(t); stepper != nil {

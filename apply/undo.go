@@ -40,6 +40,7 @@ type undoRequest struct {
 	failedTriggers []failedTrigger
 
 	watch *sharedWatch // of the units that the undo and its triggers have started
+	times *restoredTimes
 }
 
 // An undoer undoes steps. The executor uses it for a failed leaf, and the recoverer for earlier runs.
@@ -48,6 +49,11 @@ type undoer struct {
 	store   *store
 	writer  *journalWriter
 	retrier *retrier
+	times   *restoredTimes
+}
+
+func newUndoer(w *port.World, store *store, writer *journalWriter, retrier *retrier) undoer {
+	return undoer{w, store, writer, retrier, newRestoredTimes(w.Host, writer)}
 }
 
 // undoSteps undoes steps, newest first, and queues the result for the caller's next commit. To fire triggers within the
@@ -62,6 +68,9 @@ func (d *undoer) undoSteps(ctx context.Context, u *undoRequest) error {
 func (d *undoer) finish(ctx context.Context, u *undoRequest) error {
 	ctx = u.cause.context(ctx)
 	u.watch.await(ctx)
+	if !u.cause.isWithinLeaf() { // the executor restores the times at the end of its run
+		d.times.restore(u.mayStayDue)
+	}
 	if ctx.Err() == nil && len(u.steps) > 0 {
 		d.writer.enqueue(u.journalResult)
 	}
@@ -72,6 +81,10 @@ func (d *undoer) finish(ctx context.Context, u *undoRequest) error {
 func (d *undoer) restoreSteps(ctx context.Context, u *undoRequest) error {
 	ctx, u.watch = u.cause.context(ctx), &sharedWatch{world: d.world, scheduler: d.retrier.scheduler}
 	u.failed, u.irreversible, u.leftovers = map[*state.Step]error{}, map[*state.Step]error{}, map[*state.Step]error{}
+	u.times = d.times
+	if !u.cause.isWithinLeaf() {
+		d.times.recover()
+	}
 	if len(u.steps) == 0 {
 		return ctx.Err()
 	}
@@ -84,7 +97,7 @@ func (d *undoer) restoreSteps(ctx context.Context, u *undoRequest) error {
 			u.irreversible[s] = why
 		}
 	}
-	errs := reconcilers.TakeBack(ctx, d.world, d.store, u.undoneSteps(), func(s *state.Step, act func() error) error {
+	errs := reconcilers.TakeBackWith(ctx, d.world, d.store, d.newLook(), u.undoneSteps(), func(s *state.Step, act func() error) error {
 		return u.watch.do(ctx, d.watchedUndo(ctx, u, s, act))
 	})
 	if err := ctx.Err(); err != nil {
@@ -112,6 +125,12 @@ func (d *undoer) watchedUndo(ctx context.Context, u *undoRequest, s *state.Step,
 			}
 		},
 	}
+}
+
+// mayStayDue reports whether a trigger may be left for the next run: it has failed, or a finished leaf of a crashed run may
+// have requested it.
+func (u *undoRequest) mayStayDue(trigger string) bool {
+	return u.cause == causeCrash || slices.ContainsFunc(u.failedTriggers, func(f failedTrigger) bool { return f.id.Name == trigger })
 }
 
 func (u *undoRequest) isFinished(i int) bool {

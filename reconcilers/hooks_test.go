@@ -193,6 +193,7 @@ func (p *program) hookMistakes(pkg *types.Package) (all []string) {
 		} else if reconciler := p.contract(portPath, "Reconciler", nil); implements(t, reconciler) {
 			known = append(known, reconciler)
 			hooks = append(hooks, p.contract("golem/reconcilers/internal/checkpoint", "StoreUser", nil))
+			hooks = append(hooks, p.contract("golem/internal/readback", "Reader", nil), p.contract("golem/internal/readback", "HaltReader", nil))
 		}
 		isKind, own := len(known) > 0, slices.Collect(named.Methods())
 		for _, hook := range hooks {

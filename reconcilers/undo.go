@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/readback"
 	"golem/reconcilers/command"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/changeset"
@@ -19,9 +20,17 @@ import (
 // TakeBack undoes journaled changes, newest first with the exceptions of SortUndos, and returns an error for each that
 // it could not undo. After a failure, it skips the older changes to the same resource. Services and containers are
 // stopped in that same order, but restored last. The callback runs each action, and may retry it. A resource that
-// somebody has removed stays removed. The error of a step that was applied again is a RedoneError.
+// somebody has removed stays removed. The error of a step that was applied again is a RedoneError. Each undo is read
+// back, and one that has not taken effect has failed (ADR 0211).
 func TakeBack(
 	ctx context.Context, w *port.World, store port.Store, steps []*state.Step, try func(s *state.Step, act func() error) error,
+) map[*state.Step]error {
+	return TakeBackWith(ctx, w, store, readback.NewLook(w, UndoNeeds), steps, try)
+}
+
+// TakeBackWith is TakeBack with the caller's Look.
+func TakeBackWith(
+	ctx context.Context, w *port.World, store port.Store, look *readback.Look, steps []*state.Step, try func(s *state.Step, act func() error) error,
 ) map[*state.Step]error {
 	stuck := map[*state.Step]error{}
 	held := map[string]error{}
@@ -62,11 +71,17 @@ func TakeBack(
 		}
 		if h, ok := rec.(port.Halter); ok {
 			runs = append(runs, s)
-			do(s, func() error { return h.Halt(ctx, w, s) })
+			do(s, func() error {
+				if err := h.Halt(ctx, w, s); err != nil {
+					return err
+				}
+				return look.Halted(ctx, rec, s)
+			})
 			continue
 		}
 		w.Host.Regenerated = nil
-		do(s, func() error { return undo(ctx, w, store, s) })
+		rewritten := look.AroundScript(s, func() { do(s, func() error { return undo(ctx, w, store, look, s) }) })
+		maps.Copy(stuck, rewritten)
 		regenerated[s] = w.Host.Regenerated
 	}
 	for i, s := range order { // rebuild generated files again: later undos may have changed their inputs
@@ -74,8 +89,8 @@ func TakeBack(
 			do(s, func() error { return changeset.RegenerateUnwatched(ctx, w, port.KeeperFor(store, s), files) })
 		}
 	}
-	for _, s := range runs { // not verified: an older step's undo may have removed the program that queries the state
-		do(s, func() error { return OfStep(s).Undo(ctx, w, store, s) })
+	for _, s := range runs {
+		do(s, func() error { return undo(ctx, w, store, look, s) })
 	}
 	redone := redos.collect(stuck)
 	maps.Copy(staying, redoPackages())
@@ -85,7 +100,7 @@ func TakeBack(
 	}
 	for _, s := range order {
 		if redos.await(s) && redone[s] == nil {
-			do(s, func() error { return undo(ctx, w, store, s) })
+			do(s, func() error { return undo(ctx, w, store, look, s) })
 		}
 	}
 	if len(stuck) > 0 {
@@ -115,14 +130,13 @@ func addEnclosingDirs(stuck map[*state.Step]error, steps []*state.Step) {
 	}
 }
 
-// undo reverts one journaled change. If the reconciler is a Verifier, it then checks that the host has the earlier state.
-func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
+// undo reverts one journaled change, and reads it back.
+func undo(ctx context.Context, w *port.World, store port.Store, look *readback.Look, s *state.Step) error {
 	rec := OfStep(s)
-	err := rec.Undo(ctx, w, store, s)
-	if own, ok := rec.(port.Verifier); ok && err == nil && s.Stays == "" {
-		return own.VerifyUndo(ctx, w, s)
+	if err := rec.Undo(ctx, w, store, s); err != nil {
+		return err
 	}
-	return err
+	return look.Step(ctx, rec, s)
 }
 
 func undoOfStep(s *state.Step) Undo {

@@ -7,7 +7,7 @@ import (
 
 // The meta table holds the named values that have no table of their own. A new table or column would need a new
 // schema, which would lock out the older golem that a host's timer may run.
-// This file declares every row, except "drained" of package status and "build" of package secrets. The names are stored,
+// This file declares every row, except "drained" of package status, "build" of secrets and "restored_times" of apply. The names are stored,
 // and must never change.
 
 // A Row identifies one value in the meta table.

@@ -25,6 +25,7 @@ func allParts(golem string) []part {
 		// Linux counts this program's peak memory as each child's, so the files are measured before other parts raise that peak.
 		filesPart(golem, usualSizes),
 		{"files-released", hasNoWatch(func() (string, error) { return releasedFilesTable(golem) })},
+		{"undo-look", hasNoWatch(func() (string, error) { return undoLookTable(golem) })},
 		{"services", servicesTable},
 		{"sites", sitesTable},
 		{"server", serverTable},

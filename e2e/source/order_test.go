@@ -74,6 +74,7 @@ var order = []string{
 	"golem/internal/modulesteps",
 	"golem/internal/services",
 	"golem/internal/batching", "golem/reconcilers/internal/parallel",
+	"golem/internal/readback",
 	"golem/internal/boot",
 	"golem/reconcilers/port", "golem/internal/links/linktest", "golem/internal/links", "golem/reconcilers/swap", "golem/reconcilers/internal/system/privatekey",
 	"golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",

@@ -1,6 +1,9 @@
 package archives
 
-import "golem/reconcilers/port"
+import (
+	"golem/internal/readback"
+	"golem/reconcilers/port"
+)
 
 // Compile-time checks of the optional interfaces that this package implements.
 var (
@@ -12,4 +15,6 @@ var (
 
 	_ port.Sight         = Sight{}
 	_ port.Fingerprinter = Sight{}
+
+	_ readback.Reader = Reconciler{}
 )

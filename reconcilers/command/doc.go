@@ -9,6 +9,7 @@
 //   - kind.go declares and validates the arguments, and args.go reads them.
 //   - command.go decides whether a command runs, and version.go whether its previous version is undone first.
 //   - enact.go runs a command and undoes it. trigger.go runs it for a trigger.
+//   - readback.go checks an undo.
 //   - checkpoint.go names the data that golem copies before a run.
 //   - run.go starts the programs, including the guards.
 //   - found.go records the original value that a command's undo needs.

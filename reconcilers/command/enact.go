@@ -164,15 +164,15 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 			return err
 		}
 	}
-	rules := changeset.Rules{Mode: changeset.Plain}
+	rules, err := stepRules(w, held)
+	if err != nil {
+		return err
+	}
 	if held.Ran {
-		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), BacksUpKeys: true, KeepTree: func(dir, reason string) error {
+		rules.KeepTree = func(dir, reason string) error {
 			_, err := port.KeepTree(w, store, m.Step, dir, reason)
 			return err
-		}}
-	}
-	if err := held.leaveHookFiles(w.Host, &rules); err != nil {
-		return err
+		}
 	}
 	actions := reverseActions(slices.Concat(stops(held.Stopped), held.Units))
 	if err := stopUnits(ctx, w, unitsWith(actions, "stop")); err != nil {
@@ -202,6 +202,16 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 		m.Step.Stays = port.JoinReasons(m.Step.Stays, stays[0])
 	}
 	return err
+}
+
+// stepRules returns the options for reverting the file changes of one journaled operation.
+func stepRules(w *port.World, held *Held) (changeset.Rules, error) {
+	rules := changeset.Rules{Mode: changeset.Plain}
+	if held.Ran {
+		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), BacksUpKeys: true}
+	}
+	err := held.leaveHookFiles(w.Host, &rules)
+	return rules, err
 }
 
 // lockDpkg takes dpkg's locks if the changes include dpkg's status file.

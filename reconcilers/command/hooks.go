@@ -1,6 +1,7 @@
 package command
 
 import (
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -22,4 +23,6 @@ var (
 	_ single.ViewLooker[State] = commands{}
 	_ single.Replanner[State]  = commands{}
 	_ single.Stayer[State]     = commands{}
+
+	_ readback.Reader = reconciler{}
 )

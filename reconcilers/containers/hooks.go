@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -29,4 +30,7 @@ var (
 	_ single.Preparer[networkState] = networks{}
 	_ single.Verifier[networkState] = networks{}
 	_ single.Adopter                = networks{}
+
+	_ readback.Reader = reconciler{}
+	_ readback.Reader = networkReconciler{}
 )

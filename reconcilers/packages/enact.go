@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/readback"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/apt"
@@ -181,7 +182,7 @@ func (v view) mark(want map[string]dpkg.State) (*dpkg.Database, error) {
 	}
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
 		if is := db.State(resource); !is.Reached(want[resource]) {
-			return nil, fmt.Errorf("apt ended well, but left %s as %s", resource, stateText(is))
+			return nil, &readback.IgnoredError{Err: fmt.Errorf("apt ended well, but left %s as %s", resource, stateText(is))}
 		}
 	}
 	return db, nil

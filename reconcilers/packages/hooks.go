@@ -2,6 +2,7 @@ package packages
 
 import (
 	"golem/internal/batching"
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 )
 
@@ -21,4 +22,6 @@ var (
 	_ port.Adopter         = Reconciler{}
 
 	_ batching.Prefetcher = (*turn)(nil)
+
+	_ readback.Reader = Reconciler{}
 )

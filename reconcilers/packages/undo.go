@@ -92,6 +92,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := r.session.Finish(); err != nil {
 		return err
 	}
+	r.nameGivenUp(s)
 	if err := r.finishMigrations(s, inv.Whole); err != nil {
 		return err
 	}

@@ -1,6 +1,9 @@
 package paths
 
-import "golem/reconcilers/port"
+import (
+	"golem/internal/readback"
+	"golem/reconcilers/port"
+)
 
 // The optional interfaces that this package implements, checked at compile time.
 var (
@@ -16,4 +19,6 @@ var (
 
 	_ port.Sight         = partSight{}
 	_ port.Fingerprinter = partSight{}
+
+	_ readback.Reader = Reconciler{}
 )

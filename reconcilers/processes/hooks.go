@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -19,4 +20,6 @@ var (
 	_ single.Stabilizer[State] = process{}
 	_ single.Preparer[State]   = process{}
 	_ single.Capturer[State]   = process{}
+
+	_ readback.Reader = reconciler{}
 )

@@ -3,6 +3,7 @@ package single
 import (
 	"context"
 
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -107,4 +108,6 @@ var (
 	_ port.Verifier = Reconciler[any]{}
 
 	_ port.Sight = sight("")
+
+	_ readback.Reader = Reconciler[any]{}
 )

@@ -13,11 +13,12 @@ import (
 )
 
 // Verify implements port.Verifier. A declared resource must need no further change, so that the next plan is empty.
+// ReadBack checks a removal.
 func (r Reconciler[S]) Verify(ctx context.Context, w *port.World, turns []*port.Turn) (failed int, err error) {
 	for i, t := range turns {
 		k, ok := t.Work.(*Work[S])
 		hasDefiniteResult := ok && !k.Target.Volatile && !k.Target.Unsure
-		if t.Acts && hasDefiniteResult && t.Step.Stays == "" {
+		if t.Acts && len(t.Set) > 0 && hasDefiniteResult && t.Step.Stays == "" {
 			if err := r.verify(ctx, w, t, k.Change); err != nil {
 				return i, err
 			}
@@ -83,6 +84,9 @@ func (r Reconciler[S]) verifyReverse(ctx context.Context, w *port.World, c Chang
 		if was, had := from[name]; had && !reflect.DeepEqual(was, to[name]) && reflect.DeepEqual(was, now[name]) {
 			return mismatch(fmt.Sprintf("its %q did not change back", name))
 		}
+	}
+	if r.sight(v.Now) == r.sight(c.From) { // Show omits some fields
+		return mismatch("it is unchanged")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/readback"
 	"golem/internal/services"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
@@ -218,7 +219,7 @@ func (t *turn) confirm(ctx context.Context, do string) error {
 	if err := t.refuseEnabling(u.File); do == "enable" && err != nil {
 		return err
 	}
-	return fmt.Errorf("%s %s: systemd said that it is done, but the unit is %s", do, t.unit.ID, cmp.Or(u.File, "of no state"))
+	return &readback.IgnoredError{Err: fmt.Errorf("%s %s: systemd said that it is done, but the unit is %s", do, t.unit.ID, cmp.Or(u.File, "of no state"))}
 }
 
 // stop stops the unit, along with the sockets, timers and paths that would start it again.

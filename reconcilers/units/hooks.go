@@ -1,6 +1,7 @@
 package units
 
 import (
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -31,4 +32,7 @@ var (
 
 	_ port.Sight         = sight{}
 	_ port.Fingerprinter = sight{}
+
+	_ readback.Reader = Reconciler{}
+	_ readback.Reader = userReconciler{}
 )

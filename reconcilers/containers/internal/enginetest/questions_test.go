@@ -35,7 +35,8 @@ func TestARunMakesNoUnnecessaryEngineCalls(t *testing.T) {
 				{"nothing", pods(1, "app:1"), "inspect, network inspect"},
 				{"replace", pods(1, "app:2"), "inspect, network inspect, image inspect, version; " +
 					"inspect, image inspect, network inspect, stop, rename, create, start, inspect, images, tag, rm"},
-				{"remove", nil, "inspect, network inspect, ps; inspect, stop, rm; image inspect, image inspect, rmi; network inspect, ps, network rm"},
+				{"remove", nil, "inspect, network inspect, ps; inspect, stop, rm, inspect, version; image inspect, image inspect, rmi; " +
+					"network inspect, ps, network rm, network inspect"},
 				{"create several", pods(4, "app:1"), ""},
 				{"nothing with several", pods(4, "app:1"), "inspect, network inspect"},
 			} {

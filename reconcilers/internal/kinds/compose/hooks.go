@@ -1,6 +1,9 @@
 package compose
 
-import "golem/reconcilers/port"
+import (
+	"golem/internal/readback"
+	"golem/reconcilers/port"
+)
 
 // The optional interfaces that this package implements, checked at compile time.
 var (
@@ -16,4 +19,7 @@ var (
 	_ port.Teller         = Reconciler{}
 
 	_ port.Sight = observation("")
+
+	_ readback.Reader     = Reconciler{}
+	_ readback.HaltReader = Reconciler{}
 )

@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"golem/internal/readback"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 )
@@ -26,4 +27,7 @@ var (
 	_ single.Comparer[User]   = users{}
 	_ single.Replanner[User]  = users{}
 	_ single.Adopter          = users{}
+
+	_ readback.Reader     = reconciler[Database]{}
+	_ readback.HaltReader = reconciler[Database]{}
 )

@@ -77,6 +77,12 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 // changeAll applies or undoes a list of owner and mode changes. It reads the encoded list from the journal if data is
 // nil.
 func changeAll(ctx context.Context, w *port.World, step stored, data []byte, undo bool) error {
+	return eachObject(ctx, w, step, data, undo, func(o *object, e entry) error { return o.change(w, e) })
+}
+
+// eachObject calls visit for each entry of a list of changes, unless its path now leads to something else. With undo, the
+// entries are reversed.
+func eachObject(ctx context.Context, w *port.World, step stored, data []byte, undo bool, visit func(*object, entry) error) error {
 	w.Forget()
 	defer w.Forget()
 	mounted := map[string]bool{string(step.Root): false}
@@ -100,7 +106,7 @@ func changeAll(ctx context.Context, w *port.World, step stored, data []byte, und
 		if o.typ != e.typ || o.mount || hasOtherNames {
 			return nil
 		}
-		return o.change(w, e)
+		return visit(o, e)
 	})
 }
 
@@ -212,10 +218,14 @@ func (o *object) verify(w *port.World, to meta) (err error) {
 	if _, err := o.readGrants(w, to[mode]); err != nil {
 		return err
 	}
-	for a, name := range [attrCount]string{uid: "owner", gid: "group", mode: "mode"} {
+	for a, name := range attrNames() {
 		if to[a] != was[a] && o.meta[a] == was[a] {
 			return &port.MismatchError{Subject: host.Quoted(o.path), Difference: fmt.Sprintf("its %s is as before", name)}
 		}
 	}
 	return nil
+}
+
+func attrNames() [attrCount]string {
+	return [attrCount]string{uid: "owner", gid: "group", mode: "mode"}
 }

@@ -1,6 +1,9 @@
 package trees
 
-import "golem/reconcilers/port"
+import (
+	"golem/internal/readback"
+	"golem/reconcilers/port"
+)
 
 // The optional interfaces that this package implements, checked at compile time.
 var (
@@ -8,4 +11,6 @@ var (
 	_ port.TriggerStepper = Reconciler{}
 	_ port.FoundRedactor  = Reconciler{}
 	_ port.Teller         = Reconciler{}
+
+	_ readback.Reader = Reconciler{}
 )

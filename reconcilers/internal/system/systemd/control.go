@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/readback"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/verify/configtest"
 	"golem/reconcilers/port"
@@ -30,8 +31,8 @@ func Stop(ctx context.Context, w *port.World, ids ...string) error {
 	}
 	for _, id := range ids {
 		if u := found[id]; u.Running() && !u.RefuseStop {
-			return fmt.Errorf("stop %s: systemd said that it is done, but the unit is %s; something may have started it again%s",
-				id, u.Active, perhapsBy(u))
+			return &readback.IgnoredError{Err: fmt.Errorf("stop %s: systemd said that it is done, but the unit is %s; something may have started it again%s",
+				id, u.Active, perhapsBy(u))}
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"golem/internal/migrating"
+	"golem/internal/readback"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/port"
 )
@@ -14,4 +15,6 @@ var (
 
 	_ checkpoint.StoreUser = Reconciler{}
 	_ migrating.Upgrade    = (*work)(nil)
+
+	_ readback.Reader = Reconciler{}
 )

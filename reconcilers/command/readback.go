@@ -1,0 +1,87 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"golem/internal/readback"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// ReadBack implements readback.Reader. It reads the files of a captured command, and the path in `creates` of any other.
+// It does not run `unless` or `onlyif`, which may have side effects.
+func (own reconciler) ReadBack(_ context.Context, w *port.World, r *readback.Reading) error {
+	m, acts, err := own.ChangeOf(r)
+	if err != nil || !acts {
+		return err
+	}
+	if r.Turn == nil {
+		return readBackUndone(w, r, m)
+	}
+	if m.To.back != nil {
+		m.To.back.ReadBack(w, r)
+	}
+	if m.To.back != nil && m.To.way == restoring {
+		m.To.back.ReadBackOmitted(r, m.To.was.paths())
+	}
+	wasCreatedByGolem := m.From.Ran != "" && !wasDoneBefore(r.Step.Before)
+	if r.Turn.Removes() && wasCreatedByGolem {
+		return readBackCreates(w, r.Step, m.Glyph)
+	}
+	return nil
+}
+
+// readBackUndone reads back a step that was undone without a plan.
+func readBackUndone(w *port.World, r *readback.Reading, m change) error {
+	held := m.To.Held
+	if m.To.Baseline != nil {
+		held = lastRun(r.Step)
+	}
+	if isFirstRun := m.To.Ran == "" && m.To.Asks != "" && m.From.Ran != ""; held == nil && isFirstRun {
+		return readBackCreates(w, r.Step, m.Glyph)
+	}
+	if held == nil {
+		return nil
+	}
+	if err := held.Paths.Open(w.Blobs); err != nil {
+		return err
+	}
+	rules, err := stepRules(w, held)
+	if err == nil {
+		changeset.ReadBack(w, r, held.paths(), rules)
+	}
+	return err
+}
+
+// readBackCreates records in s if the path in `creates` has outlasted the command's `undo`. Another attempt would not help,
+// and the script may keep the path on purpose, so the step still counts as ended.
+func readBackCreates(w *port.World, s *state.Step, g *scrolls.Glyph) error {
+	creates := argumentsOf(g.Attrs).creates
+	if creates == "" || !hasUndo(g) || captures(g) || w.HasPathRecord(creates) {
+		return nil
+	}
+	there, err := exists(w.Host, creates)
+	if err != nil || !there {
+		return err
+	}
+	if names, err := w.Host.ReadDir(creates); err == nil && len(names) > 0 {
+		return nil // the directory may hold somebody else's files
+	}
+	shown := host.Quoted(creates)
+	if slices.Contains(g.Secret, "creates") {
+		shown = "what it creates"
+	}
+	s.Stays, s.NotRestored = "its undo ran, but "+shown+" is still there", true
+	return nil
+}
+
+// wasDoneBefore reports whether a guard found the command's result on the host before golem ever ran the command.
+func wasDoneBefore(rec *state.Record) bool {
+	var found State
+	return rec == nil || json.Unmarshal(rec.Found, &found) != nil || found.Done != ""
+}

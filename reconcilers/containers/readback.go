@@ -1,0 +1,61 @@
+package containers
+
+import (
+	"context"
+	"errors"
+
+	"golem/internal/readback"
+	"golem/reconcilers/port"
+)
+
+// ReadBack implements readback.Reader.
+func (own reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+	c, acts, err := own.ChangeOf(r)
+	if err != nil || !acts {
+		return err
+	}
+	e, name := splitResource(w, c.Resource)
+	all, err := e.named(ctx, name)
+	if err != nil {
+		return unlessNoEngine(err)
+	}
+	thing, now := "the container "+name, byName(all, name)
+	staysTheSame := now != nil && now.ID == c.From.ID && now.ID == c.To.ID
+	switch {
+	case now == nil && !c.From.There() && c.To.There() && c.To.Name == "":
+		r.Add(thing, readback.StillMissing)
+	case now != nil && c.From.Make != "" && c.From.Make != c.To.Make && now.mark() == c.From.Make:
+		r.Add(thing, readback.StillThere)
+	case staysTheSame && c.From.Running && !c.To.Running && now.up():
+		r.Add(thing, readback.StillRunning)
+	case staysTheSame && !c.From.Running && c.To.Running && !now.up():
+		r.Add(thing, readback.StillStopped)
+	}
+	return nil
+}
+
+// ReadBack implements readback.Reader.
+func (own networkReconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+	c, acts, err := own.ChangeOf(r)
+	if err != nil || !acts {
+		return err
+	}
+	now, err := networks{}.Look(ctx, w, c.Resource)
+	_, name := splitResource(w, c.Resource)
+	switch {
+	case err != nil:
+	case !now.There() && !c.From.There() && c.To.There():
+		r.Add("the network "+name, readback.StillMissing)
+	case c.From.Make != "" && c.From.Make != c.To.Make && now.Make == c.From.Make:
+		r.Add("the network "+name, readback.StillThere)
+	}
+	return unlessNoEngine(err)
+}
+
+// unlessNoEngine returns err, or nil if the engine is not installed: the undo of an older step may have removed it.
+func unlessNoEngine(err error) error {
+	if errors.As(err, new(*NoEngineError)) {
+		return nil
+	}
+	return err
+}

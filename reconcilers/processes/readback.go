@@ -1,0 +1,39 @@
+package processes
+
+import (
+	"context"
+
+	"golem/internal/readback"
+	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/port"
+)
+
+// ReadBack implements readback.Reader. A unit that should run is a matter for the watch.
+func (p reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
+	c, acts, err := p.ChangeOf(r)
+	if err != nil || !acts {
+		return err
+	}
+	before, after := readback.Sides(r, c.From, c.To)
+	for _, was := range before.Paths {
+		if is := after.at(was.Path); is != nil && was.Path != stampOf(c.Resource) {
+			r.Path(was.Path, was.Node, is.Node)
+		}
+	}
+	if isUp(c.To.Active[timerOf(c.Resource)]) { // the timer may start the service at any time
+		return nil
+	}
+	for _, unit := range unitsOf(c.Resource) {
+		if !isUp(c.From.Active[unit]) || isUp(c.To.Active[unit]) {
+			continue
+		}
+		u, err := systemd.Find(ctx, w, unit)
+		if err != nil {
+			return err
+		}
+		if u.Running() && systemd.System.Refusal("stop", u).Refusal == "" {
+			r.Add(unit, readback.StillRunning)
+		}
+	}
+	return nil
+}
