@@ -29,6 +29,8 @@ var pastTheHost = map[string]string{
 	"packages/internal/apt/upgrade.go":     "apt's preferences are only needed for an upgrade",
 	"internal/backup/restic/client.go":     "only golem restic runs restic; a dataset just checks its patterns",
 	"internal/backup/restic/backup_log.go": "only golem restic makes a backup",
+	"internal/system/systemd/verdict.go":   "golem's own service matters only for a change",
+	"internal/system/systemd/queue.go":     "only a run writes the queue, and a run ends the cached plan",
 	"internal/system/confine/confine.go":   "no plan of a host that is not booted is cached",
 	"internal/system/linux/fd_path.go":     "without /proc, a host is not booted",
 	"internal/system/rootfs/rootfs.go":     "systemd's client gives the trace up when it reads units from their files",
