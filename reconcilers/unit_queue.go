@@ -2,6 +2,8 @@ package reconcilers
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"golem/internal/services"
@@ -9,6 +11,7 @@ import (
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // This file implements services.Queue.
@@ -33,7 +36,27 @@ func (systemServices) CheckRestart(ctx context.Context, w *port.World, unit stri
 	if err != nil || u == nil || u.NeedReload || systemd.IsRewritten(w, u.ID) { // the new files may allow the restart
 		return err
 	}
+	if u.Load == "masked" && u.Running() && !mayLiftMask(w, unit) {
+		return &port.UnavailableError{Err: &port.AttrError{Attr: "restart_on", Summary: "Unit is masked", Err: fmt.Errorf(
+			"%s is masked and cannot be restarted; write masked = false to lift the mask, or run: systemctl unmask %s", unit, u.ID)}}
+	}
 	return m.Refusal("restart", u).Refused("restart_on")
+}
+
+// mayLiftMask reports whether the scroll or an earlier run declares the argument masked for a unit.
+func mayLiftMask(w *port.World, unit string) bool {
+	id, _, _ := strings.Cut(unit, " of ")
+	declaresMask := func(g *scrolls.Glyph) bool {
+		return g != nil && g.Kind == "service" && g.Attrs["masked"] != nil && strings.HasSuffix(string(g.Key), id)
+	}
+	if record := w.Record(port.UnitSort, id); record != nil {
+		for _, layer := range record.Layers {
+			if declaresMask(layer.Glyph) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(w.Glyphs, declaresMask)
 }
 
 func (systemServices) Queued(ctx context.Context, h *host.Host) ([]services.QueuedAction, error) {
