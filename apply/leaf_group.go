@@ -283,8 +283,8 @@ func (g *leafGroup) reportUndo(u *undoRequest, triggerErr error) error {
 		}
 	}
 	if len(repeated) > 1 && !Interrupted(u.failure) {
-		x.report.Notes = append(x.report.Notes, fmt.Sprintf("%s failed in their shared %s, so golem undid them, and applied them one at a time.",
-			port.SomeNames(repeated), g.action.Action))
+		x.report.Notes = append(x.report.Notes, fmt.Sprintf("The shared %s of %s failed, so golem undid those leaves, and applied them one at a time.",
+			g.action.Action, port.SomeNames(repeated)))
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (rc *recoverer) fire(ctx context.Context, w *port.World, t plan.Trigger) (r
 		return err
 	})
 	if ran && err == nil {
-		rc.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
+		rc.events.emit(triggeredEvent(ctx, rc.host, t, t.Action))
 	}
 	return ran, err
 }

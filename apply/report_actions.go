@@ -66,14 +66,16 @@ func (all unitActions) addTo(list []UnitReport, secrets *scrolls.Secrets) []Unit
 
 func (a *unitAction) describe(u *UnitReport, secrets *scrolls.Secrets) {
 	u.Restarts, u.Reloads = a.Restarts, a.Reloads
+	times := ""
+	if a.Restarts+a.Reloads > 1 {
+		times = " (" + a.Text(u.Do) + ")"
+	}
 	switch {
 	case a.startError != nil:
 		u.Text = "it went down with a unit that it needs, and did not start again: " + secrets.RedactMessage(firstLineOf(a.startError))
-		return
 	case a.reason != "":
-		u.Text = pastTense[u.Do] + ": " + a.reason
-	}
-	if a.Restarts+a.Reloads > 1 {
-		u.Text += " (" + a.Text(u.Do) + ")"
+		u.Text = pastTense[u.Do] + times + ": " + a.reason
+	default:
+		u.Text += times
 	}
 }

@@ -142,7 +142,9 @@ func (x *executor) runTrigger(ctx context.Context, t plan.Trigger) (steps []*sta
 	}
 	if ran {
 		x.report.leaf(t.Leaf).fireCounts[t.Glyph.Key]++
-		x.events.emit(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: action, Description: reconcilers.Description(t.Glyph)})
+		event := triggeredEvent(ctx, x.world.Host, t, action)
+		event.Description = reconcilers.Description(t.Glyph)
+		x.events.emit(event)
 	}
 	return steps, ran, nil
 }
