@@ -28,6 +28,7 @@ type Recovery struct {
 	keepReason         error    // why the interrupted upgrade is not undone; nil if it is
 	mayConvertData     bool     // a server in the interrupted upgrade may have converted its data
 	mayRollBackAll     bool     // the policy may roll back the completed leaves, too
+	unwatchedUnits     []string // the units whose restart or reload the interrupted run has not seen to succeed
 	mayDropUndo        bool     // one of the failed undos is a command glyph's, which an apply may abandon
 	otherLineages      []string // the lineages whose undo failed; empty if this lineage is among them
 }
@@ -67,8 +68,15 @@ func (r *Recovery) describe() string {
 	if r.isUpgrade {
 		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it: %s.", r.Command, r.Started, joinKeys(r.Keys))
 	}
-	text := fmt.Sprintf("The %s of %s was interrupted. This run first undoes what that left unfinished: %s in %s.",
-		r.Command, r.Started, glyphs, strings.Join(r.Leaves, ", "))
+	unfinished := glyphs + " in " + strings.Join(r.Leaves, ", ")
+	if len(r.Leaves) == 0 {
+		unfinished = "no glyph"
+	}
+	text := fmt.Sprintf("The %s of %s was interrupted. This run first undoes what that left unfinished: %s.", r.Command, r.Started, unfinished)
+	if len(r.unwatchedUnits) > 0 {
+		text += fmt.Sprintf(" If %s then does not work, golem also undoes the finished leaves that set off its trigger, and plans again.",
+			strings.Join(r.unwatchedUnits, " or "))
+	}
 	if r.mayRollBackAll {
 		text += " If the host is worse than before that run, golem rolls back all of it, and plans again."
 	}
@@ -148,6 +156,19 @@ func (pl *planner) simulateRecovery() error {
 		pl.plan.Recovers = recovery
 	}
 	return nil
+}
+
+// listUnwatchedUnits adds to Plan.Recovers the units for which a recovery may undo finished leaves (ADR 0204).
+func (pl *planner) listUnwatchedUnits() {
+	recovery, dead := pl.plan.Recovers, pl.snap.Dead
+	if recovery == nil || dead == nil || len(dead.Settled) == 0 {
+		return
+	}
+	for _, unit := range pl.queue.Units() {
+		if unit.IsOpen() && unit.Note().Run == dead.Run.ID {
+			recovery.unwatchedUnits = append(recovery.unwatchedUnits, unit.Name)
+		}
+	}
 }
 
 func setOrDelete[T any](in map[string]*T, key string, was *T) {

@@ -16,6 +16,7 @@ func (pl *planner) openQueue() {
 	pl.queue = pl.plan.NewQueue()
 	pl.World.Due = pl.queue
 	pl.problems.addUncounted(pl.queue.DecodeNotes(pl.snap.UnitsRan, pl.World.Host.BootID))
+	pl.listUnwatchedUnits()
 }
 
 // postponeLeftTriggers lets a unit's trigger from an earlier run wait for a later leaf that requests it again, because that
