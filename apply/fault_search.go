@@ -49,7 +49,7 @@ func (x *executor) newFaultSearch(failure error, firings []firing) *faultSearch 
 // searchFor returns nil unless other leaves have fired a trigger, on a unit that ran. failure is nil if nobody knows yet
 // whether the unit works.
 func (x *executor) searchFor(f firing, failure error) *faultSearch {
-	f.firedBy = slices.DeleteFunc(slices.Clone(f.firedBy), func(leaf string) bool {
+	f.firedBy = slices.DeleteFunc(f.unit.WithFollowersLeaves(f.firedBy), func(leaf string) bool {
 		return leaf == f.trigger.Leaf || leaf == plan.WaveLeaf || x.history.isCleared[[2]string{f.unit.Name, leaf}]
 	})
 	isOfSystem := reconcilers.Services.UnitOf(f.trigger.Sort, f.trigger.Resource) != "" // a user's unit has no note
@@ -112,12 +112,9 @@ func (x *executor) policyOf(leaf string) scrolls.Policy {
 }
 
 // settleUndo ends the running leaf after its undo. If other leaves have fired its triggers, it first sees to it that their
-// units work. x.firings[:fired] came before the undo. An error comes from the journal.
+// units work, even after an interrupt. x.firings[:fired] came before the undo. An error comes from the journal.
 func (x *executor) settleUndo(ctx context.Context, own *leafUndo, fired int) error {
 	firings := x.firings
-	if ctx.Err() != nil {
-		return x.endUndoneLeaf(own)
-	}
 	isRefired := func(unit *due.Unit) bool {
 		return slices.ContainsFunc(firings[fired:], func(f firing) bool { return f.unit == unit })
 	}

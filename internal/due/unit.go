@@ -94,6 +94,25 @@ func (u *Unit) Note() *Note {
 	return u.note
 }
 
+// WithFollowersLeaves returns a copy of leaves, followed by the other leaves whose unproven changes a restart of the unit
+// brings to its followers.
+func (u *Unit) WithFollowersLeaves(leaves []string) []string {
+	leaves = slices.Clone(leaves)
+	if u.note == nil {
+		return leaves
+	}
+	for _, name := range u.note.Followers {
+		for _, e := range u.queue.Unit(name).triggers {
+			for _, leaf := range u.queue.FiredBy(e.id, Restart) {
+				if !slices.Contains(leaves, leaf) {
+					leaves = append(leaves, leaf)
+				}
+			}
+		}
+	}
+	return leaves
+}
+
 // IsOpen reports whether the unit ran before an action, and has not been seen to stay up since.
 func (u *Unit) IsOpen() bool { return u.note != nil && u.isOpen }
 

@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -65,6 +66,61 @@ func TestAFailedTriggerIsChargedToTheLeafThatFiredIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnInterruptInTheWatchStillChargesTheLeafThatFiredTheTrigger(t *testing.T) {
+	for content, want := range map[string]string{"dies": "rolled_back", "2": "settled"} {
+		h := newReaderHost(t, "")
+		h.apply(writer("app", "a", "1"), declarer("unit", "a", "restart_on"))
+		ctx, cancel := context.WithCancel(t.Context())
+		h.onStep = func(op string) {
+			if op == "sleep" {
+				cancel()
+			}
+		}
+		r, err := h.runAs(ctx, apply.Options{Scroll: applytest.ScrollOf(writer("app", "a", content), declarer("unit", "a", "restart_on"))})
+		if cancel(); !apply.Interrupted(err) {
+			t.Errorf("with %q, the run ends with %v", content, err)
+		}
+		wantOutcomes(t, r, want, "rolled_back")
+		h.wantInEffect("after the interrupt, with " + content)
+	}
+}
+
+func TestAFollowersFailureIsChargedToTheLeafThatChangedItsFile(t *testing.T) {
+	h := newReaderHost(t, "PartOf")
+	r := h.applyTwice("fails", func(content string) []*scrolls.Leaf {
+		return []*scrolls.Leaf{
+			writer("sick", "b", content), writer("leader", "a", healthy(content), triggerOf("a", "restart_on")), declarer("follower", "b", "restart_on"),
+		}
+	})
+	wantOutcomes(t, r, "rolled_back", "settled", "settled")
+	h.wantInEffect("at the end")
+}
+
+func TestThePlanAfterAKillSaysThatTheRecoveryMayUndoAFinishedLeaf(t *testing.T) {
+	h := newReaderHost(t, "")
+	h.apply(writer("app", "a", "1"), declarer("unit", "a", "restart_on"))
+	sick := []*scrolls.Leaf{writer("app", "a", "dies"), declarer("unit", "a", "restart_on")}
+	h.killedInItsWatch(sick...)
+	p, _, err := h.Planned(applytest.ScrollOf(sick...), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(strings.Fields(applytest.PlanText(t, p)), " ")
+	if want := "unfinished: no glyph. If a.service then does not work, golem also undoes the finished leaves"; !strings.Contains(text, want) {
+		t.Errorf("the plan lacks %q:\n%s", want, text)
+	}
+}
+
+func TestAMaskedUnitThatRunsRefusesItsTriggerInThePlan(t *testing.T) {
+	h := newReaderHost(t, "")
+	h.Ctl("mask", "a.service")
+	r := h.apply(writer("first", "a", "1", triggerOf("a", "restart_on")), writer("other", "b", "1", triggerOf("b", "restart_on")))
+	if outcomes := applytest.Outcomes(r); outcomes["first"] != apply.Skipped || outcomes["other"] != apply.Settled || h.setting("a", "first") != "" {
+		t.Errorf("the leaves are %v, and the masked unit's file has %q", outcomes, h.setting("a", "first"))
+	}
+	wantOutcomes(t, h.apply(writer("first", "a", "1", triggerOf("a", "restart_on", "masked", false))), "settled")
 }
 
 func TestAFailedTriggerIsChargedThroughACommand(t *testing.T) {
