@@ -23,8 +23,12 @@ func sitesText(said string) string {
 	for _, form := range [][2]string{{"files", ""}, {"the module `site`", "-modules"}} {
 		for _, row := range [][3]string{{"all change", "all", "all"}, {"one changes", "one", "one"}, {"the rollback of all", "rollback", "all"}} {
 			golem, puppet := seconds("golem"+form[1], row[1]), seconds("puppet", row[2])
-			text += fmt.Sprintf("| %s: %s | %.1f | %.1f | %.2f | %.1f | %.2f | %s |\n", form[0], row[0],
-				golem, seconds("released"+form[1], row[1]), seconds("bare", row[2]), puppet, golem/puppet, yesNo(golem <= mostSeconds && golem < puppet))
+			released := "–"
+			if form[1] == "" {
+				released = fmt.Sprintf("%.1f", seconds("released", row[1]))
+			}
+			text += fmt.Sprintf("| %s: %s | %.1f | %s | %.2f | %.1f | %.2f | %s |\n", form[0], row[0],
+				golem, released, seconds("bare", row[2]), puppet, golem/puppet, yesNo(golem <= mostSeconds && golem < puppet))
 		}
 	}
 	return text + "\nThe goal is one watch and two seconds, and less than Puppet's time. The other tools only write the files, and have no rollback.\n"

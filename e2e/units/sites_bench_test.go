@@ -41,16 +41,19 @@ func siteTools() (all []siteTool) {
 			},
 		},
 	}
-	for name, binary := range map[string]string{"golem": "golem", "released": "/root/released"} {
-		tool := golemTool(name, binary, "")
-		leaves := func(answers []string) string { return tool.header + siteLeaves(answers...) }
-		modules := func(answers []string) string {
-			return tool.header + forEachSite("scroll \"s%[1]d\" {\n  source = \"./modules/site\"\n  domains = [\"s%[1]d.test\"]\n"+
-				"  port = %[2]d\n  ipv6 = false\n  root = \"/var/www/%[3]s\"\n}\n")(answers)
-		}
-		all = append(all, siteTool{name, tool.file, leaves, tool.change, tool.rollback}, siteTool{name + "-modules", tool.file, modules, tool.change, tool.rollback})
+	now, released := golemTool("golem", "golem", ""), golemTool("released", "/root/released", "")
+	leaves := func(header string) func([]string) string {
+		return func(answers []string) string { return header + siteLeaves(answers...) }
 	}
-	return all
+	modules := func(answers []string) string {
+		return now.header + forEachSite("scroll \"s%[1]d\" {\n  source = \"./modules/site\"\n  domains = [\"s%[1]d.test\"]\n"+
+			"  port = %[2]d\n  ipv6 = false\n  root = \"/var/www/%[3]s\"\n}\n")(answers)
+	}
+	return append(all,
+		siteTool{"golem", now.file, leaves(now.header), now.change, now.rollback},
+		siteTool{"golem-modules", now.file, modules, now.change, now.rollback},
+		siteTool{"released", released.file, leaves(released.header), released.change, released.rollback},
+	)
 }
 
 // BenchmarkTwelveSites changes all of twelve sites, rolls that back, and changes one. Each site is a leaf that reloads nginx.
