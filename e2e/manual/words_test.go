@@ -32,7 +32,7 @@ var internalWords = map[string]string{
 }
 
 // notOurs are phrases of others that hold such a word, one that programs read, and the two of a rollback with data.
-var notOurs = regexp.MustCompile(`writable layer|\(last wave\)|reverse prox|[Rr]everse Provides|golem\.cid|\|due to errors\||data goes back to|application, and go back`)
+var notOurs = regexp.MustCompile(`writable layer|\(last wave\)|reverse prox|[Rr]everse Provides|golem\.cid|\|due to errors\||not loaded due to errors|data goes back to|application, and go back`)
 
 // code is what a page or a help text quotes: commands, keys and output, with whatever words.
 var code = regexp.MustCompile("(?ms)^```.*?^```$|`[^`]*`|\\]\\([^)]*\\)")
