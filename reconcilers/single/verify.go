@@ -3,6 +3,7 @@ package single
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -33,7 +34,7 @@ func (r Reconciler[S]) verify(ctx context.Context, w *port.World, t *port.Turn, 
 		return own.Verify(ctx, w, c)
 	}
 	if len(t.Set) == 0 {
-		return r.verifyReverse(ctx, w, c, t.Record)
+		return r.verifyRemoval(ctx, w, t, c)
 	}
 	again, err := r.Turn(ctx, w, port.Request{
 		Lineage: t.Lineage, Leaf: t.Leaf, Sort: t.Sort, Resource: t.Resource, Record: t.Step.After, Set: t.Set, NoDiff: true,
@@ -44,6 +45,24 @@ func (r Reconciler[S]) verify(ctx context.Context, w *port.World, t *port.Turn, 
 	cause := again.Changes[0].Cause
 	return &port.MismatchError{Subject: string(c.Glyph.Key), Difference: "it still needs a change: " + cmp.Or(cause, "it is not as declared")}
 }
+
+// verifyRemoval accepts a resource that looks unchanged if its removal has no more work. A removal may change only things
+// outside the resource's state, like the keys in a user's former home.
+func (r Reconciler[S]) verifyRemoval(ctx context.Context, w *port.World, t *port.Turn, c Change[S]) error {
+	failure := r.verifyReverse(ctx, w, c, t.Record)
+	if mismatch, ok := errors.AsType[*port.MismatchError](failure); !ok || mismatch.Difference != unchanged {
+		return failure
+	}
+	request := t.Request
+	request.Planned, request.NoDiff = nil, true
+	again, err := r.Turn(ctx, w, request)
+	if err != nil || !again.Acts {
+		return err
+	}
+	return failure
+}
+
+const unchanged = "it is unchanged"
 
 // VerifyUndo implements port.Verifier.
 func (r Reconciler[S]) VerifyUndo(ctx context.Context, w *port.World, s *state.Step) error {
@@ -86,7 +105,7 @@ func (r Reconciler[S]) verifyReverse(ctx context.Context, w *port.World, c Chang
 		}
 	}
 	if r.sight(v.Now) == r.sight(c.From) { // Show omits some fields
-		return mismatch("it is unchanged")
+		return mismatch(unchanged)
 	}
 	return nil
 }
