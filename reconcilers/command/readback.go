@@ -15,23 +15,23 @@ import (
 
 // ReadBack implements readback.Reader. It reads the files of a captured command, and the path in `creates` of any other.
 // It does not run `unless` or `onlyif`, which may have side effects.
-func (own reconciler) ReadBack(_ context.Context, w *port.World, r *readback.Reading) error {
-	m, acts, err := own.ChangeOf(r)
+func (r reconciler) ReadBack(_ context.Context, w *port.World, reading *readback.Reading) error {
+	m, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
 	}
-	if r.Turn == nil {
-		return readBackUndone(w, r, m)
+	if reading.Turn == nil {
+		return readBackUndone(w, reading, m)
 	}
 	if m.To.back != nil {
-		m.To.back.ReadBack(w, r)
+		m.To.back.ReadBack(w, reading)
 	}
 	if m.To.back != nil && m.To.way == restoring {
-		m.To.back.ReadBackOmitted(r, m.To.was.paths())
+		m.To.back.ReadBackOmitted(reading, m.To.was.paths())
 	}
-	wasCreatedByGolem := m.From.Ran != "" && !wasDoneBefore(r.Step.Before)
-	if r.Turn.Removes() && wasCreatedByGolem {
-		return readBackCreates(w, r.Step, m.Glyph)
+	wasCreatedByGolem := m.From.Ran != "" && !wasDoneBefore(reading.Step.Before)
+	if reading.Turn.Removes() && wasCreatedByGolem {
+		return readBackCreates(w, reading.Step, m.Glyph)
 	}
 	return nil
 }

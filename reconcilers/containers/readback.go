@@ -9,8 +9,8 @@ import (
 )
 
 // ReadBack implements readback.Reader.
-func (own reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
-	c, acts, err := own.ChangeOf(r)
+func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
 	}
@@ -23,20 +23,20 @@ func (own reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.R
 	staysTheSame := now != nil && now.ID == c.From.ID && now.ID == c.To.ID
 	switch {
 	case now == nil && !c.From.There() && c.To.There() && c.To.Name == "":
-		r.Add(thing, readback.StillMissing)
+		reading.Add(thing, readback.StillMissing)
 	case now != nil && c.From.Make != "" && c.From.Make != c.To.Make && now.mark() == c.From.Make:
-		r.Add(thing, readback.StillThere)
+		reading.Add(thing, readback.StillThere)
 	case staysTheSame && c.From.Running && !c.To.Running && now.up():
-		r.Add(thing, readback.StillRunning)
+		reading.Add(thing, readback.StillRunning)
 	case staysTheSame && !c.From.Running && c.To.Running && !now.up():
-		r.Add(thing, readback.StillStopped)
+		reading.Add(thing, readback.StillStopped)
 	}
 	return nil
 }
 
 // ReadBack implements readback.Reader.
-func (own networkReconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
-	c, acts, err := own.ChangeOf(r)
+func (r networkReconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
 	}
@@ -45,9 +45,9 @@ func (own networkReconciler) ReadBack(ctx context.Context, w *port.World, r *rea
 	switch {
 	case err != nil:
 	case !now.There() && !c.From.There() && c.To.There():
-		r.Add("the network "+name, readback.StillMissing)
+		reading.Add("the network "+name, readback.StillMissing)
 	case c.From.Make != "" && c.From.Make != c.To.Make && now.Make == c.From.Make:
-		r.Add("the network "+name, readback.StillThere)
+		reading.Add("the network "+name, readback.StillThere)
 	}
 	return unlessNoEngine(err)
 }

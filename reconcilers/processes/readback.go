@@ -9,15 +9,15 @@ import (
 )
 
 // ReadBack implements readback.Reader. A unit that should run is a matter for the watch.
-func (p reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
-	c, acts, err := p.ChangeOf(r)
+func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+	c, acts, err := r.ChangeOf(reading)
 	if err != nil || !acts {
 		return err
 	}
-	before, after := readback.Sides(r, c.From, c.To)
+	before, after := readback.Sides(reading, c.From, c.To)
 	for _, was := range before.Paths {
 		if is := after.at(was.Path); is != nil && was.Path != stampOf(c.Resource) {
-			r.Path(was.Path, was.Node, is.Node)
+			reading.Path(was.Path, was.Node, is.Node)
 		}
 	}
 	if isUp(c.To.Active[timerOf(c.Resource)]) { // the timer may start the service at any time
@@ -32,7 +32,7 @@ func (p reconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Rea
 			return err
 		}
 		if u.Running() && systemd.System.Refusal("stop", u).Refusal == "" {
-			r.Add(unit, readback.StillRunning)
+			reading.Add(unit, readback.StillRunning)
 		}
 	}
 	return nil

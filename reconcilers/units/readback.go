@@ -86,10 +86,10 @@ func readBackRunning(ctx context.Context, w *port.World, r *readback.Reading, id
 }
 
 // ReadBack implements readback.Reader. An older step's undo may have removed the user or the unit.
-func (u userReconciler) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
-	now, err := userUnits{}.Look(ctx, w, r.Step.Resource)
+func (r userReconciler) ReadBack(ctx context.Context, w *port.World, reading *readback.Reading) error {
+	now, err := userUnits{}.Look(ctx, w, reading.Step.Resource)
 	if err != nil || now.Unknown || !now.unit.Known() {
 		return err
 	}
-	return u.Reconciler.ReadBack(ctx, w, r)
+	return r.Reconciler.ReadBack(ctx, w, reading)
 }
