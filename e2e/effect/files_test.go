@@ -23,7 +23,8 @@ func TestChangedFiles(t *testing.T) {
 		machine.Rule{Name: "AReloadThatOpensNoFileIsNamed", Test: testUnopened},
 		machine.Rule{Name: "AnUndoWarnsOnlyIfTheServiceLoadedTheChange", Test: testUndo},
 		machine.Rule{Name: "IgnoreChecksTakesUnitsAndPaths", Test: testIgnore},
-		machine.Rule{Name: "AnUndoWhoseReloadSkipsTheOlderFileWarns", Test: testStaleAfterUndo},
+		machine.Rule{Name: "AnUndoWhoseReloadSkipsTheRestoredFileWarns", Test: testStaleAfterUndo},
+		machine.Rule{Name: "AReloadThatSkipsOldFilesReadsARestoredOne", Test: testOldFileAfterUndo},
 		machine.Rule{Name: "TheAdviceFitsHandlersSocketsTheBusAndOtherScrolls", Test: testAdvice},
 		machine.Rule{Name: "ADestroyListsTheRestartsAndHandlersThatItOmits", Test: testOmittedTriggers},
 		machine.Rule{Name: "AHandlerWhoseProgramIsGoneStopsNoRollback", Test: testHandlerWithoutProgram},
@@ -146,10 +147,17 @@ func testIgnore(_ *testing.T, m *machine.Machine) {
 }
 
 func testStaleAfterUndo(_ *testing.T, m *machine.Machine) {
+	conf := toy(m, "small", "ExecReload=", "ExecReload=/usr/bin/find /etc/small -type f -size -9c -exec cat {} +")
+	m.Write(conf, "# too large for the reload")
+	declare(m, fullWatch+"retry { max_attempts = 1 }", file(conf, "# 1"), triggered("small", "reload", conf), `check "command" { run = ["false"] }`)
+	apply(m, 3).warns("did not open the restored " + conf)
+}
+
+func testOldFileAfterUndo(_ *testing.T, m *machine.Machine) {
 	conf := toy(m, "zone", "ExecReload=", "ExecReload=/usr/bin/find /etc/zone -type f -mtime -1 -exec cat {} +")
 	m.Must("touch", "-d", "2020-01-01", conf)
 	declare(m, fullWatch+"retry { max_attempts = 1 }", file(conf, "# 1"), triggered("zone", "reload", conf), `check "command" { run = ["false"] }`)
-	apply(m, 3).warns("did not open the restored " + conf)
+	apply(m, 3).warns()
 }
 
 func testAdvice(_ *testing.T, m *machine.Machine) {

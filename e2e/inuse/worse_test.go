@@ -77,7 +77,8 @@ service "shop" { restart_on = ["entry:/etc/shop/env:*"] }
 	m.Destroy()
 }
 
-// The first leaf fails its check while the second site still has the name. Then the second drops the name.
+// With a leaf between the sites, the first one fails its check while the second still has the name. Then the second drops
+// the name. Consecutive sites share their reload, so the name moves.
 func moveDomain(t *testing.T, m *machine.Machine) {
 	site := func(name, domains string) string {
 		return leaf(name, fmt.Sprintf(`file "/etc/nginx/conf.d/%[1]s.conf" {
@@ -92,9 +93,13 @@ check "http" {
 	}
 	m.Declare(rollsBack + site("b", `["b.test"]`) + site("a", `["a.test", "c.test"]`))
 	m.Apply()
-	m.Declare(rollsBack + site("b", `["b.test", "c.test"]`) + site("a", `["a.test"]`))
+	gains, drops := site("b", `["b.test", "c.test"]`), site("a", `["a.test"]`)
+	m.Declare(rollsBack + gains + leaf("between", `file "/etc/between" { content = "" }`) + drops)
 	m.ApplyFails(3)
 	harness.Says(t, m.Must("curl", "-sS", "-H", "Host: c.test", "http://127.0.0.1/"), "site-a")
+	m.Declare(rollsBack + gains + drops)
+	m.Apply()
+	harness.Says(t, m.Must("curl", "-sS", "-H", "Host: c.test", "http://127.0.0.1/"), "site-b")
 	m.Destroy()
 }
 
@@ -109,7 +114,7 @@ func breakWorker(t *testing.T, m *machine.Machine) {
 	declare("exec sleep 1d")
 	m.Apply()
 	declare("exit 1")
-	harness.SaysAll(t, m.ApplyFails(3), "so golem undid it", "unit:worker.service")
+	harness.SaysAll(t, m.ApplyFails(3), "code: it failed; its changes were undone", "it failed with the change of code, and works again without it")
 	m.Holds("/opt/worker.sh", "exec sleep 1d")
 	m.Is("worker.service active")
 	m.Destroy()
