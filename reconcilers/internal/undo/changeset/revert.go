@@ -55,6 +55,8 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return taken
 	case now.SameContent(was) && was.Type == host.Dir && !r.isHalfMade(p, now):
 		return stays
+	case now.SameContent(was) && hasForeignMeta(was, left, now):
+		return stays
 	case now.SameContent(was), mine && !r.mayKeepEntries(string(p.Path)):
 		return verdict{to: was}
 	case left.Type == host.Absent:
@@ -72,6 +74,13 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return verdict{to: now, rewritten: true}
 	}
 	return verdict{to: was, foreign: true}
+}
+
+// hasForeignMeta reports whether somebody has changed the owner or mode of a file of which the program changed only the content.
+func hasForeignMeta(was, left, now host.Node) bool {
+	ownerAndMode := func(n host.Node) [3]int { return [3]int{n.UID, n.GID, n.Mode} }
+	areFiles := was.Type == host.File && left.Type == host.File
+	return areFiles && ownerAndMode(was) == ownerAndMode(left) && ownerAndMode(now) != ownerAndMode(was)
 }
 
 // isHalfMade reports whether an interrupted undo recreated a directory, but did not yet fill it or set its mode.
