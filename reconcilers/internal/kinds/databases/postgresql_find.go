@@ -100,20 +100,34 @@ func (postgresEngine) find(ctx context.Context, w *port.World, number, lastPort 
 	return c, nil
 }
 
-// postgresDown returns the error for a server that does not answer, with a hint that names the unit to start.
-// postgresql.service starts all clusters, except manual ones.
+// postgresDown returns the error for a server that does not answer, with a hint that names the failed unit, or the unit to
+// start. postgresql.service starts all clusters, except manual ones.
 func postgresDown(ctx context.Context, w *port.World, text string) *serverError {
 	unit := "postgresql"
 	if w.Host.Systemd() {
+		clusters := clusterUnits(w)
+		if found, err := systemd.FindAll(ctx, w, clusters...); err == nil { // an error only affects the hint
+			if i := slices.IndexFunc(clusters, func(id string) bool { return found[id].Failing() }); i >= 0 {
+				return &serverError{down, text, fmt.Sprintf("%s has failed; see journalctl -e -u %[1]s", clusters[i])}
+			}
+		}
 		isCluster := func(id string) bool { return strings.HasPrefix(id, "postgresql@") }
 		u, err := systemd.Find(ctx, w, unit+".service") // an error only affects the hint
 		isRunning := err == nil && u.Running()
-		if isRunning && (len(glob(w, postgresClusters)) > 1 || !slices.ContainsFunc(u.Pulls, isCluster)) {
+		if isRunning && (len(clusters) > 1 || !slices.ContainsFunc(u.Pulls, isCluster)) {
 			unit = "postgresql@VERSION-CLUSTER"
-			if all := glob(w, postgresClusters); len(all) == 1 {
-				unit = "postgresql@" + strings.ReplaceAll(strings.TrimPrefix(path.Dir(all[0]), "/etc/postgresql/"), "/", "-")
+			if len(clusters) == 1 {
+				unit = strings.TrimSuffix(clusters[0], ".service")
 			}
 		}
 	}
 	return &serverError{down, text, fmt.Sprintf(`start it, or declare service %q { state = "running" } before this glyph`, unit)}
+}
+
+// clusterUnits returns the unit of each cluster in /etc/postgresql.
+func clusterUnits(w *port.World) (units []string) {
+	for _, file := range glob(w, postgresClusters) {
+		units = append(units, "postgresql@"+strings.ReplaceAll(strings.TrimPrefix(path.Dir(file), "/etc/postgresql/"), "/", "-")+".service")
+	}
+	return units
 }

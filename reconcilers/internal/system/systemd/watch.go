@@ -205,8 +205,8 @@ func WhyDown(u *Unit, restarts int) string {
 		return "it does not get ready"
 	case u.Running():
 		return ""
-	case u.Unmet:
-		return "a condition in its file is not met, so that systemd does not start it"
+	case u.Unmet: // systemd also says this of a unit that it has unloaded after a clean exit
+		return "it ended by itself, or systemd did not start it because a condition in its file is not met"
 	case u.Result == "success":
 		return "it ended by itself; what is to be running must not end, unless its file says RemainAfterExit=yes"
 	}
