@@ -61,7 +61,6 @@ func TestAJobThatMeetsAnotherRolloutIsToldToWait(t *testing.T) {
 	defer lock.Close()
 	o.Must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
 	said := o.apply(3, "@web", "--var", "v=3").Stdout
-	t.Log(said)
 	harness.Says(t, said, "Another run is at work on web1: wait")
 	saysNot(t, said, "--drain-last")
 }

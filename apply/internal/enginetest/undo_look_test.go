@@ -246,7 +246,7 @@ func TestAnUndoThatDoesNothingIsNeverCalledComplete(t *testing.T) {
 	}
 	stories := []string{"absent", "directory_recursive", "file_written_once"}
 	for _, kind := range reconcilers.All {
-		// No fake answers for a database; those kinds use the look of package single. The undo of a dataset leaves its data.
+		// e2e/databases breaks the undos of databases and their users. The undo of a dataset changes nothing.
 		if !slices.Contains([]string{"database", "database_user", "dataset"}, kind.Name) {
 			stories = append(stories, kind.Name)
 		}
@@ -274,6 +274,25 @@ func breakEachUndo(t *testing.T, file string, undo func(*undoStory) (string, boo
 				t.Errorf("the undo did nothing, and golem says:\n%s", text)
 			}
 		})
+	}
+}
+
+// The test replaces a reconciler, so it must not run in parallel with any other.
+func TestARollbackOfAnUpgradeThatDoesNothingIsNotCalledComplete(t *testing.T) {
+	h := upgradableHost(t, "server")
+	h.MustEnact(applytest.Upgrade())
+	o, broken := h.RollbackUpgrade(), &undoStory{t: t, broken: port.UpgradeSort}
+	o.Approve = func(*plan.Plan) (bool, error) {
+		broken.breakUndo()
+		return true, nil
+	}
+	r, err := h.Enact(o)
+	if err != nil || !r.Partial() {
+		t.Fatalf("the run is %s: %v", r.Outcome, err)
+	}
+	applytest.Says(t, fmt.Sprint(applytest.Failures(r)), "the package server still has the version 7", "the package rival is still missing")
+	if text := applytest.ReportText(t, r); successWords.MatchString(text) {
+		t.Errorf("the rollback did nothing, and golem says:\n%s", text)
 	}
 }
 
