@@ -111,7 +111,8 @@ func hashScript(sum io.Writer, h *host.Host, file string) {
 func (m openMigration) repeats(p *plan.Plan, v migrationVersion) bool {
 	for key, source := range v.Sources {
 		was, isKnown := m.Sources[key]
-		if (isKnown && was != source) || (!isKnown && hasNewVersion(p, []scrolls.Key{key})) {
+		hasChanged := (isKnown && was != source) || (!isKnown && hasNewVersion(p, []scrolls.Key{key}))
+		if hasChanged {
 			return false
 		}
 	}
@@ -177,7 +178,8 @@ func wasCutOff(err error) bool {
 		return false
 	}
 	neverStarted := errors.As(err, new(*fs.PathError)) || errors.As(err, new(*exec.Error)) || errors.As(err, new(unix.Errno))
-	return (failed.Code < 0 && !neverStarted) || (failed.Code >= firstSignal && failed.Code <= lastSignal)
+	shellSawSignal := failed.Code >= firstSignal && failed.Code <= lastSignal
+	return (failed.Code < 0 && !neverStarted) || shellSawSignal
 }
 
 func hasOpenMigration(j metaReader, lineage string, key scrolls.Key) (bool, error) {
@@ -211,7 +213,8 @@ func (e *engine) migrationsAfterRun(open []openMigration) []openMigration {
 // migration that was cut off. For a run that a person approves, it adds a warning to the plan instead.
 func (pl *planner) holdOpenMigrations() (map[string]error, error) {
 	planned := sharedmigration.In(pl.plan)
-	if len(planned) == 0 || pl.Again || pl.Back != nil || pl.Scroll == nil {
+	isUndo := pl.Back != nil || pl.Scroll == nil
+	if len(planned) == 0 || pl.Again || isUndo {
 		return nil, nil
 	}
 	log, err := readFailureLog(pl.Journal, pl.Lineage)

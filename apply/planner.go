@@ -218,7 +218,8 @@ func (pl *planner) buildPlan(ctx context.Context, w *port.World, snap *state.Sna
 
 // noteRollbackToPart adds a note if a rollback undoes no edit of the scroll, but the run that completed it.
 func (pl *planner) noteRollbackToPart(target *Target) error {
-	if target == nil || target.Revision == 0 || target.Revision == pl.plan.Revision || pl.Lineage == port.UpgradeLineage {
+	isEarlierRevision := target != nil && target.Revision != 0 && target.Revision != pl.plan.Revision
+	if !isEarlierRevision || pl.Lineage == port.UpgradeLineage {
 		return nil
 	}
 	earlier, err1 := pl.Journal.Revision(pl.Lineage, target.Revision)

@@ -182,7 +182,8 @@ func (rt *restoredTimes) setTime(dirs *host.Dirs, path string, from, to int64) e
 	const coarsest = int64(2 * time.Second) // FAT's resolution
 	now, err := dirs.Look(path)
 	isRoundedDown := now.Mtime%int64(time.Second) == 0 && now.Mtime < from && from-now.Mtime < coarsest
-	if err != nil || now.Type != host.File || (now.Mtime != from && !isRoundedDown) {
+	isUntouched := now.Type == host.File && (now.Mtime == from || isRoundedDown)
+	if err != nil || !isUntouched {
 		return err
 	}
 	dir, name := host.Split(path)

@@ -29,7 +29,8 @@ func (pl *planner) beginGroup(leaf *Leaf, requested []Trigger, at int) {
 	d := &pl.plan.Due[at]
 	g := &leafGroup{at: at, unit: d.unit(), changed: map[string]bool{}, used: map[string]bool{}}
 	turns := pl.turnsOf(leaf)
-	if g.unit != "" && d.Effect != nil && !d.Removed && g.mayWrite(leaf, turns, requested) {
+	actsOnUnit := g.unit != "" && d.Effect != nil && !d.Removed
+	if actsOnUnit && g.mayWrite(leaf, turns, requested) {
 		g.add(leaf, turns)
 		pl.group = g
 	}

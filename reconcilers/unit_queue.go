@@ -33,8 +33,11 @@ func (systemServices) WhyQueued(ctx context.Context, w *port.World, effect port.
 
 func (systemServices) CheckRestart(ctx context.Context, w *port.World, unit string) error {
 	m, u, err := findPlannedUnit(ctx, w, unit)
-	if err != nil || u == nil || u.NeedReload || systemd.IsRewritten(w, u.ID) { // the new files may allow the restart
+	if err != nil || u == nil {
 		return err
+	}
+	if u.NeedReload || systemd.IsRewritten(w, u.ID) { // the new files may allow the restart
+		return nil
 	}
 	if u.Load == "masked" && u.Running() && !mayLiftMask(w, unit) {
 		return &port.UnavailableError{Err: &port.AttrError{Attr: "restart_on", Summary: "Unit is masked", Err: fmt.Errorf(

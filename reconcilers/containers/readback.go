@@ -21,14 +21,17 @@ func (r reconciler) ReadBack(ctx context.Context, w *port.World, reading *readba
 	}
 	thing, now := "the container "+name, byName(all, name)
 	staysTheSame := now != nil && now.ID == c.From.ID && now.ID == c.To.ID
+	shouldReturn := !c.From.There() && c.To.There() && c.To.Name == ""
+	shouldGo := c.From.Make != "" && c.From.Make != c.To.Make
+	shouldStop, shouldStart := c.From.Running && !c.To.Running, !c.From.Running && c.To.Running
 	switch {
-	case now == nil && !c.From.There() && c.To.There() && c.To.Name == "":
+	case shouldReturn && now == nil:
 		reading.Add(thing, readback.StillMissing)
-	case now != nil && c.From.Make != "" && c.From.Make != c.To.Make && now.mark() == c.From.Make:
+	case shouldGo && now != nil && now.mark() == c.From.Make:
 		reading.Add(thing, readback.StillThere)
-	case staysTheSame && c.From.Running && !c.To.Running && now.up():
+	case shouldStop && staysTheSame && now.up():
 		reading.Add(thing, readback.StillRunning)
-	case staysTheSame && !c.From.Running && c.To.Running && !now.up():
+	case shouldStart && staysTheSame && !now.up():
 		reading.Add(thing, readback.StillStopped)
 	}
 	return nil

@@ -19,7 +19,8 @@ func (r Reconciler[S]) Verify(ctx context.Context, w *port.World, turns []*port.
 	for i, t := range turns {
 		k, ok := t.Work.(*Work[S])
 		hasDefiniteResult := ok && !k.Target.Volatile && !k.Target.Unsure
-		if t.Acts && len(t.Set) > 0 && hasDefiniteResult && t.Step.Stays == "" {
+		isDeclaredChange := t.Acts && len(t.Set) > 0
+		if isDeclaredChange && hasDefiniteResult && t.Step.Stays == "" {
 			if err := r.verify(ctx, w, t, k.Change); err != nil {
 				return i, err
 			}

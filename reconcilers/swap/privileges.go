@@ -15,7 +15,8 @@ import (
 // earlier owner can no longer open the file, and then checks that the content is still the planned one. It returns the new owner.
 func (b *Batch) sealContent(fd int, path string, is owner, want host.Node) (owner, error) {
 	const setID = 0o6000
-	if want.Type != host.File || want.Hash == "" || want.Mode == host.Any || want.Mode&setID == 0 {
+	getsSetID := want.Mode != host.Any && want.Mode&setID != 0
+	if want.Type != host.File || want.Hash == "" || !getsSetID {
 		return is, nil
 	}
 	plain := host.Node{Type: host.File, Mode: want.Mode &^ setID, UID: want.UID, GID: want.GID, Flags: host.Any}

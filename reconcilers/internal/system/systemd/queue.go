@@ -207,8 +207,11 @@ func (a queuedAction) describe() services.QueuedAction {
 // systemd does not accept stays for the next run. golem must exit soon afterwards.
 func RunQueued(ctx context.Context, h *host.Host) (done []services.QueuedAction, _ error) {
 	q, err := queueOf(ctx, h)
-	if err != nil || (len(q.list()) == 0 && !q.hasStale) || IsShuttingDown(ctx, h) {
+	if err != nil {
 		return nil, err
+	}
+	if isEmpty := len(q.list()) == 0 && !q.hasStale; isEmpty || IsShuttingDown(ctx, h) {
+		return nil, nil
 	}
 	var errs []error
 	var failed []queuedAction

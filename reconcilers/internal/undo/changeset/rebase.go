@@ -20,7 +20,8 @@ func Rebase(w *port.World, store port.Store, t *port.Turn, earlier, later []Path
 		p, at := &earlier[i], string(earlier[i].Path)
 		q := next[at]
 		isRewritten := q == nil || !q.After.SameContent(p.After)
-		if !isRewritten || p.After.Type != host.File || IsTable(at) || !pl.canLeaveNewer(p) {
+		isPlainFile := p.After.Type == host.File && !IsTable(at)
+		if !isRewritten || !isPlainFile || !pl.canLeaveNewer(p) {
 			continue
 		}
 		pl.set = append(pl.set, *p)
