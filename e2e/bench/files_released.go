@@ -9,7 +9,12 @@ import (
 
 // releasedFilesTable compares the time and the memory for a thousand files with those of golem 1.4.0.
 func releasedFilesTable(golem string) (string, error) {
-	released, err := releasedGolem("914d66eb")
+	return filesBesideRelease(golem, "914d66eb", releasedFilesText)
+}
+
+// filesBesideRelease measures a thousand files with today's golem and a released one, and has text lay out the runs.
+func filesBesideRelease(golem, commit string, text func(today, released map[string]runs) string) (string, error) {
+	released, err := releasedGolem(commit)
 	if err != nil {
 		return "", err
 	}
@@ -24,7 +29,7 @@ func releasedFilesTable(golem string) (string, error) {
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
 		return "", err
 	}
-	return releasedFilesText(took[0], took[1]), nil
+	return text(took[0], took[1]), nil
 }
 
 // measureFilesInTurns returns the runs of each golem, by workload. The golems alternate within each workload, so that a change

@@ -38,7 +38,20 @@ func growthTable(golem string) (string, error) {
 		goals = append(goals, goal{what: what, is: took[1] / took[0], most: mostGrowth})
 	}
 	needs, err := layeredNeedsGoal(golem)
-	return goalsText(append(goals, needs)), err
+	if err != nil {
+		return "", err
+	}
+	nested, err := nestedDirectoriesGoal()
+	return goalsText(append(goals, needs, nested)), err
+}
+
+// nestedDirectoriesGoal compares the wall time of a checkpoint of 3,000 nested directories with that of 300.
+func nestedDirectoriesGoal() (goal, error) {
+	const benchmark = "NestedDirectories"
+	said, err := goTool("test", "golem/reconcilers/internal/checkpoint/enginetest", "-vet=off", "-run", "^$", "-bench", benchmark, "-benchtime", "1x", "-count", "3")
+	deep, shallow := medianOf(said, benchmark, "deep-ms"), medianOf(said, benchmark, "shallow-ms")
+	what := fmt.Sprintf("3,000 / 300 nested directories in a checkpoint (%.0f ms / %.0f ms)", deep, shallow)
+	return goal{what: what, is: deep / shallow, most: mostGrowth}, err
 }
 
 // layeredNeedsGoal compares 8 blocks of 15 leaves with 4 such blocks. Each block needs the one before, so the edges grow by 7 to 3.

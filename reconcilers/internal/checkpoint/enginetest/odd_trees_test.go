@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"time"
 
 	"golem/apply"
 	"golem/reconcilers/internal/checkpoint"
@@ -33,11 +34,11 @@ func TestFilesNamedLikeGolemsMarkersAreOrdinaryData(t *testing.T) {
 	}
 }
 
-// depth makes the paths longer than a system call takes.
-const depth = 3000
+// deep makes the paths longer than a system call takes.
+const deep = 3000
 
 // atDepth calls use with the innermost of the nested directories in the data, which it creates.
-func (s *shop) atDepth(use func(*os.Root) error) {
+func (s *shop) atDepth(depth int, use func(*os.Root) error) {
 	dir, err := os.OpenRoot(s.RootDir + "/srv/data")
 	for i := 0; i < depth && err == nil; i++ {
 		outer := dir
@@ -59,18 +60,31 @@ func TestThreeThousandNestedDirectoriesAreRolledBack(t *testing.T) {
 	s := newShop(t, newProject)
 	s.write()
 	for _, text := range []string{"earlier", "later"} {
-		s.atDepth(func(dir *os.Root) error { return dir.WriteFile("f", []byte(text), 0o644) })
+		s.atDepth(deep, func(dir *os.Root) error { return dir.WriteFile("f", []byte(text), 0o644) })
 		s.mustUpdate("2")
 	}
 	s.succeeds(s.rollBack(0))
 	s.wantState(beforeUpdate)
-	s.atDepth(func(dir *os.Root) error {
+	s.atDepth(deep, func(dir *os.Root) error {
 		text, err := dir.ReadFile("f")
 		if string(text) != "earlier" {
 			t.Errorf("the innermost file has %q", text)
 		}
 		return err
 	})
+}
+
+// BenchmarkNestedDirectories times an update with a checkpoint, at a tenth of the depth and at all of it.
+func BenchmarkNestedDirectories(b *testing.B) {
+	for b.Loop() {
+		for unit, depth := range map[string]int{"shallow-ms": deep / 10, "deep-ms": deep} {
+			s := newShop(b, newProject)
+			s.atDepth(depth, func(dir *os.Root) error { return dir.WriteFile("f", nil, 0o644) })
+			began := time.Now()
+			s.mustUpdate("2")
+			b.ReportMetric(float64(time.Since(began).Milliseconds()), unit)
+		}
+	}
 }
 
 func TestTheSurveyOfACheckpointEndsAtASignal(t *testing.T) {
