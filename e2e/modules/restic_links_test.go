@@ -53,3 +53,24 @@ docker run --network none -u root -v /data/by-hand:/files postgres:host sh -c 'l
 	m.Sh("rm /data/photos/library; golem restic restore latest library")
 	wantOutput(m, "cat /data/photos/library/photo", "a photo")
 }
+
+func TestAnAdminsLinkInAMountStaysOpenIfAReleasedBackupFollowedIt(t *testing.T) {
+	machine.NeedReleased(t)
+	machine.NeedCompose(t)
+	t.Parallel()
+	m, declare := bootProjectHost(t, t.TempDir())
+	m.ImportPostgreSQL()
+	m.Write("/data/big/library/photo", "a photo")
+	m.Sh("mkdir /data/photos; ln -s /data/big/library /data/photos/library")
+	m.UseReleased("552d565e")
+	declare(photosLeaf)
+	m.Apply()
+	harness.Says(t, m.Must("golem", "restic", "run"), " is whole")
+
+	m.Must("umount", "/usr/local/bin/golem")
+	m.Apply()
+	m.Write("/data/big/library/photo", "spoilt")
+	m.Must("golem", "restic", "restore", "latest", "library")
+	wantOutput(m, "cat /data/big/library/photo; readlink /data/photos/library", "a photo/data/big/library\n")
+	harness.Says(t, m.Must("golem", "restic", "run"), " is whole")
+}
