@@ -17,8 +17,9 @@ var (
 		`(unknown|invalid|bad|unrecogni[sz]ed) (config\w*|parameter|option|token|directive|setting|keyword))($|[^\w-])`)
 	// noError matches success messages that contain an error word, like "0 errors".
 	noError = pattern.Of(`\b(no|0|without|on) (errors?|failed)\b|\b(err|error|failed)"?[=:] ?(0|null|nil|<nil>|none|false|"")([\s,}]|$)`)
-	// advice matches the remarks that servers log with their default settings: at each start, or like NSD at some stops.
-	advice = pattern.Of(`to (suppress|avoid) this message|running without|error writing shutdown to main`)
+	// advice matches the remarks that servers log with their default settings: at each start, like NSD at some stops,
+	// or like MariaDB where it may not use io_uring.
+	advice = pattern.Of(`to (suppress|avoid) this message|running without|error writing shutdown to main|\bcreate_uring failed|\bio_uring_queue_init`)
 	// faultWord matches words like "unknown" and "missing". They mark a log line as an error only if it also names a
 	// changed file.
 	faultWord = pattern.Of(`\b(unknown|unused|invalid|bad|unexpected|missing|illegal|malformed|unrecogni[sz]ed|syntax|denied|` +

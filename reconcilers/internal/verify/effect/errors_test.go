@@ -43,6 +43,7 @@ func TestOnlyALoggedErrorAboutLoadingAChangedFileFailsTheApply(t *testing.T) {
 			`AH00558: Could not reliably determine the name. Set the 'ServerName' directive globally to suppress this message`,
 			`3 passed, 0 failed`,
 			`xfrd: error writing shutdown to main: Broken pipe`,
+			`create_uring failed: falling back to libaio`,
 			`[Warning] could not raise the limit`,
 			`[error] 7#7: *1 open() "/etc/app/a.conf" failed (2: No such file or directory), client: 10.0.0.1, server: x`,
 			`10.0.0.1 - - "GET /etc/app/a.conf?config+error HTTP/1.1" 404`,
