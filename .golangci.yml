@@ -112,7 +112,7 @@ linters:
     rules:
       - {path: 'state/conn\.go', linters: [sqlclosecheck]} # statements are prepared once and closed with the connection
       - {path: 'backup/sqlitecopy/child\.go', linters: [depguard], text: database/sql} # it copies other programs' SQLite files
-      - {path: '^(e2e/bench/|e2e/internal/runner/)?main\.go$', linters: [forbidigo]} # the one place that exits
+      - {path: '^(e2e/bench/|e2e/internal/runner/|e2e/internal/mutants/)?main\.go$', linters: [forbidigo]} # the one place that exits
       - {path: '^e2e/internal/harness/(main|lock)\.go$', linters: [forbidigo]} # TestMain exits
       - {path: '_test\.go$', linters: [errcheck, forbidigo]} # a child process of a test exits; clean-up may fail
 issues:

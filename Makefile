@@ -20,7 +20,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=a
 ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
+.PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
 
 define VARIABLES
 
@@ -35,7 +35,7 @@ Environment variables of the tests (go doc ./e2e/steady has more):
   GOLEM_RELEASE=PART        go test also runs that part of make release-test
   GOLEM_BINARY=PATH         go test runs this golem in e2e, and builds none
   GOLEM_SHARD=3/8           the soak takes the third of every eight cases
-  GOLEM_SEED=NUMBER         repeat a round of make search
+  GOLEM_SEED=NUMBER         repeat a round of make search, or draw other mutants
   GOLEM_SUITE=trixie        boot hosts with this release instead of bookworm
   GOLEM_MIRROR=URL          build the hosts from this mirror
 endef
@@ -180,6 +180,13 @@ FOR  := 10m
 
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
+
+# MUTATED are the packages whose faults can harm a host.
+MUTATED := ./plan ./apply ./state ./reconcilers/paths/... ./reconcilers/units ./commands/internal/rollout
+MUTANTS := 40
+
+mutants: ## draw MUTANTS small changes to MUTATED by GOLEM_SEED, and list those that make test does not notice; no gate
+	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 
 PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu debian11 debian13 debian12to13 ubuntu
 
