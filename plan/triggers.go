@@ -239,6 +239,6 @@ func (d *Due) reason() string {
 		}
 		return string(d.Because[0]) + " changes"
 	default:
-		return string(d.Because[0]) + " and " + Count(n-1, "other changes", "others change")
+		return string(d.Because[0]) + " and " + Count(n-1, "other change", "others change")
 	}
 }

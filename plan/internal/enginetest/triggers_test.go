@@ -118,8 +118,8 @@ func TestAPlanListsTriggersAndChecksWithTheirCauses(t *testing.T) {
 	h.apply(file("/x", "1") + file("/y", "1") + rest)
 	p := h.plan(file("/x", "2") + file("/y", "2") + rest)
 	says(t, printed(t, plan.Style{}, p.Text),
-		"Units restart web.service file:/x and 1 other changes", "Triggered run command:c file:/x changes", "Checks web ")
+		"Units restart web.service file:/x and 1 other change", "Triggered run command:c file:/x changes", "Checks web ")
 	doc := p.Document()
 	equal(t, "due", doc.Due, "[service:web.service restart command:c run "+p.Checks[0].Name()+"]")
-	equal(t, "restarts", doc.Units.Restart, "[{web.service service:web.service file:/x and 1 other changes 1 0}]")
+	equal(t, "restarts", doc.Units.Restart, "[{web.service service:web.service file:/x and 1 other change 1 0}]")
 }
