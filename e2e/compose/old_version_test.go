@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -20,4 +21,24 @@ func TestAnOldComposeIsRefusedBeforeAnyChange(t *testing.T) {
 			t.Error("golem has created the project's directory")
 		}
 	}
+}
+
+// newDocker leaves out the field ContainerConfig, as docker 26 does.
+const newDocker = "#!/bin/bash\nset -o pipefail\n/usr/bin/docker \"$@\" | sed 's/\"ContainerConfig\":/\"Gone\":/'\n"
+
+func TestCompose1IsRefusedBeforeItStopsAServiceOfANewDocker(t *testing.T) {
+	h := boot(t)
+	if !strings.HasPrefix(h.Must("docker-compose", "version", "--short"), "1.") {
+		t.Skip("only Debian 12 has compose 1.29")
+	}
+	h.Write("/usr/local/bin/docker", newDocker)
+	h.Must("chmod", "755", "/usr/local/bin/docker")
+	h.writeProject("services:\n  web: { image: APP, network_mode: none, environment: [WORD] }\n")
+	h.Declare(hurried + shop(`env = { WORD = "first" }`))
+	h.Apply()
+	h.Declare(hurried + shop(`env = { WORD = "second" }`))
+	h.touches("", func() {
+		harness.SaysAll(t, h.ApplyFails(1), "1.29 would stop the service web", "docker-compose-v2")
+	})
+	h.Destroy()
 }

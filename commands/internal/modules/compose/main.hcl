@@ -21,6 +21,9 @@ locals {
   has_other_engine  = can(regex("docker-ce|moby-engine", data.command.packages.stdout))
   has_other_compose = can(regex("compose-(plugin|v2)|moby-compose", data.command.packages.stdout))
   has_own_compose   = strcontains(data.command.packages.stdout, "docker-compose.")
+
+  # Ubuntu's package docker-compose is version 1, which cannot change a container of Ubuntu's docker.
+  needs_v2 = host.os.id == "ubuntu" && !can(regex("docker-ce|moby-|compose-plugin", data.command.packages.stdout))
 }
 
 # dpkg has such a file for each installed package. dpkg-query would fail for a name that it does not know.
@@ -45,8 +48,12 @@ apt "docker.io" {
 }
 
 apt "docker-compose" {
-  when  = local.has_own_compose || !local.has_other_compose
+  when  = local.has_own_compose || !(local.has_other_compose || local.needs_v2)
   purge = true
+}
+
+apt "docker-compose-v2" {
+  when = local.needs_v2
 }
 
 service "docker.service" {

@@ -2,7 +2,6 @@ package compose
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -117,33 +116,6 @@ func (d dataFinder) targetOf(e checkpoint.Entry, m mount) string {
 		return path.Join(m.Target, strings.TrimPrefix(named, source))
 	}
 	return ""
-}
-
-// warnOfDroppedVolumes names the anonymous volumes that compose 1.29 does not pass to a new container. That version looks
-// for an image's volumes in a field that only the classic builder fills.
-func (t *turn) warnOfDroppedVolumes(m *model) error {
-	for _, v := range t.anonymousVolumes() {
-		image := t.From.Services[v.service].first().ImageID
-		isRecreated := image != "" && t.creates(v.service)
-		if !m.isVersion1() || !isRecreated || m.mountsAt(v.service, v.Target) {
-			continue
-		}
-		var found []struct {
-			ContainerConfig struct{ Volumes map[string]any }
-		}
-		out, err := t.query(t.ctx, "image", "inspect", image)
-		if err == nil {
-			err = json.Unmarshal([]byte(out), &found)
-		}
-		if err != nil || len(found) == 0 {
-			return host.Wrap(err, "inspect the image of", v.service)
-		}
-		if _, isPassedOn := found[0].ContainerConfig.Volumes[v.Target]; !isPassedOn {
-			t.chooser.irreversible = append(t.chooser.irreversible, fmt.Sprintf(
-				"compose 1.29 replaces %s with an empty one, also in a rollback; copy its files into a named volume, and mount that at %s", v, v.Target))
-		}
-	}
-	return nil
 }
 
 // mountsAt reports whether a service's definition has any volume at a path, even one without a name.

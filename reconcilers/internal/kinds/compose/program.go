@@ -16,7 +16,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-var errNoCompose = port.WithHint("docker compose is not installed", `declare apt "docker-compose" above it, or run: golem add compose`)
+var errNoCompose = port.WithHint("docker compose is not installed", `declare apt "docker-compose" above it (on Ubuntu: "docker-compose-v2"), or run: golem add compose`)
 
 // errOldCompose refuses a compose like Debian 11's 1.25. That version keeps the quotes around the values in .env, and cannot
 // start the configuration that an undo has saved.

@@ -137,7 +137,7 @@ func (t *turn) planDeclared() error {
 		t.found = t.From
 	}
 	t.planCheckpoint()
-	if err := cmp.Or(t.warnOfDroppedVolumes(m), t.warnOfMajorVersions(m)); err != nil {
+	if err := cmp.Or(t.checkVersion1(m), t.warnOfMajorVersions(m)); err != nil {
 		return err
 	}
 	t.warnOfBackup()
