@@ -184,3 +184,23 @@ func TestSshdListensOnlyOnItsPort(t *testing.T) {
 	awaitSshd(m, 22)
 	m.Same("after destroy", found)
 }
+
+func TestSshdsPortOpensNoFurtherAddressUnderItsSocket(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.AddModules("sshd")
+	m.Write("/etc/systemd/system/ssh.socket.d/addresses.conf", "[Socket]\nListenStream=\nListenStream=127.0.0.5:22\n")
+	m.Sh("systemctl disable -q --now ssh.service ssh.socket; systemctl enable -q --now ssh.socket")
+	m.Declare(hurried + useModule("sshd", "port = 2222"))
+	harness.Says(t, m.ApplyFails(3), "sshd is meant to listen only on 127.0.0.5:22")
+	m.Write("/etc/ssh/sshd_config.d/address.conf", "ListenAddress 127.0.0.5\n")
+	harness.Says(t, m.ApplyFails(3), "sshd is meant to listen only on 127.0.0.5,")
+	if open := m.Must("ss", "-Htln", "sport = :2222"); open != "" {
+		t.Errorf("sshd listens on:\n%s", open)
+	}
+
+	m.Sh("rm /etc/ssh/sshd_config.d/address.conf /etc/systemd/system/ssh.socket.d/addresses.conf; systemctl daemon-reload")
+	m.Apply()
+	m.Write("/etc/ssh/sshd_config.d/address.conf", "ListenAddress 127.0.0.5\n")
+	harness.Says(t, m.Plan(), "the input port opens it on every address")
+}

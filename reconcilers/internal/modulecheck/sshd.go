@@ -74,6 +74,11 @@ func (d *dropIn) foresee(ctx context.Context, isRootLoginUnset bool) (lines []st
 	if err := d.checkOtherUsers(); err != nil && !d.changesUsers() {
 		lines = append(lines, warning("%v", err))
 	}
+	if len(d.now.Lines("ListenAddress")) > 0 && !d.changesPort() { // an earlier golem has accepted that port
+		if err := d.checkAddresses(ctx); err != nil {
+			lines = append(lines, warning("%v", err))
+		}
+	}
 	lines = append(lines, d.warnOfLiftedAddresses()...)
 	if d.text == d.root.Read(dropInFile) || !d.now.IsInstalled() {
 		return lines, nil

@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/internal/system/sshd"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/system/ufw"
+	"golem/scrolls/pattern"
 )
 
 // port returns the port in the text, or 0.
@@ -28,6 +29,9 @@ func (d *dropIn) checkNewPort(ctx context.Context) error {
 	if err := d.checkOtherPorts(ctx, sshd.ConfigFile); err != nil { // the module removes the lines of that file afterwards
 		return err
 	}
+	if err := d.checkAddresses(ctx); err != nil && d.changesPort() {
+		return err
+	}
 	switch program, isSshd := d.holderOfPort(ctx); {
 	case isSshd:
 	case program != "":
@@ -36,6 +40,43 @@ func (d *dropIn) checkNewPort(ctx context.Context) error {
 		return object("ufw closes port %d, so this would lock you out. First run: ufw allow %[1]d/tcp", d.port())
 	}
 	return nil
+}
+
+func (d *dropIn) changesPort() bool {
+	return !slices.Equal(wordsOf(d.lines, "port"), wordsOf(sshd.ParseLines(d.root.Read(dropInFile)), "port"))
+}
+
+// everyAddress matches the ways to write an address, or only a port, on which all interfaces listen.
+var everyAddress = pattern.Of(`^((0\.0\.0\.0|\*|\[::\])(:\d+)?|::|\d+)$`)
+
+// checkAddresses fails if sshd is meant for only some addresses, and runs under ssh.socket. The module's port then applies to all.
+func (d *dropIn) checkAddresses(ctx context.Context) error {
+	if d.port() == 0 || !d.systemctlAgrees(ctx, "is-enabled", "ssh.socket") {
+		return nil
+	}
+	addresses := wordsOf(d.now.Lines("ListenAddress"), "listenaddress")
+	if len(addresses) == 0 {
+		addresses = d.socketAddresses(ctx)
+	}
+	if len(addresses) == 0 || slices.ContainsFunc(addresses, everyAddress().MatchString) {
+		return nil
+	}
+	return object("sshd is meant to listen only on %s, but under ssh.socket the input port opens it on every address. "+
+		"Remove that input, and write the port beside the address.", strings.Join(addresses, ", "))
+}
+
+// socketAddresses returns the addresses of ssh.socket, like "[::]:22". Before the boot, systemd tells none.
+func (d *dropIn) socketAddresses(ctx context.Context) (addresses []string) {
+	out, err := systemd.Query(ctx, d.host, "show", "--property=Listen", "--value", "ssh.socket")
+	if err != nil {
+		return nil
+	}
+	for line := range strings.Lines(string(out.Stdout)) {
+		if address, _, hasType := strings.Cut(line, " "); hasType {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }
 
 // checkListens fails unless a running sshd has the text's port, and no other.
@@ -71,8 +112,8 @@ func (d *dropIn) holderOfPort(ctx context.Context) (program string, isSshd bool)
 	}
 	isSshd = slices.ContainsFunc(all, func(l sockets.Listener) bool { return l.Program == "sshd" })
 	if !isSshd && d.systemctlAgrees(ctx, "is-active", "ssh.socket") {
-		out, err := systemd.Query(ctx, d.host, "show", "--property=Listen", "--value", "ssh.socket")
-		isSshd = err == nil && strings.Contains(string(out.Stdout), ":"+strconv.Itoa(d.port())+" ")
+		hasPort := func(address string) bool { return strings.HasSuffix(address, ":"+strconv.Itoa(d.port())) }
+		isSshd = slices.ContainsFunc(d.socketAddresses(ctx), hasPort)
 	}
 	return cmp.Or(all[0].Program, "unknown"), isSshd
 }

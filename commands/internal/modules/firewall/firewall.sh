@@ -29,7 +29,7 @@ ssh_addresses() {
 	if is_used ssh.socket; then
 		systemctl show --property=Listen --value ssh.socket | cut -d' ' -f1
 	elif is_used ssh.service; then
-		sshd -T 2>/dev/null | sed -n 's/^listenaddress //p' # with a broken configuration, only the running sshd counts
+		sshd -T 2>/dev/null | sed -n 's/^listenaddress //Ip' # with a broken configuration, only the running sshd counts
 		ss -Htlnp | awk -v pid="pid=$(systemctl show --property=MainPID --value ssh.service)," 'index($0, pid) { print $4 }'
 	fi
 }

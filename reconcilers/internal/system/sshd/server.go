@@ -56,10 +56,12 @@ type Settings map[string][]string
 // Is reports whether a value is among the words of a keyword.
 func (s Settings) Is(keyword, value string) bool { return slices.Contains(s[keyword], value) }
 
-func parseSettings(text string) Settings {
+// ParseSettings reads the output of `sshd -T`, whose keywords have capitals since OpenSSH 10.5.
+func ParseSettings(text string) Settings {
 	all := Settings{}
 	for line := range strings.Lines(text) {
 		keyword, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		keyword = strings.ToLower(keyword)
 		switch keyword {
 		case "allowgroups", "denygroups": // one on each line, and a name may have spaces
 			all[keyword] = append(all[keyword], value)
@@ -100,6 +102,6 @@ func (s *Server) ask(ctx context.Context, connection string) (Settings, error) {
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Message != "" {
 		err = errors.New(strings.TrimSuffix(strings.Join(host.LastLines(failed.Message), "; "), "."))
 	}
-	s.answers[connection] = settingsOrError{parseSettings(string(out.Stdout)), err}
+	s.answers[connection] = settingsOrError{ParseSettings(string(out.Stdout)), err}
 	return s.answers[connection].settings, err
 }

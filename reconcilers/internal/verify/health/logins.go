@@ -79,7 +79,7 @@ func (l *lookup) keysFault(ctx context.Context, keys, user string, uid int) stri
 	return ""
 }
 
-var defaultKeysFile = pattern.Of(`(?m)^authorizedkeysfile .*\.ssh/authorized_keys\b`)
+var defaultKeysFile = pattern.Of(`\.ssh/authorized_keys\b`)
 
 // isSshdStrict reports whether sshd reads a user's ~/.ssh/authorized_keys with StrictModes on. `sshd -T` needs root and
 // sshd's directory in /run. If it fails for root, sshd's defaults are assumed.
@@ -88,7 +88,8 @@ func (l *lookup) isSshdStrict(ctx context.Context, user string) bool {
 	if err != nil {
 		return l.host.UID == 0
 	}
-	return strings.Contains(string(out.Stdout), "\nstrictmodes yes") && defaultKeysFile().Match(out.Stdout)
+	settings := sshd.ParseSettings(string(out.Stdout))
+	return settings.Is("strictmodes", "yes") && slices.ContainsFunc(settings["authorizedkeysfile"], defaultKeysFile().MatchString)
 }
 
 var (
