@@ -11,7 +11,9 @@ create_target() {
   step mkdir -p "$(dirname "$2")"
   if [ -e "$code/$1" ]; then
     step rm -rf "$2.unfinished"
-    step cp -RH -- "$1" "$2.unfinished"
+    local from=$1
+    [ ! -d "$code/$1" ] || from=$1/. # Rust's cp -H does not follow a link to a directory
+    step cp -RH -- "$from" "$2.unfinished"
     step mv -T "$2.unfinished" "$2"
   elif [[ ${1##*/} != *.* ]]; then
     step mkdir "$2"

@@ -133,7 +133,8 @@ end_list() {
 # A release in which a program runs stays.
 prune() {
   local kept old
-  kept=$(echo "$id"; tail -n "$1" history; readlink current next /proc/[0-9]*/cwd || true)
+  # Rust's readlink would stop at the first link that is missing.
+  kept=$(echo "$id"; tail -n "$1" history; find current next /proc/[0-9]*/cwd -maxdepth 0 -printf '%l\n' 2>/dev/null || true)
   for old in releases/*; do
     [[ $kept != *"${old#*/}"* ]] || continue
     rm -f "$old/built"
