@@ -207,6 +207,7 @@ func (c *drafter) remarkOnData() error {
 	for _, store := range [][2]string{
 		{"/var/lib/postgresql", databases},
 		{"/var/lib/mysql", databases},
+		{"/var/lib/mariadb", databases},
 		{"/var/mail", "the mailboxes"},
 		{"/var/lib/redis", "the data of redis"},
 		{"/var/lib/docker/volumes", "the data in docker's volumes"},

@@ -34,7 +34,7 @@ func entriesOf(file, text string) []entry {
 			name, value, _ := strings.Cut(line, ":")
 			field[strings.ToLower(name)] = strings.Fields(value)
 		}
-		if !slices.Contains(field["enabled"], "no") {
+		if !slices.ContainsFunc(field["enabled"], isNo) {
 			all = append(all, entry{field["types"], field["uris"], field["suites"], field["components"]})
 		}
 	}
@@ -74,4 +74,9 @@ func isManaged(w *port.World, file string) bool {
 	name, isSource := strings.CutSuffix(name, ".sources")
 	isRepository := isSource && w.Record(Kind.Sort, name) != nil
 	return len(w.Claims(file)) > 0 || w.HasPathRecord(file) || isRepository
+}
+
+// isNo reports whether apt reads a word as false.
+func isNo(word string) bool {
+	return slices.Contains([]string{"no", "false", "off", "without", "disable", "0"}, strings.ToLower(word))
 }

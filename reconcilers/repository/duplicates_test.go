@@ -18,6 +18,7 @@ func TestDuplicateAptSourcesAreDetected(t *testing.T) {
 		{"a.list", "deb https://a.example/debian stable-backports main\ndeb https://a.example/debian stable contrib\n", false},
 		{"a.sources", "# vendor\n\n" + stanza, true},
 		{"a.sources", stanza + "Enabled: no\n", false},
+		{"a.sources", stanza + "Enabled: False\n", false},
 	} {
 		if got := slices.ContainsFunc(entriesOf(c.file, c.text), own.overlaps); got != c.want {
 			t.Errorf("%q: got %v, want %v", c.text, got, c.want)

@@ -104,7 +104,7 @@ func succeeds(g, old *scrolls.Glyph) bool {
 var (
 	validName  = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$`)
 	systemPath = pattern.Of(`^/(etc|usr|var|var/lib|s?bin|lib|(boot|dev|proc|run|sys|var/lib/(dpkg|golem|golem-restic))(/.*)?)$`)
-	serverPath = pattern.Of(`^/var/lib/(mysql(/.*)?|postgresql(/[0-9.]+(/.*)?)?)$`)
+	serverPath = pattern.Of(`^/var/lib/((mysql|mariadb)(/.*)?|postgresql(/[0-9.]+(/.*)?)?)$`)
 )
 
 func check(a scrolls.Attrs) []scrolls.Problem {

@@ -22,6 +22,7 @@ var servers = []struct {
 }{
 	{"postgresql postgresql-[0-9] postgresql-[0-9][0-9]", "/var/lib/postgresql", 1},
 	{"mariadb-server mariadb-server-[0-9]* mysql-server mysql-server-[0-9]* mysql-community-server percona-server-server*", "/var/lib/mysql", 2},
+	{"mariadb-server", "/var/lib/mariadb", 2}, // of installations since Debian's 11.8.6-5
 	{"redis-server", "/var/lib/redis", 2},
 	{"valkey-server", "/var/lib/valkey", 2},
 	{"mongodb-server mongodb-org-server", "/var/lib/mongodb", 2},
