@@ -26,9 +26,9 @@ file "after" {
   diff   = "brief"
 }
 
-# Few packages restart the services that use their libraries, or ask for a reboot.
+# Few packages restart the services that use their libraries, or ask for a reboot. Ubuntu's needrestart would restart all of them.
 file "/etc/systemd/system/apt-daily-upgrade.service.d/golem.conf" {
-  content = "[Service]\nExecStartPost=${join(" ", concat([local.after], var.restart))}\n"
+  content = "[Service]\nEnvironment=NEEDRESTART_SUSPEND=1\nExecStartPost=${join(" ", concat([local.after], var.restart))}\n"
 }
 
 # Both jobs get the host's proxy, as apt does in a login.
