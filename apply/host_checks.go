@@ -115,10 +115,12 @@ func (c *HostChecks) Compare(ctx context.Context, record *HealthRecord, o Compar
 		checker.warmUp = warmUpTime
 	}
 	o.Expected.Rebooted = record.Boot != checker.host.BootID()
+	var started []string
 	if o.IsAfterUndo {
-		result.Notes = checker.restartFailedUnits(ctx, before, o.Expected)
+		started = checker.restartFailedUnits(ctx, before, o.Expected)
 	}
 	result.Worse, _ = checker.brokenChecks(ctx, before, o.Expected) // the remarks are about this host's own runs, which report them
+	result.Notes = describeStarts(started, result.Worse)
 	broken := checkNames(result.Worse)
 	result.Passed = slices.DeleteFunc(result.Passed, func(name string) bool { return slices.Contains(broken, name) })
 	return result
