@@ -48,6 +48,8 @@ func TestAServerWithNothingToDoStartsFewProgramsAndReadsNoCode(t *testing.T) {
 	applyServer(m)
 	wantLittleWork := func() {
 		t.Helper()
+		// To name edits, git must read the files that are as new as its index, or newer. A plan does not renew that index.
+		m.Sh("sleep 1; git -C /srv/shop status")
 		calls := traceApply(m)
 		programs := regexp.MustCompile(`execve\(.*`).FindAllString(calls, -1)
 		t.Logf("%d programs", len(programs))
