@@ -36,6 +36,8 @@ type Inventory struct {
 	lastDerivedID atomic.Int64
 	// usageCache caches the search of inventoryUsage by the scroll's path.
 	usageCache sync.Map
+	// varFileCache caches plainValues by the file's path.
+	varFileCache sync.Map
 }
 
 // A Member is one host of an inventory.
@@ -48,7 +50,9 @@ type Member struct {
 	KeyFile, SSHOptions string
 	// Scrolls has the path of the host's own scroll, or else those of its groups.
 	Scrolls []string
-	Rollout Rollout
+	// ListedScrolls has the paths in the "scrolls" of the group all, the host's groups and the host, each once.
+	ListedScrolls []string
+	Rollout       Rollout
 	// Unsupported is the reason why golem cannot connect as an Ansible inventory specifies, or "". IsLocal is set if
 	// that reason is a local connection. HasBecomePassword is set if the inventory has a sudo password, which golem
 	// does not use.
@@ -57,12 +61,15 @@ type Member struct {
 
 	vars    []varSource // later sources override earlier ones
 	outputs map[string]cty.Value
+	// replacedDefault is the "scroll" of the group all, if that of the group replacedBy has replaced it.
+	replacedDefault, replacedBy string
 }
 
 // A varSource holds the variables of one group or host block. Those in files (var_files) override values (vars).
 type varSource struct {
 	values map[string]*variableInput
 	files  []string
+	group  string // the group that sets the variables; "" for the group all and for a host
 }
 
 // Member returns the host with the given name, or nil. inv may be nil.
@@ -175,6 +182,7 @@ type inventoryBlock struct {
 	address string
 	groups  []string
 	scroll  string
+	scrolls []string
 	sudo    *bool
 	vars    varSource
 	rolloutArguments
@@ -201,8 +209,11 @@ func (r *inventoryReader) read(body *hclsyntax.Body) {
 		case known[name] != nil:
 			r.log.failConflict(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
 		default:
-			if known[name] = r.readBlock(block); block.Type == "host" {
+			known[name] = r.readBlock(block)
+			if block.Type == "host" {
 				order = append(order, name)
+			} else if name != "all" {
+				known[name].vars.group = name
 			}
 		}
 	}
@@ -226,16 +237,17 @@ func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlo
 		}
 	}
 	for i, b := range append(all, own) {
-		m.vars = append(m.vars, b.vars)
+		m.vars, m.ListedScrolls = append(m.vars, b.vars), addScrolls(m.ListedScrolls, b.scrolls)
 		if b.sudo != nil {
 			m.Sudo = *b.sudo
 		}
 		hasOnlyDefault := i > 0 && all[0] == groups["all"] && slices.Equal(m.Scrolls, []string{all[0].scroll})
-		overrides := b == own || hasOnlyDefault
 		switch {
 		case b.scroll == "":
-		case overrides:
-			m.Scrolls = []string{b.scroll}
+		case b == own:
+			m.Scrolls, m.replacedDefault = []string{b.scroll}, ""
+		case hasOnlyDefault:
+			m.Scrolls, m.replacedDefault, m.replacedBy = []string{b.scroll}, all[0].scroll, b.vars.group
 		case !slices.Contains(m.Scrolls, b.scroll):
 			m.Scrolls = append(m.Scrolls, b.scroll)
 		}
@@ -244,7 +256,7 @@ func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlo
 }
 
 // commonArguments are allowed in both group and host blocks.
-var commonArguments = []string{"scroll", "sudo", "vars", "var_files", "before", "after"}
+var commonArguments = []string{"scroll", "scrolls", "sudo", "vars", "var_files", "before", "after"}
 
 func groupArguments() []string { return slices.Concat(commonArguments, []string{"needs"}) }
 
@@ -283,8 +295,16 @@ func (r *inventoryReader) readArgument(b *inventoryBlock, attr *hclsyntax.Attrib
 			}
 		}
 	case "scroll":
+		if t := value.Type(); t.IsTupleType() || t.IsListType() {
+			r.log.fail("Wrong type of value", `"scroll" is one path. For several, write scrolls = [ … ].`, attr.Expr.Range())
+			return
+		}
 		for _, path := range r.readStrings(attr, value, cty.String) {
 			b.scroll = r.exprs.absPath(path)
+		}
+	case "scrolls":
+		for _, path := range r.readStrings(attr, value, cty.List(cty.String)) {
+			b.scrolls = append(b.scrolls, r.exprs.absPath(path))
 		}
 	case "var_files":
 		for _, path := range r.readStrings(attr, value, cty.List(cty.String)) {

@@ -21,6 +21,34 @@ func CheckName(name string) error {
 	return nil
 }
 
+// ReadName returns the name that Load would give the scroll at path, without o.Name. It evaluates the scroll only if the
+// name is computed, so most mistakes in a scroll do not hide its name.
+func ReadName(path string, o Options) (string, error) {
+	o.Name = ""
+	l, isComputed := newLoader(o), false
+	scroll, err := l.run(func() error {
+		root, _, err := l.files.parseScroll(path)
+		if root == nil {
+			return err
+		}
+		if attr := root.Attributes["name"]; attr == nil {
+			l.tree.name = l.tree.defaultName()
+		} else if text, isText := attr.Expr.(*hclsyntax.TemplateExpr); isText && text.IsStringLiteral() {
+			l.tree.name = constantText(text)
+		} else {
+			isComputed = true
+		}
+		return nil
+	})
+	if isComputed {
+		scroll, err = Load(path, o)
+	}
+	if err != nil {
+		return "", err
+	}
+	return scroll.Name, nil
+}
+
 var validName = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // topArguments are the arguments allowed at the top level of a scroll or module.
@@ -52,14 +80,18 @@ func (t *treeReader) readName(root *hclsyntax.Body) {
 	if t.isNameWritten {
 		return
 	}
-	t.isDefaultName = true
-	t.name = strings.TrimSuffix(filepath.Base(t.files.source), ".hcl")
-	if t.opts.DefaultName != nil {
-		t.name = cmp.Or(t.opts.DefaultName(t.files.source), t.name)
-	}
+	t.isDefaultName, t.name = true, t.defaultName()
 	if !validName().MatchString(t.name) {
 		t.log.fail("Name is missing", fmt.Sprintf("%q, after which the scroll would be named, is not a name. Write name = \"…\" at the top. %s", t.name, nameRule), startOfFile(root))
 	}
+}
+
+func (t *treeReader) defaultName() string {
+	name := strings.TrimSuffix(filepath.Base(t.files.source), ".hcl")
+	if t.opts.DefaultName != nil {
+		return cmp.Or(t.opts.DefaultName(t.files.source), name)
+	}
+	return name
 }
 
 const nameRule = "A name has letters, digits, \".\", \"_\" and \"-\", begins with a letter or digit, and is at most 64 long."

@@ -22,7 +22,7 @@ func (r *variableReader) inventoryUsage() *usage.Index {
 	search, _ := inv.usageCache.LoadOrStore(source, sync.OnceValue(func() *usage.Index {
 		paths := []string{source}
 		for _, m := range inv.Hosts {
-			paths = append(paths, m.Scrolls...)
+			paths = append(paths, m.AllScrolls()...)
 		}
 		slices.Sort(paths)
 		return usage.Search(filepath.Dir(inv.Path), slices.Compact(paths), Decoded)

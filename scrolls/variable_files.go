@@ -33,7 +33,9 @@ func (r *variableReader) readVarFile(name string, known map[string]*variable, va
 		return err
 	}
 	isShared := isOfInventory || (r.opts.Placeholder != nil && slices.Contains(r.opts.VarFiles, name))
-	attrs, err := r.parseVarFile(name, src, sealed || isShared || hasSecretVariable(known))
+	isOfRun := r.hasListedScrolls() && slices.Contains(r.opts.VarFiles, name)
+	hasOthersValues := isShared || isOfRun
+	attrs, err := r.parseVarFile(name, src, sealed || hasOthersValues || hasSecretVariable(known))
 	for _, attr := range attrs {
 		switch v := known[attr.Name]; {
 		case v != nil:
@@ -41,6 +43,7 @@ func (r *variableReader) readVarFile(name string, known map[string]*variable, va
 			values[attr.Name] = &variableInput{expr: attr.Expr, source: name, isShared: isOfInventory}
 		case isOfInventory:
 			r.warnIfUnused(attr.Name, nil, attr.NameRange)
+		case isOfRun && r.isForOtherScroll(attr.Name):
 		case !isShared:
 			r.log.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", attr.Name, didYouMean(attr.Name, slices.Collect(maps.Keys(known)))), attr.NameRange)
 		}

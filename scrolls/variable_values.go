@@ -102,6 +102,9 @@ func (r *variableReader) collectInputs(known map[string]*variable, autoFiles []s
 		if !ok || name == "" {
 			return nil, fmt.Errorf("read --var %s: it is not NAME=VALUE", name)
 		}
+		if known[name] == nil && r.isForOtherScroll(name) {
+			continue
+		}
 		if known[name] == nil {
 			return nil, fmt.Errorf("read --var %s: the scroll declares no such variable%s", name, suggestVariable(name, slices.Sorted(maps.Keys(known))))
 		}
