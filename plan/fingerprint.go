@@ -37,6 +37,10 @@ func (p *Plan) Prints() ([]Fingerprint, error) {
 	var all []Fingerprint
 	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
+			// Dropping a by-product's record changes nothing on the host, and depends on the host's other scrolls.
+			if leaf.Path == WaveLeaf && t.ByProduct() && !t.Acts {
+				continue
+			}
 			one, err := fingerprintOf(leaf.Path, t)
 			if err != nil {
 				return nil, err
