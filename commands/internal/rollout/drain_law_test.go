@@ -23,6 +23,7 @@ type servedHost struct {
 	changes    bool // the release has changes that the host lacks
 	isPaused   bool
 	isAway     bool
+	scrolls    []*servedScroll // sequence_law_test.go has their rules
 
 	isMended   bool // the release mends the host
 	breaks     bool // the release breaks the host, which stays drained
@@ -33,6 +34,7 @@ type servedHost struct {
 
 	status Status
 	hasRun bool
+	drains int // how often "before" has run in this run
 }
 
 func (h *servedHost) String() string { return h.name }
@@ -80,6 +82,7 @@ func drawServedFleet(t *rapid.T) *servedFleet {
 		h.beforeErr, h.afterErr, h.journalErr = failure("before fails"), failure("after fails"), failure("the journal fails")
 		h.isRecorded = oneIn(5, "is drained")
 		h.isOut = h.isRecorded
+		h.drawScrolls(t)
 		f.hosts = append(f.hosts, h)
 	}
 	for _, name := range []string{"web", "api", "jobs"} {
@@ -98,7 +101,8 @@ func (f *servedFleet) run() []*servedHost {
 	}()
 	f.drainer = NewDrainer(f, f.hosts, f.groups, f.size)
 	for _, h := range f.hosts {
-		h.status, h.hasRun = Done, false
+		h.status, h.hasRun, h.drains = Done, false, 0
+		h.planScrolls(f)
 		switch {
 		case h.isAway:
 			h.status = Failed
@@ -155,7 +159,7 @@ func (f *servedFleet) checkRound(round []*servedHost) {
 		// The journal may know less than the balancer, if the caller was killed or a hook failed half way.
 		isKnown := slices.ContainsFunc(serving, func(h *servedHost) bool { return !h.isRecorded })
 		isUndo := f.direction != Forward || slices.ContainsFunc(round, f.MayHaveChanged)
-		isAllowed := f.size.Covers(len(g.Hosts)) || len(g.Hosts) == 1 || (len(serving) == 1 && (f.drainLast || isUndo))
+		isAllowed := f.size.hosts >= len(g.Hosts) || len(g.Hosts) == 1 || (len(serving) == 1 && (f.drainLast || isUndo))
 		if losesAll && isKnown && !isAllowed {
 			f.t.Fatalf("the round %s leaves the group %s without a fit host", round, g.Name)
 		}
@@ -176,11 +180,9 @@ func (f *servedFleet) Apply(ctx context.Context, h *servedHost) {
 		h.status = Failed
 		return
 	}
-	f.step()
-	if !h.isOut {
-		f.t.Fatalf("%s changes while it is in service", h)
-	}
-	h.hasRun, h.status = true, Failed
+	sequence := h.sequence(f)
+	sequence.Apply(ctx)
+	h.status = Failed
 	switch {
 	case h.breaks:
 		h.isBroken = true
@@ -188,14 +190,16 @@ func (f *servedFleet) Apply(ctx context.Context, h *servedHost) {
 	case !h.rollsBack:
 		h.status, h.changes, h.isBroken = Done, false, h.isBroken && !h.isMended
 	}
-	f.drainer.Undrain(ctx, h, false)
+	if !sequence.IsHalfDone((*servedScroll).keepsChanges) {
+		f.drainer.Undrain(ctx, h, false)
+	}
 }
 
 func (f *servedFleet) Undo(ctx context.Context, h, _ *servedHost) bool {
 	if f.drainer.Drain(ctx, h) != nil {
 		return false
 	}
-	f.step()
+	h.sequence(f).Undo(func(s *servedScroll) bool { return s.undo(f) })
 	h.changes, h.isBroken = true, h.isBroken && !h.breaks
 	f.drainer.Undrain(ctx, h, false)
 	return true
@@ -223,7 +227,7 @@ func (f *servedFleet) ClearDrain(_ context.Context, h *servedHost) error {
 // RunBefore drains the host even if it fails, like a hook that then waits in vain for the open requests.
 func (f *servedFleet) RunBefore(_ context.Context, h *servedHost) error {
 	f.step()
-	h.isOut = true
+	h.isOut, h.drains = true, h.drains+1
 	return h.beforeErr
 }
 

@@ -1,6 +1,9 @@
 package rollout
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file decides whether a new commit may repeat changes that --rollback-all has undone (ADR 0166).
 
@@ -10,6 +13,20 @@ type Attempt[H comparable] struct {
 	IsBarred bool // --no-repeat skips the host's whole scroll
 	IsRetry  bool // the plan repeats, unchanged, a version that --rollback-all undid for another host's sake
 	Broke    H    // the host that the repeated version broke, or the zero value
+}
+
+// CombineAttempts returns a host's Attempt, given those of its scrolls. A scroll with new changes may be the correction, so
+// the host then counts neither as barred nor as a retry.
+func CombineAttempts[H comparable](scrolls []Attempt[H]) Attempt[H] {
+	all := Attempt[H]{IsIdle: true}
+	for _, a := range scrolls {
+		if !a.IsIdle && !a.IsBarred && !a.IsRetry {
+			return Attempt[H]{}
+		}
+		all.IsIdle, all.IsBarred, all.IsRetry = all.IsIdle && a.IsIdle, all.IsBarred || a.IsBarred, all.IsRetry || a.IsRetry
+		all.Broke = cmp.Or(all.Broke, a.Broke)
+	}
+	return all
 }
 
 // FutileRetries returns the hosts whose retry would end as before. It maps each to the host that lacks a correction.
