@@ -225,6 +225,11 @@ func (run HostRun) title() string {
 	return plan.Printable(run.Host)
 }
 
+// isBeside reports whether two runs are those of different scrolls in one host's report.
+func (run HostRun) isBeside(other HostRun) bool {
+	return run.File == other.File && run.Host == other.Host && run.Name != other.Name
+}
+
 // HostTable prints a table of runs, followed by their failures.
 func HostTable(out *plan.Printer, runs []HostRun) error {
 	return HostTableWith(out, runs, func(hint string, _ []int) string { return hint })
@@ -233,17 +238,23 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 // HostTableWith is like HostTable, but hintFor rewrites each hint, given the indexes of the runs that it applies to.
 func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, runs []int) string) error {
 	var rows [][]string
-	fine := 0
-	for _, run := range runs {
+	hostCount, failedHosts := 0, map[int]bool{}
+	for i, run := range runs {
+		isLaterScroll := i > 0 && run.isBeside(runs[i-1])
+		if !isLaterScroll {
+			hostCount++
+		}
 		scroll, changes, took := "-", fmt.Sprint(run.Changes), "-"
-		if run.Name != "" {
+		if isOneOfSeveral := isLaterScroll || (i+1 < len(runs) && run.isBeside(runs[i+1])); isOneOfSeveral && run.Revision == 0 {
+			scroll = plan.Printable(run.Name) // golem may not have asked the host for this scroll's revision
+		} else if run.Name != "" {
 			scroll = fmt.Sprintf("%s@%d", plan.Printable(run.Name), run.Revision)
 		}
 		if run.Elapsed > 0 {
 			took = plan.Seconds(run.Elapsed)
 		}
-		if run.isOK() {
-			fine++
+		if !run.isOK() {
+			failedHosts[hostCount] = true
 		}
 		rows = append(rows, []string{run.title(), scroll, run.outcomeText(), changes, took})
 	}
@@ -252,6 +263,9 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 		var hosts []string
 		for _, i := range f.runs {
 			hosts = append(hosts, runs[i].title())
+			if i > 0 && runs[i].isBeside(runs[i-1]) && slices.Contains(f.runs, i-1) {
+				hosts = hosts[:len(hosts)-1]
+			}
 		}
 		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.format(port.AndList(hosts)))))
 		if f.Point != "" {
@@ -261,9 +275,9 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 			err = errors.Join(err, out.Say("  hint: %s", plan.Printable(hintFor(f.Hint, f.runs))))
 		}
 	}
-	verdict := out.Good("All done") + fmt.Sprintf(": %s.", plan.Count(len(runs), "host", "hosts"))
-	if fine < len(runs) {
-		verdict = out.Bad("Not done") + fmt.Sprintf(": %d of %s.", len(runs)-fine, plan.Count(len(runs), "host", "hosts"))
+	verdict := out.Good("All done") + fmt.Sprintf(": %s.", plan.Count(hostCount, "host", "hosts"))
+	if len(failedHosts) > 0 {
+		verdict = out.Bad("Not done") + fmt.Sprintf(": %d of %s.", len(failedHosts), plan.Count(hostCount, "host", "hosts"))
 	}
 	return errors.Join(err, out.Printf("\n%s\n", verdict))
 }

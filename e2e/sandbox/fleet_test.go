@@ -132,6 +132,19 @@ file "/etc/key" {
 			t.Errorf("want web's mistake, and db passed:\n%s", out)
 		}
 	})
+	w.rule(t, "AHostsScrollsShareOneContainer", func(t *testing.T) {
+		w.declareHosts(`data "file" "motd" { path = "/etc/motd" }
+file "/etc/copy" {
+  content = data.file.motd.content
+  owner   = "apps"
+}`, `user "apps" {}
+file "/etc/motd" { content = "1" }`)
+		w.write("golem.hosts.hcl", "group \"all\" { scrolls = [\"db.hcl\", \"web.hcl\"] }\nhost \"web1\" {}\nhost \"web2\" {}\n")
+		w.MustAsDev(`git init -q .; git add db.hcl golem.hosts.hcl; git commit -qm one; sed -i '/motd/s/"1"/"2"/' db.hcl`)
+		out := w.test(0, "--from HEAD")
+		harness.SaysAll(t, out, "web1: web: created file:/etc/copy", "host web2", "Passed: db and web as web1")
+		t.Log(out)
+	})
 	w.rule(t, "TargetAndExcludeSelectInEveryScroll", func(t *testing.T) {
 		w.declareHosts(`scroll "site" {
   `+motd+`

@@ -39,6 +39,9 @@ type Env struct {
 	Version string     // golem's full version
 	Job     *fleet.Job // set if a controller started this command with --on
 
+	// Origin identifies a run that spans several hosts or scrolls. It is zero for any other.
+	Origin state.Origin
+
 	CommandLine []string // the unparsed arguments, without the program's name
 
 	// OpenHost sets Host and JournalPath. Both stay empty on the controller of --on.
@@ -53,7 +56,11 @@ type Env struct {
 func NewEnv(spec *Spec, c *cli.Command, u *ui.UI, version string) *Env {
 	u.JSON, u.Quiet, u.Brief, u.Verbose = c.Bool("json"), c.Bool("quiet"), c.Bool("brief"), c.Bool("verbose")
 	u.Secrets = &scrolls.Secrets{}
-	return &Env{Spec: spec, Args: c.Args(), Global: readGlobalOptions(c), UI: u, Version: version, Job: u.Job, parsed: c}
+	env := &Env{Spec: spec, Args: c.Args(), Global: readGlobalOptions(c), UI: u, Version: version, Job: u.Job, parsed: c}
+	if u.Job != nil {
+		env.Origin = u.Job.Origin
+	}
+	return env
 }
 
 // Prepare validates the arguments and the global flags, and then calls Spec.Prepare.
@@ -304,13 +311,10 @@ func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*sta
 func (env *Env) NewRun(command string, scroll *scrolls.Scroll) state.Run {
 	r := state.Run{
 		Command: command, UID: os.Getuid(), SudoUser: host.LoginUser(), Version: env.Version,
-		BootID: env.Host.BootID(), Machine: facts.MachineID(env.Host), PID: os.Getpid(), Started: Now(),
+		BootID: env.Host.BootID(), Machine: facts.MachineID(env.Host), PID: os.Getpid(), Started: Now(), Origin: env.Origin,
 	}
 	if scroll != nil {
 		r.Source, r.Digest = scroll.Source, scroll.Digest
-	}
-	if env.Job != nil {
-		r.Origin = env.Job.Origin
 	}
 	return r
 }

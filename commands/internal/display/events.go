@@ -178,6 +178,9 @@ func (w *Run) ShowPlan(p *plan.Plan) error {
 	return p.Text(w.Printer())
 }
 
+// MarkPlanShown notes that the caller has printed the plan, so that ShowReport does not print an empty one again.
+func (w *Run) MarkPlanShown() { w.planShown = true }
+
 // ShowReport prints how the run ended.
 func (w *Run) ShowReport(r *apply.Report) error {
 	w.Close()

@@ -31,6 +31,13 @@ func (c *commitPins) forHost(t *target, saved pins.Set) pins.Set {
 	return all
 }
 
+// keep pins the commits of a plan that was made after the approval.
+func (c *commitPins) keep(t *target) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.own[t] = t.firstOutcome.commits()
+}
+
 // share adds the commits that a host has used, for the branches that have no pin yet. o may be nil.
 func (c *commitPins) share(o *Outcome) {
 	c.mu.Lock()
@@ -70,7 +77,7 @@ func (f *Fleet) pinCommits(ctx context.Context, planAgain func(*target)) {
 // one name, like a local path, and stay apart. Otherwise the branch has moved, and all of them get one of the new answers.
 func (f *Fleet) agreeOnCommits(ctx context.Context, planned []*target, planAgain func(*target)) {
 	disputed, earlier := disputedRefs(planned), map[*target]pins.Set{}
-	involved := filterTargets(planned, func(t *target) bool {
+	involved := filter(planned, func(t *target) bool {
 		earlier[t] = t.firstOutcome.commits()
 		return slices.ContainsFunc(disputed, func(ref pins.Ref) bool { return earlier[t][ref].Commit != "" })
 	})
@@ -121,16 +128,15 @@ func disputedRefs(planned []*target) (refs []pins.Ref) {
 
 func describeDispute(planned []*target, ref pins.Ref) string {
 	groups := groupBy(planned, func(t *target) string { return t.firstOutcome.commits()[ref].Commit })
-	parts := convertEach(groups, func(g *targetGroup) string { return fmt.Sprintf("%.8s on %s", g.key, abbreviateNames(g.targets)) })
+	parts := convertEach(groups, func(g *group[*target]) string { return fmt.Sprintf("%.8s on %s", g.key, abbreviateNames(g.targets)) })
 	key := groups[0].targets[0].firstOutcome.Commits[ref].Key
 	return fmt.Sprintf("The source of %s names different commits on different hosts: %s.", key, strings.Join(parts, "; "))
 }
 
 // planAgain repeats the planning phase of an apply on one host.
 func (f *Fleet) planAgain(ctx context.Context, t *target) {
-	if !t.hasPendingPlan() {
-		t.forgetSentScroll()
-		f.planHost(ctx, t)
+	if !t.hasPendingPlan() || t.isWaiting() {
+		f.planScroll(ctx, t, nil)
 		return
 	}
 	t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, JobOptions{StopAfterPlan: true, ApprovedPlan: t.firstOutcome.Shown}, "planning")
@@ -139,6 +145,6 @@ func (f *Fleet) planAgain(ctx context.Context, t *target) {
 // forgetSentScroll has the next command send the scroll again.
 func (t *target) forgetSentScroll() {
 	if t.conn != nil {
-		t.conn.hasScroll = false
+		t.conn.scrollOf = nil
 	}
 }

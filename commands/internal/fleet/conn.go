@@ -47,7 +47,7 @@ type conn struct {
 	closing   chan struct{}
 	closeOnce sync.Once
 
-	hasScroll, hasPlan bool // whether the scroll and the saved plan were already sent over this connection
+	scrollOf, planOf *target // whose scroll and whose saved plan were last sent over this connection
 }
 
 func newConn(ssh *exec.Cmd) *conn {

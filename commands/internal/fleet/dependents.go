@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -44,41 +45,56 @@ type dependentHealth struct {
 func (h *dependentHealth) hasFailed() bool { return len(h.worse)+len(h.rolledBackFor) > 0 }
 
 // RecordChecks implements rollout.Hosts.
-func (r *hostRunner) RecordChecks(ctx context.Context, t *target) {
-	t.health.before = r.requestHealth(ctx, t, HealthRequest{Policy: t.policy})
+func (r *hostRunner) RecordChecks(ctx context.Context, h *hostRun) {
+	h.health.before = r.requestHealth(ctx, h, HealthRequest{Policy: h.healthPolicy()})
 }
 
 // CompareChecks implements rollout.Hosts.
-func (r *hostRunner) CompareChecks(ctx context.Context, t *target, isAfterUndo bool) {
-	h := &t.health
-	if h.before.Record == nil {
-		h.notChecked = h.before.NotChecked
+func (r *hostRunner) CompareChecks(ctx context.Context, h *hostRun, isAfterUndo bool) {
+	health := &h.health
+	if health.before.Record == nil {
+		health.notChecked = health.before.NotChecked
 		return
 	}
 	command := r.fleet.Command
-	request := HealthRequest{
-		Before: h.before.Record, NotifiesHook: command.Unattended && !t.hasFailed() && !h.hasFailed(),
-		Options: apply.ComparisonOptions{IsAfterUndo: isAfterUndo, WarmsUp: command.IsUpgrade || command.Reboots},
-	}
-	if t.applyOutcome != nil && !t.isUndone {
-		request.Options.Expected = t.applyOutcome.Expected
-	}
-	result := r.requestHealth(ctx, t, request)
-	h.notChecked, h.notes = result.NotChecked, result.Comparison.Notes
-	h.rolledBackFor, h.worse = h.worse, result.Comparison.Worse
+	result := r.requestHealth(ctx, h, HealthRequest{
+		Before: health.before.Record, NotifiesHook: command.Unattended && !h.hasFailed() && !health.hasFailed(),
+		Options: apply.ComparisonOptions{IsAfterUndo: isAfterUndo, WarmsUp: command.IsUpgrade || command.Reboots, Expected: h.expectedEffects()},
+	})
+	health.notChecked, health.notes = result.NotChecked, result.Comparison.Notes
+	health.rolledBackFor, health.worse = health.worse, result.Comparison.Worse
 
-	own := cmp.Or(t.rollbackOutcome, t.applyOutcome)
-	if own == nil || own.Run == nil {
-		return
+	isMended, isStillBroken := false, h.sequence.IsHalfDone((*target).keepsChanges)
+	for _, t := range h.targets() {
+		own := cmp.Or(t.rollbackOutcome, t.applyOutcome)
+		if own == nil || own.Run == nil {
+			continue
+		}
+		health.worse = withoutChecks(health.worse, own.Run.Worse)
+		if isUndo := own == t.rollbackOutcome || command.IsUndo; isUndo && own.isMendedBy(result.Comparison) {
+			own.Code, own.Run.Outcome, own.Run.Worse, own.Run.Failures = exitOK, apply.Settled, nil, nil
+			isMended = true
+		}
+		isStillBroken = isStillBroken || len(t.postRunErrors) > 0 || len(own.Run.Worse) > 0
 	}
-	h.worse = withoutChecks(h.worse, own.Run.Worse)
-	if isUndo := own == t.rollbackOutcome || command.IsUndo; isUndo && own.isMendedBy(result.Comparison) {
-		own.Code, own.Run.Outcome, own.Run.Worse, own.Run.Failures = exitOK, apply.Settled, nil, nil
-		h.notes = append(h.notes, "Its checks failed only until the hosts that it needs were undone, too. They pass now.")
-		if r.fleet.isDrained(t) && len(t.postRunErrors) == 0 && !t.isDamaged() {
-			r.fleet.drainer.Undrain(ctx, t, t.isDestroy())
+	if isMended {
+		health.notes = append(health.notes, "Its checks failed only until the hosts that it needs were undone, too. They pass now.")
+		if r.fleet.isDrained(h) && !isStillBroken && !h.isDamaged() {
+			r.fleet.drainer.Undrain(ctx, h, h.isDestroy())
 		}
 	}
+}
+
+// expectedEffects returns the effects that the plans of the host's applied scrolls have announced.
+func (h *hostRun) expectedEffects() (all checks.Expected) {
+	all.Successors = map[string]string{}
+	for _, t := range filter(h.targets(), func(t *target) bool { return t.applyOutcome != nil && !t.isUndone }) {
+		e := t.applyOutcome.Expected
+		all.Stopped, all.Removed, all.Restarted = append(all.Stopped, e.Stopped...), append(all.Removed, e.Removed...), append(all.Restarted, e.Restarted...)
+		all.Named, all.MustRun = append(all.Named, e.Named...), append(all.MustRun, e.MustRun...)
+		maps.Copy(all.Successors, e.Successors)
+	}
+	return all
 }
 
 // isMendedBy reports whether a run's only fault was that it broke checks, and those checks pass now.
@@ -97,17 +113,17 @@ func (o *Outcome) isOnlyWorse() bool {
 }
 
 // requestHealth sends a request to a host. A host that cannot answer is not checked, and does not fail for that.
-func (r *hostRunner) requestHealth(ctx context.Context, t *target, request HealthRequest) HealthResult {
+func (r *hostRunner) requestHealth(ctx context.Context, h *hostRun, request HealthRequest) HealthResult {
 	switch {
-	case t.policy != nil && t.policy.OnWorse == "ignore":
+	case h.ignoresWorse():
 		return HealthResult{}
-	case t.isPaused():
+	case h.isPaused():
 		return HealthResult{NotChecked: PausedReason}
-	case !t.wasReached, t.reboot != nil && t.reboot.timedOut:
+	case h.isAway():
 		return HealthResult{NotChecked: "it was not reached"}
 	}
 	run := func() (*Outcome, error) {
-		return r.fleet.runRemote(ctx, t, t.command.withOtherCommand("compare-checks"), JobOptions{Health: &request}, "checking")
+		return r.fleet.runRemote(ctx, h.first(), r.fleet.Command.withOtherCommand("compare-checks"), JobOptions{Health: &request}, "checking")
 	}
 	o, err := run()
 	if errors.As(err, new(*connLostError)) { // a change on another host may have cut the open connection
@@ -152,29 +168,29 @@ func (h *dependentHealth) updateSummary(run *apply.HostRun) {
 
 // noteDependents adds to f.notes the hosts that need a host whose plan has changes.
 func (f *Fleet) noteDependents() {
-	changing := f.filterTargets((*target).plansChanges)
-	checked := slices.DeleteFunc(f.order.Dependents(changing), func(t *target) bool {
-		return t.hasFailed() || (t.policy != nil && t.policy.OnWorse == "ignore")
+	changing := filter(f.hosts, (*hostRun).plansChanges)
+	checked := slices.DeleteFunc(f.order.Dependents(changing), func(h *hostRun) bool {
+		return h.hasFailed() || h.ignoresWorse()
 	})
 	if len(checked) > 0 && f.Root == "" {
 		f.notes = append(f.notes, "golem checks the hosts that need a changed host, before and after the changes: "+abbreviateNames(checked)+".")
 	}
-	if names := unselectedDependents(f.Inventory, f.targets, changing); len(names) > 0 {
+	if names := unselectedDependents(f.Inventory, f.hosts, changing); len(names) > 0 {
 		f.notes = append(f.notes, "These hosts need a changed host, but --on does not select them, so golem does not check them: "+strings.Join(names, ", ")+".")
 	}
 }
 
 // unselectedDependents returns the names of the inventory's other hosts that need a changing host. inventory may be nil.
-func unselectedDependents(inventory *scrolls.Inventory, selected, changing []*target) (names []string) {
+func unselectedDependents(inventory *scrolls.Inventory, selected, changing []*hostRun) (names []string) {
 	if inventory == nil {
 		return nil
 	}
 	isSelected, hasChangingHost := map[*scrolls.Member]bool{}, map[string]bool{}
-	for _, t := range selected {
-		isSelected[t.InventoryEntry] = true
+	for _, h := range selected {
+		isSelected[h.InventoryEntry] = true
 	}
-	for _, t := range changing {
-		for _, group := range t.member().Groups {
+	for _, h := range changing {
+		for _, group := range h.member().Groups {
 			hasChangingHost[group] = true
 		}
 	}

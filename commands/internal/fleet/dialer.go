@@ -59,13 +59,13 @@ func (d *dialer) reconnect(ctx context.Context, t *target, within time.Duration)
 	}
 }
 
-func (t *target) disconnect() {
-	if t.conn == nil {
+func (h *hostRun) disconnect() {
+	if h.conn == nil {
 		return
 	}
-	if t.conn.isAlive() {
-		_ = t.conn.send(frameBye, nil) // best effort: lets the host delete its stored job outcomes now
+	if h.conn.isAlive() {
+		_ = h.conn.send(frameBye, nil) // best effort: lets the host delete its stored job outcomes now
 	}
-	t.conn.close()
-	t.conn = nil
+	h.conn.close()
+	h.conn = nil
 }

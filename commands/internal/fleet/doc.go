@@ -11,6 +11,8 @@
 //   - dialer.go connects: login.go starts the binary that program.go selected, with sudo.go if necessary. login_error.go
 //     explains a failed login. conn.go sends requests in the format of wire.go.
 //   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
+//   - host_run.go has a host's part of a run, with a target for each of its scrolls. scroll_runner.go plans and applies one
+//     scroll, when package rollout says so. show_scrolls.go explains the scrolls that wait or are skipped.
 //   - rollout.go plans, and asks for approval once. rollback.go chooses the release that a rollback undoes.
 //     undone_checkouts.go then finds the hosts that still have its code.
 //     norepeat.go extends the blocks of --no-repeat from one host to others.

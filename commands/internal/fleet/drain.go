@@ -70,16 +70,16 @@ type drainStatus struct {
 type hookRunner struct{ fleet *Fleet }
 
 // Each implements rollout.DrainHosts.
-func (r hookRunner) Each(ctx context.Context, targets []*target, mayStart func(*target) bool, do func(*target)) {
-	r.fleet.forEachParallel(ctx, targets, mayStart, do)
+func (r hookRunner) Each(ctx context.Context, hosts []*hostRun, mayStart func(*hostRun) bool, do func(*hostRun)) {
+	r.fleet.forEachHost(ctx, hosts, mayStart, do)
 }
 
 // HasBefore implements rollout.DrainHosts.
-func (hookRunner) HasBefore(t *target) bool { return t.hasBefore() }
+func (hookRunner) HasBefore(h *hostRun) bool { return h.hasBefore() }
 
 // RunBefore implements rollout.DrainHosts.
-func (r hookRunner) RunBefore(ctx context.Context, t *target) error {
-	err := r.runHooks(ctx, t, "before", t.rolloutConfig().Before)
+func (r hookRunner) RunBefore(ctx context.Context, h *hostRun) error {
+	err := r.runHooks(ctx, h, "before", h.rolloutConfig().Before)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -87,32 +87,26 @@ func (r hookRunner) RunBefore(ctx context.Context, t *target) error {
 }
 
 // RunAfter implements rollout.DrainHosts.
-func (r hookRunner) RunAfter(ctx context.Context, t *target) error {
-	err := r.runHooks(ctx, t, "after", t.rolloutConfig().After)
-	t.drain.wasBroughtBack = err == nil
+func (r hookRunner) RunAfter(ctx context.Context, h *hostRun) error {
+	err := r.runHooks(ctx, h, "after", h.rolloutConfig().After)
+	h.drain.wasBroughtBack = err == nil
 	return err
 }
 
 // Fail implements rollout.DrainHosts.
-func (hookRunner) Fail(t *target, err error) {
-	if t.hasPendingPlan() {
-		t.err = err
-	} else {
-		t.postRunErrors = append(t.postRunErrors, err)
-	}
-}
+func (hookRunner) Fail(h *hostRun, err error) { h.fail(err) }
 
 // Warn implements rollout.DrainHosts.
-func (r hookRunner) Warn(t *target, err error) {
-	t.drain.warnings = append(t.drain.warnings, r.fleet.Screen.Secrets.RedactMessage(err.Error()))
+func (r hookRunner) Warn(h *hostRun, err error) {
+	h.drain.warnings = append(h.drain.warnings, r.fleet.Screen.Secrets.RedactMessage(err.Error()))
 }
 
-func (r hookRunner) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
+func (r hookRunner) runHooks(ctx context.Context, h *hostRun, argument string, commands [][]string) error {
 	for _, words := range commands {
-		t.drain.hasBegun = true
-		r.fleet.progress.reportActivity(t.Host, argument+": "+host.CommandText(words))
+		h.drain.hasBegun = true
+		r.fleet.progress.reportActivity(h.Host, argument+": "+host.CommandText(words))
 		out, err := runLocal(ctx, host.Command{
-			Argv: words, Env: t.hookEnv(), Dir: t.rolloutConfig().Dir, OwnLocale: true, ClipOutput: true, Timeout: hookTimeout,
+			Argv: words, Env: h.hookEnv(), Dir: h.rolloutConfig().Dir, OwnLocale: true, ClipOutput: true, Timeout: hookTimeout,
 		})
 		if failed, ok := errors.AsType[*host.CommandError](err); ok {
 			message := cmp.Or(lastLines(string(out.Stderr)), lastLines(string(out.Stdout)))
@@ -133,7 +127,12 @@ func (h *Host) hookEnv() []string {
 	return []string{"GOLEM_HOST=" + h.InventoryEntry.Name, "GOLEM_ADDRESS=" + address}
 }
 
-// isConsistent reports whether the host's apply completed, was fully rolled back, or never started.
+// mayServe reports whether the host's run is done or has left no change, so that the host may be undrained.
+func (h *hostRun) mayServe() bool {
+	return !h.hasTarget(func(t *target) bool { return !t.isConsistent() }) && !h.sequence.IsHalfDone((*target).keepsChanges)
+}
+
+// isConsistent reports whether the scroll's apply completed, was fully rolled back, or never started.
 func (t *target) isConsistent() bool {
 	o := t.applyOutcome
 	switch {

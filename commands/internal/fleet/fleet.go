@@ -46,10 +46,12 @@ type Fleet struct {
 	SaveTo        string     // the path given to plan --out
 	SavedPlan     *PlanFile  // the plan file given on the command line, or nil
 	Call          notes.Call // for a rollback: where the user runs it
+	Notes         []string   // sentences to print below the plans
 
-	targets  []*target
-	order    *rollout.Order[*target]
-	drainer  *rollout.Drainer[*target]
+	hosts    []*hostRun
+	targets  []*target // of all hosts
+	order    *rollout.Order[*hostRun]
+	drainer  *rollout.Drainer[*hostRun]
 	dialer   *dialer
 	release  releaseChooser
 	progress *progressView
@@ -57,6 +59,7 @@ type Fleet struct {
 	notes    []string // remarks about all hosts, printed below their plans
 
 	migrations *fleetMigrations // set after the planning phase
+	newScrolls []string         // the same; see DrainRequest.NewScrolls
 	pins       commitPins
 
 	mu         sync.Mutex     // guards sources
@@ -145,10 +148,12 @@ type Screen struct {
 	Secrets         *scrolls.Secrets // values to redact in messages and errors
 }
 
-// A target holds one host's connection, progress and results during a CLI command.
+// A target holds the progress and the results of a CLI command for one scroll on one host.
 type target struct {
-	*Host
-	conn         *conn // nil between logins
+	*hostRun
+	scrollPath   string     // set if the scroll is one of Host.Scrolls
+	saved        *savedHost // set if the command names a plan file
+	earlier      []string   // the scrolls that change the host first, until those have run
 	command      Command
 	scroll       *packedScroll // nil if the command needs no scroll
 	scrollName   string        // set when the scroll is loaded
@@ -164,8 +169,8 @@ type target struct {
 	err             error    // why the host returned no Outcome, like a failed login
 	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
-	reboot *rebootStatus // nil unless a reboot was requested
-	health dependentHealth
+	reboot             *rebootStatus   // nil unless a reboot was requested
+	declaredMigrations []HostMigration // set when the scroll is loaded, if it has earlier ones
 
 	// queryPastRuns sets these fields.
 	past            *apply.PastRuns
@@ -174,72 +179,81 @@ type target struct {
 
 	undoneCommits []string // phrases on the checkouts that have a commit which another host has rolled back
 
-	isHeld   bool      // the host's undo waited for another host's, which is not done
-	staysFor []*target // the hosts whose failed undo kept --rollback-all from undoing this host
-
-	skippedFor string // a sentence on the migration that kept the host from starting
-
-	wasReached   bool // a login has succeeded
 	isUndone     bool // --rollback-all has undone the changes, or the host undoes them itself
 	hasStarted   bool // a command that may change the host was sent
-	isUnaffected bool // the release that is rolled back did not change this host
+	isUnaffected bool // the release that is rolled back did not change this scroll
 	isConfirmed  bool
-
-	drain drainStatus
+	isReplanned  bool // firstOutcome is from after the approval
 }
 
 // setUp creates the targets and starts the progress view. The returned function stops it and disconnects all hosts.
 func (f *Fleet) setUp() (end func()) {
-	f.origin = newOrigin()
+	f.origin, f.hosts = NewOrigin(), nil
 	for _, h := range f.Hosts {
-		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})
+		f.hosts = append(f.hosts, f.newHostRun(h))
 	}
-	f.order = rollout.NewOrder(f.targets, (*target).member, f.Command.direction())
-	f.drainer = rollout.NewDrainer(hookRunner{f}, f.targets, f.drainGroups(), f.Batch)
+	f.listTargets()
+	f.order = rollout.NewOrder(f.hosts, (*hostRun).member, f.Command.direction())
+	f.drainer = rollout.NewDrainer(hookRunner{f}, f.hosts, f.drainGroups(), f.Batch)
 	f.progress = newProgressView(f)
 	f.dialer, f.release = newDialer(f), releaseChooser{fleet: f}
 	return func() {
 		f.progress.stop()
 		var closing sync.WaitGroup
-		for _, t := range f.targets {
-			closing.Go(t.disconnect)
+		for _, h := range f.hosts {
+			closing.Go(h.disconnect)
 		}
 		closing.Wait()
 	}
 }
 
-// forEachParallel calls do(t) for each target in order, at most f.Parallel at a time. It skips the targets that
-// mayStart rejects, and stops starting calls once ctx is cancelled. If the fleet has more than f.Parallel hosts, each
-// host is disconnected when its call returns.
-func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart func(*target) bool, do func(*target)) {
+// forEachHost calls do(h) for each host in order, at most f.Parallel at a time. It skips the hosts that mayStart rejects,
+// and stops starting calls once ctx is cancelled. If the fleet has more than f.Parallel hosts, each host is disconnected
+// when its call returns.
+func (f *Fleet) forEachHost(ctx context.Context, hosts []*hostRun, mayStart func(*hostRun) bool, do func(*hostRun)) {
 	var working sync.WaitGroup
 	slots := make(chan struct{}, f.Parallel)
-	for _, t := range targets {
+	for _, h := range hosts {
 		slots <- struct{}{}
-		if ctx.Err() != nil || (mayStart != nil && !mayStart(t)) {
+		if ctx.Err() != nil || (mayStart != nil && !mayStart(h)) {
 			<-slots
 			continue
 		}
-		endLogin := f.dialer.sudoTrial.registerLogin(t.Host) // register before the goroutine starts, so later hosts can wait
+		endLogin := f.dialer.sudoTrial.registerLogin(h.Host) // register before the goroutine starts, so later hosts can wait
 		working.Go(func() {
 			defer func() { <-slots }()
 			defer endLogin()
-			do(t)
-			if len(f.targets) > f.Parallel {
-				t.disconnect()
+			do(h)
+			if len(f.hosts) > f.Parallel {
+				h.disconnect()
 			}
-			f.progress.setFinished(t)
+			f.progress.setFinished(h)
 		})
 	}
 	working.Wait()
 }
 
-func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
-	return filterTargets(f.targets, keep)
+// forEachParallel is like forEachHost, for the targets that isWanted accepts. isWanted may be nil. The targets of one host
+// take turns.
+func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, isWanted func(*target) bool, do func(*target)) {
+	if isWanted != nil {
+		targets = filter(targets, isWanted)
+	}
+	byHost := map[*hostRun][]*target{}
+	for _, t := range targets {
+		byHost[t.hostRun] = append(byHost[t.hostRun], t)
+	}
+	f.forEachHost(ctx, hostsOf(targets), nil, func(h *hostRun) {
+		for _, t := range byHost[h] {
+			do(t)
+		}
+	})
 }
 
-func filterTargets(targets []*target, keep func(*target) bool) []*target {
-	return slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return !keep(t) })
+func (f *Fleet) filterTargets(keep func(*target) bool) []*target { return filter(f.targets, keep) }
+
+func filter[T any](all []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(one T) bool { return !keep(one) })
 }
 
 // hasStarted reports whether any host was sent a command that may change it.
@@ -275,7 +289,9 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 		return nil, err
 	}
 	o.Origin, o.SendProgress = t.origin, f.progress.isDrawing()
-	o.Clone, o.IsScrollAssigned = t.clone, t.InventoryEntry != nil && len(t.InventoryEntry.Scrolls) > 0 && !c.NamesScroll
+	isSelected := t.hasListedScrolls() && c.Name != ""
+	o.Clone, o.IsScrollAssigned = t.clone, len(t.InventoryEntry.AllScrolls()) > 0 && !c.NamesScroll && !isSelected
+	o.Siblings, o.MayWait = t.siblings(), len(t.earlier) > 0 && t.saved == nil && o.OutcomeID == ""
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
 	o.Pins, o.SharedMigrations = f.pins.forHost(t, o.Pins), f.migrations.sharedRecords(t)
@@ -285,26 +301,26 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	}
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.SendEventLog = !o.SendProgress && !c.Quiet && c.Format == Text
-	if o.SavedPlanName != "" && !t.conn.hasPlan {
+	if o.SavedPlanName != "" && t.conn.planOf != t {
 		f.progress.setActivity(t.Host, "sending the plan")
-		if err := t.conn.sendBytes(ctx, planFileName, f.SavedPlan.planFor(t.Name).newReader()); err != nil {
+		if err := t.conn.sendBytes(ctx, planFileName, t.saved.newReader()); err != nil {
 			return nil, err
 		}
-		t.conn.hasPlan = true
+		t.conn.planOf = t
 	}
 	r := request{Args: c.argv(), Order: &o}
 	needsScroll := t.scroll != nil && o.Health == nil && o.Drain == nil
-	if needsScroll && !t.conn.hasScroll {
+	if needsScroll && t.conn.scrollOf != t {
 		var err error
 		if r.Scroll, err = f.sendFiles(ctx, t); err != nil {
 			return nil, err
 		}
-		t.conn.hasScroll = true
+		t.conn.scrollOf = t
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	f.progress.setActivity(t.Host, activity)
+	f.progress.setActivity(t.Host, t.prefixed(o, activity))
 	t.hasStarted = t.hasStarted || o.OutcomeID != ""
 	wanted := make(chan struct{}, inputWindow)
 	defer close(wanted)
@@ -338,9 +354,9 @@ func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- st
 			t.conn.abort(err)
 		}
 	case got.kind == frameActivity:
-		f.progress.setActivity(t.Host, string(got.body))
+		f.progress.setActivity(t.Host, t.prefixed(o, string(got.body)))
 	case got.kind == frameLog:
-		f.progress.log(t.Name + ": " + plan.Printable(string(got.body)))
+		f.progress.log(t.Name + ": " + plan.Printable(t.prefixed(o, string(got.body))))
 	case got.kind == frameOutput && (o.StreamStdout || o.Terminal != nil):
 		if _, err := f.Screen.Out.Write(got.body); err != nil && o.OutcomeID == "" {
 			t.conn.abort(err) // stop a read-only command whose output can no longer be written
@@ -349,6 +365,16 @@ func (f *Fleet) handleFrame(t *target, o JobOptions, got frame, wanted chan<- st
 		return false
 	}
 	return true
+}
+
+// prefixed puts the scroll's name before a line of progress, if the host has several and the job is not about the whole host.
+func (t *target) prefixed(o JobOptions, text string) string {
+	isOfHost := o.Health != nil || o.Drain != nil
+	isNamed := t.name() == "" || strings.HasPrefix(text, t.name()+": ") // a scroll's top leaf has the scroll's name
+	if isOfHost || isNamed || text == "" || !t.hasSeveralScrolls() {
+		return text
+	}
+	return t.name() + ": " + text
 }
 
 func newTicket() string { return rand.Text() }

@@ -24,6 +24,10 @@ func (f *Fleet) Forward(ctx context.Context) (int, error) {
 	// Output for a terminal must be sanitized first, so it is not streamed.
 	o := JobOptions{StreamStdout: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out), ForwardStdin: f.Command.ReadsInput}
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+		if t.saved.isWaiting() {
+			t.firstOutcome = &Outcome{Stdout: []byte(plan.Printable("Note: "+UnsavedText(t.scrollName, t.saved.WaitsFor)) + "\n")}
+			return
+		}
 		own := f.withSavedPlan(t, o)
 		if !f.Command.ReadOnly {
 			own.OutcomeID = newTicket()
@@ -129,6 +133,7 @@ func (f *Fleet) WithFirstHost(ctx context.Context, do func(*Host, RemoteSource) 
 // A forwardedResultJSON is one host's result of a command that needs no approval.
 type forwardedResultJSON struct {
 	Host     string              `json:"host"`
+	Name     string              `json:"name,omitempty"` // of the scroll, if the host has an entry for each of several
 	ExitCode int                 `json:"exit_code"`
 	Failures []apply.HostFailure `json:"failures"`
 	Result   json.RawMessage     `json:"result,omitempty"` // the command's own JSON output
@@ -143,7 +148,11 @@ func (f *Fleet) printHostResults(ctx context.Context) (int, error) {
 	switch out := f.Screen.Printer(); {
 	case f.Command.Format == JSON:
 		hosts := convertEach(f.targets, func(t *target) forwardedResultJSON {
-			return forwardedResultJSON{Host: t.Name, ExitCode: t.exitCode(), Failures: f.failures(t, true), Result: t.firstOutcome.jsonOutput()}
+			entry := forwardedResultJSON{Host: t.Name, ExitCode: t.exitCode(), Failures: f.failures(t, true), Result: t.firstOutcome.jsonOutput()}
+			if t.hasSeveralScrolls() {
+				entry.Name = t.name()
+			}
+			return entry
 		})
 		err = plan.WriteJSON(f.Screen.Out, map[string]any{"format_version": plan.FormatVersion, "hosts": hosts})
 	case len(f.targets) == 1 && !isTerminal(f.Screen.Out):

@@ -9,6 +9,7 @@ import (
 // PrintPerHost builds each host's output locally, and prints it as Forward does. The read callback queries a host; if
 // it succeeds, the write callback formats its result. Hosts are processed concurrently.
 func PrintPerHost[T any](ctx context.Context, f *Fleet, read func(*Host, RemoteSource) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
+	f.LoadScroll = nil // so each host has one target, and read takes all its scrolls
 	defer f.setUp()()
 	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		var answer T

@@ -21,7 +21,7 @@ func (f *Fleet) addOnFlag(text string, targets ...*target) string {
 
 // hostFlagsFor returns --on for the given hosts, and the other flags that are needed to reach them.
 func (f *Fleet) hostFlagsFor(targets []*target) string {
-	words := convertEach(targets, (*target).onFlagValue)
+	words := convertEach(hostsOf(targets), (*hostRun).onFlagValue)
 	return host.CommandText(slices.Concat([]string{"--on", strings.Join(words, ",")}, f.ConnectionFlags))
 }
 

@@ -17,6 +17,9 @@ type Host struct {
 	Name           string          // display name, unique within one command
 	InventoryEntry *scrolls.Member // the inventory entry, or nil
 	Sudo           bool
+	// Scrolls has the scrolls of this command, in the inventory's order. It is empty if the command line names the scroll, or
+	// if no "scrolls" of the inventory has a say.
+	Scrolls []Scroll
 	// SuggestedName is a "did you mean" suggestion for Name: a similar inventory host or @GROUP, or "".
 	SuggestedName string
 	// IsImplicitLocal is true if the host is an Ansible inventory's local machine, selected by a group or pattern.
@@ -29,6 +32,16 @@ type Host struct {
 	address
 	sshOptions    []string // from an Ansible inventory
 	overridesUser bool     // --on names a different user than the inventory
+}
+
+// A Scroll is one of a host's scrolls in the inventory.
+type Scroll struct {
+	Path string
+	Name string // "" if the scroll has a mistake that hides its name
+}
+
+func (h *Host) hasListedScrolls() bool {
+	return h.InventoryEntry != nil && len(h.InventoryEntry.ListedScrolls) > 0
 }
 
 func (h *Host) member() rollout.Member {

@@ -115,7 +115,7 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.SavedPlanName)
 		}
 	}
-	if j.SavePlan && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
+	if j.SavePlan && j.Outcome.WaitsBecause == "" && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
 		return j.sendPlanFile()
 	}
 	return nil
@@ -250,14 +250,27 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 		p := &prints[i]
 		p.Seen, p.Record, p.Does = truncateHash(p.Seen), truncateHash(p.Record), truncateHash(p.Does)
 	}
+	moved := []string{"no plan was approved"}
+	if j.ApprovedPlan != nil {
+		moved = plan.Moved(sharedmigration.Excuse(j.host, j.planned.Prints, prints), prints)
+	}
 	if j.StopAfterPlan {
+		j.Outcome.IsAsApproved = len(moved) == 0 && IsSamePause(j.planned.Paused, p.Paused)
 		j.planned.Prints, j.planned.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
 		return ErrAwaitingApproval
 	}
-	if moved := plan.Moved(sharedmigration.Excuse(j.host, j.planned.Prints, prints), prints); len(moved) > 0 {
+	if len(moved) > 0 {
 		return stalePlanError{&plan.StaleError{Why: moved, Shown: true}}
 	}
 	return nil
+}
+
+// IsSamePause reports whether two pauses, which may be nil, are the same.
+func IsSamePause(a, b *plan.Pause) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Reason == b.Reason && a.At.Equal(b.At)
 }
 
 // ShownPause returns the host's pause (golem pause) as shown in the approved plan, or nil.

@@ -15,11 +15,13 @@ import (
 	"strings"
 	"sync"
 
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
 // A RemoteSource gives the scroll loader access to a remote host's facts, files and data.
 type RemoteSource struct {
+	ScrollPath string // the one of Host.Scrolls to load, or ""
 	Facts      map[string]any
 	PolicyPath string // the path of the host's golem.hcl
 	Disk       func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
@@ -68,7 +70,7 @@ func (f *Fleet) withRemote(ctx context.Context, t *target, do func(RemoteSource)
 		return a, a.err()
 	}
 	err = do(RemoteSource{
-		Facts: first.Facts, PolicyPath: string(first.Policy),
+		ScrollPath: t.scrollPath, Facts: first.Facts, PolicyPath: string(first.Policy),
 		Disk: func(q scrolls.DiskQuery) (scrolls.DiskAnswer, error) {
 			if q.Op == scrolls.DiskPolicy {
 				return first.Disk, first.err()
@@ -129,6 +131,12 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	if scroll == nil || err != nil {
 		return err
 	}
+	if slices.Contains(t.siblings(), scroll.Name) { // the name depends on the host
+		return localError{SameNameError(t.Name, scroll.Name, t.scrollPath)}
+	}
+	if len(t.earlier) > 0 {
+		t.declaredMigrations = migrationsOf(scroll)
+	}
 	for _, g := range scroll.Glyphs() {
 		f.Screen.Secrets.Add(g)
 	}
@@ -153,11 +161,21 @@ func (f *Fleet) packScroll(ctx context.Context, t *target) error {
 	return err
 }
 
+// SameNameError reports that a host has two scrolls with one name.
+func SameNameError(host, name string, paths ...string) error {
+	return port.WithHint(fmt.Sprintf("list the scrolls of %s: two have the name %q: %s", host, name, strings.Join(paths, ", ")),
+		`each scroll of a host needs its own: write another name = "…" in one of them`)
+}
+
 // recordLoadError records on the host, for golem status, that the scroll of an unattended apply failed to load.
 func (f *Fleet) recordLoadError(ctx context.Context, t *target) {
 	if f.Command.Unattended && !f.Command.IsUndo && errors.As(t.err, new(*scrolls.Diagnostics)) {
 		o := JobOptions{StopAfterPlan: true, LoadError: f.Screen.Secrets.RedactMessage(t.err.Error())}
-		if _, err := f.runRemote(ctx, t, t.command, o, "recording the failure"); err != nil {
+		c := t.command
+		if t.hasSeveralScrolls() {
+			c.Name = t.scrollName // so that golem status blames this scroll
+		}
+		if _, err := f.runRemote(ctx, t, c, o, "recording the failure"); err != nil {
 			t.postRunErrors = append(t.postRunErrors, fmt.Errorf("record the failure for golem status: %w", err))
 		}
 	}

@@ -116,40 +116,45 @@ func (all *fleetMigrations) namesOf(m HostMigration) []string {
 }
 
 // Of implements rollout.Migrations.
-func (all *fleetMigrations) Of(t *target) (names []string) {
-	if t.isBusy() && t.applyOutcome == nil {
-		return all.byScroll[t.scrollName]
-	}
-	for _, m := range t.plannedMigrations() {
-		names = append(names, all.namesOf(m)...)
+func (all *fleetMigrations) Of(h *hostRun) (names []string) {
+	for _, t := range h.targets() {
+		if h.isBusy() && t.applyOutcome == nil {
+			names = append(names, all.byScroll[t.scrollName]...)
+			continue
+		}
+		for _, m := range t.plannedMigrations() {
+			names = append(names, all.namesOf(m)...)
+		}
 	}
 	return names
 }
 
 // Result implements rollout.Migrations.
-func (all *fleetMigrations) Result(t *target, name string) rollout.MigrationResult {
-	switch {
-	case t.isBusy(), t.hasStarted && t.applyOutcome == nil:
+func (all *fleetMigrations) Result(h *hostRun, name string) rollout.MigrationResult {
+	if h.hasTarget((*target).mayStillRun) {
 		return rollout.Unfinished
-	case t.applyOutcome == nil:
-		return rollout.NotBegun
 	}
 	result := rollout.NotBegun
-	for _, m := range t.applyOutcome.Migrations {
-		if slices.Contains(all.namesOf(m), name) {
-			result = max(result, m.Result)
+	for _, t := range h.targets() {
+		for _, m := range cmp.Or(t.applyOutcome, &Outcome{}).Migrations {
+			if slices.Contains(all.namesOf(m), name) {
+				result = max(result, m.Result)
+			}
 		}
 	}
 	return result
 }
 
+// mayStillRun reports whether another run, or this one over a lost connection, may be at work on the host.
+func (t *target) mayStillRun() bool { return t.isBusy() || (t.hasStarted && t.applyOutcome == nil) }
+
 // Skip implements rollout.Migrations.
-func (all *fleetMigrations) Skip(t, first *target, name string) {
+func (all *fleetMigrations) Skip(h, first *hostRun, name string) {
 	why := "its release failed on " + first.Name
-	if first.isBusy() || first.applyOutcome == nil {
+	if first.hasTarget((*target).mayStillRun) {
 		why = first.Name + " may still be running it"
 	}
-	t.skippedFor = fmt.Sprintf("No further host ran the migration %s, because %s.", all.keys[name], why)
+	h.skippedFor = fmt.Sprintf("No further host ran the migration %s, because %s.", all.keys[name], why)
 }
 
 // sharedRecords returns JobOptions.SharedMigrations for a host. all is nil before the hosts are planned.
@@ -166,21 +171,21 @@ func (all *fleetMigrations) sharedRecords(t *target) (records []string) {
 }
 
 // notes says, for the plan, which host runs each shared migration first. It takes the hosts in the order of the rollout.
-func (all *fleetMigrations) notes(ordered []*target) (notes []string) {
+func (all *fleetMigrations) notes(ordered []*hostRun) (notes []string) {
 	var names []string
-	hostsOf := map[string][]*target{}
-	for _, t := range filterTargets(ordered, func(t *target) bool { return t.err == nil }) {
-		for _, name := range all.Of(t) {
-			if hostsOf[name] == nil {
+	hostsWith := map[string][]*hostRun{}
+	for _, h := range filter(ordered, func(h *hostRun) bool { return !h.hasTarget(func(t *target) bool { return t.err != nil }) }) {
+		for _, name := range all.Of(h) {
+			if hostsWith[name] == nil {
 				names = append(names, name)
 			}
-			hostsOf[name] = slices.Compact(append(hostsOf[name], t))
+			hostsWith[name] = slices.Compact(append(hostsWith[name], h))
 		}
 	}
 	for _, name := range names {
-		hosts, key := hostsOf[name], all.keys[name]
-		if busy := filterTargets(hosts, (*target).isBusy); len(busy) > 0 {
-			idle := slices.DeleteFunc(slices.Clone(hosts), (*target).isBusy)
+		hosts, key := hostsWith[name], all.keys[name]
+		if busy := filter(hosts, (*hostRun).isBusy); len(busy) > 0 {
+			idle := slices.DeleteFunc(slices.Clone(hosts), (*hostRun).isBusy)
 			notes = append(notes, fmt.Sprintf("Another run on %s may be running the migration %s, so golem skips %s. Apply again when that run has ended.",
 				abbreviateNames(busy), key, abbreviateNames(idle)))
 		} else if len(hosts) > 1 {
@@ -192,7 +197,7 @@ func (all *fleetMigrations) notes(ordered []*target) (notes []string) {
 }
 
 // migrationSkips says, for the report, which migrations have kept hosts from starting.
-func migrationSkips(targets []*target) []string {
-	groups := groupBy(targets, func(t *target) string { return t.skippedFor })
-	return convertEach(groups, func(g *targetGroup) string { return plan.Printable(g.key) })
+func migrationSkips(hosts []*hostRun) []string {
+	groups := groupBy(hosts, func(h *hostRun) string { return h.skippedFor })
+	return convertEach(groups, func(g *group[*hostRun]) string { return plan.Printable(g.key) })
 }

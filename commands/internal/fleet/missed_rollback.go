@@ -31,7 +31,7 @@ func (c *releaseChooser) findMissedRollbacks() (found []notes.MissedRollback) {
 }
 
 func (t *target) wasMissedBy(r notes.MissedRollback) bool {
-	return slices.Contains(r.Missed, t.Name) && cmp.Or(t.command.Name, r.Scroll) == r.Scroll
+	return slices.Contains(r.Missed, t.Name) && (t.hasSeveralScrolls() || cmp.Or(t.command.Name, r.Scroll) == r.Scroll)
 }
 
 // hostsWaitingFor returns the hosts that r missed, except those that somebody has rolled back since.
@@ -68,9 +68,9 @@ func (c *releaseChooser) goesBeyond(r notes.MissedRollback, release []*apply.Pas
 // recordMissedHosts updates the notes after a rollback. Hosts that are done leave the notes of earlier rollbacks, and
 // the other hosts get a new note if this rollback has begun to undo a release.
 func (c *releaseChooser) recordMissedHosts(ctx context.Context) {
-	isDone := func(t *target) bool { return !t.hasFailed() && !t.wasSkipped() }
-	nameOf := func(t *target) string { return t.Name }
-	done, missed := c.fleet.filterTargets(isDone), c.fleet.filterTargets(func(t *target) bool { return !isDone(t) })
+	isDone := func(h *hostRun) bool { return !h.hasFailed() && !h.wasSkipped() }
+	nameOf := func(h *hostRun) string { return h.Name }
+	done, missed := filter(c.fleet.hosts, isDone), filter(c.fleet.hosts, func(h *hostRun) bool { return !isDone(h) })
 	var updates []notes.MissedRollback
 	for _, r := range c.finishes {
 		r.Missed = slices.DeleteFunc(r.Missed, func(name string) bool { return slices.Contains(convertEach(done, nameOf), name) })
@@ -86,7 +86,7 @@ func (c *releaseChooser) recordMissedHosts(ctx context.Context) {
 		if err := notes.OfUser().RecordRollback(r); err != nil {
 			c.fleet.Screen.PrintError(fmt.Errorf("note which hosts the rollback missed: %w", err))
 		}
-		c.fleet.forEachParallel(ctx, done, nil, func(t *target) {
+		c.fleet.forEachParallel(ctx, convertEach(done, (*hostRun).first), nil, func(t *target) {
 			if _, err := c.fleet.query(ctx, t, request{RecordRollback: &r}); err != nil {
 				t.postRunErrors = append(t.postRunErrors, fmt.Errorf("note which hosts the rollback missed: %w", err))
 			}

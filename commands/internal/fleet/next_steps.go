@@ -29,7 +29,7 @@ func findNextSteps(f *Fleet) nextSteps {
 	var steps nextSteps
 	// The undo of a host often fails because its old version needs the old version of another host. So that one goes first.
 	for _, stage := range f.order.NeededFirst() {
-		for _, g := range groupBy(stage, func(t *target) string { return t.undoArgs(f.Command) }) {
+		for _, g := range groupUndoArgs(stage, f.Command) {
 			line := "golem " + f.hostFlagsFor(g.targets) + " " + g.key
 			if f.Batch.IsSet() && len(g.targets) > 1 {
 				line += " --batch " + f.Batch.String()
@@ -50,6 +50,23 @@ func findNextSteps(f *Fleet) nextSteps {
 		}
 	}
 	return steps
+}
+
+// groupUndoArgs groups the hosts' scrolls by their undoArgs. The groups have each host's scrolls in the order of an undo.
+func groupUndoArgs(hosts []*hostRun, c Command) (groups []*group[*target]) {
+	var steps [][]*target // by the number of scrolls that stay on a host after the step
+	for _, h := range hosts {
+		for i, t := range rollout.InOrder(h.targets(), c.IsUndo) {
+			if i == len(steps) {
+				steps = append(steps, nil)
+			}
+			steps[i] = append(steps[i], t)
+		}
+	}
+	for _, step := range slices.Backward(steps) {
+		groups = append(groups, groupBy(step, func(t *target) string { return t.undoArgs(c) })...)
+	}
+	return groups
 }
 
 // undoArgs returns, as shell text, the arguments of the golem command that takes the new release off the host. It returns

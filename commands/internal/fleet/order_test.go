@@ -42,9 +42,9 @@ func drawInventory(t *rapid.T, path string) *scrolls.Inventory {
 }
 
 // needs reports whether a host needs another, directly or through other hosts.
-func needs(p, other *target, all []*target, seen map[*target]bool) bool {
+func needs(p, other *hostRun, all []*hostRun, seen map[*hostRun]bool) bool {
 	seen[p] = true
-	return slices.ContainsFunc(all, func(next *target) bool {
+	return slices.ContainsFunc(all, func(next *hostRun) bool {
 		direct := slices.ContainsFunc(p.InventoryEntry.Rollout.Needs, func(g string) bool { return slices.Contains(next.InventoryEntry.Groups, g) })
 		return direct && (next == other || (!seen[next] && needs(next, other, all, seen)))
 	})
@@ -58,18 +58,18 @@ func TestLawAHostComesAfterThoseThatItNeedsAndIsUndoneBeforeThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var parts []*target
+		var parts []*hostRun
 		for _, h := range hosts {
-			parts = append(parts, &target{Host: h})
+			parts = append(parts, &hostRun{Host: h})
 		}
 		undoes := rapid.Bool().Draw(t, "undoes")
-		order := rollout.NewOrder(parts, (*target).member, Command{Words: []string{"destroy"}, IsUndo: undoes}.direction())
-		stageOf := func(p *target) int {
-			return slices.IndexFunc(order.Stages(), func(stage []*target) bool { return slices.Contains(stage, p) })
+		order := rollout.NewOrder(parts, (*hostRun).member, Command{Words: []string{"destroy"}, IsUndo: undoes}.direction())
+		stageOf := func(p *hostRun) int {
+			return slices.IndexFunc(order.Stages(), func(stage []*hostRun) bool { return slices.Contains(stage, p) })
 		}
 		for _, p := range parts {
 			for _, other := range parts {
-				waits := needs(p, other, parts, map[*target]bool{}) && !needs(other, p, parts, map[*target]bool{})
+				waits := needs(p, other, parts, map[*hostRun]bool{}) && !needs(other, p, parts, map[*hostRun]bool{})
 				first, then := other, p
 				if undoes {
 					first, then = p, other
@@ -112,7 +112,7 @@ func TestAHangingBeforeCommandFailsItsHost(t *testing.T) {
 	hookTimeout = 50 * time.Millisecond
 	f := &Fleet{Command: Command{Quiet: true}}
 	f.progress = newProgressView(f)
-	p := &target{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
+	p := &hostRun{Host: &Host{InventoryEntry: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
 	err := hookRunner{f}.RunBefore(t.Context(), p)
 	if !strings.Contains(fmt.Sprint(err), "before: run sleep: still running after") || !strings.Contains(port.HintOf(err), "counts as drained") {
 		t.Errorf("error: %v; hint: %s", err, port.HintOf(err))

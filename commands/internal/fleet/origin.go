@@ -13,9 +13,9 @@ import (
 	"golem/state"
 )
 
-// newOrigin identifies a new run and its user. The ID is a UUIDv7, whose timestamp orders runs across hosts regardless
+// NewOrigin identifies a new run and its user. The ID is a UUIDv7, whose timestamp orders runs across hosts regardless
 // of their clocks.
-func newOrigin() state.Origin {
+func NewOrigin() state.Origin {
 	name := cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"))
 	if me, err := user.Current(); err == nil && (name == "" || me.Uid != "0") {
 		name = me.Username

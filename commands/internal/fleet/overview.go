@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,19 +18,20 @@ import (
 // An overview sums up the hosts' plans, between those plans and the approval prompt.
 type overview struct {
 	screen   Screen
+	hosts    []*hostRun
 	targets  []*target
-	order    *rollout.Order[*target]
+	order    *rollout.Order[*hostRun]
 	isHidden bool // the output is quiet, or no text
 
-	willReturn func(*target) bool
+	willReturn func(*hostRun) bool
 }
 
 func newOverview(f *Fleet) overview {
-	return overview{screen: f.Screen, targets: f.targets, order: f.order, willReturn: f.willReturn, isHidden: f.Command.Format != Text || f.Command.Quiet}
+	return overview{screen: f.Screen, hosts: f.hosts, targets: f.targets, order: f.order, willReturn: f.willReturn, isHidden: f.Command.Format != Text || f.Command.Quiet}
 }
 
 // showOverview prints a table of the hosts in rollout order, and their hooks.
-func (o overview) showOverview(batches [][]*target) error {
+func (o overview) showOverview(batches [][]*hostRun) error {
 	if o.isHidden {
 		return nil
 	}
@@ -39,27 +41,40 @@ func (o overview) showOverview(batches [][]*target) error {
 		header, rows := o.overviewTable(batches)
 		err = errors.Join(out.Table(header, rows, ""), out.Printf("\n"))
 	}
-	runsHooks := func(t *target) bool { return t.hasPendingPlan() || o.willReturn(t) }
-	return errors.Join(err, showHooks(out, filterTargets(o.targets, runsHooks)))
+	runsHooks := func(h *hostRun) bool { return h.hasPendingPlan() || o.willReturn(h) }
+	return errors.Join(err, showHooks(out, filter(o.hosts, runsHooks)))
 }
 
 // overviewTable returns one row for each group of hosts with the same batch and plan summary, and one row for the
 // unchanged hosts.
-func (o overview) overviewTable(batches [][]*target) (header []string, rows [][]string) {
+func (o overview) overviewTable(batches [][]*hostRun) (header []string, rows [][]string) {
+	hasSeveral := slices.ContainsFunc(o.hosts, (*hostRun).hasSeveralScrolls)
+	scrollOf := func(t *target) string {
+		if !hasSeveral {
+			return ""
+		}
+		return plan.Printable(cmp.Or(t.name(), "-"))
+	}
 	for i, batch := range batches {
-		for _, g := range groupBy(batch, func(t *target) string {
-			return t.rebootLabel() + t.planSummary() + strings.Join(t.upgradedPackages(), " ")
+		listed := filter(targetsOf(batch), func(t *target) bool {
+			return t.hasFailed() || (t.hostRun.hasPendingPlan() && t.hasPendingPlan())
+		})
+		for _, g := range groupBy(listed, func(t *target) string {
+			return scrollOf(t) + " " + t.rebootLabel() + t.planSummary() + strings.Join(t.upgradedPackages(), " ")
 		}) {
-			rows = append(rows, []string{fmt.Sprint(i + 1), abbreviateNames(g.targets), g.targets[0].rebootLabel(), g.targets[0].planSummary()})
+			rows = append(rows, []string{fmt.Sprint(i + 1), abbreviateNames(g.targets), scrollOf(g.targets[0]), g.targets[0].rebootLabel(), g.targets[0].planSummary()})
 		}
 	}
-	if idle := filterTargets(o.targets, func(t *target) bool { return !t.hasPendingPlan() && !t.hasFailed() }); len(idle) > 0 {
-		rows = append(rows, []string{"-", abbreviateNames(idle), "no", "no changes"})
+	if idle := filter(o.hosts, func(h *hostRun) bool { return !h.hasPendingPlan() && !h.hasFailed() }); len(idle) > 0 {
+		rows = append(rows, []string{"-", abbreviateNames(idle), "-", "no", "no changes"})
 	}
-	rows = slices.Insert(rows, 0, []string{"BATCH", "HOSTS", "REBOOT", "PLAN"})
+	rows = slices.Insert(rows, 0, []string{"BATCH", "HOSTS", "SCROLL", "REBOOT", "PLAN"})
 	mayReboot := o.mayReboot()
 	for i := range rows {
 		if !mayReboot {
+			rows[i] = slices.Delete(rows[i], 3, 4)
+		}
+		if !hasSeveral {
 			rows[i] = slices.Delete(rows[i], 2, 3)
 		}
 		if len(batches) <= 1 {
@@ -93,6 +108,9 @@ func (t *target) planSummary() string {
 	if !t.hasPendingPlan() {
 		return "left out"
 	}
+	if t.isWaiting() {
+		return "waiting for " + plan.Printable(port.AndList(t.earlier))
+	}
 	sum := "changes"
 	text := ansi.Strip(string(t.firstOutcome.Stdout))
 	if at := strings.LastIndex(text, "\nPlan: "); at >= 0 {
@@ -118,12 +136,13 @@ func (t *target) upgradedPackages() []string {
 }
 
 // abbreviateNames lists the first few host names, followed by "and N more".
-func abbreviateNames(targets []*target) string {
+func abbreviateNames[T onHost](all []T) string {
 	const most = 3
-	if len(targets) <= most+1 {
-		return joinNames(targets)
+	hosts := hostsOf(all)
+	if len(hosts) <= most+1 {
+		return joinNames(hosts)
 	}
-	return fmt.Sprintf("%s and %d more", joinNames(targets[:most]), len(targets)-most)
+	return fmt.Sprintf("%s and %d more", joinNames(hosts[:most]), len(hosts)-most)
 }
 
 // showOrder prints, for golem plan, the order and the hooks that an apply would use.
@@ -137,7 +156,7 @@ func (o overview) showOrder() error {
 		order := convertEach(stages, abbreviateNames)
 		err = errors.Join(out.Say("Order: %s.", strings.Join(order, "; then ")), out.Printf("\n"))
 	}
-	return errors.Join(err, showHooks(out, filterTargets(o.targets, func(t *target) bool { return !t.hasFailed() })))
+	return errors.Join(err, showHooks(out, filter(o.hosts, func(h *hostRun) bool { return !h.hasFailed() })))
 }
 
 // showPauses lists the paused hosts right before the approval prompt. Approving overrides a pause, and the warning in a
@@ -146,20 +165,20 @@ func (o overview) showPauses() (err error) {
 	if len(o.targets) == 1 {
 		return nil
 	}
-	paused := filterTargets(o.targets, func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Paused != nil })
+	paused := filter(o.targets, func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Paused != nil })
 	for _, g := range groupBy(paused, func(t *target) string { return t.firstOutcome.Paused.Sentence() }) {
 		err = errors.Join(err, o.screen.Printer().Say("On %s, %s", joinNames(g.targets), plan.Printable(g.key)))
 	}
 	return err
 }
 
-func showHooks(out *plan.Printer, targets []*target) (err error) {
-	for _, g := range groupBy(targets, func(t *target) string {
+func showHooks(out *plan.Printer, hosts []*hostRun) (err error) {
+	for _, g := range groupBy(hosts, func(h *hostRun) string {
 		var lines strings.Builder
-		for _, words := range t.rolloutConfig().Before {
+		for _, words := range h.rolloutConfig().Before {
 			fmt.Fprintf(&lines, "  before  %s\n", plan.Printable(host.CommandText(words)))
 		}
-		for _, words := range t.rolloutConfig().After {
+		for _, words := range h.rolloutConfig().After {
 			fmt.Fprintf(&lines, "  after   %s\n", plan.Printable(host.CommandText(words)))
 		}
 		return lines.String()

@@ -19,7 +19,7 @@ import (
 	"golem/scrolls"
 )
 
-// A multi-host plan file contains one ordinary plan file per host, encrypted by that host. It consists of
+// A multi-host plan file contains one ordinary plan file per host and scroll, encrypted by that host. It consists of
 // planFileHeader and a zip archive. The archive holds the list of hosts in hostListName, and each plan under its host's
 // index.
 const (
@@ -35,7 +35,7 @@ type PlanFile struct {
 	singlePlan savedHost
 }
 
-// A savedHost is one host's part of a plan file.
+// A savedHost is the part of a plan file for one scroll of one host. A host's parts are in the order of the run.
 type savedHost struct {
 	Name   string `json:"name"`
 	Commit string `json:"commit,omitempty"`
@@ -45,9 +45,14 @@ type savedHost struct {
 	Sources []scrolls.ExactText `json:"sources,omitempty"`
 	// Pins has the commits of git branches that the plan shows.
 	Pins pins.Set `json:"pins,omitempty"`
+	// WaitsFor names the scrolls that had to run before this one could be planned. If it is set, there is no plan.
+	WaitsFor []string `json:"waits_for,omitempty"`
+	IsLocal  bool     `json:"local,omitempty"` // the plan was made without --on
 
 	plan *io.SectionReader
 }
+
+func (h *savedHost) isWaiting() bool { return h != nil && len(h.WaitsFor) > 0 }
 
 func (h *savedHost) newReader() io.Reader { return io.NewSectionReader(h.plan, 0, h.plan.Size()) }
 
@@ -106,20 +111,22 @@ func (f *PlanFile) Close() { f.file.Close() }
 // Hosts returns the file's host names as a value for --on, or "" for a single-host plan file, which lists none.
 func (f *PlanFile) Hosts() string {
 	names := convertEach(f.hosts, func(h savedHost) string { return plan.Printable(h.Name) })
-	return strings.Join(names, ",")
+	return strings.Join(slices.Compact(names), ",")
 }
 
 // Has reports whether the file has a plan for the named host. It is always true for an ordinary, single-host file.
-func (f *PlanFile) Has(name string) bool { return f.planFor(name) != nil }
+func (f *PlanFile) Has(name string) bool { return len(f.plansFor(name)) > 0 }
 
-func (f *PlanFile) planFor(name string) *savedHost {
+func (f *PlanFile) plansFor(name string) (all []*savedHost) {
 	if f.hosts == nil {
-		return &f.singlePlan
+		return []*savedHost{&f.singlePlan}
 	}
-	if i := slices.IndexFunc(f.hosts, func(h savedHost) bool { return h.Name == name }); i >= 0 {
-		return &f.hosts[i]
+	for i, h := range f.hosts {
+		if h.Name == name {
+			all = append(all, &f.hosts[i])
+		}
 	}
-	return nil
+	return all
 }
 
 // writePlanFile atomically writes a multi-host plan file. plans holds the path of each host's own plan file.
@@ -141,6 +148,9 @@ func writePlanFile(name string, hosts []savedHost, plans []string) error {
 			return err
 		}
 		for i, path := range plans {
+			if hosts[i].isWaiting() {
+				path = os.DevNull
+			}
 			src, err := os.Open(path)
 			if err != nil {
 				return err

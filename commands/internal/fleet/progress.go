@@ -53,7 +53,7 @@ const (
 func newProgressView(f *Fleet) *progressView {
 	b := &progressView{screen: f.Screen, isEnabled: !f.Command.Quiet && f.Command.Format == Text}
 	b.isTerminal = b.isEnabled && os.Getenv("TERM") != "dumb" && isTerminal(f.Screen.Out)
-	b.start(f.targets)
+	b.start(f.hosts)
 	return b
 }
 
@@ -64,16 +64,16 @@ func (b *progressView) isDrawing() bool {
 }
 
 // start begins drawing the status lines of the given hosts, if the output is a terminal.
-func (b *progressView) start(targets []*target) {
+func (b *progressView) start(hosts []*hostRun) {
 	if !b.isTerminal {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.lines, b.byHost, b.done = nil, map[*Host]*progressLine{}, make(chan struct{})
-	for _, t := range targets {
-		b.byHost[t.Host] = &progressLine{name: plan.Printable(t.Name), text: "waiting"}
-		b.lines = append(b.lines, b.byHost[t.Host])
+	for _, h := range hosts {
+		b.byHost[h.Host] = &progressLine{name: plan.Printable(h.Name), text: "waiting"}
+		b.lines = append(b.lines, b.byHost[h.Host])
 	}
 	go display.Repeat(activityInterval, b.done, b.draw)
 }
@@ -132,23 +132,23 @@ func (b *progressView) setActivity(h *Host, activity string) {
 }
 
 // setFinished updates a host's line once its planning, apply or other command has ended.
-func (b *progressView) setFinished(t *target) {
+func (b *progressView) setFinished(h *hostRun) {
 	mark, text := markDone, "done"
 	switch {
-	case len(t.health.worse) > 0:
+	case len(h.health.worse) > 0:
 		mark, text = markFailed, "worse"
-	case t.rollbackOutcome != nil:
+	case h.hasTarget(func(t *target) bool { return t.rollbackOutcome != nil }):
 		mark, text = markFailed, "rolled back"
-	case t.hasFailed():
+	case h.hasFailed():
 		mark, text = markFailed, "failed"
-	case t.hasPendingPlan():
+	case h.hasPendingPlan():
 		text = "planned"
-	case t.wasSkipped():
+	case h.wasSkipped():
 		mark, text = "", "waiting"
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if l := b.byHost[t.Host]; l != nil {
+	if l := b.byHost[h.Host]; l != nil {
 		l.mark, l.text = mark, text
 	}
 }

@@ -30,7 +30,7 @@ const (
 
 // rebootIfRequested reboots a host if the run's outcome asks for it, and waits for the result. It returns false if the
 // reboot could not be started.
-func (r *hostRunner) rebootIfRequested(ctx context.Context, t *target, run *Outcome) bool {
+func (r scrollRunner) rebootIfRequested(ctx context.Context, t *target, run *Outcome) bool {
 	if run == nil || run.Code != exitOK || run.Reboots == nil {
 		return true
 	}
@@ -53,7 +53,7 @@ func (r *hostRunner) rebootIfRequested(ctx context.Context, t *target, run *Outc
 }
 
 // awaitReboot polls a host until its reboot has a result. A second reboot, after a rollback, gets a new RebootTimeout.
-func (r *hostRunner) awaitReboot(ctx context.Context, t *target) error {
+func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 	hint := "the host goes on by itself; golem --on " + t.Name + " history shows the result"
 	reboot, activity := t.reboot, "rebooting"
 	began := time.Now()
@@ -118,7 +118,7 @@ func rebootActivity(progress *apply.RebootProgress) string {
 
 // queryRebootProgress asks a host for the state of its reboot. Any new login bypasses ssh multiplexing, because the
 // shared connection may date from before the reboot.
-func (r *hostRunner) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
+func (r scrollRunner) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	if err := r.fleet.dialer.connect(ctx, t, true); err != nil {
@@ -177,7 +177,7 @@ func (r *rebootStatus) updateSummary(run *apply.HostRun) {
 }
 
 func showRebooted(out *plan.Printer, targets []*target) error {
-	passed := filterTargets(targets, func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
+	passed := filter(targets, func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
 	if len(passed) == 0 {
 		return nil
 	}

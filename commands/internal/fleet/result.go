@@ -62,8 +62,9 @@ func (t *target) wasSkipped() bool {
 		return errors.Is(t.err, context.Canceled)
 	}
 	o := t.lastOutcome()
+	isUnsaved := t.isWaiting() && t.saved != nil
 	wasInterruptedEarly := o != nil && o.Code == exitInterrupted && !o.Ran
-	return t.hasPendingPlan() || (o == nil && !t.isUnaffected) || wasInterruptedEarly
+	return t.hasPendingPlan() || (o == nil && !t.isUnaffected) || wasInterruptedEarly || isUnsaved
 }
 
 func (t *target) hasFailed() bool {
@@ -197,7 +198,8 @@ func (f *Fleet) failures(t *target, withDiagnostics bool) []apply.HostFailure {
 // commonLocalError returns the error that all hosts share, if the command line or a local file caused it.
 func (f *Fleet) commonLocalError() error {
 	var common error
-	for _, t := range f.targets {
+	for _, h := range f.hosts {
+		t := append(filter(h.targets(), (*target).hasFailed), h.first())[0]
 		var own error
 		refused, is := errors.AsType[*remoteError](t.err)
 		o := t.firstOutcome
@@ -235,6 +237,9 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	if !ran && f.Command.Words[0] != "plan" {
 		run.Changes, run.Elapsed, run.Failures = 0, 0, nil
 	}
+	if t.hasSeveralScrolls() {
+		run.Name = cmp.Or(run.Name, t.name(), t.scrollPath)
+	}
 	run.File, run.Host, run.Failures = t.Name, t.Name, append([]apply.HostFailure{}, run.Failures...)
 	for i, failure := range run.Failures {
 		if o.IsUnprivileged && needsRoot(failure.Cause+failure.Hint) {
@@ -254,7 +259,9 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 		run.Paused = o.Paused
 	}
 	t.reboot.updateSummary(&run)
-	t.health.updateSummary(&run)
+	if t == t.last() {
+		t.health.updateSummary(&run)
+	}
 	return run
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/notes"
+	"golem/commands/internal/rollout"
 	"golem/reconcilers/port"
 )
 
@@ -40,7 +41,10 @@ func (c *releaseChooser) prepareRollback(ctx context.Context) error {
 		return nil // the user gave --to, or each host reports its error
 	}
 	selection := c.fleet.Command.Selection
-	choice, err := selection.Choose(pasts, func(older, newer string) bool { return c.fleet.isAncestor(ctx, older, newer) })
+	histories := convertEach(c.fleet.targets, func(t *target) rollout.History {
+		return rollout.History{Host: t.Name, Scroll: t.scrollName, Past: t.past}
+	})
+	choice, err := rollout.ChooseRelease(selection, histories, func(older, newer string) bool { return c.fleet.isAncestor(ctx, older, newer) })
 	switch {
 	case err != nil:
 		return port.WithHint(err.Error(), c.fleet.addOnFlag(port.HintOf(err), c.fleet.targets...))
@@ -74,7 +78,28 @@ func (c *releaseChooser) readHistories(ctx context.Context) []*apply.PastRuns {
 			_, t.err = c.fleet.queryPastRuns(ctx, t, t.command.Name)
 		}
 	})
+	for _, h := range c.fleet.hosts {
+		if t := h.first(); len(h.Scrolls) > 0 && t.past != nil && t.command.Name == "" {
+			h.splitByScroll()
+		}
+	}
+	c.fleet.listTargets()
 	return convertEach(c.fleet.targets, func(t *target) *apply.PastRuns { return t.past })
+}
+
+// splitByScroll replaces the host's only target by one for each scroll in its journal.
+func (h *hostRun) splitByScroll() {
+	whole := h.first()
+	histories := rollout.SplitHistory(h.Name, whole.past, convertEach(h.Scrolls, func(s Scroll) string { return s.Name }))
+	if len(histories) == 0 {
+		return // the host reports that it has nothing to roll back
+	}
+	h.sequence.Scrolls = convertEach(histories, func(history rollout.History) *target {
+		t := *whole
+		t.scrollName, t.command.Name, t.past = history.Scroll, history.Scroll, history.Past
+		t.checkouts = t.ownCheckouts(whole.checkouts)
+		return &t
+	})
 }
 
 // canOffer reports whether a person will approve the plan, so that a rollback may go further than a failed run.
@@ -218,7 +243,7 @@ func (c *releaseChooser) undoCommands(release []*apply.PastRun) string {
 		}
 		return ""
 	})
-	commands := convertEach(groups, func(g *targetGroup) string { return "golem " + c.fleet.hostFlagsFor(g.targets) + " " + g.key })
+	commands := convertEach(groups, func(g *group[*target]) string { return "golem " + c.fleet.hostFlagsFor(g.targets) + " " + g.key })
 	return strings.Join(commands, "; ")
 }
 
@@ -227,7 +252,7 @@ func (c *releaseChooser) noteUncertainHosts() {
 	if away := c.fleet.filterTargets(func(t *target) bool { return t.err != nil }); len(away) > 0 {
 		c.fleet.notes = append(c.fleet.notes, "Not reached: "+joinNames(away)+". A host that is not reached may have this release, or a newer release.")
 	}
-	spared := c.fleet.filterTargets(func(t *target) bool { return t.isUnaffected })
+	spared := filter(c.fleet.hosts, (*hostRun).isWhollyUnaffected)
 	if c.undoes != nil && !isCommitID(c.undoes.Commit) && len(spared) > 0 {
 		c.fleet.notes = append(c.fleet.notes, "This release has no commit, or uncommitted changes, so golem cannot tell whether another run brought it to "+joinNames(spared)+".")
 	}

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,22 +23,16 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		}
 		defer end()
 	}
-	planHost := func(t *target) {
-		t.forgetSentScroll()
-		if t.err = f.packScroll(ctx, t); t.err == nil {
-			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.planOptions(t), "planning")
-		}
-		t.scroll = nil
-	}
-	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
-		planHost(t)
-		f.readDrainRecord(ctx, t)
+	f.forEachHost(ctx, f.hosts, nil, func(h *hostRun) {
+		h.sequence.Plan(ctx, true)
+		f.readDrainRecord(ctx, h)
 	})
-	f.pinCommits(ctx, planHost)
+	f.pinCommits(ctx, func(t *target) { f.previewScroll(ctx, t) })
 	f.surveyGroups(ctx)
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
+	f.noteScrolls()
 	f.noteDependents()
 	f.noteMigrations()
 	f.noteDrains()
@@ -58,9 +51,9 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		return 0, err
 	case slices.ContainsFunc(f.targets, (*target).hasFailed):
 		return exitError, nil
-	case slices.ContainsFunc(f.targets, func(t *target) bool { return t.firstOutcome.Code == exitChanges }):
+	case slices.ContainsFunc(f.targets, func(t *target) bool { return t.exitCode() == exitChanges }):
 		return exitChanges, nil
-	case slices.Contains(f.Command.Flags, "--detailed-exitcode=true") && slices.ContainsFunc(f.targets, f.willReturn):
+	case slices.Contains(f.Command.Flags, "--detailed-exitcode=true") && slices.ContainsFunc(f.hosts, f.willReturn):
 		return exitChanges, nil
 	}
 	return exitOK, nil
@@ -75,11 +68,9 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		}
 	}
 	needsPlan := func(t *target) bool { return t.err == nil && !t.isUnaffected }
-	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return needsPlan(t) || t.hasHooks() }), nil, func(t *target) {
-		if needsPlan(t) {
-			f.planHost(ctx, t)
-		}
-		f.readDrainRecord(ctx, t)
+	f.forEachHost(ctx, filter(f.hosts, func(h *hostRun) bool { return h.hasTarget(needsPlan) || h.hasHooks() }), nil, func(h *hostRun) {
+		h.sequence.Plan(ctx, false)
+		f.readDrainRecord(ctx, h)
 	})
 	f.pinCommits(ctx, func(t *target) { f.planAgain(ctx, t) })
 	if f.Command.NoRepeat {
@@ -89,6 +80,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
+	f.noteScrolls()
 	f.noteDependents()
 	f.noteMigrations()
 	f.noteDrains()
@@ -98,10 +90,11 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		}
 	}
 	f.showPlanErrors()
-	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 || slices.ContainsFunc(f.targets, f.willReturn) {
-		batches := f.order.Batches(f.Batch, func(t *target) bool { return t.hasPendingPlan() || t.hasFailed() })
+	if changing := filter(f.hosts, (*hostRun).hasPendingPlan); len(changing) > 0 || slices.ContainsFunc(f.hosts, f.willReturn) {
+		batches := f.order.Batches(f.Batch, func(h *hostRun) bool { return h.hasPendingPlan() || h.hasFailed() })
 		if err := f.askApproval(ctx, batches, len(changing)); err != nil {
-			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // crash recovery changed a host during planning
+			hasRecovered := func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Code == exitPartial }
+			if slices.ContainsFunc(targetsOf(changing), hasRecovered) { // crash recovery changed a host during planning
 				err = &apply.TouchedError{Err: err}
 			}
 			return 0, err
@@ -120,10 +113,13 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 		isBroken := t.hasFailed() || t.health.hasFailed()
 		return isBroken || t.wasSkipped() || lacksSources
 	})
+	isStale := func(h *hostRun) bool {
+		return !h.keepsChanges() && h.hasTarget(func(t *target) bool { return t.exitCode() == exitStale })
+	}
 	switch {
 	case ctx.Err() == nil && (len(notDone) == 0 || f.release.needsNoHost):
 		return exitOK, nil
-	case ctx.Err() == nil && f.SavedPlan != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
+	case ctx.Err() == nil && f.SavedPlan != nil && len(filter(f.hosts, isStale)) == len(f.hosts):
 		return exitStale, nil
 	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(t *target) bool { return t.exitCode() != exitInterrupted }):
 		return exitPartial, nil
@@ -134,7 +130,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 // DescribeApply adds to c the scrolls of the finished Apply, and its id if it began to change a host.
 func (f *Fleet) DescribeApply(c notes.Call) notes.Call {
 	for _, t := range f.targets {
-		c = c.WithScroll(cmp.Or(t.scrollName, cmp.Or(t.firstOutcome, &Outcome{}).Scroll))
+		c = c.WithScroll(t.name())
 	}
 	if f.hasStarted() {
 		c.Run = f.origin.Run
@@ -152,26 +148,7 @@ func (f *Fleet) Outdated() string {
 	return ""
 }
 
-// planHost runs the planning phase on one host: the remote golem does crash recovery, plans, and stops before approval.
-func (f *Fleet) planHost(ctx context.Context, t *target) {
-	if f.Command.Words[0] != "rollback" {
-		t.err = f.packScroll(ctx, t)
-		f.recordLoadError(ctx, t)
-	}
-	if t.err == nil {
-		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, JobOptions{StopAfterPlan: true}), "planning")
-	}
-	if t.hasPendingPlan() {
-		t.err = t.checkHooksExist()
-	}
-	if !t.hasPendingPlan() {
-		t.scroll = nil
-	} else if t.scroll != nil {
-		t.origin.Commit, t.err = t.clone.Commit, t.scroll.compress()
-	}
-}
-
-func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int) error {
+func (f *Fleet) askApproval(ctx context.Context, batches [][]*hostRun, hosts int) error {
 	if err := newOverview(f).showOverview(batches); err != nil {
 		return err
 	}
@@ -189,7 +166,7 @@ func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int)
 	}
 	question := fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts"))
 	if hosts == 0 {
-		question = "Bring back " + abbreviateNames(f.filterTargets(f.willReturn)) + "?"
+		question = "Bring back " + abbreviateNames(filter(f.hosts, f.willReturn)) + "?"
 	}
 	yes, err := f.Screen.Ask(ctx, question)
 	if err == nil && !yes {

@@ -31,11 +31,8 @@ type planDownload struct {
 // preparePlanDownloads checks the path of --out before any host is contacted, and creates a temporary directory for the
 // hosts' plans. The returned function removes that directory.
 func (f *Fleet) preparePlanDownloads() (end func(), err error) {
-	if st, err := os.Lstat(f.SaveTo); err == nil && !(st.Mode().IsRegular() && plan.IsSaved(f.SaveTo)) {
-		return nil, fmt.Errorf("save the plan to %s: something else is there already, and stays", f.SaveTo)
-	}
-	if _, err := os.Stat(filepath.Dir(f.SaveTo)); err != nil {
-		return nil, fmt.Errorf("save the plan to %s: %w", f.SaveTo, errors.Unwrap(err))
+	if err := CheckPlanPath(f.SaveTo); err != nil {
+		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "golem-plan-")
 	if err != nil {
@@ -108,6 +105,9 @@ func (f *Fleet) savePlans() error {
 	}
 	hosts := convertEach(f.targets, func(t *target) savedHost {
 		t.planDownload.Pins, t.planDownload.Scroll = t.firstOutcome.commits(), t.scrollName
+		if t.isWaiting() {
+			t.planDownload.WaitsFor = t.earlier
+		}
 		return t.planDownload.savedHost
 	})
 	plans := convertEach(f.targets, func(t *target) string { return t.planDownload.path })
@@ -122,10 +122,9 @@ func (f *Fleet) savePlans() error {
 
 // withSavedPlan adds the host's saved plan to o, if the command names a plan file.
 func (f *Fleet) withSavedPlan(t *target, o JobOptions) JobOptions {
-	if f.SavedPlan != nil {
-		h := f.SavedPlan.planFor(t.Name)
+	if h := t.saved; h != nil {
 		o.SavedPlanName, o.Sources, t.origin.Commit = f.SavedPlan.name, f.digestOf(h.Sources), h.Commit
-		o.Pins, t.scrollName = h.Pins, h.Scroll
+		o.Pins = h.Pins
 	}
 	return o
 }

@@ -34,7 +34,7 @@ func (f *Fleet) OpenSession() *Session {
 
 // ShowProgress draws a status line on a terminal, until the returned function is called.
 func (s *Session) ShowProgress(activity string) (stop func()) {
-	s.fleet.progress.start(s.fleet.targets)
+	s.fleet.progress.start(s.fleet.hosts)
 	s.fleet.progress.setActivity(s.target.Host, activity)
 	return s.fleet.progress.stop
 }
@@ -68,7 +68,7 @@ func (s *Session) Run(ctx context.Context, load LoadFunc, word string, flags ...
 	f.LoadScroll, t.command, t.scroll, t.firstOutcome = load, f.Command.withOtherCommand(word, flags...), nil, nil
 	if t.err = f.dialer.connect(ctx, t, false); t.err == nil {
 		c := t.conn
-		c.hasScroll = false
+		c.scrollOf = nil
 		defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })() // a throw-away host need not finish its step
 		t.err = f.packScroll(ctx, t)
 	}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,23 +19,23 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A targetGroup is a set of hosts for which groupBy computed the same key, for example the same output text.
-type targetGroup struct {
+// A group is a set of hosts or targets for which groupBy computed the same key, for example the same output text.
+type group[T onHost] struct {
 	key     string
-	targets []*target
+	targets []T
 }
 
-// groupBy groups hosts by key, in order of first appearance. It omits hosts whose key is empty.
-func groupBy(targets []*target, key func(*target) string) []*targetGroup {
-	var all []*targetGroup
-	byKey := map[string]*targetGroup{}
+// groupBy groups hosts or targets by key, in order of first appearance. It omits those whose key is empty.
+func groupBy[T onHost](targets []T, key func(T) string) []*group[T] {
+	var all []*group[T]
+	byKey := map[string]*group[T]{}
 	for _, t := range targets {
 		k := key(t)
 		if k == "" {
 			continue
 		}
 		if byKey[k] == nil {
-			byKey[k] = &targetGroup{key: k}
+			byKey[k] = &group[T]{key: k}
 			all = append(all, byKey[k])
 		}
 		byKey[k].targets = append(byKey[k].targets, t)
@@ -42,12 +43,9 @@ func groupBy(targets []*target, key func(*target) string) []*targetGroup {
 	return all
 }
 
-func joinNames(targets []*target) string {
-	all := make([]string, len(targets))
-	for i, t := range targets {
-		all[i] = plan.Printable(t.Name)
-	}
-	return strings.Join(all, ", ")
+// joinNames lists the distinct hosts.
+func joinNames[T onHost](all []T) string {
+	return strings.Join(convertEach(hostsOf(all), func(h *hostRun) string { return plan.Printable(h.Name) }), ", ")
 }
 
 // allowedControlPattern matches the control sequences that a host's output may contain: colours, tabs and newlines.
@@ -70,13 +68,22 @@ func sanitizeOutput(text []byte) string {
 
 // showBlock prints a text under the names of its hosts.
 func showBlock(out *plan.Printer, targets []*target, text string) error {
-	hosts := make([]string, len(targets))
-	for i, t := range targets {
-		if hosts[i] = plan.Printable(t.Name); t.overridesUser {
-			hosts[i] += " (" + plan.Printable(t.address.String()) + ")"
+	return showScrollBlock(out, targets, "", text)
+}
+
+// showScrollBlock is like showBlock, and adds a scroll's name to the title unless that is empty.
+func showScrollBlock(out *plan.Printer, targets []*target, scroll, text string) error {
+	hosts := convertEach(hostsOf(targets), func(h *hostRun) string {
+		if h.overridesUser {
+			return plan.Printable(h.Name + " (" + h.address.String() + ")")
 		}
+		return plan.Printable(h.Name)
+	})
+	title := strings.Join(hosts, ", ")
+	if scroll != "" {
+		title += " · " + plan.Printable(scroll)
 	}
-	title := "== " + strings.Join(plan.Wrap(strings.Join(hosts, ", "), out.Columns(3)), "\n   ")
+	title = "== " + strings.Join(plan.Wrap(title, out.Columns(3)), "\n   ")
 	return out.Printf("%s\n%s\n\n", out.Bold(title), strings.Trim(text, "\n"))
 }
 
@@ -101,7 +108,8 @@ func (f *Fleet) showPlans() error {
 	}
 	var err error
 	shown := map[string]string{}
-	for _, g := range groupBy(planned, func(t *target) string { _, rest := t.firstOutcome.splitHeading(); return "=" + rest }) {
+	scrollOf := f.scrollLabel()
+	for _, g := range groupBy(planned, func(t *target) string { _, rest := t.firstOutcome.splitHeading(); return scrollOf(t) + "=" + rest }) {
 		text := string(g.targets[0].firstOutcome.Stdout)
 		if len(g.targets) > 1 {
 			headings := groupBy(g.targets, func(t *target) string { first, _ := t.firstOutcome.splitHeading(); return first })
@@ -112,11 +120,12 @@ func (f *Fleet) showPlans() error {
 				}
 				text += "\n"
 			}
-			text += g.key[1:]
+			_, rest, _ := strings.Cut(g.key, "=")
+			text += rest
 		}
 		err = errors.Join(err, showBlock(out, g.targets, collapseRepeatedSections(sanitizeOutput([]byte(text)), joinNames(g.targets[:1]), shown)))
 	}
-	if spared := f.filterTargets(func(t *target) bool { return t.isUnaffected }); len(spared) > 0 && !f.Command.Quiet {
+	if spared := f.filterTargets((*target).isWhollyUnaffected); len(spared) > 0 && !f.Command.Quiet {
 		text := "No changes."
 		if f.release.undoes != nil || f.Command.IsUpgrade {
 			text += " The newest run changed nothing here."
@@ -158,7 +167,9 @@ func (f *Fleet) showPlanErrors() {
 		switch {
 		case len(targets[0].firstOutcome.output()) > 0: // the host has a partial plan, which was printed
 			return joinNames(targets)
-		case len(targets) > 1:
+		case f.Command.Words[0] == "plan" && targets[0].hasSeveralScrolls() && !targets[0].cannotBePlanned():
+			return joinNames(targets) + " (" + cmp.Or(targets[0].name(), targets[0].scrollPath) + ")"
+		case len(hostsOf(targets)) > 1:
 			return joinNames(targets) + " are left out"
 		}
 		return joinNames(targets) + " is left out"
@@ -204,15 +215,17 @@ var revisionAndTimePattern = pattern.Of(`\sas\srevision\s\d+\sin\s\S*\ds|\sas\sr
 // showResults prints the results of the runs. The hosts are already changed, so a write error is only a warning.
 func (f *Fleet) showResults() {
 	applied := f.filterTargets(func(t *target) bool { return t.applyOutcome != nil })
-	f.showWarnings(applied)
+	f.showWarnings(f.filterTargets(func(t *target) bool { return t.applyOutcome != nil || t.isReplanned }))
 	if f.Command.Format == JSON {
 		f.warnOfOutputError(f.showJSON())
 		return
 	}
-	isUntouched := func(t *target) bool { return !t.hasStarted && !t.drain.hasBegun }
-	leftOut := func(t *target) bool { return t.hasFailed() && isUntouched(t) && len(t.firstOutcome.output()) == 0 }
-	idle := func(t *target) bool { return isUntouched(t) && !t.hasFailed() && !t.wasSkipped() }
-	if len(f.filterTargets(leftOut)) == len(f.targets) || (f.Command.Quiet && len(f.filterTargets(idle)) == len(f.targets)) {
+	isUntouched := func(h *hostRun) bool { return !h.hasBegun() && !h.drain.hasBegun }
+	leftOut := func(h *hostRun) bool {
+		return h.hasFailed() && isUntouched(h) && !h.hasTarget(func(t *target) bool { return len(t.firstOutcome.output()) > 0 })
+	}
+	idle := func(h *hostRun) bool { return isUntouched(h) && !h.hasFailed() && !h.wasSkipped() }
+	if len(filter(f.hosts, leftOut)) == len(f.hosts) || (f.Command.Quiet && len(filter(f.hosts, idle)) == len(f.hosts)) {
 		return
 	}
 	out := f.Screen.Printer()
@@ -224,18 +237,24 @@ func (f *Fleet) showResults() {
 	withoutFigures := func(t *target) string {
 		return revisionAndTimePattern().ReplaceAllString(string(t.applyOutcome.Stdout), "")
 	}
-	for _, g := range groupBy(applied, func(t *target) string { return apply.Gist(withoutFigures(t)) }) {
+	scrollOf := f.scrollLabel()
+	for _, g := range groupBy(applied, func(t *target) string {
+		if gist := apply.Gist(withoutFigures(t)); gist != "" {
+			return scrollOf(t) + "=" + gist
+		}
+		return ""
+	}) {
 		text := string(g.targets[0].applyOutcome.Stdout)
 		if len(g.targets) > 1 {
 			text = withoutFigures(g.targets[0])
 		}
-		err = errors.Join(err, showBlock(out, g.targets, sanitizeOutput([]byte(f.addOnFlag(text, g.targets...)))))
+		err = errors.Join(err, showScrollBlock(out, g.targets, scrollOf(g.targets[0]), sanitizeOutput([]byte(f.addOnFlag(text, g.targets...)))))
 	}
 	f.showConfirmed()
-	err = errors.Join(err, showRebooted(out, f.targets), showDecisions(out, f.targets))
+	err = errors.Join(err, showRebooted(out, f.targets), showDecisions(out, f.hosts))
 	runs := make([]apply.HostRun, len(f.targets))
 	for i, t := range f.targets {
-		runs[i] = f.summarizeHost(t, t.hasStarted)
+		runs[i] = f.summarizeHost(t, t.hasStarted || t.isReplanned)
 	}
 	hintFor := func(hint string, hosts []int) string {
 		var targets []*target
@@ -268,46 +287,63 @@ type hostJSON struct {
 	Report    json.RawMessage `json:"report,omitempty"`
 	Rollback  json.RawMessage `json:"rollback,omitempty"` // the report of --rollback-all
 
+	Scrolls  []hostJSON `json:"scrolls,omitempty"`   // an entry for each scroll, if the run has several for this host
+	WaitsFor []string   `json:"waits_for,omitempty"` // the scrolls that must run before this one can be planned
+
 	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"` // the checks that other hosts broke, until --rollback-all
 	NotChecked    string           `json:"not_checked,omitempty"`     // why golem could not check a host that needs a changed host
 	StaysFor      []string         `json:"stays_for,omitempty"`       // the hosts whose failed undo kept this one from being undone
 }
 
-func (f *Fleet) showJSON() error {
-	hosts := make([]hostJSON, len(f.targets))
+// scrollJSON returns the entry of one scroll, without the fields about the whole host.
+func (f *Fleet) scrollJSON(t *target) hostJSON {
 	planning := f.Command.Words[0] == "plan"
-	for i, t := range f.targets {
-		if planning && t.firstOutcome.jsonOutput() != nil {
-			t.firstOutcome.Run = new(apply.ReadHostRun(t.Name, bytes.NewReader(t.firstOutcome.Stdout)))
-			t.firstOutcome.Run.Failures = nil
-		}
-		h := hostJSON{HostRun: f.summarizeHost(t, true), ExitCode: t.exitCode(), Confirmed: t.isConfirmed, Rollback: t.rollbackOutcome.jsonOutput()}
-		h.RolledBackFor, h.NotChecked = t.health.rolledBackFor, t.health.notChecked
-		h.StaysFor = convertEach(t.staysFor, func(other *target) string { return other.Name })
-		if t.health.hasFailed() {
-			h.ExitCode = exitPartial
-		}
-		if t.reboot != nil {
-			h.Reboot = t.reboot.result
-		}
-		for n := range h.Failures {
-			h.Failures[n].Hint = f.addOnFlag(h.Failures[n].Hint, t)
-		}
-		r := t.rolloutConfig()
-		h.Drained, h.Needs, h.Before, h.After = f.isDrained(t), r.Needs, r.Before, r.After
-		hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.AwaitsApproval && t.applyOutcome.jsonOutput() == nil
-		if planning || hasOnlyPlan {
-			h.Plan = t.firstOutcome.jsonOutput()
-		} else if o := t.lastOutcome(); o != nil && o.Run != nil {
-			h.Report = t.lastOutcome().jsonOutput()
-		}
-		hosts[i] = h
+	if planning && t.firstOutcome.jsonOutput() != nil {
+		t.firstOutcome.Run = new(apply.ReadHostRun(t.Name, bytes.NewReader(t.firstOutcome.Stdout)))
+		t.firstOutcome.Run.Failures = nil
 	}
+	e := hostJSON{HostRun: f.summarizeHost(t, true), ExitCode: t.exitCode(), Confirmed: t.isConfirmed, Rollback: t.rollbackOutcome.jsonOutput()}
+	if t.reboot != nil {
+		e.Reboot = t.reboot.result
+	}
+	if t.isWaiting() {
+		e.WaitsFor = t.earlier
+	}
+	for n := range e.Failures {
+		e.Failures[n].Hint = f.addOnFlag(e.Failures[n].Hint, t)
+	}
+	hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.AwaitsApproval && t.applyOutcome.jsonOutput() == nil
+	if planning || hasOnlyPlan {
+		e.Plan = t.firstOutcome.jsonOutput()
+	} else if o := t.lastOutcome(); o != nil && o.Run != nil {
+		e.Report = t.lastOutcome().jsonOutput()
+	}
+	return e
+}
+
+func (f *Fleet) hostJSON(h *hostRun) hostJSON {
+	entries := convertEach(h.targets(), f.scrollJSON)
+	e := entries[0]
+	if len(entries) > 1 {
+		e = combineScrolls(h, entries)
+	}
+	e.RolledBackFor, e.NotChecked = h.health.rolledBackFor, h.health.notChecked
+	e.StaysFor = convertEach(h.staysFor, func(other *hostRun) string { return other.Name })
+	if h.health.hasFailed() {
+		e.ExitCode = exitPartial
+	}
+	r := h.rolloutConfig()
+	e.Drained, e.Needs, e.Before, e.After = f.isDrained(h), r.Needs, r.Before, r.After
+	return e
+}
+
+func (f *Fleet) showJSON() error {
+	hosts := convertEach(f.hosts, f.hostJSON)
 	doc := map[string]any{"format_version": plan.FormatVersion, "hosts": hosts}
 	if f.hasStarted() {
 		doc["run"] = f.origin.Run
 	}
-	if notes := slices.Concat(f.notes, healthNotes(f.targets), drainDecisions(f.targets)); len(notes) > 0 {
+	if notes := slices.Concat(f.notes, healthNotes(f.hosts), drainDecisions(f.hosts), skippedScrolls(f.hosts)); len(notes) > 0 {
 		doc["notes"] = notes
 	}
 	steps := findNextSteps(f)

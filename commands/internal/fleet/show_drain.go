@@ -15,10 +15,10 @@ import (
 
 // noteDrains adds to f.notes the drained hosts, and the groups that the run may leave without a host in service.
 func (f *Fleet) noteDrains() {
-	if returning := f.filterTargets(f.willReturn); len(returning) > 0 {
+	if returning := filter(f.hosts, f.willReturn); len(returning) > 0 {
 		f.notes = append(f.notes, "An earlier rollout has left these hosts drained. They are fit, so golem first runs after for them: "+joinNames(returning)+".")
 	}
-	staying := f.filterTargets(func(t *target) bool { return f.isDrained(t) && !f.willReturn(t) && !f.Command.Quiet })
+	staying := filter(f.hosts, func(h *hostRun) bool { return f.isDrained(h) && !f.willReturn(h) && !f.Command.Quiet })
 	if len(staying) > 0 {
 		f.notes = append(f.notes, "These hosts are drained, and cannot return yet: "+f.describeConditions(staying)+".")
 	}
@@ -30,13 +30,13 @@ func (f *Fleet) noteDrains() {
 }
 
 // noteOnGroup says how a group keeps serving while its hosts are drained. It marks a last fit host as announced.
-func (f *Fleet) noteOnGroup(g rollout.Group[*target]) string {
-	draining := filterTargets(g.Hosts, func(t *target) bool { return t.plansChanges() && t.hasBefore() })
+func (f *Fleet) noteOnGroup(g rollout.Group[*hostRun]) string {
+	draining := filter(g.Hosts, func(h *hostRun) bool { return h.plansChanges() && h.hasBefore() })
 	last, hasLast := f.drainer.LastHost(g)
 	drainsLast := hasLast && slices.Contains(draining, last)
 	drainsAll := len(draining) == len(g.Hosts) && (len(draining) == 1 || f.Batch.Covers(len(draining)))
-	inService := filterTargets(g.Hosts, func(t *target) bool {
-		c := f.drainer.Condition(t)
+	inService := filter(g.Hosts, func(h *hostRun) bool {
+		c := f.drainer.Condition(h)
 		return c.HasAnswered && (!c.IsDrained || c.MayReturn())
 	})
 	switch {
@@ -59,10 +59,10 @@ func (f *Fleet) noteOnGroup(g rollout.Group[*target]) string {
 	return ""
 }
 
-func (f *Fleet) warnOfLastHost(g rollout.Group[*target], last *target) string {
-	others := filterTargets(g.Hosts, func(t *target) bool { return t != last })
+func (f *Fleet) warnOfLastHost(g rollout.Group[*hostRun], last *hostRun) string {
+	others := filter(g.Hosts, func(h *hostRun) bool { return h != last })
 	warning := "Warning: " + last.Name + " is the last fit host of the group " + g.Name + ". The others: " + f.describeConditions(others) + ". "
-	if slices.ContainsFunc(others, (*target).plansChanges) {
+	if slices.ContainsFunc(others, (*hostRun).plansChanges) {
 		warning += "golem changes them first. If none is fit then, "
 	} else {
 		warning += "So "
@@ -72,25 +72,27 @@ func (f *Fleet) warnOfLastHost(g rollout.Group[*target], last *target) string {
 	if isAllowed || f.Command.IsUndo || last.isDestroy() {
 		return warning
 	}
-	if busy := filterTargets(others, (*target).wasLockedForPlan); len(busy) > 0 {
+	if busy := filter(others, (*hostRun).wasLockedForPlan); len(busy) > 0 {
 		return warning + " An unattended run skips " + last.Name + " instead. " + adviceToWait(busy)
 	}
 	return warning + " An unattended run skips " + last.Name + " instead, unless you pass --drain-last or --no-hooks."
 }
 
 // wasLockedForPlan reports whether another run held the host's journal when this run planned.
-func (t *target) wasLockedForPlan() bool {
-	return t.firstOutcome != nil && t.firstOutcome.Code == exitLocked && t.firstOutcome.Paused == nil
+func (h *hostRun) wasLockedForPlan() bool {
+	return h.hasTarget(func(t *target) bool {
+		return t.firstOutcome != nil && t.firstOutcome.Code == exitLocked && t.firstOutcome.Paused == nil
+	})
 }
 
-func adviceToWait(busy []*target) string {
+func adviceToWait(busy []*hostRun) string {
 	return "Another run is at work on " + joinNames(busy) + ": wait until it has ended, and then try again."
 }
 
 // describeConditions lists hosts with the reasons why they do not serve, like "web1, web2 (it was not reached)".
-func (f *Fleet) describeConditions(targets []*target) string {
-	groups := groupBy(targets, func(t *target) string {
-		switch c := f.drainer.Condition(t); {
+func (f *Fleet) describeConditions(hosts []*hostRun) string {
+	groups := groupBy(hosts, func(h *hostRun) string {
+		switch c := f.drainer.Condition(h); {
 		case c.Cause != "":
 			return plan.Printable(c.Cause)
 		case c.IsPaused:
@@ -98,22 +100,22 @@ func (f *Fleet) describeConditions(targets []*target) string {
 		}
 		return "it is drained"
 	})
-	return strings.Join(convertEach(groups, func(g *targetGroup) string { return abbreviateNames(g.targets) + " (" + g.key + ")" }), "; ")
+	return strings.Join(convertEach(groups, func(g *group[*hostRun]) string { return abbreviateNames(g.targets) + " (" + g.key + ")" }), "; ")
 }
 
 // drainDecisions returns the report's sentences on the hosts that were brought back, or skipped to keep a group serving.
-func drainDecisions(targets []*target) (sentences []string) {
-	if back := filterTargets(targets, func(t *target) bool { return t.drain.wasFound && t.drain.wasBroughtBack }); len(back) > 0 {
+func drainDecisions(hosts []*hostRun) (sentences []string) {
+	if back := filter(hosts, func(h *hostRun) bool { return h.drain.wasFound && h.drain.wasBroughtBack }); len(back) > 0 {
 		sentences = append(sentences, "Brought back after an earlier rollout: "+joinNames(back)+".")
 	}
-	for _, t := range targets {
-		for _, warning := range t.drain.warnings {
-			sentences = append(sentences, plan.Printable(t.Name+" could not be brought back ahead of its run: "+warning))
+	for _, h := range hosts {
+		for _, warning := range h.drain.warnings {
+			sentences = append(sentences, plan.Printable(h.Name+" could not be brought back ahead of its run: "+warning))
 		}
 	}
-	if spared := filterTargets(targets, func(t *target) bool { return t.drain.isSpared }); len(spared) > 0 {
+	if spared := filter(hosts, func(h *hostRun) bool { return h.drain.isSpared }); len(spared) > 0 {
 		advice := "Mend another host first. Or pass --no-hooks to change it while it serves, or --drain-last to drain it anyway."
-		if busy := filterTargets(targets, (*target).wasLockedForPlan); len(busy) > 0 {
+		if busy := filter(hosts, (*hostRun).wasLockedForPlan); len(busy) > 0 {
 			advice = adviceToWait(busy)
 		}
 		sentences = append(sentences, "Skipped, because no other host of its group is fit and in service: "+joinNames(spared)+". "+advice)
@@ -123,16 +125,16 @@ func drainDecisions(targets []*target) (sentences []string) {
 
 // showDrained lists the hosts that remain drained, with the commands that return each to service.
 func (f *Fleet) showDrained(out *plan.Printer) error {
-	drained := f.filterTargets(f.isDrained)
+	drained := filter(f.hosts, f.isDrained)
 	if len(drained) == 0 {
 		return nil
 	}
 	err := errors.Join(out.Printf("\n"), out.Say("Left drained: %s.", joinNames(drained)))
-	waiting := filterTargets(drained, func(t *target) bool { return !f.drainer.Condition(t).IsRetired })
-	for _, t := range waiting {
-		for _, words := range t.rolloutConfig().After {
-			line := host.CommandText(append(append([]string{"env"}, t.hookEnv()...), words...))
-			err = errors.Join(err, out.Printf("  to bring %s back: %s\n", plan.Printable(t.Name), plan.Printable(line)))
+	waiting := filter(drained, func(h *hostRun) bool { return !f.drainer.Condition(h).IsRetired })
+	for _, h := range waiting {
+		for _, words := range h.rolloutConfig().After {
+			line := host.CommandText(append(append([]string{"env"}, h.hookEnv()...), words...))
+			err = errors.Join(err, out.Printf("  to bring %s back: %s\n", plan.Printable(h.Name), plan.Printable(line)))
 		}
 	}
 	if len(waiting) > 0 {

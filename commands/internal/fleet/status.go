@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -110,12 +109,12 @@ func (f *Fleet) compareCommits(ctx context.Context, hosts []*status.Host, expect
 // the host lacks. It matches scrolls by path first, and then by name. Finding the name means loading the scroll, which
 // needs files and keys that may be unavailable.
 func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Member, load OfflineLoader) {
-	for _, path := range m.Scrolls {
+	for _, path := range m.AllScrolls() {
 		at := slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return f.isAppliedFrom(ctx, s.Origin, path) })
 		if at < 0 && len(h.Scrolls) > 0 {
 			scroll, err := load(m, path)
 			if err != nil {
-				h.AddProblem(status.Note, "", "golem cannot tell whether the host has the scroll "+path+", which does not load here", "golem plan")
+				h.AddUnknownScroll(path)
 				continue
 			}
 			at = slices.IndexFunc(h.Scrolls, func(s status.Scroll) bool { return s.Name == scroll.Name })
@@ -123,7 +122,7 @@ func (f *Fleet) markAssigned(ctx context.Context, h *status.Host, m *scrolls.Mem
 		if at >= 0 {
 			h.Scrolls[at].IsAssigned = true
 		} else {
-			h.AddProblem(status.NotApplied, "", fmt.Sprintf("the host lacks the inventory's scroll %q", path), "golem plan")
+			h.AddMissingScroll(path)
 		}
 	}
 }

@@ -11,7 +11,7 @@ func TestAHostThatHasNotStartedSSHKeepsItsPlaceForSudosPassword(t *testing.T) {
 		f := &Fleet{Hosts: []*Host{first, second}, Parallel: 2, progress: &progressView{}}
 		f.dialer = newDialer(f)
 		overtook := make(chan struct{}, 1)
-		f.forEachParallel(t.Context(), []*target{{Host: first}, {Host: second}}, nil, func(p *target) {
+		f.forEachHost(t.Context(), []*hostRun{{Host: first}, {Host: second}}, nil, func(p *hostRun) {
 			if p.Host == second {
 				f.dialer.awaitEarlierLogins(second, &conn{})
 				overtook <- struct{}{}

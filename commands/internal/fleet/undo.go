@@ -12,37 +12,46 @@ import (
 	"golem/state"
 )
 
-// Undo implements rollout.Hosts, for --rollback-all.
-func (r *hostRunner) Undo(ctx context.Context, t, broke *target) bool {
-	if broke != nil {
-		t.origin.Broke = broke.Name
+// Undo implements rollout.Hosts, for --rollback-all. It undoes the host's scrolls, and then undrains the host once.
+func (r *hostRunner) Undo(ctx context.Context, h, broke *hostRun) bool {
+	r.atWork.Store(h, true)
+	defer r.atWork.Delete(h)
+	isStillDrained, isHealthy := !h.mayServe(), true
+	isUndone := h.sequence.Undo(func(t *target) bool {
+		if !t.mayHaveChanged() {
+			return true
+		}
+		if broke != nil {
+			t.origin.Broke = broke.Name
+		}
+		isHealthy = r.undoScroll(ctx, t) && isHealthy
+		isStillDrained = isStillDrained || t.rollbackOutcome != nil
+		return !t.keepsChanges()
+	})
+	isFit := isUndone && isHealthy && !h.isDamaged()
+	if isFit && isStillDrained {
+		r.fleet.drainer.Undrain(ctx, h, h.isDestroy())
 	}
-	r.atWork.Store(t, true)
-	defer r.atWork.Delete(t)
+	return isUndone
+}
+
+// undoScroll undoes the current rollout's changes of one scroll, and reports whether golem knows that it has left the host healthy.
+func (r *hostRunner) undoScroll(ctx context.Context, t *target) bool {
 	switch {
 	case t.applyOutcome != nil && t.applyOutcome.AwaitsConfirmation && !t.isConfirmed:
 		t.isUndone = true // the host rolls itself back
+		return false
 	case t.reboot.hasFailed(): // any rollback is left to the host, too
 		t.isUndone = t.reboot.err == nil && t.reboot.result.Outcome == apply.RolledBack
-	default:
-		t.isUndone = r.rollBack(ctx, t)
+		return t.hasSeveralScrolls() && t.reboot.isHealthy() // with one scroll, Apply has undrained such a host
 	}
-	return !t.keepsChanges()
-}
-
-// rollBack undoes the current rollout's changes on one host, and undrains it. It reports whether the changes are gone.
-func (r *hostRunner) rollBack(ctx context.Context, t *target) bool {
 	if err := r.runRollback(ctx, t); err != nil {
 		hint := "golem --on " + t.Name + " history shows where it stands"
 		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(port.HintOf(err), hint)))
 		return false
 	}
-	isHealthy := r.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && !t.rollbackOutcome.isOnlyWorse()
-	isStillDrained := t.rollbackOutcome != nil || !t.isConsistent()
-	if isHealthy && isStillDrained && !t.isDamaged() {
-		r.fleet.drainer.Undrain(ctx, t, t.isDestroy())
-	}
-	return true
+	t.isUndone = true
+	return scrollRunner{r.fleet}.rebootIfRequested(ctx, t, t.rollbackOutcome) && t.reboot.isHealthy() && !t.rollbackOutcome.isOnlyWorse()
 }
 
 func (r *hostRunner) runRollback(ctx context.Context, t *target) error {
@@ -69,11 +78,11 @@ func (r *hostRunner) runRollback(ctx context.Context, t *target) error {
 	if r.fleet.Command.Reboots && c.Words[0] == state.CommandRollback {
 		c.Flags = append(c.Flags, "--reboot")
 	}
-	if r.IsHalted() && t.hasBefore() && !r.fleet.isDrained(t) {
+	if r.IsHalted() && t.hasBefore() && !r.fleet.isDrained(t.hostRun) {
 		return errors.New("another host could not be brought back, so golem drains no more")
 	}
 	t.firstOutcome.IsDestroy = t.firstOutcome.IsDestroy || t.drain.wasRetired // the undo retires the host again
-	if err := r.fleet.drainer.Drain(ctx, t); err != nil {
+	if err := r.fleet.drainer.Drain(ctx, t.hostRun); err != nil {
 		return err
 	}
 	t.origin.Undoes = r.fleet.origin.Run

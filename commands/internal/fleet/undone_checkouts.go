@@ -37,6 +37,11 @@ func readCheckouts(journal *state.Reader) (all []checkout, _ error) {
 	return all, nil
 }
 
+// ownCheckouts returns those of the host's checkouts that no other target of the host has.
+func (t *target) ownCheckouts(all []checkout) []checkout {
+	return filter(all, func(c checkout) bool { return t.scrollName == "" || c.Scroll == t.scrollName })
+}
+
 // An undoneCheckout is a checkout as it was before the rollback moved it on a host.
 type undoneCheckout struct {
 	checkout
@@ -49,7 +54,7 @@ func (c *releaseChooser) findUndoneCommits(ctx context.Context) {
 	undone := c.readUndoneCheckouts(ctx)
 	for _, t := range c.fleet.filterTargets(func(t *target) bool { return !t.hasFailed() && !t.wasSkipped() }) {
 		for _, own := range t.checkouts {
-			hasCommit := func(u undoneCheckout) bool { return u.Commit == own.Commit && u.on != t }
+			hasCommit := func(u undoneCheckout) bool { return u.Commit == own.Commit && u.on.hostRun != t.hostRun }
 			isPeer := func(u undoneCheckout) bool { return hasCommit(u) && u.Scroll == own.Scroll && hasSameGroups(u.on, t) }
 			text := fmt.Sprintf("%s still has commit %s, which was rolled back on another host", host.Quoted(own.Path), plan.ShortCommit(own.Commit))
 			switch {
@@ -67,7 +72,7 @@ func (c *releaseChooser) findUndoneCommits(ctx context.Context) {
 // commit to which any checkout has returned.
 func (c *releaseChooser) readUndoneCheckouts(ctx context.Context) (undone []undoneCheckout) {
 	rolledBack := c.fleet.filterTargets(func(t *target) bool { return t.applyOutcome != nil && !t.hasFailed() && len(t.checkouts) > 0 })
-	if len(c.fleet.targets) == 1 || ctx.Err() != nil {
+	if len(c.fleet.hosts) == 1 || ctx.Err() != nil {
 		return nil
 	}
 	before := convertEach(rolledBack, func(t *target) []checkout { return t.checkouts })
@@ -77,7 +82,7 @@ func (c *releaseChooser) readUndoneCheckouts(ctx context.Context) (undone []undo
 			t.checkouts, t.undoneCommits = nil, []string{"golem could not read its checkouts after the rollback: " + err.Error()}
 			return
 		}
-		t.checkouts = a.Checkouts
+		t.checkouts = t.ownCheckouts(a.Checkouts)
 	})
 	restored := map[string]bool{}
 	for i, t := range rolledBack {

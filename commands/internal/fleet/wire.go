@@ -146,6 +146,9 @@ type JobOptions struct {
 	Origin           state.Origin
 	Clone            Clone `json:",omitzero"`
 	IsScrollAssigned bool  `json:",omitempty"` // the inventory names the scroll for this host
+	// Siblings names the host's other scrolls in this run. MayWait is true if one of them is about to change the host first.
+	Siblings []string `json:",omitempty"`
+	MayWait  bool     `json:",omitempty"`
 	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
 	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
 	Blocked         apply.Blocks `json:",omitempty"`
@@ -199,6 +202,11 @@ type Outcome struct {
 	// AwaitsApproval is true if the run has changes and stopped for approval. To apply them, pass Shown as ApprovedPlan.
 	AwaitsApproval bool            `json:",omitempty"`
 	Shown          json.RawMessage `json:",omitempty"`
+	// IsAsApproved is true if the plan of a job with both StopAfterPlan and ApprovedPlan equals the approved one.
+	IsAsApproved bool `json:",omitempty"`
+	// WaitsBecause says why a scroll with MayWait cannot be planned yet. IsNew is true if the host does not have the scroll.
+	WaitsBecause string `json:",omitempty"`
+	IsNew        bool   `json:",omitempty"`
 	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
 	Run                *apply.HostRun `json:",omitempty"`
 	Ran                bool           `json:",omitempty"` // the run started to apply its plan

@@ -126,7 +126,7 @@ func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Me
 	}
 	isNamed := func(scroll string) bool { return isSameFile(path, scroll) }
 	return slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
-		return path != "" && len(m.Scrolls) > 0 && !slices.ContainsFunc(m.Scrolls, isNamed)
+		return path != "" && len(m.AllScrolls()) > 0 && !slices.ContainsFunc(m.AllScrolls(), isNamed)
 	}), nil
 }
 
@@ -158,14 +158,25 @@ func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Option
 		return "", o, err
 	}
 	o = l.LocalOptions(ctx)
-	if err = l.addInventory(ctx, &o); err != nil || o.Member == nil || len(o.Member.Scrolls) == 0 {
+	if err = l.addInventory(ctx, &o); err != nil || len(o.Member.AllScrolls()) == 0 {
 		return path, o, err
 	}
-	if !isSameFile(path, filepath.Dir(o.Inventory.Path)) || !errors.Is(scrolls.CheckPath(path), scrolls.ErrNoScroll) {
-		return path, o, nil
+	if !l.isInventoryDir(path) {
+		if hasListedScrolls(o.Member) {
+			err = l.checkNotRenamed(path, o)
+		}
+		return path, o, err
 	}
 	if full, err := scrolls.Abs(path); err == nil && o.Note != nil {
 		o.Note(full) // a scroll created there later must invalidate the plan cache
+	}
+	switch listed, err := l.LocalScrolls(ctx); {
+	case err != nil:
+		return "", o, err
+	case len(listed) > 1:
+		return "", o, SeveralScrollsError("golem "+l.env.Spec.Name, o.Member.Name, listed)
+	case len(listed) == 1:
+		return listed[0].Path, o, nil
 	}
 	path, err = assignedScroll(o.Member)
 	return path, o, err
@@ -185,6 +196,7 @@ func (l *Loader) isInScrollBelowInventory() bool {
 
 // ScrollPathFor returns the scroll path for inventory host m, which may be nil. In order of preference: the path on the
 // command line, "." if that is a scroll below the inventory's directory, the scroll assigned to m, and finally ".".
+// For a host that may have "scrolls", call ScrollPaths instead.
 func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 	hasNone := m == nil || len(m.Scrolls) == 0
 	if hasNone || len(l.Paths) > 0 || l.isInScrollBelowInventory() {
@@ -195,8 +207,12 @@ func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
 
 func assignedScroll(m *scrolls.Member) (string, error) {
 	if len(m.Scrolls) > 1 {
-		return "", port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),
-			fmt.Sprintf("name one on the command line, or write scroll = … in host %q", m.Name))
+		return "", differentScrollsError(m)
 	}
 	return m.Scrolls[0], nil
+}
+
+func differentScrollsError(m *scrolls.Member) error {
+	return port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),
+		fmt.Sprintf("name one on the command line, or write scroll = … in host %q; to get all, write scrolls = [ … ] in the groups", m.Name))
 }

@@ -92,21 +92,8 @@ func (l *Loader) load(ctx context.Context, read DataReader) (*scrolls.Scroll, er
 	return scrolls.Load(path, o)
 }
 
-// LoadOffline loads an inventory host's scroll without connecting to the host. m may be nil.
-func (l *Loader) LoadOffline(ctx context.Context, m *scrolls.Member) (*scrolls.Scroll, error) {
-	path, err := l.ScrollPathFor(m)
-	if err != nil {
-		return nil, err
-	}
-	return scrolls.Load(path, l.OfflineOptions(ctx, m))
-}
-
-// LoadPreview is like LoadOffline, and also returns the scroll's preview.
-func (l *Loader) LoadPreview(ctx context.Context, m *scrolls.Member) (*scrolls.Scroll, *scrolls.Preview, error) {
-	path, err := l.ScrollPathFor(m)
-	if err != nil {
-		return nil, nil, err
-	}
+// LoadPreview loads an inventory host's scroll without connecting to the host, and also returns its preview. m may be nil.
+func (l *Loader) LoadPreview(ctx context.Context, m *scrolls.Member, path string) (*scrolls.Scroll, *scrolls.Preview, error) {
 	o := l.OfflineOptions(ctx, m)
 	o.Preview = &scrolls.Preview{}
 	scroll, err := scrolls.Load(path, o)
@@ -204,11 +191,15 @@ func (l *Loader) trackSources(record func(path string)) func(string) {
 	}
 }
 
-// CheckAgeKey fails if --identity is missing and every host's scroll needs it to decrypt variables.
+// CheckAgeKey fails if --identity is missing and a scroll of every host needs it to decrypt variables.
 func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err error) {
 	for _, h := range slices.Backward(hosts) {
-		path, _ := l.ScrollPathFor(h.InventoryEntry) // the caller has checked this error
-		if err = scrolls.CheckKey(path, l.OfflineOptions(ctx, h.InventoryEntry)); err == nil {
+		paths, _ := l.ScrollPaths(h) // the caller has checked this error
+		err = nil
+		for _, path := range paths {
+			err = cmp.Or(err, scrolls.CheckKey(path, l.OfflineOptions(ctx, h.InventoryEntry)))
+		}
+		if err == nil {
 			break
 		}
 	}

@@ -47,7 +47,7 @@ func (d *Dir) errorAt(name string, err error) error {
 	return fmt.Errorf("write to %s: %w", plan.Printable(path.Join(d.path, name)), err)
 }
 
-// Add adds the files and the list of one host.
+// Add adds the files and the list of one scroll of a host.
 func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 	name := strings.ReplaceAll(hostName, "/", "%2F") // --on also takes addresses
 	if strings.Trim(name, ".") == "" {
@@ -80,7 +80,7 @@ func (d *Dir) Add(hostName string, p *scrolls.Preview) error {
 	for _, check := range p.Checks {
 		list.WriteString("check " + describe(check, "", false))
 	}
-	d.files[name+".txt"] = host.FileNode([]byte(p.Printed(new(scrolls.Secrets).Redact(list.String()))))
+	d.files[name+".txt"] = host.FileNode(slices.Concat(d.files[name+".txt"].Data, []byte(p.Printed(new(scrolls.Secrets).Redact(list.String())))))
 	return nil
 }
 

@@ -3,6 +3,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ const (
 	WholeScroll               // a missing scroll is an error
 	OptionalScroll            // the whole scroll, if there is one
 	ScrollName                // only the name and the policies, for a destroy or a rollback
+	ScrollOnHost              // nothing is loaded, and the inventory only orders the hosts' scrolls, or selects the hosts of --name
 	ScrollInPlan              // nothing is loaded, because a saved plan contains the scroll
 )
 
@@ -54,7 +56,7 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	if env.Global.Parallel < 1 {
 		return nil, env.Usagef("--parallel is how many hosts work at once, 1 or more")
 	}
-	loader.SkipOutputs = need == NoScroll // a merge conflict in the saved outputs must not block a rollback
+	loader.SkipOutputs = need == NoScroll || need == ScrollOnHost // a merge conflict in the saved outputs must not block a rollback
 	hosts, err := reachableHosts(ctx, env, loader)
 	if err != nil {
 		return nil, err
@@ -74,9 +76,19 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 	if need == NoScroll || need == ScrollInPlan {
 		return f, nil
 	}
+	if err := loader.BufferPipes(); err != nil {
+		return f, err
+	}
+	kept, err := loader.AssignScrolls(ctx, hosts, need == ScrollOnHost || (need == OptionalScroll && env.Global.Name != ""))
+	if err != nil {
+		return f, err
+	}
+	if f.KeepOnly(kept); need == ScrollOnHost {
+		return f, nil
+	}
 	source := scrollSource{loader: loader, need: need, commandName: env.Spec.Name}
 	f.LoadScroll = source.load
-	return f, source.check(ctx, hosts)
+	return f, source.check(ctx, kept)
 }
 
 // NewScreen returns the Screen that prints through u.
@@ -117,11 +129,14 @@ type scrollSource struct {
 
 // check reports the scroll errors that can be found before connecting, like a wrong path or a missing age key.
 func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
-	if err := s.loader.BufferPipes(); err != nil {
-		return err
-	}
 	checked := map[string]bool{}
 	for _, h := range hosts {
+		if len(h.Scrolls) > 1 && s.loader.Choice != nil {
+			return load.SeveralScrollsError("a run with --target or --exclude", h.Name, h.Scrolls)
+		}
+		if len(h.Scrolls) > 0 { // AssignScrolls has checked them
+			continue
+		}
 		path, err := s.loader.ScrollPathFor(h.InventoryEntry)
 		if err != nil {
 			return err
@@ -144,12 +159,12 @@ func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 }
 
 func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
-	path, _ := s.loader.ScrollPathFor(h.InventoryEntry) // s.check has already made this call successfully
+	paths, _ := s.loader.ScrollPaths(h) // s.check has already made this call successfully
 	o := s.loader.RemoteOptions(ctx, h, r)
 	if s.need != ScrollName {
 		o.Read = r.ReadData
 	}
-	scroll, err := scrolls.Load(path, o)
+	scroll, err := scrolls.Load(cmp.Or(r.ScrollPath, paths[0]), o)
 	switch {
 	case s.need == OptionalScroll && errors.Is(err, scrolls.ErrNoScroll):
 		return nil, nil

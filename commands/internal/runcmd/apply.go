@@ -9,6 +9,8 @@
 //	      runner.execute       runner.go     locks the journal, calls apply.Run, prints the report
 //	        approval.approve   approve.go    called back by apply.Run: shows the plan and asks
 //
+// For a host with several scrolls, several.go runs these once for each scroll.
+//
 // The options of the commands that change the host are in apply.go, and those shared with plan in planner.go.
 package runcmd
 
@@ -97,6 +99,33 @@ func (opts *runOptions) detectPlanFile(env *command.Env) error {
 func (opts *runOptions) runApply(ctx context.Context, env *command.Env) error {
 	env.Host.PullsImages = opts.pull
 	r := newRunner(env, opts)
+	several, end, err := opts.findSeveral(ctx, r.planner)
+	switch {
+	case err != nil:
+		r.noteLocalApply(err)
+		return err
+	case several == nil:
+		return r.applyAndAdvise(ctx)
+	}
+	defer end()
+	return opts.applySeveral(ctx, several)
+}
+
+// findSeveral returns the run for several scrolls of the inventory or of the plan file, or nil. Call end after that run.
+func (opts *runOptions) findSeveral(ctx context.Context, pl *planner) (run *severalRun, end func(), err error) {
+	if opts.planFile == "" {
+		run, err = findSeveral(ctx, pl)
+		return run, func() {}, err
+	}
+	if pl.env.Job != nil || pl.env.Args.Len() > 1 {
+		return nil, nil, nil
+	}
+	return openSeveral(pl, opts.planFile)
+}
+
+// applyAndAdvise applies or destroys one scroll, and prints the advice that follows the report.
+func (r *runner) applyAndAdvise(ctx context.Context) error {
+	env, opts := r.env, r.opts
 	hasRestored := restores.Watch()
 	err := r.supervise(ctx, r.apply)
 	r.noteLocalApply(err)

@@ -2,11 +2,13 @@ package runcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
 	"golem/commands/internal/secrets"
 	"golem/commands/internal/ui"
 	"golem/plan"
@@ -76,6 +78,9 @@ func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
 // showAndAsk shows the plan and asks for a "yes". It skips the question with --auto-approve, or if the controller of
 // --on handles the approval.
 func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
+	if isApproved, err := a.compareWithShown(p); err != nil || isApproved {
+		return err == nil, err
+	}
 	if err := a.showPlan(p); err != nil || a.env.UI.InRollout() {
 		return err == nil, err
 	}
@@ -101,10 +106,29 @@ func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
 	return yes, err
 }
 
+// compareWithShown reports whether the user has approved p together with the plans of this host's other scrolls. It names the
+// scroll ahead of its run, or announces the new plan.
+func (a *approval) compareWithShown(p *plan.Plan) (isApproved bool, err error) {
+	s := a.opts.step
+	if s == nil || s.shown == nil {
+		return false, nil
+	}
+	if isApproved, err = s.shown.covers(p); err != nil {
+		return false, err
+	}
+	a.events.Close()
+	out := a.env.UI.Printer()
+	if isApproved {
+		return true, a.env.UI.WarnIfPrintFailed(out.Printf("\n%s\n", out.Bold("== "+plan.Printable(s.name()))))
+	}
+	return false, errors.Join(out.Printf("\n"), out.Say("%s", plan.Printable(fleet.NewPlanText(s.name(), s.waitsBecause != ""))), out.Printf("\n"))
+}
+
 // showPlan prints the plan. Under --on, golem may run twice on each host. The first run shows its plan and stops, so
 // that the controller can ask once for all hosts. The second run only checks that its plan is the approved one.
 func (a *approval) showPlan(p *plan.Plan) error {
 	if !a.env.UI.InRollout() {
+		a.planner.addInventoryNotes(p)
 		return a.events.ShowPlan(p)
 	}
 	if a.env.Job.StopAfterPlan {

@@ -133,10 +133,21 @@ func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, 
 		return err
 	}
 	isNewHere := last.Number == 0 || last.Run.Command == "destroy"
-	if isNewHere && pl.env.Job != nil && pl.env.Job.IsScrollAssigned {
-		return warnOfOtherScrolls(journal, p)
+	if pl.env.Job == nil {
+		return nil
+	}
+	if pl.env.Job.Outcome.IsNew = isNewHere; isNewHere && pl.env.Job.IsScrollAssigned {
+		return warnOfOtherScrolls(journal, p, pl.env.Job.Siblings)
 	}
 	return nil
+}
+
+// addInventoryNotes adds the inventory's notes on this host to the plan of a local apply. Other runs print them once for all plans.
+func (pl *planner) addInventoryNotes(p *plan.Plan) {
+	isOnlyPlan := pl.env.Job == nil && pl.opts.step == nil
+	if isOnlyPlan && pl.opts.appliesScroll() && !pl.env.UI.Quiet {
+		p.Notes = append(p.Notes, pl.loader.LocalNotes()...)
+	}
 }
 
 // noteUndoneCommit says in p.Notes if the plan applies a commit that the last applied revision has rolled back.
@@ -202,7 +213,8 @@ func describeRevision(env *command.Env, r *state.Revision) string {
 }
 
 // warnOfOtherScrolls warns in p of each scroll that stays applied when the inventory assigns the host a new scroll.
-func warnOfOtherScrolls(journal historyReader, p *plan.Plan) error {
+// assigned names the host's other scrolls in the inventory.
+func warnOfOtherScrolls(journal historyReader, p *plan.Plan, assigned []string) error {
 	snap, err := journal.Names()
 	if err != nil {
 		return err
@@ -213,7 +225,7 @@ func warnOfOtherScrolls(journal historyReader, p *plan.Plan) error {
 			return err
 		}
 		isApplied := last != nil && last.Run.Command != "destroy" && snap.Lineages[name].Source != ""
-		if isApplied {
+		if isApplied && !slices.Contains(assigned, name) {
 			prependWarning(p, "inventory", fmt.Sprintf("The host also has the scroll %q, which stays. If it has moved from that one, undo it there: golem destroy --name %s",
 				name, host.CommandText([]string{name})))
 		}

@@ -21,19 +21,26 @@ func newCall(env *command.Env) notes.Call {
 
 // noteLocalApply records whether an apply on this host failed without a revision.
 func (r *runner) noteLocalApply(runErr error) {
-	if !r.opts.appliesScroll() || r.env.Job != nil {
+	if !r.opts.appliesScroll() || r.env.Job != nil || r.opts.step != nil {
 		return
 	}
-	hasRevision := r.report != nil && r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision
-	awaitsRecovery := errors.As(runErr, new(*apply.TouchedError)) && r.report != nil && r.report.Ran()
 	var stamp status.Stamp
 	stamp.Source, _ = scrolls.Abs(r.env.Args.First())
 	name, _ := r.identifyScroll(&stamp, runErr) // if either fails, the note still has the directory
-	hasFailed := runErr != nil && !hasRevision && !awaitsRecovery
+	hasFailed := runErr != nil && !r.hasRevision(runErr)
 	err := notes.BesideJournal(r.env.JournalPath).RecordApply(newCall(r.env).WithScroll(name), hasFailed, command.Now())
 	if err != nil && runErr == nil { // a failed run has already reported the likely cause, which stops a rollback too
 		r.env.UI.PrintError(fmt.Errorf("note this apply for golem rollback: %w", err))
 	}
+}
+
+// hasRevision reports whether the run has left a revision, or its recovery will.
+func (r *runner) hasRevision(runErr error) bool {
+	if r.report == nil {
+		return false
+	}
+	awaitsRecovery := errors.As(runErr, new(*apply.TouchedError)) && r.report.Ran()
+	return awaitsRecovery || (r.report.Plan != nil && r.report.Revision > r.report.Plan.Revision)
 }
 
 // noteRemoteApply records whether an apply with --on failed. f is nil if the apply ended before it knew its hosts.

@@ -86,9 +86,9 @@ func resume(_ context.Context, env *command.Env) error {
 	})
 }
 
-// isRollback is also true for the destroy with which --on undoes a host's first apply.
+// isRollback is also true for the destroy with which a rollback undoes a scroll's first apply.
 func (opts *plannerOptions) isRollback(env *command.Env) bool {
-	return opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "")
+	return opts.rollback || env.Origin.Undoes != ""
 }
 
 // effectivePause returns the host's pause, or nil if there is none or this run is a rollback.

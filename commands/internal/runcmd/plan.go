@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 
 	"github.com/urfave/cli/v3"
@@ -60,22 +61,38 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	case opts.drift && opts.out.IsSet:
 		return env.Usagef("--drift does not go with --out: it makes no plan to save")
 	case opts.drift:
-		return opts.showDrift(ctx, env)
 	case opts.html && (env.UI.JSON || opts.markdown):
 		return env.Usagef("--html goes with neither --json nor --markdown")
 	case opts.markdown && env.UI.JSON:
 		return env.Usagef("--markdown does not go with --json")
 	}
 	pl := newPlanner(env, &opts.plannerOptions)
+	switch several, err := findSeveral(ctx, pl); {
+	case err != nil:
+		return err
+	case several != nil:
+		return opts.planSeveral(ctx, several)
+	}
+	return opts.planScroll(ctx, pl)
+}
+
+// planScroll implements golem plan for one scroll.
+func (opts *planOptions) planScroll(ctx context.Context, pl *planner) error {
+	env := pl.env
+	if opts.drift {
+		return opts.showDrift(ctx, pl)
+	}
 	if p := opts.cachedPlan(ctx, pl); p != nil {
-		return opts.printPlan(env, p)
+		return opts.printPlan(pl, p)
 	}
 	g, err := pl.loadGoal(ctx)
-	if err == nil && g.destroy {
-		err = pl.checkLineage(ctx, g)
-	}
 	if err != nil {
-		return err
+		return pl.unlessLoadWaits(ctx, err)
+	}
+	if g.destroy {
+		if err := pl.checkLineage(ctx, g); err != nil {
+			return err
+		}
 	}
 	shared, err := findInherited(env, g)
 	if err != nil {
@@ -90,6 +107,9 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 		}
 	}
 	p, err := pl.plan(ctx, g)
+	if pl.waits(g, p, err) {
+		return opts.printWaitingPlan(pl, p)
+	}
 	if err == nil && opts.try {
 		p, err = pl.planWithTrials(ctx, g, p)
 	}
@@ -98,6 +118,8 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 		if env.Job != nil {
 			env.Job.Outcome.HasChanges = true
 			env.Job.RecordMigrations(p)
+		} else if opts.step != nil {
+			opts.step.hasChanges = true
 		}
 	}
 	err = cmp.Or(err, ctx.Err())
@@ -110,7 +132,26 @@ func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return opts.printPlan(env, p)
+	return opts.printPlan(pl, p)
+}
+
+// printWaitingPlan prints the part of a waiting scroll that could be planned. p is nil if there is none.
+func (opts *planOptions) printWaitingPlan(pl *planner, p *plan.Plan) error {
+	if pl.env.Job != nil {
+		pl.env.Job.Outcome.HasChanges = true
+	}
+	if p == nil {
+		return nil
+	}
+	return opts.writePlan(pl, p)
+}
+
+// jsonOutput returns the writer for a JSON document. Those of several scrolls go into one document.
+func (opts *planOptions) jsonOutput(env *command.Env) io.Writer {
+	if opts.step != nil {
+		return &opts.step.json
+	}
+	return env.UI.Stdout
 }
 
 func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan {
@@ -120,28 +161,35 @@ func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan
 	return newPlanCache(pl).lookup(ctx)
 }
 
-// printPlan prints p in the chosen format, and returns the command's error or exit code.
-func (opts *planOptions) printPlan(env *command.Env, p *plan.Plan) (err error) {
-	p.Paused = opts.effectivePause(env) // annotate was skipped if the plan is empty
-	switch {
-	case env.UI.JSON:
-		err = p.JSON(env.UI.Stdout)
-	case opts.html:
-		err = p.HTML(env.UI.Stdout)
-	case opts.markdown:
-		err = p.Markdown(env.UI.Stdout)
-	default:
-		err = p.Text(env.UI.Printer())
-		wasSaved := opts.out.IsSet && len(p.Unplanned) == 0
-		if err == nil && wasSaved && env.Job == nil {
-			err = env.UI.Printer().Printf("Saved. To apply this plan, run: golem apply %s\n", plan.Printable(opts.out.Value))
-		}
-	}
-	if err == nil {
-		err = p.Lacks()
-	}
+// printPlan calls writePlan, and returns the command's error or exit code.
+func (opts *planOptions) printPlan(pl *planner, p *plan.Plan) error {
+	err := cmp.Or(opts.writePlan(pl, p), p.Lacks())
 	if err == nil && opts.detailedExitCode && !p.Empty() {
 		return command.ExitChanges
+	}
+	return err
+}
+
+// writePlan prints p in the chosen format.
+func (opts *planOptions) writePlan(pl *planner, p *plan.Plan) error {
+	env := pl.env
+	p.Paused = opts.effectivePause(env) // annotate was skipped if the plan is empty
+	pl.addInventoryNotes(p)
+	if err := opts.step.separate(); err != nil {
+		return err
+	}
+	switch {
+	case env.UI.JSON:
+		return p.JSON(opts.jsonOutput(env))
+	case opts.html:
+		return p.HTML(env.UI.Stdout)
+	case opts.markdown:
+		return p.Markdown(env.UI.Stdout)
+	}
+	err := p.Text(env.UI.Printer())
+	isOnlyPlan := env.Job == nil && opts.step == nil
+	if wasSaved := opts.out.IsSet && len(p.Unplanned) == 0; err == nil && wasSaved && isOnlyPlan {
+		err = env.UI.Printer().Printf("Saved. To apply this plan, run: golem apply %s\n", plan.Printable(opts.out.Value))
 	}
 	return err
 }
@@ -169,16 +217,20 @@ func (opts *planOptions) runRemote(ctx context.Context, env *command.Env) error 
 
 // showDrift implements plan --drift: it prints the changes to the host and to the scroll since the current revision.
 // With --name and no scroll, it compares only the host.
-func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error {
+func (opts *planOptions) showDrift(ctx context.Context, pl *planner) error {
+	env := pl.env
 	if err := env.RejectFlags("--drift does not go with --%s", "destroy", "html", "markdown", "no-observe"); err != nil {
 		return err
 	}
-	d, err := opts.findDrift(ctx, env)
+	d, err := opts.findDrift(ctx, pl)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
+	if err := opts.step.separate(); err != nil {
+		return err
+	}
 	if env.UI.JSON {
-		err = d.JSON(env.UI.Stdout)
+		err = d.JSON(opts.jsonOutput(env))
 	} else {
 		err = d.Text(env.UI.Printer())
 	}
@@ -188,13 +240,12 @@ func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error 
 	return err
 }
 
-func (opts *planOptions) findDrift(ctx context.Context, env *command.Env) (*plan.Drift, error) {
-	pl := newPlanner(env, &opts.plannerOptions)
+func (opts *planOptions) findDrift(ctx context.Context, pl *planner) (*plan.Drift, error) {
 	if p := opts.cachedPlan(ctx, pl); p != nil { // nothing to do means no drift
 		return plan.CompareDrift(p, p), nil
 	}
 	g, err := pl.loadGoal(ctx)
-	if name := env.Global.Name; errors.Is(err, scrolls.ErrNoScroll) && name != "" {
+	if name := pl.env.Global.Name; errors.Is(err, scrolls.ErrNoScroll) && name != "" {
 		g, err = goal{command: "plan", lineage: name}, nil
 	}
 	if err != nil {
@@ -284,6 +335,16 @@ func (opts *graphOptions) run(ctx context.Context, env *command.Env) error {
 		return env.Usagef("--format is mermaid or dot, not %q", string(format))
 	}
 	pl := newPlanner(env, &opts.plannerOptions)
+	switch several, err := findSeveral(ctx, pl); {
+	case err != nil:
+		return err
+	case several != nil:
+		return opts.graphSeveral(ctx, several)
+	}
+	return opts.draw(ctx, pl)
+}
+
+func (opts *graphOptions) draw(ctx context.Context, pl *planner) error {
 	g, err := pl.loadGoal(ctx)
 	if err != nil {
 		return err
@@ -292,7 +353,7 @@ func (opts *graphOptions) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(p.Graph(env.UI.Stdout, format), p.Lacks())
+	return cmp.Or(p.Graph(pl.env.UI.Stdout, plan.GraphFormat(opts.format)), p.Lacks())
 }
 
 func (opts *graphOptions) runRemote(ctx context.Context, env *command.Env) error {

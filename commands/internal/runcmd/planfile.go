@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -189,7 +190,19 @@ func rejectFleetPlan(env *command.Env, file string) error {
 
 // ShowSavedPlan implements golem show PLANFILE.
 func ShowSavedPlan(env *command.Env) error {
-	file := env.Args.First()
+	several, end, err := openSeveral(newPlanner(env, &plannerOptions{}), env.Args.First())
+	switch {
+	case err != nil:
+		return err
+	case several == nil:
+		return showSavedPlan(env, env.Args.First(), env.UI.Stdout)
+	}
+	defer end()
+	return several.showSaved()
+}
+
+// showSavedPlan prints an ordinary plan file. With --json, it writes to jsonOut.
+func showSavedPlan(env *command.Env, file string, jsonOut io.Writer) error {
 	saved, _, mismatches, err := openSavedPlan(env, file, plan.OpenSaved)
 	if err != nil {
 		return err
@@ -198,7 +211,7 @@ func ShowSavedPlan(env *command.Env) error {
 		return &plan.FileError{File: file, Why: strings.Join(mismatches, "; ")}
 	}
 	if env.UI.JSON {
-		return plan.WriteJSON(env.UI.Stdout, saved.Head.Document)
+		return plan.WriteJSON(jsonOut, saved.Head.Document)
 	}
 	return saved.Head.View.Text(env.UI.Printer())
 }

@@ -30,6 +30,7 @@ type plannerOptions struct {
 	targets, excludes          []string
 
 	fleetLoader *load.Loader // set by newFleet
+	step        *step        // set if the command works on one of this host's several scrolls
 }
 
 func (opts *plannerOptions) noObserveFlag() cli.Flag {
@@ -157,7 +158,8 @@ func (pl *planner) checkLineage(ctx context.Context, g goal) error {
 	if err != nil {
 		return err
 	}
-	if (g.destroy || g.rollbackTo != nil) && snap.Lineages[g.lineage] == nil {
+	mustExist := g.rollbackTo != nil || (g.destroy && !pl.hasSiblings()) // a first run may have stopped before this scroll
+	if mustExist && snap.Lineages[g.lineage] == nil {
 		return command.NeverAppliedError(g.command, g.lineage, snap)
 	}
 	return nil

@@ -83,6 +83,20 @@ func (opts *rollbackOptions) run(ctx context.Context, env *command.Env) error {
 	r := newRunner(env, &opts.runOptions)
 	controllerChoseRevision := env.Job != nil && env.Job.IsPlainRollback
 	r.isPlainRollback = !opts.upgrade.enabled && !opts.restoresData() && (!opts.to.IsSet || controllerChoseRevision)
+	if r.isPlainRollback {
+		switch several, err := findSeveral(ctx, r.planner); {
+		case err != nil:
+			return err
+		case several != nil:
+			return opts.rollBackSeveral(ctx, several, r)
+		}
+	}
+	return opts.rollBack(ctx, r)
+}
+
+// rollBack rolls back one scroll, or an upgrade.
+func (opts *rollbackOptions) rollBack(ctx context.Context, r *runner) error {
+	env := r.env
 	return r.supervise(ctx, func(ctx context.Context) error {
 		setGCPace(gcPace{minGrowth: growthWhileLoading})
 		g, whyNot, err := opts.chooseGoal(ctx, r)

@@ -42,8 +42,10 @@ func (opts *hookOptions) flags() []cli.Flag {
 func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
 	hostKnowsName := env.Global.Name != "" || (opts.rollback && !env.Args.Present())
 	switch {
-	case !env.Spec.TakesScroll, opts.isUndo() && hostKnowsName:
+	case !env.Spec.TakesScroll, opts.upgrade.enabled && opts.isUndo() && hostKnowsName:
 		return remote.NoScroll
+	case opts.isUndo() && hostKnowsName:
+		return remote.ScrollOnHost
 	case opts.isUndo():
 		return remote.ScrollName
 	}
@@ -59,6 +61,9 @@ func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need
 	f.Command.IsUndo, f.Command.IsUpgrade, f.DrainLast = opts.isUndo(), opts.upgrade.enabled, opts.hooks.drainLast
 	for _, h := range f.Hosts {
 		h.SkipsHooks = opts.hooks.noHooks
+	}
+	if need == remote.WholeScroll {
+		f.Notes = append(f.Notes, opts.fleetLoader.InventoryNotes(f.Hosts)...)
 	}
 	f.LoadOffline = func(m *scrolls.Member, path string) (*scrolls.Scroll, error) {
 		o := opts.fleetLoader.OfflineOptions(ctx, m)

@@ -66,10 +66,13 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	if confirmErr != nil && !r.canSkipConfirm(ctx, g, confirmErr) {
 		return confirmErr
 	}
-	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
+	events := r.newDisplay()
 	defer events.Close()
 	events.SharesTerminal = g.isTry
 	if err := r.planner.checkLineage(ctx, g); err != nil {
+		return err
+	}
+	if err := r.stopIfWaiting(ctx, g, events.ShowPlan); err != nil {
 		return err
 	}
 	r.goal = g
@@ -122,6 +125,14 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	}
 	r.cache.update(ctx, g.desiredScroll(), r.report)
 	return r.finish(ctx, reboot)
+}
+
+func (r *runner) newDisplay() *display.Run {
+	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
+	if s := r.opts.step; s != nil && s.shown != nil {
+		events.MarkPlanShown()
+	}
+	return events
 }
 
 // canSkipConfirm reports whether err, from setting up --confirm-within, can be ignored. That is the case if the host
@@ -234,7 +245,7 @@ func (r *runner) printReport(events *display.Run, err error) error {
 
 // reportNoChanges ends an apply whose empty plan came from the cache.
 func (r *runner) reportNoChanges(p *plan.Plan) error {
-	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
+	events := r.newDisplay()
 	defer events.Close()
 	r.report = apply.Nothing(p)
 	return errors.Join(r.reportToJob(events, nil), events.ShowReport(r.report))

@@ -41,12 +41,15 @@ func runConsoleRemote(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
+	if h := f.Hosts[0]; len(h.Scrolls) > 1 {
+		return load.SeveralScrollsError("golem console", h.Name, h.Scrolls)
+	}
 	return f.WithFirstHost(ctx, func(h *fleet.Host, r fleet.RemoteSource) error {
-		path, err := loader.ScrollPathFor(h.InventoryEntry)
+		paths, err := loader.ScrollPaths(h)
 		if err != nil {
 			return err
 		}
-		return openConsole(ctx, env, path, loader.RemoteOptions(ctx, h, r))
+		return openConsole(ctx, env, paths[0], loader.RemoteOptions(ctx, h, r))
 	})
 }
 

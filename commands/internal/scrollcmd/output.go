@@ -76,11 +76,11 @@ func (opts *outputOptions) run(ctx context.Context, env *command.Env) error {
 		return err
 	}
 	loader := opts.newLoader(env)
-	path, o, err := loader.LocalScroll(ctx)
+	paths, o, err := loader.LocalScrollPaths(ctx)
 	if err != nil {
 		return err
 	}
-	outputs, err := readOutputs(env, path, o, loader.DataReader(ctx))
+	outputs, err := readOutputs(env, paths, o, loader.DataReader(ctx))
 	if err = cmp.Or(err, loader.SecretKeyErr()); err != nil {
 		return err
 	}
@@ -90,8 +90,8 @@ func (opts *outputOptions) run(ctx context.Context, env *command.Env) error {
 	return opts.writeOutputs(env, env.UI.Stdout, outputs)
 }
 
-// readOutputs evaluates a scroll's output blocks. It returns all of them, or just the one named on the command line.
-func readOutputs(env *command.Env, path string, o scrolls.Options, read load.DataReader) ([]scrolls.Output, error) {
+// readOutputs evaluates the output blocks of a host's scrolls. It returns all of them, or just the one named on the command line.
+func readOutputs(env *command.Env, paths []string, o scrolls.Options, read load.DataReader) ([]scrolls.Output, error) {
 	o.Read = func(g *scrolls.Glyph) (map[string]string, error) {
 		values, err := read(g)
 		if _, isPlaceholder := values[scrolls.StandIn]; isPlaceholder {
@@ -99,14 +99,24 @@ func readOutputs(env *command.Env, path string, o scrolls.Options, read load.Dat
 		}
 		return values, err
 	}
-	console, err := scrolls.OpenConsole(path, o)
-	if errors.Is(err, scrolls.ErrNoScroll) {
-		return nil, port.WrapWithHint(err, "name the scroll with --scroll PATH")
+	var all []scrolls.Output
+	declaredIn := map[string]string{}
+	for _, path := range paths {
+		console, err := scrolls.OpenConsole(path, o)
+		if errors.Is(err, scrolls.ErrNoScroll) {
+			return nil, port.WrapWithHint(err, "name the scroll with --scroll PATH")
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range console.Outputs() {
+			isWanted := !env.Args.Present() || one.Name == env.Args.First()
+			if other := declaredIn[one.Name]; other != "" && isWanted {
+				return nil, port.WithHint(fmt.Sprintf("read output %q: both %s and %s declare it", one.Name, other, path), "rename one, or select a scroll with --name")
+			}
+			all, declaredIn[one.Name] = append(all, one), path
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	all := console.Outputs()
 	if !env.Args.Present() {
 		return all, nil
 	}
@@ -193,8 +203,8 @@ func (opts *outputOptions) runRemote(ctx context.Context, env *command.Env) erro
 	var mu sync.Mutex
 	byHost := map[string][]scrolls.Output{}
 	code, err := fleet.PrintPerHost(ctx, f, func(h *fleet.Host, r fleet.RemoteSource) ([]scrolls.Output, error) {
-		path, _ := loader.ScrollPathFor(h.InventoryEntry) // NewFleet has already made this call successfully
-		return readOutputs(env, path, loader.RemoteOptions(ctx, h, r), r.ReadData)
+		paths, _ := loader.ScrollPaths(h) // NewFleet has already checked them
+		return readOutputs(env, paths, loader.RemoteOptions(ctx, h, r), r.ReadData)
 	}, func(w io.Writer, h *fleet.Host, outputs []scrolls.Output) error {
 		if opts.save {
 			mu.Lock()
@@ -216,9 +226,10 @@ func (opts *outputOptions) saveOutputs(env *command.Env, inventory *scrolls.Inve
 		return err
 	}
 	before := host.Encode(saved)
-	isPartial := env.Args.Present() || opts.scroll.IsSet
 	var withheld []string
 	for name, outputs := range byHost {
+		isSelected := env.Global.Name != "" && len(inventory.Member(name).ListedScrolls) > 0
+		isPartial := env.Args.Present() || opts.scroll.IsSet || isSelected
 		saved[name] = mergeOutputs(saved[name], outputs, isPartial)
 		if len(saved[name]) == 0 {
 			delete(saved, name)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -24,7 +23,7 @@ func ValidateCommand() *command.Spec {
 	var out command.Optional[string]
 	return &command.Spec{
 		Name: "validate", Usage: "check a scroll for mistakes, without planning it", ArgsUsage: "[PATH]",
-		Description: "With an inventory, it checks the scroll of each host, and connects to none.\n" +
+		Description: "With an inventory, it checks the scrolls of each host, and connects to none.\n" +
 			"--out writes files and units to DIR/HOST/PATH, and lists the other glyphs in\nDIR/HOST.txt. Secrets and values that only the host knows are placeholders.\n" +
 			"Exits 1 if it finds a mistake.",
 		Flags:       []cli.Flag{command.JSONFlag(), command.OptionalFlag(&out, "out", "write each host's files into the new or empty `DIR`")},
@@ -68,7 +67,11 @@ func (v *validator) run(ctx context.Context) error {
 	case v.out == nil && runtime.GOOS == "linux": // this machine may be the scroll's host
 		return v.env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
 	}
-	scroll, err := v.loadOffline(ctx, &fleet.Host{Name: "local"})
+	path, err := v.loader.ScrollPathFor(nil)
+	if err != nil {
+		return v.printResult(nil, err)
+	}
+	scroll, err := v.loadOffline(ctx, &fleet.Host{Name: "local"}, path)
 	if err != nil {
 		return v.printResult(nil, err)
 	}
@@ -78,12 +81,12 @@ func (v *validator) run(ctx context.Context) error {
 	return v.printResult(scroll, nil)
 }
 
-// loadOffline loads a host's scroll without connecting to the host, and collects its files for --out.
-func (v *validator) loadOffline(ctx context.Context, h *fleet.Host) (*scrolls.Scroll, error) {
+// loadOffline loads one of a host's scrolls without connecting to the host, and collects its files for --out.
+func (v *validator) loadOffline(ctx context.Context, h *fleet.Host, path string) (*scrolls.Scroll, error) {
 	if v.out == nil {
-		return v.loader.LoadOffline(ctx, h.InventoryEntry)
+		return scrolls.Load(path, v.loader.OfflineOptions(ctx, h.InventoryEntry))
 	}
-	scroll, declared, err := v.loader.LoadPreview(ctx, h.InventoryEntry)
+	scroll, declared, err := v.loader.LoadPreview(ctx, h.InventoryEntry, path)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +119,8 @@ type validationJSON struct {
 	Leaves        *int           `json:"leaves,omitempty"`
 	Placeholders  []string       `json:"placeholders,omitempty"`
 	Diagnostics   []scrolls.Told `json:"diagnostics"`
+
+	Scrolls []validationJSON `json:"scrolls,omitempty"` // of a host with several; Valid and Diagnostics are then those of all
 }
 
 func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagnostics {
@@ -194,134 +199,4 @@ func (v *validator) printPlaceholders(variables []string) error {
 		return nil
 	}
 	return v.env.UI.Printer().Say("Placeholders stand in for sensitive variables without a value: %s.", strings.Join(variables, ", "))
-}
-
-type hostResult struct {
-	name   string
-	scroll *scrolls.Scroll
-	err    error
-}
-
-// selectHosts returns the hosts of --on, or else the inventory's hosts that may use the named scroll.
-func (v *validator) selectHosts(ctx context.Context) ([]*fleet.Host, error) {
-	if v.env.IsRemote() {
-		return v.loader.SelectedHosts(ctx)
-	}
-	members, err := v.loader.HostsForScroll(ctx, v.env.Args.First())
-	hosts := make([]*fleet.Host, len(members))
-	for i, m := range members {
-		hosts[i] = &fleet.Host{Name: m.Name, InventoryEntry: m}
-	}
-	return hosts, err
-}
-
-// validateHosts checks each host's scroll, and prints each distinct result once, with the hosts that share it.
-func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) error {
-	if err := v.loader.BufferPipes(); err != nil {
-		return err
-	}
-	var results []string
-	var warnings []*scrolls.Diagnostics
-	seenWarnings := map[string]bool{}
-	byResult := map[string][]hostResult{}
-	doc := fleetValidationJSON{validationJSON: validationJSON{FormatVersion: plan.FormatVersion, Valid: true, Diagnostics: []scrolls.Told{}}}
-	for _, h := range hosts {
-		c := hostResult{name: h.Name}
-		if c.scroll, c.err = v.loadOffline(ctx, h); errors.Is(c.err, context.Canceled) {
-			return c.err
-		}
-		var hostWarnings *scrolls.Diagnostics
-		if c.err == nil {
-			hostWarnings = warningsOf(c.scroll, nil)
-		}
-		own := newValidationJSON(c.scroll, hostWarnings, c.err)
-		own.FormatVersion, own.Host = "", h.Name
-		doc.Placeholders = slices.Compact(slices.Sorted(slices.Values(append(doc.Placeholders, own.Placeholders...))))
-		doc.Hosts, doc.Valid = append(doc.Hosts, own), doc.Valid && own.Valid
-		result := ""
-		if c.err != nil {
-			result = c.err.Error()
-		} else {
-			unknown := "data that only the host can tell"
-			if v.loader.CheckAgeKey(ctx, []*fleet.Host{h}) != nil {
-				unknown = "values that need the age key or the host"
-			}
-			result = c.scroll.Name + ": " + summarizeScroll(c.scroll, unknown)
-			c.scroll = &scrolls.Scroll{Name: c.scroll.Name}
-		}
-		if unseen := unseenWarnings(hostWarnings, seenWarnings); unseen != nil {
-			warnings, doc.Diagnostics = append(warnings, unseen), append(doc.Diagnostics, unseen.Told()...)
-		}
-		if byResult[result] == nil && c.err != nil {
-			doc.Diagnostics = append(doc.Diagnostics, own.Diagnostics...)
-		}
-		if byResult[result] == nil {
-			results = append(results, result)
-		}
-		byResult[result] = append(byResult[result], c)
-	}
-	if doc.Valid {
-		if err := v.writeOut(); err != nil {
-			return err
-		}
-	}
-	var err error
-	if v.env.UI.JSON {
-		err = plan.WriteJSON(v.env.UI.Stdout, doc)
-	} else {
-		for _, w := range warnings {
-			v.env.UI.PrintError(w)
-		}
-		for _, result := range results {
-			err = errors.Join(err, v.printHostGroup(result, byResult[result]))
-		}
-		err = errors.Join(err, v.printPlaceholders(doc.Placeholders))
-	}
-	if err == nil && !doc.Valid {
-		return command.ExitFailure
-	}
-	return err
-}
-
-// unseenWarnings returns the warnings that are not in seen, or nil, and adds them to seen. warnings may be nil.
-func unseenWarnings(warnings *scrolls.Diagnostics, seen map[string]bool) *scrolls.Diagnostics {
-	if warnings == nil {
-		return nil
-	}
-	unseen := &scrolls.Diagnostics{Files: warnings.Files}
-	for _, w := range warnings.All {
-		if !seen[w.Error()] {
-			seen[w.Error()], unseen.All = true, append(unseen.All, w)
-		}
-	}
-	if len(unseen.All) == 0 {
-		return nil
-	}
-	return unseen
-}
-
-// A fleetValidationJSON is the output of golem validate --json for several hosts. It combines their diagnostics.
-type fleetValidationJSON struct {
-	validationJSON
-	Hosts []validationJSON `json:"hosts"`
-}
-
-// maxHostNames limits the host names listed in an "is valid for" message. A larger group is shown as a count.
-const maxHostNames = 10
-
-func (v *validator) printHostGroup(result string, group []hostResult) error {
-	names := make([]string, len(group))
-	for i, c := range group {
-		names[i] = c.name
-	}
-	hosts, first := strings.Join(names, ", "), group[0]
-	if first.err != nil {
-		v.env.UI.Warn("golem: ", "not valid for "+hosts+":")
-		v.env.UI.PrintError(v.loader.AddHint(first.err))
-		return nil
-	}
-	if len(names) > maxHostNames {
-		hosts = plan.Count(len(names), "host", "hosts")
-	}
-	return v.env.UI.Printer().Say("%s", plan.Printable(first.scroll.Name+" is valid for "+hosts+strings.TrimPrefix(result, first.scroll.Name)+"."))
 }

@@ -77,8 +77,19 @@ func (s Scroll) lastCommit() string {
 	return strings.TrimSuffix(cmp.Or(s.MatchesCommit, s.Commit), "-dirty")
 }
 
+// AddMissingScroll adds the problem of a host that lacks the inventory's scroll at path.
+func (h *Host) AddMissingScroll(path string) {
+	h.AddProblem(NotApplied, "", fmt.Sprintf("the host lacks the inventory's scroll %q", path), "golem plan")
+}
+
+// AddUnknownScroll adds a note on an inventory's scroll whose name golem cannot read.
+func (h *Host) AddUnknownScroll(path string) {
+	h.AddProblem(Note, "", "golem cannot tell whether the host has the scroll "+path+", which does not load here", "golem plan")
+}
+
 // Expect adds a problem and clears h.OK for each scroll that differs from the given, possibly abbreviated, commit. It
 // checks the first non-empty set of: the scrolls assigned by the inventory, the scrolls applied from git, all scrolls.
+// A note names each other scroll.
 func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) {
 	compared := slices.DeleteFunc(slices.Clone(h.Scrolls), func(s Scroll) bool { return !s.IsAssigned })
 	if len(compared) == 0 {
@@ -89,6 +100,16 @@ func (h *Host) Expect(commit string, isAncestor func(older, newer string) bool) 
 	}
 	if len(compared) == 0 && !h.isOutdated() {
 		h.AddProblem(NotApplied, "", "the host has no scroll", "golem plan")
+	}
+	for i, s := range h.Scrolls {
+		if !slices.ContainsFunc(compared, func(other Scroll) bool { return other.Name == s.Name }) {
+			why := "it was not applied from a git clone"
+			if compared[0].IsAssigned {
+				why = "the inventory does not name it for the host"
+			}
+			h.Scrolls[i].isNotCompared = true
+			h.AddProblem(Note, s.Name, "not compared, because "+why, "")
+		}
 	}
 	for _, s := range compared {
 		kind, text := Differs, "it matches commit "+plan.ShortCommit(s.MatchesCommit)

@@ -61,7 +61,8 @@ type Scroll struct {
 	Origin     Origin `json:"-"`
 	IsAssigned bool   `json:"-"` // the inventory names this scroll for the host
 
-	rolledBack []Releases // of all hosts that have rolled this scroll back
+	isNotCompared bool       // --expect has left the scroll out
+	rolledBack    []Releases // of all hosts that have rolled this scroll back
 }
 
 // A ManagedCheckout is a working tree that a git glyph manages, with the commit that golem last checked out there.

@@ -61,6 +61,9 @@ func (h *Host) scrollRow(s Scroll) row {
 	kinds = slices.DeleteFunc(kinds, func(k ProblemKind) bool { return k.rank() > RolledBack.rank() })
 	switch len(kinds) {
 	case 0:
+		if s.isNotCompared {
+			state = "not compared"
+		}
 	case 1:
 		state = kinds[0].label()
 	case 2:

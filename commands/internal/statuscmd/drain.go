@@ -71,9 +71,9 @@ func recordDrain(ctx context.Context, env *command.Env, request *fleet.DrainRequ
 			return err
 		}
 		present := presentScrolls(snap)
-		if isRetired(earlier, present, request.Scroll) {
+		if isRetired(earlier, present, request.Scrolls) {
 			d.Destroyed = earlier.Destroyed
-		} else if request.Destroys == request.Scroll || slices.Equal(present, []string{request.Destroys}) {
+		} else if slices.Contains(request.Scrolls, request.Destroys) || slices.Equal(present, []string{request.Destroys}) {
 			d.Destroyed = request.Destroys
 		}
 		return nil
@@ -94,12 +94,27 @@ func presentScrolls(snap *state.Snapshot) (names []string) {
 	return names
 }
 
-// isRetired reports whether the host lacks its destroyed scroll, and also the scroll that the inventory now assigns.
-func isRetired(d *status.Drain, present []string, assigned string) bool {
+// isRetired reports whether the host lacks its destroyed scroll, and also each scroll that the inventory now assigns.
+func isRetired(d *status.Drain, present, assigned []string) bool {
 	if d == nil || d.Destroyed == "" {
 		return false
 	}
-	return !slices.Contains(present, d.Destroyed) && !slices.Contains(present, assigned)
+	return !slices.Contains(present, d.Destroyed) && !hasAny(present, assigned)
+}
+
+func hasAny(present, wanted []string) bool {
+	return slices.ContainsFunc(wanted, func(name string) bool { return slices.Contains(present, name) })
+}
+
+// lackedScroll returns a scroll without which the host is not fit, or "".
+func lackedScroll(request *fleet.DrainRequest, present []string, isDrained bool) string {
+	serves := !isDrained && hasAny(present, request.Scrolls)
+	for _, name := range request.Scrolls {
+		if isExcused := serves && slices.Contains(request.NewScrolls, name); !isExcused && !slices.Contains(present, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 func (c *collector) readCondition(ctx context.Context, request *fleet.DrainRequest) (condition rollout.Condition, err error) {
@@ -112,12 +127,12 @@ func (c *collector) readCondition(ctx context.Context, request *fleet.DrainReque
 		return condition, err
 	}
 	present := presentScrolls(c.snap)
-	condition.Fitness, condition.IsRetired = rollout.Unfit, isRetired(d, present, request.Scroll)
-	switch {
+	condition.Fitness, condition.IsRetired = rollout.Unfit, isRetired(d, present, request.Scrolls)
+	switch lacked := lackedScroll(request, present, d != nil); {
 	case condition.IsRetired:
 		condition.Cause = "its scroll " + d.Destroyed + " was destroyed"
-	case request.Scroll != "" && !slices.Contains(present, request.Scroll):
-		condition.Cause = "it lacks the scroll " + request.Scroll
+	case lacked != "":
+		condition.Cause = "it lacks the scroll " + lacked
 	case request.NeedsScroll && len(present) == 0:
 		condition.Cause = "it has no scroll"
 	default:
@@ -178,7 +193,7 @@ func (c *collector) addDrain() error {
 		return err
 	}
 	text, next := "a rollout has drained the host; the next one brings it back if it is fit", "golem apply"
-	if isRetired(d, presentScrolls(c.snap), "") {
+	if isRetired(d, presentScrolls(c.snap), nil) {
 		text = "the host stays drained until its destroyed scroll " + d.Destroyed + " is applied again"
 	}
 	if c.env.Job == nil { // otherwise the controller adds --on

@@ -57,7 +57,11 @@ func readHostRuns(env *command.Env, file string) []apply.HostRun {
 	if runs := parseFleetReport(data); len(runs) > 0 {
 		return runs
 	}
-	return []apply.HostRun{apply.ReadHostRun(file, bytes.NewReader(data))}
+	var runs []apply.HostRun
+	for _, part := range splitByScroll(data) {
+		runs = append(runs, apply.ReadHostRun(file, bytes.NewReader(part)))
+	}
+	return runs
 }
 
 const maxReportBytes = 256 << 20
@@ -86,9 +90,46 @@ func parseFleetReport(data []byte) []apply.HostRun {
 	if !bytes.HasPrefix(data, []byte("{")) {
 		data = data[bytes.Index(data, []byte("\n{"))+1:]
 	}
-	var doc struct{ Hosts []apply.HostRun }
+	var doc struct {
+		Hosts []struct {
+			apply.HostRun
+			Scrolls []apply.HostRun
+		}
+	}
 	if err != nil || json.NewDecoder(bytes.NewReader(data)).Decode(&doc) != nil {
 		return nil
 	}
-	return slices.DeleteFunc(doc.Hosts, func(run apply.HostRun) bool { return run.Outcome == "" })
+	var runs []apply.HostRun
+	for _, h := range doc.Hosts {
+		if runs = append(runs, h.Scrolls...); len(h.Scrolls) == 0 {
+			runs = append(runs, h.HostRun)
+		}
+	}
+	return slices.DeleteFunc(runs, func(run apply.HostRun) bool { return run.Outcome == "" })
+}
+
+// splitByScroll cuts the output of one host into a part for each of its several scrolls. The output of one scroll stays whole.
+func splitByScroll(data []byte) (parts [][]byte) {
+	var several struct {
+		Scrolls []struct{ Plan json.RawMessage }
+	}
+	if json.Unmarshal(data, &several) == nil && len(several.Scrolls) > 0 {
+		for _, s := range several.Scrolls {
+			parts = append(parts, s.Plan)
+		}
+		return parts
+	}
+	start, end, names := 0, 0, map[string]bool{}
+	for line := range bytes.Lines(data) {
+		end += len(line)
+		var message struct{ Type, Name string }
+		if json.Unmarshal(line, &message) == nil && message.Type == "report" {
+			parts, start, names[message.Name] = append(parts, data[start:end]), end, true
+		}
+	}
+	if len(names) < 2 {
+		return [][]byte{data}
+	}
+	parts[len(parts)-1] = data[start-len(parts[len(parts)-1]):] // a further scroll may have failed or been cut short
+	return parts
 }

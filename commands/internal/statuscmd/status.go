@@ -68,7 +68,11 @@ func (opts *statusOptions) checkFlags(env *command.Env) error {
 
 func (opts *statusOptions) runRemote(ctx context.Context, env *command.Env) error {
 	loader := load.New(env)
-	f, err := remote.NewFleet(ctx, env, loader, remote.NoScroll)
+	need := remote.NoScroll
+	if env.Global.Name != "" {
+		need = remote.ScrollOnHost
+	}
+	f, err := remote.NewFleet(ctx, env, loader, need)
 	if err != nil {
 		return err
 	}
@@ -99,6 +103,9 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 	h.DeriveProblems()
 	status.MarkRollbacks([]*status.Host{h})
 	if expected != "" {
+		if err == nil && env.Global.Name == "" {
+			markListed(ctx, env, h)
+		}
 		h.Expect(expected, func(older, newer string) bool { return fleet.IsAncestor(ctx, ".", older, newer) })
 	}
 	if env.Job != nil {
@@ -123,6 +130,25 @@ func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
 		return command.ExitPartial
 	}
 	return err
+}
+
+// markListed marks the scrolls that the inventory in the current directory lists for this host, and adds a problem for each one
+// that the host lacks.
+func markListed(ctx context.Context, env *command.Env, h *status.Host) {
+	listed, err := load.New(env).LocalScrolls(ctx)
+	if err != nil {
+		h.AddProblem(status.Note, "", "golem cannot tell which scrolls the host should have: "+env.UI.OneLine(err.Error()), "golem validate")
+	}
+	for _, s := range listed {
+		switch at := slices.IndexFunc(h.Scrolls, func(applied status.Scroll) bool { return applied.Name == s.Name }); {
+		case at >= 0:
+			h.Scrolls[at].IsAssigned = true
+		case s.Name == "":
+			h.AddUnknownScroll(s.Path)
+		default:
+			h.AddMissingScroll(s.Path)
+		}
+	}
 }
 
 // A collector fills in a host's status. It aborts on a journal error or an unknown --name, and lists other errors in

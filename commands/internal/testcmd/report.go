@@ -18,6 +18,7 @@ import (
 // A report is the result of one test. Without --json, it prints each part at once.
 type report struct {
 	Name      string       `json:"name"`
+	Scrolls   []string     `json:"scrolls,omitempty"` // the names in order, if there are several; Name is then the last one
 	Host      string       `json:"host,omitempty"`
 	Passed    bool         `json:"passed"`
 	Steps     []stepReport `json:"steps"`
@@ -43,8 +44,14 @@ type stepReport struct {
 	Advice       string          `json:"advice,omitempty"` // about a limit of the test that may be the cause
 }
 
-func newReport(u *ui.UI, v *version) *report {
+func newReport(u *ui.UI, versions []*version) *report {
+	v := versions[len(versions)-1]
 	r := &report{Name: cmp.Or(v.name, v.path), Steps: []stepReport{}, Skipped: []skipped{}, ui: u}
+	if len(versions) > 1 {
+		for _, one := range versions {
+			r.Scrolls = append(r.Scrolls, cmp.Or(one.name, one.path))
+		}
+	}
 	if v.member != nil {
 		r.Host = v.member.Name
 	}
@@ -52,7 +59,7 @@ func newReport(u *ui.UI, v *version) *report {
 }
 
 func (r *report) title() string {
-	return plan.Printable(strings.TrimSuffix(r.Name+" as "+r.Host, " as "))
+	return plan.Printable(strings.TrimSuffix(cmp.Or(port.AndList(r.Scrolls), r.Name)+" as "+r.Host, " as "))
 }
 
 func (r *report) begin() error {

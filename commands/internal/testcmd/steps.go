@@ -8,35 +8,29 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/fleet"
 	"golem/commands/internal/remote"
 	"golem/commands/internal/sandbox"
-	"golem/plan"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
-// A test tries one scroll in one container.
+// A test tries the scrolls of one host in one container.
 type test struct {
 	env      *command.Env
 	opts     *options
-	current  *version
+	current  []*version   // in the inventory's order
 	commit   fleet.Commit // zero without --from
 	untested []skipped    // the other hosts with this scroll
-	earlier  *version     // nil without --from
+	earlier  []*version   // those of the scrolls that the commit of --from has
 	err      error        // why this scroll cannot be tested; the other tests go on
 
 	container *sandbox.Container
 	session   *fleet.Session
 	report    *report
-
-	earlierRevision, revision int
 }
 
 // A step is one line of the report. An error of run means that the test cannot run, and not that the scroll is wrong.
@@ -70,7 +64,7 @@ func (t *test) steps() []step {
 		{"check", t.check},
 		{"plan", t.wantEmptyPlan(t.current, "the restart has undone a part of the scroll")},
 	}
-	if t.earlier != nil {
+	if len(t.earlier) > 0 {
 		change = slices.Concat([]step{{"from", t.applyEarlier}}, change, []step{
 			{"rollback", t.rollback},
 			{"check", t.check},
@@ -86,7 +80,7 @@ func (t *test) run(ctx context.Context, podman *sandbox.Podman) (err error) {
 		return err
 	}
 	if t.opts.from.IsSet {
-		t.earlier, t.err = t.current.atCommit(ctx, t.commit, t.container.TempDir())
+		t.err = t.readCommit(ctx)
 	}
 	if t.err == nil {
 		err = t.runSteps(ctx)
@@ -101,13 +95,46 @@ func (t *test) run(ctx context.Context, podman *sandbox.Podman) (err error) {
 	if err != nil || !hasRun {
 		return cmp.Or(err, ctx.Err())
 	}
-	return t.report.finish(slices.Concat(t.current.skipped, t.current.part.skipped, t.untested))
+	var all []skipped
+	for _, v := range t.current {
+		if v.part.isEmpty {
+			all = append(all, skipped{"scroll " + v.name, "--target or --exclude leaves it out"})
+		} else {
+			all = slices.Concat(all, v.skipped, v.part.skipped)
+		}
+	}
+	return t.report.finish(append(all, t.untested...))
+}
+
+// readCommit sets t.earlier.
+func (t *test) readCommit(ctx context.Context) error {
+	exported, err := t.commit.Export(ctx, t.container.TempDir())
+	if err != nil {
+		return err
+	}
+	for _, v := range t.current {
+		if v.earlier, err = v.atCommit(ctx, t.commit, exported); err != nil {
+			return err
+		}
+		if v.earlier != nil {
+			t.earlier = append(t.earlier, v.earlier)
+		}
+	}
+	if len(t.earlier) == 0 {
+		return port.WithHint(fmt.Sprintf("read the commit %.8s: it has no %s", t.commit.ID, t.current[0].path), "leave out --from to test a new scroll")
+	}
+	return nil
+}
+
+// selected returns the versions in which --target and --exclude select something, also in the working directory.
+func selected(versions []*version) []*version {
+	return slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return cmp.Or(v.successor, v).part.isEmpty })
 }
 
 // runSteps stops at the first step that fails.
 func (t *test) runSteps(ctx context.Context) error {
 	f := &fleet.Fleet{
-		Hosts:   []*fleet.Host{{Name: t.current.hostName(), Exec: t.container.ExecCommand()}},
+		Hosts:   []*fleet.Host{{Name: t.current[0].hostName(), Exec: t.container.ExecCommand()}},
 		Version: t.env.Version, Screen: remote.NewScreen(t.env.UI),
 	}
 	if t.env.UI.JSON {
@@ -125,7 +152,7 @@ func (t *test) runSteps(ctx context.Context) error {
 		if err := cmp.Or(ctx.Err(), err); err != nil || t.err != nil {
 			return err
 		}
-		if t.current.part.isEmpty {
+		if len(selected(t.current)) == 0 {
 			return t.report.leaveOut()
 		}
 		if err := t.report.add(s.name, o, time.Since(start), t.adviceFor(o)); err != nil || !o.Succeeded {
@@ -140,19 +167,18 @@ func (t *test) adviceFor(o outcome) string {
 	if o.Succeeded {
 		return ""
 	}
-	if advice := connectionAdvice(fmt.Sprintln(o.Text, string(o.JSON), o.Err), t.current.inventoryHosts()); advice != "" && !t.opts.network {
+	if advice := connectionAdvice(fmt.Sprintln(o.Text, string(o.JSON), o.Err), t.current[0].inventoryHosts()); advice != "" && !t.opts.network {
 		return advice
 	}
-	return t.current.secrets.advice()
+	advice := ""
+	for _, v := range t.current {
+		advice = cmp.Or(advice, v.secrets.advice())
+	}
+	return advice
 }
 
-// versions returns the versions that the container runs, the current one first.
-func (t *test) versions() []*version {
-	if t.earlier == nil {
-		return []*version{t.current}
-	}
-	return []*version{t.current, t.earlier}
-}
+// versions returns the versions that the container runs, the current ones first.
+func (t *test) versions() []*version { return slices.Concat(t.current, t.earlier) }
 
 func (t *test) prepareImage(ctx context.Context) (outcome, error) {
 	base := cmp.Or(t.opts.image.Value, sandbox.DefaultImage)
@@ -181,7 +207,7 @@ func (t *test) boot(ctx context.Context) (outcome, error) {
 // providePackages downloads the packages of both versions.
 func (t *test) providePackages(ctx context.Context) (outcome, error) {
 	var requests []sandbox.Request
-	if requests, t.err = t.listPackages(ctx); t.err != nil || t.current.part.isEmpty {
+	if requests, t.err = t.listPackages(ctx); t.err != nil || len(selected(t.current)) == 0 {
 		return outcome{}, nil
 	}
 	requests = slices.Compact(slices.Sorted(slices.Values(requests)))
@@ -195,12 +221,21 @@ func (t *test) providePackages(ctx context.Context) (outcome, error) {
 // listPackages loads both versions with the container's facts, and returns the downloads that they need.
 func (t *test) listPackages(ctx context.Context) (requests []sandbox.Request, err error) {
 	for _, v := range t.versions() {
+		if v.successor != nil && v.successor.part.isEmpty {
+			continue
+		}
 		scroll, err := t.session.Load(ctx, v.load)
-		if err == nil && v == t.current {
+		if isLater := cmp.Or(v.successor, v) != t.current[0]; isLater && errors.As(err, new(*scrolls.Diagnostics)) {
+			scroll, err = v.loadAhead(ctx)
+		}
+		if err == nil && v.successor == nil {
 			err = t.opts.selection.checkAll(scroll)
 		}
-		if err != nil || t.current.part.isEmpty {
+		if err != nil {
 			return nil, err
+		}
+		if v.part.isEmpty && v.successor == nil {
+			continue
 		}
 		if v.part.isEmpty {
 			return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: --target and --exclude select nothing in it", t.commit.ID), "leave out --from to test a new part")
@@ -237,92 +272,4 @@ func (t *test) requestsFor(ctx context.Context, g *scrolls.Glyph) ([]sandbox.Req
 	}
 	defer deb.Close()
 	return t.container.DependencyRequests(ctx, deb)
-}
-
-func changes(r fleet.Result) string { return plan.Count(r.Run.Changes, "change", "changes") }
-
-// applyEarlier accepts a change that is not in effect, since the tested change may be its mend.
-func (t *test) applyEarlier(ctx context.Context) (outcome, error) {
-	r := t.session.Run(ctx, t.earlier.load, "apply", t.earlier.withSelection("--auto-approve")...)
-	t.earlierRevision = r.Run.Revision
-	commit := fmt.Sprintf("commit %.8s", t.commit.ID)
-	return judge(r, commit+", "+changes(r), commit+" does not apply"), nil
-}
-
-func (t *test) apply(ctx context.Context) (outcome, error) {
-	r := t.session.Run(ctx, t.current.load, "apply", t.current.withSelection("--auto-approve")...)
-	t.revision = r.Run.Revision
-	if r.Succeeded && r.NotInEffect {
-		r.Succeeded = false
-		return outcome{r, "a change is not in effect"}, nil
-	}
-	return judge(r, changes(r), "the scroll does not apply"), nil
-}
-
-func (t *test) wantEmptyPlan(v *version, otherwise string) func(context.Context) (outcome, error) {
-	return func(ctx context.Context) (outcome, error) {
-		r := t.session.Run(ctx, v.load, "plan", v.withSelection("--detailed-exitcode", "--no-cache")...)
-		if r.Err != nil {
-			return outcome{r, "the scroll cannot be planned"}, nil
-		}
-		return judge(r, "no changes", otherwise), nil
-	}
-}
-
-func (t *test) restart(ctx context.Context) (outcome, error) {
-	t.session.Disconnect()
-	if err := t.container.Restart(ctx); err != nil {
-		return outcome{fleet.Result{Err: err}, "the host does not boot"}, nil
-	}
-	failed, err := t.container.BrokenUnits(ctx, t.current.staysUp)
-	for _, unit := range failed {
-		if !checks.IsIgnored(t.current.ignoredChecks, "unit:"+unit) {
-			log, logErr := t.container.UnitLog(ctx, unit)
-			err = errors.Join(err, fmt.Errorf("start %s: the unit has failed, or keeps crashing\n%s", unit, strings.ReplaceAll(log, "\t", "    ")), logErr)
-		}
-	}
-	return judge(fleet.Result{Succeeded: err == nil, Err: err}, "no unit has failed", "a unit does not survive the restart"), nil
-}
-
-// checkPauses are the waits before the attempts of the checks. A server may answer only some time after systemd has started it.
-var checkPauses = []time.Duration{0, time.Second / 2, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 30 * time.Second}
-
-func (t *test) check(ctx context.Context) (outcome, error) {
-	if t.revision == 0 {
-		return passed("nothing was applied"), nil
-	}
-	var r fleet.Result
-	for _, pause := range checkPauses {
-		select {
-		case <-ctx.Done():
-			return outcome{}, ctx.Err()
-		case <-time.After(pause):
-		}
-		if r = t.session.Run(ctx, nil, "check"); r.Succeeded || r.Err != nil {
-			break
-		}
-	}
-	return judge(r, "no check fails", "a check fails"), nil
-}
-
-func (t *test) rollback(ctx context.Context) (outcome, error) {
-	if t.revision == t.earlierRevision {
-		return passed("the commit has the same scroll"), nil
-	}
-	r := t.session.Run(ctx, nil, "rollback", "--auto-approve", "--name="+t.current.name, "--to="+strconv.Itoa(t.earlierRevision))
-	return judge(r, changes(r), "the change cannot be rolled back"), nil
-}
-
-func (t *test) destroy(ctx context.Context) (outcome, error) {
-	if t.revision == 0 {
-		return passed("nothing was applied"), nil
-	}
-	if t.earlier != nil && t.earlier.isProtected {
-		t.earlier.keepsProtect = false
-		if o, err := t.applyEarlier(ctx); err != nil || !o.Succeeded {
-			return o, err
-		}
-	}
-	r := t.session.Run(ctx, nil, "destroy", "--auto-approve", "--name="+t.current.name)
-	return judge(r, changes(r), "the scroll cannot be undone"), nil
 }

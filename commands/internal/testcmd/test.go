@@ -1,7 +1,7 @@
 // Package testcmd implements golem test, which tries a scroll in a container of package sandbox (ADR 0137).
 //
 //   - test.go defines the command, and selects the hosts.
-//   - steps.go has the steps of one test, and report.go prints them.
+//   - steps.go orders the steps of one test, runs.go has those that run golem, and report.go prints them.
 //   - version.go loads the scroll as it is now, or as it was in the commit of --from.
 //   - skip.go removes the parts that a container cannot hold, and modules.go knows the modules that talk to other servers.
 //   - selection.go applies --target and --exclude, and addresses.go finds the inventory's addresses.
@@ -42,7 +42,7 @@ func Command() *command.Spec {
 	return &command.Spec{
 		Name: "test", Usage: "try a scroll on a throw-away Debian, in podman", ArgsUsage: "[PATH]",
 		Description: "Applies the scroll in a container, restarts that, runs the checks, and destroys.\nThe plan must be empty before and " +
-			"after the restart. No real host is contacted.\nWith an inventory, it tests each scroll as the first host that uses it.\n" +
+			"after the restart. No real host is contacted.\nWith an inventory, it tests a host's scrolls together, once for equal hosts.\n" +
 			"Exit codes: 0 passed, 1 the test could not run, 3 a step failed.",
 		Flags: []cli.Flag{
 			command.OptionalFlag(&opts.host, "host", "take scroll and variables of the inventory's host `NAME`"),
@@ -118,7 +118,7 @@ func (opts *options) run(ctx context.Context, env *command.Env) (err error) {
 	return conclude(env.UI, reports)
 }
 
-// planTests returns a test for each selected scroll. A test has the mistakes in its scroll that can be found without
+// planTests returns a test for each distinct list of scrolls. A test has the mistakes in its scroll that can be found without
 // podman. If all tests have such mistakes, planTests returns them.
 func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, error) {
 	loader := load.New(env)
@@ -130,29 +130,44 @@ func (opts *options) planTests(ctx context.Context, env *command.Env) ([]*test, 
 	if err != nil {
 		return nil, err
 	}
-	var tests []*test
+	var hosts []*fleet.Host
 	for _, member := range members {
-		current, err := newVersion(loader, member, opts.network, &opts.selection)
-		if i := slices.IndexFunc(tests, func(t *test) bool { return t.current.path == current.path }); i >= 0 && err == nil {
-			tests[i].untested = append(tests[i].untested, skipped{"host " + member.Name, "other hosts of the scroll are tested only with --host"})
+		hosts = append(hosts, &fleet.Host{InventoryEntry: member})
+	}
+	if hosts, err = loader.AssignScrolls(ctx, hosts, false); err != nil {
+		return nil, err
+	}
+	var tests []*test
+	for _, h := range hosts {
+		paths, err := loader.ScrollPaths(h)
+		hasSameScrolls := func(t *test) bool {
+			return slices.EqualFunc(t.current, paths, func(v *version, path string) bool { return v.path == path })
+		}
+		if i := slices.IndexFunc(tests, hasSameScrolls); i >= 0 && err == nil {
+			tests[i].untested = append(tests[i].untested, skipped{"host " + h.InventoryEntry.Name, "other hosts of the scroll are tested only with --host"})
 			continue
 		}
-		tests = append(tests, &test{env: env, opts: opts, current: current, err: err})
+		t := &test{env: env, opts: opts, err: err}
+		for _, path := range paths {
+			t.current = append(t.current, newVersion(loader, h.InventoryEntry, path, opts.network, &opts.selection))
+		}
+		tests, opts.selection.unloaded = append(tests, t), opts.selection.unloaded+len(paths)
 	}
-	opts.selection.unloaded = len(tests)
 	return tests, opts.validate(ctx, tests)
 }
 
-// validate sets the error of each test whose scroll has a mistake. It fails if no test is left, or for a mistake in a flag.
+// validate sets the error of each test whose scrolls have a mistake. It fails if no test is left, or for a mistake in a flag.
 func (opts *options) validate(ctx context.Context, tests []*test) error {
 	var scroll *scrolls.Scroll
 	var mistakes []error
 	for _, t := range tests {
-		if t.err == nil {
-			scroll, t.err = t.current.validate(ctx)
+		for _, v := range t.current {
+			if t.err == nil {
+				scroll, t.err = v.validate(ctx)
+			}
 		}
 		if t.err == nil && opts.from.IsSet {
-			t.commit, t.err = fleet.FindCommit(ctx, fleet.ScrollDir(t.current.path), opts.from.Value)
+			t.commit, t.err = fleet.FindCommit(ctx, fleet.ScrollDir(t.current[0].path), opts.from.Value)
 		}
 		if t.err != nil {
 			mistakes = append(mistakes, t.err)
@@ -183,7 +198,7 @@ func (opts *options) selectHosts(ctx context.Context, loader *load.Loader) ([]*s
 		return []*scrolls.Member{member}, err
 	}
 	if len(loader.Paths) == 0 && errors.Is(scrolls.CheckPath("."), scrolls.ErrNoScroll) {
-		members = slices.DeleteFunc(members, func(m *scrolls.Member) bool { return len(m.Scrolls) == 0 })
+		members = slices.DeleteFunc(members, func(m *scrolls.Member) bool { return len(m.AllScrolls()) == 0 })
 	}
 	if len(members) == 0 {
 		return []*scrolls.Member{nil}, nil

@@ -19,7 +19,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A version is a host's scroll in the working directory, or in the commit of --from.
+// A version is one of a host's scrolls in the working directory, or in the commit of --from.
 type version struct {
 	loader     *load.Loader
 	member     *scrolls.Member // nil without an inventory
@@ -30,6 +30,9 @@ type version struct {
 	successor *version
 	// keepsProtect is false where a glyph's protect would stop the test's own rollback or destroy.
 	keepsProtect bool
+
+	earlier  *version // the same scroll in the commit of --from, or nil
+	revision int      // in the container; 0 if the version is not applied
 
 	// The latest load sets these fields.
 	summary
@@ -65,12 +68,11 @@ func summarize(scroll *scrolls.Scroll) summary {
 	return s
 }
 
-func newVersion(loader *load.Loader, member *scrolls.Member, hasNetwork bool, s *selection) (*version, error) {
+func newVersion(loader *load.Loader, member *scrolls.Member, path string, hasNetwork bool, s *selection) *version {
 	if hasNetwork && loader.Inventory != nil {
 		loader.Inventory.ReplaceSensitive(placeholder) // ansible-inventory has decrypted the vaults
 	}
-	path, err := loader.ScrollPathFor(member)
-	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork, selection: s}, err
+	return &version{loader: loader, member: member, path: path, hasNetwork: hasNetwork, selection: s}
 }
 
 // placeholder returns the value of a secret that the test does not have. It contains no name, which reports would redact.
@@ -101,6 +103,17 @@ func (v *version) validate(ctx context.Context) (*scrolls.Scroll, error) {
 	v.name = scroll.Name
 	v.selection.note(scroll)
 	_, err = checkModules(scroll, v.hasNetwork)
+	return scroll, err
+}
+
+// loadAhead stands in for load while the container lacks something that an earlier scroll will bring.
+func (v *version) loadAhead(ctx context.Context) (*scrolls.Scroll, error) {
+	scroll, err := v.validate(ctx)
+	if err == nil {
+		v.summary = summarize(scroll)
+		removeUnsupported(scroll)
+		v.part = v.selection.partOf(scroll)
+	}
 	return scroll, err
 }
 
@@ -137,16 +150,12 @@ func (v *version) load(ctx context.Context, _ *fleet.Host, r fleet.RemoteSource)
 	return scroll, nil
 }
 
-// atCommit exports a commit to the directory temp, and returns its version of the scroll. The inventory and the files of
-// variables also come from that commit, if it has them.
-func (v *version) atCommit(ctx context.Context, commit fleet.Commit, temp string) (*version, error) {
-	exported, err := commit.Export(ctx, temp)
-	if err != nil {
-		return nil, err
-	}
+// atCommit returns the version of the scroll in an exported commit, or nil if the commit lacks the scroll. The inventory and the
+// files of variables also come from that commit, if it has them.
+func (v *version) atCommit(ctx context.Context, commit fleet.Commit, exported string) (*version, error) {
 	inCommit := func(path string) string { return counterpart(path, commit.Top, exported) }
 	if inCommit(v.path) == "" {
-		return nil, port.WithHint(fmt.Sprintf("read the commit %.8s: it has no %s", commit.ID, v.path), "leave out --from to test a new scroll")
+		return nil, nil
 	}
 	loader, err := v.loader.Relocated(ctx, v.path, func(path string) string { return cmp.Or(inCommit(path), path) })
 	if err != nil {
@@ -159,10 +168,7 @@ func (v *version) atCommit(ctx context.Context, commit fleet.Commit, temp string
 				"name an older host with --host, or leave out --from")
 		}
 	}
-	earlier, err := newVersion(loader, member, v.hasNetwork, v.selection)
-	if err != nil {
-		return nil, err
-	}
+	earlier := newVersion(loader, member, loader.Paths[0], v.hasNetwork, v.selection)
 	earlier.successor, earlier.keepsProtect = v, true
 	_, err = earlier.validate(ctx)
 	return earlier, err

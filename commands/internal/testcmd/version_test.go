@@ -20,10 +20,7 @@ file "/etc/a" { content = "${var.token} ${hosts.web1.vars.db.password} ${var.por
 			t.Fatal(err)
 		}
 		inventory.MarkSensitive(func(name string) bool { return name != "port" })
-		v, err := newVersion(&load.Loader{Inventory: inventory}, inventory.Member("web1"), hasNetwork, &selection{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		v := newVersion(&load.Loader{Inventory: inventory}, inventory.Member("web1"), ".", hasNetwork, &selection{})
 		scroll, err := scrolls.LoadText(scrollText, scrolls.Options{
 			Name: "web", Kinds: reconcilers.Kinds(), Facts: facts.Blank(), Inventory: inventory, Member: v.member,
 		})
