@@ -25,7 +25,7 @@ func bootWithServers(t *testing.T) workstation {
 func TestTheExampleFleetPassesWithoutAKey(t *testing.T) {
 	w := bootWithServers(t)
 	w.CopyTree("../../examples/fleet", machine.WorkDir)
-	harness.SaysAll(t, w.exits(0, "golem test"), "Passed: web as web1", "Passed: db as db1", "Passed: lb as lb1", "without a network, as 10.0.0.21")
+	harness.SaysAll(t, w.exits(0, "golem test"), "Passed: web as web1", "Passed: db as db1", "Passed: jump and lb as lb1", "without a network, as 10.0.0.21")
 }
 
 func TestTheExampleFleetHasTodaysModule(t *testing.T) {

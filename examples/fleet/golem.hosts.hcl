@@ -21,6 +21,11 @@ group "db" {
   scroll = "./db"
 }
 
+# The lists in scrolls add up, so a host of this group gets this scroll besides that of its role.
+group "jump" {
+  scrolls = ["./jump"]
+}
+
 host "web1" {
   address = "ssh://deploy@web1"
   groups  = ["web"]
@@ -41,6 +46,6 @@ host "db1" {
 
 host "lb1" {
   address = "ssh://deploy@lb1"
-  groups  = ["lb"]
+  groups  = ["lb", "jump"]
   vars    = { ip = "10.0.0.1" }
 }
