@@ -5,8 +5,8 @@
 // The journal keeps a list of Pending files, for golem status and for triggers that are added later.
 // subsystems.go has the parts of the base system that load files on request, like netplan.
 // certificates.go finds the servers that name a certificate, and objections.go reads what a server says about a reload.
-// refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, and tables.go finds
-// Postfix's unbuilt tables.
+// refusals.go has the table of known servers, lockout.go finds the services that lose access to a path, tables.go finds
+// Postfix's unbuilt tables, and zones.go the zones that BIND has not loaded.
 //
 // All of this is evidence, not proof. A source that cannot be read (no journald, no inotify, no root) yields no
 // finding and no error, but the report names an unread log. The package never changes the host. The tests with real servers are in e2e/effect.

@@ -34,6 +34,7 @@ type Monitor struct {
 	world          *port.World
 	root           rootfs.Root
 	failsLeaves    bool
+	hasBind        bool // BIND was installed before the run
 	began          time.Duration
 	batchBegan     time.Duration
 	earlier        []Pending
@@ -42,6 +43,7 @@ type Monitor struct {
 	staleAfterUndo []Finding            // warnings about rolled-back files that the service's reload did not reread
 	unitFiles      []change
 	accessChanges  []change // the files whose mode or owner changed, and not their content
+	writes         []change // each new content of any file, also by an undo; only with hasBind
 	ports          portTracker
 
 	leafState
@@ -62,6 +64,7 @@ func (f *Forecast) Monitor(ctx context.Context, w *port.World, ignore []string, 
 		earlier: f.verifiedEarlier(ctx, w), firstLogSizes: map[string]int64{}, suspended: map[string]leafState{},
 	}
 	if m.isLive() {
+		m.hasBind = !m.root.Lacks("/usr/sbin/named")
 		systemd.Observe(w.Host, m.beforeAction)
 		for _, a := range f.actions { // a package's script may stop a unit without golem
 			m.ports.track(a.unit, openFiles(m.root, a.unit))
@@ -100,6 +103,7 @@ func (m *Monitor) AddTurn(t *port.Turn) {
 		m.index = nil
 	}
 	m.addChanges(t, at)
+	m.addWrite(t, at)
 	if isSettingsTurn(t) && t.Replacement.From.Type == host.File && t.Replacement.From.SameContent(t.Replacement.To) {
 		m.accessChanges = append(m.accessChanges, change{path: file, key: changedKey(t), step: t.Step, at: at})
 	}
@@ -176,9 +180,10 @@ func (m *Monitor) newWatch(verb, unit string, open map[string]string) *watch {
 }
 
 // untouchedEarlier returns the files that earlier runs left waiting for a reload, unless this run changed them again.
+// It omits zones, for which no reload counts.
 func (m *Monitor) untouchedEarlier() []Pending {
 	return slices.DeleteFunc(slices.Clone(m.earlier), func(p Pending) bool {
-		return slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path })
+		return p.Zone != "" || slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path })
 	})
 }
 
@@ -229,6 +234,7 @@ func (m *Monitor) Undo(ctx context.Context, steps []*state.Step, failure error) 
 	for _, s := range steps {
 		isUndone[s] = true
 	}
+	m.addUndoneWrites(isUndone)
 	byUndoneStep := func(c change) bool { return isUndone[c.step] }
 	for _, p := range m.pendingFiles(m.earlier) {
 		isRestored := slices.ContainsFunc(m.changes, func(c change) bool { return c.path == p.Path && byUndoneStep(c) })
@@ -281,20 +287,27 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 		return r
 	}
 	m.BeginLeaf()
-	var unloaded, own, stored []Pending
+	var own, stored []Pending
+	zones := m.unloadedZones(ctx)
+	unloaded := slices.DeleteFunc(slices.Clone(m.earlier), func(p Pending) bool { return p.Zone == "" || slices.ContainsFunc(zones, p.isSameFile) })
 	for _, p := range slices.Concat(m.untouchedEarlier(), m.pendingFiles(m.earlier)) {
 		if i := slices.IndexFunc(m.skipped, p.isSameFile); i >= 0 {
 			s := m.skipped[i]
 			p.Needs, p.At, p.ReloadSkipped = s.Needs, max(p.At, s.At), s.ReloadSkipped
 			p.Objection, p.Obstacle, p.isUnreadable = s.Objection, s.Obstacle, s.isUnreadable
 		}
-		if !m.isLoaded(p) {
+		if !m.isLoaded(p) && !slices.ContainsFunc(zones, p.isSameFile) {
 			unloaded = append(unloaded, p)
 		}
 	}
 	isDeclared := func(p Pending) bool { return scrollOf(m.world, p.Path) != "" }
-	for _, p := range stillPending(ctx, m.world, unloaded) {
-		if p.At >= m.began || slices.ContainsFunc(m.skipped, p.isSameFile) {
+	var zoneWarnings []Finding
+	for _, p := range stillPending(ctx, m.world, append(unloaded, zones...)) {
+		switch {
+		case p.At < m.began && !slices.ContainsFunc(m.skipped, p.isSameFile):
+		case p.Zone != "":
+			zoneWarnings = append(zoneWarnings, p.describeZone(m.host))
+		default:
 			own = append(own, p)
 		}
 		p.Boot = m.host.BootID()
@@ -315,7 +328,9 @@ func (m *Monitor) Result(ctx context.Context, isRolledBack bool) (r Result) {
 	})
 	services := m.advise(m.world, own, "%s reads %s, but was not %sed afterwards.", canTrigger)
 	tables := m.unbuiltTables(m.world, m.forecast.tablesBefore, m.forecast.hasScroll)
-	r.NotInEffect = slices.Concat(lockOuts, services, tables, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx))
+	r.NotInEffect = slices.Concat(
+		lockOuts, services, zoneWarnings, tables, m.omittedCommands(), m.staleAfterUndo, m.fileWarnings(m.world), m.unitFileWarnings(ctx),
+	)
 	r.Ports = m.ports.changes(m.root, wallTime(m.began))
 	return r
 }

@@ -38,6 +38,8 @@ type Pending struct {
 	Objection string `json:"objection,omitempty"`
 	// Obstacle is a sentence on why a reload could not load the file, if a restart would not help either.
 	Obstacle string `json:"obstacle,omitempty"`
+	// Zone names the zone of BIND that has the file, if BIND has declined that one zone.
+	Zone string `json:"zone,omitempty"`
 	// Fired reports that a trigger has fired for the file, so that no later run fires the trigger again.
 	Fired bool `json:"fired,omitempty"`
 	// RemovedFrom names the scroll that had a restart_on for the change, if the same run removed that service glyph.
@@ -179,7 +181,7 @@ func stillPending(ctx context.Context, w *port.World, all []Pending) []Pending {
 			reloadCounts := p.Needs == reload || p.ReloadSkipped
 			return times[unit].started > p.At || (reloadCounts && times[unit].reloaded > p.At)
 		}
-		if p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded) {
+		if p.isMoot(w) || slices.ContainsFunc(p.candidates(), hasLoaded) || p.isZoneLoaded(ctx, w.Host) {
 			return true
 		}
 		s := p.subsystem()
@@ -203,7 +205,11 @@ func Status(ctx context.Context, w *port.World, stored string, ignore []string) 
 	byScroll, findings := map[string][]Pending{}, tableStatus(w, ignore)
 	for _, p := range stillPending(ctx, w, all) {
 		scroll := p.scroll(w)
-		byScroll[scroll] = append(byScroll[scroll], p)
+		if p.Zone != "" {
+			findings[scroll] = append(findings[scroll], p.describeZone(w.Host))
+		} else {
+			byScroll[scroll] = append(byScroll[scroll], p)
+		}
 	}
 	for scroll, own := range byScroll {
 		for _, files := range groupByUnit(own) {
