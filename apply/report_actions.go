@@ -42,7 +42,12 @@ func (all unitActions) addStarts(units []string) {
 func (all unitActions) explain(unit, reason string) { all.of(unit).reason = reason }
 
 // addTo adds the counts to the entries that the plan has led to, and an entry for each other unit that golem has acted on.
-func (all unitActions) addTo(list []UnitReport, secrets *scrolls.Secrets) []UnitReport {
+// isClean is true if nothing in the run has failed or was undone.
+func (all unitActions) addTo(list []UnitReport, isClean bool, secrets *scrolls.Secrets) []UnitReport {
+	unplanned := " in an attempt that failed, or in an undo"
+	if isClean { // the plan could not know the unit, as when a package of the same run brings it
+		unplanned = " along with another unit"
+	}
 	for _, unit := range slices.Sorted(maps.Keys(all)) {
 		a := all[unit]
 		if a.Count == (due.Count{}) && a.startError == nil {
@@ -53,7 +58,7 @@ func (all unitActions) addTo(list []UnitReport, secrets *scrolls.Secrets) []Unit
 			if a.Restarts == 0 {
 				do = due.Reload
 			}
-			list = append(list, UnitReport{Unit: unit, Do: do, Text: pastTense[do] + " in an attempt that failed, or in an undo"})
+			list = append(list, UnitReport{Unit: unit, Do: do, Text: pastTense[do] + unplanned})
 		}
 		last := len(list) - 1
 		for list[last].Unit != unit {

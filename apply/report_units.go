@@ -51,7 +51,15 @@ func (e *engine) verifiedUnitReports(ctx context.Context) []UnitReport {
 			u.Text = strings.TrimSuffix(u.Text, unchangedSuffix) + "; it is not running now"
 		}
 	}
-	return e.report.unitActions.addTo(list, &e.Host.Secrets)
+	return e.report.unitActions.addTo(list, e.report.isClean(), &e.Host.Secrets)
+}
+
+// isClean reports whether each leaf has succeeded at its first attempt, without a recovery or a rollback.
+func (r *Report) isClean() bool {
+	hasFailed := func(l *LeafReport) bool {
+		return l.Attempts > 1 || l.isRepeated || l.undoneSteps > 0 || len(l.Failures) > 0
+	}
+	return r.Recovered == nil && len(r.RolledBackFor) == 0 && !slices.ContainsFunc(r.Leaves, hasFailed)
 }
 
 // unitReports lists the units whose change was applied, and then those whose change was undone.
