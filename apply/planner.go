@@ -129,7 +129,7 @@ func (pl *planner) checkNewAddresses(ctx context.Context, w *port.World, declare
 	usual := w.Timeout
 	defer func() { w.Timeout = usual }()
 	w.Timeout = cmp.Or(pl.longestTimeout(declared), usual)
-	return pl.addresses.Check(ctx, w, declared, snap.Applied)
+	return pl.addresses.Check(ctx, w, declared, snap.Applied, pl.Journal)
 }
 
 // warn adds warnings about declared glyphs to the plan and to the report.

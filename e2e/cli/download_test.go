@@ -87,6 +87,12 @@ func TestANewURLWithTheOldChecksumIsDownloadedOnce(t *testing.T) {
 			apply(0, 1, "/mirror/1.0.tgz", "two")
 			apply(0, 0, "/mirror/1.0.tgz", "three")
 			run(0, 0, "rollback", "--auto-approve", "--to", "1")
+
+			// After a destroy, the journal still has the bytes. They stand only for the URLs that gave them.
+			run(0, 0, "destroy", "--auto-approve")
+			harness.SaysAll(t, apply(3, 1, "/1.1.tgz", "one"), oldSum, sumOf(versions["/1.1.tgz"]))
+			apply(0, 0, "/1.0.tgz", "one")
+
 			server.Close()
 			harness.Says(t, apply(0, 0, "/1.1.tgz", "one"), "The source is new, and its sha256 is not")
 		})

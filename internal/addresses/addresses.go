@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"golem/reconcilers/fetch"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -33,8 +35,12 @@ func addressOf(g *scrolls.Glyph) address {
 
 // Check downloads the declared URLs whose checksum golem knows from another source. It returns a warning for each server
 // that gives no answer, and a port.UnavailableError for the first that gives other bytes or an error.
-func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.Glyph, applied []state.Applied) (warnings []port.Warning, _ error) {
-	for _, g := range withNewAddress(declared, applied) {
+func (c *Checker) Check(ctx context.Context, w *port.World, declared []*scrolls.Glyph, applied []state.Applied, past History) (warnings []port.Warning, _ error) {
+	suspect, err := withNewAddress(declared, applied, past)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range suspect {
 		err := c.download(ctx, w, g)
 		switch down, isDownload := errors.AsType[*fetch.DownloadError](err); {
 		case err == nil:
@@ -65,8 +71,16 @@ func (c *Checker) download(ctx context.Context, w *port.World, g *scrolls.Glyph)
 	return c.results[a]
 }
 
+// A History has the earlier revisions of a host's scrolls, and the contents that they used.
+type History interface {
+	host.Blobs
+	Revisions(lineage string) ([]*state.Revision, error)
+	Revision(lineage string, number int) (*state.Revision, error)
+}
+
 // withNewAddress returns the declared glyphs whose URL is not applied with its checksum, while another source has that checksum.
-func withNewAddress(declared []*scrolls.Glyph, applied []state.Applied) []*scrolls.Glyph {
+// The other source may be one that is no longer applied, if the journal still has its bytes.
+func withNewAddress(declared []*scrolls.Glyph, applied []state.Applied, past History) (suspect []*scrolls.Glyph, _ error) {
 	var remote []*scrolls.Glyph
 	for _, g := range declared {
 		if a := addressOf(g); a.url != "" && a.sum != "" {
@@ -74,7 +88,7 @@ func withNewAddress(declared []*scrolls.Glyph, applied []state.Applied) []*scrol
 		}
 	}
 	if len(remote) == 0 {
-		return nil
+		return nil, nil
 	}
 	isApplied, urlsBySum := map[address]bool{}, map[string][]string{}
 	for _, one := range applied {
@@ -85,8 +99,50 @@ func withNewAddress(declared []*scrolls.Glyph, applied []state.Applied) []*scrol
 		a := addressOf(g)
 		urlsBySum[a.sum] = append(urlsBySum[a.sum], a.url)
 	}
-	return slices.DeleteFunc(remote, func(g *scrolls.Glyph) bool {
+	readEarlier := sync.OnceValues(func() (map[string][]string, error) { return earlierURLs(past) })
+	for _, g := range remote {
 		a := addressOf(g)
-		return isApplied[a] || !slices.ContainsFunc(urlsBySum[a.sum], func(url string) bool { return url != a.url })
-	})
+		switch {
+		case isApplied[a]:
+		case slices.ContainsFunc(urlsBySum[a.sum], func(url string) bool { return url != a.url }):
+			suspect = append(suspect, g)
+		case hasBytes(past, a.sum):
+			earlier, err := readEarlier()
+			if err != nil {
+				return nil, err
+			}
+			if urls := earlier[a.sum]; len(urls) > 0 && !slices.Contains(urls, a.url) {
+				suspect = append(suspect, g)
+			}
+		}
+	}
+	return suspect, nil
+}
+
+func hasBytes(past History, sum string) bool {
+	kept, _, err := past.OpenBlob(sum)
+	return err == nil && kept.Close() == nil
+}
+
+// earlierURLs returns, by checksum, the sources of all revisions.
+func earlierURLs(past History) (map[string][]string, error) {
+	revisions, err := past.Revisions("")
+	if err != nil {
+		return nil, err
+	}
+	urlsBySum := map[string][]string{}
+	for _, listed := range revisions {
+		revision, err := past.Revision(listed.Lineage, listed.Number)
+		if err != nil {
+			return nil, err
+		}
+		for _, leaf := range revision.Declared {
+			for _, g := range leaf.Glyphs {
+				if a := addressOf(g); a.sum != "" && !slices.Contains(urlsBySum[a.sum], a.url) {
+					urlsBySum[a.sum] = append(urlsBySum[a.sum], a.url)
+				}
+			}
+		}
+	}
+	return urlsBySum, nil
 }
