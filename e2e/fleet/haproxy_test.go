@@ -73,7 +73,7 @@ func TestAClientOfHAProxyLosesNoRequest(t *testing.T) {
 	f.hosts["web2"].Must("systemctl", "stop", "nginx")
 	f.awaitServers("web1=UP web2=DOWN")
 	event("a release while one host is broken", func() {
-		harness.Says(t, release(0, "4", "--batch", "1"), "BATCH HOSTS PLAN 1 web2")
+		harness.Says(t, release(0, "4", "--batch", "1"), "BATCH HOSTS SCROLL PLAN 1 web2")
 	})
 
 	f.write(f.dir+"/golem.hosts.hcl", inventory+blockOfWeb3(t))
