@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,13 +15,9 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// evalAttribute evaluates one argument of a block, and stores its value in g.
+// evalAttribute evaluates one of the kind's arguments, and stores its value in g.
 func (r *glyphReader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
 	spec := kind.attrs[attr.Name]
-	if spec == nil {
-		r.failUnknownAttribute(kind, attr)
-		return
-	}
 	g.setAttrRange(attr.Name, attr.Expr.Range())
 	if text, ok := r.literalString(attr.Expr, spec); ok {
 		if g.Attrs[attr.Name] = text; spec.Secret {
@@ -46,6 +40,7 @@ func (r *glyphReader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.At
 		g.deleteAttrRange(attr.Name)
 		return
 	}
+	spec = spec.asNameList(value)
 	typed, why := convertTo(value, spec, secret)
 	if why != "" {
 		r.log.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.withArticle("a"),
@@ -99,18 +94,6 @@ func (r *glyphReader) literalString(expr hclsyntax.Expression, spec *Attr) (stri
 	}
 	text := literal.Val.AsString()
 	return text, len(text)+valueCost <= r.budget.limits.valueSize
-}
-
-func (r *glyphReader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
-	known := slices.Clone(metaArguments)
-	switch {
-	case kind.isCheck:
-		known = []string{"for_each", "when"}
-	case kind.isData:
-		known = nil
-	}
-	known = slices.AppendSeq(known, maps.Keys(kind.attrs))
-	r.log.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, suggestArgument(attr.Name, known)), attr.NameRange)
 }
 
 // convertTo converts a value to the attribute's type. If that fails, it returns the reason.

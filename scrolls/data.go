@@ -108,10 +108,11 @@ func (r *dataReader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Bloc
 func (r *dataReader) readDataBlock(block *hclsyntax.Block) cty.Value {
 	kind := r.dataKinds[block.Labels[0]]
 	unknown := cty.UnknownVal(cty.Map(cty.String))
-	g := r.glyphs.evalGlyph(block, kind.kindInfo, block.Labels[1], r.exprs.ctx)
-	if g == nil {
-		return unknown // the error is already reported
+	glyphs, ok := r.glyphs.evalGlyphs(block, kind.kindInfo, block.Labels[1], r.exprs.ctx)
+	if !ok || r.unknown.followsError { // after an error, the block's program could get a value that a validation has refused
+		return unknown
 	}
+	g := glyphs[0]
 	name := strings.TrimPrefix(r.exprs.module.path+"/data."+strings.Join(block.Labels, "."), "/")
 	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || g.hasSensitive()}
 	if at := slices.IndexFunc(r.all, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {

@@ -34,6 +34,7 @@ type evaluator struct {
 	traced      map[contextRoot]map[string]cty.Value
 	hasStandIns bool // a secret is postponed (see stand_ins.go)
 	passedPaths []*passedPath
+	comparisons comparisonLog
 	// templateFailures has the errors in template files, by the text that templatefile returned for them.
 	templateFailures map[string]*templateFailure
 	// neededHostFile is set if the current expression tried to read a remote file. jinjaUses are those of its templates.
@@ -48,7 +49,7 @@ func newEvaluator(o *Options, kinds kindIndex) *evaluator {
 	budget := newBudget(o, log)
 	return &evaluator{
 		opts: o, kinds: kinds, log: log, unknown: unknown, budget: budget, files: newSourceFiles(o, log, budget),
-		facts: hostValue(*o), secrets: newSecretTracker(),
+		facts: hostValue(*o), secrets: newSecretTracker(), comparisons: comparisonLog{},
 		traced: map[contextRoot]map[string]cty.Value{}, templateFailures: map[string]*templateFailure{},
 	}
 }
@@ -71,7 +72,8 @@ func (e *evaluator) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.V
 	if !e.budget.checkValueSize(value, expr.Range()) {
 		return value, false
 	}
-	e.recordOfflineExpr(expr, value)
+	e.excuseIfUnknown(expr, value)
+	e.judgeComparisons(expr, ctx, expr.Range().Filename, nil)
 	e.secrets.collect(e.module, expr, ctx, value)
 	return value, true
 }

@@ -28,6 +28,8 @@ type glyphReader struct {
 	enclosingUses []OutputUse
 	skipped       []Skipped // Scroll.Skipped
 	isSkipped     map[Skipped]bool
+	// disabled and disabledInModules are Scroll.Disabled and Scroll.DisabledInModules.
+	disabled, disabledInModules int
 }
 
 func newGlyphReader(e *evaluator) *glyphReader {
@@ -49,12 +51,7 @@ func (r *glyphReader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
 
 func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
 	var all []*Glyph
-	each := block.Body.Attributes["for_each"]
-	isNamedByLabel := kind.LabelAttr != "" && !kind.Divided && block.Body.Attributes[kind.LabelAttr] == nil
-	if each != nil && isNamedByLabel {
-		r.log.fail("Missing argument", fmt.Sprintf("A label is the same for all that for_each makes, and would name them all: write %s = … with each.key in it.", kind.LabelAttr), each.NameRange)
-		return nil
-	}
+	isNamed := r.checkInstancesAreNamed(block, kind)
 	unknownBefore := r.unknown.forEachCount
 	instances := r.exprs.instances(block)
 	if len(instances) == 0 {
@@ -62,33 +59,50 @@ func (r *glyphReader) evalInstances(block *hclsyntax.Block, kind *kindInfo, labe
 	}
 	for _, i := range instances {
 		if i.isDisabled {
-			r.recordSkipped(block, i.ctx)
+			r.recordDisabled(block, i.ctx)
 			continue
 		}
 		if !i.hasKey && !r.budget.countDeclared(1, block.DefRange()) {
 			return all
 		}
-		g := r.evalGlyph(block, kind, label, i.ctx)
-		if g == nil {
+		glyphs, ok := r.evalGlyphs(block, kind, label, i.ctx)
+		if !ok || !isNamed {
 			return all // the other instances would repeat the error
 		}
-		if len(g.unknownAttrs) > 0 {
+		if len(glyphs) == 0 || len(glyphs[0].unknownAttrs) > 0 {
 			r.recordSkipped(block, i.ctx)
 		}
-		g.Each = i.key
-		if !kind.isCheck {
-			g.Uses = r.glyphUses(block, kind, i)
-		} else if r.exprs.hasStandIns {
-			g.Uses = onlyStandIns(r.glyphUses(block, kind, i))
+		for _, g := range glyphs {
+			g.Each = i.key
+			if !kind.isCheck {
+				g.Uses = r.glyphUses(block, kind, i)
+			} else if r.exprs.hasStandIns {
+				g.Uses = onlyStandIns(r.glyphUses(block, kind, i))
+			}
 		}
-		all = append(all, g)
+		all = append(all, glyphs...)
 	}
 	r.previewBlock(block, kind, instances, r.unknown.forEachCount > unknownBefore)
 	return all
 }
 
-// evalGlyph evaluates one instance of a block. It returns nil after recording an error.
-func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) *Glyph {
+// checkInstancesAreNamed records an error and returns false if the instances of a block would all have its label as their name.
+func (r *glyphReader) checkInstancesAreNamed(block *hclsyntax.Block, kind *kindInfo) bool {
+	if !kind.lacksInstanceNames(block) {
+		return true
+	}
+	detail := "A label is the same for all that for_each makes, and would name them all. Write " + kind.LabelAttr
+	if kind.attrs[kind.LabelAttr].Several {
+		detail += fmt.Sprintf(` = each.key. Or drop for_each, and write %s = ["a", "b"].`, kind.LabelAttr)
+	} else {
+		detail += " = each.key, or a text with ${each.key} in it."
+	}
+	r.log.fail("Missing argument", detail, block.Body.Attributes["for_each"].NameRange)
+	return false
+}
+
+// evalGlyphs evaluates one instance of a block, which is one glyph unless its name is a list. ok is false after an error.
+func (r *glyphReader) evalGlyphs(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) (all []*Glyph, ok bool) {
 	g := &Glyph{
 		Kind: kind.Name, Version: kind.Version, Label: label, Attrs: Attrs{}, At: block.DefRange(),
 		attrRanges: make([]attrRange, 0, len(block.Body.Attributes)+1),
@@ -98,15 +112,35 @@ func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label st
 		r.log.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), blockHint(inner.Type)), inner.DefRange())
 	}
 	for _, name := range sortedAttrs(block.Body) {
-		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !r.readMetaArgument(g, kind, attr, ctx) {
+		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil {
 			r.evalAttribute(g, kind, attr, ctx)
+		} else if !r.readMetaArgument(g, kind, attr, ctx) {
+			r.readUnknownAttribute(g, kind, block, attr, ctx)
 		}
 	}
-	r.setLabelAttribute(g, kind, block)
-	r.checkRequired(g, kind)
-	if r.log.diags[before:].HasErrors() {
-		return nil
+	r.setLabelAttributes(g, kind, block)
+	if kind.lacksInstanceNames(block) { // the label is not meant as the name, so do not judge it
+		delete(g.Attrs, kind.LabelAttr)
+		g.unknownAttrs = append(g.unknownAttrs, kind.LabelAttr)
 	}
+	r.checkRequired(g, kind)
+	r.checkNameList(g, kind)
+	isWhole := !r.log.diags[before:].HasErrors()
+	r.markSecrets(g, kind)
+	all = kind.splitByName(g, block)
+	for _, one := range all {
+		if !isWhole || (len(one.unknownAttrs) > 0 && r.unknown.followsError) {
+			r.validateKnownArguments(one, kind, block, ctx)
+		}
+		if isWhole {
+			r.finishGlyph(one, kind, block, ctx)
+		}
+	}
+	return all, !r.log.diags[before:].HasErrors()
+}
+
+// markSecrets records which arguments of g are sensitive.
+func (r *glyphReader) markSecrets(g *Glyph, kind *kindInfo) {
 	if kind.Secret != nil {
 		for _, attr := range kind.Secret(g.Attrs) {
 			g.Secret = append(g.Secret, attr)
@@ -119,33 +153,38 @@ func (r *glyphReader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label st
 	slices.Sort(g.Secret)
 	g.Secret = slices.Compact(g.Secret)
 	r.exprs.secrets.annotate(g)
+}
+
+// finishGlyph validates a glyph whose arguments have no errors, and sets its key.
+func (r *glyphReader) finishGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
 	if len(g.unknownAttrs) > 0 {
 		r.qualifyNames(g, kind)
 		g.Key = keyIfKnown(g, kind)
-		return g
+		return
 	}
-	r.validateGlyph(g, kind, block, ctx)
-	if r.log.diags[before:].HasErrors() {
-		return nil
+	if problems := kind.problemsOf(g); len(problems) > 0 {
+		r.reportProblems(g, problems, block, ctx)
+		return
 	}
 	r.warnOfCRShebangs(g)
 	r.qualifyNames(g, kind)
 	parts := kind.Identity(g.Attrs)
 	r.checkIdentity(g, kind, parts)
 	g.Key = kind.KeyOf(g.Attrs)
-	return g
 }
 
-// setLabelAttribute sets the kind's LabelAttr to the block's label, unless the block sets that attribute itself.
-func (r *glyphReader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
-	if kind.LabelAttr == "" {
-		return
+// setLabelAttributes gives the block's label to the attributes that default to it, unless the block sets them itself.
+func (r *glyphReader) setLabelAttributes(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
+	for i := range kind.Attrs {
+		name := kind.Attrs[i].Name
+		if !kind.takesLabel(&kind.Attrs[i], g.Label) {
+			continue
+		}
+		if _, written := g.Where(name); !written {
+			g.Attrs[name] = g.Label
+			g.setAttrRange(name, block.LabelRanges[0])
+		}
 	}
-	if _, written := g.Where(kind.LabelAttr); written {
-		return
-	}
-	g.Attrs[kind.LabelAttr] = g.Label
-	g.setAttrRange(kind.LabelAttr, block.LabelRanges[0])
 }
 
 // qualifyNames prefixes the current module's path to the name of a non-global glyph with Kind.Local, like a command,
@@ -163,26 +202,25 @@ func (r *glyphReader) qualifyNames(g *Glyph, kind *kindInfo) {
 // checkRequired reports all missing required arguments in one error.
 func (r *glyphReader) checkRequired(g *Glyph, kind *kindInfo) {
 	var missing []string
-	for _, spec := range kind.Attrs {
-		if _, ok := g.Where(spec.Name); spec.Required && !ok {
-			missing = append(missing, strconv.Quote(spec.Name))
+	lines := ""
+	for i := range kind.Attrs {
+		spec := &kind.Attrs[i]
+		if _, ok := g.Where(spec.Name); spec.isNeeded() && !ok {
+			missing, lines = append(missing, strconv.Quote(spec.Name)), lines+"\n  "+spec.Name+" = "+exampleValue(spec)
 		}
 	}
 	switch len(missing) {
 	case 0:
 	case 1:
-		r.log.fail("Missing argument", fmt.Sprintf("%s needs the argument %s.", kind.withArticle("A"), missing[0]), g.At)
+		r.log.fail("Missing argument", fmt.Sprintf("%s needs the argument %s. Write:%s", kind.withArticle("A"), missing[0], lines), g.At)
 	default:
-		r.log.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s.", kind.withArticle("A"), strings.Join(missing, " and ")), g.At)
+		r.log.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s. Write:%s", kind.withArticle("A"), strings.Join(missing, " and "), lines), g.At)
 	}
 }
 
-// validateGlyph runs Kind.Check, and reports each problem at its argument, with the values of the variables used there.
-func (r *glyphReader) validateGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
-	if kind.Check == nil {
-		return
-	}
-	for _, problem := range kind.Check(g.Attrs) {
+// reportProblems reports each problem of Kind.Check at its argument, with the values of the variables used there.
+func (r *glyphReader) reportProblems(g *Glyph, problems []Problem, block *hclsyntax.Block, ctx *hcl.EvalContext) {
+	for _, problem := range problems {
 		at := g.At
 		d := &hcl.Diagnostic{Severity: hcl.DiagError, Summary: problem.Summary, Detail: problem.Detail, Subject: &at}
 		if where, ok := g.Where(problem.Attr); ok {

@@ -69,6 +69,8 @@ var (
 		"abspath":         localPathHint,
 		"pathexpand":      localPathHint,
 		"rsadecrypt":      "It is for passwords that a cloud hands out. Give the password as a sensitive variable.",
+		"env":             environmentHint,
+		"getenv":          environmentHint,
 		"ephemeralasnull": "There are no ephemeral values.",
 		"list":            "A list is written [a, b]; tolist(…) makes one of a set.",
 		"map":             "A map is written { a = b }; tomap(…) makes one of an object.",
@@ -78,6 +80,7 @@ var (
 
 const (
 	notRepeatableHint = "It would give another value each time, and a plan must be repeatable."
+	environmentHint   = `A scroll reads the environment through its variables: declare variable "x" {}, write var.x, and set GOLEM_VAR_x.`
 	localPathHint     = "It would put the paths of this machine into the scroll. Use path.module or path.root."
 	orderHint         = `golem applies glyphs in the order written: put this one after what it needs. A scroll block takes needs = ["code"].`
 	commandOutputHint = `A command glyph has no output. Use a data block: data "command" "NAME" { run = […] } gives data.command.NAME.stdout.`
@@ -89,6 +92,9 @@ func hintFor(words map[string]string, word string) string { return withLeadingSp
 // blockHint returns the hint for a block type of another tool with a leading space, or "".
 func blockHint(given string) string {
 	if e, ok := othertools.Find(given); ok {
+		if example := e.Example(); example != "" {
+			return fmt.Sprintf(" %s\n%s\nMore: golem explain %s", e.Hint, example, e.Topic)
+		}
 		return fmt.Sprintf(" %s More: golem explain %s", e.Hint, e.Topic)
 	}
 	return hintFor(blockHints, given)
@@ -245,11 +251,13 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 	switch meant := didYouMean(name, there); {
 	case len(there) == 0:
 		return text + ", which is empty."
+	case traversal.RootName() == "host" && othertools.Fact(name) != "":
+		return fmt.Sprintf("%s. Write host.%s.", text, othertools.Fact(name))
 	case meant != "":
 		return text + "." + meant
 	case members[there[0]].Type().IsObjectType() && members[there[0]].Type().HasAttribute(name): // like a module with for_each
 		return fmt.Sprintf("%s. Choose one of its keys first, as in %s[%q].%s.", text, formatReference(traversal[:at]), there[0], name)
-	case len(there) > most:
+	case len(there) > most && traversal.RootName() != "host":
 		return fmt.Sprintf("%s, which has %s and %d more.", text, strings.Join(there[:most], ", "), len(there)-most)
 	}
 	return fmt.Sprintf("%s, which has %s.", text, strings.Join(there, ", "))

@@ -45,10 +45,10 @@ func unknownFacts(facts cty.Value) cty.Value {
 // offlineReason explains why values are unknown under Options.Offline.
 const offlineReason = "there is no connection to it"
 
-// recordOfflineExpr records that an expression is unknown under Options.Offline, so that errors about its value are
-// suppressed.
-func (e *evaluator) recordOfflineExpr(expr hcl.Expression, value cty.Value) {
-	if e.opts.Offline && !value.IsWhollyKnown() {
-		e.unknown.offlineExprs[expr.Range()] = true
+// excuseIfUnknown records that an expression is unknown under Options.Offline or after an error, so that errors about its
+// value are suppressed.
+func (e *evaluator) excuseIfUnknown(expr hcl.Expression, value cty.Value) {
+	if (e.opts.Offline || e.unknown.followsError) && !value.IsWhollyKnown() {
+		e.unknown.excusedExprs[expr.Range()] = true
 	}
 }

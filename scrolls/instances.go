@@ -22,11 +22,20 @@ type instance struct {
 	uses       []OutputUse // module outputs that the block's for_each and when use
 }
 
-// instances evaluates a block's for_each and when. It returns nil if for_each is empty, unknown or invalid.
+// instances evaluates a block's for_each and when. It returns nil if for_each is empty or unknown. If an error is the cause,
+// it returns one instance with an unknown each, so that the errors in the block are found too.
 func (e *evaluator) instances(block *hclsyntax.Block) []instance {
 	all := []instance{{ctx: e.ctx}}
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
+		before, unknownBefore := len(e.log.diags), e.unknown.forEachCount
 		all = e.evalForEach(attr)
+		hasError := e.log.diags[before:].HasErrors() || (e.unknown.followsError && e.unknown.forEachCount > unknownBefore)
+		if hasError && !e.budget.isOverLimit {
+			e.log.goOnAfterErrors()
+			ctx := e.ctx.NewChild()
+			ctx.Variables = map[string]cty.Value{"each": eachValue(cty.UnknownVal(cty.String), cty.DynamicVal)}
+			all = []instance{{key: "…", hasKey: true, ctx: ctx}}
+		}
 	}
 	e.traceInstances(block, all)
 	when := block.Body.Attributes["when"]
@@ -66,7 +75,7 @@ func (e *evaluator) evalForEach(attr *hclsyntax.Attribute) []instance {
 	case !value.IsKnown():
 		return wrong("It is not known.")
 	case t.IsTupleType() || t.IsListType():
-		return wrong("It is a list, which has no keys that stay when it changes. Make it a set with toset(…), or a map.")
+		return wrong("It is a list, which has no keys that stay when it changes. Make it a map, or a set:\n  for_each = toset(%s)", e.files.shownSource(attr.Expr))
 	case t.IsSetType() && t.ElementType() != cty.String && value.LengthInt() > 0, !t.IsSetType() && !t.IsMapType() && !t.IsObjectType():
 		return wrong("It must be a map, an object or a set of strings, but it is %s.", describeType(t))
 	}

@@ -61,6 +61,9 @@ func (c *keyChecker) mergeDuplicate(g, other *Glyph) bool {
 		return true
 	case g.At == other.At:
 		c.log.fail("Duplicate glyph", fmt.Sprintf("for_each makes %s for the keys %q and %q. Let what names it hold each.key.", g.Key, other.Each, g.Each), g.At)
+	case c.kinds[g.Kind].Divided && g.Label == other.Label && g.Attrs[c.kinds[g.Kind].LabelAttr] == g.Label:
+		c.log.failConflict(g.At, other.At, "Duplicate glyph", fmt.Sprintf("%s is declared twice, with different contents. To have both, give each its own %s = \"…\".",
+			g.Key, c.kinds[g.Kind].LabelAttr))
 	default:
 		c.log.failConflict(g.At, other.At, "Duplicate glyph", fmt.Sprintf("%s is declared twice, with different contents. Remove one of the two.", g.Key))
 	}

@@ -86,6 +86,11 @@ type Attr struct {
 	Name     string
 	Type     cty.Type
 	Required bool
+	// FromLabel marks a path that defaults to the block's label if that is absolute, and is required otherwise.
+	FromLabel bool
+	// Several lets the kind's LabelAttr be a list, which declares one glyph for each member. OfOne marks an argument that
+	// a list of several cannot have.
+	Several, OfOne bool
 	// Exact disables type conversion. For example, a file mode written as a number would not mean its octal digits.
 	Exact bool
 	// Keys marks a list of other glyphs' keys, such as a trigger.

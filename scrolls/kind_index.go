@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
 // kindInfo is a Kind with its attributes indexed by name.
@@ -27,6 +29,28 @@ func (k *kindInfo) withArticle(article string) string {
 		return article + fmt.Sprintf(" data %q block", k.Name)
 	}
 	return article + " " + k.Name
+}
+
+// takesLabel reports whether an argument defaults to a block's label.
+func (k *kindInfo) takesLabel(spec *Attr, label string) bool {
+	return spec.Name == k.LabelAttr || (spec.FromLabel && strings.HasPrefix(label, "/"))
+}
+
+// lacksInstanceNames reports whether a block has a for_each, but only its label to name the resource.
+func (k *kindInfo) lacksInstanceNames(block *hclsyntax.Block) bool {
+	isNamedByLabel := k.LabelAttr != "" && !k.Divided && block.Body.Attributes[k.LabelAttr] == nil
+	return isNamedByLabel && block.Body.Attributes["for_each"] != nil
+}
+
+// isNeeded reports whether every glyph must have the argument.
+func (a *Attr) isNeeded() bool { return a.Required || a.FromLabel }
+
+// problemsOf returns the result of Kind.Check, if the kind has one.
+func (k *kindInfo) problemsOf(g *Glyph) []Problem {
+	if k.Check == nil {
+		return nil
+	}
+	return k.Check(g.Attrs)
 }
 
 // A kindIndex holds the kinds of glyphs, or those of checks, by name.

@@ -66,19 +66,22 @@ func newLoader(o Options) *loader {
 	return l
 }
 
-// evaluate runs the phases that follow the parsing. It stops after the first phase that records an error.
+// evaluate runs the phases that follow the parsing. An error stops none of them, so that one load finds all errors.
 func (l *loader) evaluate(root *hclsyntax.Body, varFiles []string) error {
-	if err := l.modules.loadRoot(root, varFiles); err != nil || l.log.diags.HasErrors() {
+	if err := l.modules.loadRoot(root, varFiles); err != nil || l.budget.isOverLimit {
 		return err
 	}
-	if err := l.tree.readRoot(root); err != nil || l.log.diags.HasErrors() {
+	if err := l.tree.readRoot(root); err != nil || l.budget.isOverLimit {
 		return err
 	}
 	l.isWritten = hasGlyphsOrModules(root)
-	l.tree.checkEmpty(root)
+	hasAllGlyphs := !l.log.diags.HasErrors()
 	keys := &keyChecker{kinds: l.exprs.kinds, log: l.log, leaves: l.tree.leaves}
 	keys.checkKeys()
-	keys.markAdopted(l.tree.adoptions)
+	if hasAllGlyphs {
+		l.tree.checkEmpty(root)
+		keys.markAdopted(l.tree.adoptions)
+	}
 	return nil
 }
 
@@ -88,6 +91,7 @@ func (l *loader) run(phases func() error) (*Scroll, error) {
 		return nil, err
 	}
 	l.exprs.warnOfPassedPaths()
+	l.exprs.comparisons.warn(l.log)
 	l.files.warnOfFiles()
 	if l.log.diags.HasErrors() {
 		report := l.log.report(l.files.byName)
@@ -103,6 +107,7 @@ func (l *loader) buildScroll() *Scroll {
 		Name: l.tree.name, Defaulted: l.tree.isDefaultName, Leaves: l.tree.leaves, Open: l.tree.openCount,
 		Placeholders: l.variables.placeholders,
 		BlankFiles:   l.variables.blankFiles, Data: l.data.all, Policies: l.policies.byPath, Skipped: l.glyphs.skipped,
+		Disabled: l.glyphs.disabled, DisabledInModules: l.glyphs.disabledInModules,
 		Written: l.isWritten, Warnings: l.log.sortedWarnings(), parsed: l.opts.Parsed,
 	}
 	if l.opts.Member != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 )
@@ -75,8 +76,7 @@ func newModuleLoader(e *evaluator, variables *variableReader, data *dataReader) 
 	}
 }
 
-// loadRoot evaluates the variables, locals, modules and outputs of the root module. It stops after the first step that
-// records an error.
+// loadRoot evaluates the variables, locals, modules and outputs of the root module.
 func (m *moduleLoader) loadRoot(root *hclsyntax.Body, varFiles []string) error {
 	dir, err := filepath.EvalSymlinks(m.files.dir)
 	if err != nil {
@@ -86,20 +86,24 @@ func (m *moduleLoader) loadRoot(root *hclsyntax.Body, varFiles []string) error {
 	if err := m.variables.resolveVariables(root, varFiles); err != nil {
 		return err
 	}
-	if !m.log.diags.HasErrors() {
-		m.resolveNames(root)
-	}
-	if !m.log.diags.HasErrors() {
-		m.variables.runLateValidations()
-	}
-	if !m.log.diags.HasErrors() {
-		m.readOutputs(root)
-	}
+	m.evalDefinitions(root)
 	return nil
 }
 
+// evalDefinitions evaluates the locals, data blocks, child modules and outputs of the current module, once its variables
+// have their values.
+func (m *moduleLoader) evalDefinitions(body *hclsyntax.Body) {
+	for _, step := range []func(){func() { m.resolveNames(body) }, m.variables.runLateValidations, func() { m.readOutputs(body) }} {
+		m.log.goOnAfterErrors()
+		if !m.budget.isOverLimit {
+			step()
+		}
+	}
+	m.log.goOnAfterErrors()
+}
+
 // loadModule loads the module of the scroll block at path, and evaluates its variables, locals and outputs. It returns
-// nil after recording an error.
+// nil if the module cannot be read or refuses its inputs, because errors in its glyphs would only follow from that.
 func (m *moduleLoader) loadModule(block *hclsyntax.Block, path string) *scope {
 	before := len(m.log.diags)
 	attr := block.Body.Attributes["source"]
@@ -127,16 +131,13 @@ func (m *moduleLoader) loadModule(block *hclsyntax.Block, path string) *scope {
 	defer leave()
 	m.checkModuleArguments(body)
 	m.assignInputs(block, inputs)
-	if !m.log.diags[before:].HasErrors() {
-		m.resolveNames(body)
-	}
-	if !m.log.diags[before:].HasErrors() {
-		m.variables.runLateValidations()
-	}
 	if m.log.diags[before:].HasErrors() {
 		return nil
 	}
-	m.readOutputs(body)
+	m.evalDefinitions(body)
+	if slices.ContainsFunc(m.log.diags[before:], func(d *hcl.Diagnostic) bool { return d.Summary == invalidVariable }) {
+		return nil
+	}
 	return s
 }
 

@@ -37,6 +37,8 @@ type scrollGraph struct {
 type needsResolver struct {
 	kinds kindIndex
 	log   *problemLog
+	// followsError is true if a module may have failed to load, so that the scrolls in it are unknown.
+	followsError bool
 
 	scrollGraph
 	leaves []*Leaf
@@ -74,6 +76,9 @@ func (t *treeReader) readNeeds(block *hclsyntax.Block, path, argument string) (a
 func (r *needsResolver) resolveNeeds() []*Leaf {
 	for _, n := range r.needs {
 		paths, known := r.findNeeded(n)
+		if !known && r.followsError && strings.Contains(n.name, "/") {
+			continue
+		}
 		if !known {
 			var labels []string
 			for _, p := range r.children[r.parents[n.scroll]] {

@@ -68,7 +68,7 @@ func TestNoPhaseHoldsTheLoader(t *testing.T) {
 func TestTheLogDropsErrorsAboutOfflineValuesAndSortsWarnings(t *testing.T) {
 	at := func(offset int) hcl.Range { return hcl.Range{Filename: "web.hcl", Start: hcl.Pos{Byte: offset}} }
 	unknown := newUnknownValues(true)
-	unknown.offlineExprs[at(1)] = true
+	unknown.excusedExprs[at(1)] = true
 	log := newProblemLog(unknown)
 	log.fail("Offline", "", at(1))
 	log.fail("Known", "", at(2))

@@ -59,9 +59,11 @@ func (r *glyphReader) previewBlock(block *hclsyntax.Block, kind *kindInfo, insta
 		switch {
 		case i.isDisabled, when != nil && m.preview(when.Expr).RawEquals(cty.False):
 		case kind.isCheck:
-			p.Checks = append(p.Checks, r.previewGlyph(m, block, kind))
+			p.Checks = append(p.Checks, r.previewGlyphs(m, block, kind)...)
 		default:
-			p.Glyphs = r.kinds.appendWithImplied(p.Glyphs, r.previewGlyph(m, block, kind))
+			for _, g := range r.previewGlyphs(m, block, kind) {
+				p.Glyphs = r.kinds.appendWithImplied(p.Glyphs, g)
+			}
 		}
 	}
 }
@@ -79,11 +81,9 @@ func (r *glyphReader) instancesWithTokens(values map[string]cty.Value) []instanc
 	return all
 }
 
-func (r *glyphReader) previewGlyph(m masker, block *hclsyntax.Block, kind *kindInfo) *Glyph {
+func (r *glyphReader) previewGlyphs(m masker, block *hclsyntax.Block, kind *kindInfo) []*Glyph {
 	g := &Glyph{Kind: kind.Name, Label: block.Labels[0], Attrs: Attrs{}}
-	if kind.LabelAttr != "" {
-		g.Attrs[kind.LabelAttr] = g.Label
-	}
+	r.setLabelAttributes(g, kind, block)
 	for _, name := range sortedAttrs(block.Body) {
 		if name != "for_each" {
 			r.previewAttribute(m, g, kind.attrs[name], block.Body.Attributes[name])
@@ -103,9 +103,12 @@ func (r *glyphReader) previewGlyph(m masker, block *hclsyntax.Block, kind *kindI
 		}
 	}
 	slices.Sort(g.Secret)
-	r.qualifyNames(g, kind)
-	g.Key = kind.KeyOf(g.Attrs)
-	return g
+	all := kind.splitByName(g, block)
+	for _, one := range all {
+		r.qualifyNames(one, kind)
+		one.Key = kind.KeyOf(one.Attrs)
+	}
+	return all
 }
 
 // previewAttribute stores an argument in g. spec is nil for a meta-argument.

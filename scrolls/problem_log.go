@@ -24,13 +24,21 @@ func newProblemLog(unknown *unknownValues) *problemLog {
 	return &problemLog{unknown: unknown, warnings: map[PlacedProblem]bool{}}
 }
 
-// fail records an error, unless it is about a value that is unknown under Options.Offline.
+// fail records an error, unless it is about a value that is unknown under Options.Offline, or after an error.
 func (p *problemLog) fail(summary, detail string, at hcl.Range) {
-	if p.unknown.offlineExprs[at] {
+	if p.unknown.excusedExprs[at] {
 		p.unknown.reasons = append(p.unknown.reasons, offlineReason)
 		return
 	}
 	p.diags = append(p.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: &at})
+}
+
+// goOnAfterErrors lets the load go on with unknown values in place of those that had errors, if there were any. An error
+// about such a value is then dropped, as for data that could not be read.
+func (p *problemLog) goOnAfterErrors() {
+	if u := p.unknown; !u.followsError && p.diags.HasErrors() {
+		u.followsError, u.readErrors["scroll"] = true, "it has errors"
+	}
 }
 
 // failConflict records an error about two conflicting declarations, with both positions.

@@ -13,8 +13,9 @@
 // and a budget of time and memory (limits.go).
 //
 // The result is a flat list of leaves. Of the modules, only their paths remain. The same files, variables and
-// facts always give the same scroll. Errors are collected and returned together, each with its position.
-// Values that nothing reads get warnings (warnings.go).
+// facts always give the same scroll. Errors are collected and returned together, each with its position: a value with
+// an error is unknown, and the load goes on (unknown_values.go). Values that nothing reads get warnings (warnings.go), and
+// so do comparisons that cannot hold (comparisons.go).
 //
 // A sensitive value carries a cty mark through all expressions. A Glyph records which attributes had the mark (Secret),
 // and the sensitive values within them (SecretParts). Secrets uses both to redact output. Diagnostics omit sensitive
@@ -154,6 +155,9 @@ type Scroll struct {
 	Open int `json:"Open"`
 	// Skipped are the blocks that may declare more keys on another host, or with other variables.
 	Skipped []Skipped `json:"Skipped,omitempty"`
+	// Disabled counts the blocks, and the instances of blocks, whose when is false. Those in modules count separately.
+	Disabled          int `json:"Disabled,omitempty"`
+	DisabledInModules int `json:"DisabledInModules,omitempty"`
 	// BlankFiles lists the variable files that are empty or contain only white space.
 	BlankFiles []string `json:"BlankFiles,omitempty"`
 	// Placeholders lists the sensitive variables that have no value. Only a load that validates goes on without them.

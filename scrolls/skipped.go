@@ -51,6 +51,16 @@ func (r *glyphReader) recordSkipped(block *hclsyntax.Block, ctx *hcl.EvalContext
 	}
 }
 
+// recordDisabled counts a block, or an instance of it, whose when is false, and adds it to Scroll.Skipped.
+func (r *glyphReader) recordDisabled(block *hclsyntax.Block, ctx *hcl.EvalContext) {
+	if r.exprs.module.parent == nil {
+		r.disabled++
+	} else {
+		r.disabledInModules++
+	}
+	r.recordSkipped(block, ctx)
+}
+
 func (r *glyphReader) addSkipped(s Skipped) {
 	if !r.isSkipped[s] {
 		r.isSkipped[s], r.skipped = true, append(r.skipped, s)
@@ -73,6 +83,7 @@ func firstKeyPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) 
 			return ""
 		}
 		name = value.AsString()
+	case kind.attrs["path"] != nil && kind.takesLabel(kind.attrs["path"], name):
 	case kind.LabelAttr == "":
 		return ""
 	}

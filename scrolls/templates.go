@@ -2,6 +2,7 @@ package scrolls
 
 import (
 	"maps"
+	"path/filepath"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -52,6 +53,9 @@ func (e *evaluator) renderTemplate(source, shown string, args cty.Value, functio
 			first.Detail = redactedMessage
 		}
 		return cty.NilVal, e.templateError(shown, source, &first)
+	}
+	if shown != inlineTemplate && len(marks) == 0 && !filepath.IsAbs(shown) { // a file of the host may hold secrets
+		e.judgeComparisons(expr, ctx, e.displayPath(shown), []byte(source))
 	}
 	e.jinjaUses = append(e.jinjaUses, findJinjaUses(source, shown, expr, ctx.Variables)...)
 	text, err := convert.Convert(value, cty.String)

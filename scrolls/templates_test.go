@@ -13,6 +13,7 @@ func TestATemplateIsParsedOnceAndFilledEachTime(t *testing.T) {
 	const source = "port ${try(port)}\n"
 	functions := map[string]function.Function{"try": tryfunc.TryFunc}
 	e := newEvaluator(&Options{}, nil)
+	e.enterRoot(".", nil)
 	first, err := e.parseTemplate(source, "a.tftpl")
 	if err != nil {
 		t.Fatal(err)

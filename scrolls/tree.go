@@ -58,7 +58,7 @@ func (t *treeReader) readRoot(root *hclsyntax.Body) error {
 		return err
 	}
 	t.readModuleBody(policy)
-	needs := &needsResolver{kinds: t.kinds, log: t.log, scrollGraph: t.scrollGraph, leaves: t.leaves}
+	needs := &needsResolver{kinds: t.kinds, log: t.log, followsError: t.unknown.followsError, scrollGraph: t.scrollGraph, leaves: t.leaves}
 	t.leaves = needs.resolveNeeds()
 	t.checkRenames()
 	return nil
@@ -90,6 +90,8 @@ func (t *treeReader) readBody(body *hclsyntax.Body, path string, policy Policy) 
 	}
 	if len(glyphs) > 0 && len(scrolls) > 0 {
 		t.failMixedBlocks(glyphs[0], scrolls[0])
+		t.readLeaf(body, glyphs, checks, path, policy) // for the errors in them
+		t.readChildren(scrolls, path, policy)
 		return
 	}
 	if len(glyphs) > 0 {
@@ -104,7 +106,7 @@ func (t *treeReader) readBody(body *hclsyntax.Body, path string, policy Policy) 
 
 func (t *treeReader) failMixedBlocks(glyph, scroll *hclsyntax.Block) {
 	t.log.failConflict(scroll.DefRange(), glyph.DefRange(), "Scroll has both glyphs and scroll blocks",
-		"A scroll has either glyphs or scroll blocks, not both. Put the glyphs into a scroll block of their own.")
+		"A scroll has either glyphs or scroll blocks, not both. Put the glyphs into a scroll block of their own: scroll \"base\" { … }.")
 }
 
 func (t *treeReader) readChildren(blocks []*hclsyntax.Block, path string, policy Policy) {
@@ -140,7 +142,9 @@ func (t *treeReader) readChildren(blocks []*hclsyntax.Block, path string, policy
 		}
 		if isOpen {
 			t.opts.Preview.addNote("scroll %q is missing: its when or for_each is unknown.", joinPath(path, label))
-			if t.opts.Read != nil {
+			if t.unknown.followsError { // a needs may name this scroll
+				t.children[path] = append(t.children[path], childScroll{label: label})
+			} else if t.opts.Read != nil {
 				leaf := &Leaf{Path: joinPath(path, label), Policy: policy, At: block.DefRange()}
 				t.markIncomplete(leaf, min(since, len(t.unknown.reasons)-1), true)
 				t.leaves = append(t.leaves, leaf)
@@ -150,7 +154,7 @@ func (t *treeReader) readChildren(blocks []*hclsyntax.Block, path string, policy
 		child := childScroll{label: label}
 		for _, i := range all {
 			if i.isDisabled {
-				t.glyphs.recordSkipped(block, i.ctx)
+				t.glyphs.recordDisabled(block, i.ctx)
 			} else if !t.budget.isOverLimit {
 				at := joinPath(path, i.labelWithKey(label))
 				child.paths, t.parents[at] = append(child.paths, at), path

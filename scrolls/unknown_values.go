@@ -9,7 +9,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// unknownValues records which values a load cannot know, and why: data could not be read, or there is no connection.
+// unknownValues records which values a load cannot know, and why: data could not be read, there is no connection, or
+// their expressions have errors.
 type unknownValues struct {
 	// readErrors maps each unread data block to the reason.
 	readErrors map[string]string
@@ -19,14 +20,16 @@ type unknownValues struct {
 	scrolls map[string]bool
 	// forEachCount counts the for_each arguments with unknown keys.
 	forEachCount int
-	// offlineExprs has the expressions that are unknown under Options.Offline.
-	offlineExprs map[hcl.Range]bool
+	// followsError is true once the load goes on after an error, only to find more of them (ADR 0230).
+	followsError bool
+	// excusedExprs has the expressions that are unknown under Options.Offline, or after an error.
+	excusedExprs map[hcl.Range]bool
 }
 
 func newUnknownValues(isOffline bool) *unknownValues {
-	u := &unknownValues{readErrors: map[string]string{}, scrolls: map[string]bool{}}
+	u := &unknownValues{readErrors: map[string]string{}, scrolls: map[string]bool{}, excusedExprs: map[hcl.Range]bool{}}
 	if isOffline {
-		u.readErrors["host"], u.offlineExprs = offlineReason, map[hcl.Range]bool{}
+		u.readErrors["host"] = offlineReason
 	}
 	return u
 }
@@ -92,7 +95,7 @@ func (t *treeReader) markIncomplete(leaf *Leaf, since int, unsure bool) {
 			unsure = true
 		}
 	}
-	if t.opts.Read == nil { // no plan follows, so only drop the unknown glyphs
+	if t.opts.Read == nil || t.unknown.followsError { // no plan follows, so only drop the unknown glyphs
 		t.openCount += len(leaf.Glyphs)
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
 		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })

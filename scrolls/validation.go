@@ -12,15 +12,32 @@ import (
 )
 
 // runLateValidations runs the variable validations that refer to locals, modules or data.
-func (r *variableReader) runLateValidations() {
+func (r *variableReader) runLateValidations() { r.runValidations(true) }
+
+const invalidVariable = "Variable is not valid"
+
+// runValidations validates the current module's variables. It then makes the refused values unknown, so that they cause
+// no further errors.
+func (r *variableReader) runValidations(late bool) {
+	var refused []string
 	for _, v := range r.exprs.module.variables {
-		r.validateVariable(v, true)
+		refused = append(refused, r.validateVariable(v, late)...)
 	}
+	if len(refused) == 0 {
+		return
+	}
+	values := r.exprs.module.ctx.Variables["var"].AsValueMap()
+	for _, name := range refused {
+		if value, ok := values[name]; ok {
+			values[name] = cty.UnknownVal(value.Type())
+		}
+	}
+	r.exprs.module.ctx.Variables["var"] = cty.ObjectVal(values)
 }
 
 // validateVariable runs a variable's validation blocks. If late is set, it runs those that refer to locals, modules or
-// data, and otherwise the rest.
-func (r *variableReader) validateVariable(v *variable, late bool) {
+// data, and otherwise the rest. It returns the variables in the conditions that are false.
+func (r *variableReader) validateVariable(v *variable, late bool) (refused []string) {
 	var wrong []string
 	for _, block := range v.validations {
 		condition, message := block.Body.Attributes["condition"], block.Body.Attributes["error_message"]
@@ -30,18 +47,24 @@ func (r *variableReader) validateVariable(v *variable, late bool) {
 		if !r.exprs.evalCondition(condition.Expr).RawEquals(cty.False) {
 			continue
 		}
+		for _, reference := range condition.Expr.Variables() {
+			if root, name := splitReference(reference); root == "var" {
+				refused = append(refused, name)
+			}
+		}
 		if detail, ok := r.validationMessage(v, block, message.Expr); ok {
 			wrong = append(wrong, detail)
 		}
 	}
 	if len(wrong) == 0 {
-		return
+		return refused
 	}
 	at := v.block.DefRange()
 	if v.call != nil {
 		at = v.call.DefRange()
 	}
-	r.log.fail("Variable is not valid", strings.Join(wrong, "\n\n"), at)
+	r.log.fail(invalidVariable, strings.Join(wrong, "\n\n"), at)
+	return refused
 }
 
 // usesComputedNames reports whether expr refers to locals, modules or data.

@@ -19,7 +19,7 @@ type variable struct {
 	block       *hclsyntax.Block
 	typ         cty.Type
 	isLiteral   bool // a value from the command line or the environment is plain text
-	hasErrors   bool // the block has an error
+	hasErrors   bool // the block, or a file that may set it, has an error
 	defaults    *typeexpr.Defaults
 	secret      bool
 	nonNull     bool
@@ -27,6 +27,8 @@ type variable struct {
 	validations []*hclsyntax.Block
 	call        *hclsyntax.Block // the scroll block that includes the module; nil in the root module
 }
+
+func (v *variable) hasType() bool { return v.block.Body.Attributes["type"] != nil }
 
 // A variableReader declares the variables of the current module, gives them their values, and validates them.
 type variableReader struct {
@@ -59,7 +61,10 @@ func (r *variableReader) resolveVariables(root *hclsyntax.Body, autoFiles []stri
 	}
 	for _, d := range r.log.diags[before:] {
 		if d.Severity == hcl.DiagError && d.Summary != "Undeclared variable" {
-			return nil // a variable file has errors; do not also report its variables as missing
+			for _, v := range order { // a variable file has errors; do not also report its variables as missing
+				v.hasErrors = true
+			}
+			break
 		}
 	}
 	r.assignVariables(order, values)
@@ -98,6 +103,7 @@ func (r *variableReader) assignVariables(order []*variable, values map[string]*v
 			value = r.previewVariable(v, value)
 		}
 		if v.secret {
+			r.warnIfEmpty(v, values[v.name], value)
 			value = r.exprs.secrets.declare(value.Mark(sensitive))
 			delete(r.exprs.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
 			if r.opts.NoteSensitive != nil {
@@ -112,10 +118,17 @@ func (r *variableReader) assignVariables(order []*variable, values map[string]*v
 		}
 	}
 	r.exprs.ctx.Variables["var"] = cty.ObjectVal(object)
-	for _, v := range order {
-		r.validateVariable(v, false)
-	}
 	r.exprs.module.variables = order
+	r.runValidations(false)
+}
+
+// warnIfEmpty warns if a required sensitive variable of the root is given as the empty string, which no plan would show.
+func (r *variableReader) warnIfEmpty(v *variable, input *variableInput, value cty.Value) {
+	isRequired := v.call == nil && v.block.Body.Attributes["default"] == nil
+	if value, _ = value.Unmark(); isRequired && input != nil && value.RawEquals(cty.StringVal("")) {
+		r.log.warn("Sensitive variable is empty", fmt.Sprintf(
+			`The sensitive variable %q, from %s, is empty. Give it a value or, if it may be empty, write default = "".`, v.name, input.source), v.block.DefRange())
+	}
 }
 
 var variableArguments = []string{"type", "default", "description", "sensitive", "nullable", "strict"}

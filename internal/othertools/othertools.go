@@ -1,9 +1,8 @@
 // Package othertools says what to write in place of the modules of Ansible and the resource types of Puppet. The loader
-// asks here about an unknown kind, and golem explain about an unknown name.
+// asks here about an unknown kind, argument or fact, and golem explain about an unknown name.
 package othertools
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -28,50 +27,13 @@ func Find(name string) (Equivalent, bool) {
 	return All[i], true
 }
 
-// Argument returns a sentence on what to write in place of another tool's argument, or "". known has the block's arguments.
-func Argument(given string, known []string) string {
-	if (given == "source" || given == "src") && slices.Contains(known, "file_mode") {
-		return copyHint
-	}
-	for _, a := range arguments {
-		if slices.Contains(strings.Fields(a.others), given) && slices.Contains(known, a.own) {
-			return fmt.Sprintf("golem calls it %q.", a.own)
-		}
-	}
-	return ""
-}
-
-// arguments has golem's argument for those of other tools. The first row that fits a block counts.
-var arguments = [...]struct{ others, own string }{
-	{"regexp regex", "match"},
-	{"state", "ensure"},
-	{"ensure", "state"},
-	{"dest destination", "path"},
-	{"src url repo", "source"},
-	{"src to", "target"},
-	{"insertafter", "after"},
-	{"insertbefore", "before"},
-	{"block", "content"},
-	{"option setting", "key"},
-	{"recurse", "recursive"},
-	{"strip_components", "strip"},
-	{"checksum", "sha256"},
-	{"revision ref branch", "version"},
-	{"cmd command", "run"},
-	{"chdir cwd", "dir"},
-	{"environment", "env"},
-	{"run_on refreshonly triggers on_changes", "triggered_by"},
-	{"enable", "enabled"},
-	{"user", "owner"},
-}
-
 const copyHint = `An archive copies a whole directory: archive "/srv/www" { source = "public" }.`
 
 // All has the equivalents by subject. It lacks the names that golem's kinds have, too.
 var All = [...]Equivalent{
 	{"copy", `A file with a source is a copy of it: file "/etc/app.conf" { source = "files/app.conf" }.`, "file"},
 	{"template", `A file's content can be a template: file "/etc/app.conf" { content = templatefile("app.conf.tftpl", { port = 80 }) }.`, "templates"},
-	{"get_url", `A file's source can be a URL: write source = "https://…", and the file's sha256.`, "file"},
+	{"get_url download remote_file wget curl", `A file's source can be a URL: write source = "https://…", and the file's sha256.`, "file"},
 	{"symlink", `Use a link: link "/etc/nginx/sites-enabled/shop" { target = "../sites-available/shop" }.`, "link"},
 	{"dir folder mkdir", `Use a directory: directory "/srv/app" { mode = "0750" }.`, "directory"},
 	{"tidy", `Use a file with ensure = "absent"; its path may have wildcards.`, "file"},
@@ -83,10 +45,10 @@ var All = [...]Equivalent{
 	{"synchronize", copyHint, "archive"},
 	{"acl posix_acl", "Use an access, with the path, the user or group, and the perms.", "access"},
 	{"vcsrepo", "Use a git, with the path of the checkout, the source and the version.", "git"},
-	{"host", `Use a line, with path = "/etc/hosts" and line = "10.0.0.5 db.internal".`, "line"},
+	{"host", "Use a line in /etc/hosts. With a match, it also replaces another address of that name.", "line"},
 	{"known_hosts sshkey", `Use a line, with path = "/etc/ssh/ssh_known_hosts" and the host's key as the line.`, "line"},
 
-	{"package yum dnf", `Name the package manager: apt "nginx" {}.`, "apt"},
+	{"package packages yum dnf", `Name the package manager: apt "nginx" {}, or apt "tools" { name = ["curl", "git"] }.`, "apt"},
 	{"apt_repository deb822_repository apt_key yumrepo yum_repository", "Use a repository, with its url, suites, components and key.", "repository"},
 	{"pip pipx npm gem", "Install it with a command that has capture = true, so that golem can undo the installation.", "pipx"},
 	{"alternatives", "Run update-alternatives in a command that has capture = true.", "alternatives"},

@@ -26,7 +26,7 @@ func Explain(name string) (string, error) {
 		return "", err
 	case text == "" && isOfOtherTool:
 		text, err = explainOwnName(other.Topic)
-		return fmt.Sprintf("golem has no kind %q. %s\n\n%s", name, other.Hint, text), err
+		return fmt.Sprintf("golem has no kind %q. %s\n\n%s", name, strings.TrimSpace(other.Hint+"\n"+other.Example()), text), err
 	case text == "":
 		return explainOwnName(name[strings.LastIndexByte(name, '.')+1:]) // like ansible.builtin.file
 	case isOfOtherTool:

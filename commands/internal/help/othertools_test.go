@@ -1,11 +1,14 @@
 package help
 
 import (
+	"errors"
+	"os"
 	"strings"
 	"testing"
 
 	"golem/internal/othertools"
 	"golem/reconcilers"
+	"golem/reconcilers/facts"
 	"golem/scrolls"
 )
 
@@ -35,6 +38,13 @@ func TestAnArgumentOfAnotherToolLeadsToGolemsArgument(t *testing.T) {
 		`git "/a" { url = "/b" }`:              `golem calls it "source"`,
 		`command "a" { command = "true" }`:     `golem calls it "run"`,
 		`directory "/a" { source = "public" }`: "An archive copies a whole directory",
+		`apt "a" { state = "latest" }`:         "Write:\n  version = \"latest\"",
+		`apt "a" { packages = ["a", "b"] }`:    "Write:\n  name = [\"a\", \"b\"]",
+		`apt "curl git" {}`:                    "Write:\n  name = [\"curl\", \"git\"]",
+		`entry "/a.ini" { state = "absent" }`:  "Write:\n  absent = true",
+		`file "/a" { checksum = "sha256:ab" }`: "Write:\n  sha256 = \"ab\"",
+		`command "a" { run_on = "/etc/a" }`:    "Write:\n  triggered_by = [\"/etc/a\"]",
+		`process "a" { run = ["/bin/a"] }`:     "Write:\n  command = [\"/bin/a\"]",
 		`group "a" { regexp = "^a" }`:          "The arguments are",
 	} {
 		if _, err := scrolls.LoadText("name = \"a\"\n"+block+"\n", scrolls.Options{Kinds: reconcilers.Kinds()}); err == nil || !strings.Contains(err.Error(), want) {
@@ -51,6 +61,38 @@ func TestExplainKnowsTheMostUsedNamesOfAnsibleAndPuppet(t *testing.T) {
 	for name := range strings.FieldsSeq(names) {
 		if text, err := Explain(name); err != nil || text == "" {
 			t.Errorf("golem explain %s says nothing: %v", name, err)
+		}
+	}
+}
+
+func TestTheBlockInAHintIsValidOnceItsGapsAreFilled(t *testing.T) {
+	fill := strings.NewReplacer(`sha256 = "…"`, `sha256 = "`+strings.Repeat("a", 64)+`"`, "var.password", `"long-enough"`, `"…"`, "host.hostname")
+	for _, e := range othertools.All {
+		dir := t.TempDir()
+		for name, text := range map[string]string{"main.hcl": "name = \"a\"\n" + fill.Replace(e.Example()), "wiki/compose.yaml": "services: {}\n"} {
+			if err := errors.Join(os.MkdirAll(dir+"/wiki", 0o755), os.WriteFile(dir+"/"+name, []byte(text), 0o644)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := scrolls.Load(dir, scrolls.Options{Kinds: reconcilers.Kinds(), Facts: facts.Blank(), Offline: true}); err != nil {
+			t.Errorf("%s\n%v", e.Example(), err)
+		}
+	}
+}
+
+// A kind's Check also runs on a block with errors, and must cope with any argument that is missing.
+func TestABlockOfEachKindWithAWrongArgumentGetsItsErrors(t *testing.T) {
+	for _, kind := range reconcilers.Kinds() {
+		for _, wrong := range kind.Attrs {
+			text := "name = \"a\"\n" + kind.Name + " \"/a\" {\n" + wrong.Name + " = nothing.here\n"
+			for _, other := range kind.Attrs {
+				if value := map[bool]string{true: `["a"]`, false: `"a"`}[other.Type.IsListType()]; other.Required && other.Name != wrong.Name {
+					text += other.Name + " = " + value + "\n"
+				}
+			}
+			if _, err := scrolls.LoadText(text+"}\n", scrolls.Options{Kinds: reconcilers.Kinds()}); !errors.As(err, new(*scrolls.Diagnostics)) {
+				t.Errorf("%s}\ngets %v", text, err)
+			}
 		}
 	}
 }

@@ -21,6 +21,9 @@ func Schema() object {
 		args, required := object{}, []string{}
 		for _, attr := range kind.Attrs {
 			arg := schemaOf(attr.Type)
+			if attr.Several {
+				arg = schemaOf(cty.List(attr.Type))
+			}
 			if arg["description"] = stripBackticks(attr.Doc); attr.Default != "" {
 				arg["description"] = stripBackticks(attr.Doc + " By default: " + attr.Default + ".")
 			}
