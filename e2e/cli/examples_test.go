@@ -31,7 +31,9 @@ func settles(c harness.Call, t *testing.T, tree string, look func(), args ...str
 		t.Errorf("the first plan installs nothing:\n%s", a.Stdout)
 	}
 	sameLines(t, "after plan", before, treeLines(t, tree))
-	harness.Hides(t, "Not in effect", c.Must(t, 0, with("apply", "--auto-approve")...).Stdout)
+	said := c.Must(t, 0, with("apply", "--auto-approve")...).Stdout
+	harness.Hides(t, "Not in effect", said)
+	harness.Hides(t, "Warnings", said)
 	c.Must(t, 0, with("plan", "--detailed-exitcode")...)
 	applied := treeLines(t, tree)
 	if slices.Equal(before, applied) {

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -60,3 +61,43 @@ scroll "site" {
   root   = "/srv/www"
 }
 `
+
+// firstBlock matches the first block of HCL in a module's README.
+var firstBlock = regexp.MustCompile("(?s)```hcl\n(.*?)```")
+
+func TestNoReleasedModuleOrScrollGetsAWarningAboutItsValues(t *testing.T) {
+	t.Parallel()
+	wantNone := func(path string) {
+		said := harness.Call{}.Must(t, 0, "validate", path).Stderr
+		if strings.Contains(said, "Comparison cannot hold") || strings.Contains(said, "Sensitive variable is empty") {
+			t.Errorf("%s gets a false warning:\n%s", path, said)
+		}
+	}
+	glob := func(pattern string) []string {
+		found, err := filepath.Glob(pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatalf("nothing matches %s: %v", pattern, err)
+		}
+		return found
+	}
+	for _, scroll := range glob(releases + "/*/host.hcl") {
+		b := harness.NewBox(t)
+		b.Write("host.hcl", harness.ReadPage(t, scroll))
+		for _, source := range []string{"own_1.0_all.deb", "tool.tar.gz", "shop/compose.yaml"} { // host.sh makes these
+			b.Write(source, "services: {}\n")
+		}
+		wantNone(b.Dir + "/host.hcl")
+	}
+	for _, name := range glob(releases + "/*/modules.zip") {
+		archive, err := zip.OpenReader(name)
+		harness.NoError(t, err)
+		defer archive.Close()
+		dir := t.TempDir()
+		harness.NoError(t, os.CopyFS(dir+"/modules", archive))
+		for _, page := range glob(dir + "/modules/*/README.md") {
+			scroll := filepath.Join(dir, filepath.Base(filepath.Dir(page))+".hcl")
+			harness.NoError(t, os.WriteFile(scroll, []byte(firstBlock.FindStringSubmatch(harness.ReadPage(t, page))[1]), 0o644))
+			wantNone(scroll)
+		}
+	}
+}

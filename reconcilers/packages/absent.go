@@ -47,7 +47,7 @@ func (t *turn) declareAbsent() error {
 	if p != nil && leavesTrace(t.w, p) {
 		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
-	return nil
+	return t.nameOrphans()
 }
 
 // installedByGolem reports whether golem installed the package, for a glyph or as a dependency. It returns false if

@@ -33,12 +33,13 @@ var Kind = port.Kind{
 			"they changed, like files and users. Data stays.",
 		Attrs: []scrolls.Attr{
 			{
-				Name: "name", Type: cty.String,
+				Name: "name", Type: cty.String, Several: true, TypeText: "string, or list of strings",
 				Doc: "The package, with an architecture (`libc6:i386`) if that is not the host's own. A name that another package " +
-					"provides means that package. With `ensure = \"absent\"`, a `*` stands for any text. Defaults to the label.",
+					"provides means that package. With `ensure = \"absent\"`, a `*` stands for any text. A list declares each of its packages, " +
+					"as blocks of their own would. Defaults to the label.",
 			},
 			{
-				Name: "version", Type: cty.String, Sum: scrolls.FromTheStart, Exposed: scrolls.InArguments,
+				Name: "version", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart, Exposed: scrolls.InArguments,
 				Default: "the installed one; for a new package, the archive's candidate",
 				Doc: "The version, exact or with `*` at the end (`1.2-*`). Any other version, newer or older, is drift. `latest` " +
 					"keeps the package current: each apply updates apt's lists, and installs what apt would.",
@@ -49,12 +50,12 @@ var Kind = port.Kind{
 					"When you add or change it, golem upgrades an installed package once.",
 			},
 			{
-				Name: "source", Type: cty.String, Sum: scrolls.FromTheStart, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
+				Name: "source", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
 				Doc: "A `.deb` to install the package from: a file, relative to the scroll's directory, or an https URL. A URL also needs " +
 					"`sha256`. What it depends on comes from the host's archives. The journal keeps the file, so that golem can install it again.",
 			},
 			{
-				Name: "sha256", Type: cty.String, Sum: scrolls.FromTheStart, Default: "none; required with a URL",
+				Name: "sha256", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart, Default: "none; required with a URL",
 				Doc: "The SHA-256 of `source`, in hex.",
 			},
 			{
@@ -129,6 +130,9 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 func CheckName(full string) []scrolls.Problem {
 	one := func(summary, detail string) []scrolls.Problem {
 		return []scrolls.Problem{{Attr: "name", Summary: summary, Detail: detail}}
+	}
+	if names := strings.FieldsFunc(full, func(r rune) bool { return r == ' ' || r == ',' }); len(names) > 1 {
+		return one("Not a package's name", fmt.Sprintf("Several packages are a list. Write:\n  name = [\"%s\"]", strings.Join(names, `", "`)))
 	}
 	if name, version, ok := strings.Cut(full, "="); ok {
 		return one("Package name contains a version", fmt.Sprintf("A name names the package alone. Write %q, and version = %q.", name, version))

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -30,7 +31,8 @@ type describer struct {
 	out    port.Turn // collects the entries, since port.Turn has the methods that all kinds use for those
 	parted bool      // a glyph moves to another path
 	// steady is the set of edits that are neither removed nor reordered. It is computed on first use.
-	steady map[scrolls.Key]bool
+	steady  map[scrolls.Key]bool
+	shadows *edit.Shadows // of the desired content; nil until needed
 }
 
 // describe returns the entries for changing a path from its observed to its desired state.

@@ -23,6 +23,7 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 	if err := cmp.Or(t.refuseHere(), t.refuseStop()); err != nil {
 		return err
 	}
+	t.warnOfHalfState()
 	switch {
 	case t.does("start"):
 		systemd.SetPlanned(w, true, t.Resource)

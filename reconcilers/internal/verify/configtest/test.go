@@ -270,6 +270,7 @@ func (t Test) buildCommand(root rootfs.Root) (c host.Command, err error) {
 	}
 	flags := slices.DeleteFunc(slices.Clone(server), func(arg string) bool { return !slices.Contains(strings.Fields(r.flags), arg) })
 	c.Argv, c.Secret = slices.Concat(c.Argv, flags, options, operand), len(options) > 0
+	c.Description = "testing the configuration of " + r.name // the options are hidden, since they may hold a password
 	if r.user != "" {
 		c.As, err = credentialsOf(r.user)
 	}

@@ -1,11 +1,19 @@
 package edit
 
 import (
+	"github.com/zclconf/go-cty/cty"
+
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
 // In the structs of this file, an unset argument has its zero value. A hasX field distinguishes unset from empty.
+
+// pathAttr is the argument "path" of a line, region or entry.
+var pathAttr = scrolls.Attr{
+	Name: "path", Type: cty.String, FromLabel: true, Default: "the label, if that is an absolute path",
+	Doc: "The absolute path of the file, without `..` or double slashes. Several blocks may have it as their label.",
+}
 
 // pathOf returns the path of a line, region or entry, for callers that need no other argument.
 func pathOf(a scrolls.Attrs) string { return port.Str(a, "path") }

@@ -28,7 +28,7 @@ var EntryKind = port.Kind{
 			"with the parents that golem created, if they are empty. golem leaves an INI line that somebody has changed, if its " +
 			"indentation may now make it a part of the value above.",
 		Attrs: []scrolls.Attr{
-			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			pathAttr,
 			{
 				Name: "format", Type: cty.String, Default: "by the file's name",
 				Doc: "The format: `json` (also JSONC), `yaml`, `toml`, `ini`, `env` or `keyword`.",

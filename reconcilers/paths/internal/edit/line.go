@@ -31,7 +31,7 @@ var LineKind = port.Kind{
 			"only golem's line is removed, and the lines that it replaced or removed come back. A line that was there before " +
 			"golem stays. A file that golem created is removed if nothing else was added.",
 		Attrs: []scrolls.Attr{
-			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			pathAttr,
 			{
 				Name: "line", Type: cty.String, Exposed: scrolls.InContent, Default: "required, except with `ensure = \"absent\"` and a `match`",
 				Doc:       "The text of the line, without its line ending. It is taken literally. A sensitive line needs a `match`.",

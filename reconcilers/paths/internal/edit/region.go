@@ -27,7 +27,7 @@ var RegionKind = port.Kind{
 			"missing file. When you remove the glyph from the scroll, only the block is removed, or its original content comes " +
 			"back. A file that golem created is removed if nothing else was added.",
 		Attrs: []scrolls.Attr{
-			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			pathAttr,
 			{Name: "name", Type: cty.String, Doc: "The name of the block in its markers. Defaults to the label."},
 			{Name: "content", Type: cty.String, Exposed: scrolls.InContent, Required: true, Doc: "The lines between the markers. May be a heredoc, or empty."},
 			{

@@ -1,0 +1,37 @@
+package edit
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golem/scrolls"
+)
+
+// hostNames returns the names in a line of hosts(5), in lower case.
+func hostNames(fields []string) (names []string) {
+	if len(fields) == 0 || !addressOf(fields[0]).IsValid() {
+		return nil
+	}
+	for _, name := range fields[1:] {
+		names = append(names, strings.ToLower(name))
+	}
+	return names
+}
+
+// whyAddressIsHidden implements firstWins.whyHidden for /etc/hosts. A name may have one address of each family.
+func whyAddressIsHidden(g *scrolls.Glyph, own, above []string, number int) string {
+	address, first, names := addressOf(own[0]), addressOf(above[0]), hostNames(own)
+	if address == first || address.Is4() != first.Is4() {
+		return ""
+	}
+	isOwn := func(name string) bool { return slices.Contains(names, strings.ToLower(name)) }
+	name := above[1+slices.IndexFunc(above[1:], isOwn)]
+	why := fmt.Sprintf("Line %d gives %s the address %s first, so programs use that one.", number, name, first)
+	hasOtherNames := slices.ContainsFunc(above[1:], func(name string) bool { return !isOwn(name) })
+	if g.Kind != LineKind.Name || g.Attrs["match"] != nil || hasOtherNames {
+		return fmt.Sprintf("%s To come first, write %s.", why, beforeLine(above[:1]))
+	}
+	return fmt.Sprintf("%s To replace that line, write match = %q.", why, `^[^#]*\s`+regexp.QuoteMeta(name)+`(\s|$)`)
+}
