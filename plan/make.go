@@ -147,6 +147,7 @@ func Make(in Input) (*Plan, error) {
 	pl.listJournalUpdates()
 	pl.copyUpgradeDetails()
 	pl.plan.Notes = in.World.Notes
+	pl.noteDisabledBlocks()
 	pl.plan.isFullyTraced = pl.isFullyTraced()
 	pl.redact()
 	pl.warnOfMissingInventory()
