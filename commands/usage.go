@@ -66,6 +66,12 @@ func foreignCommandHints() map[string]string {
 
 // foreignFlagHints maps flags of other tools to golem's equivalent.
 func foreignFlagHints() map[string]string {
+	const (
+		asksNothing  = "this command asks for no approval"
+		selectsPart  = "--target LEAF or --target KEY selects a part of the scroll"
+		selectsHosts = "--on HOST or --on @GROUP selects hosts"
+		setsVariable = "--var NAME=VALUE, or --var-file FILE"
+	)
 	return map[string]string{
 		"refresh":             "use --no-observe to compare with the journal only",
 		"refresh-only":        "golem plan --drift shows what changed on the host; nothing needs a refresh",
@@ -79,8 +85,20 @@ func foreignFlagHints() map[string]string {
 		"list":                "--check and --diff change nothing",
 		"generate-config-out": "golem adopt KIND ID prints the scroll for what is there",
 		"dry-run":             "golem plan shows what apply would do",
-		"yes":                 "--auto-approve",
-		"y":                   "--auto-approve",
+		"yes":                 asksNothing,
+		"y":                   asksNothing,
+		"only":                selectsPart,
+		"tags":                selectsPart,
+		"t":                   selectsPart,
+		"skip-tags":           "--exclude LEAF leaves a part of the scroll out",
+		"limit":               selectsHosts,
+		"l":                   selectsHosts,
+		"check":               "golem plan shows what apply would do",
+		"diff":                "every plan shows its diffs; --verbose shows them whole",
+		"extra-vars":          setsVariable,
+		"e":                   setsVariable,
+		"i":                   "--inventory FILE",
+		"become":              "--sudo, with --on",
 		"force":               "use --auto-approve; a policy allows many removals",
 		"verbose":             "golem plan, apply and show have it",
 	}

@@ -104,6 +104,16 @@ func BoolFlag(dst *bool, name, usage string) cli.Flag {
 	return &cli.BoolFlag{Name: name, Usage: usage, Destination: dst}
 }
 
+// AutoApproveFlag returns --auto-approve, which --yes and -y also mean.
+func AutoApproveFlag(dst *bool, usage string) cli.Flag {
+	return narrowFlag{&cli.BoolFlag{Name: "auto-approve", Aliases: []string{"yes", "y"}, Usage: usage + "; also --yes, -y", Destination: dst}}
+}
+
+// A narrowFlag keeps its aliases out of the help's first column, which would otherwise push all descriptions to the right.
+type narrowFlag struct{ *cli.BoolFlag }
+
+func (f narrowFlag) String() string { return (&cli.BoolFlag{Name: f.Name, Usage: f.Usage}).String() }
+
 // StringsFlag returns a repeatable string flag that is stored in dst.
 func StringsFlag(dst *[]string, name, usage string) cli.Flag {
 	return &cli.StringSliceFlag{Name: name, Usage: usage, Destination: dst}

@@ -202,6 +202,9 @@ func (w *Run) ShowReport(r *apply.Report) error {
 	if err != nil {
 		return err
 	}
+	if w.planShown && !w.OmitPlan {
+		r = withoutRepeats(r)
+	}
 	return r.Text(w.Printer())
 }
 

@@ -223,9 +223,14 @@ func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.M
 	return members, nil
 }
 
+const exampleHost = `host "web1" {
+  address = "ssh://root@web1.example"
+  groups  = ["web"]
+}`
+
 func noInventoryError(word string) error {
 	return port.WithHint(fmt.Sprintf("--on %s: there is no inventory", word),
-		"list the hosts in "+scrolls.InventoryFile+", or name another file with --inventory")
+		"list the hosts in "+scrolls.InventoryFile+", or name another file with --inventory. A host looks like this:\n"+exampleHost)
 }
 
 func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {

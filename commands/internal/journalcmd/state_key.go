@@ -33,7 +33,7 @@ func (opts *stateOptions) keyCommand() *command.Spec {
 				Name: "import", Usage: "use another key for generated secrets", ArgsUsage: "FILE",
 				CheckArgs:  command.ExactArgs(1, "it needs a file that golem state key export or golem state backup wrote"),
 				SingleHost: true, Run: opts.importKey, RunRemote: importKeyRemote,
-				Flags: []cli.Flag{command.BoolFlag(&opts.autoApprove, "auto-approve", "replace a key that is in use without asking")},
+				Flags: []cli.Flag{command.AutoApproveFlag(&opts.autoApprove, "replace a key that is in use without asking")},
 				Description: "FILE is an exported key, or a backup of a journal. - is standard input.\n" +
 					"With --on, FILE is on this machine. The replaced key is kept.",
 			},

@@ -161,10 +161,11 @@ func (s scrollSource) check(ctx context.Context, hosts []*fleet.Host) error {
 func (s scrollSource) load(ctx context.Context, h *fleet.Host, r fleet.RemoteSource) (*scrolls.Scroll, error) {
 	paths, _ := s.loader.ScrollPaths(h) // s.check has already made this call successfully
 	o := s.loader.RemoteOptions(ctx, h, r)
+	loadScroll := load.ForName
 	if s.need != ScrollName {
-		o.Read = r.ReadData
+		o.Read, loadScroll = r.ReadData, scrolls.Load
 	}
-	scroll, err := scrolls.Load(cmp.Or(r.ScrollPath, paths[0]), o)
+	scroll, err := loadScroll(cmp.Or(r.ScrollPath, paths[0]), o)
 	switch {
 	case s.need == OptionalScroll && errors.Is(err, scrolls.ErrNoScroll):
 		return nil, nil

@@ -46,7 +46,7 @@ func (opts *runOptions) commonFlags() []cli.Flag {
 }
 
 func (opts *runOptions) autoApproveFlag() cli.Flag {
-	return command.BoolFlag(&opts.autoApprove, "auto-approve", "apply without asking for approval")
+	return command.AutoApproveFlag(&opts.autoApprove, "apply without asking for approval")
 }
 
 func (opts *runOptions) againFlag() cli.Flag {

@@ -127,7 +127,7 @@ func (pl *planner) loadGoal(ctx context.Context) (goal, error) {
 	}
 	loadScroll := pl.loader.Load
 	if g.destroy {
-		loadScroll = pl.loader.LoadWithoutData
+		loadScroll = pl.loader.LoadForName
 	}
 	setGCPace(gcPace{minGrowth: growthWhileLoading})
 	if g.scroll, err = loadScroll(ctx); err != nil {

@@ -214,7 +214,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 		if g.lineage != "" {
 			return g, env.Usagef("use either --name or the path of a scroll, not both")
 		}
-		scroll, err := loader.LoadWithoutData(ctx)
+		scroll, err := loader.LoadForName(ctx)
 		if path := env.Args.First(); errors.Is(err, fs.ErrNotExist) && isRevision(path) {
 			return g, env.Usagef("there is no scroll %s; to roll back to that revision, write --to %[1]s", path)
 		}
@@ -232,7 +232,7 @@ func (opts *rollbackOptions) findGoal(ctx context.Context, env *command.Env, loa
 	}
 	g.lineage, err = apply.OnlyLineage(snap)
 	if err != nil && len(snap.Lineages) > 1 {
-		if here, lerr := loader.LoadWithoutData(ctx); lerr == nil && snap.Lineages[here.Name] != nil {
+		if here, lerr := loader.LoadForName(ctx); lerr == nil && snap.Lineages[here.Name] != nil {
 			g.lineage, err = here.Name, nil
 		} else if lerr != nil && !errors.Is(lerr, scrolls.ErrNoScroll) {
 			err = errors.Join(lerr, err)

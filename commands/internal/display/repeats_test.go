@@ -1,0 +1,28 @@
+package display
+
+import (
+	"slices"
+	"testing"
+
+	"golem/apply"
+	"golem/plan"
+	"golem/reconcilers"
+)
+
+func TestAReportDoesNotRepeatTheAdviceOfItsPlan(t *testing.T) {
+	ignored := reconcilers.NotInEffect{Key: "file:/a", Reason: "cron ignores this file."}
+	late := reconcilers.NotInEffect{Key: "file:/c", Reason: "c reads /c, but was not reloaded afterwards. Run: x", Fix: "x"}
+	r := &apply.Report{Plan: &plan.Plan{}}
+	r.NotInEffect = []reconcilers.NotInEffect{
+		ignored, {Key: "file:/b", Reason: "b reads /b, but was not reloaded afterwards. Run: x", Fix: "x"}, late,
+	}
+	r.Plan.NotInEffect = []reconcilers.NotInEffect{ignored, {Key: "file:/b", Reason: "b reads /b. Run: x", Fix: "x"}}
+	want := []reconcilers.NotInEffect{
+		{Key: "file:/a", Reason: "As the plan above says."},
+		{Key: "file:/b", Reason: "b reads /b, but was not reloaded afterwards. The plan above says what to do."},
+		late,
+	}
+	if got := withoutRepeats(r).NotInEffect; !slices.Equal(got, want) || r.NotInEffect[0] != ignored {
+		t.Errorf("got %+v from %+v", got, r.NotInEffect)
+	}
+}
