@@ -18,6 +18,7 @@
 //	scrollcmd   new, add, fmt, validate, console, output, lsp
 //	journalcmd  history, show, state, backups
 //	statuscmd   status, report
+//	hostscmd    exec
 //	checkcmd    check
 //	testcmd     test, with the containers of package sandbox
 //	adoptcmd    adopt

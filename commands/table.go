@@ -10,6 +10,7 @@ import (
 	"golem/commands/internal/adoptcmd"
 	"golem/commands/internal/checkcmd"
 	"golem/commands/internal/command"
+	"golem/commands/internal/hostscmd"
 	"golem/commands/internal/journalcmd"
 	"golem/commands/internal/modulecmd"
 	"golem/commands/internal/remote"
@@ -47,6 +48,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"finish-reboot", runcmd.FinishRebootCommand},
 		{"far-end", serveCommand},
 		{"try", runcmd.TryCommand},
+		{"exec", hostscmd.ExecCommand},
 		{"new", scrollcmd.NewCommand},
 		{"add", func() *command.Spec { return scrollcmd.AddCommand(versionNumber) }},
 		{"adopt", adoptcmd.Command},

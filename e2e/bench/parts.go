@@ -34,6 +34,7 @@ func allParts(golem string) []part {
 		{"memory", memoryTable},
 		{"leaves", hasNoWatch(leavesTable)},
 		{"daily", dailyTable},
+		{"exec", hasNoWatch(execTable)},
 		{"lists", hasNoWatch(listsTable)},
 		{"purge", hasNoWatch(purgeTable)},
 		{"upgrade", upgradeTable},

@@ -36,11 +36,12 @@ type conn struct {
 	writeMu sync.Mutex
 	stdin   io.WriteCloser
 
-	stdout    *os.File
-	reader    *bufio.Reader
-	idleLimit time.Duration
-	idleTimer *time.Timer
-	frames    chan frame // closed when the connection has ended
+	stdout     *os.File
+	reader     *bufio.Reader
+	bufferSize int // of reader
+	idleLimit  time.Duration
+	idleTimer  *time.Timer
+	frames     chan frame // closed when the connection has ended
 
 	mu        sync.Mutex
 	abortErr  error // why golem ended the connection
@@ -52,7 +53,7 @@ type conn struct {
 
 func newConn(ssh *exec.Cmd) *conn {
 	c := &conn{
-		ssh: ssh, stderr: &stderrBuffer{prompts: make(chan struct{}, 2)}, idleLimit: loginTimeout,
+		ssh: ssh, stderr: &stderrBuffer{prompts: make(chan struct{}, 2)}, idleLimit: loginTimeout, bufferSize: chunkSize,
 		exited: make(chan struct{}), scriptStarted: make(chan struct{}), frames: make(chan frame), closing: make(chan struct{}),
 	}
 	c.idleTimer = time.AfterFunc(loginTimeout, c.handleIdleTimeout)
@@ -77,7 +78,7 @@ func (c *conn) handleIdleTimeout() {
 
 // attach connects c to the pipes of the started ssh process.
 func (c *conn) attach(to io.WriteCloser, out *os.File) {
-	c.stdin, c.stdout, c.reader = to, out, bufio.NewReaderSize(c, chunkSize)
+	c.stdin, c.stdout, c.reader = to, out, bufio.NewReaderSize(c, c.bufferSize)
 	go func() {
 		_ = c.ssh.Wait() // loginError inspects the exit code
 		close(c.exited)

@@ -43,13 +43,18 @@ var startScript string
 
 // startCommand returns the command that ssh runs on a host.
 func startCommand(sudo bool, state, root string) string {
+	return scriptCommand(startScript, sudo, state, root)
+}
+
+// scriptCommand returns a command for a login shell that runs the text of a script like start.sh with arguments.
+func scriptCommand(text string, sudo bool, arguments ...string) string {
 	var lines []string
-	for line := range strings.Lines(startScript) {
+	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
 			lines = append(lines, line)
 		}
 	}
-	script, args := ShellQuote(strings.Join(lines, " ")), ShellQuote(state)+" "+ShellQuote(root)
+	script, args := ShellQuote(strings.Join(lines, " ")), strings.Join(convertEach(arguments, ShellQuote), " ")
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
@@ -68,30 +73,38 @@ func (e unreachableError) Unwrap() error { return e.error }
 
 // login connects to a host and starts golem there. If fresh is true, ssh does not reuse a multiplexed connection.
 func (d *dialer) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
+	c := newShell(append(h.shellCommand(fresh), startCommand(h.Sudo, d.statePath, d.root)))
+	if err := d.open(ctx, h, c, func() error { return d.handshake(h, c) }); err != nil {
+		return nil, err
+	}
+	c.listen()
+	return c, nil
+}
+
+// open starts the shell c, answers sudo, and calls handshake, which must call c.awaitScript first. After an error, c is closed.
+func (d *dialer) open(ctx context.Context, h *Host, c *conn, handshake func() error) error {
 	if ctx.Err() != nil {
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 	if h.InventoryEntry != nil && h.InventoryEntry.Unsupported != "" {
-		return nil, port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
+		return port.WithHint(h.InventoryEntry.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
 	d.progress.setActivity(h, "logging in")
-	c, err := startShell(append(h.shellCommand(fresh), startCommand(h.Sudo, d.statePath, d.root)))
-	if err != nil {
-		return nil, unreachableError{err}
+	if err := c.start(); err != nil {
+		return unreachableError{err}
 	}
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
 	limit := loginTimeout // copied, because the callback may outlive the login and tests change the variable
-	if h.Exec == nil {
+	if hasOwnLimit := c.idleLimit != limit; h.Exec == nil && !hasOwnLimit {
 		c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	}
 	if h.Sudo {
 		go d.answerSudo(ctx, h, c)
 	}
-	if err := d.handshake(h, c); err != nil {
-		return nil, c.loginError(h, err)
+	if err := handshake(); err != nil {
+		return c.loginError(h, err)
 	}
-	c.listen()
-	return c, nil
+	return nil
 }
 
 // shellCommand returns the command line that passes one more argument to a shell on the host.
@@ -106,13 +119,18 @@ func (h *Host) shellCommand(fresh bool) []string {
 	return slices.Concat([]string{"ssh"}, options, h.sshArgs("-T"))
 }
 
-// startShell starts a shellCommand in its own session, so that it gets no Ctrl-C and has no terminal to prompt on.
-func startShell(argv []string) (*conn, error) {
+// newShell prepares a shellCommand in its own session, so that it gets no Ctrl-C and has no terminal to prompt on.
+func newShell(argv []string) *conn {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GOLEM_") }) // SendEnv might forward these variables
 	c := newConn(cmd)
 	cmd.Stderr, cmd.WaitDelay = c.stderr, exitGracePeriod
+	return c
+}
+
+func (c *conn) start() error {
+	cmd := c.ssh
 	in, err1 := cmd.StdinPipe()
 	out, sshOut, err2 := os.Pipe() // not StdoutPipe, which Wait would close before all output is read
 	err := errors.Join(err1, err2)
@@ -123,22 +141,31 @@ func startShell(argv []string) (*conn, error) {
 	sshOut.Close()
 	if err != nil {
 		out.Close()
-		return nil, port.WrapWithHint(fmt.Errorf("start ssh: %w", err), "--on needs OpenSSH's client")
+		return port.WrapWithHint(fmt.Errorf("start ssh: %w", err), "--on needs OpenSSH's client")
 	}
 	c.attach(in, out)
-	return c, nil
+	return nil
+}
+
+// awaitScript waits for the script's first line, which begins with word, and returns the rest of that line.
+func (c *conn) awaitScript(lines *markedLineReader, word string) (string, error) {
+	rest, err := lines.next(word)
+	if err != nil {
+		c.lastLoginLine = lines.lastUnmarked
+		return "", err
+	}
+	c.isLoggedIn.Store(true)
+	close(c.scriptStarted)
+	return rest, nil
 }
 
 // handshake talks to start.sh, uploads the binary if the host lacks it, and waits until the remote golem is ready.
 func (d *dialer) handshake(h *Host, c *conn) error {
 	lines := &markedLineReader{reader: c.reader, bytesLeft: maxLoginOutput}
-	system, err := lines.next("system")
+	system, err := c.awaitScript(lines, "system")
 	if err != nil {
-		c.lastLoginLine = lines.lastUnmarked
 		return err
 	}
-	c.isLoggedIn.Store(true)
-	close(c.scriptStarted)
 	p, err := d.programs.forSystem(system)
 	if err != nil {
 		return err

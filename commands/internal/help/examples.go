@@ -63,6 +63,11 @@ var examples = []struct {
 		"golem try --live -- ./install.sh                    # it needs its service",
 		"golem try --hcl ./cowsay -- npm install -g cowsay   # write a scroll instead",
 	}},
+	{"golem exec", []string{
+		"golem --on @all exec -- uptime",
+		"golem --on @web --sudo exec -- 'journalctl -u nginx | tail -n 3'",
+		"golem --on web1 --sudo exec --raw -- cat /var/log/syslog > syslog",
+	}},
 	{"golem recover", []string{
 		"golem recover",
 		"golem recover --unconfirmed",
