@@ -46,7 +46,7 @@ linters:
         scrolls:
           files: ["**/scrolls/*.go", "**/scrolls/internal/**/*.go"]
           list-mode: lax
-          allow: [golem/internal/lists, golem/internal/othertools, golem/scrolls/internal, golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
+          allow: [golem/internal/agefile, golem/internal/lists, golem/internal/othertools, golem/scrolls/internal, golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
           deny:
             - {pkg: golem, desc: "scrolls stands below all others"}
             - {pkg: database/sql, desc: "only state speaks SQL"}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
+	"golem/internal/agefile"
 	"golem/scrolls/internal/syntax"
 )
 
@@ -30,7 +31,7 @@ func Format(src []byte, name string) ([]byte, error) {
 
 // FormatFile returns a file's current and formatted contents. An encrypted file is returned unchanged.
 func FormatFile(name string) (src, next []byte, err error) {
-	if src, err = readBytes("scroll", name); err != nil || isEncrypted(src) {
+	if src, err = readBytes("scroll", name); err != nil || agefile.IsEncrypted(src) {
 		return src, src, err
 	}
 	if src, err = decodeSource("scroll", name, src); err != nil {
