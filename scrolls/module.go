@@ -221,7 +221,11 @@ func (m *moduleLoader) moduleBody(dir, shown string) (*hclsyntax.Body, error) {
 		return nil, fmt.Errorf("%q is not a directory", shown)
 	}
 	m.files.inputs.add(dir, scrollFilePattern)
-	files, _, err := listSourceFiles(dir, resolvePath(m.files.displayDir, shown), true)
+	displayDir := resolvePath(m.files.displayDir, shown)
+	files, _, err := listSourceFiles(dir, displayDir, true)
+	if err == nil {
+		files, err = m.files.dropValueFiles(files, displayDir)
+	}
 	if err != nil {
 		return nil, err
 	}

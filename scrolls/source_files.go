@@ -106,6 +106,9 @@ func (s *sourceFiles) findFiles(path string) (files, vars []string, err error) {
 			err = fmt.Errorf("read scroll directory %s: %w", dir, ErrNoScroll)
 		}
 	}
+	if err == nil && st.IsDir() {
+		files, err = s.dropValueFiles(files, dir)
+	}
 	return files, vars, err
 }
 
@@ -175,13 +178,17 @@ func (s *sourceFiles) parseFiles(files []string, shown string) ([]*hclsyntax.Bod
 	return bodies, nil
 }
 
-// readScrollFile reads and parses one file. An editor's unsaved buffer overrides the file on disk.
-func (s *sourceFiles) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
+// readUnsaved reads a file of the scroll. An editor's unsaved buffer overrides the file on disk.
+func (s *sourceFiles) readUnsaved(name string) ([]byte, error) {
 	if text, open := s.opts.Unsaved[name]; open {
-		src = []byte(text)
-	} else {
-		src, err = readBytes("scroll", name)
+		return []byte(text), nil
 	}
+	return readBytes("scroll", name)
+}
+
+// readScrollFile reads and parses one file.
+func (s *sourceFiles) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
+	src, err = s.readUnsaved(name)
 	if err == nil {
 		src, err = decodeSource("scroll", name, src)
 	}
