@@ -20,6 +20,7 @@ import (
 	"golem/commands/internal/secrets"
 	"golem/commands/internal/statuscmd"
 	"golem/commands/internal/testcmd"
+	"golem/commands/internal/varscmd"
 	"golem/reconcilers/port"
 )
 
@@ -49,6 +50,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"far-end", serveCommand},
 		{"try", runcmd.TryCommand},
 		{"exec", hostscmd.ExecCommand},
+		{"vars", varscmd.Command},
 		{"new", scrollcmd.NewCommand},
 		{"add", func() *command.Spec { return scrollcmd.AddCommand(versionNumber) }},
 		{"adopt", adoptcmd.Command},

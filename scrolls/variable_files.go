@@ -51,6 +51,21 @@ func (r *variableReader) readVarFile(name string, known map[string]*variable, va
 	return err
 }
 
+// CheckVariableFile returns the mistakes in the text of a variable file that any scroll would refuse. No error shows the text.
+func CheckVariableFile(name string, src []byte) error {
+	l := newLoader(Options{})
+	_, err := l.run(func() error {
+		attrs, err := l.variables.parseVarFile(name, src, true)
+		for _, attr := range attrs {
+			if _, diags := attr.Expr.Value(nil); diags.HasErrors() {
+				l.log.fail("Value is not a constant", `Write a text in quotes, and $${ for ${ within them. A file of variables cannot use variables or functions.`, attr.NameRange)
+			}
+		}
+		return err
+	})
+	return err
+}
+
 // parseVarFile returns the assignments of a variable file in source order, or none after a syntax error. If the file may
 // have secrets, no error shows its text.
 func (r *variableReader) parseVarFile(name string, raw []byte, mayHaveSecrets bool) ([]*hcl.Attribute, error) {

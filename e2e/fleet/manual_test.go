@@ -29,6 +29,9 @@ func TestTheFleetPageFromTheKeyToASavedPlan(t *testing.T) {
 		return cmd, o.atTerminal(cmd)
 	}
 
+	o.Must(os.Mkdir(o.repo+"/.git", 0o755))
+	o.program("bin/types", "#!/bin/sh\necho 'api_token = \"change me\"' >\"$1\"\n")
+	o.Env = []string{"EDITOR=types"}
 	cmd, term := paste("secret")
 	term.Await(harness.Prompt)
 	term.TypeIn("yes\n")

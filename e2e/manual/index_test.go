@@ -33,7 +33,7 @@ func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
 		"Install security updates":                         "--security",
 		"Change the firewall without locking yourself out": "--confirm-within",
 		"Lock out a colleague who has left":                "from `admins` to `leavers`",
-		"Change an API token":                              "age -d",
+		"Change an API token":                              "golem vars edit",
 		"Add a host to the fleet":                          `host "web3" {`,
 		"Hear of a failed run":                             "on_failure =",
 		"Run a job every night":                            "schedule =",

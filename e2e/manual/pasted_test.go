@@ -162,9 +162,11 @@ func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	paste(m, p.snippet("key"))
 	m.Write("/etc/golem/host/secrets.auto.vars.hcl", "api_token = \"from a scan\"\n")
-	paste(m, "cd /etc/golem/host\n"+p.snippet("encrypt a file"))
+	paste(m, p.snippet("encrypt"), "EDITOR=true")
 	harness.Says(t, m.Sh("cd /etc/golem/host; age -d -i ../key.txt secrets.auto.vars.hcl; rm secrets.auto.vars.hcl"), "from a scan")
-	paste(m, p.snippet("encrypt"))
+	m.Write("/usr/local/bin/types", `echo 'api_token = "change me"' >"$1"`)
+	paste(m, p.snippet("encrypt"), "EDITOR=sh /usr/local/bin/types")
+	m.Must("rm", "/usr/local/bin/types")
 	m.Write("/etc/golem/host/main.hcl", p.snippet("scroll"))
 	shown := paste(m, p.snippet("apply"))
 	harness.Says(t, m.Read("/etc/app/token"), "change me")
@@ -172,7 +174,7 @@ func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 	paste(m, p.snippet("timer"))
 	harness.Says(t, m.Read("/etc/app/token"), "hunter2000")
 	harness.Says(t, m.Enabled("golem.timer"), "enabled")
-	shown += m.Sh("journalctl -u golem.service; cat /etc/golem/host/* /dev/shm/tmp.* 2>&1 || true")
+	shown += m.Sh("journalctl -u golem.service; cat /etc/golem/host/* /dev/shm/golem-vars-*/* 2>&1 || true")
 	if strings.Contains(shown, "change me") || strings.Contains(shown, "hunter2000") {
 		t.Errorf("a secret is readable:\n%s", shown)
 	}

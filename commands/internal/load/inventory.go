@@ -22,7 +22,7 @@ type InventoryError struct{ error }
 
 func (e InventoryError) Unwrap() error { return e.error }
 
-// ReadInventory returns the inventory given with --inventory, or else searches for one with findInventory. It returns
+// ReadInventory returns the inventory given with --inventory, or else searches for one with FindInventory. It returns
 // nil if there is no inventory, with --inventory none, and on the remote side of --on.
 func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) {
 	return l.inventoryFor(ctx, cmp.Or(l.Paths...))
@@ -36,7 +36,7 @@ func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.In
 		return l.Inventory, nil
 	}
 	if path == "" {
-		path = findInventory(cmp.Or(scroll, "."))
+		path = FindInventory(cmp.Or(scroll, "."))
 	}
 	if path == "" {
 		return nil, nil
@@ -62,16 +62,16 @@ func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inven
 	return inventory, nil
 }
 
-// findInventory returns the path of the inventory in the current directory, or else of the one nearest to the scroll.
+// FindInventory returns the path of the inventory in the current directory, or else of the one nearest to the scroll.
 // It returns "" if there is none.
-func findInventory(scroll string) string {
+func FindInventory(scroll string) string {
 	dirs := []string{"."}
 	full, err := scrolls.Abs(scroll)
 	if err == nil {
 		full, err = filepath.EvalSymlinks(full)
 	}
 	if err == nil { // loading the scroll reports a bad path later
-		dirs = append(append(dirs, scrollDir(scroll)), dirsUpToGitRoot(scrollDir(full))...)
+		dirs = append(append(dirs, scrollDir(scroll)), DirsUpToGitRoot(scrollDir(full))...)
 	}
 	for _, dir := range dirs {
 		path := filepath.Join(dir, scrolls.InventoryFile)
@@ -89,9 +89,9 @@ func scrollDir(scroll string) string {
 	return filepath.Dir(scroll)
 }
 
-// dirsUpToGitRoot returns dir and, inside a git repository, its parents up to the top level. It never climbs into a
+// DirsUpToGitRoot returns dir and, inside a git repository, its parents up to the top level. It never climbs into a
 // sticky directory like /tmp, where anybody could have put a repository and an inventory.
-func dirsUpToGitRoot(dir string) []string {
+func DirsUpToGitRoot(dir string) []string {
 	dirs := []string{dir}
 	for {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
@@ -103,6 +103,21 @@ func dirsUpToGitRoot(dir string) []string {
 		}
 		dir, dirs = parent, append(dirs, parent)
 	}
+}
+
+// ShortPath returns an absolute path relative to the current directory, if it is in or below that directory.
+func ShortPath(path string) string {
+	here, err := os.Getwd()
+	if err != nil {
+		return path
+	}
+	resolved, _ := filepath.EvalSymlinks(here) // if it fails, Rel does too
+	for _, base := range []string{here, resolved} {
+		if rel, err := filepath.Rel(base, path); err == nil && filepath.IsLocal(rel) {
+			return rel
+		}
+	}
+	return path
 }
 
 // SelectedHosts returns the hosts that --on names.
