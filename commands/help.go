@@ -14,7 +14,9 @@ import (
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
 	"golem/commands/internal/help"
+	"golem/commands/internal/load"
 	"golem/commands/internal/ui"
 	"golem/docs"
 	"golem/plan"
@@ -47,7 +49,7 @@ func (a *app) printVersion() error {
 func completionCommand() *command.Spec {
 	return &command.Spec{
 		Name: "completion", Usage: "print a shell completion script", ArgsUsage: "bash|zsh|fish",
-		Description: "It completes commands and flags, and keys and revisions from the journal, if you\nmay read it.",
+		Description: "It completes commands, flags, and the inventory's hosts and groups. It also\ncompletes keys and revisions from the journal, if you may read it.",
 		NoHost:      true,
 		Run: func(_ context.Context, env *command.Env) error {
 			shell := env.Args.First()
@@ -69,14 +71,15 @@ func completionCommand() *command.Spec {
 func (a *app) completeCommand() *command.Spec {
 	return &command.Spec{
 		Name: "complete", Hidden: true, SkipFlagParsing: true, NoHost: true,
-		Run: func(_ context.Context, env *command.Env) error {
+		Run: func(ctx context.Context, env *command.Env) error {
 			words := env.Args.Slice()
 			if len(words) > 0 && words[0] == "--" {
 				words = words[1:]
 			}
 			// A wrapper script or an alias may have put these flags before "complete".
-			given := map[string]string{"root": env.Global.Root, "state": env.Global.State}
-			for _, offer := range help.Complete(a.root, given, words, readJournal) {
+			given := map[string]string{"root": env.Global.Root, "state": env.Global.State, "inventory": env.Global.Inventory}
+			sources := help.Sources{OpenJournal: readJournal, ReadInventory: func(path string) *scrolls.Inventory { return readInventory(ctx, path) }}
+			for _, offer := range help.Complete(a.root, given, words, sources) {
 				if _, err := fmt.Fprintf(a.ui.Stdout, "%s\t%s\n", offer.Word, offer.Description); err != nil {
 					return err
 				}
@@ -167,6 +170,16 @@ func (a *app) showHelp(words []string) error {
 		at = next
 	}
 	return root.Run(context.Background(), slices.Concat([]string{root.Name}, words, []string{"--help"}))
+}
+
+// readInventory reads the inventory for shell completion, which cannot show errors. It returns nil for one of Ansible,
+// which may run programs and query a cloud.
+func readInventory(ctx context.Context, path string) *scrolls.Inventory {
+	if path = cmp.Or(path, load.FindInventory(".")); !strings.HasSuffix(path, ".hcl") {
+		return nil
+	}
+	inventory, _ := fleet.ReadInventory(ctx, path)
+	return inventory
 }
 
 // readJournal opens the journal for shell completion, given the values of --root and --state.

@@ -50,6 +50,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"far-end", serveCommand},
 		{"try", runcmd.TryCommand},
 		{"exec", hostscmd.ExecCommand},
+		{"hosts", hostscmd.HostsCommand},
 		{"vars", varscmd.Command},
 		{"new", scrollcmd.NewCommand},
 		{"add", func() *command.Spec { return scrollcmd.AddCommand(versionNumber) }},

@@ -13,13 +13,7 @@ import (
 func Load(path string, o Options) (*Scroll, error) {
 	return loadWithDeclaredFacts(o, func(o Options) (*Scroll, error) {
 		l := newLoader(o)
-		return l.run(func() error {
-			root, varFiles, err := l.files.parseScroll(path)
-			if root == nil {
-				return err
-			}
-			return l.evaluate(root, varFiles)
-		})
+		return l.run(func() error { return l.evaluatePath(path) })
 	})
 }
 
@@ -64,6 +58,15 @@ func newLoader(o Options) *loader {
 	l.modules = newModuleLoader(e, l.variables, l.data)
 	l.tree = newTreeReader(e, l.glyphs, l.data, l.policies)
 	return l
+}
+
+// evaluatePath parses the scroll at path, and evaluates it.
+func (l *loader) evaluatePath(path string) error {
+	root, varFiles, err := l.files.parseScroll(path)
+	if root == nil {
+		return err
+	}
+	return l.evaluate(root, varFiles)
 }
 
 // evaluate runs the phases that follow the parsing. An error stops none of them, so that one load finds all errors.

@@ -11,6 +11,8 @@ _golem() {
 	# What bash takes for words before the last one is there already.
 	local done=""
 	[[ $cur == *[:=]* ]] && done=${cur%"${cur##*[:=]}"}
+	# Bash also begins a word at each @, and keeps that sign in the word.
+	[[ $2 == @* ]] && done=${cur%"$2"}
 	COMPREPLY=()
 	for i in "${!offers[@]}"; do
 		word=${offers[i]%%$'\t'*}

@@ -30,6 +30,7 @@ func TestShellsComplete(t *testing.T) {
 	t.Parallel()
 	r := newRunner(t)
 	r.write(t, "s.hcl", exampleScroll, 0o644)
+	r.write(t, "golem.hosts.hcl", exampleInventory, 0o644)
 	r.write(t, "tree/etc/hosts", "127.0.0.1 localhost\n", 0o644)
 	r.sh(t, "golem apply --auto-approve s.hcl >apply.txt; echo by hand >tree/etc/motd; golem apply --auto-approve --var port=80 s.hcl >apply.txt")
 	for name, sh := range completing {
@@ -64,6 +65,8 @@ func TestShellsComplete(t *testing.T) {
 				{"golem kept sh\t--di\t1\n", "backup 1 compared with now: ", false},               // a flag of a command's command
 				{"golem history --name w\t\n", "web@1 ", false},                                   // a scroll
 				{"golem graph --format d\ts.hcl\n", "digraph \"web\"", false},                     // a flag's own words
+				{"golem hosts --on d\t\n", "db1.example", true},
+				{"golem hosts db1,@w\t\n", "web1.example", true},
 				{"golem completion f\t | head -n 1\n", "# Completion of golem for fish", false},
 			} {
 				if !line.split && name != "bash" && !steady.Soak.Runs() {

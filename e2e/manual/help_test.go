@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 // TestHelpFitsATerminal: the help of every command is at most 80 columns wide.
@@ -84,6 +85,14 @@ scroll "nginx" {
 }
 `
 
+const exampleInventory = `host "db1" { address = "db1.example" }
+host "web1" {
+  address = "web1.example"
+  groups  = ["web"]
+}
+host "web2" { groups = ["web"] }
+`
+
 // TestEveryExampleOfEveryHelpRuns runs each line as it stands, where web@2 is in force and an
 // edit by hand was displaced. "yes" is said beforehand, and what goes to a path of the host goes
 // to one of the test's.
@@ -100,6 +109,13 @@ func TestEveryExampleOfEveryHelpRuns(t *testing.T) {
 				if i == 0 || slices.Contains([]string{"apply", "destroy"}, name) {
 					fresh(t) // what the line before it did is not undone
 				}
+				if name == "hosts" {
+					r.write(t, "golem.hosts.hcl", exampleInventory, 0o644)
+				}
+				if strings.HasPrefix(name, "vars") {
+					steady.NeedPrograms(t, "age", "age-keygen")
+					line = encryptsVariables + line
+				}
 				if !needsSystemd(line) {
 					r.sh(t, strings.NewReplacer("> /", "> "+r.dir+"/host/", "~/", r.dir+"/host/root/").Replace(line))
 				}
@@ -110,6 +126,11 @@ func TestEveryExampleOfEveryHelpRuns(t *testing.T) {
 		t.Errorf("only %d examples", ran)
 	}
 }
+
+// encryptsVariables prepares a key, an editor and an encrypted file for the examples of golem vars.
+const encryptsVariables = `rm -f key.txt; age-keygen -o key.txt 2>/dev/null; age-keygen -y key.txt >recipients.txt
+echo 'port = 1' | age -R recipients.txt -o secrets.auto.vars.hcl; export GOLEM_IDENTITY=key.txt VISUAL='sed -i s/1/2/'
+`
 
 // exampleRunner is a place where the examples make sense.
 func exampleRunner(t *testing.T) *runner {

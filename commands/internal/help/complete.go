@@ -12,6 +12,7 @@ import (
 	"golem/commands/internal/modules"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -29,15 +30,20 @@ type commandLine struct {
 	command     *cli.Command
 	flags       []cli.Flag // the flags of the current subcommand and its parents
 	flagValues  map[string]string
-	openJournal JournalOpener
+	sources     Sources
 	args        []string // the positional arguments before the word being completed
 	prefix      string   // the typed part of the word being completed
 	pendingFlag string   // the flag that still expects its value, or ""
 	flagsEnded  bool     // "--" was seen
 }
 
-// A JournalOpener opens a journal, given the values of --root and --state.
-type JournalOpener func(root, journal string) (*state.Reader, error)
+// Sources provide the words that depend on the user's files.
+type Sources struct {
+	// OpenJournal opens a journal, given the values of --root and --state.
+	OpenJournal func(root, journal string) (*state.Reader, error)
+	// ReadInventory returns the inventory for a value of --inventory, or nil.
+	ReadInventory func(path string) *scrolls.Inventory
+}
 
 // FindUnknownCommand returns the first unknown subcommand in args, with its parent command. It returns nil if there is
 // none, or if an unknown flag comes first.
@@ -56,11 +62,11 @@ func FindUnknownCommand(root *cli.Command, args []string) (*cli.Command, string)
 }
 
 // Complete returns the completions for the last of words. The given map holds the values of flags parsed earlier.
-func Complete(root *cli.Command, given map[string]string, words []string, open JournalOpener) []Completion {
+func Complete(root *cli.Command, given map[string]string, words []string, sources Sources) []Completion {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	t := &commandLine{command: root, flags: root.Flags, flagValues: given, openJournal: open}
+	t := &commandLine{command: root, flags: root.Flags, flagValues: given, sources: sources}
 	last := words[len(words)-1]
 	for _, word := range words[:len(words)-1] {
 		t.consume(word)
@@ -133,6 +139,8 @@ func (t *commandLine) completeFlagValue(flag string) []Completion {
 		return t.completeFromJournal(t.completeRevisions)
 	case flag == "name":
 		return t.completeFromJournal(completeLineages)
+	case flag == "on":
+		return t.completeHosts()
 	case flag == "format":
 		return []Completion{{string(plan.Mermaid), "for Markdown"}, {string(plan.Dot), "for Graphviz"}}
 	}
@@ -166,6 +174,8 @@ func (t *commandLine) completeArgument() []Completion {
 		for _, shell := range Shells {
 			all = append(all, Completion{shell, ""})
 		}
+	case "hosts 0":
+		return t.completeHosts()
 	case "show 0":
 		return t.completeFromJournal(t.completeRevisions)
 	case "state show 0", "state forget 0", "state move 0":
@@ -178,10 +188,30 @@ func (t *commandLine) completeArgument() []Completion {
 	return all
 }
 
+// completeHosts offers the inventory's hosts and groups as the last element of a list like "@web,!web2".
+func (t *commandLine) completeHosts() (all []Completion) {
+	inventory := t.sources.ReadInventory(t.flagValues["inventory"])
+	if inventory == nil {
+		return nil
+	}
+	lead, sizes := t.prefix[:strings.LastIndexAny(t.prefix, ",!&")+1], map[string]int{}
+	for _, m := range inventory.Hosts {
+		all = append(all, Completion{lead + m.Name, m.Address})
+		for _, group := range m.Groups {
+			sizes[group]++
+		}
+	}
+	sizes["all"] = len(inventory.Hosts)
+	for _, group := range slices.Sorted(maps.Keys(sizes)) {
+		all = append(all, Completion{lead + "@" + group, plan.Count(sizes[group], "host", "hosts")})
+	}
+	return all
+}
+
 // completeFromJournal opens the journal and returns the callback's completions. On an error it returns nil, because
 // shell completion cannot show errors.
 func (t *commandLine) completeFromJournal(list func(*state.Reader, *state.Snapshot) []Completion) []Completion {
-	r, err := t.openJournal(t.flagValues["root"], t.flagValues["state"])
+	r, err := t.sources.OpenJournal(t.flagValues["root"], t.flagValues["state"])
 	if err != nil {
 		return nil
 	}

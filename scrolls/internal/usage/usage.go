@@ -31,6 +31,8 @@ var (
 	interpolation = pattern.Of(`\$\{[^}]*\}`)
 )
 
+var sensitiveArgument = pattern.Of(`\bsensitive\s*=\s*true\b`)
+
 // An Index holds the uses of variables in a set of scrolls.
 type Index struct {
 	// Paths are the files and directories that the search read.
@@ -92,6 +94,19 @@ func (x *Index) MayDeclare(name string) bool { return x.isIncomplete || x.declar
 
 // MayRead reports whether a scroll may read the variable through `hosts`.
 func (x *Index) MayRead(name string) bool { return x.isIncomplete || x.readsAll || x.read[name] }
+
+// IsSensitive reports whether a scroll declares the variable as sensitive.
+func (x *Index) IsSensitive(name string) bool {
+	return slices.ContainsFunc(x.declarations[name], func(f file) bool {
+		return slices.ContainsFunc(declaration().FindAllStringSubmatchIndex(f.text, -1), func(at []int) bool {
+			body, _, _ := strings.Cut(f.text[at[1]:], "\n}")
+			if line, _, _ := strings.Cut(body, "\n"); strings.Count(line, "}") > strings.Count(line, "{") {
+				body = line
+			}
+			return f.text[at[2]:at[3]] == name && sensitiveArgument().MatchString(body)
+		})
+	})
+}
 
 // FilesWithAttribute returns the files that declare the variable and mention the attribute.
 func (x *Index) FilesWithAttribute(name, attribute string) (paths []string) {
