@@ -21,7 +21,8 @@ import (
 // Outcomes that a HostRun can have, in addition to those of a run.
 const (
 	outcomePlanned    state.Outcome = "planned"     // the --json output is a plan
-	outcomeNotReached state.Outcome = "not_reached" // the --json output has no report, or ends in an error
+	outcomeNotReached state.Outcome = "not_reached" // golem printed nothing
+	outcomeFailed     state.Outcome = "failed"      // golem ended with an error before it had a report
 	outcomePaused     state.Outcome = "locked"      // the host is paused
 	outcomeTruncated  state.Outcome = "cut_short"   // the --json output has events, but no final report
 	outcomeUnitFailed state.Outcome = "unit_failed" // the run succeeded, but a unit of its scroll has failed
@@ -103,10 +104,18 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 		}
 	}
 	run.fillFrom(last)
+	if run.Outcome == outcomeNotReached && slices.ContainsFunc(otherLines, isGolemsError) {
+		run.Outcome = outcomeFailed
+	}
 	if len(run.Failures) == 0 && run.Outcome != Settled && run.Outcome != outcomePlanned {
 		run.Failures = append(run.Failures, HostFailure{Cause: fallbackCause(run.Outcome, otherLines)})
 	}
 	return run
+}
+
+// isGolemsError reports whether a line begins one of golem's own errors, or one about a scroll.
+func isGolemsError(line string) bool {
+	return strings.HasPrefix(line, "golem: ") || strings.HasPrefix(line, "Error: ")
 }
 
 // HostRun summarizes the report as a row for HostTable.
@@ -126,7 +135,7 @@ func (run *HostRun) fillFrom(last jsonMessage) {
 	case last.Type == "report":
 		run.Outcome, run.UndoComplete = last.Outcome, last.UndoComplete
 	case last.Type == "error":
-		run.Failures = append(run.Failures, HostFailure{Cause: last.Message})
+		run.Outcome, run.Failures = outcomeFailed, append(run.Failures, HostFailure{Cause: last.Message})
 		if last.Paused != nil {
 			run.Outcome, run.Paused = outcomePaused, last.Paused
 		} else if len(last.FailedUnits) > 0 {
