@@ -2,6 +2,7 @@ package health
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -49,6 +50,9 @@ func testFailedJobIsTold(t *testing.T, m *machine.Machine) {
 	harness.NewValidator().Fits(t, "report.schema.json", m.Read("/run/told.json"))
 	told := m.Read("/run/told")
 	harness.SaysAll(t, told, "unit failed", "job.service: it failed", "journalctl -e -u job.service")
+	if strings.Count(told, "journalctl") != 1 {
+		t.Errorf("the message names the log more than once:\n%s", told)
+	}
 	m.Apply()
 	m.Holds("/run/told", told)
 }

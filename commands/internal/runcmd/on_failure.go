@@ -124,7 +124,8 @@ func (r *runner) notifyFailedUnits(ctx context.Context) error {
 	var units, lines []string
 	for _, f := range failed {
 		units = append(units, f.Name)
-		lines = append(lines, fmt.Sprintf("%s: %s; see %s", f.Name, f.Cause, host.CommandText([]string{"journalctl", "-e", "-u", f.Name})))
+		cause, _, _ := strings.Cut(f.Cause, "; see journalctl")
+		lines = append(lines, fmt.Sprintf("%s: %s; see %s", f.Name, cause, host.CommandText([]string{"journalctl", "-e", "-u", f.Name})))
 	}
 	return status.RemindOfFailedUnits(r.env.JournalPath, r.report.Name, units, command.Now(), func() error {
 		line := newErrorLine(r.env, errors.New(strings.Join(lines, "\n")))
