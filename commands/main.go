@@ -14,11 +14,12 @@
 //
 // The commands are in these packages under internal:
 //
-//	runcmd      plan, graph, apply, destroy, rollback, upgrade, try, confirm, recover, pause, resume
+//	runcmd      plan, graph, apply, destroy, rollback, upgrade, try, confirm, recover, pause, resume, notify
 //	scrollcmd   new, add, fmt, validate, console, output, lsp
 //	journalcmd  history, show, state, backups
 //	statuscmd   status, report
-//	hostscmd    exec
+//	hostscmd    exec, hosts
+//	varscmd     vars
 //	checkcmd    check
 //	testcmd     test, with the containers of package sandbox
 //	adoptcmd    adopt

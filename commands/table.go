@@ -52,6 +52,7 @@ func (a *app) buildCommands(only string) (all []*cli.Command) {
 		{"exec", hostscmd.ExecCommand},
 		{"hosts", hostscmd.HostsCommand},
 		{"vars", varscmd.Command},
+		{"notify", runcmd.NotifyCommand},
 		{"new", scrollcmd.NewCommand},
 		{"add", func() *command.Spec { return scrollcmd.AddCommand(versionNumber) }},
 		{"adopt", adoptcmd.Command},

@@ -68,6 +68,11 @@ var examples = []struct {
 		"golem --on @web --sudo exec -- 'journalctl -u nginx | tail -n 3'",
 		"golem --on web1 --sudo exec --raw -- cat /var/log/syslog > syslog",
 	}},
+	{"golem hosts", []string{"golem hosts", "golem hosts --vars '@web,!web2'"}},
+	{"golem vars", []string{"golem vars edit secrets.auto.vars.hcl", "golem vars rekey"}},
+	{"golem vars edit", []string{"golem vars edit --identity key.txt secrets.auto.vars.hcl"}},
+	{"golem vars rekey", []string{"golem vars rekey --identity key.txt    # after a change of recipients.txt"}},
+	{"golem notify", []string{"golem --on web1 --sudo notify"}},
 	{"golem recover", []string{
 		"golem recover",
 		"golem recover --unconfirmed",

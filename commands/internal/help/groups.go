@@ -35,9 +35,9 @@ func (d templateCommand) CommandGroups() []commandGroup {
 	groups := []commandGroup{
 		take("DAILY COMMANDS", "plan", "apply", "status", "rollback", "upgrade"),
 		take("COMMANDS FOR MANY HOSTS", "hosts", "exec"),
-		take("COMMANDS TO WRITE A SCROLL", "new", "add", "adopt", "explain", "validate", "test", "fmt", "console"),
+		take("COMMANDS TO WRITE A SCROLL", "new", "add", "adopt", "explain", "validate", "test", "fmt", "console", "vars"),
 		take("COMMANDS TO UNDO AND TO STAY SAFE", "destroy", "try", "pause", "resume", "confirm", "recover", "backups", "restic"),
-		take("COMMANDS TO INSPECT", "history", "show", "check", "output", "secret", "graph", "report", "state"),
+		take("COMMANDS TO INSPECT", "history", "show", "check", "output", "secret", "graph", "report", "notify", "state"),
 	}
 	return append(groups, commandGroup{"OTHER COMMANDS", rest})
 }

@@ -19,21 +19,29 @@ import (
 
 // ReportCommand defines golem report.
 func ReportCommand() *command.Spec {
+	var opts struct{ chat bool }
 	return &command.Spec{
 		Name: "report", Usage: "merge the reports of several hosts into one table", ArgsUsage: "FILE...",
 		Description: "Each FILE holds what golem apply --json, or plan --json, printed on a host or\nwith --on; - is standard input. " +
 			"Exits with 3 if a host is not done, or has no\nwhole report.",
-		Flags:  []cli.Flag{command.JSONFlag()},
+		Flags:  []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.chat, "chat", "print a message for a chat's web hook, as JSON")},
 		NoHost: true,
 		Run: func(_ context.Context, env *command.Env) error {
 			if !env.Args.Present() {
 				return env.Usagef("it needs the files that golem apply --json wrote, or - for standard input")
 			}
+			if opts.chat && env.UI.JSON {
+				return env.Usagef("--chat does not go with --json")
+			}
 			runs := make([]apply.HostRun, 0, env.Args.Len())
 			for _, file := range env.Args.Slice() {
 				runs = append(runs, readHostRuns(env, file)...)
 			}
-			if err := env.UI.PrintResult("hosts", runs, func(out *plan.Printer) error { return apply.HostTable(out, runs) }); err != nil {
+			text := func(out *plan.Printer) error { return apply.HostTable(out, runs) }
+			if opts.chat {
+				text = func(*plan.Printer) error { return writeChatMessage(env.UI.Stdout, runs) }
+			}
+			if err := env.UI.PrintResult("hosts", runs, text); err != nil {
 				return err
 			}
 			if !apply.AllSettled(runs) {
