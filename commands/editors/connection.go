@@ -53,6 +53,8 @@ func (e *server) handlers() handler.Map {
 		"textDocument/didSave":    handler.New(e.didSave),
 		"textDocument/didClose":   handler.New(e.didClose),
 		"textDocument/completion": handler.New(e.complete),
+		"textDocument/definition": handler.New(e.definition),
+		"textDocument/formatting": handler.New(e.format),
 		"textDocument/hover":      handler.New(e.hover),
 	}
 	for name, answer := range all {

@@ -19,7 +19,8 @@ type textRange struct {
 }
 
 func (e *server) toLSPRange(path string, r hcl.Range) textRange {
-	return textRange{toLSPPosition(e.openFiles[path], r.Start.Byte), toLSPPosition(e.openFiles[path], r.End.Byte)}
+	text := e.text(path)
+	return textRange{toLSPPosition(text, r.Start.Byte), toLSPPosition(text, r.End.Byte)}
 }
 
 // toEditorOffset converts a byte offset in the text that golem loaded to one in the editor's text. Loading strips the

@@ -21,6 +21,9 @@ import (
 // maxScrollDepth limits the nesting of scroll blocks that the schema describes.
 const maxScrollDepth = 5
 
+// scrollArguments are the arguments of a scroll block, besides its module's inputs.
+var scrollArguments = []string{"source", "for_each", "when", "needs", "needed_by", "moved_from", "claims"}
+
 // scrollSchema returns the hcl-lang schema of a scroll: its blocks and arguments, with their documentation.
 func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner := p.policySchema()
@@ -32,7 +35,7 @@ func scrollSchema(p Golem) *hclschema.BodySchema {
 	inner["check"] = p.dependentBlockSchema("check", checks.Kinds)
 	inner["adopt"] = blockSchema("", p.keywordBodySchema("key", "for_each", "when"), "Says that a glyph's thing exists, and that golem may take it over.")
 	inner["precondition"] = blockSchema("", p.keywordBodySchema("condition", "error_message"), p.keywordDoc("precondition"))
-	scroll := blockSchema("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.keywordBodySchema("source", "for_each", "when", "needs", "needed_by", "moved_from", "claims").Attributes}, p.keywordDoc("scroll"))
+	scroll := blockSchema("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.keywordBodySchema(scrollArguments...).Attributes}, p.keywordDoc("scroll"))
 	for range maxScrollDepth {
 		outer := *scroll.Body
 		outer.Blocks = withScrollBlock(inner, scroll)

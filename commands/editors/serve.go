@@ -1,8 +1,8 @@
-// Package editors implements golem's language server: completion, hover documentation, and the diagnostics of golem
-// validate. It uses hcl-lang to analyse the text and jrpc2 for the protocol.
+// Package editors implements golem's language server: completion, hover documentation, definitions, formatting, and the
+// diagnostics of golem validate. It uses hcl-lang for blocks, arguments and functions, and jrpc2 for the protocol.
 //
 // schema.go describes the language to hcl-lang, positions.go converts between LSP and HCL positions, and connection.go
-// starts and ends the session.
+// starts and ends the session. symbols.go finds the names that a scroll declares, and references.go the one at the cursor.
 package editors
 
 import (
@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/creachadair/jrpc2"
 	"github.com/hashicorp/hcl-lang/decoder"
@@ -23,6 +25,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"golem/internal/agefile"
 	"golem/scrolls"
 )
 
@@ -109,7 +112,7 @@ func (e *server) initialize(_ context.Context, asked struct {
 		"serverInfo": object{"name": "golem", "version": e.Version},
 		"capabilities": object{
 			"textDocumentSync":   object{"openClose": true, "change": 1, "save": true}, // 1: send the whole text on each change
-			"completionProvider": object{}, "hoverProvider": true,
+			"completionProvider": object{"triggerCharacters": []string{"."}}, "hoverProvider": true, "definitionProvider": true, "documentFormattingProvider": true,
 		},
 	}
 }
@@ -130,18 +133,16 @@ func (e *server) didClose(ctx context.Context, d documentEvent) error {
 	return publishDiagnostics(ctx, d.TextDocument.URI, nil)
 }
 
-// didChange checks only the syntax while the user types. Full validation runs when the file is opened or saved.
 func (e *server) didChange(ctx context.Context, d documentEvent) error {
 	for _, change := range d.ContentChanges {
 		e.openFiles[d.path()] = change.Text
 	}
 	e.uris[d.path()] = d.TextDocument.URI
-	return e.checkSyntax(ctx, d.path())
+	return e.validateScroll(ctx, d.path())
 }
 
-// checkSyntax publishes the parse errors of an open file.
-func (e *server) checkSyntax(ctx context.Context, path string) error {
-	_, diags := scrolls.Parse([]byte(e.openFiles[path]), path)
+// publishSyntaxErrors publishes the parse errors of an open file.
+func (e *server) publishSyntaxErrors(ctx context.Context, path string, diags hcl.Diagnostics) error {
 	var problems []object
 	for _, diag := range diags {
 		problems = append(problems, object{
@@ -151,11 +152,29 @@ func (e *server) checkSyntax(ctx context.Context, path string) error {
 	return publishDiagnostics(ctx, e.uris[path], problems)
 }
 
-// validateScroll publishes the diagnostics of golem validate for each open file in path's scroll. A file that was never
-// saved belongs to no scroll, so it gets only a syntax check.
+// isOutsideScrolls reports whether no load would read a file as a scroll: it was never saved, is hidden, or has a host's settings.
+func (e *server) isOutsideScrolls(path string, body *hclsyntax.Body) bool {
+	name := filepath.Base(path)
+	if _, err := os.Stat(path); err != nil || path == e.Settings || strings.HasPrefix(name, ".") {
+		return true
+	}
+	isOfScroll := func(block *hclsyntax.Block) bool {
+		return block.Type != "policy" && e.schema.Blocks[block.Type] != nil
+	}
+	return name == "golem.hcl" && body.Attributes["name"] == nil && !slices.ContainsFunc(body.Blocks, isOfScroll)
+}
+
+// validateScroll publishes the diagnostics of golem validate for each open file in path's scroll. A file outside all scrolls
+// gets only a syntax check, and an encrypted one none.
 func (e *server) validateScroll(ctx context.Context, path string) error {
-	if _, err := os.Stat(path); err != nil {
-		return e.checkSyntax(ctx, path)
+	text := []byte(e.openFiles[path])
+	if agefile.IsEncrypted(text) {
+		return publishDiagnostics(ctx, e.uris[path], nil)
+	}
+	file, syntaxErrors := scrolls.Parse(text, path)
+	isValues := strings.HasSuffix(path, ".vars.hcl") || filepath.Base(path) == scrolls.InventoryFile // a load reads these from the disk
+	if file == nil || (isValues && syntaxErrors.HasErrors()) || e.isOutsideScrolls(path, file.Body.(*hclsyntax.Body)) {
+		return e.publishSyntaxErrors(ctx, path, syntaxErrors)
 	}
 	dir := filepath.Dir(path)
 	scroll := findScrollOf(path)
@@ -166,8 +185,9 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 		}
 	}
 	var diags *scrolls.Diagnostics
-	if path != e.Settings {
-		errors.As(e.LoadOpen(ctx, scroll, maps.Clone(e.openFiles)), &diags) // other errors are read errors, which the editor reports itself
+	errors.As(e.LoadOpen(ctx, scroll, maps.Clone(e.openFiles)), &diags) // other errors are read errors, which the editor reports itself
+	if syntaxErrors.HasErrors() && !slices.ContainsFunc(diags.Told(), func(t scrolls.Told) bool { return t.Range != nil && t.Range.File == path }) {
+		return e.publishSyntaxErrors(ctx, path, syntaxErrors) // the load has ended before it came to this file
 	}
 	moveTemplateErrors(diags)
 	for _, diag := range diags.Told() {
@@ -237,6 +257,9 @@ func (e *server) PathContext(p lang.Path) (*decoder.PathContext, error) {
 }
 
 func (e *server) hover(ctx context.Context, d documentEvent) (any, error) {
+	if found := e.symbolUnder(e.cursorOf(d)); found != nil && found.doc != "" {
+		return object{"contents": object{"kind": "markdown", "value": found.doc}}, nil
+	}
 	p, err := decoder.NewDecoder(e).Path(lang.Path{Path: d.path()})
 	if err != nil {
 		return nil, err
@@ -253,9 +276,12 @@ func (e *server) complete(ctx context.Context, d documentEvent) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := p.CompletionAtPos(ctx, d.path(), toHCLPos(e.openFiles[d.path()], d.Position))
-	if err != nil {
-		return nil, nil // no completions at this position
+	names, isName := e.completeName(e.cursorOf(d))
+	found := lang.Candidates{List: names} // incomplete, since the list lacks the names with another beginning
+	if !isName {
+		if found, err = p.CompletionAtPos(ctx, d.path(), toHCLPos(e.openFiles[d.path()], d.Position)); err != nil {
+			return nil, nil // no completions at this position
+		}
 	}
 	items := []object{}
 	for _, c := range found.List {
@@ -270,6 +296,16 @@ func (e *server) complete(ctx context.Context, d documentEvent) (any, error) {
 		})
 	}
 	return object{"isIncomplete": !found.IsComplete, "items": items}, nil
+}
+
+// format returns the edit that golem fmt would make. The diagnostics explain why a file with a syntax error gets none.
+func (e *server) format(_ context.Context, d documentEvent) (any, error) {
+	text := e.openFiles[d.path()]
+	formatted, err := scrolls.Format([]byte(text), d.path())
+	if err != nil || string(formatted) == text {
+		return nil, nil
+	}
+	return []object{{"range": textRange{End: toLSPPosition(text, len(text))}, "newText": string(formatted)}}, nil
 }
 
 // completionItemKind returns the LSP CompletionItemKind, which selects a completion's icon.
