@@ -46,15 +46,18 @@ git config --system safe.directory '*' && git config --system url./srv/repo/app.
 	followLanguage(m)
 }
 
-// comesAndGoes applies a scroll, wants a second plan without changes, and destroys it.
+// comesAndGoes applies a scroll, wants a second plan without changes, and destroys it. The plans of both runs must fit the schema.
 func comesAndGoes(m *machine.Machine, dir, text string) {
 	m.T.Helper()
 	if !strings.HasPrefix(text, "name = ") {
 		text = "name = \"example\"\n" + text
 	}
 	m.Write(dir+"/main.hcl", text)
+	t, schemas := m.T.(*testing.T), harness.NewValidator()
+	schemas.Fits(t, "plan.schema.json", m.Golem(0, "plan", "--json", dir).Stdout)
 	m.Golem(0, "apply", "--auto-approve", dir)
 	harness.Says(m.T, m.Golem(0, "plan", dir).Stdout, "No changes.")
+	schemas.Fits(t, "plan.schema.json", m.Golem(0, "plan", "--destroy", "--json", dir).Stdout)
 	m.Golem(0, "destroy", "--auto-approve", dir)
 }
 

@@ -42,6 +42,7 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 			}
 			before := b.Print()
 			b.Declare(scroll[1])
+			harness.NewValidator().Fits(t, "plan.schema.json", b.Want(0, "plan", "--json", b.Scroll).Stdout)
 			b.Apply()
 			for _, m := range shown {
 				if now := b.Read("tree" + m[2]); m[1] == "Afterwards" && now != m[3] {
@@ -49,6 +50,7 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 				}
 			}
 			harness.Says(t, b.Want(0, "plan", b.Scroll).Stdout, "No changes.")
+			harness.NewValidator().Fits(t, "plan.schema.json", b.Want(0, "plan", "--destroy", "--json", b.Scroll).Stdout)
 			b.Destroy()
 			b.Same("after destroy", before)
 		})
