@@ -28,7 +28,7 @@ extra:
     backup.html: [backup]
     checks.html: [checks, health]
     containers.html: [compose, docker]
-    fleet.html: [fleet, inventory]
+    fleet.html: [fleet, inventory, sudo, password, bastion]
     restore.html: [restore, rebuild]
     status.html: [status, monitoring]
     troubleshooting.html: [troubleshooting]
