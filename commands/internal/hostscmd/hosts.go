@@ -70,18 +70,15 @@ func (opts *hostsOptions) run(ctx context.Context, env *command.Env) error {
 	}
 	hosts := make([]listedHost, len(members))
 	for i, m := range members {
-		hosts[i] = listedHost{Host: m.Name, Address: m.Address, Groups: append([]string{}, m.Groups...), Scrolls: shortPaths(scrollsOf(m)), Sudo: m.Sudo}
+		hosts[i] = listedHost{Host: m.Name, Address: m.Address, Groups: append([]string{}, m.Groups...), Scrolls: shortPaths(m.AllScrolls()), Sudo: m.Sudo}
 		if opts.vars {
-			if err := hosts[i].addVariables(scrollsOf(m), loader.OfflineOptions(ctx, m)); err != nil {
+			if err := hosts[i].addVariables(m.AllScrolls(), loader.OfflineOptions(ctx, m)); err != nil {
 				return err
 			}
 		}
 	}
 	return env.UI.PrintResult("hosts", hosts, func(out *plan.Printer) error { return printHosts(out, hosts) })
 }
-
-// scrollsOf returns the scrolls that the inventory names for m.
-func scrollsOf(m *scrolls.Member) []string { return m.Scrolls }
 
 func shortPaths(paths []string) []string {
 	short := make([]string, len(paths))
