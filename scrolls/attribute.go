@@ -43,8 +43,12 @@ func (r *glyphReader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.At
 	spec = spec.asNameList(value)
 	typed, why := convertTo(value, spec, secret)
 	if why != "" {
+		wanted := describeType(spec.Type)
+		if spec.OrString {
+			wanted = "a string or " + wanted
+		}
 		r.log.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.withArticle("a"),
-			describeType(spec.Type), why, withLeadingSpace(spec.Hint)), attr.Expr.Range())
+			wanted, why, withLeadingSpace(spec.Hint)), attr.Expr.Range())
 		return
 	}
 	if secret && spec.DisplayOnly {
@@ -98,6 +102,9 @@ func (r *glyphReader) literalString(expr hclsyntax.Expression, spec *Attr) (stri
 
 // convertTo converts a value to the attribute's type. If that fails, it returns the reason.
 func convertTo(value cty.Value, spec *Attr, secret bool) (cty.Value, string) {
+	if spec.OrString && value.Type() == cty.String {
+		return value, ""
+	}
 	given := describeType(value.Type()) + " is given"
 	if spec.Exact && !value.Type().Equals(spec.Type) {
 		return value, given

@@ -111,7 +111,7 @@ func (r *glyphReader) evalGlyphs(block *hclsyntax.Block, kind *kindInfo, label s
 	for _, inner := range block.Body.Blocks {
 		r.log.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), blockHint(inner.Type)), inner.DefRange())
 	}
-	for _, name := range sortedAttrs(block.Body) {
+	for _, name := range r.countingAttrs(block, kind, ctx) {
 		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil {
 			r.evalAttribute(g, kind, attr, ctx)
 		} else if !r.readMetaArgument(g, kind, attr, ctx) {
@@ -126,6 +126,9 @@ func (r *glyphReader) evalGlyphs(block *hclsyntax.Block, kind *kindInfo, label s
 	r.checkRequired(g, kind)
 	r.checkNameList(g, kind)
 	isWhole := !r.log.diags[before:].HasErrors()
+	if kind.Normalize != nil && len(g.unknownAttrs) == 0 {
+		kind.Normalize(g.Attrs)
+	}
 	r.markSecrets(g, kind)
 	all = kind.splitByName(g, block)
 	for _, one := range all {

@@ -28,6 +28,11 @@ type Kind struct {
 	// NoAdopt, if set, forbids adopting this kind. It is the error message, and should name an alternative.
 	NoAdopt string
 	Attrs   []Attr
+	// ReadsIfAbsent lists the arguments that count beside ensure = "absent". The loader does not evaluate the others, which
+	// describe the present resource. If the list is nil, all arguments count.
+	ReadsIfAbsent []string
+	// Normalize, if set, rewrites the evaluated attributes in place, before the loader validates them.
+	Normalize func(a Attrs)
 	// Identity returns the unescaped parts of the key after the kind. The loader also calls it with altered attributes,
 	// to find out which ones affect the key.
 	Identity func(a Attrs) []string
@@ -95,6 +100,10 @@ type Attr struct {
 	Exact bool
 	// Keys marks a list of other glyphs' keys, such as a trigger.
 	Keys bool
+	// Argv marks a list of a program and its arguments, which no shell reads. The plan warns of a word like ">" in it.
+	Argv bool
+	// OrString lets a list attribute be a string, which the loader leaves a string.
+	OrString bool
 	// File marks a string that names a file, relative to its module's directory. The loader replaces it with a FileRef.
 	File bool
 	// URL lets a File attribute be a URL. The loader leaves a string that contains "://" unchanged.
