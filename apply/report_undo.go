@@ -105,7 +105,7 @@ func (r *Report) markIrreversible(leaf string, s *state.Step) {
 // addIrreversibleCommand records a failure if g is a command glyph without an undo, like a migration: its effect
 // outlasts the rollback of its leaf.
 func (r *Report) addIrreversibleCommand(leaf string, g *scrolls.Glyph) {
-	if g.Kind == "command" && len(port.Strings(g.Attrs, "undo")) == 0 {
+	if g.Kind == "command" && g.Attrs["undo"] == nil {
 		r.leaf(leaf).hasLeftovers = true
 		r.addFailure(leaf, &stepError{g.Key, errors.New("it ran, and has no undo: what it did stays")})
 	}

@@ -17,8 +17,9 @@ type Doubt struct {
 	Glyph *scrolls.Glyph // nil if the warning is about no single glyph
 }
 
-// Doubts returns the warnings of the load, and those about empty variable files and about triggers that watch nothing,
-// miss a change, or precede the command that they watch. applied holds the managed glyphs of all scrolls on the host.
+// Doubts returns the warnings of the load, and those about empty variable files, about a shell's words in a list, and about
+// triggers that watch nothing, miss a change, or precede the command that they watch.
+// applied holds the managed glyphs of all scrolls on the host.
 func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	var all []Doubt
 	for _, name := range s.BlankFiles {
@@ -31,6 +32,7 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	for _, w := range s.Warnings {
 		all = append(all, Doubt{PlacedProblem: w})
 	}
+	all = append(all, shellWordDoubts(s)...)
 	var declared []declaredTrigger
 	for _, g := range s.Glyphs() {
 		for _, t := range reconcilers.Triggers(g) {

@@ -81,6 +81,7 @@ var order = []string{
 	"golem/reconcilers/internal/system/pathclass", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/system/linux", "golem/reconcilers/internal/system/mountinfo",
 	"golem/reconcilers/internal/system/proc",
+	"golem/reconcilers/internal/shell",
 	"golem/internal/kills",
 	"golem/internal/unanswered",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/scrolls/internal/usage", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",

@@ -23,7 +23,7 @@ scroll "key" {
 
   # Runs again whenever the key is made.
   command "fingerprint" {
-    run          = ["sh", "-c", "ssh-keygen -l -f key.pub >fingerprint"]
+    run          = "ssh-keygen -l -f key.pub >fingerprint"
     undo         = ["rm", "-f", "fingerprint"]
     dir          = "/etc/deploy"
     creates      = "/etc/deploy/fingerprint"

@@ -57,7 +57,7 @@ var All = [...]Equivalent{
 	{"supervisorctl unit_file", "Use a process, which makes a systemd unit from a command.", "process"},
 	{"cron", `Use a process with schedule = "daily", or a file in /etc/cron.d.`, "cron"},
 	{"handler handlers notify", TriggerHint, "handler"},
-	{"shell exec raw script", `Use a command, with run = ["sh", "-c", "…"], and an undo.`, "command"},
+	{"shell exec raw script", `Use a command, with the shell line in run = "…", and an undo.`, "command"},
 	{"reboot", "Apply the scroll with --reboot. golem then reboots if a change needs that.", "rebooting"},
 
 	{"authorized_key ssh_authorized_key", `A user has its keys: user "ada" { authorized_keys = ["ssh-ed25519 …"] }.`, "user"},

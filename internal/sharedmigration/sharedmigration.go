@@ -8,7 +8,6 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -48,7 +47,7 @@ func In(p *plan.Plan) (all []Migration) {
 
 // Is reports whether a glyph is a migration.
 func Is(g *scrolls.Glyph) bool {
-	return g.Kind == commandKind && g.Attrs["retry"] == false && len(port.Strings(g.Attrs, "undo")) == 0
+	return g.Kind == commandKind && g.Attrs["retry"] == false && g.Attrs["undo"] == nil
 }
 
 const cacheKey = "the migrations that other hosts run, too"

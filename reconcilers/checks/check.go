@@ -160,8 +160,9 @@ var commandKind = scrolls.Kind{
 	Name: "command", Version: 1, Doc: "A command exits with 0.",
 	Attrs: []scrolls.Attr{
 		{
-			Name: "run", Type: cty.List(cty.String), Required: true, Hint: `Write each word on its own: ["nginx", "-t"].`,
-			Doc: "The command and its arguments, without a shell.",
+			Name: "run", Type: cty.List(cty.String), Required: true, Argv: true,
+			Hint: `Write each word on its own: ["nginx", "-t"]. For a shell line, write ["sh", "-c", "…"].`,
+			Doc:  "The command and its arguments, without a shell.",
 		},
 		timeoutAttr,
 		monitorAttr,

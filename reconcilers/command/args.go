@@ -1,6 +1,8 @@
 package command
 
 import (
+	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/shell"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -12,6 +14,8 @@ type arguments struct {
 	creates                          string
 	triggeredBy                      []string
 	onChange                         string
+	// undoLine is the text of `undo` if that is a shell line which needs the output of `found`.
+	undoLine string
 
 	stdin, user, dir, timeout string
 	env                       map[string]any
@@ -26,15 +30,40 @@ type arguments struct {
 	hasOnChange, hasStdin, hasUser, hasTimeout, hasReach bool
 }
 
+// commandAttrs are the arguments that hold a command.
+var commandAttrs = []string{"run", "undo", "found", "unless", "onlyif"}
+
+// normalize replaces each shell line with the list that runs it, so that the two forms are one glyph. An `undo` with a
+// placeholder stays a string: golem fills in a line as one word, and a list as plain text.
+func normalize(a scrolls.Attrs) {
+	for _, attr := range commandAttrs {
+		line, isLine := a[attr].(string)
+		needsOriginal := attr == "undo" && a["found"] != nil && hasPlaceholder(line)
+		if isLine && !needsOriginal {
+			a[attr] = port.AnyList(shell.Argv(a, attr))
+		}
+	}
+}
+
+// canonical drops the arguments that run nothing when they change, and spells a shell line as its list.
+func canonical(a scrolls.Attrs) scrolls.Attrs {
+	c := port.Without(a, "name", "global", "description", "timeout", "retry", "triggered_by", "sensitive", "on_change", checkpoint.Argument)
+	if line, isLine := c["undo"].(string); isLine {
+		c["undo"] = port.AnyList(shell.Words(line))
+	}
+	return c
+}
+
 func argumentsOf(a scrolls.Attrs) arguments {
 	capture := a["capture"]
 	args := arguments{
 		name:        port.Str(a, "name"),
-		run:         port.Strings(a, "run"),
-		undo:        port.Strings(a, "undo"),
-		found:       port.Strings(a, "found"),
-		unless:      port.Strings(a, "unless"),
-		onlyIf:      port.Strings(a, "onlyif"),
+		run:         shell.Argv(a, "run"),
+		undo:        shell.Argv(a, "undo"),
+		found:       shell.Argv(a, "found"),
+		unless:      shell.Argv(a, "unless"),
+		onlyIf:      shell.Argv(a, "onlyif"),
+		undoLine:    port.Str(a, "undo"),
 		creates:     port.Str(a, "creates"),
 		triggeredBy: port.Strings(a, "triggered_by"),
 		dir:         port.Str(a, "dir"),

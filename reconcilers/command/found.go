@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/shell"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -72,10 +73,14 @@ func runFound(ctx context.Context, w *port.World, g *scrolls.Glyph) (host.Bytes,
 		out, err = w.Host.Do(ctx, c)
 	}
 	said := bytes.TrimRight(out.Stdout, "\n")
+	size := len(said)
+	if argumentsOf(g.Attrs).undoLine != "" { // a quote takes more room in a shell line
+		size = len(shell.Quote(string(said))) - len(shell.Quote(""))
+	}
 	switch {
 	case err != nil:
 		err = redacted(g, err)
-	case len(said) > maxOriginal:
+	case size > maxOriginal:
 		err = fmt.Errorf("it says more than %d KiB", maxOriginal>>10)
 	case bytes.IndexByte(said, 0) >= 0:
 		err = errors.New("it says a NUL byte, which no argument can hold")
@@ -126,21 +131,49 @@ func withOriginal(g *scrolls.Glyph, original *host.Bytes) *scrolls.Glyph {
 	if original == nil {
 		return &own
 	}
-	var words []any
-	for _, word := range argumentsOf(g.Attrs).undo {
-		words = append(words, strings.ReplaceAll(word, originalPlaceholder, string(*original)))
+	words, err := argumentsOf(g.Attrs).undoFor(string(*original))
+	if err != nil { // check has refused such a line; without an `undo`, the plan says that the command cannot be undone
+		return &own
 	}
-	own.Attrs["undo"] = words
+	own.Attrs["undo"] = port.AnyList(words)
 	if port.Secret(g) {
 		own.Secret = append(slices.Clip(g.Secret), "undo")
 	}
 	return &own
 }
 
+// undoFor returns the words of `undo`, with the output of `found` in place of "%s".
+func (args arguments) undoFor(original string) (words []string, err error) {
+	if args.undoLine != "" {
+		return shell.Fill(args.undoLine, original)
+	}
+	for _, word := range args.undo {
+		words = append(words, strings.ReplaceAll(word, originalPlaceholder, original))
+	}
+	return words, nil
+}
+
+// checkUseOfFound validates that `undo` has a place for the output of `found`.
+func checkUseOfFound(args arguments) []scrolls.Problem {
+	isUsed, problems := slices.ContainsFunc(args.undo, hasPlaceholder), []scrolls.Problem(nil)
+	if args.undoLine != "" {
+		isUsed, problems = shell.CheckPlaceholders("undo", args.undoLine)
+	}
+	if isUsed {
+		return problems
+	}
+	return []scrolls.Problem{{
+		Attr: "found", Summary: "Output of found is not used",
+		Detail: "Write %s in `undo` where what `found` prints is to stand, as in undo = \"sysctl vm.swappiness=%s\".",
+	}}
+}
+
+func hasPlaceholder(text string) bool { return strings.Contains(text, originalPlaceholder) }
+
 // usesOriginal reports whether `undo` needs the output of `found`. Without `found`, "%s" is literal text.
 func usesOriginal(g *scrolls.Glyph) bool {
 	args := argumentsOf(g.Attrs)
-	return len(args.found) > 0 && slices.ContainsFunc(args.undo, func(word string) bool { return strings.Contains(word, originalPlaceholder) })
+	return len(args.found) > 0 && slices.ContainsFunc(args.undo, hasPlaceholder)
 }
 
 // ShowFound implements port.FoundRedactor. It returns the stored output of `found`, or "secret" if the command has a secret.

@@ -13,6 +13,7 @@ import (
 	"golem/internal/triggers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/shell"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -40,8 +41,8 @@ var Kind = port.Kind{
 				Doc: "What the command does, like `\"migrate the database\"`. golem shows this in place of the command line and the guards, " +
 					"but still shows a new or changed `run`. Changing it runs nothing.",
 			},
-			argvAttr("run", "The program and its arguments, each taken literally. The program is an absolute path, or a name that golem "+
-				"looks up in root's usual directories.", true),
+			argvAttr("run", "A [shell line](#a-string-or-a-list), or a list of the program and its arguments, each taken literally. The program "+
+				"of a list is an absolute path, or a name that golem looks up in root's usual directories.", true),
 			argvAttr("undo", "The command that undoes it, written like `run`. Without `capture`, golem keeps no backup of what it deletes.", false),
 			{
 				Name: "capture", Type: cty.DynamicPseudoType, TypeText: `bool, "live", or list of directories`, Default: "`false`",
@@ -64,9 +65,9 @@ var Kind = port.Kind{
 				Name: "reach", Type: cty.List(cty.String),
 				Doc: "Directories that a captured command uses as they are, like `[\"/run/postgresql\"]` for a database's socket. golem cannot undo what happens there.",
 			},
-			argvAttr("found", "A command that prints the original value, before `run` changes it, like `[\"sysctl\", \"-n\", \"vm.swappiness\"]`. It "+
+			argvAttr("found", "A command that prints the original value, before `run` changes it, like `\"sysctl -n vm.swappiness\"`. It "+
 				"runs once, before the first `run`. golem keeps the output in the journal and puts it in place of `%s` in "+
-				"`undo`, as in `[\"sysctl\", \"vm.swappiness=%s\"]`.", false),
+				"`undo`, as in `\"sysctl vm.swappiness=%s\"`.", false),
 			{Name: "creates", Type: cty.String, Doc: "A path that the command creates. While it exists, the command does not run."},
 			argvAttr("unless", "A command that exits with 0 if there is nothing to do.", false),
 			argvAttr("onlyif", "A command that exits with 0 if there is something to do.", false),
@@ -107,12 +108,11 @@ var Kind = port.Kind{
 					"journal anyway, because `undo` needs it.",
 			},
 		},
-		NoAdopt:  "The host does not show what a command did. Write creates, unless or onlyif to say when it need not run; golem then only records it.",
-		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
-		Check:    check,
-		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "global", "description", "timeout", "retry", "triggered_by", "sensitive", "on_change", checkpoint.Argument)
-		},
+		NoAdopt:   "The host does not show what a command did. Write creates, unless or onlyif to say when it need not run; golem then only records it.",
+		Identity:  func(a scrolls.Attrs) []string { return []string{argumentsOf(a).name} },
+		Check:     check,
+		Normalize: normalize,
+		Canonical: canonical,
 	},
 	UndoWords: func(g *scrolls.Glyph) []string { return argumentsOf(g.Attrs).undo },
 	UndoesFirst: func(old, next *scrolls.Glyph) bool {
@@ -133,11 +133,12 @@ var Kind = port.Kind{
 	},
 }
 
-// argvAttr declares an attribute that holds a program and its arguments.
+// argvAttr declares an attribute that holds a shell line, or a program and its arguments.
 func argvAttr(name, doc string, required bool) scrolls.Attr {
 	return scrolls.Attr{
 		Name: name, Type: cty.List(cty.String), Required: required, Doc: doc, Exposed: scrolls.InArguments,
-		Hint: `Write each word on its own: ["make", "-C", "/srv/app"]. A shell is ["sh", "-c", "…"].`,
+		Argv: true, OrString: true, TypeText: shell.TypeText,
+		Hint: `Write a shell line like "make -C /srv/app", or a list like ["make", "-C", "/srv/app"].`,
 	}
 }
 
@@ -151,13 +152,14 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if args.name == "" || len(args.name) > 200 {
 		wrong("name", "Not a command's name", "A name has 1 to 200 characters.")
 	}
-	for _, attr := range []string{"run", "undo", "found", "unless", "onlyif"} {
+	for _, attr := range commandAttrs {
 		if _, written := a[attr]; written {
 			problems = append(problems, checkArgv(attr, args.argv(attr))...)
 		}
 	}
-	if _, written := a["found"]; written && !usesOriginal(&scrolls.Glyph{Attrs: a}) {
-		wrong("found", "Output of found is not used", "Write %%s in `undo` where what `found` prints is to stand, as in undo = [\"sysctl\", \"vm.swappiness=%%s\"].")
+	hasEmptyUndo := a["undo"] != nil && len(args.undo) == 0 // reported above
+	if len(args.found) > 0 && !hasEmptyUndo {
+		problems = append(problems, checkUseOfFound(args)...)
 	}
 	for _, attr := range []string{"creates", "dir"} {
 		if p, ok := a[attr].(string); ok && !isCleanAbsolute(p) {
@@ -236,7 +238,7 @@ func checkArgv(attr string, argv []string) []scrolls.Problem {
 		return []scrolls.Problem{{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)}}
 	}
 	if len(argv) == 0 || argv[0] == "" {
-		return one("Command is empty", "The first word is the program.")
+		return []scrolls.Problem{shell.Empty(attr)}
 	}
 	program := argv[0]
 	switch {
@@ -245,7 +247,7 @@ func checkArgv(attr string, argv []string) []scrolls.Problem {
 	case path.IsAbs(program) && path.Clean(program) != program:
 		return one("Path is not clean", "%q holds \"..\", \".\" or a double slash.", program)
 	case !path.IsAbs(program) && !port.ProgramName().MatchString(program):
-		return one("Not a program", "%q must be an absolute path, or a program's plain name. Words of one command are written apart: [\"%s\"].",
+		return one("Not a program", "%q must be an absolute path, or a program's plain name. Write its words apart, as in [\"%s\"], or write a shell line without the brackets.",
 			program, strings.Join(strings.Fields(program), "\", \""))
 	}
 	return nil

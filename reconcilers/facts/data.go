@@ -42,8 +42,9 @@ var DataKinds = []scrolls.DataKind{
 		Name: "command", Version: 1, Doc: "What a command prints. It runs on the host for each plan, so it must not change anything.",
 		Attrs: []scrolls.Attr{
 			{
-				Name: "run", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Required: true, Hint: `Write each word on its own: ["ssh", "-V"].`,
-				Doc: "The command and its arguments, without a shell.",
+				Name: "run", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Required: true, Argv: true,
+				Hint: `Write each word on its own: ["ssh", "-V"]. For a shell line, write ["sh", "-c", "…"].`,
+				Doc:  "The command and its arguments, without a shell.",
 			},
 			dataTimeout,
 		},

@@ -79,11 +79,13 @@ func IsNoise(line string) bool {
 	return strings.HasPrefix(line, "W: ") || strings.HasPrefix(line, "N: ") || strings.HasPrefix(line, "debconf: ")
 }
 
-// CommandText formats a command for display. It quotes arguments that are empty or contain spaces or quotes.
+// CommandText formats a command for display. It quotes arguments that are empty, contain spaces or quotes, or would look like
+// a shell's operator or expansion.
 func CommandText(command []string) string {
 	shown := make([]string, len(command))
 	for i, word := range command {
-		if shown[i] = word; word == "" || strings.ContainsAny(word, " \t\n\"'") {
+		shown[i] = word
+		if word == "" || strings.ContainsAny(word, " \t\n\"'") || strings.ContainsAny(word[:1], "<>|&$~") {
 			shown[i] = strconv.Quote(word)
 		}
 	}

@@ -28,10 +28,11 @@ func (t *turn) tests(r *redactor) []swap.Test {
 		if len(argv) == 0 || (boot.IsAhead(t.w.Host) && modulesteps.NeedsBoot(argv)) {
 			return
 		}
-		at := slices.IndexFunc(tests, func(known swap.Test) bool { return slices.Equal(known.Argv, argv) })
+		line := edit.ValidateLine(g.Attrs)
+		at := slices.IndexFunc(tests, func(known swap.Test) bool { return slices.Equal(known.Argv, argv) && known.Line == line })
 		if at < 0 {
 			at = len(tests)
-			tests = append(tests, swap.Test{Argv: argv, Quiet: r.secretNear(g)})
+			tests = append(tests, swap.Test{Argv: argv, Line: line, Quiet: r.secretNear(g)})
 		}
 		tests[at].Secret = tests[at].Secret || slices.Contains(g.Secret, "validate")
 		tests[at].Keys = append(tests[at].Keys, key)

@@ -35,7 +35,7 @@ var Kind = port.Kind{
 			{Name: "name", Type: cty.String, Doc: "The unit's name without `.service`. Defaults to the label."},
 			{
 				Name: "command", Type: cty.List(cty.String), Exposed: "the unit file", Required: true,
-				Hint: `Write each word on its own: ["./backup.sh", "--all"].`,
+				Argv: true, Hint: `Write each word on its own: ["./backup.sh", "--all"]. For a shell line, write ["sh", "-c", "…"].`,
 				Doc: "The program and its arguments, each taken literally: no shell, and nothing is expanded. The program is an " +
 					"absolute path, a file of the bundle, or, without a bundle, a plain name.",
 			},

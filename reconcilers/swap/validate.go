@@ -11,12 +11,14 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/shell"
 	"golem/scrolls"
 )
 
 // A Test is a validate command, which must accept a new file before the file is installed.
 type Test struct {
 	Argv   []string      // host.CandidateWord is replaced with the new file's path
+	Line   string        // the shell line that Argv runs, if the scroll has a string; the path is one word in it
 	Secret bool          // hide the command and its output
 	Quiet  bool          // hide only the output
 	Keys   []scrolls.Key // the glyphs that declare this test
@@ -28,6 +30,18 @@ func (t Test) Text() string {
 		return "a command that is secret"
 	}
 	return host.CommandText(t.Argv)
+}
+
+// argvFor returns the command that tests the file at the given path.
+func (t Test) argvFor(candidate string) ([]string, error) {
+	if t.Line != "" {
+		return shell.Fill(t.Line, candidate)
+	}
+	argv := slices.Clone(t.Argv)
+	for i := range argv {
+		argv[i] = strings.ReplaceAll(argv[i], host.CandidateWord, candidate)
+	}
+	return argv, nil
 }
 
 // Tested reports whether the replacement writes a file that must be validated first.
@@ -94,9 +108,9 @@ func (b *Batch) runTests(ctx context.Context, dirfd int, s *Replacement) error {
 
 // runTest runs one validate command. It returns a *RefusedError if the command rejects the file.
 func (b *Batch) runTest(ctx context.Context, path, candidate string, t Test) error {
-	argv := slices.Clone(t.Argv)
-	for i := range argv {
-		argv[i] = strings.ReplaceAll(argv[i], host.CandidateWord, candidate)
+	argv, err := t.argvFor(candidate)
+	if err != nil {
+		return &RefusedError{Path: path, Err: err}
 	}
 	if b.Host.Exec == nil {
 		program, err := Program(argv[0])
