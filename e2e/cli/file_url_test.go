@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ func TestAFileFromAURLIsKnownByItsChecksum(t *testing.T) {
 	declare(server.URL+"/tool", sha256.Sum256(nil), "")
 	a := run(1, "apply", "--auto-approve")
 	harness.Says(t, a.Stdout+a.Stderr, "has the sha256 "+fmt.Sprintf("%x", sum))
-	declare(strings.Replace(server.URL, "https", "http", 1)+"/tool", sum, "")
+	declare(strings.Replace(server.URL, "https", "ftp", 1)+"/tool", sum, "")
 	harness.Says(t, run(1, "plan").Stderr, "Not an https URL")
 	s.Declare(t, fmt.Sprintf("name = \"web\"\nfile \"/x\" { source = %q }\n", server.URL+"/tool"))
 	harness.Says(t, run(1, "plan").Stderr, "File without a checksum")
@@ -56,4 +57,26 @@ func TestAFileFromAURLIsKnownByItsChecksum(t *testing.T) {
 	}
 	run(0, "destroy", "--auto-approve")
 	sameLines(t, "after destroy", before, treeLines(t, s.Root))
+}
+
+func TestAnHTTPSourceIsAcceptedWithItsChecksum(t *testing.T) {
+	t.Parallel()
+	const text = "the tool\n"
+	mux := http.NewServeMux()
+	mux.Handle("/moved", http.RedirectHandler("/tool", http.StatusFound))
+	mux.HandleFunc("/tool", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, text) })
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	s := harness.NewStage(t)
+	apply := func(code int, content string) harness.Answer {
+		t.Helper()
+		s.Declare(t, fmt.Sprintf("name = \"web\"\nfile \"/tool\" {\n  source = %q\n  sha256 = \"%x\"\n}\n", server.URL+"/moved", sha256.Sum256([]byte(content))))
+		return s.Run(t, code, "apply", "--auto-approve")
+	}
+	a := apply(1, "another tool")
+	harness.Says(t, a.Stdout+a.Stderr, "has the sha256 ")
+	apply(0, text)
+	if got := readTree(t, s.Root, "tool"); got != text {
+		t.Errorf("the file has %q", got)
+	}
 }

@@ -44,8 +44,8 @@ var Kind = port.Kind{
 			{Name: "path", Type: cty.String, Doc: "The directory to unpack into: an absolute path without `..` or double slashes. Links are followed. Defaults to " +
 				"the label."},
 			{
-				Name: "source", Type: cty.String, Required: true, File: true, Directory: true, URL: true, TypeText: "file, directory or https URL",
-				Doc: "An archive or a directory, relative to the scroll's directory, or an https URL. A URL also needs `sha256`.",
+				Name: "source", Type: cty.String, Required: true, File: true, Directory: true, URL: true, TypeText: "file, directory or URL",
+				Doc: "An archive or a directory, relative to the scroll's directory, or an https or http URL. A URL also needs `sha256`.",
 			},
 			{
 				Name: "sha256", Type: cty.String, Default: "none; required with a URL",

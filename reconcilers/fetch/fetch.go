@@ -1,4 +1,4 @@
-// Package fetch downloads a glyph's archive, file or package from an https URL, and verifies its SHA-256.
+// Package fetch downloads a glyph's archive, file or package from a URL, and verifies its SHA-256.
 //
 // A run downloads each source once, to a scratch file. The kind then stores it in the journal.
 package fetch
@@ -241,11 +241,11 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 // errNotHTTPS rejects a redirect to an insecure URL.
 var errNotHTTPS = errors.New("it redirects to what is not https")
 
-// onlyHTTPS follows a redirection only to HTTPS, where nobody can listen in or answer instead.
-func onlyHTTPS(req *http.Request, via []*http.Request) error {
+// checkRedirect refuses a redirect from HTTPS to another scheme, because the new URL may have a token.
+func checkRedirect(req *http.Request, via []*http.Request) error {
 	req.Header.Del("Referer") // the first URL may have a token
 	switch {
-	case req.URL.Scheme != "https":
+	case via[len(via)-1].URL.Scheme == "https" && req.URL.Scheme != "https":
 		return errNotHTTPS
 	case len(via) >= 10:
 		return errors.New("it redirects too often")

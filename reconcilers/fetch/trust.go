@@ -14,7 +14,7 @@ var bundles = []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs
 // get sends a request. Go reads the host's certificates once, and a step of this run may have added one since. So get reads them
 // again before it gives up on an unknown authority.
 func get(req *http.Request) (*http.Response, error) {
-	client := &http.Client{CheckRedirect: onlyHTTPS}
+	client := &http.Client{CheckRedirect: checkRedirect}
 	defer client.CloseIdleConnections()
 	answer, err := client.Do(req)
 	usual, ok := http.DefaultTransport.(*http.Transport)

@@ -178,7 +178,7 @@ git "code" {
 archive "code" {
   when   = var.archive != null
   path   = local.code
-  source = can(regex("^(/|https://)", var.archive.source)) ? var.archive.source : "${path.root}/${var.archive.source}"
+  source = can(regex("^(/|https?://)", var.archive.source)) ? var.archive.source : "${path.root}/${var.archive.source}"
   sha256 = var.archive.sha256
   strip  = var.archive.strip
 }

@@ -31,7 +31,7 @@ variable "revision" {
 }
 
 variable "archive" {
-  description = "An archive with the code: a file, relative to the outermost scroll, or an https URL with its sha256. strip counts leading directories to remove."
+  description = "An archive with the code: a file, relative to the outermost scroll, or a URL with its sha256. strip counts leading directories to remove."
   type        = object({ source = string, sha256 = optional(string), strip = optional(number) })
   strict      = true
   default     = null
