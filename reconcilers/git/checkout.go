@@ -158,6 +158,9 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	if v.Now.other != "" {
 		return target{}, occupied(v.Resource, v.Now)
 	}
+	if err := checkGivenUser(w, v); err != nil {
+		return target{}, err
+	}
 	if err := checkOwner(w, v); err != nil {
 		return target{}, err
 	}
@@ -186,6 +189,7 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	if v.Now.Commit == commit { // a move to another commit is refused instead
 		t.Warnings = warnOfEdits(ctx, w, v)
 	}
+	t.Warnings = append(t.Warnings, warnOfWriters(w, v)...)
 	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
 	t.FollowsSource = isAsLeft && v.Now.Commit != commit
 	t.Reason = difference(v.Now, to, sourceText(v.Glyph, to))
@@ -202,9 +206,7 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	if n, err := w.Look(v.Resource + "/.gitmodules"); err == nil && n.Type == host.File && v.Now.Commit != commit {
 		t.AddNote("its submodules follow")
 	}
-	if user := cmp.Or(args.user, w.Host.UserName(w.Host.UID)); v.Now.Dir != nil && !owns(w, user, *v.Now.Dir) {
-		t.AddNote(user + " becomes the directory's owner")
-	}
+	noteOwner(w, v, &t)
 	return t, nil
 }
 
@@ -239,7 +241,8 @@ func owns(w *port.World, user string, n host.Node) bool {
 func checkOwner(w *port.World, v view) error {
 	user := argumentsOf(v.Glyph.Attrs).user
 	isUnchanged := v.Old != nil && argumentsOf(v.Old.Attrs).user == user
-	if !v.Now.observed || user == "" || isUnchanged {
+	isGiven := givenUser(w, v.Resource) != "" // to this user, or checkGivenUser would have failed
+	if !v.Now.observed || user == "" || isUnchanged || isGiven {
 		return nil
 	}
 	n, err := w.Lstat(v.Resource)

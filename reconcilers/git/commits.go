@@ -88,7 +88,8 @@ func (r runner) fetchObjects(ctx context.Context, source, id string) error {
 	}
 	// Unpacking would update the times of the objects that the checkout already has.
 	r = r.with("fetch.unpackLimit=1", "fetch.writeCommitGraph=false")
-	_, err = r.ask(ctx, "fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--no-write-fetch-head", "--no-auto-gc", "--", withoutLogin(source), id)
+	args := []string{"fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--no-write-fetch-head", "--no-auto-gc"}
+	_, err = r.ask(ctx, slices.Concat(args, r.sourceArgs(source), []string{id})...)
 	return err
 }
 

@@ -44,7 +44,9 @@ func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c s
 	switch {
 	case err != nil:
 	case now.is() && c.To.is():
-		err = e.move(ctx, now, c.To, c.Undo)
+		if !isSameRepository(now, c.To) {
+			err = e.withWriteAccess(ctx, func() error { return e.move(ctx, now, c.To, c.Undo) })
+		}
 	case now.is():
 		err = e.remove(ctx, now, c)
 	case c.To.is():

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -41,6 +42,9 @@ func unreadable(path string, err error) error {
 	e := &blockedError{
 		"Checkout cannot be read", "read git:" + host.Quoted(path), err.Error(),
 		fmt.Sprintf("golem leaves it as it is. Repair it (git -C %s fsck), or move it away, then run golem again", host.Quoted(path)),
+	}
+	if strings.Contains(e.cause, "Permission denied") {
+		e.hint = fmt.Sprintf("git runs there as the checkout's owner, who must be able to read all of it: chown -R --reference=%s %[1]s", host.Quoted(path))
 	}
 	if errors.Is(err, errNoGit) {
 		e.cause, e.hint = "there is no git on this host", `install git, or declare apt "git" {} in an earlier leaf; then run golem again`

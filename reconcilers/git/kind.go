@@ -9,6 +9,7 @@
 //   - work.go and worktree.go find local changes, and settle.go keeps a plan from destroying them. edits.go names them.
 //   - enact.go clones and removes checkouts. move.go switches commits, and recovers from an interrupted switch.
 //   - repository.go runs git, remote.go fetches, and login.go keeps passwords out of URLs.
+//   - owner.go chooses the user for an existing checkout, and directories.go the user for a clone.
 //   - submodules.go does all of this for submodules.
 //
 // Local changes are never lost: a planned step leaves them in place, and an undo backs them up first. A removed checkout
@@ -49,7 +50,10 @@ var Kind = port.Kind{
 				Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the repository's default branch",
 				Doc: "A branch, a tag, a whole ref like `refs/pull/7/head`, or a commit id of at least 7 digits.",
 			},
-			{Name: "user", Type: cty.String, Default: "whoever runs golem", Doc: "The user that runs git and owns the checkout. git uses this user's SSH keys."},
+			{
+				Name: "user", Type: cty.String, Default: "the `owner` of a `directory` with the same path, or else whoever runs golem",
+				Doc: "The user that runs git and owns the checkout. git uses this user's SSH keys.",
+			},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{argumentsOf(a).path} },
 		Check:    check,

@@ -30,13 +30,19 @@ type moveMarker struct {
 	To   string `json:"to,omitempty"`
 }
 
+// isSameRepository reports whether git has nothing to do to bring a checkout to a target state.
+func isSameRepository(now, to Checkout) bool {
+	sameSource := now.Source == to.Source && now.PrivateLogin == to.PrivateLogin
+	sameHead := now.Commit == to.Commit && now.Branch == to.Branch
+	return sameSource && sameHead && to.Tag == "" && maps.Equal(now.astray(), to.astray())
+}
+
 // move switches a checkout to another commit or source. It fails if that would overwrite local files, except in an
 // undo, which backs them up.
 func (e editor) move(ctx context.Context, now, to Checkout, undo bool) error {
 	newSource := now.Source != to.Source || now.PrivateLogin != to.PrivateLogin
 	newHead := now.Commit != to.Commit || now.Branch != to.Branch
-	changesRepository := newSource || newHead || to.Tag != ""
-	if !changesRepository && maps.Equal(now.astray(), to.astray()) {
+	if isSameRepository(now, to) {
 		return nil
 	}
 	if blocked, err := e.checkIdle(now.Commit, to.Commit); err != nil {

@@ -54,12 +54,9 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	if commit := h.known[key]; commit != "" {
 		return commit, nil
 	}
-	r, err := runnerFor(ctx, w, v.Glyph, "/")
+	r, err := askerFor(ctx, w, v)
 	if err != nil {
 		return "", err
-	}
-	if n, err := w.Lstat(v.Resource); err == nil && v.Now.observed && n.UID == r.user().UID {
-		r.dir = v.Resource // the checkout's own settings may name a key or a proxy
 	}
 	names := refNames(version)
 	found, err := r.remoteRefs(ctx, source, names...)
@@ -78,6 +75,21 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 		return peel(ctx, w, v, version)
 	}
 	return "", unknownVersion(version)
+}
+
+// askerFor returns the runner that asks a glyph's source. It runs in the checkout if that is its user's, because the
+// checkout's own settings may name a key or a proxy.
+func askerFor(ctx context.Context, w *port.World, v view) (runner, error) {
+	r, err := runnerFor(ctx, w, v.Glyph, v.Resource)
+	if err != nil || !v.Now.observed {
+		return r.at("/"), err
+	}
+	owner, err := ownerOf(ctx, w, v.Resource)
+	if err != nil || owner.user().UID != r.user().UID {
+		return r.at("/"), err
+	}
+	owner.env = r.env
+	return owner, nil
 }
 
 // refNames returns the refs that a version may refer to, in order of precedence.
@@ -134,7 +146,7 @@ func (r runner) remoteRefs(ctx context.Context, source string, patterns ...strin
 	if err != nil {
 		return nil, err
 	}
-	out, err := r.ask(ctx, append([]string{"ls-remote", "--", withoutLogin(source)}, patterns...)...)
+	out, err := r.ask(ctx, slices.Concat([]string{"ls-remote"}, r.sourceArgs(source), patterns)...)
 	return parseRefs(out), err
 }
 
@@ -189,8 +201,8 @@ func (r runner) fetch(ctx context.Context, to Checkout) error {
 		return err
 	}
 	get := func(prune string, refspecs ...string) error {
-		args := []string{"fetch", "--quiet", "--no-tags", "--no-recurse-submodules", prune, "--", withoutLogin(to.Source)}
-		return r.do(ctx, append(args, refspecs...)...)
+		args := []string{"fetch", "--quiet", "--no-tags", "--no-recurse-submodules", prune}
+		return r.do(ctx, slices.Concat(args, r.sourceArgs(to.Source), refspecs)...)
 	}
 	all := []string{"+refs/heads/*:refs/remotes/origin/*", "+" + tagPrefix + "*:" + mirrorPrefix + "*"}
 	if err = get("--no-prune", all...); exitCode(err) == 1 { // a deleted branch "fix" is in the way of a new "fix/a"

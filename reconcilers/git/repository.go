@@ -11,9 +11,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 // A runner runs git in one directory, as the user that the checkout belongs to.
@@ -27,6 +25,8 @@ type runner struct {
 	env               []string
 	settings          []string // "name=value", without single quotes
 	stdin             []byte
+	// hasTwoOwners is set if git's user does not own both the directory and the repository.
+	hasTwoOwners bool
 }
 
 // errNoGit reports that git is not installed.
@@ -47,29 +47,10 @@ var baseSettings = []string{
 	"core.fsmonitor=", // git before 2.36 takes "false" for the name of a program
 }
 
-// runnerFor returns a runner for a glyph's user, in a directory.
-func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, dir string) (runner, error) {
-	as, env, err := passwd.RunAs(ctx, w, argumentsOf(g.Attrs).user)
-	return runner{w: w, as: as, env: env}.at(dir), err
-}
-
 // at returns a runner for the same user in another directory.
 func (r runner) at(dir string) runner {
-	r.dir, r.gitDir, r.commonDir = dir, dir+"/.git", dir+"/.git"
+	r.dir, r.gitDir, r.commonDir, r.hasTwoOwners = dir, dir+"/.git", dir+"/.git", false
 	return r
-}
-
-// ownerOf returns a runner that runs git as the checkout's owner, because git refuses other users' repositories.
-func ownerOf(ctx context.Context, w *port.World, dir string) (runner, error) {
-	n, err := w.Lstat(dir)
-	r := runner{w: w, dir: dir}
-	if err == nil && n.UID != w.Host.UID {
-		r.as, r.env, err = passwd.RunAs(ctx, w, w.Host.UserName(n.UID))
-	}
-	if err != nil {
-		return r, err
-	}
-	return r.open()
 }
 
 // open returns a copy of r with gitDir and commonDir resolved.
@@ -177,6 +158,9 @@ func (r runner) run(ctx context.Context, changes bool, args ...string) (string, 
 		"GIT_OPTIONAL_LOCKS=0",                       // or `git status` rewrites the index
 		"GIT_CEILING_DIRECTORIES=" + path.Dir(r.dir), // or git skips a damaged .git and uses a repository above it
 		"GIT_CONFIG_PARAMETERS='" + strings.Join(slices.Concat(baseSettings, r.settings), "' '") + "'",
+	}
+	if r.hasTwoOwners { // git refuses such a repository only when it has to search for it
+		env = append(env, "GIT_DIR="+r.gitDir, "GIT_WORK_TREE="+r.dir)
 	}
 	out, err := r.w.Host.Do(ctx, host.Command{
 		Argv: append([]string{"git"}, args...), Env: append(env, r.env...), Unset: repositoryVariables, Stdin: r.stdin,

@@ -25,7 +25,7 @@ func stays(cause string) target { return target{Forget: true, Reason: "it stays,
 func (checkouts) Settle(w *port.World, v view, t target, _ *target) (target, error) {
 	goes := len(v.Set) == 0
 	sameHead := v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch
-	if t.Forget || !v.Now.observed || sameHead {
+	if t.Forget || !v.Now.observed || isSameRepository(v.Now, t.To) {
 		return t, nil
 	}
 	ctx := context.Background()
@@ -37,7 +37,10 @@ func (checkouts) Settle(w *port.World, v view, t target, _ *target) (target, err
 		t, err = r.planRemoval(ctx, v, t)
 		return t, unreadable(v.Resource, err)
 	}
-	blocked, err := r.checkMove(ctx, v, t.To)
+	blocked, err := r.settleOwners(&t)
+	if err == nil && blocked == nil && !sameHead {
+		blocked, err = r.checkMove(ctx, v, t.To)
+	}
 	switch {
 	case err != nil || blocked == nil:
 		return t, unreadable(v.Resource, err)
@@ -188,7 +191,10 @@ func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout])
 	if err := place.FindParentsBelowLinks(w, t); err != nil {
 		return err
 	}
-	return place.CheckWritable(w, t)
+	if err := place.CheckWritable(w, t); err != nil {
+		return err
+	}
+	return foreseeDirectory(w, c)
 }
 
 func foreseeRemoval(w *port.World, c single.Change[Checkout]) error {

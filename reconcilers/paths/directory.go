@@ -15,6 +15,7 @@ import (
 
 var DirectoryKind = port.Kind{
 	Sort: port.PathSort, Traced: true, Kind: directoryWords, Form: formOfDirectory, Triggers: trees.Triggers,
+	UndoneAfter: ownsCheckout,
 	Base: &port.Base{
 		Type: host.Dir,
 		Make: func(w *port.World, g, was *scrolls.Glyph, beneath, now host.Node) (host.Node, error) {
@@ -24,7 +25,7 @@ var DirectoryKind = port.Kind{
 }
 
 var directoryWords = scrolls.Kind{
-	Name: "directory", Version: 1, LabelAttr: "path", Combines: true,
+	Name: "directory", Version: 1, LabelAttr: "path", Combines: true, ReadsIfAbsent: []string{"path", "purge"},
 	Doc: "A directory, and with `recursive` the owners and modes of all that is beneath it. " +
 		"Directories that the system needs, like `/root`, can get a mode, an owner and a " +
 		"group; golem neither creates nor removes them. With `ensure = \"absent\"`, golem removes an empty directory. With " +
@@ -65,6 +66,13 @@ func formOfDirectory(a scrolls.Attrs) *port.Kind {
 		return &trees.Form
 	}
 	return absentAs(&absentDirectory)(a)
+}
+
+// ownsCheckout reports whether a directory's contents are a git checkout, and get an owner. The checkout is undone first,
+// while that user still owns its .git: root must not run git with settings that the user may have changed.
+func ownsCheckout(directory, other *scrolls.Glyph) bool {
+	setsOwners := trees.IsForm(directory.Attrs) && directory.Attrs["owner"] != nil
+	return setsOwners && other.Kind == "git" && pathOf(directory.Attrs) == pathOf(other.Attrs)
 }
 
 // checkDirectory validates the arguments of a directory, without accessing the host.

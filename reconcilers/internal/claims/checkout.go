@@ -33,7 +33,7 @@ func OfCheckout(ctx context.Context, h *host.Host, top string) Set {
 	return all
 }
 
-// listTracked runs git ls-files as the owner of .git, who controls the checkout's configuration.
+// listTracked runs git ls-files as the owner of .git or of the directory, who controls the checkout's configuration.
 func listTracked(ctx context.Context, h *host.Host, top string) (listing string, isReadable bool) {
 	dirs := h.NewDirs()
 	defer dirs.Close()
@@ -45,8 +45,14 @@ func listTracked(ctx context.Context, h *host.Host, top string) (listing string,
 		Argv: []string{"git", "--git-dir=" + path.Join(top, ".git"), "--work-tree=" + top, "ls-files", "-z", "-t", "--cached", "--modified"},
 		Env:  []string{"HOME=/nonexistent"}, Dir: top, Timeout: host.QueryTimeout,
 	}
-	if dot.UID != h.UID {
-		list.As = &host.Credentials{UID: dot.UID, GID: dot.GID}
+	owner := dot
+	if dot.UID == 0 && h.UID == 0 {
+		if owner, err = dirs.Look(top); err != nil {
+			return "", false
+		}
+	}
+	if owner.UID != h.UID {
+		list.As = &host.Credentials{UID: owner.UID, GID: owner.GID}
 	}
 	out, err := h.Do(ctx, list)
 	return string(out.Stdout), err == nil

@@ -84,10 +84,10 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 var layerKinds = []string{"file", "directory", "link", "line", "region", "entry", "fstab"}
 
 // checkoutAt exempts the files in dir from chown if dir is a git checkout of a user other than the declared owner. git
-// refuses to work in files that another user owns.
+// refuses to work in files that another user owns. A checkout without a `user` goes to the owner of its own path.
 func (t *turn) checkoutAt(dir string) inherited {
 	g := t.w.Declares("git", dir)
-	if g == nil {
+	if g == nil || (dir == t.root && g.Attrs["user"] == nil) {
 		return inherited{}
 	}
 	user := cmp.Or(port.Str(g.Attrs, "user"), t.w.Host.UserName(t.w.Host.UID))

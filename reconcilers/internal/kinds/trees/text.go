@@ -48,8 +48,10 @@ type tally struct {
 	// them earlier and cannot get them back.
 	losePrivileges, forfeit sample
 	// awaits is true if earlier glyphs of the run may add paths.
-	awaits       bool
-	keepsNoModes bool
+	awaits bool
+	// awaitsCheckout is set if git works in the directory first, and may give its paths the owner itself.
+	awaitsCheckout bool
+	keepsNoModes   bool
 }
 
 func (t *tally) count(name string, typ fileType, want meta, yields attrSet) {
@@ -116,6 +118,9 @@ func (k *work) describeUndo() port.Change {
 // addRemarks adds remarks to c about paths that are skipped or lose privileges.
 func (k *work) addRemarks(c *port.Change) {
 	t := &k.tally
+	if t.awaitsCheckout {
+		c.AddNote("the checkout's paths are known during the run")
+	}
 	if t.keepsNoModes {
 		c.AddNote("its file system keeps no modes or owners")
 	}

@@ -307,6 +307,9 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	}
 	if len(t.Set) > 0 && isRecursive(t.Set[0]) && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return mayFill(t.Set[0], earlier) }) {
 		k.tally.awaits, t.Acts = true, true
+		k.tally.awaitsCheckout = slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool {
+			return earlier.Sort == "git" && earlier.Resource == string(k.expect.Root)
+		})
 		k.judge(t, true)
 	}
 	if t.Record == nil {
