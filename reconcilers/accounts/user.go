@@ -83,6 +83,7 @@ var UserKind = port.Kind{
 			port.EnsureAttr("removes the user and ends its linger, but removes neither the home nor any other file. " +
 				"User and linger come back when you remove the glyph from the scroll."),
 		},
+		ReadsIfAbsent: []string{"name", "linger"}, Normalize: dropLingerIfAbsent,
 		Identity:  userIdentity,
 		Brings:    bringsLinger,
 		Check:     checkUser,
@@ -192,7 +193,7 @@ func checkNumber(a scrolls.Attrs, attr string) []scrolls.Problem {
 func checkUser(a scrolls.Attrs) []scrolls.Problem {
 	args := userArgumentsOf(a)
 	fields := args.passwdFields()
-	problems := problem.List(slices.Concat(checkName("name", args.name), checkNumber(a, "uid"), port.CheckEnsure(withoutEndedLinger(a), "name")))
+	problems := problem.List(slices.Concat(checkName("name", args.name), checkNumber(a, "uid"), problem.OfEnsure(a)))
 	for _, attr := range []string{"home", "shell"} {
 		if text, ok := fields[attr]; ok && (!path.IsAbs(text) || path.Clean(text) != text) {
 			problems.Addf(attr, "Path is not absolute", "%q must be a clean path from the root.", text)
@@ -241,12 +242,11 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 	return problems
 }
 
-// withoutEndedLinger drops linger = false, which is allowed together with ensure = "absent".
-func withoutEndedLinger(a scrolls.Attrs) scrolls.Attrs {
-	if linger := userArgumentsOf(a).linger; linger == nil || *linger {
-		return a
+// dropLingerIfAbsent ignores linger = true beside ensure = "absent". linger = false still declares its own glyph.
+func dropLingerIfAbsent(a scrolls.Attrs) {
+	if port.Absent(a) && a["linger"] == true {
+		delete(a, "linger")
 	}
-	return port.Without(a, "linger")
 }
 
 // checkGroupRef validates a group in a user's arguments. Only the primary group may be a number.

@@ -25,7 +25,7 @@ var FileKind = port.Kind{
 }
 
 var fileWords = scrolls.Kind{
-	Name: "file", Version: 1, LabelAttr: "path",
+	Name: "file", Version: 1, LabelAttr: "path", ReadsIfAbsent: []string{"path", "sensitive", "diff"},
 	Doc: "A regular file with this content. golem first keeps the original with everything that belongs to it: content, type, " +
 		"mode, owner, group, extended attributes, ACLs, flags, modification time, or a link's target.\n\n" +
 		"A link at the path is replaced, unless `follow` is set. Without content, golem sets only the `mode`, `owner` or " +
@@ -38,8 +38,8 @@ var fileWords = scrolls.Kind{
 		{Name: "content", Type: cty.String, Exposed: scrolls.InContent, Doc: "The content, as text."},
 		{Name: "content_base64", Type: cty.String, Exposed: scrolls.InContent, Doc: "The content in base64, for data that is not UTF-8 text."},
 		{
-			Name: "source", Type: cty.String, Exposed: scrolls.InContent, File: true, URL: true, TypeText: "file name or https URL",
-			Doc: "A file with the content: a local one, relative to the scroll's directory, or an https URL. A URL also needs `sha256`.",
+			Name: "source", Type: cty.String, Exposed: scrolls.InContent, File: true, URL: true, TypeText: "file name or URL",
+			Doc: "A file with the content: a local one, relative to the scroll's directory, or an https or http URL. A URL also needs `sha256`.",
 		},
 		{Name: "sha256", Type: cty.String, Default: "none; required with a URL", Doc: "The SHA-256 of the source, in hex."},
 		place.WithDefault(place.ModeAttr, "unchanged; `0644` for a new file"),

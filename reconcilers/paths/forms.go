@@ -2,6 +2,7 @@ package paths
 
 import (
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/problem"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -61,5 +62,5 @@ func checkEnsure(a scrolls.Attrs, args arguments) []scrolls.Problem {
 	if args.purge && !args.absent {
 		return []scrolls.Problem{{Attr: "purge", Summary: "Argument has no effect", Detail: `It only lets ensure = "absent" delete a directory with all its files. It removes no stray files from a directory that stays. Remove it.`}}
 	}
-	return port.CheckEnsure(a, "path", "purge")
+	return problem.OfEnsure(a)
 }

@@ -29,7 +29,7 @@ var LinkKind = port.Kind{
 }
 
 var linkWords = scrolls.Kind{
-	Name: "link", Version: 1, LabelAttr: "path",
+	Name: "link", Version: 1, LabelAttr: "path", ReadsIfAbsent: []string{"path"},
 	Doc: "A symbolic link. The target need not exist, and golem never touches it. With `ensure = \"absent\"`, golem removes a " +
 		"link or file. When you remove the glyph from the scroll, golem removes its link, and the file or link that was at " +
 		"the path comes back.",

@@ -23,6 +23,8 @@ func Absent(a scrolls.Attrs) bool { return Str(a, "ensure") == "absent" }
 
 // CheckEnsure validates the ensure argument. With ensure = "absent", it allows only the arguments named in this call:
 // first the one that identifies the resource, then any others.
+//
+// Deprecated: list those arguments in scrolls.Kind.ReadsIfAbsent, so that the loader ignores the others.
 func CheckEnsure(a scrolls.Attrs, name string, also ...string) []scrolls.Problem {
 	ensure, written := a["ensure"].(string)
 	switch {

@@ -61,8 +61,9 @@ var words = scrolls.Kind{
 			Doc: "As `reload_on`, but golem restarts the unit.",
 		},
 	},
-	Identity: identity,
-	Check:    check,
+	ReadsIfAbsent: []string{"unit", "user"},
+	Identity:      identity,
+	Check:         check,
 	Canonical: func(a scrolls.Attrs) scrolls.Attrs {
 		c := maps.Collect(maps.All(port.WithoutPresent(a)))
 		delete(c, "reload_on") // triggers are not part of the desired state
@@ -97,7 +98,7 @@ var userName = pattern.Of(`^[A-Za-z_][A-Za-z0-9_.@$-]*$`)
 // check validates a service's arguments without reading the host.
 func check(a scrolls.Attrs) []scrolls.Problem {
 	args := argumentsOf(a)
-	problems := problem.List(append(systemd.CheckName("unit", args.unit), port.CheckEnsure(a, "unit", "user")...))
+	problems := problem.List(append(systemd.CheckName("unit", args.unit), problem.OfEnsure(a)...))
 	if args.hasUser && !userName().MatchString(args.user) {
 		problems.Addf("user", "Not a user's name", "%q is no login name. Leave user out for a unit of the system.", args.user)
 	}

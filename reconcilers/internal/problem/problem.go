@@ -46,3 +46,11 @@ func NeedProc(job string) error {
 func RemovalOnTree(key scrolls.Key) error {
 	return port.WithHint(fmt.Sprintf("remove %s: %v", key, port.ErrOnTree), "boot the disk, or drop the glyph's record with golem state forget")
 }
+
+// OfEnsure validates the value of the argument ensure.
+func OfEnsure(a scrolls.Attrs) (problems List) {
+	if ensure, written := a["ensure"].(string); written && ensure != "present" && ensure != "absent" {
+		problems.Addf("ensure", "Invalid value", "%q is not known here. Write \"present\" or \"absent\".", ensure)
+	}
+	return problems
+}

@@ -52,7 +52,7 @@ var LineKind = port.Kind{
 			{Name: "ensure", Type: cty.String, Default: "`present`", Doc: "Whether the file has the line: `present` or `absent`."},
 			ValidateAttr,
 		},
-		Identity: lineIdentity, Check: checkLine,
+		Identity: lineIdentity, Normalize: dropPlaceIfAbsent, Check: checkLine,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "validate") },
 		Surface:   func(a scrolls.Attrs) (string, bool) { return pathOf(a), false },
 	},
@@ -100,16 +100,20 @@ func checkLineWords(args lineArguments) []scrolls.Problem {
 	if args.hasOnMany && !slices.Contains([]string{"error", "first", "last", "all"}, args.onMany) {
 		problems.Add("on_many", "Invalid value", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", args.onMany))
 	}
-	switch {
-	case args.hasOnMany && args.absent:
-		problems.Add("on_many", "Argument does not apply here", "Where a line is to be absent, every one goes.")
-	case args.hasOnMany && !args.hasMatch:
+	if args.hasOnMany && !args.hasMatch {
 		problems.Add("on_many", "Argument does not apply here", "It says which of several matches is meant; write a match too.")
 	}
-	if attr, _ := args.soleAnchor(); attr != "" && args.absent {
-		problems.Add(attr, "Argument does not apply here", "A line that is to be absent has no place.")
-	}
 	return problems
+}
+
+// dropPlaceIfAbsent ignores the arguments that say where a present line goes. With both before and after, they limit
+// the lines to remove.
+func dropPlaceIfAbsent(a scrolls.Attrs) {
+	if args := lineArgumentsOf(a); args.absent {
+		anchor, _ := args.soleAnchor()
+		delete(a, anchor)
+		delete(a, "on_many")
+	}
 }
 
 // A lineInverse is the undo data for lines that golem added, replaced or removed. It is empty if the file was already
