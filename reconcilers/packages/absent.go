@@ -7,6 +7,8 @@ import (
 
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -14,8 +16,8 @@ import (
 
 func isAbsent(g *scrolls.Glyph) bool { return port.Absent(g.Attrs) }
 
-// declareAbsent plans the removal of a package with ensure = "absent". User data, like a database, is kept. If golem
-// installed the package, that installation is undone. Otherwise the package's configuration is kept, too.
+// declareAbsent plans the removal of a package with ensure = "absent". If golem installed the package, that
+// installation is undone. Without purge = true, data stays, and so does the configuration of any other package.
 func (t *turn) declareAbsent() error {
 	refuse := func(summary, format string, args ...any) error {
 		return &port.AttrError{Attr: "ensure", Summary: summary, Err: fmt.Errorf(format, args...)}
@@ -28,23 +30,32 @@ func (t *turn) declareAbsent() error {
 			return refuse("Package is declared twice", "%s of the scroll %q is %s: remove one of the two", l.Key, l.Lineage, t.Resource)
 		}
 	}
-	p := t.db.Packages[t.Resource]
+	p, purges := t.db.Packages[t.Resource], installMode(t.Set) == purge.Always
+	hasConfiguration := t.now.Status == dpkg.ConfigFiles
 	switch {
 	case t.now.Unfinished() && !t.recovering:
 		return t.unfinishedError()
-	case !t.now.Installed():
+	case !t.now.Installed() && (!purges || !hasConfiguration):
 		t.effect, t.reason = port.EffectRecord, "not installed"
+		if !purges && scripts.HasSavedPurge(t.w, t.Resource) {
+			t.reason += "; its purged configuration comes back with the package"
+		}
 		return nil
-	case p != nil && p.Essential, t.Resource == "apt", t.Resource == "dpkg":
+	case p != nil && p.Essential && !hasConfiguration, t.Resource == "apt", t.Resource == "dpkg":
 		return refuse("Package cannot be removed", "the system cannot do without %s", t.Resource)
 	case t.now.Hold:
 		return refuse("Package is on hold", "package %s is on hold at %s; lift that with: apt-mark unhold %[1]s", t.Resource, t.now.Version)
 	}
-	if t.installedByGolem() {
-		return t.remove(*t.record.found)
+	isOwnLeftover := hasConfiguration && journaledOf(t.w, t.Resource).history.Removed
+	if t.installedByGolem() || isOwnLeftover {
+		return t.remove(dpkg.AbsentState())
 	}
 	t.want, t.effect, t.reason = dpkg.AbsentState(), "remove", "version "+t.now.Version
-	if p != nil && leavesTrace(t.w, p) {
+	switch {
+	case p == nil || !leavesTrace(t.w, p):
+	case purges:
+		return t.purgeFound()
+	default:
 		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
 	return t.nameOrphans()

@@ -255,6 +255,9 @@ func (b *batch) planConffiles(leader *turn) error {
 			}
 			found, before = *t.record.found, t.record.Before
 		}
+		if e.PurgesFound { // the glyph asks to delete the files from before golem
+			before = nil
+		}
 		if err := planConffiles(b.w, p, e, found, before); err != nil {
 			return err
 		}

@@ -23,6 +23,8 @@
 //
 // migration.go, migration_undo.go and migration_guard.go handle the versions that migrate their package's data.
 //
+// found_purge.go purges a package that golem did not install.
+//
 // journaled.go decodes a package's journal entries. removal.go collects the inputs of package purge, and leftovers.go
 // cleans up after packages that dpkg no longer lists. succession.go handles packages that an upgrade replaced, and
 // overtaken.go original versions that the archive has superseded. Package scripts records and undoes the changes of

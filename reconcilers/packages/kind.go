@@ -50,8 +50,8 @@ var Kind = port.Kind{
 					"When you add or change it, golem upgrades an installed package once.",
 			},
 			{
-				Name: "source", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
-				Doc: "A `.deb` to install the package from: a file, relative to the scroll's directory, or an https URL. A URL also needs " +
+				Name: "source", Type: cty.String, OfOne: true, Sum: scrolls.FromTheStart, File: true, URL: true, TypeText: "file name or URL", Default: "the host's archives",
+				Doc: "A `.deb` to install the package from: a file, relative to the scroll's directory, or an https or http URL. A URL also needs " +
 					"`sha256`. What it depends on comes from the host's archives. The journal keeps the file, so that golem can install it again.",
 			},
 			{
@@ -89,12 +89,13 @@ var Kind = port.Kind{
 					"another version, for `golem rollback --data` or `golem rollback --upgrade --data`. While it copies a path, the " +
 					"services of the package and of its leaf stop. Changing it installs nothing.",
 			},
-			port.EnsureAttr("removes the package, but not its data, nor the configuration of one that was there before golem. " +
-				"That one comes back when you remove the glyph from the scroll."),
+			port.EnsureAttr("removes the package. Without [`purge = true`](#purging-a-package-from-before-golem), its data stays, and so does the " +
+				"configuration of one that was there before golem. That one comes back when you remove the glyph from the scroll."),
 		},
-		Identity:  func(a scrolls.Attrs) []string { return strings.SplitN(argumentsOf(a).name, ":", 2) },
-		Check:     check,
-		Canonical: canonical,
+		ReadsIfAbsent: []string{"name", "purge"},
+		Identity:      func(a scrolls.Attrs) []string { return strings.SplitN(argumentsOf(a).name, ":", 2) },
+		Check:         check,
+		Canonical:     canonical,
 	},
 }
 
@@ -107,7 +108,7 @@ var (
 
 // check validates a glyph's arguments.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := problem.List(slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a), checkpoint.Check(a, "")))
+	problems := problem.List(slices.Concat(checkNameOrPattern(a), problem.OfEnsure(a), checkSourceArgs(a), checkpoint.Check(a, "")))
 	args := argumentsOf(a)
 	if args.hasVersion && !packageVers().MatchString(args.version) {
 		problems.Addf("version", "Not a version",
@@ -160,6 +161,9 @@ func canonical(a scrolls.Attrs) scrolls.Attrs {
 	c := maps.Clone(withoutSource(port.WithoutPresent(a)))
 	for _, name := range []string{"purge", "recommends", "allow_removal", "allow_downgrade", checkpoint.Argument} {
 		delete(c, name)
+	}
+	if port.Absent(a) && argumentsOf(a).purge == purge.Always { // this asks for another state: no configuration
+		c["purge"] = a["purge"]
 	}
 	return c
 }

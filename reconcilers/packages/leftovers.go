@@ -94,7 +94,11 @@ func (b *batch) addLeftovers() {
 	for _, t := range b.turns {
 		t.leftovers = t.leftovers && b.tx.Effect(t.Resource) == nil
 		if t.leftovers {
-			b.tx.Effects = append(b.tx.Effects, txn.Effect{Resource: t.Resource, From: t.now, To: t.now, Own: true, After: t.orphans()})
+			e := txn.Effect{Resource: t.Resource, From: t.now, To: t.now, Own: true, RestoresFound: t.restoresFound}
+			if !t.restoresFound {
+				e.After = t.orphans()
+			}
+			b.tx.Effects = append(b.tx.Effects, e)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -49,7 +50,7 @@ func matches(db *dpkg.Database, pattern, resource string) bool {
 }
 
 // Expand implements port.Expander. A pattern matches installed packages, and also those that the scroll has already
-// removed, which would otherwise be reinstalled.
+// removed, which would otherwise be reinstalled. With purge = true, it also matches removed packages that left configuration.
 func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
 	if !isPattern(g.Attrs) || !w.Host.Booted { // Locate reports the error for --root
 		return nil, false, nil
@@ -62,6 +63,12 @@ func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, a
 	for _, resource := range db.Installed() {
 		names[resource] = resource
 	}
+	mode := argumentsOf(g.Attrs).purge
+	for resource, p := range db.Packages {
+		if mode == purge.Always && p.Status == dpkg.ConfigFiles {
+			names[resource] = resource
+		}
+	}
 	for _, old := range applied {
 		if old.Kind == KindName && isAbsent(old) {
 			names[namedBy(db, old)] = argumentsOf(old.Attrs).name
@@ -71,7 +78,9 @@ func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, a
 	pattern := argumentsOf(g.Attrs).name
 	for _, resource := range slices.Sorted(maps.Keys(names)) {
 		if matches(db, pattern, resource) {
-			all = append(all, scrolls.Attrs{"name": names[resource], "ensure": "absent"})
+			one := maps.Clone(g.Attrs)
+			one["name"] = names[resource]
+			all = append(all, one)
 		}
 	}
 	return all, true, nil

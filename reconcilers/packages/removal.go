@@ -37,6 +37,9 @@ func (t *turn) mode() purge.Mode {
 		}
 		return purge.OfUndeclared(modes)
 	}
+	if asked := installMode(t.Set); asked != purge.Unset {
+		return asked
+	}
 	for _, l := range t.record.layers {
 		modes = append(modes, modeOf(l.Glyph))
 	}
@@ -116,6 +119,7 @@ func (b *batch) modes() map[string]purge.Mode {
 	going := map[string]purge.Mode{}
 	for _, e := range b.tx.Effects {
 		switch t := turnOn(b.turns, e.Resource); {
+		case e.PurgesFound, e.RestoresFound:
 		case e.To.Installed() || !journaledOf(b.w, e.Resource).history.Judged:
 		case t != nil && t.isFoundInstalled(): // the recorded script changes are from an older installation, and will be dropped
 		case e.To.Status == dpkg.ConfigFiles: // a purge is already ruled out
@@ -222,5 +226,9 @@ func (t *turn) forgetHistory(out *port.Turn) {
 	isObsolete := t.succeeded || t.isFoundInstalled()
 	if isObsolete || (isForgotten && isUntouched) {
 		scripts.Forget(out, t.w, t.Resource)
+	}
+	isBack := t.now.Installed() && t.want.Installed() // somebody else has installed it
+	if (isForgotten || isBack) && t.tx.Effect(t.Resource) == nil {
+		scripts.ForgetSavedPurge(out, t.w, t.Resource)
 	}
 }

@@ -105,6 +105,8 @@ func (b *batch) simulateAll() error {
 	for i := range b.tx.Effects {
 		e := &b.tx.Effects[i]
 		e.Purge = e.To.Status == dpkg.NotInstalled && b.leavesTrace(e.Resource, e.From)
+		t := turnOn(b.turns, e.Resource)
+		e.PurgesFound = e.Purge && t != nil && t.purgesFound
 	}
 	slices.SortStableFunc(b.tx.Effects, func(x, y txn.Effect) int {
 		if x.Own != y.Own {

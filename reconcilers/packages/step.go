@@ -155,6 +155,8 @@ func (t *turn) replaced(g *scrolls.Glyph) *state.Layer {
 // drift describes how the package differs from the state that golem left.
 func (t *turn) drift() string {
 	switch left := t.record.Left; {
+	case !t.want.Installed() && !t.now.Installed():
+		return "its configuration is there"
 	case !t.want.Installed():
 		return "installed by hand"
 	case !t.now.Installed():

@@ -70,6 +70,8 @@ type turn struct {
 	needed string
 	// leftovers is set if the package is already purged, and only the files and accounts that it left are to be removed.
 	leftovers bool
+	// purgesFound and restoresFound become the fields of those names in the package's txn.Effect.
+	purgesFound, restoresFound bool
 	// succeeded is set if another package has replaced this one, and keeps its files.
 	succeeded bool
 	// removedByOthers reports that somebody else removed a dependency, and left its configuration.
@@ -110,6 +112,7 @@ func (v view) turn(r port.Request, now dpkg.State, deferred *port.Deferral) (*po
 		err = t.declare()
 	} else {
 		err = t.undeclare()
+		t.planFoundFiles()
 	}
 	if err != nil {
 		return nil, err

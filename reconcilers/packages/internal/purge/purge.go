@@ -148,8 +148,8 @@ func OfDependency(recorded bool, installed Mode, undeclared []Mode) Mode {
 	return Always
 }
 
-// OfAbsent returns the mode of a package that is declared absent, given the modes with which golem installed it. The
-// result is never Always, so the package's data is kept.
+// OfAbsent returns the mode of a package that is declared absent with Auto, given the modes with which golem installed
+// it. The result is never Always, so the package's data is kept.
 func OfAbsent(installedByGolem bool, earlier []Mode) Mode {
 	if !installedByGolem || slices.Contains(earlier, Never) {
 		return Never

@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/passwd"
+	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -42,8 +43,16 @@ func (v view) comebacks(effects []txn.Effect) (all []*comeback, err error) {
 	}
 	seen := map[host.Bytes]bool{} // packages share directories and data
 	for _, e := range effects {
+		if e.From.Installed() || (!e.To.Installed() && !e.RestoresFound) {
+			continue
+		}
+		if saved, err := savedPurge(v.w, e.Resource); err != nil {
+			return nil, err
+		} else if saved != nil {
+			removals[e.Resource] = saved
+		}
 		own := removals[e.Resource]
-		if e.From.Installed() || !e.To.Installed() || own == nil {
+		if own == nil {
 			continue
 		}
 		for _, resource := range slices.Sorted(maps.Keys(removals)) {
@@ -177,7 +186,7 @@ func (f *forecaster) reportComebacks(v view) error {
 func (c *comeback) report(n *Details) {
 	var files []string
 	for _, p := range c.paths {
-		if p.Before.Type == host.File {
+		if p.Before.Type == host.File && !pathclass.ToolNotes.Has(string(p.Path)) {
 			files = append(files, string(p.Path))
 		}
 	}

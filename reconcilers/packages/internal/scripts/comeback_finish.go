@@ -20,7 +20,11 @@ func (t *transaction) finishComebacks() error {
 		if c.effect.To.Version != c.Version {
 			continue
 		}
-		set, err := t.changedSince(slices.Concat(c.paths, c.absent))
+		fresh, err := t.freshConfiguration(c)
+		if err != nil {
+			return err
+		}
+		set, err := t.changedSince(slices.Concat(c.paths, c.absent, fresh))
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@
 //     package changeset; regenerated.go, accounts.go, alternatives.go, downgrade.go and units.go help it.
 //   - removal.go saves a removed package's files. A rollback restores them before the scripts run (comeback.go) or
 //     afterwards (comeback_finish.go).
+//   - found_purge.go does both for the purge of a package that golem did not install, and keeps the files until it returns.
 //   - restore_data.go restores the data that a script deletes against the plan. runtime.go deals with runtime files.
 //   - found_dirs.go restores the directories from before golem that dpkg removes. room.go keeps room for the undo of a removal.
 //   - inherit.go handles files that several packages, or a package and a command glyph, have changed.

@@ -64,6 +64,9 @@ type forecaster struct {
 // Forecast implements Recorder. An apply reuses the decisions of its plan.
 func (r watched) Forecast(b Batch) (*Forecast, error) {
 	f := &forecaster{Forecast: newForecast(), Batch: b, reported: reportedIn(r.w), going: maps.Clone(b.Tx.Modes), verdict: &verdict{}}
+	if err := f.reportFoundPurges(r.view); err != nil {
+		return nil, err
+	}
 	if err := f.reportComebacks(r.view); err != nil || len(f.going) == 0 {
 		return f.Forecast, err
 	}

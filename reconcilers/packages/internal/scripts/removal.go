@@ -2,8 +2,6 @@ package scripts
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -29,6 +27,8 @@ type removal struct {
 	// an upgrade. Its files are then restored with the other packages of its original transaction.
 	Began   int64 `json:"began,omitempty"`
 	WasGone bool  `json:"was_gone,omitempty"`
+	// IsFound is set for the purge of a package that golem did not install.
+	IsFound bool `json:"is_found,omitempty"`
 	// Deleted holds each deleted path, with its content in Before. A backed-up file has no blob reference here, so that
 	// deleting the backup frees the space.
 	Deleted changeset.List `json:"deleted"`
@@ -80,16 +80,18 @@ type departure struct {
 func (t *transaction) recordDepartures() error {
 	var going []string
 	for _, e := range t.tx.Effects {
-		if e.To.Installed() {
+		if e.To.Installed() || e.RestoresFound {
 			continue
 		}
 		d := &departure{Effect: e, paths: map[string]bool{}, made: map[string]bool{}}
-		d.Version, d.WasGone = e.From.Version, !e.From.Installed()
+		d.Version, d.WasGone, d.IsFound = e.From.Version, !e.From.Installed(), e.PurgesFound
 		if h := t.histories[e.Resource]; h != nil && len(h.Layers) > 0 {
 			d.Began, d.Continues, d.Users = beganOf(h.Layers), h.Continues, h.Users
 			d.recordHistory(t.view, compose(t.w, pathsOf(h.Layers)))
 		}
-		if e.Purge && t.db.Packages[e.Resource] != nil {
+		if e.PurgesFound {
+			d.recordFoundFiles()
+		} else if e.Purge && t.db.Packages[e.Resource] != nil {
 			d.recordConffiles(t.view)
 		}
 		t.departures, going = append(t.departures, d), append(going, e.Resource)
@@ -187,7 +189,14 @@ func (t *transaction) recordRemovals(_ *watch.Log, by byPackage) error {
 		for _, c := range by[d.Resource] {
 			d.paths[c.Path] = true
 		}
-		deleted, err := t.backUpDeleted(d, spans)
+		backUp := t.backUpDeleted
+		if d.IsFound {
+			backUp = t.saveFoundPurge
+			if d.Accounts, err = t.deletedAccounts(by[d.Resource]); err != nil {
+				return err
+			}
+		}
+		deleted, err := backUp(d, spans)
 		if err != nil {
 			return err
 		}
@@ -212,6 +221,9 @@ func (t *transaction) recordRemovals(_ *watch.Log, by byPackage) error {
 		// takes no space after that history is pruned.
 		port.SetLedgerEntry(t.out, t.w, port.PackageSort, d.Resource+removalSuffix, &d.removal)
 		port.SetLedgerEntry[removal](t.out, t.w, port.PackageSort, d.Resource+removalSuffix, nil)
+		if d.IsFound && !HasSavedPurge(t.w, d.Resource) { // after a repair, the first purge still has the original
+			port.SetLedgerEntry(t.out, t.w, port.PackageSort, d.Resource+purgedSuffix, &d.removal)
+		}
 	}
 	return nil
 }
@@ -294,13 +306,9 @@ func removalsOf(w *port.World) (map[string]*removal, error) {
 			if s.Sort != port.PackageSort || s.Status != state.Done || !isRecorded {
 				continue
 			}
-			r := &removal{}
-			err := json.Unmarshal(c.After.Body, r)
-			if err == nil {
-				err = r.Deleted.Open(w.Blobs)
-			}
+			r, err := decodeRemoval(w, resource, c.After)
 			if err != nil {
-				return nil, fmt.Errorf("read what went with %s: %w", resource, err)
+				return nil, err
 			}
 			first := all[resource]
 			isSameInstallation := first != nil && r.Began != 0 && r.firstBegan() == first.firstBegan()

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
 	"golem/reconcilers/packages/internal/txn"
@@ -60,6 +61,9 @@ func (t *transaction) restoreData(log *watch.Log, by byPackage) error {
 	}
 	links := slices.DeleteFunc(slices.Clone(log.Changes), func(c watch.Change) bool { return !slices.Contains(t.movedDirs, c.Path) })
 	for _, c := range links {
+		above[c.Path] = true
+	}
+	for _, c := range t.deletedGlyphFiles(by) {
 		above[c.Path] = true
 	}
 	deleted = inOrderOnce(append(deleted, links...))
@@ -141,11 +145,16 @@ func (s *survey) foreignData(changes []watch.Change, counts func(watch.Change) b
 	return slices.Sorted(maps.Values(dirs))
 }
 
-// deletedData returns the data directories that a script deleted in a plain removal, if the installation was not
-// recorded. A directory counts if it held a non-empty file, and was /var/lib/PACKAGE or not owned by root.
+// deletedData returns the data directories that a script deleted, if the installation was not recorded. A directory counts
+// if it held a non-empty file, and was /var/lib/PACKAGE or not owned by root. In a purge, any other data counts too,
+// unless it went to the backups.
 func (t *transaction) deletedData(e txn.Effect, changes []watch.Change) (dirs []string) {
-	if _, judged := t.tx.Modes[e.Resource]; judged || e.Purge || !e.Leaves() {
+	if _, judged := t.tx.Modes[e.Resource]; !e.PurgesFound && (judged || e.Purge || !e.Leaves()) {
 		return nil
+	}
+	if e.PurgesFound {
+		changes = slices.DeleteFunc(slices.Clone(changes), func(c watch.Change) bool { return changeset.Within(c.Path, dataPaths(t.verdict.evicts)...) })
+		dirs = t.judged.foreignData(changes, func(c watch.Change) bool { return !pathclass.IsLog(c.Path) })
 	}
 	name, _ := t.db.Split(e.Resource)
 	isDeleted := func(c watch.Change) bool {
@@ -165,7 +174,7 @@ func (t *transaction) deletedData(e txn.Effect, changes []watch.Change) (dirs []
 			dirs = append(dirs, c.Path)
 		}
 	}
-	t.hasData[e.Resource] = len(dirs) > 0
+	t.hasData[e.Resource] = t.hasData[e.Resource] || len(dirs) > 0
 	return dirs
 }
 

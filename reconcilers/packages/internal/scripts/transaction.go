@@ -58,7 +58,8 @@ func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (
 	}
 	last.Remains = nil // clear the results of an earlier attempt
 	t := &transaction{
-		out: last, tx: tx, dirty: map[string]bool{}, verdict: &verdict{}, hasData: map[string]bool{}, undone: map[string]int{},
+		out: last, tx: tx, dirty: map[string]bool{}, verdict: &verdict{owners: map[string][]string{}},
+		hasData: map[string]bool{}, undone: map[string]int{},
 	}
 	if t.before, err = r.readShipment(tx.Resources()); err != nil {
 		return nil, err
@@ -87,7 +88,7 @@ func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (
 // prepare loads the recorded script changes, selects those to undo, and moves the data of purged packages to the backups.
 func (t *transaction) prepare() (err error) {
 	goesBack := func(e txn.Effect) bool { return firstDowngraded(historyOf(t.w, e.Resource), e) >= 0 }
-	if len(t.tx.Modes) == 0 && !slices.ContainsFunc(t.tx.Effects, goesBack) {
+	if len(t.tx.Modes) == 0 && !slices.ContainsFunc(t.tx.Effects, goesBack) && !slices.ContainsFunc(t.tx.Effects, isFoundPurge) {
 		t.histories, err = openHistories(t.w)
 		return err
 	}
@@ -100,6 +101,9 @@ func (t *transaction) prepare() (err error) {
 		return err
 	}
 	if err := t.prepareReversal(s); err != nil {
+		return err
+	}
+	if err := t.judgeFound(s); err != nil {
 		return err
 	}
 	if err := t.needRoomForGenerated(); err != nil {
@@ -228,6 +232,9 @@ func (t *transaction) Finish() error {
 	if err := t.forgetFailures(t.before, t.tx.Effects); err != nil {
 		return err
 	}
+	for _, c := range t.returning {
+		ForgetSavedPurge(t.out, t.w, c.effect.Resource)
+	}
 	for _, resource := range slices.Sorted(maps.Keys(t.dirty)) {
 		if err := t.histories[resource].record(t.w, t.store); err != nil {
 			return err
@@ -305,12 +312,12 @@ func (t *transaction) addLayers(log *watch.Log, by byPackage) error {
 func (t *transaction) addLayer(e txn.Effect, log *watch.Log, changes []watch.Change) (err error) {
 	h := t.histories[e.Resource]
 	if h == nil {
-		h = &history{Origin: e.Arrives(), Before: e.Files, With: t.bringers[e.Resource]}
+		h = &history{Origin: e.Arrives() && !t.returnsFound(e.Resource), Before: e.Files, With: t.bringers[e.Resource]}
 		t.recallData(h, e.Resource)
 	}
 	t.histories[e.Resource], t.dirty[e.Resource] = h, true
 	removed := !e.To.Installed()
-	if removed && !h.Origin {
+	if removed && (!h.Origin || e.PurgesFound) {
 		h.Layers = nil
 		return nil
 	}

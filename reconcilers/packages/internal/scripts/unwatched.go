@@ -30,6 +30,12 @@ func (u unwatched) Forecast(b Batch) (*Forecast, error) {
 			"files and users that the scripts of packages create are not recorded, because " + u.why.Error(),
 		}
 	}
+	for _, e := range b.Tx.Effects {
+		if (e.To.Installed() || e.RestoresFound) && HasSavedPurge(u.w, e.Resource) {
+			n := f.detailsOf(b.Leader)
+			n.Irreversible = append(n.Irreversible, "the purged files of "+e.Resource+" stay in the backups, because "+u.why.Error())
+		}
+	}
 	return f, nil
 }
 

@@ -39,6 +39,10 @@ type Effect struct {
 	To       dpkg.State `json:"to"`
 	// Purge reports that the package's configuration is removed, too.
 	Purge bool `json:"purge,omitempty"`
+	// PurgesFound is set for the purge of a package that golem did not install. The journal keeps everything that it deletes.
+	PurgesFound bool `json:"purges_found,omitempty"`
+	// RestoresFound is set if golem restores the files of such a purge, but does not install the package.
+	RestoresFound bool `json:"restores_found,omitempty"`
 	// Deb is the journal's copy of the .deb file to install. It is set if a glyph names that file, or if no apt repository
 	// has that version.
 	Deb *Deb `json:"deb,omitempty"`
