@@ -58,6 +58,14 @@ func checkEntry(a scrolls.Attrs) []scrolls.Problem {
 	return problems
 }
 
+// dropValueIfAbsent ignores the value of a key that is to be removed. A member stays an error, because the scroll may mean
+// only that member, and not the whole key.
+func dropValueIfAbsent(a scrolls.Attrs) {
+	if a["absent"] == true {
+		delete(a, "value")
+	}
+}
+
 // checkWish validates how an entry combines the arguments "value", "member", "word", "absent" and those related to them.
 func checkWish(a scrolls.Attrs, args entryArguments) []scrolls.Problem {
 	var problems problem.List
