@@ -55,10 +55,17 @@ func TestAKeysPartsRoundTrip(t *testing.T) {
 }
 
 func TestNoTwoIdentitiesShareAKey(t *testing.T) {
+	// Two identities of any bytes never come close. These consist of the grammar's characters and their escapes.
+	piece := rapid.SampledFrom([]string{":", "%3A", "%", "%25", "[", "%5B", "\n", "%0A", "a"})
+	part := rapid.Map(rapid.SliceOfN(piece, 0, 2), func(pieces []string) string { return strings.Join(pieces, "") })
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := parts.Draw(t, "a"), parts.Draw(t, "b")
-		if !slices.Equal(a, b) && MakeKey("k", a...) == MakeKey("k", b...) {
-			t.Fatalf("%q and %q share %q", a, b, MakeKey("k", a...))
+		owners := map[Key][]string{}
+		for _, identity := range rapid.SliceOfN(rapid.SliceOfN(part, 1, 2), 30, 30).Draw(t, "identities") {
+			key := MakeKey("k", identity...)
+			if other, isTaken := owners[key]; isTaken && !slices.Equal(other, identity) {
+				t.Fatalf("%q and %q share %q", other, identity, key)
+			}
+			owners[key] = identity
 		}
 	})
 }

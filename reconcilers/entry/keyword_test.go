@@ -202,9 +202,23 @@ func lineLaws(t *rapid.T, d *lineFormat, texts *rapid.Generator[[]byte], wishes 
 			readLaws(t, d, text, read(string(text)), read(string(out)), w)
 		}
 	}
+	if read != nil {
+		repeatedKeyLaws(t, d, read)
+	}
 	more := append(rapid.SliceOfN(wishes, 0, 5).Draw(t, "more"), w)
 	pileLaws(t, d, text, more)
 	anyOrderLaws(t, d, text, more)
+}
+
+// repeatedKeyLaws sets a key that has several lines. A drawn wish hardly ever meets one.
+func repeatedKeyLaws(t *rapid.T, d *lineFormat, read func(text string) [][3]string) {
+	text, w := "[a]\n", Wish{Steps: steps("a", "k"), Value: "new"}
+	if d == keyword {
+		text, w.Steps = "", steps("k")
+	}
+	text += strings.Join(rapid.SliceOfN(rapid.SampledFrom([]string{"k=1\n", "k=2\n", "l=1\n", "#k=3\n"}), 2, 5).Draw(t, "repeated"), "")
+	out, _ := putLaws(t, d, []byte(text), w)
+	readLaws(t, d, []byte(text), read(text), read(string(out)), w)
 }
 
 // unambiguous says that a text has the key of a wish once at most, and its block too: of
@@ -273,7 +287,11 @@ func readLaws(t *rapid.T, d *lineFormat, text []byte, before, after [][3]string,
 		}
 		t.Fatalf("%s: a reader sees only %q", wishText(w), own)
 	}
-	if got := own[d.winner(target{}, indices(len(own)))]; strings.Trim(got, `"'`) != want {
+	got := own[len(own)-1]
+	if d == keyword { // as for ssh, the first line of a key counts
+		got = own[0]
+	}
+	if strings.Trim(got, `"'`) != want {
 		t.Fatalf("%s: a reader sees %q", wishText(w), got)
 	}
 }

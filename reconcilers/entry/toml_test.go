@@ -305,7 +305,9 @@ for line in sys.stdin:
 			t.Fatalf("beside %s, python reads\n%v\nand read\n%v\nin\n%s", wishText(w), b, a, texts[2*i+1])
 		}
 	}
-	t.Logf("%d edits read by python", len(wishes))
+	if len(wishes) == 0 {
+		t.Error("python has read no edit")
+	}
 }
 
 func decodePlain(t *testing.T, line string) any {

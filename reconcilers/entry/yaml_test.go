@@ -227,7 +227,9 @@ func TestAnotherParserAgreesWithYAMLEdits(t *testing.T) {
 		}
 		compared++
 	})
-	t.Logf("%d edits compared", compared)
+	if compared == 0 {
+		t.Error("no edit was compared")
+	}
 }
 
 func FuzzYAML(f *testing.F) {

@@ -94,6 +94,7 @@ func TestAPlanFileKeepsEveryValueAsItIs(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "web.plan")
 	rapid.Check(t, func(t *rapid.T) {
 		g := &scrolls.Glyph{Attrs: scrolls.Attrs{"value": drawAttr(3).Draw(t, "value"), "long": strings.Repeat("x", rapid.IntRange(0, 9000).Draw(t, "length"))}}
+		g.Attrs["bytes"] = string(rapid.SliceOfN(rapid.Byte(), 0, 3).Draw(t, "bytes")) // JSON alters text that is not UTF-8
 		scroll := &scrolls.Scroll{Leaves: []*scrolls.Leaf{{Policy: scrolls.BuiltinPolicy, Glyphs: []*scrolls.Glyph{g}}}}
 		saved, err := savedAndOpened(file, plan.SavedHead{View: &plan.View{}, Document: g}, plan.SavedBody{Scroll: scroll})
 		if err != nil {
