@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -124,17 +125,23 @@ func TestLawArchivesAreUndoneExactly(t *testing.T) {
 
 // TestLawUnpackedFilesAreTheSameWhateverScrollsWereAppliedBefore: the host after S1 … Sn is the host after Sn alone.
 func TestLawUnpackedFilesAreTheSameWhateverScrollsWereAppliedBefore(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ dropsAnArchive bool }) {
 		long, short := applytest.TwinsOf(t, drawArchiveTree(t))
 		defer long.Remove()
 		defer short.Remove()
+		var applied []*scrolls.Glyph
 		for range rapid.IntRange(1, 3).Draw(t, "scrolls before") {
-			long.RunChecked(t, drawArchives(t, "law", applytest.Everything), "law")
+			if s := drawArchives(t, "law", applytest.Everything); !long.RunChecked(t, s, "law") {
+				applied = s.Glyphs()
+			}
 		}
 		last := drawArchives(t, "law", applytest.Everything)
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return // refused on one of the two: what the order of leaves does not allow
 		}
+		met.dropsAnArchive = slices.ContainsFunc(applied, func(old *scrolls.Glyph) bool {
+			return old.Kind == "archive" && !slices.ContainsFunc(last.Glyphs(), func(g *scrolls.Glyph) bool { return g.Attrs["path"] == old.Attrs["path"] })
+		})
 		if diff := applytest.Compare(short.Fingerprint(t, false), long.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}

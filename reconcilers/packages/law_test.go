@@ -25,15 +25,15 @@ import (
 )
 
 // tryBothWays tries a law on hosts where golem watches the scripts of packages, and on hosts where it cannot.
-func tryBothWays(t *testing.T, law func(t *rapid.T, h *applytest.PkgHost)) {
+func tryBothWays[S any](t *testing.T, law func(t *rapid.T, h *applytest.PkgHost, met *S)) {
 	t.Parallel()
 	for name, watched := range map[string]bool{"watched": true, "unwatched": false} {
 		t.Run(name, func(t *testing.T) {
-			applytest.TryLaw(t, 4, func(t *rapid.T) {
+			applytest.TryLawIn(t, 4, func(t *rapid.T, met *S) {
 				h := applytest.NewPkgHost(t)
 				defer h.Remove()
 				h.Watched = watched
-				law(t, h)
+				law(t, h, met)
 			})
 		})
 	}
@@ -57,7 +57,7 @@ func packagesSettled(h *applytest.PkgHost, t *rapid.T, s *scrolls.Scroll, lineag
 // TestLawDestroyRestoresAllPackagesExactly: whatever scrolls were applied, destroy gives the host's
 // packages back: which are there, their versions, marks and holds.
 func TestLawDestroyRestoresAllPackagesExactly(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost, met *applytest.PackageDiff) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		t.Logf("found: %v", found)
@@ -70,6 +70,7 @@ func TestLawDestroyRestoresAllPackagesExactly(t *testing.T) {
 				packagesSettled(h, t, s, "law")
 			}
 		}
+		*met = applytest.DiffPackages(found, h.Print(t))
 		h.RunChecked(t, nil, "law")
 		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
@@ -97,7 +98,7 @@ func copyOf(h *applytest.PkgHost, t applytest.Tester) *applytest.PkgHost {
 // TestLawPackagesDependOnlyOnTheLastScroll: the packages after S1 … Sn are those after Sn alone,
 // where no dependency leaves a choice.
 func TestLawPackagesDependOnlyOnTheLastScroll(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, long *applytest.PkgHost) {
+	tryBothWays(t, func(t *rapid.T, long *applytest.PkgHost, met *applytest.PackageDiff) {
 		long.DrawPackages(t, true)
 		short := copyOf(long, t)
 		defer short.Remove()
@@ -112,7 +113,7 @@ func TestLawPackagesDependOnlyOnTheLastScroll(t *testing.T) {
 			long.RunChecked(t, s, "law")
 			earlier = append(earlier, s.Glyphs()...)
 		}
-		last := long.DrawPackageScroll(t, "law", applytest.Everything)
+		last, before := long.DrawPackageScroll(t, "law", applytest.Everything), long.Print(t)
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return
 		}
@@ -122,6 +123,7 @@ func TestLawPackagesDependOnlyOnTheLastScroll(t *testing.T) {
 		maps.Copy(long.Stays, short.Stays)
 		maps.Copy(long.Needed, short.Needed)
 		short.Stays, short.Needed = long.Stays, long.Needed
+		*met = applytest.DiffPackages(short.Print(t), long.Less(before))
 		want := withLastConfiguration(short.Print(t), found, short.Machine, long.Machine)
 		if diff := applytest.Compare(withRestoredConfiguration(want, found, long.Print(t), long.Machine), long.Print(t)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
@@ -172,26 +174,42 @@ func keepsPinnedDependency(earlier []*scrolls.Glyph, found, long, short map[stri
 // TestLawASharedPackageStaysUntilNoScrollNeedsIt: two scrolls on one host, applied and destroyed in any
 // order: what one brought along and the other needs stays until neither does.
 func TestLawASharedPackageStaysUntilNoScrollNeedsIt(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost, met *struct{ outlivesItsScroll bool }) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {
 			t.Logf("archive: %+v", *p)
 		}
 		t.Logf("found: %v", found)
-		names := []string{"even", "odd"}
+		names, isApplied := []string{"even", "odd"}, [2]bool{}
+		own := []string{"p8", "p9"} // each scroll always declares one of these, and never draws them
+		h.Machine.Archive = append(h.Machine.Archive, applytest.Pkg("p8", "1.0"), applytest.Pkg("p9", "1.0", "depends p8"))
+		run := func(who int, s *scrolls.Scroll) (refused bool) {
+			hadBoth := isApplied[0] && isApplied[1]
+			if refused = h.RunChecked(t, s, names[who]); !refused {
+				isApplied[who] = s != nil
+			}
+			for i, isNeeded := range []bool{isApplied[0] || isApplied[1], isApplied[1]} {
+				if is := h.Print(t)["package "+own[i]]; strings.Contains(is, " installed") != isNeeded {
+					t.Fatalf("%s is %q, and the scrolls are applied: %v", own[i], is, isApplied)
+				}
+			}
+			met.outlivesItsScroll = met.outlivesItsScroll || (hadBoth && !isApplied[0])
+			return refused
+		}
 		for range rapid.IntRange(2, 6).Draw(t, "runs") {
 			who := rapid.IntRange(0, 1).Draw(t, "lineage")
-			s := h.DrawPackageScroll(t, names[who], func(i int) bool { return i%2 == who })
-			if rapid.IntRange(0, 3).Draw(t, "destroy") == 0 {
+			s := h.DrawPackageScroll(t, names[who], func(i int) bool { return i%2 == who && i < 8 })
+			applytest.WithLeaf(s, applytest.Glyph("apt", scrolls.Attrs{"name": own[who]}))
+			if rapid.IntRange(0, 3).Draw(t, "destroy") == 3 {
 				s = nil
 			}
-			if !h.RunChecked(t, s, names[who]) && s != nil {
+			if !run(who, s) && s != nil {
 				packagesSettled(h, t, s, names[who])
 			}
 		}
 		for _, who := range rapid.Permutation([]int{0, 1}).Draw(t, "last") {
-			h.RunChecked(t, nil, names[who])
+			run(who, nil)
 		}
 		if diff := applytest.Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroying both did not give the host back:\n%s", diff)
@@ -269,7 +287,7 @@ func killedIn(h *applytest.PkgHost, t applytest.Tester, o apply.Options, n int, 
 // run takes the leaf in flight back and goes on; in the end the host is as if nothing had
 // happened, and destroy gives it back.
 func TestLawPackagesRecoverFromACrashAtAnyPoint(t *testing.T) {
-	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost) {
+	tryBothWays(t, func(t *rapid.T, h *applytest.PkgHost, met *struct{ diesAfterAChange bool }) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {
@@ -289,6 +307,7 @@ func TestLawPackagesRecoverFromACrashAtAnyPoint(t *testing.T) {
 		if at == "" {
 			return // refused, or done before
 		}
+		met.diesAfterAChange = applytest.Compare(h.Less(before), h.Print(t)) != ""
 		mustRecover(h, t, before)
 		if !h.RunChecked(t, second, "law") && second != nil {
 			packagesSettled(h, t, second, "law")

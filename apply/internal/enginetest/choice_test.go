@@ -325,7 +325,7 @@ func appliedOf(h *applytest.TempHost, t applytest.Tester) (map[scrolls.Key]strin
 // choose everything end where one run ends, but for what is in each other's way; nothing
 // that is not chosen changes in the journal; and destroy gives the host back.
 func TestLawTargetedRunsAddUpToAFullRun(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ linesComeOutOfOrder bool }) {
 		one, many := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer one.Remove()
 		defer many.Remove()
@@ -334,9 +334,20 @@ func TestLawTargetedRunsAddUpToAFullRun(t *testing.T) {
 		if one.RunChecked(t, first, "law") || many.RunChecked(t, first, "law") {
 			return
 		}
-		next := applytest.DrawScroll(t, "law", applytest.Everything)
-		runInParts(many, t, next)
-		if one.RunChecked(t, next, "law") || many.RunChecked(t, next, "law") {
+		upper, lower := applytest.LineGlyph("/etc/list", "upper"), applytest.LineGlyph("/etc/list", "lower")
+		next := applytest.WithLeaf(applytest.DrawScroll(t, "law", applytest.Everything), upper, lower)
+		parts := drawParts(many, t, next, "law")
+		isComplete, isRefused := runInParts(many, t, next, parts), one.RunChecked(t, next, "law")
+		if isComplete && !isRefused { // a full run would mend whatever the parts have missed
+			if diff := applytest.Compare(one.Fingerprint(t, false), many.Fingerprint(t, false)); diff != "" {
+				t.Fatalf("the parts alone end elsewhere:\n%s", diff)
+			}
+			partOf := func(g *scrolls.Glyph) int {
+				return slices.IndexFunc(parts, func(part []string) bool { return slices.Contains(part, string(g.Key)) })
+			}
+			met.linesComeOutOfOrder = partOf(lower) < partOf(upper)
+		}
+		if isRefused || many.RunChecked(t, next, "law") {
 			// What is in the way of the one may be out of the other's.
 			one.RunChecked(t, nil, "law")
 			many.RunChecked(t, nil, "law")
@@ -357,9 +368,10 @@ func TestLawTargetedRunsAddUpToAFullRun(t *testing.T) {
 	})
 }
 
-// runInParts applies a scroll in random parts. What is refused must change nothing.
-func runInParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) {
-	for _, part := range drawParts(h, t, s, "law") {
+// runInParts applies a scroll in parts, and reports whether none was refused. What is refused must change nothing.
+func runInParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll, parts [][]string) (isComplete bool) {
+	isComplete = true
+	for _, part := range parts {
 		before := h.Fingerprint(t, true)
 		report := applyPart(h, t, s, "law", part)
 		if report != nil && report.Partial() {
@@ -369,8 +381,10 @@ func runInParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) {
 			if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused part changed the host:\n%s", diff)
 			}
+			isComplete = false
 		}
 	}
+	return isComplete
 }
 
 // escaped are keys as patterns: what has a meaning in one stands for itself.

@@ -165,7 +165,7 @@ func TestTheTimeToConfirmCountsFromTheRunsEnd(t *testing.T) {
 // TestLawAnAutomaticRollbackRestoresTheHost: whatever an unconfirmed run did, taking it back leaves the host as the
 // run found it, units that it stopped running, and the keys in force those before it.
 func TestLawAnAutomaticRollbackRestoresTheHost(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *applytest.UnitDiff) {
 		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		first := applytest.DrawUnitScroll(t)
 		if !h.RunChecked(t, first, map[string]bool{}) {
@@ -188,6 +188,7 @@ func TestLawAnAutomaticRollbackRestoresTheHost(t *testing.T) {
 			}
 			return
 		}
+		*met = applytest.DiffUnits(was, h.Print())
 		if back, err := h.TakenBack(nil); err != nil || back == nil && !r.Partial() { // a run whose only changes failed is back already
 			t.Fatalf("take back: %+v %v", back, err)
 		}
@@ -238,7 +239,7 @@ func TestAFileThatTwoStepsShareIsRestoredWithItsMtime(t *testing.T) {
 // TestLawAnAutomaticRollbackRestoresPathsExactly is the same over files, lines, links and directories, to the last
 // byte and time.
 func TestLawAnAutomaticRollbackRestoresPathsExactly(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ changesPaths bool }) {
 		h := applytest.NewUnitHost(t)
 		if err := applytest.DrawTree(t).Build(h.RootDir); err != nil {
 			t.Fatal(err)
@@ -255,6 +256,8 @@ func TestLawAnAutomaticRollbackRestoresPathsExactly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		now := h.Fingerprint(t, true)
+		met.changesPaths = slices.ContainsFunc(applytest.LawFiles, func(file string) bool { return was[file] != now[file] })
 		if _, err := h.TakenBack(nil); err != nil {
 			t.Fatal(err)
 		}

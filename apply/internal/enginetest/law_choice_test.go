@@ -31,11 +31,20 @@ func drawParts(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll, lineage str
 	if len(names) == 0 {
 		return nil
 	}
+	const contents = ":recursive" // the key of a directory's contents goes with that of the directory
+	all := slices.Clone(names)
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, contents) })
 	names = rapid.Permutation(names).Draw(t, "order")
 	var parts [][]string
 	for len(names) > 0 {
 		n := rapid.IntRange(1, len(names)).Draw(t, "part")
-		parts, names = append(parts, names[:n]), names[n:]
+		part := slices.Clone(names[:n])
+		for _, name := range names[:n] {
+			if slices.Contains(all, name+contents) {
+				part = append(part, name+contents)
+			}
+		}
+		parts, names = append(parts, part), names[n:]
 	}
 	return parts
 }
@@ -57,12 +66,14 @@ func applyPart(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll, lineage str
 
 // TestLawUnitsAreRestoredAfterTargetedRuns: units are given back whatever was chosen on the way.
 func TestLawUnitsAreRestoredAfterTargetedRuns(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *applytest.UnitDiff) {
 		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		found, stopped := h.Print(), map[string]bool{}
 		h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 		for _, s := range []*scrolls.Scroll{applytest.DrawUnitScroll(t), nil} {
+			*met = applytest.DiffUnits(found, h.Print())
 			for _, part := range drawParts(h.TempHost, t, s, "run") {
+				was := h.Print()
 				r := applyPart(h.TempHost, t, s, "run", part)
 				if r == nil {
 					continue
@@ -70,11 +81,7 @@ func TestLawUnitsAreRestoredAfterTargetedRuns(t *testing.T) {
 				if r.Partial() {
 					t.Skip("granted in part")
 				}
-				for _, e := range r.Plan.Effects() {
-					if e.Do == "stop" && !strings.HasPrefix(e.Reason, "started by golem") && !strings.HasPrefix(e.Reason, "started with") {
-						stopped[e.Unit] = true
-					}
-				}
+				h.NoteStops(s, was, stopped)
 			}
 		}
 		h.RunChecked(t, nil, stopped)
@@ -99,7 +106,7 @@ func TestAUnitStartedAsADependencyInATargetedRunIsStoppedAgain(t *testing.T) {
 
 // TestLawPackagesAreRestoredAfterTargetedRuns: packages are given back whatever was chosen on the way.
 func TestLawPackagesAreRestoredAfterTargetedRuns(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *applytest.PackageDiff) {
 		h := applytest.NewPkgHost(t)
 		defer h.Remove()
 		h.DrawPackages(t, false)
@@ -110,6 +117,7 @@ func TestLawPackagesAreRestoredAfterTargetedRuns(t *testing.T) {
 		}
 		h.RunChecked(t, h.DrawPackageScroll(t, "law", applytest.Everything), "law")
 		for _, s := range []*scrolls.Scroll{h.DrawPackageScroll(t, "law", applytest.Everything), nil} {
+			*met = applytest.DiffPackages(found, h.Print(t))
 			for _, part := range drawParts(h.TempHost, t, s, "law") {
 				if r := applyPart(h.TempHost, t, s, "law", part); r != nil {
 					if r.Partial() {

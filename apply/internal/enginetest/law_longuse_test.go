@@ -282,11 +282,17 @@ func (h *longHost) event(t *rapid.T) {
 // TestLawDestroyRestoresTheHostAfterLongUse: whatever happened to a host in its life with golem, destroy gives it back with all that others
 // wrote.
 func TestLawDestroyRestoresTheHostAfterLongUse(t *testing.T) {
-	applytest.TryLaw(t, 8, func(t *rapid.T) {
+	applytest.TryLawIn(t, 8, func(t *rapid.T, met *struct{ writesOverGolemsFile, writesBesideGolemsLine bool }) {
 		for range 3 {
 			h := newLongHost(t)
 			for range rapid.IntRange(1, 7).Draw(t, "events") {
 				h.event(t)
+			}
+			if rapid.Bool().Draw(t, "somebody writes before the end") {
+				met.writesOverGolemsFile = met.writesOverGolemsFile || strings.HasPrefix(h.read(t, "/etc/motd"), "v")
+				met.writesBesideGolemsLine = met.writesBesideGolemsLine || strings.Contains(h.read(t, "/etc/hosts"), "10.0.0.")
+				h.write(t, 0)
+				h.write(t, 6)
 			}
 			for _, name := range rapid.Permutation([]string{"even", "odd"}).Draw(t, "last") {
 				h.use(t, apply.Options{Lineage: name}, disturbance{})
@@ -303,17 +309,22 @@ func TestLawDestroyRestoresTheHostAfterLongUse(t *testing.T) {
 	})
 }
 
-// holdsAllOf fails unless all that others wrote over /etc/motd is there or kept, but for what they wrote over
-// themselves. It then leaves the file to neither host.
-func (h *longHost) holdsAllOf(t applytest.Tester) {
-	text, err := os.ReadFile(h.RootDir + "/etc/motd")
+func (h *longHost) read(t applytest.Tester, path string) string {
+	text, err := os.ReadFile(h.RootDir + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(h.over); n > 0 && string(text) != h.over[n-1] && !slices.Contains(h.Backups(t), h.over[n-1]) {
+	return string(text)
+}
+
+// holdsAllOf fails unless all that others wrote over /etc/motd is there or kept, but for what they wrote over
+// themselves. It then leaves the file to neither host.
+func (h *longHost) holdsAllOf(t applytest.Tester) {
+	text := h.read(t, "/etc/motd")
+	if n := len(h.over); n > 0 && text != h.over[n-1] && !slices.Contains(h.Backups(t), h.over[n-1]) {
 		t.Fatalf("%s is neither in /etc/motd, which says %q, nor kept", h.over[n-1], text)
 	}
-	if string(text) != longFiles["/etc/motd"] && !slices.Contains(h.over, string(text)) {
+	if text != longFiles["/etc/motd"] && !slices.Contains(h.over, text) {
 		t.Fatalf("/etc/motd says %q", text)
 	}
 	if err := errors.Join(os.Remove(h.RootDir+"/etc/motd"), os.Remove(h.alone.RootDir+"/etc/motd")); err != nil {

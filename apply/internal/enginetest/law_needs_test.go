@@ -168,11 +168,33 @@ func (h *needyHost) fails(t *rapid.T, s *scrolls.Scroll) {
 	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, applytest.Describe(s))
 	r, err := h.Apply(s, "run")
 	if err != nil {
-		return
+		t.Fatalf("the run ends with an error: %v", err)
 	}
 	if h.told += applytest.ReportText(t, r); !r.Partial() {
 		t.Fatalf("the run is %s, and a command of it fails", r.Outcome)
 	}
+}
+
+// failsToUndo applies a scroll with a leaf for each glyph, and then destroys it while the undo of each command fails. It
+// reports whether there was such an undo.
+func (h *needyHost) failsToUndo(t *rapid.T, s *scrolls.Scroll) (hasFailed bool) {
+	apart := applytest.ScrollOf()
+	for i, g := range s.Glyphs() {
+		apart.Leaves = append(apart.Leaves, applytest.LeafOf(fmt.Sprint("leaf", i), g))
+	}
+	t.Logf("apply, and fail to undo %s", applytest.Describe(apart))
+	h.MustApply(t, apart)
+	_, err := h.ApplyWith(nil, "run", func(op, command string) error {
+		if op == "exec" && strings.Contains(command, " take ") {
+			hasFailed = true
+			return unix.EIO
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatalf("the destroy ends with an error: %v", err)
+	}
+	return hasFailed
 }
 
 // goesBack rolls back. Only a command may fail of which golem has said that it can no longer run: a later run of a part
@@ -209,7 +231,7 @@ func (h *needyHost) troubled(t *rapid.T, s *scrolls.Scroll) {
 // Whatever was applied, repaired, regrouped, chosen by --target, rolled back or failed before, destroy settles and gives
 // the host back.
 func TestLawACommandIsUndoneBeforeItsPrerequisites(t *testing.T) {
-	applytest.TryLaw(t, 5, func(t *rapid.T) {
+	applytest.TryLawIn(t, 5, func(t *rapid.T, met *struct{ undoFails bool }) {
 		h := newNeedyHost(t)
 		defer h.Remove()
 		found := h.Print(t)
@@ -247,6 +269,9 @@ func TestLawACommandIsUndoneBeforeItsPrerequisites(t *testing.T) {
 			case "trouble":
 				h.troubled(t, s)
 			}
+		}
+		if rapid.Bool().Draw(t, "an undo fails") {
+			met.undoFails = h.failsToUndo(t, h.drawNeedy(t))
 		}
 		t.Logf("destroy")
 		h.MustApply(t, nil)

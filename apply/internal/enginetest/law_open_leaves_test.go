@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -118,8 +119,9 @@ func (want releaseEnd) mustEqual(t applytest.Tester, when string, got releaseEnd
 	}
 }
 
-// compareWithSerialRun returns the end of the serial run, and the number of steps of the overlapping one.
-func (c lightRelease) compareWithSerialRun(t applytest.Cleaner) (serial releaseEnd, steps int) {
+// compareWithSerialRun returns the end of the serial run, the number of steps of the other run, and whether that run has
+// started a unit during the watch of another.
+func (c lightRelease) compareWithSerialRun(t applytest.Cleaner) (serial releaseEnd, steps int, overlaps bool) {
 	h := c.newHost(t)
 	serial = endOf(h, h.run(oneAtATime(c.leaves("new"))...))
 
@@ -132,13 +134,19 @@ func (c lightRelease) compareWithSerialRun(t applytest.Cleaner) (serial releaseE
 			t.Fatalf("%s comes in the order %v", event, order)
 		}
 	}
+	var watchEnds time.Duration
 	for i, l := range c.Leaves {
 		name := fmt.Sprint("w", i)
-		if l.Form != "files" && serial.outcomes[name] == apply.Settled && h.when(name, "leaf_ended") < h.timesOf("start -- " + name)[0]+oneWatch {
+		if l.Form == "files" || serial.outcomes[name] != apply.Settled {
+			continue
+		}
+		started := h.timesOf("start -- " + name)[0]
+		overlaps, watchEnds = overlaps || started < watchEnds, started+oneWatch
+		if h.when(name, "leaf_ended") < watchEnds {
 			t.Fatalf("%s ends before its watch", name)
 		}
 	}
-	return serial, steps
+	return serial, steps, overlaps
 }
 
 // killAt kills the release at a step. Each leaf must then be whole or undone, and the next apply must end as a serial run.
@@ -177,10 +185,11 @@ func (c lightRelease) killAt(t applytest.Cleaner, step int, serial releaseEnd) {
 }
 
 func TestLeavesThatShareTheirWatchEndAsTheyDoOneAtATime(t *testing.T) {
-	applytest.TryLaw(t, 30, func(t *rapid.T) {
+	applytest.TryLawIn(t, 30, func(t *rapid.T, met *struct{ sharesAWatch bool }) {
 		c := drawLightRelease(t)
 		t.Logf("%+v", c)
-		serial, steps := c.compareWithSerialRun(t)
+		serial, steps, overlaps := c.compareWithSerialRun(t)
+		met.sharesAWatch = overlaps
 		for range 2 {
 			c.killAt(t, 1+int(rapid.Uint32().Draw(t, "kill")*2654435761>>8)%steps, serial) // hashed, because rapid prefers small numbers
 		}
@@ -195,7 +204,7 @@ func TestOpenLeavesSurviveAKillAtEachStep(t *testing.T) {
 		{Form: "process", Program: "/fake/dies-after-200", Triggers: -1},
 		{Form: "trigger", Program: "/fake/run", Check: "passes", Triggers: -1},
 	}}
-	serial, steps := c.compareWithSerialRun(t)
+	serial, steps, _ := c.compareWithSerialRun(t)
 	for _, step := range applytest.SomeOf(t, steps, 16) {
 		c.killAt(t, step, serial)
 	}

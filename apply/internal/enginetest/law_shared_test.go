@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -29,13 +30,18 @@ import (
 // back. After each of them the leaves that settled have what they declared. At the end the host is like a twin on which one leaf has
 // declared the last scroll's sum, a second plan is empty, and destroy is exact.
 
-func TestLawLeavesShareFilesAndDirectories(t *testing.T) { applytest.TryLaw(t, 12, sharedPaths().law) }
+func TestLawLeavesShareFilesAndDirectories(t *testing.T) {
+	applytest.TryLawIn(t, 12, sharedPaths().law)
+}
 
-func TestLawLeavesShareServices(t *testing.T) { applytest.TryLaw(t, 8, sharedUnits().law) }
+func TestLawLeavesShareServices(t *testing.T) { applytest.TryLawIn(t, 8, sharedUnits().law) }
 
-func TestLawLeavesSharePackages(t *testing.T) { applytest.TryLaw(t, 4, sharedPackages().law) }
+func TestLawLeavesSharePackages(t *testing.T) { applytest.TryLawIn(t, 4, sharedPackages().law) }
 
-func TestLawLeavesShareUsersAndGroups(t *testing.T) { applytest.UserLaw(t, sharedAccounts().law) }
+func TestLawLeavesShareUsersAndGroups(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
+	applytest.TryLawIn(t, 4, sharedAccounts().law)
+}
 
 // A sharedWorld is a sort of host, with the things that leaves may share on it.
 type sharedWorld struct {
@@ -122,7 +128,24 @@ func (thing sharedThing) drawShare(t *rapid.T, values scrolls.Attrs) scrolls.Att
 	return attrs
 }
 
-func (w sharedWorld) law(t *rapid.T) {
+// laterLeafAdds reports whether a leaf sets an argument of a shared key that the key's first leaf lacks. It ignores lists and
+// false, which may leave no trace on the host.
+func laterLeafAdds(s *scrolls.Scroll) bool {
+	first := map[scrolls.Key]scrolls.Attrs{}
+	for _, g := range s.Glyphs() {
+		if first[g.Key] == nil {
+			first[g.Key] = g.Attrs
+		}
+		for name, value := range g.Attrs {
+			if _, isList := value.([]any); !isList && value != false && first[g.Key][name] == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (w sharedWorld) law(t *rapid.T, met *struct{ laterLeafAdds bool }) {
 	found := rapid.Bool().Draw(t, "found")
 	h, look := w.boot(t, found)
 	before := look()
@@ -134,6 +157,7 @@ func (w sharedWorld) law(t *rapid.T) {
 		disturbSharing(t, h, s)
 	}
 	s, sum := w.draw(t, -1)
+	met.laterLeafAdds = !found && laterLeafAdds(s) // a found host may have the argument's value already
 	t.Logf("at last: %s", applytest.Describe(s))
 	t.Log(applytest.Changes(h.MustApply(t, s)))
 	twin, lookAtTwin := w.boot(t, found)

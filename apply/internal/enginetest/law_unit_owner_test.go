@@ -136,6 +136,17 @@ func (c sharingRelease) wantOnlySickLeavesUndone(h *readerHost, r *apply.Report)
 	}
 }
 
+// wantNoRepeatedLoad fails if the run has restarted or reloaded a twice in a row on the same files. The plan is no witness of
+// that, because it shares its queue with the run. Unlike b, a never goes down with another unit.
+func (h *readerHost) wantNoRepeatedLoad() {
+	loads := h.Loads("a.service")[h.counted["a"]:]
+	for i := 1; i < len(loads); i++ {
+		if loads[i].Verb == loads[i-1].Verb && loads[i].Config == loads[i-1].Config {
+			h.T.Fatalf("a had a second %s with:\n%s", loads[i].Verb, loads[i].Config)
+		}
+	}
+}
+
 // applyAndJudge applies the new release, and returns the number of its steps.
 func (c sharingRelease) applyAndJudge(t applytest.Cleaner) (steps int) {
 	h := c.newHost(t)
@@ -143,6 +154,7 @@ func (c sharingRelease) applyAndJudge(t applytest.Cleaner) (steps int) {
 	r := h.apply(c.leaves("new")...)
 	h.onStep = nil
 	if c.sickLeaves() == 0 {
+		h.wantNoRepeatedLoad()
 		h.wantLoads(r, h.loads())
 		h.wantInEffect("after exit 0")
 		c.wantOnlySickLeavesUndone(h, r)

@@ -33,14 +33,15 @@ func leave(s *scrolls.Scroll, pick func(*scrolls.Glyph) bool) *scrolls.Scroll {
 // TestLawOnUndeclareLeaveChangesOnlyTheJournal: what is left as it is when it goes stays to the last byte, and nothing of
 // it stays in the journal.
 func TestLawOnUndeclareLeaveChangesOnlyTheJournal(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ changesTheHost bool }) {
 		h := applytest.DrawHost(t)
 		defer h.Remove()
-		s := applytest.DrawScroll(t, "law", applytest.Everything)
+		found, s := h.Fingerprint(t, true), applytest.DrawScroll(t, "law", applytest.Everything)
 		if h.RunChecked(t, s, "law") {
 			return
 		}
 		applied := h.Fingerprint(t, true)
+		met.changesTheHost = applytest.Compare(found, applied) != ""
 		s = leave(s, func(*scrolls.Glyph) bool { return true })
 		if h.RunChecked(t, s, "law") {
 			t.Fatal("the same scroll, whose glyphs are to be left, is refused")
@@ -57,27 +58,39 @@ func TestLawOnUndeclareLeaveChangesOnlyTheJournal(t *testing.T) {
 }
 
 // TestLawMixingLeaveAndUndoSucceedsOrIsRefusedUpFront: whatever is left and whatever is given back, it either can be done or
-// is refused before anything is touched; and a host on which nothing that lies beneath
-// something else is left comes back where nothing was left.
+// is refused before anything is touched. A file cannot be left while an edit of it stays.
 func TestLawMixingLeaveAndUndoSucceedsOrIsRefusedUpFront(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ succeeds, leavesAnEditedFile bool }) {
 		h := applytest.DrawHost(t)
 		defer h.Remove()
 		s := leave(applytest.DrawScroll(t, "law", applytest.Everything), func(*scrolls.Glyph) bool { return rapid.IntRange(0, 2).Draw(t, "leave") == 0 })
-		if h.RunChecked(t, s, "law") {
+		left, edited := applytest.FileGlyph("/etc/left", "a\n"), applytest.FileGlyph("/etc/edited", "a\n")
+		edit := applytest.LineGlyph("/etc/edited", "b")
+		left.OnUndeclare, edited.OnUndeclare, edit.OnUndeclare = "leave", "leave", "leave"
+		if h.RunChecked(t, applytest.WithLeaf(s, left, edited, edit, applytest.FileGlyph("/etc/undone", "a\n")), "law") {
 			return
 		}
 		next, before := applytest.DrawScroll(t, "law", applytest.Everything), h.Fingerprint(t, true)
-		var under *reconcilers.LeaveError
-		switch r, err := h.Apply(next, "law"); {
-		case errors.As(err, &under):
-			if diff := applytest.Compare(before, h.Fingerprint(t, true)); diff != "" {
+		keepsEdit := rapid.Bool().Draw(t, "the edit stays")
+		if keepsEdit {
+			applytest.WithLeaf(next, edit)
+		}
+		r, err := h.Apply(next, "law")
+		switch now := h.Fingerprint(t, true); {
+		case err != nil:
+			if diff := applytest.Compare(before, now); diff != "" {
 				t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 			}
-		case err == nil && r.Partial():
+			met.leavesAnEditedFile = keepsEdit && errors.As(err, new(*reconcilers.LeaveError))
+		case r.Partial():
 			t.Fatalf("apply %s: %s: %+v", applytest.Describe(next), r.Outcome, applytest.Failures(r))
-		case err == nil:
+		case keepsEdit:
+			t.Fatal("a file was left, though an edit of it stays")
+		case now["/etc/left"] != before["/etc/left"] || now["/etc/undone"] != "":
+			t.Fatalf("the file to leave is %q, and the file to undo is %q", now["/etc/left"], now["/etc/undone"])
+		default:
 			h.Settled(t, next, "law")
+			met.succeeds = true
 		}
 		h.RunChecked(t, nil, "law")
 	})

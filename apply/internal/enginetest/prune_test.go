@@ -64,21 +64,22 @@ func revisionNumbers(h *applytest.TempHost, t applytest.Tester, lineage string) 
 // TestLawPruningPreservesRollbackAndDestroy: pruning changes nothing that is in force; a revision that is left can be
 // gone back to as without it; and destroy gives the host back.
 func TestLawPruningPreservesRollbackAndDestroy(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ dropsTheRunOfAnAppliedKey bool }) {
 		h, twin := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer h.Remove()
 		defer twin.Remove()
 		found := h.Fingerprint(t, true)
 		moments := []time.Time{time.Now()}
-		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
-			s := applytest.DrawScroll(t, "law", applytest.Everything)
+		for range rapid.IntRange(2, 4).Draw(t, "scrolls") {
+			s := applytest.WithLeaf(applytest.DrawScroll(t, "law", applytest.Everything), applytest.FileGlyph("/etc/since-the-first", ""))
 			h.RunChecked(t, s, "law")
 			twin.RunChecked(t, s, "law")
 			time.Sleep(time.Millisecond)
 			moments = append(moments, time.Now())
 		}
 		was, before := h.Snapshot(t), h.Fingerprint(t, true)
-		mustPrune(h, t, rapid.SampledFrom(moments).Draw(t, "moment"))
+		slices.Reverse(moments) // rapid prefers the first
+		met.dropsTheRunOfAnAppliedKey = mustPrune(h, t, rapid.SampledFrom(moments).Draw(t, "moment")).Revisions > 0
 		is := h.Snapshot(t)
 		if !reflect.DeepEqual(was.Applied, is.Applied) || !reflect.DeepEqual(was.Records, is.Records) || !reflect.DeepEqual(was.Ledger, is.Ledger) {
 			t.Fatalf("in force was\n%+v\nand is\n%+v", was.Applied, is.Applied)
@@ -108,7 +109,7 @@ func TestLawPruningPreservesRollbackAndDestroy(t *testing.T) {
 // stranger's edits in between, each run ends where it ends without pruning; what golem kept
 // stays kept; and undeclaring gives back the very same, in whatever order.
 func TestLawPruneBetweenRuns(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ hasBackups bool }) {
 		h, twin := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer h.Remove()
 		defer twin.Remove()
@@ -124,10 +125,11 @@ func TestLawPruneBetweenRuns(t *testing.T) {
 		}
 		for i := range rapid.IntRange(2, 5).Draw(t, "runs") {
 			who := rapid.IntRange(0, 1).Draw(t, "lineage")
-			both(applytest.DrawScroll(t, names[who], func(i int) bool { return i%2 == who }), who)
+			own := "/etc/of-" + names[who]
+			both(applytest.WithLeaf(applytest.DrawScroll(t, names[who], func(i int) bool { return i%2 == who }), applytest.FileGlyph(own, "")), who)
 			if rapid.Bool().Draw(t, "stranger") {
 				text := []byte(fmt.Sprintf("by hand %d\n", i))
-				name := rapid.SampledFrom(filesIn(t, h)).Draw(t, "file")
+				name := rapid.SampledFrom(append([]string{own}, filesIn(t, h)...)).Draw(t, "file")
 				if err := errors.Join(appendTo(h.RootDir+name, text), appendTo(twin.RootDir+name, text)); err != nil {
 					t.Fatal(err)
 				}
@@ -145,6 +147,7 @@ func TestLawPruneBetweenRuns(t *testing.T) {
 		}
 		h.CheckJournal(t)
 		kept, without := h.Backups(t), twin.Backups(t)
+		met.hasBackups = len(without) > 0
 		slices.Sort(kept)
 		slices.Sort(without)
 		if !slices.Equal(kept, without) {

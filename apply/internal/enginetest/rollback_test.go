@@ -270,7 +270,7 @@ func TestRollbackStartsNothingThatWasStoppedBefore(t *testing.T) {
 // TestLawRollbackReproducesTheRevisionsHost: after S1 … Sn and a rollback to k the host is as Sk left
 // it, the keys in force are those of Sk, and destroy still gives the first host back.
 func TestLawRollbackReproducesTheRevisionsHost(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ changesTheHost bool }) {
 		h := applytest.DrawHost(t)
 		defer h.Remove()
 		found := h.Fingerprint(t, true)
@@ -287,7 +287,7 @@ func TestLawRollbackReproducesTheRevisionsHost(t *testing.T) {
 				return
 			}
 			to := rapid.IntRange(1, len(after)).Draw(t, "to")
-			was := h.Fingerprint(t, true)
+			was, differs := h.Fingerprint(t, true), applytest.Compare(after[to-1], h.Fingerprint(t, false)) != ""
 			r, err := goBack(h, "law", to)
 			var refused *scrolls.Diagnostics
 			if errors.As(err, &refused) { // what the order of leaves does not allow
@@ -303,6 +303,7 @@ func TestLawRollbackReproducesTheRevisionsHost(t *testing.T) {
 				t.Fatalf("rolled back to %d, the host is not as that left it:\n%s", to, diff)
 			}
 			h.InForce(t, declared[to-1], "law")
+			met.changesTheHost = met.changesTheHost || differs
 		}
 		h.RunChecked(t, nil, "law")
 		if diff := applytest.Compare(found, h.Fingerprint(t, true)); diff != "" {
@@ -315,16 +316,17 @@ func TestLawRollbackReproducesTheRevisionsHost(t *testing.T) {
 // TestLawRollbackOfUnits: units run, are enabled and masked as the revision left them,
 // what golem stopped since included.
 func TestLawRollbackOfUnits(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ relinks, startsAnUndeclaredUnit bool }) {
 		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		stopped := map[string]bool{}
 		var after []string
+		var declared []*scrolls.Scroll
 		for range rapid.IntRange(2, 3).Draw(t, "runs") {
-			n := len(revisionsOf(h.TempHost, t, "run"))
-			h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
+			n, s := len(revisionsOf(h.TempHost, t, "run")), applytest.DrawUnitScroll(t)
+			h.RunChecked(t, s, stopped)
 			if m := len(revisionsOf(h.TempHost, t, "run")); m > n {
 				for len(after) < m {
-					after = append(after, h.Print())
+					after, declared = append(after, h.Print()), append(declared, s)
 				}
 			}
 		}
@@ -333,6 +335,13 @@ func TestLawRollbackOfUnits(t *testing.T) {
 		}
 		to := rapid.IntRange(1, len(after)).Draw(t, "to")
 		t.Logf("roll back to %d", to)
+		met.relinks = applytest.DiffUnits(h.Print(), after[to-1]).Relinks
+		for _, unit := range []string{"plain.service", "filter.service"} { // no other unit starts these
+			declaresState := func(g *scrolls.Glyph) bool { return g.Attrs["unit"] == unit && g.Attrs["state"] != nil }
+			if applytest.IsActiveIn(after[to-1], unit) && h.Active(unit) != "active" && !slices.ContainsFunc(declared[to-1].Glyphs(), declaresState) {
+				met.startsAnUndeclaredUnit = true
+			}
+		}
 		r, err := goBack(h.TempHost, "run", to)
 		var wrong *scrolls.Diagnostics
 		if errors.As(err, &wrong) || err == nil && r.Partial() {

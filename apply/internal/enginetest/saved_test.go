@@ -3,6 +3,7 @@ package enginetest
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -41,7 +42,7 @@ func mustBeStale(h *applytest.TempHost, t applytest.Tester, saved *plan.Saved, w
 // TestLawASavedPlanAppliesLikeItsScrollAndOnlyOnce: a plan that is saved, read back and applied does what applying the
 // scroll does; it is applied once; and once anything that it saw has moved it is refused.
 func TestLawASavedPlanAppliesLikeItsScrollAndOnlyOnce(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ isApplied bool }) {
 		at, file := applytest.TwinsOf(t, applytest.DrawTree(t))
 		defer at.Remove()
 		defer file.Remove()
@@ -49,12 +50,18 @@ func TestLawASavedPlanAppliesLikeItsScrollAndOnlyOnce(t *testing.T) {
 		if at.RunChecked(t, first, "law") || file.RunChecked(t, first, "law") {
 			return
 		}
-		saved, err := file.Save(t, next, "law")
+		const seen = "/etc/seen"
+		saved, err := file.Save(t, applytest.WithLeaf(next, applytest.FileGlyph(seen, "")), "law")
 		if err != nil {
 			if !at.RunChecked(t, next, "law") {
 				t.Fatalf("a scroll that can be applied cannot be saved: %v", err)
 			}
 			return
+		}
+		file.WriteFile(t, seen, "by hand")
+		mustBeStale(file, t, saved, "file:"+seen)
+		if err := os.Remove(file.RootDir + seen); err != nil {
+			t.Fatal(err)
 		}
 		if report, err := file.ApplySaved(saved); err != nil || report.Partial() {
 			t.Fatalf("apply the saved plan: %v %+v", err, applytest.Failures(report))
@@ -65,12 +72,11 @@ func TestLawASavedPlanAppliesLikeItsScrollAndOnlyOnce(t *testing.T) {
 		}
 		keys, records := appliedOf(at, t)
 		fileKeys, fileRecords := appliedOf(file, t)
-		if len(keys) != len(fileKeys) || len(records) != len(fileRecords) {
+		if !maps.Equal(keys, fileKeys) || !maps.Equal(records, fileRecords) {
 			t.Fatalf("the journals differ: %v %v", keys, fileKeys)
 		}
-		if !saved.Head.View.Empty {
-			mustBeStale(file, t, saved, "law is at revision")
-		}
+		mustBeStale(file, t, saved, "law is at revision")
+		met.isApplied = true
 		file.CheckJournal(t)
 	})
 }
@@ -176,30 +182,34 @@ func TestASavedPlanStaysValidAcrossAReboot(t *testing.T) {
 // TestLawSavedPlansOfUnitsAndPackages: nothing about a unit or a package looks otherwise to
 // the run than it did to the plan.
 func TestLawSavedPlansOfUnitsAndPackages(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ changesUnits, changesPackages bool }) {
 		units := applytest.LawUnitHost(t, applytest.DrawFound(t))
-		savedTwice(units.TempHost, t, applytest.DrawUnitScroll(t), applytest.DrawUnitScroll(t))
+		met.changesUnits = savedTwice(units.TempHost, t, applytest.DrawUnitScroll(t), applytest.DrawUnitScroll(t))
 		pkgs := applytest.NewPkgHost(t)
 		defer pkgs.Remove()
 		pkgs.DrawPackages(t, false)
-		savedTwice(pkgs.TempHost, t, pkgs.DrawPackageScroll(t, "run", applytest.Everything), pkgs.DrawPackageScroll(t, "run", applytest.Everything))
+		met.changesPackages = savedTwice(pkgs.TempHost, t, pkgs.DrawPackageScroll(t, "run", applytest.Everything), pkgs.DrawPackageScroll(t, "run", applytest.Everything))
 	})
 }
 
-// savedTwice applies a scroll, and then another from a saved plan, which is used up by that.
-func savedTwice(h *applytest.TempHost, t *rapid.T, first, next *scrolls.Scroll) {
+// savedTwice applies a scroll, and then another from a saved plan, which is used up by that. It reports whether the saved plan
+// has made a revision.
+func savedTwice(h *applytest.TempHost, t *rapid.T, first, next *scrolls.Scroll) bool {
 	if report, err := h.Apply(first, "run"); err != nil || report.Partial() {
-		return
+		return false
 	}
 	t.Logf("then %s", applytest.Describe(next))
+	before := h.Revision(t, "run")
 	saved, err := h.Save(t, next, "run")
 	if err != nil {
-		return // what cannot be planned cannot be saved
+		return false // what cannot be planned cannot be saved
 	}
-	if _, err := h.ApplySaved(saved); errors.As(err, new(*plan.StaleError)) {
-		t.Fatalf("it is stale at once: %v", err)
+	if _, err := h.ApplySaved(saved); err != nil {
+		t.Fatalf("apply the saved plan: %v", err)
 	}
-	if !saved.Head.View.Empty && h.Revision(t, "run") > saved.Head.Revision {
-		mustBeStale(h, t, saved, "run is at revision")
+	if h.Revision(t, "run") == before {
+		return false
 	}
+	mustBeStale(h, t, saved, "run is at revision")
+	return true
 }

@@ -2,6 +2,8 @@ package applytest
 
 import (
 	"flag"
+	"reflect"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -22,12 +24,35 @@ func TryLaw(t *testing.T, hosts int, law func(t *rapid.T)) {
 	TryLawUntil(t, hosts, func() bool { return true }, law)
 }
 
+// TryLawIn is TryLaw for a law whose rule only shows in certain situations. S is a struct with a bool for each situation, and
+// a case sets those that it meets. TryLawIn draws further hosts until each situation was met, and fails if one never was.
+func TryLawIn[S any](t *testing.T, hosts int, law func(t *rapid.T, met *S)) {
+	t.Helper()
+	var unmet []string
+	for field := range reflect.TypeFor[S]().Fields() {
+		unmet = append(unmet, field.Name)
+	}
+	TryLawUntil(t, hosts, func() bool { return len(unmet) == 0 }, func(t *rapid.T) {
+		var met S
+		law(t, &met)
+		unmet = slices.DeleteFunc(unmet, func(name string) bool { return reflect.ValueOf(met).FieldByName(name).Bool() })
+	})
+	if len(unmet) > 0 && !steady.Search.Runs() && !hasChecksFlag() { // a new seed, or a few checks, may miss one by chance
+		t.Errorf("no case has met the situations %q: teach the generator to draw them", unmet)
+	}
+}
+
+func hasChecksFlag() bool {
+	f := flag.Lookup("rapid.checks")
+	return f.Value.String() != f.DefValue
+}
+
 // TryLawUntil runs a property test on at least the given number of random hosts. It continues, up to a hundred hosts,
 // until the callback enough() returns true.
 func TryLawUntil(t *testing.T, hosts int, enough func() bool, law func(t *rapid.T)) {
 	t.Helper()
 	t.Parallel()
-	if f := flag.Lookup("rapid.checks"); f.Value.String() != f.DefValue {
+	if hasChecksFlag() {
 		rapid.Check(t, law)
 		return
 	}

@@ -177,6 +177,20 @@ func (h *PkgHost) Less(prints map[string]string) map[string]string {
 	return out
 }
 
+// A PackageDiff says which sorts of packages a later result of Print has installed, and an earlier one has not.
+type PackageDiff struct{ Manual, Dependency bool }
+
+// DiffPackages compares two results of Print.
+func DiffPackages(was, now map[string]string) (d PackageDiff) {
+	for name, text := range now {
+		if strings.HasPrefix(name, "package ") && strings.Contains(text, " installed") && !strings.Contains(was[name], " installed") {
+			isAuto := strings.HasSuffix(text, " auto")
+			d.Manual, d.Dependency = d.Manual || !isAuto, d.Dependency || isAuto
+		}
+	}
+	return d
+}
+
 // AptHost returns a host with an apt repository. The trailing arguments name its installed packages, as
 // "NAME=VERSION". The suffix "!" marks a package as manually installed.
 func AptHost(t *testing.T, archive []*fake.Package, there ...string) *PkgHost {

@@ -89,3 +89,9 @@ func Describe(s *scrolls.Scroll) string {
 	}
 	return b.String()
 }
+
+// WithLeaf adds a leaf called "fixed" to a drawn scroll, for glyphs that a law needs in each case. It returns the same scroll.
+func WithLeaf(s *scrolls.Scroll, glyphs ...*scrolls.Glyph) *scrolls.Scroll {
+	s.Leaves = append(s.Leaves, LeafOf("fixed", glyphs...))
+	return s
+}

@@ -111,8 +111,8 @@ func (h *UnitHost) Same(when, want string) {
 	}
 }
 
-// RunChecked applies a scroll, and returns false if it was refused or rolled back. The test fails if a second run
-// finds changes. The units that the scroll stops are added to the given set.
+// RunChecked applies a scroll, and returns false if it was refused or rolled back. The test fails if a unit is not as declared,
+// or if a second run finds changes. The units that the scroll stops are added to the given set.
 func (h *UnitHost) RunChecked(t *rapid.T, s *scrolls.Scroll, stopped map[string]bool) bool {
 	t.Logf("apply %s", Describe(s))
 	was := h.Print()
@@ -129,12 +129,11 @@ func (h *UnitHost) RunChecked(t *rapid.T, s *scrolls.Scroll, stopped map[string]
 	case err != nil:
 		t.Fatalf("%v %+v", err, Failures(r))
 	}
-	for _, e := range r.Plan.Effects() {
-		if e.Do == "stop" && !strings.HasPrefix(e.Reason, "started by golem") && !strings.HasPrefix(e.Reason, "started with") {
-			stopped[e.Unit] = true
-		}
-	}
+	h.NoteStops(s, was, stopped)
 	t.Logf("leaves\n%s", h.Print())
+	if wrong := h.UnlikeDeclared(s); len(wrong) > 0 {
+		t.Fatalf("not as declared: %q", wrong)
+	}
 	if again, err := h.Apply(s, "run"); err != nil || !again.Plan.Empty() {
 		t.Fatalf("a second run finds something to do: %v\n%s", err, PlanText(t, again.Plan))
 	}

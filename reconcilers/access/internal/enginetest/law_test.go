@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -143,13 +144,43 @@ func drawGrantHost(t *rapid.T) map[string][]byte {
 	return lists
 }
 
-// grantsOn applies a scroll, and once more, which has to find nothing to do.
+// lackingGrants lists a scroll's grants that the ACL of their path lacks. It reads the attribute by itself.
+func lackingGrants(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) (lacking []scrolls.Key) {
+	for _, g := range s.Glyphs() {
+		if g.Kind != "access" {
+			continue
+		}
+		attribute, tag, id := "system.posix_acl_access", uint32(2), g.Attrs["user"]
+		if g.Attrs["default"] == true {
+			attribute = "system.posix_acl_default"
+		}
+		if id == nil {
+			tag, id = 8, g.Attrs["group"]
+		}
+		list := make([]byte, 1024)
+		n, err := unix.Getxattr(h.RootDir+g.Attrs["path"].(string), attribute, list)
+		if err != nil && !errors.Is(err, unix.ENODATA) {
+			t.Fatal(err)
+		}
+		number := map[any]uint32{"1001": 1001, "1002": 1002}[id]
+		perm := map[any]uint32{"r": 4, "rx": 5, "rwx": 7, "w": 2}[g.Attrs["perms"]]
+		if entry := listOf([3]uint32{tag, perm, number})[4:]; !bytes.Contains(list[:max(n, 0)], entry) {
+			lacking = append(lacking, g.Key)
+		}
+	}
+	return lacking
+}
+
+// grantsOn applies a scroll, whose grants must then be there, and once more, which has to find nothing to do.
 func grantsOn(h *applytest.TempHost, t *rapid.T, s *scrolls.Scroll) {
 	if s != nil && len(s.Leaves) == 0 {
 		s = nil
 	}
 	t.Logf("apply %s", applytest.Describe(s))
 	h.MustApply(t, s)
+	if s != nil && len(lackingGrants(h, t, s)) > 0 {
+		t.Fatalf("the host lacks %q", lackingGrants(h, t, s))
+	}
 	if r := h.MustApply(t, s); !r.Plan.Empty() {
 		t.Fatalf("a second run finds something to do:\n%s", applytest.PlanText(t, r.Plan))
 	}
@@ -195,7 +226,7 @@ func TestLawACLsAreTheSameWhateverScrollsWereAppliedBefore(t *testing.T) {
 // rest comes to its end.
 func TestLawGrantsAreRepairedAfterManualChanges(t *testing.T) {
 	steady.NeedRoot(t, "enter a directory of any mode")
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ losesAGrant bool }) {
 		h := grantHost(t, drawGrantHost(t))
 		defer h.Remove()
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
@@ -220,6 +251,7 @@ func TestLawGrantsAreRepairedAfterManualChanges(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			met.losesAGrant = met.losesAGrant || len(lackingGrants(h, t, s)) > 0
 			grantsOn(h, t, s)
 		}
 		grantsOn(h, t, nil)

@@ -125,10 +125,18 @@ func TestLawCommandsLeaveTheSameHostWhateverScrollsWereAppliedBefore(t *testing.
 // Somebody removes and changes between the runs what commands made: what a guard looks at is
 // repaired, and the rest is undone all the same.
 func TestLawACommandWithUnlessRepairsManualChanges(t *testing.T) {
-	applytest.TryLaw(t, 4, func(t *rapid.T) {
+	applytest.TryLawIn(t, 4, func(t *rapid.T, met *struct{ guardFails bool }) {
 		h := commandHost(t, false)
 		defer h.Remove()
 		programs := fake.Programs{Root: h.RootDir}
+		guardFails := func(g *scrolls.Glyph) bool {
+			guard := wordsOf(g, "unless")
+			if len(guard) == 0 {
+				return false
+			}
+			a, _ := programs.Run(guard...)
+			return a.Code != 0
+		}
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			s := drawCommands(t)
 			runCommands(h, t, s)
@@ -136,13 +144,10 @@ func TestLawACommandWithUnlessRepairsManualChanges(t *testing.T) {
 				act := rapid.SampledFrom([]string{"take /found/a", "take /found/b", "take /found/c", "put /found/c his"}).Draw(t, "act")
 				programs.Run(strings.Fields(act)...)
 			}
+			met.guardFails = met.guardFails || slices.ContainsFunc(s.Glyphs(), guardFails)
 			runCommands(h, t, s)
-			for _, g := range s.Glyphs() {
-				if guard := wordsOf(g, "unless"); len(guard) > 0 {
-					if a, _ := programs.Run(guard...); a.Code != 0 {
-						t.Fatalf("%s was not repaired", g.Key)
-					}
-				}
+			if at := slices.IndexFunc(s.Glyphs(), guardFails); at >= 0 {
+				t.Fatalf("%s was not repaired", s.Glyphs()[at].Key)
 			}
 		}
 		runCommands(h, t, nil)

@@ -143,16 +143,26 @@ func TestLawDestroyKeepsContainersThatWereCreatedByHandBetweenRuns(t *testing.T)
 		"create --name=web app:2 his", "create --name=mine app:2 his", "create --name=job --network=lan app:2 his", "create --name=user app:2", "rmi app:3", "pull app:3",
 		"create --name=user3 app:3", "network create --subnet=10.9.0.0/24 lan",
 	}
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ takesTheNameOfGolems bool }) {
 		h := applytest.NewPodHost(t)
+		var applied []*scrolls.Glyph
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
-			runContainers(h, t, drawPodScroll(t))
+			if s := drawPodScroll(t); runContainers(h, t, s) {
+				applied = s.Glyphs()
+			}
 			for range rapid.IntRange(0, 3).Draw(t, "acts") {
 				engine := rapid.SampledFrom([]string{"podman", "docker"}).Draw(t, "whose")
 				act := rapid.SampledFrom(acts).Draw(t, "act")
 				a, _ := h.Run(append([]string{engine}, strings.Fields(act)...)...) // what is refused, is refused
 				t.Logf("%s %s: %s", engine, act, a.Err)
 			}
+		}
+		at := slices.IndexFunc(applied, func(g *scrolls.Glyph) bool { return g.Key == "container:web" })
+		if at >= 0 && rapid.Bool().Draw(t, "replaces web") {
+			engine := applied[at].Attrs["engine"].(string)
+			removed, _ := h.Run(engine, "rm", "--force", "web")
+			created, _ := h.Run(engine, "create", "--name=web", "app:2", "his")
+			met.takesTheNameOfGolems = removed.Code == 0 && created.Code == 0
 		}
 		his := hisOwn(h.Print())
 		if !runContainers(h, t, nil) {

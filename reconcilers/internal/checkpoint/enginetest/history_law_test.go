@@ -100,6 +100,9 @@ func (l *life) followWayBack() []string {
 		l.t.Fatalf("%s fails: %+v", command, applytest.Failures(r))
 	}
 	l.isBlocked = !r.Partial() && !l.hasLostHistory && numberIn(l.version()) < l.versions && l.wasTriedLast(r)
+	if l.isBlocked { // another drawn step would mostly lift the block before the timer meets it
+		return append(r.Notes, l.tick()...)
+	}
 	return r.Notes
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,8 +29,16 @@ func (s *shop) drawRun(t *rapid.T, version string) func() (*apply.Report, error)
 	return func() (*apply.Report, error) { return s.rollBack(0) }
 }
 
+// An outage says why the service was down between a kill and its recovery.
+type outage struct {
+	byGolem bool
+	// atBoot is true if a boot could not start the service on a half-applied leaf. A recovery starts only the units that golem
+	// has taken down (ADR 0202).
+	atBoot bool
+}
+
 // runWithKills kills a run and its recoveries at drawn steps, at most three times. In between, the host may reboot, and users write.
-func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) {
+func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) (o outage) {
 	work := func() {
 		r, err := run()
 		if err != nil && !errors.As(err, new(*apply.NoTargetError)) {
@@ -38,9 +47,12 @@ func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) {
 		t.Logf("%v %s %q: %s", err, r.Outcome, r.Notes, s.state())
 	}
 	for kills := 0; s.killedAt(rapid.IntRange(0, 90).Draw(t, "killed at")*min(1, 3-kills), work); kills++ {
+		o.byGolem = o.byGolem || !s.isRunning()
 		s.write()
 		if rapid.Bool().Draw(t, "reboots") {
+			wasRunning := s.isRunning()
 			s.reboot()
+			o.atBoot = o.atBoot || (wasRunning && !s.isRunning() && !s.couldRun() && !s.isHeld())
 			s.write()
 		}
 		work = func() {
@@ -48,19 +60,24 @@ func (s *shop) runWithKills(t *rapid.T, run func() (*apply.Report, error)) {
 			t.Logf("recover: %v %+v: %s", err, r, s.state()) // an undo cannot start a unit that refuses the data
 		}
 	}
+	return o
 }
 
 func TestLawNoWriteIsLostAndAVersionRunsThatCan(t *testing.T) {
 	withEachService(t, func(t *testing.T, newService func(*shop) service) {
-		applytest.TryLaw(t, 6, func(t *rapid.T) {
+		applytest.TryLawIn(t, 6, func(t *rapid.T, met *struct{ displacesRows, diesWhileStopped bool }) {
 			s := newShop(t, newService)
 			for number := range rapid.IntRange(2, 7).Draw(t, "runs") {
 				s.write()
 				version := fmt.Sprint(number+2, rapid.SampledFrom([]string{"", "", "-" + strict, "-" + broken, "-" + halfway}).Draw(t, "flaw"))
-				before, wasRunning := s.version(), s.isRunning()
-				s.runWithKills(t, s.drawRun(t, version))
+				before, wasRunning, rows := s.version(), s.isRunning(), s.rows()
+				outage := s.runWithKills(t, s.drawRun(t, version))
 				s.checkNothingIsLost()
-				if wasRunning && s.couldRun(before, version) && !s.isRunning() {
+				isDisplaced := func(row string) bool { return !slices.Contains(s.rows(), row) }
+				met.displacesRows = met.displacesRows || slices.ContainsFunc(rows, isDisplaced)
+				mustRun := wasRunning && !outage.atBoot && s.couldRun(before, version)
+				met.diesWhileStopped = met.diesWhileStopped || (mustRun && outage.byGolem)
+				if mustRun && !s.isRunning() {
 					t.Fatalf("the service could run, but does not: %s", s.state())
 				}
 				if s.isHeld() {

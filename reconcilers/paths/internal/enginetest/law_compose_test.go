@@ -14,10 +14,10 @@ import (
 )
 
 // eachCraft tries a law on every format.
-func eachCraft(t *testing.T, law func(t *rapid.T, c *craft)) {
+func eachCraft[S any](t *testing.T, law func(t *rapid.T, c *craft, met *S)) {
 	for name, c := range crafts {
 		t.Run(name, func(t *testing.T) {
-			applytest.TryLaw(t, 2, func(t *rapid.T) { law(t, c) })
+			applytest.TryLawIn(t, 2, func(t *rapid.T, met *S) { law(t, c, met) })
 		})
 	}
 }
@@ -53,7 +53,7 @@ func craftText(h *applytest.TempHost, t *rapid.T) (string, bool) {
 // changed and undeclared in any order: the file is what the last scroll alone makes of it,
 // and after the last one what it was.
 func TestLawAFileWithManyEditsDependsOnlyOnTheLastScroll(t *testing.T) {
-	eachCraft(t, func(t *rapid.T, c *craft) {
+	eachCraft(t, func(t *rapid.T, c *craft, met *struct{ reorders bool }) {
 		long, short := applytest.NewTempHost(t), applytest.NewTempHost(t)
 		defer long.Remove()
 		defer short.Remove()
@@ -75,7 +75,16 @@ func TestLawAFileWithManyEditsDependsOnlyOnTheLastScroll(t *testing.T) {
 				t.Logf("-- now --\n%s", now)
 			}
 		}
+		reorders := !refused && len(list) > 3 && rapid.Bool().Draw(t, "the last scroll reverses the order")
+		if reorders {
+			slices.Reverse(list)
+			for i := range list {
+				list[i].leaf = 2 - list[i].leaf
+			}
+			refused = long.RunChecked(t, c.scroll(list, base), "law")
+		}
 		if !refused && !short.RunChecked(t, c.scroll(list, base), "law") {
+			met.reorders = reorders
 			want, _ := craftText(short, t)
 			if have, _ := craftText(long, t); have != want {
 				t.Fatalf("the way there shows:\n%s\n-- the last scroll alone --\n%s", have, want)
@@ -117,7 +126,7 @@ func (c *craft) drawNext(t *rapid.T, list []declared) []declared {
 // it holds; a changed value changes nothing but itself; and after the last run the file is
 // what the human alone would have made of it.
 func TestLawUndoingAllEditsLeavesOnlyTheManualChanges(t *testing.T) {
-	eachCraft(t, func(t *rapid.T, c *craft) {
+	eachCraft(t, func(t *rapid.T, c *craft, met *struct{ editedByBoth bool }) {
 		h := applytest.NewTempHost(t)
 		defer h.Remove()
 		alone, there := c.drawText(t)
@@ -160,6 +169,7 @@ func TestLawUndoingAllEditsLeavesOnlyTheManualChanges(t *testing.T) {
 		if have, is := craftText(h, t); have != alone || is != there {
 			t.Fatalf("the file is not what the human alone would have made of it: %v\n%s\n-- but --\n%s\n%q %q", is, have, alone, have, alone)
 		}
+		met.editedByBoth = alone != found && len(list) > 0
 		kept := strings.Join(h.Backups(t), "\x00")
 		for _, word := range tokens {
 			if !strings.Contains(kept, word) {

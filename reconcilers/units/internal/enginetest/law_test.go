@@ -22,12 +22,13 @@ func TestMain(m *testing.M) {
 }
 
 func TestLawDestroyRestoresUnits(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *applytest.UnitDiff) {
 		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		found, stopped := h.Print(), map[string]bool{}
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			h.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 		}
+		*met = applytest.DiffUnits(found, h.Print())
 		h.RunChecked(t, nil, stopped)
 		applytest.SameBut(t, found, h.Print(), stopped)
 		h.CheckJournal(t)
@@ -35,33 +36,43 @@ func TestLawDestroyRestoresUnits(t *testing.T) {
 }
 
 func TestLawTheStateOfUnitsDependsOnlyOnTheLastAppliedScroll(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ relinks, dropsAStart bool }) {
 		found := applytest.DrawFound(t)
 		a, b := applytest.LawUnitHost(t, found), applytest.LawUnitHost(t, found)
 		stopped := map[string]bool{}
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			a.RunChecked(t, applytest.DrawUnitScroll(t), stopped)
 		}
-		last := applytest.DrawUnitScroll(t)
+		last, before := applytest.DrawUnitScroll(t), a.Print()
 		if !b.RunChecked(t, last, map[string]bool{}) || !a.RunChecked(t, last, stopped) {
 			t.Skip("refused here or there")
 		}
 		applytest.SameBut(t, b.Print(), a.Print(), stopped)
+		met.relinks = applytest.DiffUnits(before, b.Print()).Relinks
+		for unit := range applytest.LawUnits {
+			if applytest.IsActiveIn(before, unit) && b.Active(unit) != "active" && !slices.Contains(applytest.DeclaredStops(last), unit) {
+				met.dropsAStart = true
+			}
+		}
 	})
 }
 
 // Somebody else does things between the runs: golem still does what is declared, finds
 // nothing to do a second time, and comes to its end.
 func TestLawUnitsConvergeAfterManualChanges(t *testing.T) {
-	applytest.TryLaw(t, 3, func(t *rapid.T) {
+	applytest.TryLawIn(t, 3, func(t *rapid.T, met *struct{ repairs bool }) {
 		h := applytest.LawUnitHost(t, applytest.DrawFound(t))
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
-			h.RunChecked(t, applytest.DrawUnitScroll(t), map[string]bool{})
-			for range rapid.IntRange(0, 3).Draw(t, "acts") {
+			s := applytest.DrawUnitScroll(t)
+			isApplied := h.RunChecked(t, s, map[string]bool{})
+			for range rapid.IntRange(1, 5).Draw(t, "acts") {
 				verb := rapid.SampledFrom([]string{"start", "stop", "enable", "disable", "mask", "unmask"}).Draw(t, "verb")
 				unit := rapid.SampledFrom(slices.Sorted(maps.Keys(applytest.LawUnits))).Draw(t, "unit")
 				a, _ := h.Run("systemctl", verb, unit) // what systemd refuses, it refuses
 				t.Logf("systemctl %s %s: %s", verb, unit, a.Err)
+			}
+			if isApplied && len(h.UnlikeDeclared(s)) > 0 && rapid.IntRange(0, 3).Draw(t, "is left to the next scroll") < 3 {
+				met.repairs = h.RunChecked(t, s, map[string]bool{}) || met.repairs
 			}
 		}
 		was := h.Print()

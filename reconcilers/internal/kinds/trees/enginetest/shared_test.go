@@ -73,7 +73,7 @@ func TestDestroyKeepsTheNewOwnersIfAnyDeclarationOfTheDirectoryOptsOutOfUndo(t *
 
 func TestLawSeveralDeclarationsOfADirectoryActLikeOneWithAllTheirArguments(t *testing.T) {
 	newSite(t, "") // it skips without root
-	applytest.TryLaw(t, 10, func(r *rapid.T) {
+	applytest.TryLawIn(t, 10, func(r *rapid.T, met *struct{ laterLeafAddsTheOwner bool }) {
 		s, twin := newSite(t, ""), newSite(t, "")
 		was := s.print()
 		for range rapid.IntRange(0, 3).Draw(r, "runs") {
@@ -85,6 +85,8 @@ func TestLawSeveralDeclarationsOfADirectoryActLikeOneWithAllTheirArguments(t *te
 			}
 		}
 		text, sum, _ := drawSharing(r)
+		firstLeaf, _, _ := strings.Cut(text, "}")
+		met.laterLeafAddsTheOwner = strings.Contains(sum, "owner") && !strings.Contains(firstLeaf, "owner")
 		s.apply(text)
 		twin.apply(sum)
 		if diff := applytest.Compare(twin.Fingerprint(r, false), s.Fingerprint(r, false)); diff != "" {
