@@ -74,7 +74,7 @@ func versionOfMigration(h *host.Host, p *plan.Plan, scroll *scrolls.Scroll, g *s
 }
 
 func writesFile(g *scrolls.Glyph, file string) bool {
-	return slices.Contains(triggers.ContentKinds, g.Kind) && triggers.Contains(triggers.PathOf(g.Key), file)
+	return triggers.WritesContent(g.Kind) && triggers.Contains(triggers.PathOf(g.Key), file)
 }
 
 // filesNamedBy returns the words of a command's `run` that may be the paths of its scripts.

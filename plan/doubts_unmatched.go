@@ -9,6 +9,7 @@ import (
 
 	"github.com/agext/levenshtein"
 
+	"golem/internal/traits"
 	"golem/internal/triggers"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -98,7 +99,7 @@ func (k *knownKeys) mayContain(text string) bool {
 	}
 	file, isFile := strings.CutPrefix(text, "file:")
 	isEdited := func(kind string) bool { return mayBeKey(kind + ":" + file) }
-	return mayBeKey(text) || (isFile && slices.ContainsFunc(triggers.EditKinds, isEdited))
+	return mayBeKey(text) || (isFile && slices.ContainsFunc(traits.KindsWith(traits.EditsFile), isEdited))
 }
 
 func (k *knownKeys) whyPathIsUnmatched(t declaredTrigger, watched string) string {
@@ -109,7 +110,7 @@ func (k *knownKeys) whyPathIsUnmatched(t declaredTrigger, watched string) string
 	}
 	maySkipIt := func(s scrolls.Skipped) bool {
 		if s.Name == "" {
-			return s.Kind == "" || s.Kind == "directory" || slices.Contains(triggers.ContentKinds, s.Kind)
+			return s.Kind == "" || s.Kind == "directory" || triggers.WritesContent(s.Kind)
 		}
 		return watch.Covers(scrolls.MakeKey(s.Kind, s.Name))
 	}
@@ -144,7 +145,7 @@ func (k *knownKeys) whyPatternIsUnmatched(t declaredTrigger, pattern string) str
 		watched = dir
 	}
 	for _, key := range k.declared {
-		if slices.Contains(triggers.ContentKinds, key.Kind()) && triggers.Contains(watched, triggers.PathOf(key)) && !isWatchedBy(t.glyph, key) {
+		if triggers.WritesContent(key.Kind()) && triggers.Contains(watched, triggers.PathOf(key)) && !isWatchedBy(t.glyph, key) {
 			return fmt.Sprintf("No glyph matches %q, so %s does not fire for %s. Write the path instead: %q.", pattern, t.Argument(), key.Typed(), watched)
 		}
 	}

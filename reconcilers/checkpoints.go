@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/hostunits"
@@ -12,7 +13,6 @@ import (
 	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/processes"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -92,12 +92,8 @@ func ServiceNames(g *scrolls.Glyph) (names []string) {
 		return []string{checkpoint.ProjectPrefix + name}
 	case sort == port.UserUnitSort && !checkpoint.IsAccessUnit(systemd.FullName(name)):
 		return []string{checkpoint.UserUnit(systemd.FullName(name), port.Str(g.Attrs, "user"))}
-	case sort == port.UnitSort:
-		names = []string{systemd.FullName(name)}
-	case sort == processes.Sort && g.Attrs["schedule"] != nil:
-		names = []string{name + ".service", name + ".timer"}
-	case sort == processes.Sort:
-		names = []string{name + ".service"}
+	case traits.OfSort(sort).Units != nil:
+		names = traits.OfSort(sort).Units(name, g.Attrs)
 	}
 	return slices.DeleteFunc(names, checkpoint.IsAccessUnit)
 }

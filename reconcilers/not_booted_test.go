@@ -5,29 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"golem/internal/boot"
-	"golem/reconcilers"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
 	"golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
-
-func TestEveryKindStatesWhatItDoesInATreeAndBeforeTheBoot(t *testing.T) {
-	for _, kind := range reconcilers.All {
-		rule := boot.RuleOf(kind.Name)
-		if rule.Tree == boot.Unstated || rule.NotBooted == boot.Unstated {
-			t.Errorf("the kind %q states no rule: call boot.Register, as hostname/not_booted.go does", kind.Name)
-		}
-		refuser, ok := reconcilers.Reconcilers[kind.Sort].(port.TreeRefuser)
-		refusesTree := ok && refuser.WhyNoTree() != ""
-		if refusesTree != (rule.Tree == boot.Refuses) {
-			t.Errorf("the rule of the kind %q and its WhyNoTree disagree on a file tree", kind.Name)
-		}
-	}
-}
 
 // An image is a host with a simulated kernel, which is the builder's until isBooted is set.
 type image struct {

@@ -7,11 +7,11 @@ import (
 
 	"golem/internal/due"
 	"golem/internal/services"
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/verify/effect"
 	"golem/reconcilers/port"
-	"golem/reconcilers/processes"
 )
 
 // Services answers the engine's questions about the units of services and processes.
@@ -20,11 +20,8 @@ var Services services.Manager = systemServices{}
 type systemServices struct{}
 
 func (systemServices) UnitOf(sort, resource string) string {
-	switch sort {
-	case port.UnitSort:
-		return resource
-	case processes.Sort:
-		return port.ServiceOf(resource)
+	if units := traits.OfSort(sort).Units; units != nil {
+		return units(resource, nil)[0]
 	}
 	return ""
 }

@@ -14,18 +14,22 @@ import (
 	"testing"
 )
 
-// namedKinds has the places where the engine still names a kind. Add none: put a contract into the top-level internal instead.
+// namedKinds has the places where the engine still names a kind. Add none: add a field to traits.Traits instead.
 var namedKinds = map[string]string{
 	"apply/past_runs.go":       "git",
 	"apply/report_undo.go":     "command",
 	"plan/doubts_unmatched.go": "directory",
 	"plan/shared_scrolls.go":   "apt service file directory dataset",
 	"plan/warnings.go":         "file process container",
+
+	// Package port imports links, which therefore cannot ask the traits.
+	"internal/links/containers.go": "container compose",
+	"internal/links/journal.go":    "link compose",
 }
 
 var kindOrSort = regexp.MustCompile(`(?i)(kind|sort)s?(\(\))?$|^kinds|MakeKey$`)
 
-// kindsNamedIn returns the texts that a file compares with a kind or a sort, makes a key of, or lists as kinds.
+// kindsNamedIn returns the texts that a file compares with a kind or a sort, makes a key of, or declares as kinds.
 func kindsNamedIn(file *ast.File) (names []string) {
 	note := func(subject ast.Expr, values ...ast.Expr) {
 		for _, value := range values {
@@ -54,6 +58,7 @@ func kindsNamedIn(file *ast.File) (names []string) {
 			}
 		case *ast.ValueSpec:
 			for i, value := range n.Values {
+				note(n.Names[i], value)
 				if list, ok := value.(*ast.CompositeLit); ok {
 					note(n.Names[i], list.Elts...)
 				}
@@ -61,6 +66,21 @@ func kindsNamedIn(file *ast.File) (names []string) {
 		}
 	}
 	return names
+}
+
+func TestEachWayToNameAKindIsDetected(t *testing.T) {
+	for _, code := range []string{
+		`const commandKind = "git"`, `var treeKinds = []string{"git"}`, `var _ = g.Kind == "git"`, `var _ = scrolls.MakeKey("git", name)`,
+		`func f() { switch key.Kind() { case "git": } }`,
+	} {
+		file, err := parser.ParseFile(token.NewFileSet(), "", "package p\n"+code, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := kindsNamedIn(file); !slices.Equal(got, []string{"git"}) {
+			t.Errorf("%s: found %q", code, got)
+		}
+	}
 }
 
 // isKind reports whether a kind of resources has a name. Checks and errors have kinds, too.
@@ -73,7 +93,7 @@ func TestTheEngineKnowsNoFurtherKindByName(t *testing.T) {
 	found := map[string][]string{}
 	eachPackage(t, func(p golemPackage) {
 		dir := strings.TrimPrefix(p.ImportPath, "golem/")
-		if top, _, _ := strings.Cut(dir, "/"); top != "apply" && top != "plan" {
+		if top, _, _ := strings.Cut(dir, "/"); !slices.Contains([]string{"apply", "plan", "internal"}, top) {
 			return
 		}
 		for _, name := range p.GoFiles {
@@ -87,7 +107,7 @@ func TestTheEngineKnowsNoFurtherKindByName(t *testing.T) {
 	for file, kinds := range found {
 		for _, kind := range kinds {
 			if isKind(kind) && !slices.Contains(strings.Fields(namedKinds[file]), kind) {
-				t.Errorf("%s names the kind %q: ask the kinds through a contract in internal", file, kind)
+				t.Errorf("%s names the kind %q: ask internal/traits", file, kind)
 			}
 		}
 	}

@@ -71,7 +71,7 @@ var order = []string{
 	"golem/internal/apparmor",
 	"golem/internal/kernellog",
 	"golem/internal/triggers",
-	"golem/internal/imageids",
+	"golem/internal/traits",
 	"golem/internal/modulesteps",
 	"golem/internal/services",
 	"golem/internal/batching", "golem/reconcilers/internal/parallel",
@@ -120,7 +120,7 @@ var testPackages = map[string][]string{
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {
 		"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls",
-		"golem/reconcilers/internal/claims", "golem/internal/boot",
+		"golem/reconcilers/internal/claims", "golem/internal/boot", "golem/internal/traits",
 		"golem/reconcilers/single", // for the faulty kinds of its own tests
 	},
 	"golem/reconcilers/suite/applytest": {

@@ -9,7 +9,7 @@ import (
 type Conduct int
 
 const (
-	// Unstated is the conduct of a kind that has registered no Rule. The engine treats it like Works.
+	// Unstated is the conduct of a kind that has no Rule in its traits. The engine treats it like Works.
 	Unstated Conduct = iota
 	// Works means that the glyph is applied as on a booted host.
 	Works
@@ -32,21 +32,13 @@ type Rule struct {
 	Starts func(*scrolls.Glyph) bool
 }
 
-var rules = map[string]Rule{}
-
-// Register states the rule of a kind. The kind's package calls it from init.
-func Register(kind string, r Rule) { rules[kind] = r }
-
-// RuleOf returns the rule of a kind, which is empty if the kind has stated none.
-func RuleOf(kind string) Rule { return rules[kind] }
-
-// ConductOn returns the conduct of a kind on a host.
-func ConductOn(h *host.Host, kind string) Conduct {
+// ConductOn returns the kind's conduct on a host.
+func (r Rule) ConductOn(h *host.Host) Conduct {
 	switch StateOf(h) {
 	case Tree:
-		return rules[kind].Tree
+		return r.Tree
 	case NotBooted:
-		return rules[kind].NotBooted
+		return r.NotBooted
 	}
 	return Works
 }

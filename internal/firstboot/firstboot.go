@@ -10,7 +10,7 @@ import (
 
 	"golem/internal/boot"
 	"golem/internal/modulesteps"
-	"golem/reconcilers"
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -63,17 +63,27 @@ func (l *List) decide(leaf *scrolls.Leaf) leafState {
 	for _, g := range leaf.Glyphs {
 		used := l.modulesUsedBy(g)
 		state.isUnready = state.isUnready || used.isUnready
-		conduct := boot.ConductOn(l.host, g.Kind)
+		conduct := conductOf(l.host, g)
 		mustFollow := used.lacksGlyph || (conduct == boot.Follows && state.isUnready)
 		restWaits = restWaits || mustFollow || l.needsBoot(g)
 		switch {
 		case restWaits || conduct == boot.Waits:
 			l.whole[g], state.lacksGlyph, state.isUnready = true, true, true
 		case conduct == boot.StartsLater:
-			state.isUnready = state.isUnready || l.HoldsStart(g) || len(reconcilers.Triggers(g)) > 0
+			state.isUnready = state.isUnready || l.HoldsStart(g) || hasTriggers(g)
 		}
 	}
 	return state
+}
+
+func conductOf(h *host.Host, g *scrolls.Glyph) boot.Conduct {
+	return traits.Of(g.Kind).Boot.ConductOn(h)
+}
+
+// hasTriggers takes a glyph of a kind that has traits.
+func hasTriggers(g *scrolls.Glyph) bool {
+	kind := traits.Of(g.Kind).Kind
+	return kind.Triggers != nil && len(kind.Triggers(g)) > 0
 }
 
 // needsBoot reports whether a glyph or a check waits whatever its kind and its leaf do: for a secret or a private key that
@@ -106,7 +116,7 @@ func (l *List) Holds(g *scrolls.Glyph) bool {
 	if l == nil || g == nil {
 		return false
 	}
-	return l.whole[g] || boot.ConductOn(l.host, g.Kind) == boot.Waits
+	return l.whole[g] || conductOf(l.host, g) == boot.Waits
 }
 
 // HoldsStart reports whether a glyph's files and links are written now, but the start that it asks for waits.
@@ -114,7 +124,7 @@ func (l *List) HoldsStart(g *scrolls.Glyph) bool {
 	if l == nil || l.Holds(g) {
 		return false
 	}
-	return boot.ConductOn(l.host, g.Kind) == boot.StartsLater && boot.RuleOf(g.Kind).Starts(g)
+	return conductOf(l.host, g) == boot.StartsLater && traits.Of(g.Kind).Boot.Starts(g)
 }
 
 // HoldsCheck reports whether a check waits. Only a command can run before the boot, and only if its leaf is ready.
@@ -123,12 +133,12 @@ func (l *List) HoldsCheck(leaf string, check *scrolls.Glyph) bool {
 	if l == nil {
 		return false
 	}
-	asksRunningSystem := boot.IsAhead(l.host) && check.Kind != "command"
+	asksRunningSystem := boot.IsAhead(l.host) && modulesteps.CommandLine(check) == nil
 	return l.isUnready(leaf) || l.needsBoot(check) || asksRunningSystem
 }
 
 // HoldsTriggers reports whether a glyph's triggers, like reloads, need the boot of the host.
 func HoldsTriggers(h *host.Host, g *scrolls.Glyph) bool {
-	conduct := boot.ConductOn(h, g.Kind)
+	conduct := conductOf(h, g)
 	return conduct == boot.StartsLater || conduct == boot.Waits
 }

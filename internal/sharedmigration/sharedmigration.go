@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
-
-const commandKind = "command"
 
 // A Migration is a command with `retry = false` and no `undo` that a plan runs.
 type Migration struct {
@@ -29,7 +28,7 @@ func In(p *plan.Plan) (all []Migration) {
 		if !Is(g) || slices.ContainsFunc(all, func(m Migration) bool { return m.Key == g.Key }) {
 			return
 		}
-		sum := sha256.Sum256(host.Encode([]any{g.Attrs["run"], g.Attrs["stdin"], g.Attrs["env"], g.Attrs["user"], g.Attrs["dir"]}))
+		sum := sha256.Sum256(host.Encode(traits.Of(g.Kind).Migration(g)))
 		all = append(all, Migration{Key: g.Key, Leaf: leaf, Run: fmt.Sprintf("%x", sum[:12]), Record: host.RecordKey(sort, resource)})
 	}
 	for _, leaf := range p.Leaves {
@@ -47,7 +46,8 @@ func In(p *plan.Plan) (all []Migration) {
 
 // Is reports whether a glyph is a migration.
 func Is(g *scrolls.Glyph) bool {
-	return g.Kind == commandKind && g.Attrs["retry"] == false && g.Attrs["undo"] == nil
+	identify := traits.Of(g.Kind).Migration
+	return identify != nil && identify(g) != nil
 }
 
 const cacheKey = "the migrations that other hosts run, too"

@@ -4,28 +4,30 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host"
+	"golem/internal/traits"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-var (
-	// ContentKinds write the bytes of files, or the targets of links.
-	ContentKinds = []string{"file", "link", "line", "region", "entry", "archive", "git"}
-	// EditKinds change a part of a file.
-	EditKinds = []string{"line", "region", "entry"}
-	// treeKinds may change anything beneath their path.
-	treeKinds = []string{"archive", "git", "mount"}
-)
+// contentChanges write the bytes of files, or the targets of links.
+var contentChanges = []traits.Change{traits.WritesFile, traits.WritesLink, traits.EditsFile, traits.WritesTree}
+
+// WritesContent reports whether glyphs of a kind write the bytes of files, or the targets of links, at the path in their key.
+func WritesContent(kind string) bool {
+	return slices.Contains(contentChanges, traits.Of(kind).Path.Change)
+}
+
+// KindsWritingContent returns the names of the kinds for which WritesContent holds.
+func KindsWritingContent() []string { return traits.KindsWith(contentChanges...) }
 
 // PathOf returns the path that the glyph with this key declares, or "".
 func PathOf(key scrolls.Key) string {
 	kind, identity, _ := strings.Cut(string(key), ":")
-	switch {
-	case kind == "fstab":
-		return host.Fstab
-	case kind == "command" || !IsPath(identity): // a command's name is free text
+	switch own := traits.Of(kind).Path; {
+	case own.File != "":
+		return own.File
+	case own.Change == traits.NoPath || !IsPath(identity):
 		return ""
 	}
 	first, _, _ := strings.Cut(identity, ":")
@@ -33,7 +35,10 @@ func PathOf(key scrolls.Key) string {
 }
 
 // WritesOneFile reports whether glyphs of a kind write or edit a single file.
-func WritesOneFile(kind string) bool { return kind == "file" || slices.Contains(EditKinds, kind) }
+func WritesOneFile(kind string) bool {
+	change := traits.Of(kind).Path.Change
+	return change == traits.WritesFile || change == traits.EditsFile
+}
 
 // EntryFor returns the entry to write in a trigger for a glyph: its path if it has one, and else its key's shortest spelling.
 func EntryFor(key scrolls.Key) string {
@@ -45,18 +50,10 @@ func EntryFor(key scrolls.Key) string {
 }
 
 // hasTree reports whether the key shows that its glyph may change paths beneath its own.
-func hasTree(key scrolls.Key) bool {
-	kind := key.Kind()
-	return slices.Contains(treeKinds, kind) || (kind == "directory" && strings.HasSuffix(string(key), ":recursive"))
-}
+func hasTree(key scrolls.Key) bool { return traits.Of(key.Kind()).Path.HasTree(key, nil) }
 
-// changesTree is hasTree for a step's glyph, whose arguments are known.
-func changesTree(part state.StepGlyph) bool {
-	reachesDown := func(g *scrolls.Glyph) bool {
-		if g == nil {
-			return false
-		}
-		return (g.Kind == "access" && g.Attrs["recursive"] == true) || (g.Kind == "directory" && port.Absent(g.Attrs))
-	}
+// mayChangeTree reports whether the old or the new glyph of a step may change paths beneath its own.
+func mayChangeTree(part state.StepGlyph) bool {
+	reachesDown := func(g *scrolls.Glyph) bool { return g != nil && traits.Of(g.Kind).Path.HasTree(part.Key, g.Attrs) }
 	return hasTree(part.Key) || reachesDown(part.Old) || reachesDown(part.New)
 }

@@ -4,11 +4,10 @@
 package triggers
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host"
+	"golem/internal/traits"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -57,12 +56,13 @@ func (w Watch) IsFiredBy(s *state.Step, part state.StepGlyph) bool {
 	switch {
 	case w.coversPath(declared) || (real != declared && w.coversPath(real)):
 		return true
-	case !changesTree(part) || !(w.looksInto(declared) || w.looksInto(real)):
+	case !mayChangeTree(part) || !(w.looksInto(declared) || w.looksInto(real)):
 		return false
-	case s.Sort != port.ArchiveSort:
-		return true // the step does not list the changed paths
 	}
-	return w.coversUnpacked(s, declared)
+	changed, isKnown := traits.Of(part.Key.Kind()).Path.ChangedBy(s)
+	return !isKnown || slices.ContainsFunc(changed, func(p string) bool {
+		return w.coversPath(p) || w.coversPath(declared+strings.TrimPrefix(p, s.Resource))
+	})
 }
 
 // coversKey reports whether the trigger names a key, or the file in which that key is an edit.
@@ -70,12 +70,14 @@ func (w Watch) coversKey(key scrolls.Key) bool {
 	if w.namesKey(key) {
 		return true
 	}
-	if !slices.Contains(EditKinds, key.Kind()) {
+	if traits.Of(key.Kind()).Path.Change != traits.EditsFile {
 		return false
 	}
-	file := scrolls.MakeKey("file", PathOf(key))
-	namesFile := slices.Contains(w.On, string(file)) || slices.Contains(w.On, file.Typed())
-	return namesFile && !w.isInOtherTrigger(key)
+	namesFile := func(kind string) bool {
+		file := scrolls.MakeKey(kind, PathOf(key))
+		return slices.Contains(w.On, string(file)) || slices.Contains(w.On, file.Typed())
+	}
+	return slices.ContainsFunc(traits.KindsWith(traits.WritesFile), namesFile) && !w.isInOtherTrigger(key)
 }
 
 func (w Watch) namesKey(key scrolls.Key) bool {
@@ -100,24 +102,4 @@ func (w Watch) coversPath(p string) bool {
 // looksInto reports whether the trigger has a path that lies beneath a directory.
 func (w Watch) looksInto(dir string) bool {
 	return slices.ContainsFunc(w.On, func(entry string) bool { return IsPath(entry) && relate(entry, dir) == above })
-}
-
-// coversUnpacked reports whether the trigger covers a path that an archive's step changes. declared is the destination
-// as the scroll writes it.
-func (w Watch) coversUnpacked(s *state.Step, declared string) bool {
-	var unpacked struct {
-		Paths []struct {
-			Path host.Bytes `json:"path"`
-		} `json:"paths"`
-	}
-	if json.Unmarshal(s.Expect, &unpacked) != nil || len(unpacked.Paths) == 0 {
-		return true // the archive is not downloaded yet, so any of its paths may change
-	}
-	for _, changed := range unpacked.Paths {
-		real := string(changed.Path)
-		if w.coversPath(real) || w.coversPath(declared+strings.TrimPrefix(real, s.Resource)) {
-			return true
-		}
-	}
-	return false
 }

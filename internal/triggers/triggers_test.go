@@ -1,9 +1,11 @@
-package triggers
+package triggers_test
 
 import (
 	"strings"
 	"testing"
 
+	"golem/internal/triggers"
+	_ "golem/reconcilers" // the kinds' traits
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -36,7 +38,7 @@ func TestAPathCoversTheGlyphsAtOrBeneathIt(t *testing.T) {
 		{"/usr/bin", "command:/usr/bin/make", false},
 		{"/etc/nginx", "apt:nginx", false},
 	} {
-		if got := Of(port.Trigger{On: []string{c.entry}}, nil).Covers(c.key); got != c.want {
+		if got := triggers.Of(port.Trigger{On: []string{c.entry}}, nil).Covers(c.key); got != c.want {
 			t.Errorf("%s covers %s: %v, want %v", c.entry, c.key, got, c.want)
 		}
 	}
@@ -59,7 +61,7 @@ func TestAFilesKeyCoversItsEditsUnlessAnotherTriggerNamesThem(t *testing.T) {
 		{"file:/etc/a", "/etc", "line:/etc/a:x", true},
 	} {
 		g := &scrolls.Glyph{Attrs: scrolls.Attrs{"restart_on": []any{c.restartOn}, "reload_on": port.AnyList(strings.Fields(c.reloadOn))}}
-		if got := Of(port.Trigger{Action: "restart", On: []string{c.restartOn}}, g).Covers(c.key); got != c.want {
+		if got := triggers.Of(port.Trigger{Action: "restart", On: []string{c.restartOn}}, g).Covers(c.key); got != c.want {
 			t.Errorf("%s, beside reload_on %q, covers %s: %v, want %v", c.restartOn, c.reloadOn, c.key, got, c.want)
 		}
 	}
@@ -74,7 +76,7 @@ func TestABadPathGetsOneMessage(t *testing.T) {
 		"/etc/[a": "Not a pattern", "file:/etc/[a": "Not a pattern",
 	} {
 		got := ""
-		for _, p := range Check("reload_on", entry) {
+		for _, p := range triggers.Check("reload_on", entry) {
 			got += p.Summary
 		}
 		if got != want {

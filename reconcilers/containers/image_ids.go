@@ -3,24 +3,22 @@ package containers
 import (
 	"encoding/json"
 
-	"golem/internal/imageids"
+	"golem/internal/traits"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-func init() { imageids.Readers[Sort] = imageReader{} }
-
-// imageReader implements imageids.Reader for a container.
+// imageReader implements traits.ImageReader for a container.
 type imageReader struct{}
 
-func (imageReader) Stored(stored json.RawMessage) (imageids.IDs, error) {
+func (imageReader) Stored(stored json.RawMessage) (traits.ImageIDs, error) {
 	var s containerState
 	err := json.Unmarshal(stored, &s)
-	return imageids.IDs{"": s.Image}, err
+	return traits.ImageIDs{"": s.Image}, err
 }
 
-func (imageReader) Shown(fields map[string]any) imageids.IDs {
-	return imageids.IDs{"": port.Str(fields, "image_id")}
+func (imageReader) Shown(fields map[string]any) traits.ImageIDs {
+	return traits.ImageIDs{"": port.Str(fields, "image_id")}
 }
 
 // EditedFiles returns "": a container has no undeclared files.

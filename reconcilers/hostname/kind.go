@@ -3,7 +3,8 @@
 //
 // It is the smallest kind, and the model for new ones (see "A new kind" in CONTRIBUTING.md). kind.go defines and validates
 // the arguments. hostname.go implements single.Resource, and package single derives the plan, the journal's steps and the
-// undo from that. hooks.go lists the optional interfaces, and conformance_test.go runs the laws of package suite.
+// undo from that. traits.go has the decisions that the engine asks of every kind, hooks.go lists the optional interfaces, and
+// conformance_test.go runs the laws of package suite.
 package hostname
 
 import (

@@ -92,6 +92,7 @@ func (b *Bench) mayDeclareBelowLink() {
 	if !reflect.DeepEqual(attrs, b.Glyph.Attrs) && rapid.Bool().Draw(b.T, "below a link") {
 		b.Must(os.Symlink(".", b.Root+link))
 		b.Declare(attrs)
+		b.Logf("the suite has put %s, a link to the root, before each absolute path, dir, home and label: %v", link, attrs)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 )
 
@@ -22,7 +23,7 @@ var linkVerbs = []string{"is-enabled", "enable", "disable", "mask", "unmask"}
 // checkChrootSparesTheBuilder simulates a chroot. It returns an error if a kind asks or changes the running system there, or if
 // a removal does not restore the host. It skips a kind that the engine may hold back, and one that has stated no boot.Rule.
 func checkChrootSparesTheBuilder(b *Bench) error {
-	if !slices.Contains([]boot.Conduct{boot.Works, boot.WritesFiles, boot.StartsLater}, boot.RuleOf(b.Kind.Name).NotBooted) {
+	if !slices.Contains([]boot.Conduct{boot.Works, boot.WritesFiles, boot.StartsLater}, traits.Of(b.Kind.Name).Boot.NotBooted) {
 		b.Logf("the law does not apply to the kind %s", b.Kind.Name)
 		return nil
 	}

@@ -6,12 +6,17 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/internal/claims"
 )
 
-// checkClaims fails if a step changes files, and its kind has not stated whose bytes they are. It also fails if the kind's
-// claims lack a file that port.Kind.Writes names.
+// checkClaims fails if a step writes a file that port.Kind.Writes names, and the kind's claims lack that file. It skips a kind
+// without claims, which fails in reconcilers/traits_test.go.
 func checkClaims(b *Bench) error {
+	if !traits.Of(b.Kind.Name).Claims.IsStated() {
+		b.Logf("the law does not apply: the kind %s has no claims in its traits", b.Kind.Name)
+		return nil
+	}
 	a := &audit{Bench: b}
 	before, turn := a.files(), b.Turn(nil, false)
 	b.Enact(turn)
@@ -19,16 +24,13 @@ func checkClaims(b *Bench) error {
 	if maps.Equal(before, after) {
 		return nil
 	}
-	if !claims.IsStated(b.Kind.Name) {
-		return fmt.Errorf("the kind %q writes files, but states no claims: call claims.Register, as hostname/claims.go does", b.Kind.Name)
-	}
 	claimed := claims.Set{}
-	if err := claimed.AddRecord(context.Background(), b.World.Host, turn.Step.After); err != nil || b.Kind.Writes == nil {
+	if err := claims.AddRecord(context.Background(), claimed, b.World.Host, turn.Step.After); err != nil || b.Kind.Writes == nil {
 		return err
 	}
 	for file, text := range after {
 		if text != before[file] && slices.Contains(b.Kind.Writes(b.Glyph), file) && !claimed[file].Content {
-			return fmt.Errorf("%s writes %s whole, but does not claim its content", b.Glyph.Key, file)
+			return fmt.Errorf("%s writes %s whole, but does not claim its content: set Claims.Writes in the kind's traits.go", b.Glyph.Key, file)
 		}
 	}
 	return nil

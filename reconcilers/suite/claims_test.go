@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/e2e/steady"
-	"golem/reconcilers/internal/claims"
+	"golem/internal/traits"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -27,18 +27,29 @@ func (e editorWriter) Enact(ctx context.Context, w *port.World, store port.Store
 	return e.editorChoice.Enact(ctx, w, store, c)
 }
 
-func TestAKindThatWritesFilesMustStateItsClaims(t *testing.T) {
+func writesEditorFile(*scrolls.Glyph) []string { return []string{editorFile} }
+
+func declareWriter(name string, claims traits.Claims) *port.Kind {
+	kind := *editorKind
+	kind.Name, kind.Writes = name, writesEditorFile
+	return traits.Declare(traits.Traits{Kind: &kind, Claims: claims}).Kind
+}
+
+// writers maps each kind to the law's error.
+var writers = map[*port.Kind]string{
+	declareWriter("unclaiming", traits.Claims{None: "a wrong reason"}):                            "does not claim its content",
+	declareWriter("partial", traits.Claims{Writes: func(*scrolls.Glyph) []string { return nil }}): "does not claim its content",
+	declareWriter("stated", traits.Claims{Writes: writesEditorFile}):                              "",
+}
+
+func TestAKindMustClaimTheFilesThatItWritesWhole(t *testing.T) {
 	t.Cleanup(steady.Cases(2, 2))
-	writes := func(*scrolls.Glyph) []string { return []string{editorFile} }
-	claims.Register("partial", claims.Rule{Writes: func(*scrolls.Glyph) []string { return nil }})
-	claims.Register("stated", claims.Rule{Writes: writes})
-	for name, want := range map[string]string{"silent": "states no claims", "partial": "does not claim its content", "stated": ""} {
-		kind := *editorKind
-		kind.Name, kind.Writes = name, writes
+	for kind, want := range writers {
+		name := kind.Name
 		s := editorChoice{}.subject()
-		s.Reconciler, s.Samples[name] = single.New[string](&kind, editorWriter{}), s.Samples["editor"]
+		s.Reconciler, s.Samples[name] = single.New[string](kind, editorWriter{}), s.Samples["editor"]
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
-			b := New(t, s, &kind)
+			b := New(t, s, kind)
 			defer b.Close()
 			if err := checkClaims(b); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 				t.Fatalf("the law returns %v, want %q", err, want)

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 
 	"golem/commands/internal/sandbox"
+	"golem/internal/traits"
 	"golem/internal/triggers"
 	"golem/reconcilers/checks"
 	"golem/scrolls"
@@ -28,36 +28,6 @@ const (
 	needsTrigger   = "a skipped glyph triggers the command"
 	isMonitor      = "a monitor check watches a real host"
 )
-
-// A treatment says how a test handles the glyphs of one kind. The zero value applies them as on a real host.
-type treatment struct {
-	skipReason string // set if a container cannot hold the kind
-	isServer   bool   // it runs containers, on which later glyphs and checks may depend
-	isClient   bool   // it runs a program that may talk to a container
-}
-
-// treatments has every kind. A test fails for a new kind until somebody has decided whether a container can hold it.
-var treatments = sync.OnceValue(func() map[string]treatment {
-	return map[string]treatment{
-		"access": {}, "apt": {}, "archive": {}, "dataset": {}, "debconf": {}, "directory": {}, "entry": {}, "file": {}, "git": {}, "group": {},
-		"hostname": {}, "line": {}, "link": {}, "locale": {}, "region": {}, "repository": {}, "service": {}, "user": {},
-
-		"command":       {isClient: true},
-		"database":      {isClient: true},
-		"database_user": {isClient: true},
-		"process":       {isClient: true},
-
-		"compose":   {skipReason: needsEngine, isServer: true},
-		"container": {skipReason: needsEngine, isServer: true},
-		"network":   {skipReason: needsEngine},
-
-		"fstab":         {skipReason: needsKernel},
-		"kernel_module": {skipReason: needsKernel},
-		"mount":         {skipReason: needsKernel},
-		"swap":          {skipReason: needsKernel},
-		"sysctl":        {skipReason: needsKernel},
-	}
-})
 
 // kernelFiles configure the kernel, the disks or the boot. In a container they never take effect, or they stall the boot.
 var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl|modules-load|modprobe)\.d/.*|default/grub(\.d/.*)?)$`)
@@ -99,14 +69,14 @@ func (s *skipper) record(name, reason string) bool {
 }
 
 func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
-	kind := treatments()[g.Kind]
-	if kind.isServer {
+	treatment := traits.Of(g.Kind).InTest
+	if treatment == traits.RunsContainers {
 		s.incomplete[leaf.Path], s.lacksServer = true, true
 	}
 	switch {
-	case kind.skipReason != "":
-		return kind.skipReason
-	case kernelFiles().MatchString(text(g, "path")):
+	case treatment == traits.RunsContainers || treatment == traits.NeedsEngine:
+		return needsEngine
+	case treatment == traits.NeedsKernel || kernelFiles().MatchString(text(g, "path")):
 		return needsKernel
 	case text(g, "path") == "/etc/machine-id":
 		return bindsJournal
@@ -114,7 +84,7 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return needsMachine
 	case slices.ContainsFunc(s.keys, triggers.OfCommand(g).Covers):
 		return needsTrigger
-	case s.incomplete[leaf.Path] && kind.isClient:
+	case s.incomplete[leaf.Path] && treatment == traits.MayUseContainers:
 		return needsContainer
 	}
 	return ""

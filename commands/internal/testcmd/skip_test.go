@@ -60,19 +60,3 @@ scroll "other" {
 		t.Errorf("%q are left, want %q; skipped: %q", left, want, skipped)
 	}
 }
-
-func TestTheSkippedKindsExist(t *testing.T) {
-	for name := range treatments() {
-		if reconcilers.KindOf(name) == nil {
-			t.Errorf("there is no kind %s", name)
-		}
-	}
-}
-
-func TestEachKindHasADecisionWhetherAContainerHoldsIt(t *testing.T) {
-	for _, kind := range reconcilers.Kinds() {
-		if _, isDecided := treatments()[kind.Name]; !isDecided {
-			t.Errorf("golem test does not know whether a container can hold the kind %s: add it to treatments in skip.go", kind.Name)
-		}
-	}
-}

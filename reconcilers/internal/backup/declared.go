@@ -37,7 +37,7 @@ func readDeclared(ctx context.Context, h *host.Host, journalFile string, all ite
 				d.glyphs[layer.Key] = layer.Glyph
 			}
 		}
-		if err := d.claims.AddRecord(ctx, h, record); err != nil {
+		if err := claims.AddRecord(ctx, d.claims, h, record); err != nil {
 			return d, err
 		}
 	}

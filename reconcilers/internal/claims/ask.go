@@ -6,30 +6,21 @@ import (
 	"path"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// A Set maps paths to their claims. The paths have their symlinks resolved.
-type Set map[string]Claim
-
-// Add merges a claim into the set.
-func (s Set) Add(file string, c Claim) {
-	if c != (Claim{}) {
-		s[file] = s[file].With(c)
-	}
-}
-
-// AddRecord adds the claims of all glyphs on one resource of the journal.
-func (s Set) AddRecord(ctx context.Context, h *host.Host, r *state.Record) error {
+// AddRecord adds the claims of all glyphs on one resource of the journal to a set.
+func AddRecord(ctx context.Context, s Set, h *host.Host, r *state.Record) error {
 	for _, l := range r.Layers {
 		if l.Glyph == nil {
 			continue
 		}
 		s.Add(r.Resource, OfGlyph(l.Glyph))
-		rule := rules[l.Glyph.Kind]
+		rule := traits.Of(l.Glyph.Kind).Claims
 		if rule.Writes != nil {
 			for _, file := range rule.Writes(l.Glyph) {
 				s.Add(file, Whole)
@@ -58,7 +49,7 @@ func Beneath(ctx context.Context, w *port.World, dir string) (Set, error) {
 		if path.IsAbs(r.Resource) && !overlaps {
 			continue
 		}
-		if err := all.AddRecord(ctx, w.Host, r); err != nil {
+		if err := AddRecord(ctx, all, w.Host, r); err != nil {
 			return nil, err
 		}
 	}

@@ -27,7 +27,7 @@
 //   - boot.go starts services with the host, backup.go names their data, and health.go checks them for `golem status`.
 //   - databases.go warns of a database that no backup stops, or that its new image cannot read.
 //   - checkpoint.go decides when to copy the data, which a dataFinder (data.go) locates, also in anonymous volumes
-//     (anonymous.go). hold.go keeps containers stopped while that data moves. claims.go claims the project's files.
+//     (anonymous.go). hold.go keeps containers stopped while that data moves. traits.go claims the project's files.
 //   - released.go takes over from the module of golem 1.2.
 //
 // # Invariants

@@ -6,28 +6,26 @@ import (
 	"fmt"
 	"maps"
 
-	"golem/internal/imageids"
+	"golem/internal/traits"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-func init() { imageids.Readers[Sort] = imageReader{} }
-
-// imageReader implements imageids.Reader for a project.
+// imageReader implements traits.ImageReader for a project.
 type imageReader struct{}
 
-func (imageReader) Stored(stored json.RawMessage) (imageids.IDs, error) {
+func (imageReader) Stored(stored json.RawMessage) (traits.ImageIDs, error) {
 	var p struct{ Services map[string]service }
 	err := json.Unmarshal(stored, &p)
-	ids := imageids.IDs{"": ""} // the printed map names a release, so it keeps this entry of earlier golems
+	ids := traits.ImageIDs{"": ""} // the printed map names a release, so it keeps this entry of earlier golems
 	for name, s := range p.Services {
 		ids[name] = s.first().ImageID
 	}
 	return ids, err
 }
 
-func (imageReader) Shown(fields map[string]any) imageids.IDs {
-	ids := imageids.IDs{}
+func (imageReader) Shown(fields map[string]any) traits.ImageIDs {
+	ids := traits.ImageIDs{}
 	for name, s := range port.Fields(fields["services"]) {
 		ids[name] = port.Str(port.Fields(s), "image_id")
 	}

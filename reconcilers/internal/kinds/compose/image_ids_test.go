@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"golem/internal/imageids"
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/state"
 )
@@ -13,7 +13,7 @@ func TestTheEngineReadsAProjectsImagesFromTheJournalAndThePlan(t *testing.T) {
 	running := func(image string) project {
 		return project{Services: map[string]service{"job": {}, "web": {Containers: []container{{ImageID: image}}}}}
 	}
-	reader, good, bad := imageids.Readers[Sort], running("good"), running("bad")
+	reader, good, bad := traits.OfSort(Sort).Images, running("good"), running("bad")
 	undone, err := reader.Stored(host.Encode(bad))
 	if text := fmt.Sprint(undone); err != nil || text != "map[: job: web:bad]" {
 		t.Fatalf("the journal has the images %s: %v", text, err)
@@ -29,7 +29,7 @@ func TestAnEditOfAnUndeclaredFileNamesARelease(t *testing.T) {
 		return &state.Record{After: host.Encode(project{Copies: map[string]host.Node{"/srv/.env": host.FileNode([]byte(env))}})}
 	}
 	for next, isEdited := range map[string]bool{"A=1": false, "A=2": true} {
-		name, err := imageids.Readers[Sort].EditedFiles(&state.Step{Before: with("A=1"), After: with(next)})
+		name, err := traits.OfSort(Sort).Images.EditedFiles(&state.Step{Before: with("A=1"), After: with(next)})
 		if err != nil || (name != "") != isEdited {
 			t.Errorf("after %s, the release is %q: %v", next, name, err)
 		}

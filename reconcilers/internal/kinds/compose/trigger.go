@@ -20,7 +20,7 @@ import (
 func triggersOf(g *scrolls.Glyph) []port.Trigger {
 	args := argumentsOf(g.Attrs)
 	on := args.restartOn
-	for _, kind := range triggers.ContentKinds {
+	for _, kind := range triggers.KindsWritingContent() {
 		on = append(on, string(scrolls.MakeKey(kind, args.dir))+"/**")
 	}
 	return []port.Trigger{{Action: string(verbRestart), On: on}}
@@ -55,7 +55,7 @@ func (t *turn) rememberForTriggers() {
 // to that file would need a second apply.
 func (t *turn) warnOfLateFiles() {
 	for _, g := range t.w.Glyphs[len(t.w.Above(t.glyph)):] {
-		isRead := slices.Contains(triggers.ContentKinds, g.Kind) && t.To.reads(triggers.PathOf(g.Key))
+		isRead := triggers.WritesContent(g.Kind) && t.To.reads(triggers.PathOf(g.Key))
 		if !isRead || triggers.Of(triggersOf(t.glyph)[0], t.glyph).Covers(g.Key) {
 			continue
 		}

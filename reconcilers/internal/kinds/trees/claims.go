@@ -2,8 +2,8 @@ package trees
 
 import (
 	"cmp"
-	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -43,7 +43,7 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 	}
 	for _, key := range t.w.Claims(path) {
 		g := t.w.InForce(key)
-		if g == nil || !slices.Contains(layerKinds, g.Kind) {
+		if g == nil || !isLayer(g) {
 			own.add(claims{allAttrs, allAttrs}) // glyphs like process and repository control all attributes of their files
 			continue
 		}
@@ -80,8 +80,11 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 	return own, below
 }
 
-// layerKinds are the kinds of glyph that manage a path, or part of a file, directly. Package paths implements them.
-var layerKinds = []string{"file", "directory", "link", "line", "region", "entry", "fstab"}
+// isLayer reports whether a glyph manages a path, or part of a file, directly. Package paths implements those kinds.
+func isLayer(g *scrolls.Glyph) bool {
+	kind := traits.Of(g.Kind).Kind
+	return kind != nil && kind.Sort == port.PathSort
+}
 
 // checkoutAt exempts the files in dir from chown if dir is a git checkout of a user other than the declared owner. git
 // refuses to work in files that another user owns. A checkout without a `user` goes to the owner of its own path.

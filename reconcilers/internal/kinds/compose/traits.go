@@ -4,13 +4,22 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/boot"
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/state"
 )
 
-func init() { claims.Register(Kind.Name, claims.Rule{Files: projectPaths}) }
+var _ = traits.Declare(traits.Traits{
+	Kind:   &Kind,
+	Boot:   boot.Rule{Tree: boot.Refuses, NotBooted: boot.Waits},
+	Claims: traits.Claims{Files: projectPaths},
+	Path:   traits.Path{Change: traits.NoPath},
+	InTest: traits.RunsContainers,
+	Images: imageReader{},
+})
 
 // projectPaths claims the files that golem keeps for a project. A file in a writable mount has only its first content from golem.
 func projectPaths(_ context.Context, _ *host.Host, r *state.Record, _ state.Layer) (claims.Set, error) {

@@ -1,0 +1,74 @@
+package source
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// effectsAtStart lists the code that a file runs before main only for its effect: an init, or a call whose result is dropped.
+func effectsAtStart(file *ast.File) (found []string) {
+	for _, decl := range file.Decls {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			if decl.Recv == nil && decl.Name.Name == "init" {
+				found = append(found, "init")
+			}
+		case *ast.GenDecl:
+			for _, spec := range decl.Specs {
+				v, isValue := spec.(*ast.ValueSpec)
+				if !isValue || v.Type != nil || v.Names[0].Name != "_" { // one with a type asserts an interface
+					continue
+				}
+				if call, isCall := v.Values[0].(*ast.CallExpr); isCall {
+					found = append(found, types.ExprString(call.Fun))
+				}
+			}
+		}
+	}
+	return found
+}
+
+// A table that an init fills is a second description of a kind, whose missing entry nobody notices.
+func TestAKindOnlyDeclaresItsTraitsAtTheStart(t *testing.T) {
+	declarations := 0
+	eachPackage(t, func(p golemPackage) {
+		if !strings.HasPrefix(p.ImportPath, "golem/reconcilers/") && !isTopInternal(p.ImportPath) {
+			return
+		}
+		for _, name := range p.GoFiles {
+			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, effect := range effectsAtStart(file) {
+				if effect == "traits.Declare" && name == "traits.go" {
+					declarations++
+					continue
+				}
+				t.Errorf("%s/%s runs %s at the start: state the decision in the kind's Traits, in its traits.go", p.ImportPath, name, effect)
+			}
+		}
+	})
+	if declarations == 0 {
+		t.Error("no kind declares traits, so this test sees nothing")
+	}
+}
+
+func TestEachEffectAtTheStartIsDetected(t *testing.T) {
+	const code = "package p\nfunc init() {}\nvar _ = boot.Register(k)\nvar _ port.Firer = (*turn)(nil)\nvar r = single.New(k)"
+	file, err := parser.ParseFile(token.NewFileSet(), "", code, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := effectsAtStart(file); !slices.Equal(got, []string{"init", "boot.Register"}) {
+		t.Errorf("found %q", got)
+	}
+}
+
+func isTopInternal(pkg string) bool { return strings.HasPrefix(pkg, "golem/internal/") }

@@ -1,0 +1,50 @@
+package traits
+
+import (
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Change is the way in which a glyph changes the path that its key begins with.
+type Change int
+
+// The key of a kind without a Change counts like that of ChangesOtherwise.
+const (
+	// NoPath means that the key names no path, even if it begins with a slash.
+	NoPath Change = iota + 1
+	// WritesFile means that the glyph writes a whole file.
+	WritesFile
+	// WritesLink means that the glyph writes the target of a link.
+	WritesLink
+	// EditsFile means that the glyph changes a part of a file. The key of that file fires for the glyph, too.
+	EditsFile
+	// WritesTree means that the glyph writes files anywhere beneath the path.
+	WritesTree
+	// ChangesOtherwise covers all other changes, like those of a directory, an ACL or a mount.
+	ChangesOtherwise
+)
+
+// A Path relates a kind's glyphs to the paths in triggers (ADR 0168).
+type Path struct {
+	Change Change
+	// File, if set, is the path that every glyph changes, whatever its key says.
+	File string
+	// ReachesDown, if set, reports whether a glyph may change paths beneath its own. attrs is nil if only the key is known.
+	// WritesTree needs none.
+	ReachesDown func(key scrolls.Key, attrs scrolls.Attrs) bool
+	// Changed, if set, lists the real paths that a step changes. Without that list, each step changes all of the glyph's tree.
+	Changed func(s *state.Step) (paths []string, isKnown bool)
+}
+
+// HasTree reports whether a glyph may change paths beneath its own. attrs is nil if only the key is known.
+func (p Path) HasTree(key scrolls.Key, attrs scrolls.Attrs) bool {
+	return p.Change == WritesTree || (p.ReachesDown != nil && p.ReachesDown(key, attrs))
+}
+
+// ChangedBy calls Changed, if the kind has it.
+func (p Path) ChangedBy(s *state.Step) (paths []string, isKnown bool) {
+	if p.Changed == nil {
+		return nil, false
+	}
+	return p.Changed(s)
+}

@@ -1,8 +1,0 @@
-package containers
-
-import "golem/internal/boot"
-
-func init() {
-	boot.Register(Kind.Name, boot.Rule{Tree: boot.Refuses, NotBooted: boot.Waits})
-	boot.Register(NetworkKind.Name, boot.Rule{Tree: boot.Refuses, NotBooted: boot.Waits})
-}

@@ -1,0 +1,23 @@
+package containers
+
+import (
+	"golem/internal/boot"
+	"golem/internal/traits"
+)
+
+var _ = traits.Declare(traits.Traits{
+	Kind:   &Kind,
+	Boot:   boot.Rule{Tree: boot.Refuses, NotBooted: boot.Waits},
+	Claims: traits.Claims{None: "the files belong to the programs that golem runs"},
+	Path:   traits.Path{Change: traits.NoPath},
+	InTest: traits.RunsContainers,
+	Images: imageReader{},
+})
+
+var _ = traits.Declare(traits.Traits{
+	Kind:   &NetworkKind,
+	Boot:   boot.Rule{Tree: boot.Refuses, NotBooted: boot.Waits},
+	Claims: traits.Claims{None: "the files belong to the programs that golem runs"},
+	Path:   traits.Path{Change: traits.NoPath},
+	InTest: traits.NeedsEngine,
+})

@@ -1,7 +1,0 @@
-package hostname
-
-import "golem/internal/boot"
-
-func init() {
-	boot.Register(Kind.Name, boot.Rule{Tree: boot.WritesFiles, NotBooted: boot.WritesFiles})
-}

@@ -1,0 +1,35 @@
+package processes
+
+import (
+	"maps"
+	"slices"
+
+	"golem/internal/boot"
+	"golem/internal/traits"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+var _ = traits.Declare(traits.Traits{
+	Kind:   &Kind,
+	Boot:   boot.Rule{Tree: boot.StartsLater, NotBooted: boot.StartsLater, Starts: asksForStart},
+	Claims: traits.Claims{Writes: writtenFiles},
+	Path:   traits.Path{Change: traits.NoPath},
+	InTest: traits.MayUseContainers,
+	Units:  runningUnits,
+})
+
+func asksForStart(g *scrolls.Glyph) bool {
+	return g.Attrs["state"] != "stopped" && !port.Absent(g.Attrs)
+}
+
+// runningUnits lists a process's service, and its timer if it has a schedule.
+func runningUnits(name string, a scrolls.Attrs) []string {
+	if a["schedule"] != nil {
+		return []string{port.ServiceOf(name), timerOf(name)}
+	}
+	return []string{port.ServiceOf(name)}
+}
+
+// writtenFiles lists a process's units, its environment file and its bundle.
+func writtenFiles(g *scrolls.Glyph) []string { return slices.Collect(maps.Keys(planOf(g).paths)) }
