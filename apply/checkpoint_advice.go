@@ -81,7 +81,7 @@ func (h checkpointHistory) hasCodeElsewhere(c *reconcilers.Checkpoint) bool {
 			watch = triggers.OfCommand(d.Glyphs[at])
 		}
 	}
-	return slices.ContainsFunc(others, func(g *scrolls.Glyph) bool { return watch.Covers(g.Key) })
+	return slices.ContainsFunc(others, watch.CoversGlyph)
 }
 
 // describeWayBack returns a sentence with the result of commandFor, or "" for no checkpoints.

@@ -56,7 +56,7 @@ func versionOfMigration(h *host.Host, p *plan.Plan, scroll *scrolls.Scroll, g *s
 	watch.On = slices.Concat(watch.On, files)
 	sum := sha256.New()
 	for _, other := range scroll.Glyphs() {
-		if other.Key == g.Key || watch.Covers(other.Key) {
+		if other.Key == g.Key || watch.Covers(other.Key) || triggers.OfCommand(g).CoversGlyph(other) {
 			fmt.Fprintln(sum, other.Key, reconcilers.CID(other))
 			files = slices.DeleteFunc(files, func(file string) bool { return writesFile(other, file) })
 		}

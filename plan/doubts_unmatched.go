@@ -21,7 +21,8 @@ import (
 // knownKeys holds the keys that a trigger can watch.
 type knownKeys struct {
 	declared  []scrolls.Key
-	all       []scrolls.Key // the declared keys, and those that any scroll has applied
+	all       []scrolls.Key    // the declared keys, and those that any scroll has applied
+	glyphs    []*scrolls.Glyph // of the keys in all, except the held ones
 	spellings map[string]bool
 	paths     map[string]bool // the paths of all keys, and the directories above them
 	patterns  port.Trigger    // matches the keys that declared patterns may expand to
@@ -32,6 +33,7 @@ func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 	k := &knownKeys{spellings: map[string]bool{}, paths: map[string]bool{}, skipped: s.Skipped}
 	for _, leaf := range s.Leaves {
 		k.declared = append(k.declared, leaf.Held...)
+		k.glyphs = append(k.glyphs, leaf.Glyphs...)
 		for _, g := range leaf.Glyphs {
 			k.declared = append(k.declared, g.Key)
 		}
@@ -44,6 +46,9 @@ func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 	}
 	for i := range applied {
 		k.add(applied[i].Key)
+		if g := applied[i].Glyph; g != nil {
+			k.glyphs = append(k.glyphs, g)
+		}
 		if applied[i].Sort == port.PathSort {
 			k.addPath(applied[i].Resource)
 		}
@@ -114,7 +119,8 @@ func (k *knownKeys) whyPathIsUnmatched(t declaredTrigger, watched string) string
 		}
 		return watch.Covers(scrolls.MakeKey(s.Kind, s.Name))
 	}
-	isTouched := k.paths[watched] || slices.ContainsFunc(k.all, watch.Covers)
+	writesThere := func(g *scrolls.Glyph) bool { return g.Key != t.glyph.Key && watch.CoversGlyph(g) }
+	isTouched := k.paths[watched] || slices.ContainsFunc(k.all, watch.Covers) || slices.ContainsFunc(k.glyphs, writesThere)
 	if isTouched || slices.ContainsFunc(k.patterns.On, mayExpandToIt) || slices.ContainsFunc(k.skipped, maySkipIt) {
 		return ""
 	}

@@ -140,9 +140,9 @@ func (pl *planner) forgottenTriggers() (all []Trigger) {
 				continue
 			}
 			for _, t := range reconcilers.Triggers(part.New) {
-				loaded := port.Trigger{Action: t.Action}
+				watch, loaded := triggers.Of(t, part.New), port.Trigger{Action: t.Action}
 				for _, a := range pl.plan.oldApplied {
-					if a.Step < s.ID && triggers.Of(t, part.New).CoversFile(a.Glyph.Key, a.Resource) {
+					if a.Step < s.ID && (watch.CoversFile(a.Glyph.Key, a.Resource) || watch.CoversGlyph(a.Glyph)) {
 						loaded.On = append(loaded.On, string(a.Glyph.Key))
 					}
 				}

@@ -47,3 +47,30 @@ process "shop" {
 		t.Errorf("another scroll has the key, and the plan warns:\n%s", plan)
 	}
 }
+
+func TestAPathFiresWhenTheUnitOfAProcessChanges(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	declare := func(seconds string) {
+		m.Declare(`
+process "shop" { command = ["/bin/sleep", "` + seconds + `"] }
+command "note" {
+  run          = ["sh", "-c", "grep -o '9[0-9]*' /etc/systemd/system/shop.service >>/srv/notes"]
+  triggered_by = ["/etc/systemd/system"]
+}`)
+	}
+	declare("9001")
+	if plan := m.Plan(); strings.Contains(plan, "never fires") {
+		t.Errorf("the plan warns:\n%s", plan)
+	}
+	m.Apply()
+	declare("9002")
+	harness.Says(t, m.Plan(), "process:shop changes")
+	m.Apply()
+	m.Must("systemctl", "stop", "shop.service")
+	m.Apply() // this repair changes no file
+	m.Golem(0, "rollback", "--auto-approve", "--name", "web", "--to", "1")
+	if got := strings.Join(strings.Fields(m.Must("cat", "/srv/notes")), " "); got != "9001 9002 9001" {
+		t.Errorf("the command has seen %s", got)
+	}
+}

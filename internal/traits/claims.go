@@ -13,7 +13,7 @@ import (
 type Claims struct {
 	// Resource returns a glyph's claim on its resource, which is a path.
 	Resource func(g *scrolls.Glyph) Claim
-	// Writes lists the other files that a glyph writes whole, like port.Kind.Writes.
+	// Writes lists the other files that a glyph writes whole, like port.Kind.Writes. Their paths fire triggers.
 	Writes func(g *scrolls.Glyph) []string
 	// Files returns the claims that only the journal or the host knows, like those on an archive's files.
 	Files func(ctx context.Context, h *host.Host, r *state.Record, l state.Layer) (ClaimSet, error)

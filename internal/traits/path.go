@@ -1,6 +1,10 @@
 package traits
 
 import (
+	"encoding/json"
+	"slices"
+
+	"golem/reconcilers/host"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -32,7 +36,8 @@ type Path struct {
 	// ReachesDown, if set, reports whether a glyph may change paths beneath its own. attrs is nil if only the key is known.
 	// WritesTree needs none.
 	ReachesDown func(key scrolls.Key, attrs scrolls.Attrs) bool
-	// Changed, if set, lists the real paths that a step changes. Without that list, each step changes all of the glyph's tree.
+	// Changed, if set, lists the real paths that a step changes. Without that list, each step changes all of the glyph's tree,
+	// and all files of Claims.Writes. CompareStates makes such a function.
 	Changed func(s *state.Step) (paths []string, isKnown bool)
 }
 
@@ -47,4 +52,31 @@ func (p Path) ChangedBy(s *state.Step) (paths []string, isKnown bool) {
 		return nil, false
 	}
 	return p.Changed(s)
+}
+
+// CompareStates returns a Path.Changed for a kind of package single, whose state has the type S. files returns the nodes in a
+// state by their paths, and may leave out the absent ones. A path has changed if its content has.
+func CompareStates[S any](files func(resource string, s S) map[string]host.Node) func(*state.Step) ([]string, bool) {
+	return func(s *state.Step) (paths []string, isKnown bool) {
+		var from, to S
+		if json.Unmarshal(s.Inverse, &from) != nil || json.Unmarshal(s.Expect, &to) != nil {
+			return nil, false
+		}
+		before, after := files(s.Resource, from), files(s.Resource, to)
+		for _, nodes := range []map[string]host.Node{before, after} {
+			for file := range nodes {
+				if !orNothing(before[file]).SameContent(orNothing(after[file])) {
+					paths = append(paths, file)
+				}
+			}
+		}
+		return slices.Compact(slices.Sorted(slices.Values(paths))), true
+	}
+}
+
+func orNothing(n host.Node) host.Node {
+	if n.Type == "" {
+		return host.Nothing()
+	}
+	return n
 }

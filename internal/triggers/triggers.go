@@ -32,6 +32,11 @@ func (w Watch) Covers(key scrolls.Key) bool {
 	return w.coversKey(key) || w.coversPath(PathOf(key)) || (hasTree(key) && w.looksInto(PathOf(key)))
 }
 
+// CoversGlyph is Covers for a whole glyph, which also tells the files that its kind writes, like the unit of a process.
+func (w Watch) CoversGlyph(g *scrolls.Glyph) bool {
+	return w.Covers(g.Key) || len(w.watchedFilesOf(g)) > 0
+}
+
 // CoversFile is Covers for a glyph that changes the given file, which links may have led to.
 func (w Watch) CoversFile(key scrolls.Key, file string) bool {
 	return w.Covers(key) || (PathOf(key) != "" && w.coversPath(file))
@@ -42,7 +47,7 @@ func (w Watch) IsFiredBy(s *state.Step, part state.StepGlyph) bool {
 	if !part.Changed || part.Unnoticed {
 		return false
 	}
-	if w.coversKey(part.Key) {
+	if w.coversKey(part.Key) || w.coversWrittenFile(s, part) {
 		return true
 	}
 	declared := PathOf(part.Key)
@@ -63,6 +68,33 @@ func (w Watch) IsFiredBy(s *state.Step, part state.StepGlyph) bool {
 	return !isKnown || slices.ContainsFunc(changed, func(p string) bool {
 		return w.coversPath(p) || w.coversPath(declared+strings.TrimPrefix(p, s.Resource))
 	})
+}
+
+// coversWrittenFile reports whether a step changes a watched file that a glyph's kind claims.
+func (w Watch) coversWrittenFile(s *state.Step, part state.StepGlyph) bool {
+	watched := slices.Concat(w.watchedFilesOf(part.Old), w.watchedFilesOf(part.New))
+	if len(watched) == 0 {
+		return false
+	}
+	changed, isKnown := traits.Of(part.Key.Kind()).Path.ChangedBy(s)
+	return !isKnown || slices.ContainsFunc(watched, func(file string) bool { return slices.Contains(changed, file) })
+}
+
+// watchedFilesOf returns the files of a glyph's traits.Claims.Writes that the trigger's paths cover. g may be nil.
+func (w Watch) watchedFilesOf(g *scrolls.Glyph) (watched []string) {
+	if g == nil || !slices.ContainsFunc(w.On, IsPath) {
+		return nil
+	}
+	writes := traits.Of(g.Kind).Claims.Writes
+	if writes == nil {
+		return nil
+	}
+	for _, file := range writes(g) {
+		if w.coversPath(file) {
+			watched = append(watched, file)
+		}
+	}
+	return watched
 }
 
 // coversKey reports whether the trigger names a key, or the file in which that key is an edit.

@@ -6,6 +6,7 @@ import (
 
 	"golem/internal/boot"
 	"golem/internal/traits"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -14,7 +15,7 @@ var _ = traits.Declare(traits.Traits{
 	Kind:   &Kind,
 	Boot:   boot.Rule{Tree: boot.StartsLater, NotBooted: boot.StartsLater, Starts: asksForStart},
 	Claims: traits.Claims{Writes: writtenFiles},
-	Path:   traits.Path{Change: traits.NoPath},
+	Path:   traits.Path{Change: traits.NoPath, Changed: traits.CompareStates(filesIn)},
 	InTest: traits.MayUseContainers,
 	Units:  runningUnits,
 })
@@ -32,4 +33,17 @@ func runningUnits(name string, a scrolls.Attrs) []string {
 }
 
 // writtenFiles lists a process's units, its environment file and its bundle.
-func writtenFiles(g *scrolls.Glyph) []string { return slices.Collect(maps.Keys(planOf(g).paths)) }
+func writtenFiles(g *scrolls.Glyph) []string {
+	if len(argumentsOf(g.Attrs).command) == 0 { // golem validate may not know the command
+		return nil
+	}
+	return slices.Collect(maps.Keys(planOf(g).paths))
+}
+
+func filesIn(_ string, s State) map[string]host.Node {
+	nodes := map[string]host.Node{}
+	for _, p := range s.Paths {
+		nodes[p.Path] = p.Node
+	}
+	return nodes
+}

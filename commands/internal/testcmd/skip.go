@@ -35,9 +35,9 @@ var kernelFiles = pattern.Of(`^/etc/(fstab|crypttab|modules|sysctl\.conf|(sysctl
 // A skipper removes glyphs and checks from a scroll, leaf by leaf.
 type skipper struct {
 	skipped     []skipped
-	keys        []scrolls.Key   // of the skipped glyphs
-	incomplete  map[string]bool // the leaves that lack a container, or need such a leaf
-	lacksServer bool            // a container was skipped, so any later check of a port may be meant for it
+	glyphs      []*scrolls.Glyph // the skipped ones
+	incomplete  map[string]bool  // the leaves that lack a container, or need such a leaf
+	lacksServer bool             // a container was skipped, so any later check of a port may be meant for it
 }
 
 // removeUnsupported removes the glyphs that a container cannot hold, the programs and checks that may depend on a skipped
@@ -49,7 +49,7 @@ func removeUnsupported(scroll *scrolls.Scroll) []skipped {
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool {
 			isSkipped := s.record(g.Key.Typed(), s.whySkipGlyph(leaf, g))
 			if isSkipped {
-				s.keys = append(s.keys, g.Key)
+				s.glyphs = append(s.glyphs, g)
 			}
 			return isSkipped
 		})
@@ -82,7 +82,7 @@ func (s *skipper) whySkipGlyph(leaf *scrolls.Leaf, g *scrolls.Glyph) string {
 		return bindsJournal
 	case g.Kind == "service" && isUnavailable(g.Key.Parts()[0]):
 		return needsMachine
-	case slices.ContainsFunc(s.keys, triggers.OfCommand(g).Covers):
+	case slices.ContainsFunc(s.glyphs, triggers.OfCommand(g).CoversGlyph):
 		return needsTrigger
 	case s.incomplete[leaf.Path] && treatment == traits.MayUseContainers:
 		return needsContainer
