@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/internal/sharedmigration"
+	"golem/internal/migrating"
 	"golem/internal/triggers"
 	"golem/plan"
 	"golem/reconcilers"
@@ -128,7 +128,7 @@ type migrationLog struct {
 // run is port.World.Migrate.
 func (l migrationLog) run(g *scrolls.Glyph, run func() error) (ran bool, err error) {
 	e := l.e
-	if !sharedmigration.Is(g) {
+	if !migrating.IsMigration(g) {
 		return true, run()
 	}
 	if l.x.isRefiring {
@@ -209,10 +209,31 @@ func (e *engine) migrationsAfterRun(open []openMigration) []openMigration {
 	})
 }
 
+// leavesOfMigrations maps each migration that a plan runs, as a change or by a trigger, to the first leaf that runs it.
+func leavesOfMigrations(p *plan.Plan) map[scrolls.Key]string {
+	leaves := map[scrolls.Key]string{}
+	add := func(g *scrolls.Glyph, leaf string) {
+		if _, isListed := leaves[g.Key]; !isListed && migrating.IsMigration(g) {
+			leaves[g.Key] = leaf
+		}
+	}
+	for _, leaf := range p.Leaves {
+		for _, t := range leaf.Turns {
+			if t.Acts && len(t.Set) > 0 {
+				add(t.Set[0], leaf.Path)
+			}
+		}
+	}
+	for _, due := range p.Due {
+		add(due.Glyph, due.Leaf)
+	}
+	return leaves
+}
+
 // holdOpenMigrations returns an error for each leaf that an unattended run must leave out, because it would repeat a
 // migration that was cut off. For a run that a person approves, it adds a warning to the plan instead.
 func (pl *planner) holdOpenMigrations() (map[string]error, error) {
-	planned := sharedmigration.In(pl.plan)
+	planned := leavesOfMigrations(pl.plan)
 	isUndo := pl.Back != nil || pl.Scroll == nil
 	if len(planned) == 0 || pl.Again || isUndo {
 		return nil, nil
@@ -223,9 +244,9 @@ func (pl *planner) holdOpenMigrations() (map[string]error, error) {
 	}
 	held := map[string]error{}
 	for _, open := range log.Migrations {
-		i := slices.IndexFunc(planned, func(m sharedmigration.Migration) bool { return m.Key == open.Key })
+		leaf, isPlanned := planned[open.Key]
 		g := pl.plan.InForce(open.Key)
-		if i < 0 || g == nil || !open.repeats(pl.plan, versionOfMigration(pl.Host, pl.plan, pl.Scroll, g)) {
+		if !isPlanned || g == nil || !open.repeats(pl.plan, versionOfMigration(pl.Host, pl.plan, pl.Scroll, g)) {
 			continue
 		}
 		bar, err := pl.blockOpenMigration(open)
@@ -233,7 +254,7 @@ func (pl *planner) holdOpenMigrations() (map[string]error, error) {
 			return nil, err
 		}
 		if pl.Unattended || pl.NoRepeat {
-			held[planned[i].Leaf] = &stepError{open.Key, bar}
+			held[leaf] = &stepError{open.Key, bar}
 			continue
 		}
 		pl.warn(port.Warning{Key: open.Key, Message: port.Sentence(bar) + " This plan runs it again: check the data first."})

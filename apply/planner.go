@@ -10,7 +10,7 @@ import (
 
 	"golem/internal/addresses"
 	"golem/internal/firstboot"
-	"golem/internal/sharedmigration"
+	"golem/internal/migrating"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
@@ -330,7 +330,7 @@ func (pl *planner) compareSaved(planErr error) error {
 		if pl.saved.hasNewRevision { // the journal's differences are already listed
 			compare = plan.MovedOnHost
 		}
-		stale = append(stale, compare(sharedmigration.Excuse(pl.Host, pl.Saved.Prints, prints), prints)...)
+		stale = append(stale, compare(migrating.Excuse(pl.Host, pl.Saved.Prints, prints), prints)...)
 	} else if wrong, ok := errors.AsType[*scrolls.Diagnostics](planErr); ok { // these errors are new since the plan was saved
 		for _, one := range wrong.Told() {
 			stale = append(stale, "it no longer works: "+one.Detail)

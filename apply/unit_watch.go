@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"golem/internal/due"
-	"golem/internal/services"
+	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -30,7 +30,7 @@ type unitWatch struct {
 // beginUnitWatch lets the leaf continue while its started units are watched. A leaf with on_exhaust = "keep" waits for
 // each unit instead, because changes made after a failing unit would be kept.
 func (x *executor) beginUnitWatch(policy scrolls.Policy) {
-	*services.PendingStops(x.world.Host) = nil // left by a leaf that failed
+	runstate.Of(x.world.Host).PendingStops = nil // left by a leaf that failed
 	if policy.OnExhaust != "keep" {
 		x.world.Started, x.watch = &port.StartedUnits{}, unitWatch{}
 	}
@@ -149,12 +149,12 @@ func onlyWritesOrStops(batch []*port.Turn) bool {
 
 // awaitStops watches together that the units which the leaf has stopped stay down.
 func (x *executor) awaitStops(ctx context.Context, leaf string) error {
-	pending := services.PendingStops(x.world.Host)
-	stops := *pending
+	run := runstate.Of(x.world.Host)
+	stops := run.PendingStops
 	if len(stops) == 0 {
 		return nil
 	}
-	*pending = nil
+	run.PendingStops = nil
 	var units []string
 	for _, stop := range stops {
 		units = append(units, stop.Unit)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -34,13 +35,13 @@ func glyphsBeside(applied []state.Applied, key scrolls.Key) (glyphs []*scrolls.G
 // announceData tells the kinds whose data a rollback restores. It also shows an upgrade the applied glyphs, with their
 // argument checkpoint, since an upgrade chooses its packages before the plan has located any glyph.
 func (in Input) announceData() {
-	moves := migrating.Moves{}
+	moves := map[scrolls.Key]string{}
 	if in.Back != nil && in.Back.Move != nil {
 		for _, c := range in.Back.Move.Sources {
 			moves[c.Key] = c.Version
 		}
 	}
-	migrating.SetMoves(in.World.Host, moves)
+	runstate.Of(in.World.Host).MovedData = moves
 	if in.Lineage == port.UpgradeLineage {
 		in.World.InForce = func(key scrolls.Key) *scrolls.Glyph {
 			if a, isApplied := in.Snapshot.InForce(key); isApplied {

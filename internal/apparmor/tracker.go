@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/runstate"
 	"golem/internal/unanswered"
 	"golem/reconcilers/host"
 )
@@ -16,43 +17,32 @@ import (
 // A Tracker knows the profile files of a host from earlier looks. So it notices a removed file, whichever kind or program removed it.
 type Tracker struct {
 	host  *host.Host
-	files map[string]profileFile // by path; nil before the first look
-	// foreign has the profiles that were loaded without a file at the first look, like Docker's. golem never unloads them.
-	foreign map[string]bool
-	// wasLoaded tells of each profile whose file has gone whether the kernel had the profile then.
-	wasLoaded map[string]bool
-	unloaded  []string
-}
-
-type profileFile struct {
-	modified time.Time
-	size     int64
-	names    []string
+	known *runstate.Profiles
 }
 
 // Of returns the host's Tracker.
 func Of(h *host.Host) *Tracker {
-	return host.Remember(&h.Cache, "AppArmor's profiles", func() *Tracker { return &Tracker{host: h, wasLoaded: map[string]bool{}} })
+	return &Tracker{host: h, known: &runstate.Of(h).Profiles}
 }
 
 // scan returns the present profile files. It reads only those that have changed since the last look.
-func (t *Tracker) scan() (map[string]profileFile, error) {
+func (t *Tracker) scan() (map[string]runstate.ProfileFile, error) {
 	entries, err := os.ReadDir(path.Join(t.host.Root, Dir))
 	if err != nil && !host.NoDir(err) {
 		return nil, fmt.Errorf("list AppArmor's profiles: %w", err)
 	}
-	files := map[string]profileFile{}
+	files := map[string]runstate.ProfileFile{}
 	for _, entry := range entries {
 		file := path.Join(Dir, entry.Name())
 		info, err := os.Stat(path.Join(t.host.Root, file))
 		if err != nil || !info.Mode().IsRegular() || !IsProfileFile(file) { // a link may lead nowhere
 			continue
 		}
-		known, isKnown := t.files[file]
-		if !isKnown || !known.modified.Equal(info.ModTime()) || known.size != info.Size() {
-			known = profileFile{info.ModTime(), info.Size(), namesIn(t.host, file)}
+		last, isKnown := t.known.Files[file]
+		if !isKnown || !last.Modified.Equal(info.ModTime()) || last.Size != info.Size() {
+			last = runstate.ProfileFile{Modified: info.ModTime(), Size: info.Size(), Names: namesIn(t.host, file)}
 		}
-		files[file] = known
+		files[file] = last
 	}
 	return files, nil
 }
@@ -67,17 +57,17 @@ func (t *Tracker) Look() error {
 	if err != nil {
 		return err
 	}
-	if t.files == nil {
-		t.files, t.foreign = map[string]profileFile{}, loaded
-		maps.DeleteFunc(t.foreign, func(name string, _ bool) bool { return defines(now, name) })
+	if t.known.Files == nil {
+		t.known.Files, t.known.Foreign, t.known.WasLoaded = map[string]runstate.ProfileFile{}, loaded, map[string]bool{}
+		maps.DeleteFunc(t.known.Foreign, func(name string, _ bool) bool { return defines(now, name) })
 	}
-	maps.Copy(t.files, now)
+	maps.Copy(t.known.Files, now)
 	return nil
 }
 
-func defines(files map[string]profileFile, name string) bool {
+func defines(files map[string]runstate.ProfileFile, name string) bool {
 	for _, f := range files {
-		if slices.Contains(f.names, name) {
+		if slices.Contains(f.Names, name) {
 			return true
 		}
 	}
@@ -87,7 +77,7 @@ func defines(files map[string]profileFile, name string) bool {
 // Sync unloads the profiles whose files have gone since the last look, and loads those whose files have come back.
 // If the kernel refuses that, the report says so.
 func (t *Tracker) Sync(ctx context.Context, timeout time.Duration) error {
-	if t.files == nil {
+	if t.known.Files == nil {
 		return nil
 	}
 	now, err := t.scan()
@@ -95,29 +85,29 @@ func (t *Tracker) Sync(ctx context.Context, timeout time.Duration) error {
 		return err
 	}
 	loaded := loadedNames(t.host)
-	for _, file := range slices.Sorted(maps.Keys(t.files)) {
+	for _, file := range slices.Sorted(maps.Keys(t.known.Files)) {
 		if _, exists := now[file]; exists {
 			continue
 		}
-		for _, name := range t.files[file].names {
-			t.wasLoaded[name] = loaded[name]
-			if loaded[name] && !t.foreign[name] && !defines(now, name) {
+		for _, name := range t.known.Files[file].Names {
+			t.known.WasLoaded[name] = loaded[name]
+			if loaded[name] && !t.known.Foreign[name] && !defines(now, name) {
 				t.unload(name, file)
 				delete(loaded, name)
 			}
 		}
 	}
 	mustReturn := func(name string) bool {
-		wasLoaded, isKnown := t.wasLoaded[name]
+		wasLoaded, isKnown := t.known.WasLoaded[name]
 		mayHaveBeenLoaded := !isKnown && unanswered.IsInUndo(ctx)
 		return !loaded[name] && (wasLoaded || mayHaveBeenLoaded)
 	}
 	for _, file := range slices.Sorted(maps.Keys(now)) {
-		if _, existed := t.files[file]; !existed && slices.ContainsFunc(now[file].names, mustReturn) {
+		if _, existed := t.known.Files[file]; !existed && slices.ContainsFunc(now[file].Names, mustReturn) {
 			Load(ctx, t.host, timeout, file)
 		}
 	}
-	t.files = now
+	t.known.Files = now
 	return nil
 }
 
@@ -132,16 +122,16 @@ func (t *Tracker) unload(name, file string) {
 			name, host.Quoted(file), err, name)
 		return
 	}
-	t.unloaded = append(t.unloaded, name)
+	t.known.Unloaded = append(t.known.Unloaded, name)
 }
 
 // Unloaded returns a sentence for each profile that golem has unloaded, and that is not loaded again.
 func (t *Tracker) Unloaded() (sentences []string) {
-	if len(t.unloaded) == 0 {
+	if len(t.known.Unloaded) == 0 {
 		return nil
 	}
 	loaded := loadedNames(t.host)
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.unloaded))) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.known.Unloaded))) {
 		if !loaded[name] {
 			sentences = append(sentences, fmt.Sprintf("golem unloaded the AppArmor profile %s, since its file is gone.", name))
 		}

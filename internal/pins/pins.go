@@ -7,7 +7,6 @@ import (
 	"maps"
 	"sync"
 
-	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
@@ -37,21 +36,8 @@ type Recorder struct {
 	used Set
 }
 
-const cacheKey = "the pins of commits"
-
 // NewRecorder returns a Recorder for a command that must use the given commits.
 func NewRecorder(given Set) *Recorder { return &Recorder{given: given, used: Set{}} }
-
-// Attach makes r the Recorder of a host that has none yet.
-func (r *Recorder) Attach(h *host.Host) {
-	host.Remember(&h.Cache, cacheKey, func() *Recorder { return r })
-}
-
-// On returns the Recorder of a host, or nil.
-func On(h *host.Host) *Recorder {
-	r, _ := h.Cache.Recall(cacheKey).(*Recorder)
-	return r
-}
 
 // Given returns the commit that the command must use for ref, or "". Another host may have chosen it, so check its form.
 func (r *Recorder) Given(ref Ref) string {

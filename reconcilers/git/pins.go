@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"golem/internal/pins"
+	"golem/internal/runstate"
 	"golem/scrolls"
 )
 
 // pinnedCommit returns the commit for a glyph's branch or tag: the one that a run on several hosts has pinned, or else head.
 // head is the commit that the source names now, or "" if the source lacks that branch or tag.
 func (r runner) pinnedCommit(ctx context.Context, g *scrolls.Glyph, source, head string) string {
-	recorder, ref := pins.On(r.w.Host), pins.RefOf(withoutLogin(source), argumentsOf(g.Attrs).version)
+	recorder, ref := runstate.Of(r.w.Host).Pins, pins.RefOf(withoutLogin(source), argumentsOf(g.Attrs).version)
 	commit := recorder.Given(ref)
 	if commit == head || !commitID().MatchString(commit) || r.localSourceLacks(ctx, source, commit) {
 		commit = head

@@ -30,6 +30,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/internal/runstate"
 	"golem/internal/unanswered"
 	"golem/scrolls"
 )
@@ -128,7 +129,11 @@ type Host struct {
 	planned plannedIDs
 
 	unsynced syncState
+
+	runHolder // see runstate.Of
 }
+
+type runHolder = runstate.Holder
 
 // OpenHost opens the file tree at root; "" is "/".
 func OpenHost(root string) (*Host, error) {

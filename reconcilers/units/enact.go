@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"golem/internal/readback"
-	"golem/internal/services"
+	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -244,8 +244,8 @@ func (t *turn) watchStop(ctx context.Context) error {
 		_, err := systemd.StaysDown(ctx, t.w, t.unit.ID)
 		return err
 	}
-	pending := services.PendingStops(t.w.Host)
-	*pending = append(*pending, services.Stop{Key: keyOf(t.Step), Unit: t.unit.ID})
+	run := runstate.Of(t.w.Host)
+	run.PendingStops = append(run.PendingStops, runstate.Stop{Key: keyOf(t.Step), Unit: t.unit.ID})
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -17,7 +18,7 @@ import (
 	"golem/commands/internal/status"
 	"golem/commands/internal/ui"
 	"golem/internal/boot"
-	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -117,7 +118,7 @@ func (env *Env) ReopenHost() error {
 func (env *Env) configureHost() {
 	env.UI.Secrets = &env.Host.Secrets
 	env.Host.Shows.All, env.Host.Shows.Protected = env.UI.Verbose, env.parsed.Bool("show-sensitive")
-	migrating.SetPatterns(env.Host, func() []string {
+	runstate.Of(env.Host).ConvertsData = sync.OnceValue(func() []string {
 		settings, _ := env.HostSettings() // an apply reports a broken golem.hcl, which must not block a rollback
 		return settings.Upgrade.ConvertsData
 	})

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/internal/migrating"
 	"golem/internal/pins"
-	"golem/internal/restores"
-	"golem/internal/sharedmigration"
+	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -55,8 +55,8 @@ func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSourc
 // UseHost passes the commits and migrations of the other hosts on to the plans for h. Call it for each host that the job opens.
 func (j *Job) UseHost(h *host.Host) {
 	j.host = h
-	j.commits.Attach(h)
-	sharedmigration.SetShared(h, j.SharedMigrations)
+	run := runstate.Of(h)
+	run.Pins, run.SharedMigrations = j.commits, j.SharedMigrations
 }
 
 // ErrAwaitingApproval ends a remote run after planning, so that the user can approve all hosts' plans at once.
@@ -106,7 +106,7 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	hasRestored := restores.Watch()
+	hasRestored := migrating.WatchRestores()
 	j.server.golem.Run(ctx, args, j)
 	end()
 	j.Outcome.RestoredDatabase = j.OutcomeID != "" && hasRestored()
@@ -252,7 +252,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 	}
 	moved := []string{"no plan was approved"}
 	if j.ApprovedPlan != nil {
-		moved = plan.Moved(sharedmigration.Excuse(j.host, j.planned.Prints, prints), prints)
+		moved = plan.Moved(migrating.Excuse(j.host, j.planned.Prints, prints), prints)
 	}
 	if j.StopAfterPlan {
 		j.Outcome.IsAsApproved = len(moved) == 0 && IsSamePause(j.planned.Paused, p.Paused)

@@ -2,28 +2,63 @@ package fleet
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
 	"golem/apply"
 	"golem/commands/internal/rollout"
-	"golem/internal/sharedmigration"
+	"golem/internal/migrating"
+	"golem/internal/traits"
 	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
 // This file tells package rollout about the hosts' migrations, and explains its decisions on them (ADR 0195).
 
+// A Migration is a command with `retry = false` and no `undo` that a plan runs.
+type Migration struct {
+	Key  scrolls.Key
+	Leaf string
+	// Run is a hash of the command line, with its input, environment, user and directory.
+	Run string
+	// Record is the Name of the command's plan.Fingerprint.
+	Record string
+}
+
+// migrationsIn lists the migrations that a plan runs, as a change or by a trigger.
+func migrationsIn(p *plan.Plan) (all []Migration) {
+	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
+		if !migrating.IsMigration(g) || slices.ContainsFunc(all, func(m Migration) bool { return m.Key == g.Key }) {
+			return
+		}
+		sum := sha256.Sum256(host.Encode(traits.Of(g.Kind).Migration(g)))
+		all = append(all, Migration{Key: g.Key, Leaf: leaf, Run: fmt.Sprintf("%x", sum[:12]), Record: host.RecordKey(sort, resource)})
+	}
+	for _, leaf := range p.Leaves {
+		for _, t := range leaf.Turns {
+			if t.Acts && len(t.Set) > 0 {
+				add(t.Set[0], leaf.Path, t.Sort, t.Resource)
+			}
+		}
+	}
+	for _, due := range p.Due {
+		add(due.Glyph, due.Leaf, due.Sort, due.Resource)
+	}
+	return all
+}
+
 // A HostMigration is a migration in a host's plan. Its Result is set after the run.
 type HostMigration struct {
-	sharedmigration.Migration
+	Migration
 	Scroll string
 	Result rollout.MigrationResult
 }
 
 // RecordMigrations records the migrations that a plan runs.
 func (j *Job) RecordMigrations(p *plan.Plan) {
-	j.Outcome.Migrations = convertEach(sharedmigration.In(p), func(m sharedmigration.Migration) HostMigration {
+	j.Outcome.Migrations = convertEach(migrationsIn(p), func(m Migration) HostMigration {
 		return HostMigration{Migration: m, Scroll: p.Name}
 	})
 }
@@ -37,7 +72,7 @@ func (j *Job) recordMigrationResults(r *apply.Report) {
 	for _, leaf := range r.Leaves {
 		// A migration that was cut off is left out of the plan. Another host would repeat it on a shared database.
 		if leaf.Outcome == apply.Skipped && len(leaf.Failures) > 0 && leaf.Failures[0].Key != "" {
-			m := sharedmigration.Migration{Key: scrolls.Key(leaf.Failures[0].Key), Leaf: leaf.Leaf}
+			m := Migration{Key: scrolls.Key(leaf.Failures[0].Key), Leaf: leaf.Leaf}
 			j.Outcome.Migrations = append(j.Outcome.Migrations, HostMigration{Migration: m, Scroll: r.Name, Result: rollout.Unfinished})
 		}
 	}
@@ -45,7 +80,7 @@ func (j *Job) recordMigrationResults(r *apply.Report) {
 
 // migrationResult judges a migration by its leaf, since a release that fails its checks must not reach the other hosts either.
 // A rollback goes on unless the migration itself has failed.
-func migrationResult(r *apply.Report, m sharedmigration.Migration) rollout.MigrationResult {
+func migrationResult(r *apply.Report, m Migration) rollout.MigrationResult {
 	outcome := r.Outcome
 	for _, leaf := range r.Leaves {
 		if slices.ContainsFunc(leaf.Failures, func(f apply.Failure) bool { return f.Key == string(m.Key) }) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"golem/commands/internal/rollout"
-	"golem/internal/sharedmigration"
+	"golem/internal/migrating"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -123,8 +123,8 @@ func (f *Fleet) noteWaiting(t *target) {
 }
 
 func migrationsOf(scroll *scrolls.Scroll) (all []HostMigration) {
-	for _, g := range filter(scroll.Glyphs(), sharedmigration.Is) {
-		m := HostMigration{Migration: sharedmigration.Migration{Key: g.Key, Leaf: g.Leaf}, Scroll: scroll.Name}
+	for _, g := range filter(scroll.Glyphs(), migrating.IsMigration) {
+		m := HostMigration{Migration: Migration{Key: g.Key, Leaf: g.Leaf}, Scroll: scroll.Name}
 		m.Run = m.aliases()[0]
 		all = append(all, m)
 	}

@@ -168,7 +168,7 @@ type JobOptions struct {
 	SavePlan      bool   `json:",omitempty"`
 	SavedPlanName string `json:",omitempty"`
 	Sources       string `json:",omitempty"`
-	// Pins has the commits that git checkouts must get. SharedMigrations is for sharedmigration.SetShared.
+	// Pins has the commits that git checkouts must get. SharedMigrations is that of runstate.State.
 	Pins             pins.Set `json:",omitempty"`
 	SharedMigrations []string `json:",omitempty"`
 	// ForwardStdin forwards the local standard input to the command.

@@ -15,7 +15,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
-	"golem/internal/restores"
+	"golem/internal/migrating"
 	"golem/plan"
 	"golem/reconcilers"
 )
@@ -123,7 +123,7 @@ func runProgram(ctx context.Context, env *command.Env, args ...string) error {
 		return reconcilers.Restic(ctx, env.Host, env.Version, append([]string{env.Spec.Name}, args...), env.UI.Stdin, env.UI.Stdout, env.UI.Stderr)
 	}
 	var err error
-	hasRestored := restores.Watch()
+	hasRestored := migrating.WatchRestores()
 	if needsRoom := slices.Contains([]string{"run", "restore", "verify"}, env.Spec.Name); needsRoom {
 		err = withRoom(env, run)
 	} else {

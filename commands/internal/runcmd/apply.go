@@ -23,7 +23,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/internal/command"
-	"golem/internal/restores"
+	"golem/internal/migrating"
 	"golem/plan"
 )
 
@@ -126,7 +126,7 @@ func (opts *runOptions) findSeveral(ctx context.Context, pl *planner) (run *seve
 // applyAndAdvise applies or destroys one scroll, and prints the advice that follows the report.
 func (r *runner) applyAndAdvise(ctx context.Context) error {
 	env, opts := r.env, r.opts
-	hasRestored := restores.Watch()
+	hasRestored := migrating.WatchRestores()
 	err := r.supervise(ctx, r.apply)
 	r.noteLocalApply(err)
 	if r.report != nil && r.report.Ran() && hasRestored() {

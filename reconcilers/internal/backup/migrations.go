@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/restores"
+	"golem/internal/migrating"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/undo/changeset"
@@ -89,7 +89,7 @@ func (s *hostState) markRestoredDatabase(j *job) error {
 	if !j.hasDatabase() {
 		return nil
 	}
-	return s.save(path.Base(restores.MarkFile), randomID())
+	return s.save(path.Base(migrating.RestoreMarkFile), randomID())
 }
 
 // migrateAgain runs `golem restic migrate-again`, which follows a restore on another host. It takes the present release, and

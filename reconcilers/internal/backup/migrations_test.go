@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"golem/internal/restores"
+	"golem/internal/migrating"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/backup/series"
 	"golem/scrolls"
@@ -75,7 +75,7 @@ func TestOnlyTheRestoreOfADatabaseChangesTheMark(t *testing.T) {
 	r.run("run")
 	markAfter := func(item string) string {
 		r.run("restore", "latest", item)
-		mark, _ := os.ReadFile(r.root + restores.MarkFile) // it is missing before the first such restore
+		mark, _ := os.ReadFile(r.root + migrating.RestoreMarkFile) // it is missing before the first such restore
 		return string(mark)
 	}
 	if files, first, second := markAfter("shop"), markAfter("postgresql-shop"), markAfter("postgresql-shop"); files != "" || first == "" || second == first {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/systemd"
@@ -272,7 +272,7 @@ func (c *comparison) judge(ctx context.Context, old string, u *systemd.Unit, wai
 		v.left = max(0, max(upTime, atOnce)-max(age, waited)) // wait even if the scroll requires no uptime, because the next start may crash
 		return v
 	}
-	if slices.Contains(migrating.Services(c.w.Host), id) && u.Running() && countRecentCrashes(ctx, c.w.Host, u) > 0 {
+	if slices.Contains(runstate.Of(c.w.Host).MigratingUnits, id) && u.Running() && countRecentCrashes(ctx, c.w.Host, u) > 0 {
 		return verdict{unit: id, hasLog: true, why: "it crashed in its new version, and systemd started it again, so its migration may be half done"}
 	}
 	if c.watches[id] == nil {

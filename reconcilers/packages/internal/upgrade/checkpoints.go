@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/packages/internal/migration"
@@ -108,7 +108,7 @@ func (k *work) planForData(ctx context.Context, w *port.World) error {
 		}
 	}
 	older, newer := map[string]string{}, map[string]string{}
-	for key, version := range migrating.MovesOn(w.Host) {
+	for key, version := range runstate.Of(w.Host).MovedData {
 		name := strings.Join(key.Parts(), ":")
 		switch installed := db.State(name).InstalledVersion(); {
 		case installed == "":

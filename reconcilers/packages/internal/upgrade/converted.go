@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/undo/changeset"
@@ -60,7 +61,7 @@ func (k *work) announceMigratingServices(h *host.Host) {
 	for _, name := range k.converting {
 		units = append(units, k.units[name]...)
 	}
-	migrating.SetServices(h, units)
+	runstate.Of(h).MigratingUnits = units
 }
 
 // prepareMigrations returns the flags that keep an upgrade from repeating a migration that the data has had.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
 	"golem/reconcilers/packages/internal/apt"
@@ -175,7 +175,7 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 	switch {
 	case *awaitsRecovery(w):
 		k.addMessage("What comes after that shows once it is done: golem recover.")
-	case len(migrating.MovesOn(w.Host)) > 0:
+	case len(runstate.Of(w.Host).MovedData) > 0:
 		err = k.planForData(ctx, w)
 	case !wish.Back:
 		err = k.planUpgrade(ctx, w)

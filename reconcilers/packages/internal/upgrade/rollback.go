@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/internal/migrating"
+	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/restart"
@@ -99,7 +100,7 @@ func (k *work) planRollback(ctx context.Context, w *port.World) error {
 	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings, GRUB: k.undone.GRUB}
 	k.record.Unconfigured = k.undone.Unconfigured
 	data := "Data stays as it is."
-	if len(migrating.MovesOn(w.Host)) > 0 {
+	if len(runstate.Of(w.Host).MovedData) > 0 {
 		data = "Data outside the checkpoints stays as it is."
 	}
 	k.addMessage("This rolls back the upgrade of %s. %s", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"), data)

@@ -1,0 +1,70 @@
+// Package runstate has the values that the commands, the engine and the kinds hand to each other while a host is open (ADR 0221).
+// A value that only saves work belongs in host.Host.Cache instead.
+package runstate
+
+import (
+	"time"
+
+	"golem/internal/pins"
+	"golem/scrolls"
+)
+
+// A State belongs to one host.Host. Its zero value is that of a run which has set nothing. It has no lock: each field is
+// written only while no other goroutine reads it.
+type State struct {
+	// The command sets these fields when it opens the host.
+
+	// ConvertsData, if set, returns the patterns of the packages that the host's golem.hcl names in converts_data.
+	ConvertsData func() []string
+	// Pins has the commits that git checkouts must get. It is nil unless the run is on several hosts.
+	Pins *pins.Recorder
+	// SharedMigrations has the record keys of the approved migrations that other hosts of the run have, too.
+	SharedMigrations []string
+
+	// Each plan sets this field, for itself and for its run.
+
+	// MovedData has the glyphs whose data a rollback restores. For a checkpoint of an upgrade, the value is the package's
+	// version that belongs to the data.
+	MovedData map[scrolls.Key]string
+
+	// The run changes these fields.
+
+	// MigratingUnits names the services whose packages the run has upgraded to a version that may migrate data.
+	MigratingUnits []string
+	// PendingStops has the stops that the running leaf has yet to watch. A reconciler adds one only while World.Started is
+	// set, and otherwise watches the unit itself.
+	PendingStops []Stop
+	// Profiles is for apparmor.Tracker.
+	Profiles Profiles
+}
+
+// A Stop is the stop of a unit that is declared stopped, and that must now stay down.
+type Stop struct {
+	Key  scrolls.Key // the glyph to blame if something starts the unit again
+	Unit string
+}
+
+// Profiles has a host's AppArmor profiles, as earlier looks have found them.
+type Profiles struct {
+	Files map[string]ProfileFile // by path; nil before the first look
+	// Foreign has the profiles that were loaded without a file at the first look, like Docker's. golem never unloads them.
+	Foreign map[string]bool
+	// WasLoaded tells of each profile whose file has gone whether the kernel had the profile then.
+	WasLoaded map[string]bool
+	Unloaded  []string
+}
+
+// A ProfileFile is one version of a file, with the names of the profiles that it defines.
+type ProfileFile struct {
+	Modified time.Time
+	Size     int64
+	Names    []string
+}
+
+// A Holder is embedded in host.Host. It gives that released type a State, but no exported name.
+type Holder struct{ state State }
+
+func (h *Holder) runState() *State { return &h.state }
+
+// Of returns the State of a *host.Host.
+func Of(host interface{ runState() *State }) *State { return host.runState() }
