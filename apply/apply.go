@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"golem/apply/internal/kernellog"
 	"golem/internal/apparmor"
-	"golem/internal/kernellog"
 	"golem/internal/unanswered"
 	"golem/plan"
 	"golem/reconcilers"

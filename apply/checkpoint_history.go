@@ -34,7 +34,7 @@ type checkpointReader interface {
 
 // readCheckpointHistory reads no revisions for a scroll without checkpoints.
 func readCheckpointHistory(journal checkpointReader, on *host.Host, lineage string) (checkpointHistory, error) {
-	all, err := datahistory.ReadAll(journal, on)
+	all, err := datahistory.ReadAll(journal, reconcilers.CheckpointsOn(on))
 	data := datahistory.Find(all, lineage)
 	h := checkpointHistory{revisionList: revisionList{journal, data.Revisions}, journal: journal, data: data, lineage: lineage}
 	h.upgrades = datahistory.Find(all, port.UpgradeLineage)

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"golem/internal/datahistory"
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 )
 
@@ -17,7 +18,7 @@ func (e *engine) sweeper() checkpointSweeper { return checkpointSweeper{&e.Optio
 
 // sweep calls remove with the extra checkpoints as they are now.
 func (s checkpointSweeper) sweep(remove func(*datahistory.Retention) error) {
-	r, err := datahistory.ReadRetention(s.Journal, s.Host)
+	r, err := datahistory.ReadRetention(s.Journal, reconcilers.CheckpointsOn(s.Host))
 	if err == nil {
 		err = remove(r)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"golem/internal/addresses"
+	"golem/apply/internal/addresses"
 	"golem/internal/firstboot"
 	"golem/internal/migrating"
 	"golem/plan"

@@ -100,7 +100,7 @@ func (h checkpointHistory) newMove(back Back) (m *reconcilers.DataMove, note str
 
 // listExtras sets the checkpoints whose room a move may use: all extra ones that the plan neither restores nor recommends.
 func (h checkpointHistory) listExtras(on *host.Host, m *reconcilers.DataMove) error {
-	r, err := datahistory.ReadRetention(h.journal, on)
+	r, err := datahistory.ReadRetention(h.journal, reconcilers.CheckpointsOn(on))
 	needed := slices.Concat(m.Sources, h.otherUpdates(m))
 	m.Extras = slices.DeleteFunc(r.Extras, func(extra *reconcilers.Checkpoint) bool {
 		return slices.ContainsFunc(needed, func(c *reconcilers.Checkpoint) bool { return c.ID == extra.ID })

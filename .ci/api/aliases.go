@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"golem/reconcilers"
 	"golem/reconcilers/capture"
@@ -13,6 +14,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // field compiles only if a field has exactly the type T.
@@ -122,6 +124,29 @@ func _(out capture.Outcome, held command.Held) {
 	_ = capture.PackageChange(struct{ Name, From, To string }{})
 	field[[]capture.PackageChange](&out.Versions)
 	field[[]capture.PackageChange](&held.Packages)
+}
+
+// accept: reconcilers.Checkpoint
+// accept: reconcilers.ExpiredCheckpoints
+func _(c *reconcilers.Checkpoint) {
+	_ = []*string{&c.ID, &c.Scroll, &c.Leaf, &c.Version}
+	field[scrolls.Key](&c.Key)
+	field[int](&c.Revision)
+	field[int](&c.RestoredBy)
+	_ = []*time.Time{&c.RunStarted, &c.TakenAt, &c.RestoreStarted}
+	_ = []*bool{&c.IsDisplaced, &c.IsWhole}
+	_ = []*[]string{&c.Stays, &c.Services, &c.Mounts}
+	part := &c.Parts[0]
+	field[port.DataItem](&part.DataItem)
+	field[int64](&part.Bytes)
+	_ = []*[]string{&part.Except, &part.Dirs}
+	_ = []*string{&part.Home, &part.Work}
+	var _ interface {
+		Code() int
+		Data() []port.SizedData
+		HasFiles() bool
+	} = c
+	var _ func([]*reconcilers.Checkpoint, func(*reconcilers.Checkpoint) bool) []*reconcilers.Checkpoint = reconcilers.ExpiredCheckpoints
 }
 
 func main() {}

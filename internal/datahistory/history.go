@@ -1,6 +1,7 @@
 // Package datahistory reads the checkpoints together with the journal, and has the one rule for which of them matter (ADR 0176).
 // Retention, the printed commands and `golem rollback --data` all ask here.
 //
+//   - checkpoint.go has the stored description of a checkpoint, and the Store.
 //   - history.go matches the checkpoints with the revisions.
 //   - attempts.go has the rule: the rows of attempts, and the checkpoints that golem must keep.
 //   - retention.go deletes the other checkpoints.
@@ -15,13 +16,8 @@ import (
 	"strconv"
 	"time"
 
-	"golem/reconcilers"
-	"golem/reconcilers/host"
 	"golem/state"
 )
-
-// A Checkpoint is a copy of one glyph's data.
-type Checkpoint = reconcilers.Checkpoint
 
 // A Journal is a state.Reader or a state.Journal.
 type Journal interface {
@@ -38,8 +34,8 @@ type History struct {
 }
 
 // ReadAll returns the history of each scroll that has checkpoints. Without a checkpoint, it does not read the journal.
-func ReadAll(journal Journal, on *host.Host) ([]*History, error) {
-	checkpoints, err := reconcilers.CheckpointsOn(on).List()
+func ReadAll(journal Journal, store Store) ([]*History, error) {
+	checkpoints, err := store.List()
 	if err != nil || len(checkpoints) == 0 {
 		return nil, err
 	}
@@ -172,8 +168,8 @@ func (h *History) CodeOf(c *Checkpoint) int {
 }
 
 // KeepRevisions makes the journal's prunes keep the revisions that the checkpoints need. It returns the oldest of each scroll.
-func KeepRevisions(journal *state.Journal, on *host.Host) (map[string]int, error) {
-	all, err := ReadAll(journal, on)
+func KeepRevisions(journal *state.Journal, store Store) (map[string]int, error) {
+	all, err := ReadAll(journal, store)
 	oldest := map[string]int{}
 	for _, h := range all {
 		for _, c := range h.Checkpoints {

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"golem/reconcilers"
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -20,7 +18,7 @@ const (
 
 // A Retention deletes the extra checkpoints of all scrolls. Only the holder of the journal's lock may let it delete.
 type Retention struct {
-	store reconcilers.CheckpointStore
+	store Store
 	// Extras has the checkpoints that are left to delete, oldest first.
 	Extras []*Checkpoint
 	// Deletions has a sentence for each deleted checkpoint.
@@ -28,9 +26,9 @@ type Retention struct {
 }
 
 // ReadRetention finds the extra checkpoints of a host.
-func ReadRetention(journal Journal, on *host.Host) (*Retention, error) {
-	all, err := ReadAll(journal, on)
-	r := &Retention{store: reconcilers.CheckpointsOn(on)}
+func ReadRetention(journal Journal, store Store) (*Retention, error) {
+	all, err := ReadAll(journal, store)
+	r := &Retention{store: store}
 	for _, h := range all {
 		r.Extras = append(r.Extras, h.Extras()...)
 	}

@@ -12,7 +12,7 @@ func (env *Env) HasCheckpointOnFullDisk() bool {
 		return false // a user who cannot read the checkpoints cannot delete them
 	}
 	c, err := QueryJournal(env, func(journal *state.Reader) (*reconcilers.Checkpoint, error) {
-		r, err := datahistory.ReadRetention(journal, env.Host)
+		r, err := datahistory.ReadRetention(journal, reconcilers.CheckpointsOn(env.Host))
 		if err != nil {
 			return nil, err
 		}

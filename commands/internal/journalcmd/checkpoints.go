@@ -34,7 +34,7 @@ type checkpointRow struct {
 
 // checkpointRows lists the checkpoints of all scrolls, oldest first.
 func checkpointRows(env *command.Env, journal datahistory.Journal) ([]checkpointRow, error) {
-	all, err := datahistory.ReadAll(journal, env.Host)
+	all, err := datahistory.ReadAll(journal, reconcilers.CheckpointsOn(env.Host))
 	rows := []checkpointRow{}
 	for _, h := range all {
 		for _, c := range h.Checkpoints {

@@ -86,7 +86,7 @@ type pruneResult struct {
 }
 
 func pruneHistory(env *command.Env, journal *state.Journal, before time.Time) (result pruneResult, err error) {
-	oldest, err := datahistory.KeepRevisions(journal, env.Host)
+	oldest, err := datahistory.KeepRevisions(journal, reconcilers.CheckpointsOn(env.Host))
 	if err != nil {
 		return result, err
 	}

@@ -43,7 +43,7 @@ func deleteCheckpoints(env *command.Env, remove func(*datahistory.Retention) err
 	}
 	if err == nil {
 		var r *datahistory.Retention
-		if r, err = datahistory.ReadRetention(journal, env.Host); err == nil {
+		if r, err = datahistory.ReadRetention(journal, reconcilers.CheckpointsOn(env.Host)); err == nil {
 			err = remove(r)
 		}
 		for _, sentence := range r.Deletions {

@@ -8,6 +8,7 @@ import (
 	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/internal/datahistory"
+	"golem/reconcilers"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -18,7 +19,7 @@ const pruneInterval = 24 * time.Hour
 func applyRetention(env *command.Env, journal *state.Journal) {
 	settings, err := env.HostSettings()
 	if err == nil && settings.Retention != nil {
-		if _, err = datahistory.KeepRevisions(journal, env.Host); err == nil {
+		if _, err = datahistory.KeepRevisions(journal, reconcilers.CheckpointsOn(env.Host)); err == nil {
 			err = PruneIfDue(journal, *settings.Retention, command.Now())
 		}
 	}

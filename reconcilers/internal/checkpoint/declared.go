@@ -27,7 +27,7 @@ func (s Store) claimsBeneath(ctx context.Context, p *Part) (claims.Set, error) {
 // leaveOut adds golem's files to a part's Except, and golem's directories to its Dirs. It passes over the paths for which
 // isData is true.
 func (l locator) leaveOut(p *Part, claimed claims.Set, isData func(file string) bool) {
-	skips := p.skipper()
+	skips := skipperOf(p.Except)
 	p.Except, p.Dirs = slices.Clone(p.Except), slices.Clone(p.Dirs)
 	for _, file := range slices.Sorted(maps.Keys(claimed)) {
 		switch {
@@ -48,7 +48,7 @@ func (l locator) spareDeclared(ctx context.Context, source *Checkpoint, i int, p
 	if err != nil {
 		return nil, err
 	}
-	skips := present.skipper()
+	skips := skipperOf(present.Except)
 	for _, file := range present.Except {
 		isCode := claimed[file].IsCode() || (l.world != nil && claims.IsCodeAfterRun(l.world, file))
 		isProjects := changeset.Within(file, source.Mounts...) // the project's plan says what becomes of that file
@@ -65,7 +65,7 @@ func (l locator) spareDeclared(ctx context.Context, source *Checkpoint, i int, p
 		}
 	}
 	l.leaveOut(present, claimed, func(file string) bool {
-		return l.stat(source.copyOf(i) + strings.TrimPrefix(file, present.Path)).Exists()
+		return l.stat(copyOf(source, i) + strings.TrimPrefix(file, present.Path)).Exists()
 	})
 	slices.Sort(lacking)
 	return slices.Compact(lacking), nil
@@ -85,11 +85,11 @@ func describeLacking(lacking []string) string {
 	return "This data stays as it is, and may be migrated, because the checkpoint lacks it: " + port.AndList(lacking) + "."
 }
 
-// skipper returns a function that reports whether a path is at or below a path in Except.
-// Except may list thousands of an archive's files.
-func (p Part) skipper() func(file string) bool {
-	isExcepted, longest := memberOf(p.Except), 0
-	for _, file := range p.Except {
+// skipperOf returns a function that reports whether a path is at or below a path in a Part.Except.
+// The list may have thousands of an archive's files.
+func skipperOf(except []string) func(file string) bool {
+	isExcepted, longest := memberOf(except), 0
+	for _, file := range except {
 		longest = max(longest, len(file))
 	}
 	return func(file string) bool {

@@ -12,12 +12,6 @@ import (
 	"golem/reconcilers/internal/system/room"
 )
 
-// A Disk is a file system that has copies of a checkpoint. Used is the size of those copies.
-type Disk struct {
-	Device           uint64
-	Size, Free, Used int64
-}
-
 // DisksOf returns the file systems of a checkpoint's copies. It leaves out those that are not mounted, or report no size.
 func (s Store) DisksOf(c *Checkpoint) (all []Disk, _ error) {
 	for i, p := range c.Parts {
@@ -26,10 +20,10 @@ func (s Store) DisksOf(c *Checkpoint) (all []Disk, _ error) {
 			continue
 		}
 		if err == nil && p.Database != "" { // Bytes is the size of the database, and not of its dump
-			p.Bytes, err = s.sizeOf(c.copyOf(i))
+			p.Bytes, err = s.sizeOf(copyOf(c, i))
 		}
 		if err != nil {
-			return nil, host.Wrap(err, "measure", c.copyOf(i))
+			return nil, host.Wrap(err, "measure", copyOf(c, i))
 		}
 		at := slices.IndexFunc(all, func(other Disk) bool { return other.Device == disk.Device })
 		if at < 0 {

@@ -117,12 +117,12 @@ func (s Store) Prepare(ctx context.Context, m *Move) error {
 // surveyPresent checks the copy of a part, and measures the present data that it replaces. It returns the files of
 // spareDeclared.
 func (l locator) surveyPresent(ctx context.Context, source *Checkpoint, i int, present *Part) (lacking []string, _ error) {
-	hasCopy, err := l.exists(source.copyOf(i))
+	hasCopy, err := l.exists(copyOf(source, i))
 	if err != nil {
 		return nil, err
 	}
 	if !hasCopy && present.Bytes != absent {
-		return nil, port.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, source.copyOf(i)), "mount its disk, or choose another one from golem backups list")
+		return nil, port.WithHint(fmt.Sprintf("the checkpoint %s has lost %s", source.ID, copyOf(source, i)), "mount its disk, or choose another one from golem backups list")
 	}
 	l.place(present)
 	if present.Database != "" {

@@ -34,7 +34,7 @@ func (m *Move) eachPart(work func(transfer) error) error {
 	for n, kept := range m.Displaced {
 		for i := range kept.Parts {
 			aside := path.Join(kept.Parts[i].Work, kept.ID, strconv.Itoa(i))
-			if err := work(transfer{kept, &kept.Parts[i], m.Sources[n].copyOf(i), aside + ".staged", aside, kept.copyOf(i)}); err != nil {
+			if err := work(transfer{kept, &kept.Parts[i], copyOf(m.Sources[n], i), aside + ".staged", aside, copyOf(kept, i)}); err != nil {
 				return err
 			}
 		}
@@ -76,7 +76,7 @@ func (s Store) stageFiles(ctx context.Context, t transfer) error {
 		return err
 	}
 	if hasCopy {
-		copier := files.Copier{Skips: t.byPresentPath(t.present.skipper()), OmitsIfEmpty: t.byPresentPath(memberOf(t.present.Dirs))}
+		copier := files.Copier{Skips: t.byPresentPath(skipperOf(t.present.Except)), OmitsIfEmpty: t.byPresentPath(memberOf(t.present.Dirs))}
 		return s.copyTree(ctx, t.source, t.staged, copier)
 	}
 	return files.With(s.Host, t.present.Path, func(present files.Entry) error {
@@ -89,7 +89,7 @@ func (s Store) stageFiles(ctx context.Context, t transfer) error {
 
 // withPlacement calls use with the staged and the present files of a part.
 func (s Store) withPlacement(t transfer, use func(files.Placement) error) error {
-	skips, isGolemsDir := t.present.skipper(), memberOf(t.present.Dirs)
+	skips, isGolemsDir := skipperOf(t.present.Except), memberOf(t.present.Dirs)
 	return s.withOwn(t.staged, func(staged files.Entry) error {
 		return files.With(s.Host, t.present.Path, func(present files.Entry) error {
 			return use(files.Placement{

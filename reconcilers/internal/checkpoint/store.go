@@ -154,7 +154,7 @@ func (s Store) create(c *Checkpoint) error {
 		if p.Database == "" {
 			continue
 		}
-		if err := s.ensureDir(c.copyOf(i)); err != nil {
+		if err := s.ensureDir(copyOf(c, i)); err != nil {
 			return err
 		}
 	}
@@ -171,7 +171,7 @@ func (s Store) ensurePlace(place string, c *Checkpoint) error {
 
 // sync writes all file systems that have copies of a checkpoint to their disks.
 func (s Store) sync(c *Checkpoint) error {
-	for _, place := range c.places() {
+	for _, place := range placesOf(c) {
 		dir, err := files.OpenDir(s.Host, place)
 		if host.NoDir(err) {
 			continue // only a move creates a part's Work
@@ -186,7 +186,7 @@ func (s Store) sync(c *Checkpoint) error {
 	return nil
 }
 
-func (c *Checkpoint) places() (all []string) {
+func placesOf(c *Checkpoint) (all []string) {
 	for _, p := range c.Parts {
 		all = append(all, p.Home, p.Work)
 	}
@@ -207,7 +207,7 @@ func (s Store) Delete(c *Checkpoint) error {
 	} else if err := s.read(path.Join(c.ID, manifestFile+deletingSuffix), c); err != nil {
 		return err
 	}
-	for _, place := range c.places() {
+	for _, place := range placesOf(c) {
 		if err := s.clearPlace(place, c); err != nil {
 			return err
 		}

@@ -42,7 +42,7 @@ func (s Store) Survey(ctx context.Context, set port.DataSet) (*Checkpoint, error
 			return nil, err
 		}
 	}
-	c.dropNestedParts()
+	dropNestedParts(c)
 	c.Stays = slices.DeleteFunc(append(c.Stays, set.Outside...), func(name string) bool {
 		return slices.ContainsFunc(c.Parts, func(p Part) bool { return p.Path == name })
 	})
@@ -103,7 +103,7 @@ func (l locator) addItem(ctx context.Context, c *Checkpoint, item port.DataItem,
 func (l locator) measure(ctx context.Context, p *Part) (mounted []string, err error) {
 	p.Bytes = absent
 	var device uint64
-	isExcepted, root := p.skipper(), strings.TrimSuffix(l.real("/"), "/")
+	isExcepted, root := skipperOf(p.Except), strings.TrimSuffix(l.real("/"), "/")
 	skips := func(file string) bool {
 		if isExcepted(file) {
 			return true
@@ -130,7 +130,7 @@ func (l locator) measure(ctx context.Context, p *Part) (mounted []string, err er
 }
 
 // dropNestedParts removes each part whose data another part has, too.
-func (c *Checkpoint) dropNestedParts() {
+func dropNestedParts(c *Checkpoint) {
 	var kept []Part
 	for i, p := range c.Parts {
 		isRepeated := slices.ContainsFunc(c.Parts[:i], func(other Part) bool { return other.Path == p.Path && other.Database == p.Database })

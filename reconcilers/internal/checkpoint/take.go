@@ -63,12 +63,12 @@ func (s Store) copyPart(ctx context.Context, c *Checkpoint, i int) (notes []stri
 		return nil, fmt.Errorf("there is no %s on this host yet: declare it above the command", p.Database)
 	}
 	if p.Database != "" {
-		return s.Databases.Dump(ctx, p.Database, s.real(c.copyOf(i)))
+		return s.Databases.Dump(ctx, p.Database, s.real(copyOf(c, i)))
 	}
-	if err := s.copyTree(ctx, p.Path, c.copyOf(i), files.Copier{Skips: p.skipper(), OmitsIfEmpty: memberOf(p.Dirs)}); err != nil {
+	if err := s.copyTree(ctx, p.Path, copyOf(c, i), files.Copier{Skips: skipperOf(p.Except), OmitsIfEmpty: memberOf(p.Dirs)}); err != nil {
 		return nil, err
 	}
-	p.Bytes, err = s.sizeOf(c.copyOf(i)) // the stop may have changed the data, or deleted SQLite's journal
+	p.Bytes, err = s.sizeOf(copyOf(c, i)) // the stop may have changed the data, or deleted SQLite's journal
 	return nil, err
 }
 

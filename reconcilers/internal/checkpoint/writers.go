@@ -119,7 +119,7 @@ func (s Store) refuseOtherWriters(ctx context.Context, m *Move) error {
 		return err
 	}
 	return m.eachPath(func(t transfer) error {
-		writers, err := open.writersBelow(ctx, s.Host, t.present.Path, t.present.skipper())
+		writers, err := open.writersBelow(ctx, s.Host, t.present.Path, skipperOf(t.present.Except))
 		if len(writers) > 0 {
 			return port.WithHint(strings.Join(writers, "; "),
 				"golem does not stop that program, and its writes would miss the restored data; stop it, and roll back again")
@@ -168,7 +168,7 @@ func (s Store) stampOf(ctx context.Context, c *Checkpoint) (result stamp, _ erro
 		if p.Path == "" {
 			continue
 		}
-		walker := files.Walker{Skips: p.skipper(), Visit: visit}
+		walker := files.Walker{Skips: skipperOf(p.Except), Visit: visit}
 		if err := walker.Walk(s.Host, p.Path); err != nil {
 			return result, err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"golem/apply"
 	"golem/internal/datahistory"
+	"golem/reconcilers"
 	"golem/reconcilers/suite/applytest"
 	"golem/state"
 )
@@ -26,7 +27,7 @@ func (s *shop) must(err error) {
 // prune is golem state prune --keep 0s, with or without --secrets.
 func (s *shop) prune(withSecrets bool) {
 	s.must(s.On(nil, func(o apply.Options) error {
-		_, err := datahistory.KeepRevisions(o.Journal, o.Host)
+		_, err := datahistory.KeepRevisions(o.Journal, reconcilers.CheckpointsOn(o.Host))
 		if err == nil && withSecrets {
 			_, _, err = apply.PruneSecrets(o.Journal, time.Now())
 		} else if err == nil {
@@ -61,7 +62,7 @@ func (s *shop) writeManifestsAs140() {
 
 func (s *shop) history() (h *datahistory.History) {
 	s.must(s.On(nil, func(o apply.Options) error {
-		all, err := datahistory.ReadAll(o.Journal, o.Host)
+		all, err := datahistory.ReadAll(o.Journal, reconcilers.CheckpointsOn(o.Host))
 		h = datahistory.Find(all, "run")
 		return err
 	}))
