@@ -41,23 +41,6 @@ const CheckpointsSuffix = checkpoint.CatalogSuffix
 // IsCheckpointID reports whether a text has the form of a checkpoint's id, like "c7".
 func IsCheckpointID(text string) bool { return checkpoint.IsID(text) }
 
-// ExpiredCheckpoints returns those of a scroll's checkpoints that two successful releases have followed, and the failed attempts
-// between two others.
-//
-// Deprecated: it knows of no restores, so it may return the only good checkpoint. apply.Run deletes expired checkpoints itself.
-func ExpiredCheckpoints(all []*Checkpoint, hasSucceeded func(*Checkpoint) bool) (expired []*Checkpoint) {
-	hasFailed := func(c *Checkpoint) bool { return !hasSucceeded(c) }
-	for _, c := range all {
-		own := slices.DeleteFunc(slices.Clone(all), func(other *Checkpoint) bool { return other.IsDisplaced || other.Key != c.Key })
-		at := slices.Index(own, c)
-		isInnerAttempt := at > 0 && at < len(own)-1 && !slices.ContainsFunc(own[at-1:at+2], hasSucceeded)
-		if at >= 0 && (isInnerAttempt || len(slices.DeleteFunc(own[at+1:], hasFailed)) >= 2) {
-			expired = append(expired, c)
-		}
-	}
-	return expired
-}
-
 // WantsCheckpoint reports whether a run copies a glyph's data before a migration.
 func WantsCheckpoint(w *port.World, g *scrolls.Glyph) bool { return checkpoint.IsWanted(w, g) }
 

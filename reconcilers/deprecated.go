@@ -1,6 +1,11 @@
 package reconcilers
 
 import (
+	"context"
+	"slices"
+	"strings"
+
+	"golem/internal/readback"
 	"golem/reconcilers/accounts"
 	"golem/reconcilers/archives"
 	"golem/reconcilers/checks"
@@ -14,10 +19,11 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/reconcilers/units"
+	"golem/state"
 )
 
-// This file keeps the exported names of release 48c0283, so that programs that use golem as a library still compile.
-// e2e/testdata/embedder is such a program. golem itself uses none of these names.
+// This file keeps the released names that golem itself no longer uses, so that programs that use golem as a library still
+// compile. e2e/testdata/embedder is such a program, for release 48c0283.
 
 // Types that moved to other packages.
 //
@@ -126,6 +132,54 @@ var (
 
 	ErrMoved = swap.ErrMoved
 )
+
+// TakeBack undoes journaled changes, and returns an error for each that it could not undo.
+//
+// Deprecated: use apply.Run, which also journals the undo.
+func TakeBack(
+	ctx context.Context, w *port.World, store port.Store, steps []*state.Step, try func(s *state.Step, act func() error) error,
+) map[*state.Step]error {
+	return TakeBackWith(ctx, w, store, readback.NewLook(w, UndoNeeds), steps, try)
+}
+
+// CountUpgrades counts the packages that golem upgrade would upgrade with the present lists, and those with a security update.
+//
+// Deprecated: use WaitingUpgrades.
+func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err error) {
+	return packages.CountUpgrades(ctx, w)
+}
+
+// ClearStepLogs removes the logs of the file changes that commands made. Call it only while no undo is pending.
+//
+// Deprecated: use state.Journal.ClearLogs, which knows the logs that an undo needs.
+func ClearStepLogs(h *host.Host) error {
+	if h.Running == "" {
+		return nil
+	}
+	logs := state.LogsBeside(strings.TrimSuffix(h.Running, state.RunningSuffix))
+	names, err := logs.Names()
+	if err != nil {
+		return err
+	}
+	return logs.Drop(slices.DeleteFunc(names, func(name state.LogName) bool { return !strings.HasPrefix(string(name), "step-") })...)
+}
+
+// ExpiredCheckpoints returns those of a scroll's checkpoints that two successful releases have followed, and the failed attempts
+// between two others.
+//
+// Deprecated: it knows of no restores, so it may return the only good checkpoint. apply.Run deletes expired checkpoints itself.
+func ExpiredCheckpoints(all []*Checkpoint, hasSucceeded func(*Checkpoint) bool) (expired []*Checkpoint) {
+	hasFailed := func(c *Checkpoint) bool { return !hasSucceeded(c) }
+	for _, c := range all {
+		own := slices.DeleteFunc(slices.Clone(all), func(other *Checkpoint) bool { return other.IsDisplaced || other.Key != c.Key })
+		at := slices.Index(own, c)
+		isInnerAttempt := at > 0 && at < len(own)-1 && !slices.ContainsFunc(own[at-1:at+2], hasSucceeded)
+		if at >= 0 && (isInnerAttempt || len(slices.DeleteFunc(own[at+1:], hasFailed)) >= 2) {
+			expired = append(expired, c)
+		}
+	}
+	return expired
+}
 
 func init() {
 	legacy.PendingPackages = func(w any) []string { return packages.Reconciler{}.Pending(w.(*port.World)) }

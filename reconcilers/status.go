@@ -44,10 +44,5 @@ func UnitOwners(ctx context.Context, h *host.Host, applied []state.Applied) (map
 	return owners, err
 }
 
-// UpgradesKey returns a cache key for the result of CountUpgrades, or "" if the result cannot be cached safely.
+// UpgradesKey returns a cache key for the result of WaitingUpgrades, or "" if the result cannot be cached safely.
 func UpgradesKey(w *port.World) (key string, hasApt bool) { return packages.UpgradesKey(w) }
-
-// CountUpgrades counts the packages that golem upgrade would upgrade with the present lists, and those with a security update.
-func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err error) {
-	return packages.CountUpgrades(ctx, w)
-}

@@ -17,18 +17,11 @@ import (
 	"golem/state"
 )
 
-// TakeBack undoes journaled changes, newest first with the exceptions of SortUndos, and returns an error for each that
+// TakeBackWith undoes journaled changes, newest first with the exceptions of SortUndos, and returns an error for each that
 // it could not undo. After a failure, it skips the older changes to the same resource. Services and containers are
 // stopped in that same order, but restored last. The callback runs each action, and may retry it. A resource that
 // somebody has removed stays removed. The error of a step that was applied again is a RedoneError. Each undo is read
-// back, and one that has not taken effect has failed (ADR 0211).
-func TakeBack(
-	ctx context.Context, w *port.World, store port.Store, steps []*state.Step, try func(s *state.Step, act func() error) error,
-) map[*state.Step]error {
-	return TakeBackWith(ctx, w, store, readback.NewLook(w, UndoNeeds), steps, try)
-}
-
-// TakeBackWith is TakeBack with the caller's Look.
+// back with look, and one that has not taken effect has failed (ADR 0211).
 func TakeBackWith(
 	ctx context.Context, w *port.World, store port.Store, look *readback.Look, steps []*state.Step, try func(s *state.Step, act func() error) error,
 ) map[*state.Step]error {

@@ -32,7 +32,7 @@ func WithUpgradeBlocks(s *scrolls.Scroll, blocks []UpgradeBlock, enforce bool) (
 	return packages.WithUpgradeBlocks(s, blocks, enforce)
 }
 
-// WaitingUpgrades is like CountUpgrades, but also reports the packages that an upgrade would keep back.
+// WaitingUpgrades counts the packages that golem upgrade would upgrade with the present lists, and those that it would keep back.
 func WaitingUpgrades(ctx context.Context, w *port.World, blocks []UpgradeBlock) (packages.UpgradeCounts, error) {
 	return packages.WaitingUpgrades(ctx, w, blocks)
 }
