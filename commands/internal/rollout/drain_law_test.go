@@ -254,6 +254,14 @@ func TestLawAGroupThatHadAFitHostInServiceAlwaysHasOne(t *testing.T) {
 	})
 }
 
+func TestOnlyAGivenBatchSizeCoversAGroup(t *testing.T) {
+	for size, want := range map[BatchSize]bool{{}: false, {hosts: 2}: false, {hosts: 3}: true, {hosts: 4}: true, {percent: 99}: false, {percent: 100}: true} {
+		if got := size.Covers(3); got != want {
+			t.Errorf("--batch %s covers 3 hosts: %v, want %v", size, got, want)
+		}
+	}
+}
+
 func TestLawARepetitionBringsBackEveryFitHostAndReachesEveryBrokenOne(t *testing.T) {
 	t.Cleanup(steady.Cases(2000, 50000))
 	rapid.Check(t, func(t *rapid.T) {
