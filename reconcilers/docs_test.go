@@ -81,7 +81,7 @@ func TestTheDocPageOfEachKindHasExampleUndoAndArgumentsInThatOrder(t *testing.T)
 		case strings.Count(parts[0], "\n") > 7:
 			t.Errorf("%s: the first sentence of its Doc is longer than three lines", k.Name)
 		case len(parts) < 4 || !strings.HasPrefix(parts[1], "Example") || !strings.Contains(parts[1], "\n"+k.Name+" \""):
-			t.Errorf("%s: its page does not open with an example: begin testdata/pages/%[1]s.md with one", k.Name)
+			t.Errorf("%s: its page does not open with an example: begin %s with one", k.Name, pageSource(k))
 		case !strings.HasPrefix(parts[2], "Undo\n\n"+undoOpening):
 			t.Errorf("%s: its Doc does not end with its undo, from the words %q on", k.Name, undoOpening)
 		case !strings.HasPrefix(parts[3], "Arguments\n") || !strings.Contains(parts[3], "\n| argument |"):
@@ -93,11 +93,16 @@ func TestTheDocPageOfEachKindHasExampleUndoAndArgumentsInThatOrder(t *testing.T)
 // undoOpening begins the last part of a kind's Doc, which describes its undo.
 const undoOpening = "When you remove the glyph"
 
-// kindPage returns a kind's page in docs/kinds: the first sentence of its Doc, the first section of testdata/pages/KIND.md,
+// pageSource returns the file with the part of a kind's page that is written by hand.
+func pageSource(k *port.Kind) string {
+	return filepath.Join(folderOf(k.Kind), "testdata", k.Name+".md")
+}
+
+// kindPage returns a kind's page in docs/kinds: the first sentence of its Doc, the first section of its pageSource,
 // the undo, the arguments, and the rest of both.
 func kindPage(t *testing.T, k *port.Kind) string {
 	t.Helper()
-	written, err := os.ReadFile(filepath.Join("testdata", "pages", k.Name+".md"))
+	written, err := os.ReadFile(pageSource(k))
 	if err != nil {
 		t.Fatal(err)
 	}

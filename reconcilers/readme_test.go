@@ -1,12 +1,14 @@
 package reconcilers_test
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,21 +37,44 @@ func TestTheSourceFolderOfAKindIsFoundEvenIfItsCheckFieldIsNil(t *testing.T) {
 	}
 }
 
-func TestTheReadmeHasEveryKindAndEveryFolder(t *testing.T) {
+// kindRows returns the rows of the README's first table, one for each folder with kinds.
+func kindRows() string {
+	names := map[string][]string{}
+	for _, k := range reconcilers.All {
+		folder := folderOf(k.Kind)
+		names[folder] = append(names[folder], k.Name)
+	}
+	var rows []string
+	for folder, own := range names {
+		rows = append(rows, fmt.Sprintf("| `%s` | [%s](%[2]s) |\n", strings.Join(slices.Sorted(slices.Values(own)), "`, `"), folder))
+	}
+	return strings.Join(slices.Sorted(slices.Values(rows)), "")
+}
+
+func TestTheReadmePageLeadsFromEveryKindToItsFolder(t *testing.T) {
 	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	listedKinds, listedFolders := map[string]string{}, map[string]bool{}
+	rows := regexp.MustCompile("(?m)(^\\| `.*\n)+").Find(page)
+	want := strings.Replace(string(page), string(rows), kindRows(), 1)
+	if *updateDocs {
+		if err := os.WriteFile("README.md", []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if diff := cmp.Diff(string(page), want); diff != "" {
+		t.Errorf("README.md has other kinds than list.go; go test ./reconcilers -run Page -update-docs writes its table anew\n%s", diff)
+	}
+}
+
+func TestTheReadmeHasEveryFolder(t *testing.T) {
+	page, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	listedFolders, folders := map[string]bool{}, map[string]bool{}
 	for _, row := range regexp.MustCompile("(?m)^\\| (`.*` \\| )?\\[.*?\\]\\((.*?)\\) \\|").FindAllStringSubmatch(string(page), -1) {
 		listedFolders[row[2]] = true
-		for _, kind := range regexp.MustCompile(`\w+`).FindAllString(row[1], -1) {
-			listedKinds[kind] = row[2]
-		}
-	}
-	kinds, folders := map[string]string{}, map[string]bool{}
-	for _, k := range reconcilers.All {
-		kinds[k.Name] = folderOf(k.Kind)
 	}
 	err = filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		dir := filepath.Dir(path)
@@ -62,7 +87,7 @@ func TestTheReadmeHasEveryKindAndEveryFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(listedKinds, kinds) + cmp.Diff(listedFolders, folders); diff != "" {
+	if diff := cmp.Diff(listedFolders, folders); diff != "" {
 		t.Errorf("README.md needs the rows with +, and not those with -:\n%s", diff)
 	}
 }
