@@ -17,7 +17,18 @@ func (own reconciler[S]) ReadHalted(ctx context.Context, w *port.World, r *readb
 
 // ReadBack implements readback.Reader.
 func (own reconciler[S]) ReadBack(ctx context.Context, w *port.World, r *readback.Reading) error {
-	if r.Turn == nil && declares(r.Step) {
+	if r.Turn != nil {
+		return own.Reconciler.ReadBack(ctx, w, r)
+	}
+	if declares(r.Step) {
+		return nil
+	}
+	c, acts, err := own.ChangeOf(r)
+	if err != nil || !acts {
+		return err
+	}
+	// The undo of a removal has just succeeded. Without a server, it does so only if the removal has changed nothing.
+	if _, err := connect(ctx, w, c.To.placed().At, 0); troubleOf(err) != nil && troubleOf(err).isNotRunning() {
 		return nil
 	}
 	return own.Reconciler.ReadBack(ctx, w, r)
