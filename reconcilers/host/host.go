@@ -130,10 +130,10 @@ type Host struct {
 
 	unsynced syncState
 
-	runHolder // see runstate.Of
+	runHolder //nolint:unused // runstate.Of calls its method
 }
 
-type runHolder = runstate.Holder
+type runHolder = runstate.Holder //nolint:unused // Host embeds it
 
 // OpenHost opens the file tree at root; "" is "/".
 func OpenHost(root string) (*Host, error) {

@@ -89,7 +89,7 @@ func (t *trial) judge(ctx context.Context, mutants []mutant) error {
 			continue
 		}
 		survivors = append(survivors, fmt.Sprintf("%4d  survives %d tests: %s\n", m.number, len(t.reached[m.number]), m.describe(dir)))
-		fmt.Fprint(t.out, survivors[len(survivors)-1])
+		fmt.Fprintf(t.out, "%s", survivors[len(survivors)-1])
 	}
 	fmt.Fprintf(t.out, "\n%sThe tests catch %d of %d mutants.\n", strings.Join(survivors, ""), len(mutants)-len(survivors), len(mutants))
 	return nil
