@@ -27,7 +27,7 @@ var ownFields = map[reflect.Type][]string{
 	reflect.TypeFor[observer]():  append(fieldsOf[observed]("request", "stack"), "recorded"),
 	reflect.TypeFor[peeler]():    fieldsOf[peeler]("request", "recorded", "current"),
 	reflect.TypeFor[builder]():   {"want", "edits", "part"},
-	reflect.TypeFor[describer](): {"out", "parted", "steady"},
+	reflect.TypeFor[describer](): {"out", "parted", "steady", "shadows"},
 	reflect.TypeFor[redactor]():  {"filter", "secrets"},
 	reflect.TypeFor[turn]():      append(fieldsOf[port.Turn](), "Previous", "LastWave"),
 }
