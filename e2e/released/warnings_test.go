@@ -65,11 +65,13 @@ scroll "site" {
 // firstBlock matches the first block of HCL in a module's README.
 var firstBlock = regexp.MustCompile("(?s)```hcl\n(.*?)```")
 
+var valueWarning = regexp.MustCompile(`Comparison cannot hold|Sensitive variable is empty|List has a shell's word`)
+
 func TestNoReleasedModuleOrScrollGetsAWarningAboutItsValues(t *testing.T) {
 	t.Parallel()
 	wantNone := func(path string) {
 		said := harness.Call{}.Must(t, 0, "validate", path).Stderr
-		if strings.Contains(said, "Comparison cannot hold") || strings.Contains(said, "Sensitive variable is empty") {
+		if valueWarning.MatchString(said) {
 			t.Errorf("%s gets a false warning:\n%s", path, said)
 		}
 	}
