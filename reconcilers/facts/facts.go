@@ -7,7 +7,6 @@
 package facts
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"net"
@@ -37,7 +36,9 @@ func Of(h *host.Host) map[string]any {
 		"interface": way.device,
 		"os": map[string]any{
 			"id": release["ID"], "version_id": release["VERSION_ID"], "codename": release["VERSION_CODENAME"],
+			"like": port.AnyList(strings.Fields(release["ID_LIKE"])),
 		},
+		"selinux":      selinuxMode(h),
 		"arch":         debianArch(),
 		"kernel":       kernel(),
 		"cpus":         runtime.NumCPU(),
@@ -53,9 +54,9 @@ func Of(h *host.Host) map[string]any {
 // Blank returns all facts with zero values, for use without a host. Only booted is true, as on most hosts.
 func Blank() map[string]any {
 	return map[string]any{
-		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": ""},
+		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": "", "like": []any{}},
 		"arch": "", "kernel": "", "cpus": 0, "memory_bytes": int64(0), "init": "", "container": "", "address": "", "interface": "",
-		"key_file": "", "test": false, "booted": true,
+		"key_file": "", "test": false, "booted": true, "selinux": "",
 	}
 }
 
@@ -94,19 +95,37 @@ func Hostname(h *host.Host) string {
 
 // osRelease parses os-release(5). Missing values are empty.
 func osRelease(h *host.Host) map[string]string {
-	values := map[string]string{"ID": "", "VERSION_ID": "", "VERSION_CODENAME": ""}
 	text := port.ReadSmall(h, "/etc/os-release")
 	if text == "" {
 		text = port.ReadSmall(h, "/usr/lib/os-release")
 	}
-	lines := bufio.NewScanner(strings.NewReader(text))
-	for lines.Scan() {
-		name, value, ok := strings.Cut(lines.Text(), "=")
-		if ok {
+	return assignments(text)
+}
+
+// assignments parses lines like NAME="value".
+func assignments(text string) map[string]string {
+	values := map[string]string{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
 			values[name] = strings.Trim(value, `"'`)
 		}
 	}
 	return values
+}
+
+// selinuxMode returns "enforcing", "permissive" or "disabled". For a host that is not booted, that is its configured mode.
+func selinuxMode(h *host.Host) string {
+	if boot.IsUp(h) {
+		switch strings.TrimSpace(port.ReadSmall(h, "/sys/fs/selinux/enforce")) {
+		case "1":
+			return "enforcing"
+		case "0":
+			return "permissive"
+		}
+	} else if mode := strings.ToLower(assignments(port.ReadSmall(h, "/etc/selinux/config"))["SELINUX"]); mode == "enforcing" || mode == "permissive" {
+		return mode
+	}
+	return "disabled"
 }
 
 // debianArch spells the architecture as Debian does.
