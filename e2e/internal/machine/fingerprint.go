@@ -125,6 +125,10 @@ var moving = []struct {
 	{"/var/cache/debconf/*-old", nowhere, "debconf's backup"},
 	{"/var/cache/debconf/tmp.ci", nowhere, "where debconf unpacks questions, since Debian 13"},
 	{"/var/cache/debconf/*.dat", nowhere, "rewritten whole in any order; compared by question"},
+	{"/var/lib/rpm/**", nowhere, "SQLite; compared by package"},
+	{"/usr/lib/sysimage/rpm/**", nowhere, "the same, since Enterprise Linux 10"},
+	{"/var/lib/dnf/**", nowhere, "dnf's history; the reasons in it are compared by package"},
+	{"/var/cache/dnf/**", nowhere, "a cache"},
 
 	// What tools rewrite whole at every change, to the same bytes once it is undone.
 	{"/var/cache/ldconfig/aux-cache", nowhere, "a cache, with the times of the libraries"},
@@ -231,7 +235,7 @@ var (
 )
 
 // Packages is a line for every package dpkg knows, every package that apt marked as
-// installed automatically, and every question in debconf's databases.
+// installed automatically, and every question in debconf's databases. On an rpm host, it is rpmLines.
 func (m *Machine) Packages() []string {
 	m.T.Helper()
 	var lines []string // of its own: what stanzas returns is everybody's
@@ -249,6 +253,7 @@ func (m *Machine) Packages() []string {
 			return fmt.Sprintf("debconf %s %s stanza %s", name, s.field("Name"), s.sum())
 		})...)
 	}
+	lines = append(lines, m.rpmLines()...)
 	slices.Sort(lines)
 	return lines
 }
