@@ -35,6 +35,32 @@ func TestHelpSaysWhatAScrollIsAndListsTheDailyCommandsFirst(t *testing.T) {
 	harness.SaysAll(t, lists[len(lists)-1], "OTHER COMMANDS: schema", "version say")
 }
 
+var flagList = regexp.MustCompile(`(?m)^([A-Z ]*OPTIONS[A-Z ]*):\n((?:.+\n)+)`)
+
+func TestHelpShowsAFewDailyFlagsFirstAndGroupsTheRestByPurpose(t *testing.T) {
+	for _, name := range append(commands(t), "") {
+		lists := flagList.FindAllStringSubmatch(helpOf(t, name), -1)
+		if len(lists) < 3 || !strings.HasSuffix(lists[0][1], "OPTIONS") {
+			t.Fatalf("the flags are not grouped:\n%s", helpOf(t, name))
+		}
+		for _, list := range lists {
+			if n := strings.Count(list[2], "\n"); n > 10 {
+				t.Errorf("golem %s --help has %d flags under %s", name, n, list[1])
+			}
+			if list[1] == "OTHER OPTIONS" {
+				t.Errorf("add these flags of golem %s to flagPurposes in commands/internal/help:\n%s", name, list[2])
+			}
+		}
+	}
+	harness.SaysAll(t, flagList.FindString(helpOf(t, "apply")), "OPTIONS: --auto-approve", "--target", "--on HOST")
+}
+
+func TestTheHelpOfEachKindOfBackupNamesTheOtherTwo(t *testing.T) {
+	harness.SaysAll(t, helpOf(t, "backups"), "golem restic", "golem state backup")
+	harness.SaysAll(t, helpOf(t, "restic"), "golem backups", "golem state backup")
+	harness.SaysAll(t, helpOf(t, "state backup"), "golem restic", "golem backups")
+}
+
 // helpExamples are the lines that a command's help shows.
 func helpExamples(t *testing.T, name string) []string {
 	t.Helper()

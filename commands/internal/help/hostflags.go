@@ -33,19 +33,14 @@ func relevantFlags(command string, flags []cli.Flag) []cli.Flag {
 	})
 }
 
-// Print prints --help like urfave/cli, but omits the flags that the command ignores.
+// Print prints --help like urfave/cli, but groups the flags, and omits those that the command ignores.
 func Print(w io.Writer, template string, data any) {
-	template = withExamples(template)
+	template = withFlagGroups(withExamples(template))
 	if c, ok := data.(*cli.Command); ok {
 		data = templateCommand{c}
 	}
 	cli.DefaultPrintHelp(w, template, data)
 }
 
-// A templateCommand wraps a command to add and override the methods that the help templates call.
+// A templateCommand wraps a command to add the methods that the help templates call.
 type templateCommand struct{ *cli.Command }
-
-// VisiblePersistentFlags returns the flags under GLOBAL OPTIONS.
-func (d templateCommand) VisiblePersistentFlags() []cli.Flag {
-	return relevantFlags(d.FullName(), d.Command.VisiblePersistentFlags())
-}

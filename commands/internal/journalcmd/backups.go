@@ -37,6 +37,7 @@ func BackupsCommand(name string) *command.Spec {
 	var opts backupsOptions
 	return &command.Spec{
 		Name: name, Hidden: name == "kept", Usage: "list and restore backups of what golem replaced or deleted",
+		Description: "For the host's data, see golem restic; for the journal, golem state backup.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "list", Usage: "list the backups and the checkpoints", Flags: []cli.Flag{command.JSONFlag()},

@@ -80,7 +80,8 @@ func (opts *stateOptions) maintenanceCommands() []*command.Spec {
 			Name: "backup", Usage: "copy the whole journal to a file, also while golem runs", ArgsUsage: "FILE",
 			CheckArgs: command.ExactArgs(1, "it needs the file to write"),
 			Prepare:   prepareBackup, Run: backUpJournal, Flags: []cli.Flag{command.JSONFlag()},
-			Description: "The file holds the old contents of files, secrets among them: keep it as safe as\nthe journal. An earlier copy there is replaced. - is standard output.",
+			Description: "For the host's data, see golem restic; for replaced files, golem backups.\n" +
+				"The file holds the old contents of files, secrets among them: keep it as safe as\nthe journal. An earlier copy there is replaced. - is standard output.",
 		},
 		{
 			Name: "restore", Usage: "bring back a journal that is lost, from a backup", ArgsUsage: "FILE",

@@ -40,7 +40,8 @@ func Command() *command.Spec {
 	key.RunRemote = command.LocalOnly
 	return &command.Spec{
 		Name: "restic", Usage: "back up this host's data, and restore it",
-		Description: "Needs the module restic, which also installs this command as golem-restic.\n" +
+		Description: "For replaced files, see golem backups; for the journal, golem state backup.\n" +
+			"Needs the module restic, which also installs this command as golem-restic.\n" +
 			"SNAPSHOT is \"latest\" or an id. NAME is a dataset's name, or one like\npostgresql-shop, mariadb-blog, compose-wiki or paths.",
 		Subcommands: []*command.Spec{
 			run,
