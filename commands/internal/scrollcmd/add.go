@@ -13,6 +13,7 @@ import (
 
 	"golem/commands/internal/command"
 	"golem/commands/internal/modules"
+	"golem/commands/internal/ui"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -157,6 +158,10 @@ func copyModule(env *command.Env, all []modules.Module, m modules.Module, scroll
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
 	}
-	env.UI.Warn("", fmt.Sprintf("%s. Its %s has the inputs. This block uses it:", summary, modules.Readme))
+	block := "This block uses it:"
+	if ui.TerminalWidth(env.UI.Stdout) == 0 {
+		block = "A block that uses it goes to standard output."
+	}
+	env.UI.Warn("", fmt.Sprintf("%s. Its %s has the inputs. %s", summary, modules.Readme, block))
 	return nil
 }
