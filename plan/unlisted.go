@@ -59,7 +59,7 @@ func (out *Printer) listedChanges(leaf LeafView) (listed []port.Change, unlisted
 			listed = append(listed, c)
 		case verb == verbRecord:
 			unlisted.recorded++
-		case verb == "create" && c.Brief:
+		case verb == "create" && c.Brief && !c.AlwaysNamed:
 			unlisted.files++
 		case verb == "create" && c.Secret && c.Diff == "": // saves the line that stands for the diff
 			c.Secret, c.Reason = false, port.JoinReasons(c.Reason, "secret")

@@ -59,7 +59,7 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 // followModules puts a server together from the modules of golem add.
 func followModules(t *testing.T, m *machine.Machine, lines string) {
 	t.Helper()
-	paste(m, lines)
+	harness.SaysAll(t, paste(m, lines), "A block that uses it goes to standard output.", "+ file:/etc/nginx/conf.d/example.org.conf create")
 	const ask = `printf 'GET / HTTP/1.0\r\nHost: example.org\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:443 -servername example.org ` +
 		`-verify_return_error -verify_hostname example.org -CAfile /etc/certificates/example.org/current/fullchain.pem 2>&1 || true`
 	harness.Says(t, m.Sh(ask), "Welcome to nginx")

@@ -41,8 +41,8 @@ func TestAServersPlansAreShortAndShowNoMachinery(t *testing.T) {
 	}
 	m.Declare(serverOfEightModules(m, one))
 	first := m.Plan()
-	says(first, "Also in modules")
-	if lines := strings.Count(first, "\n"); lines > 110 {
+	says(first, "Also in modules", "+ file:/etc/nginx/conf.d/shop.test.conf create")
+	if lines := strings.Count(first, "\n"); lines > 111 {
 		t.Errorf("the first plan has %d lines", lines)
 	}
 	scroll := serverOfEightModules(m, two)

@@ -86,4 +86,6 @@ func isRemote(g *scrolls.Glyph) bool {
 
 func hasMode(g *scrolls.Glyph) bool { return g.Attrs["mode"] != nil }
 
-func hasBriefDiff(g *scrolls.Glyph) bool { return g.Attrs["diff"] == "brief" }
+func hasBriefDiff(g *scrolls.Glyph) bool { return g.Attrs["diff"] == "brief" || isAlwaysNamed(g) }
+
+func isAlwaysNamed(g *scrolls.Glyph) bool { return g.Attrs["diff"] == "named" }

@@ -58,7 +58,7 @@ var fileWords = scrolls.Kind{
 		{
 			Name: "diff", Type: cty.String, Default: "`\"full\"`",
 			Doc: "With `\"brief\"`, a plan that creates or deletes the file shows one line, and the content only with `--verbose`. " +
-				"A module's new file is only counted. Changes are shown in full.",
+				"A module's new file is only counted, unless you write `\"named\"`, which suits its main file. Changes are shown in full.",
 		},
 		edit.ValidateAttr,
 		ensureAttr,
@@ -100,8 +100,8 @@ func checkFile(a scrolls.Attrs) []scrolls.Problem {
 	case len(given) > 1:
 		problems.Addf(given[1], "Content given twice", "Both %s and %s say what is in the file. Keep one.", given[0], given[1])
 	}
-	if args.hasDiff && args.diff != "full" && args.diff != "brief" {
-		problems.Addf("diff", "Invalid value", `%q is not valid. Write "full" or "brief".`, args.diff)
+	if args.hasDiff && !slices.Contains([]string{"full", "brief", "named"}, args.diff) {
+		problems.Addf("diff", "Invalid value", `%q is not valid. Write "full", "brief" or "named".`, args.diff)
 	}
 	if args.hasBase64 {
 		if _, err := base64.StdEncoding.DecodeString(args.contentBase64); err != nil {

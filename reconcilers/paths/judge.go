@@ -79,7 +79,7 @@ func (d *describer) judgeDisorder() {
 func (d *describer) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
 	from, to := d.seen.withoutEdits, d.want.withoutEdits
 	why := host.Differs(from, to)
-	c := port.Change{Effect: port.EffectWrite, Diff: d.diff(from, to), Brief: hasBriefDiff(g), After: d.view(to)}
+	c := port.Change{Effect: port.EffectWrite, Diff: d.diff(from, to), Brief: hasBriefDiff(g), AlwaysNamed: isAlwaysNamed(g), After: d.view(to)}
 	if d.seen.withoutEdits.Type != host.Absent {
 		c.Before, c.There = d.view(d.seen.withoutEdits), true
 	}

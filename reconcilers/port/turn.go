@@ -250,6 +250,8 @@ type Change struct {
 	FollowsSource bool `json:"-"`
 	// Brief makes the plan show a creation or deletion on one line, without Diff.
 	Brief bool `json:"Brief,omitempty"`
+	// AlwaysNamed keeps the line of a Brief creation in a module, where the plan would only count it.
+	AlwaysNamed bool `json:"AlwaysNamed,omitempty"`
 	// SaysAdopted is true if Reason already says that golem takes over an existing resource, so the plan need not repeat it.
 	SaysAdopted bool `json:"-"`
 	// CreatesFile is true if the file to edit is missing, so that golem creates it. The text in Cause already says so.

@@ -149,7 +149,7 @@ file "passwords" {
 file "site" {
   path    = local.conf
   content = templatefile("site.conf.tftpl", merge(local.settings, { stamp = local.stamp }))
-  diff    = "brief"
+  diff    = "named"
 
   # A new first domain renames the file. The old one serves while a leaf above orders the certificate.
   remove_early = false
