@@ -83,12 +83,12 @@ func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 	}
 }
 
-func (out *Printer) writeLeaf(b *layout.TextBuffer, leaf LeafView, unlisted *unlistedCounts) {
+func (out *Printer) writeLeaf(b *layout.TextBuffer, v *View, leaf LeafView, unlisted *unlistedCounts) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
 	title := Printable(leaf.Path)
-	if leaf.Gone {
+	if v.hasLeftScroll(leaf) {
 		title += " (no longer in the scroll)"
 	}
 	if len(leaf.Needs) > 0 {

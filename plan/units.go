@@ -172,7 +172,7 @@ func (pl *planner) addDependentUnits() {
 }
 
 // correctStopReasons finds the units that golem would just forget, but that another change stops, like the removal of
-// their package. It rewrites the reason shown for each such unit to mention the stop.
+// their package. It gives each such unit the verb "stops", and the reason for the stop.
 func (pl *planner) correctStopReasons() {
 	stops := map[string]port.UnitEffect{}
 	for _, e := range pl.plan.Effects() {
@@ -189,7 +189,7 @@ func (pl *planner) correctStopReasons() {
 				}
 				for i := range t.Changes {
 					if c := &t.Changes[i]; c.Key == u.Key && c.Effect == port.EffectForget {
-						c.Reason, c.VerboseReason = "it stops in this run", "golem no longer manages it; "+stop.Reason
+						c.Verb, c.Reason, c.VerboseReason = string(verbStops), stop.Reason, "golem no longer manages it"
 					}
 				}
 			}

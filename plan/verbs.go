@@ -17,6 +17,8 @@ type Verb string
 const (
 	verbRecord Verb = "record"
 	verbForget Verb = "forget"
+	// verbStops describes a unit that golem only forgets, but that another change stops. Only the section Units counts it.
+	verbStops Verb = "stops"
 )
 
 // verbMayRun describes a command that a guard or a trigger may run, as the apply decides.
@@ -50,6 +52,7 @@ var verbs = []struct {
 	{"remove", "removed", "-"},
 	{verbRecord, "recorded", "·"},
 	{verbForget, "forgotten", "·"},
+	{verbStops, "stopping", "-"},
 }
 
 // verbsByEffect holds the verbs that differ from the name of their effect.
@@ -84,7 +87,7 @@ func (v Verb) Done() string {
 }
 
 // Silent reports whether the verb changes only the journal.
-func (v Verb) Silent() bool { return v == verbRecord || v == verbForget }
+func (v Verb) Silent() bool { return v == verbRecord || v == verbForget || v == verbStops }
 
 // symbol returns "+" for an addition, "~" for a change, "!" for a repair, "-" for a removal, and "·" if the host does
 // not change.
@@ -112,7 +115,7 @@ func countByVerb(changes []port.Change) Tally {
 func (t Tally) formatCounts(silent bool, format func(n int, v Verb) string) string {
 	var parts []string
 	for _, known := range verbs {
-		if n := t[known.verb]; n > 0 && known.verb.Silent() == silent {
+		if n := t[known.verb]; n > 0 && known.verb.Silent() == silent && known.verb != verbStops {
 			parts = append(parts, format(n, known.verb))
 		}
 	}

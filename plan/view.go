@@ -36,6 +36,10 @@ type LeafView struct {
 	InModule bool `json:"InModule,omitempty"`
 }
 
+// hasLeftScroll reports whether the scroll no longer has the leaf. The leaf of the top-level glyphs has the scroll's own name,
+// so it never counts as removed.
+func (v *View) hasLeftScroll(leaf LeafView) bool { return leaf.Gone && leaf.Path != v.Name }
+
 // A ByProductView is the planned change to a by-product, like a package's dependency.
 type ByProductView struct {
 	Resource string `json:"Resource"`
@@ -104,7 +108,7 @@ func (v *View) writeBody(out *Printer, p *layout.TextBuffer) {
 	adopted, changed := 0, 0
 	var unlisted unlistedCounts
 	for _, leaf := range v.Leaves {
-		out.writeLeaf(p, leaf, &unlisted)
+		out.writeLeaf(p, v, leaf, &unlisted)
 		for _, c := range leaf.Changes {
 			for _, effect := range c.Irreversible {
 				irreversible = append(irreversible, out.row(string(c.Key), port.JoinReasons(c.Description, effect)))

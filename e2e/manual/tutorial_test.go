@@ -24,7 +24,7 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	m.Holds("/etc/motd", "golem manages host1\n")
 
 	m.Write("/root/web.hcl", p.snippet("scroll"))
-	harness.SaysAll(t, paste(m, p.snippet("server")), "+ apt:nginx-light", "+ process:backup", "Checks")
+	harness.SaysAll(t, paste(m, p.snippet("server")), "web - file:/etc/motd restore", "+ apt:nginx-light", "+ process:backup", "Checks")
 	m.Holds("/etc/motd", "the original\n")
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
 	harness.Says(t, m.Sh("systemctl start backup.service; tar -tzf /var/backups/www.tgz; rm /var/backups/www.tgz"), "srv/www/index.html")
@@ -32,7 +32,7 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	harness.Says(t, m.Page(8080), "<h1>Welcome to ")
 	paste(m, p.snippet("rollback"))
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
-	paste(m, p.snippet("destroy"))
+	harness.SaysAll(t, paste(m, p.snippet("destroy")), "- service:nginx.service stops its package is removed", "site: 3 removed Units")
 
 	// This snippet comes early, so that the comparison covers it: the certificate's key outlives a destroy of the modules.
 	harness.SaysAll(t, paste(m, p.snippet("try")), "cron.service", "Applied as revision 1")

@@ -22,6 +22,17 @@ func TestABriefFileIsOneLineWhenItIsCreatedButNotWhenItChanges(t *testing.T) {
 	equal(t, "a change", shows(plan.Style{}, "/x", "two"), "true")
 }
 
+func TestTheScrollsOwnLeafIsNeverCalledRemoved(t *testing.T) {
+	h := newTree(t)
+	const nested = `scroll "inner" {` + "\n" + `file "/y" { content = "1" }` + "\n}\n"
+	h.apply(file("/x", "one"))
+	if text := printed(t, plan.Style{}, h.plan(nested).Text); !strings.Contains(text, "- file:/x") || strings.Contains(text, "no longer") {
+		t.Errorf("want the removal under the plain name of the scroll:\n%s", text)
+	}
+	h.apply(nested)
+	says(t, printed(t, plan.Style{}, h.plan(file("/x", "one")).Text), "inner (no longer in the scroll)")
+}
+
 func TestABriefFileIsOneLineWhenItIsDeletedAsGolemWroteIt(t *testing.T) {
 	h := newTree(t)
 	const brief = `diff = "brief"`
