@@ -158,7 +158,8 @@ func arguments(k *port.Kind) string {
 		if a.TypeText != "" {
 			typ = a.TypeText
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", a.Name, typ, def, strings.ReplaceAll(a.Doc, "|", `\|`))
+		doc := strings.Replace(a.Doc, " Defaults to the label.", "", 1) // editors need the sentence; here it has a column
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", a.Name, typ, def, strings.ReplaceAll(doc, "|", `\|`))
 	}
 	return b.String()
 }

@@ -23,7 +23,7 @@ const logInfix = ".watched."
 // replacedKeyInfix separates the journal's file name from the time at which a key was replaced.
 const replacedKeyInfix = KeySuffix + ".replaced-"
 
-// ownSuffixes and ownInfixes are appended to the journal's path to name all of its files (see docs/journal.md). An
+// ownSuffixes and ownInfixes are appended to the journal's path to name all of its files (see docs/internals.md). An
 // infix is followed by a name or a number.
 var (
 	ownSuffixes = []string{

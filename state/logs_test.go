@@ -221,10 +221,10 @@ func TestARenameCarriesTheRowsThatNameTheScroll(t *testing.T) {
 }
 
 func TestTheManualListsEveryFileBesideTheJournal(t *testing.T) {
-	manual := string(logBox{T: t}.bytes("../docs/journal.md"))
+	manual := string(logBox{T: t}.bytes("../docs/internals.md"))
 	for _, suffix := range slices.Concat(ownSuffixes[1:], ownInfixes) {
 		if !strings.Contains(manual, "`"+suffix) {
-			t.Errorf("docs/journal.md lacks %s", suffix)
+			t.Errorf("docs/internals.md lacks %s", suffix)
 		}
 	}
 }

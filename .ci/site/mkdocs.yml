@@ -8,7 +8,7 @@ theme:
   font: false
   icon:
     logo: material/script-text-outline
-  features: [content.code.copy]
+  features: [content.code.copy, navigation.sections]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default

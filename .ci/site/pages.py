@@ -127,15 +127,20 @@ class Site:
         return headings[0]["name"] if headings else html.escape(path.stem)
 
     def navigation(self):
-        """Returns (title, path or list of such pairs): a section for each table of the index, with the pages that it links."""
-        sections = [("Overview", HOME), (self.title_of(INDEX), INDEX)]
-        for section in INDEX.read_text("utf-8").split("\n## ")[1:]:
-            heading, *lines = section.splitlines()
-            rows = "\n".join(line for line in lines if line.startswith("|"))
-            links = [(html.escape(text), resolve(INDEX, address)) for text, address in re.findall(r"\[([^]]+)\]\(([^)#:]+)\)", rows)]
-            if links:
-                sections.append((html.escape(heading), [link for link in links if link[1] not in CHILDREN]))
-            for text, path in links:
-                if path in CHILDREN:
-                    sections.append((text, [("Overview", path)] + [(self.title_of(page), page) for page in children_of(path)]))
-        return sections
+        """Returns (title, path or list of such pairs): the index's parts and their sections, with the pages that their tables link."""
+        return [("Overview", HOME), (self.title_of(INDEX), INDEX), *self._entries(INDEX.read_text("utf-8"), "\n## ")]
+
+    def _entries(self, text, heading_mark):
+        own_text, *sections = text.split(heading_mark)
+        rows = "\n".join(line for line in own_text.splitlines() if line.startswith("|"))
+        entries = []
+        for title, address in re.findall(r"\[([^]]+)\]\(([^)#:]+)\)", rows):
+            path = resolve(INDEX, address)
+            if path in CHILDREN:
+                entries.append((html.escape(title), [("Overview", path)] + [(self.title_of(page), page) for page in children_of(path)]))
+            else:
+                entries.append((html.escape(title), path))
+        for section in sections:
+            if below := self._entries(section, heading_mark.replace(" ", "# ")):
+                entries.append((html.escape(section.partition("\n")[0]), below))
+        return entries

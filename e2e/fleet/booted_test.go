@@ -114,7 +114,7 @@ file "/etc/greeting" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loop := exec.Command("sh", "-c", harness.Snippet(t, harness.ReadPage(t, "../../docs/fleet.md"), "many hosts"))
+	loop := exec.Command("sh", "-c", harness.Snippet(t, harness.ReadPage(t, "../../docs/reference/inventories.md"), "many hosts"))
 	loop.Dir, loop.Env = c.Dir, append(os.Environ(), c.Env[0]+":"+filepath.Dir(bin))
 	table, err := loop.CombinedOutput()
 	if err == nil {
@@ -154,7 +154,7 @@ func TestClustershell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := exec.Command("sh", "-c", harness.Snippet(t, harness.ReadPage(t, "../../docs/fleet.md"), "clustershell"))
+	line := exec.Command("sh", "-c", harness.Snippet(t, harness.ReadPage(t, "../../docs/reference/inventories.md"), "clustershell"))
 	line.Dir, line.Env = t.TempDir(), append(os.Environ(), path+":"+filepath.Dir(bin))
 	out, err := line.CombinedOutput()
 	if line.ProcessState.ExitCode() != 3 {

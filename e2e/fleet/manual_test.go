@@ -93,7 +93,7 @@ func testThePagesPipes(f *bootedFleet) {
 	harness.NoError(f.t, os.WriteFile(f.Dir+"/bin/curl", []byte("#!/bin/sh\necho 'echo installed >/etc/installed'\n"), 0o755))
 	steady.NeedPrograms(f.t, "age", "age-keygen")
 	f.shell("age-keygen -y example-key.txt >recipients.txt", 0)
-	f.paste("pipes", 1)
+	f.shell(harness.Snippet(f.t, harness.ReadPage(f.t, "../../docs/reference/inventories.md"), "pipes"), 1)
 	f.hosts["web1"].Holds("/etc/installed", "installed\n")
 	f.shell("age -d -i example-key.txt -o web1.backup web1.backup.age", 0)
 	harness.Says(f.t, harness.ReadPage(f.t, f.Dir+"/web1.backup"), "/etc/installed")

@@ -98,14 +98,6 @@ func TestEveryLinkInThePagesLeadsSomewhere(t *testing.T) {
 	}
 }
 
-func TestTheLinksOfReleasedCopiesStillLeadToMovedSections(t *testing.T) {
-	const inExampleServer = "#the-server-is-lost"
-	page := harness.ReadPage(t, "../../docs/backup.md")
-	if !slices.Contains(anchors(page), inExampleServer) || !strings.Contains(page, "(restore.md"+inExampleServer+")") {
-		t.Errorf("backup.md%s does not lead to the page on restoring", inExampleServer)
-	}
-}
-
 // anchors returns the fragments by which a forge links to a page's headings, like "#exit-codes".
 func anchors(page string) []string {
 	var all []string

@@ -13,10 +13,18 @@ import (
 func TestTheIndexListsEveryPage(t *testing.T) {
 	index := harness.ReadPage(t, "../../docs/README.md")
 	for _, page := range pages(t) {
-		dir, name := filepath.Split(page)
-		if dir == "../../docs/" && name != "README.md" && !strings.Contains(index, "]("+name+")") {
+		dir, name := filepath.Dir(page), strings.TrimPrefix(page, "../../docs/")
+		needsRow := (dir == "../../docs" && name != "README.md") || dir == "../../docs/reference"
+		if needsRow && !strings.Contains(index, "]("+name+")") {
 			t.Errorf("docs/README.md has no link to %s", name)
 		}
+	}
+}
+
+func TestTheIndexHasThreeParts(t *testing.T) {
+	parts := regexp.MustCompile(`(?m)^## .*`).FindAllString(harness.ReadPage(t, "../../docs/README.md"), -1)
+	if want := []string{"## Guides", "## Reference", "## For contributors"}; !slices.Equal(parts, want) {
+		t.Errorf("the index has the parts %q, want %q", parts, want)
 	}
 }
 
@@ -35,6 +43,11 @@ func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
 		"Lock out a colleague who has left":                "from `admins` to `leavers`",
 		"Change an API token":                              "golem vars edit",
 		"Add a host to the fleet":                          `host "web3" {`,
+		"Run a command on all hosts":                       "exec -- df -h",
+		"Reach hosts through a jump host":                  "ProxyJump",
+		"Give sudo its password":                           "GOLEM_SUDO_PASSWORD",
+		"Put a host into several groups":                   "the later one in its `groups` wins",
+		"Take the list of hosts from a cloud":              "ansible-inventory",
 		"Hear of a failed run":                             "on_failure =",
 		"Run a job every night":                            "schedule =",
 		"Keep a fix that was made by hand":                 "--print-only",

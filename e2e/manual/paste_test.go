@@ -24,7 +24,7 @@ func installPackage(m *machine.Machine, t *testing.T) {
 	deb := machine.DebianPackage(t, 0)
 	m.Write("/root/dist/"+filepath.Base(deb), harness.ReadPage(t, deb))
 	m.Must("apt-get", "install", "-y", "sudo")
-	paste(m, regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "make")))
+	paste(m, regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "install")))
 }
 
 // layOutPackage puts the program, its units and its settings where the Debian package has them.

@@ -43,7 +43,7 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	// The targets have tests of their own, and make test-hosts runs this one.
-	for _, target := range regexp.MustCompile(`\bmake (\w+)`).FindAllStringSubmatch(p.snippet("make"), -1) {
+	for _, target := range regexp.MustCompile(`\bmake (\w+)`).FindAllStringSubmatch(p.snippet("make")+p.snippet("install"), -1) {
 		if out, err := exec.Command("make", "--dry-run", "-C", "../..", target[1]).CombinedOutput(); err != nil {
 			t.Errorf("make %s: %v\n%s", target[1], err, out)
 		}

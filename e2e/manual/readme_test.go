@@ -31,3 +31,9 @@ func TestTheREADMEHasTheFiguresOfThePageOnPerformance(t *testing.T) {
 	}
 	harness.Says(t, sectionAt(harness.ReadPage(t, "../../README.md"), "#speed"), rows)
 }
+
+func TestTheREADMEsFirstScreenHasAScrollItsPlanAndTwoCommands(t *testing.T) {
+	const screen = 45 // lines
+	lines := strings.Split(harness.ReadPage(t, "../../README.md"), "\n")
+	harness.SaysAll(t, strings.Join(lines[:screen], "\n"), "```hcl", "# golem plan", "\nPlan: ", "\nmake try ", "\nmake test ")
+}

@@ -23,6 +23,7 @@ return {
   Pictures: all('img').filter(image => image.naturalWidth > 0).length,
   Colours: new Set(all('.highlight span').map(span => getComputedStyle(span).color)).size,
   Navigation: all('.md-nav--primary a').map(local),
+  Parts: all('.md-nav--primary > ul > li > label').filter(label => label.htmlFor != '__toc').map(label => label.textContent.trim()),
   Results: all('.md-search-result__item > a:first-child').map(local),
   Tags: [...new Set(all('*').map(element => element.localName))],
 }

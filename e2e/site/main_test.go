@@ -74,9 +74,9 @@ func smallRepository(t *testing.T, text string) string {
 
 // A view is a page as Chromium shows it.
 type view struct {
-	Text                               string
-	Width, Pictures, Colours           int
-	Fetched, Navigation, Results, Tags []string
+	Text                                      string
+	Width, Pictures, Colours                  int
+	Fetched, Navigation, Parts, Results, Tags []string
 }
 
 // browse serves a site below a path, as GitHub Pages does, and returns the view after each step of browse.py.

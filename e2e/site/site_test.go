@@ -3,6 +3,7 @@ package site
 import (
 	"html"
 	"io/fs"
+	"maps"
 	"net/url"
 	"os"
 	"path"
@@ -20,13 +21,32 @@ func TestTheSite(t *testing.T) {
 	t.Run("HasNoBrokenLinkAndEmbedsNothingFromElsewhere", func(t *testing.T) { checkLinks(t, site) })
 
 	t.Run("SearchFindsTheRightPageFirst", func(t *testing.T) {
-		want := map[string]string{"?rollback": "undo.html", "?compose": "containers.html", "?template": "templates.html"}
+		want := map[string]string{
+			"?rollback": "undo.html", "?sudo password": "fleet.html", "?jump host": "fleet.html", "?compose": "containers.html",
+			"?template": "templates.html",
+		}
 		for _, width := range []int{phone, desktop} {
-			for word, v := range browse(t, site, width, "?rollback", "?compose", "?template") {
+			for word, v := range browse(t, site, width, slices.Sorted(maps.Keys(want))...) {
 				if slices.Index(v.Results, want[word]) != 0 {
 					t.Errorf("%s finds %v, want %s first", word, v.Results, want[word])
 				}
 			}
+		}
+	})
+
+	t.Run("KeepsEachReleasedAddress", func(t *testing.T) {
+		for address := range strings.FieldsSeq(harness.ReadPage(t, "../testdata/released-addresses.txt")) {
+			page, id, _ := strings.Cut(strings.NewReplacer("docs/README.md", "manual.html", "docs/", "", ".md", ".html").Replace(address), "#")
+			if !strings.Contains(harness.ReadPage(t, filepath.Join(site, page)), ` id="`+id+`"`) {
+				t.Errorf("%s has no anchor %s", page, id)
+			}
+		}
+	})
+
+	t.Run("NavigationHasThreeParts", func(t *testing.T) {
+		parts := browse(t, site, desktop, "manual.html")["manual.html"].Parts
+		if want := []string{"Guides", "Reference", "For contributors"}; !slices.Equal(parts, want) {
+			t.Errorf("the navigation has the parts %q, want %q", parts, want)
 		}
 	})
 
@@ -46,7 +66,7 @@ func TestTheSite(t *testing.T) {
 	t.Run("NavigationHasEveryGuideKindAndModule", func(t *testing.T) {
 		navigation := browse(t, site, desktop, "manual.html")["manual.html"].Navigation
 		toURL := strings.NewReplacer("docs/", "", "commands/internal/", "", "/README.md", ".html", ".md", ".html")
-		for _, pattern := range []string{"docs/[a-z]*.md", "docs/kinds/*.md", "commands/internal/modules/*/README.md"} {
+		for _, pattern := range []string{"docs/[a-z]*.md", "docs/reference/*.md", "docs/kinds/*.md", "commands/internal/modules/*/README.md"} {
 			pages, err := fs.Glob(os.DirFS(repository), pattern)
 			if len(pages) == 0 {
 				t.Fatalf("no page matches %s: %v", pattern, err)

@@ -32,7 +32,7 @@ var Kind = port.Kind{
 			"`golem apply --pull` downloads the tag's newest image, and plans a new container from it. The tag moves only if you " +
 			"approve, and stays moved after `destroy`; an unused download stays until `image prune`. " +
 			"It skips archives, digests, local builds, and an adopted container that still matches.\n\n" +
-			"`golem status` and `golem check` fail for a container that [keeps restarting](../checks.md#containers). " +
+			"`golem status` and `golem check` fail for a container that [keeps restarting](../reference/check-rules.md#containers). " +
 			"The engine's package may be declared above the container, in the same scroll. A run that uninstalls the engine " +
 			"leaves its images.\n\n" +
 			"If podman is killed while it stops a container, golem stops that again before it starts or removes it. Podman 3.0 " +

@@ -89,7 +89,8 @@ var Kind = port.Kind{
 					"another version, for `golem rollback --data` or `golem rollback --upgrade --data`. While it copies a path, the " +
 					"services of the package and of its leaf stop. Changing it installs nothing.",
 			},
-			port.EnsureAttr("removes the package. Without [`purge = true`](#purging-a-package-from-before-golem), its data stays, and so does the " +
+			port.EnsureAttr("removes the package. Without " +
+				"[`purge = true`](../reference/undo-rules.md#purging-a-package-from-before-golem), its data stays, and so does the " +
 				"configuration of one that was there before golem. That one comes back when you remove the glyph from the scroll."),
 		},
 		ReadsIfAbsent: []string{"name", "purge"},

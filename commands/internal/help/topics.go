@@ -3,11 +3,14 @@ package help
 import (
 	"maps"
 	"slices"
+	"strings"
+
+	"golem/scrolls/pattern"
 )
 
 // A topic is a page of the manual, or one section of it.
 type topic struct {
-	page      string // the file name in docs, without ".md"; if isSection, it must also be a key of topics()
+	page      string // the path in docs, without ".md"; if isSection or in reference/, its last element must also be a key of topics()
 	title     string
 	isSection bool // title is a heading within the page
 }
@@ -74,17 +77,50 @@ func topics() map[string]topic {
 		"undo":            undo,
 		"upgrade":         patching,
 		"vault":           secrets,
+
+		"check-rules":   {page: "reference/check-rules", title: "The checks that golem brings"},
+		"checkpoints":   {page: "reference/checkpoints", title: "Checkpoints"},
+		"image-rules":   {page: "reference/image-rules", title: "Before an image boots"},
+		"inventories":   {page: "reference/inventories", title: "Inventories and connections"},
+		"json":          {page: "reference/json", title: "JSON"},
+		"platforms":     {page: "reference/platforms", title: "What golem is tested with"},
+		"releases":      {page: "reference/releases", title: "Releases, and changes that were undone"},
+		"rollouts":      {page: "reference/rollouts", title: "Rollouts"},
+		"runs":          {page: "reference/runs", title: "How a run proceeds"},
+		"scan-rules":    {page: "reference/scan-rules", title: "What `golem adopt` finds"},
+		"secret-rules":  {page: "reference/secret-rules", title: "Where secrets show and stay"},
+		"status-rules":  {page: "reference/status-rules", title: "Problems, commits and pauses"},
+		"test-rules":    {page: "reference/test-rules", title: "What `golem test` covers"},
+		"undo-rules":    {page: "reference/undo-rules", title: "What an undo restores, and what it leaves"},
+		"upgrade-rules": {page: "reference/upgrade-rules", title: "The rules of upgrades and reboots"},
 	}
 }
 
 // Topics returns the words for which Explain prints a part of the manual, sorted.
 func Topics() []string { return slices.Sorted(maps.Keys(topics())) }
 
-// text returns the topic's page or section. A section ends with the golem explain command for its whole page.
+// text returns the topic's page or section. A section also points to its whole page.
 func (t topic) text() (string, error) {
 	page, err := Page(t.page + ".md")
 	if err != nil || !t.isSection {
-		return page, err
+		return withPointers(page), err
 	}
-	return extractSection(page, t.title) + "\nMore: golem explain " + t.page + "\n", nil
+	return withPointers(extractSection(page, t.title), t.page), nil
+}
+
+// rulesLinkPattern matches a link to a page in docs/reference or to a module's page. Its group is the name for golem explain.
+var rulesLinkPattern = pattern.Of(`\]\([\w./]*(?:reference|modules)/([\w-]+)(?:/README)?\.md`)
+
+// withPointers ends text with the golem explain commands for names and for the linked pages of rules, because a terminal
+// cannot follow a link.
+func withPointers(text string, names ...string) string {
+	for _, link := range rulesLinkPattern().FindAllStringSubmatch(text, -1) {
+		if !slices.Contains(names, link[1]) {
+			names = append(names, link[1])
+		}
+	}
+	if len(names) == 0 {
+		return text
+	}
+	return text + "\nMore: golem explain " + strings.Join(names, ", golem explain ") + "\n"
 }

@@ -7,7 +7,7 @@
 // A check that cannot run yields a message, never an error. The package waits only for units that have just started or
 // are unhealthy. The tests on booted hosts are in e2e/health.
 //
-// docs/checks.md has the rules for users. These are the finer ones:
+// docs/reference/check-rules.md has the rules for users. These are the finer ones:
 //
 //   - A unit's successor counts for the unit. The unit's file must still exist, and an upgrade must not have disabled the
 //     unit, or removed it without a replacement.

@@ -26,7 +26,7 @@
 //
 // The tests on booted hosts are e2e/packages/patch_*_test.go.
 //
-// docs/patching.md has the rules for users. These are the finer ones:
+// docs/reference/upgrade-rules.md has the rules for users. These are the finer ones:
 //
 //   - A failed service blocks the packages whose programs, libraries, modules or unit file it uses. A second timeout blocks
 //     the package that dpkg was working on, until the timeout is changed. A hook that stops apt before it begins blocks
