@@ -108,19 +108,20 @@ func (t topic) text() (string, error) {
 	return withPointers(extractSection(page, t.title), t.page), nil
 }
 
-// rulesLinkPattern matches a link to a page in docs/reference or to a module's page. Its group is the name for golem explain.
-var rulesLinkPattern = pattern.Of(`\]\([\w./]*(?:reference|modules)/([\w-]+)(?:/README)?\.md`)
+// rulesLinkPattern matches a link to a page in docs/reference or to a module's page. Its groups are the link's text, and
+// the page's name for golem explain.
+var rulesLinkPattern = pattern.Of(`\[([^]]*)\]\([\w./]*(?:reference|modules)/([\w-]+)(?:/README)?\.md[^)]*\)`)
 
-// withPointers ends text with the golem explain commands for names and for the linked pages of rules, because a terminal
-// cannot follow a link.
+// withPointers ends text with the golem explain commands for names and for the linked pages of rules. It drops the
+// addresses of those links, which a terminal cannot follow.
 func withPointers(text string, names ...string) string {
 	for _, link := range rulesLinkPattern().FindAllStringSubmatch(text, -1) {
-		if !slices.Contains(names, link[1]) {
-			names = append(names, link[1])
+		if name := link[2]; !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
 	if len(names) == 0 {
 		return text
 	}
-	return text + "\nMore: golem explain " + strings.Join(names, ", golem explain ") + "\n"
+	return rulesLinkPattern().ReplaceAllString(text, "$1") + "\nMore: golem explain " + strings.Join(names, ", golem explain ") + "\n"
 }
