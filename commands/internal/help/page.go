@@ -34,6 +34,9 @@ func LayOutPage(page string, width int) string {
 			flush()
 			block = []string{line}
 		default:
+			if len(block) > 0 {
+				line = strings.TrimLeft(line, " ")
+			}
 			block = append(block, line)
 		}
 	}

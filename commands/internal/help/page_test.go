@@ -15,3 +15,9 @@ func TestOnlyATableOfDefaultsSaysByDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLinesOfAShortItemAreJoinedByOneSpace(t *testing.T) {
+	if shown := LayOutPage("- Rollouts:\n  Flags\n", 80); shown != "- Rollouts: Flags\n" {
+		t.Errorf("the item is shown as %q", shown)
+	}
+}
