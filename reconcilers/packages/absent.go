@@ -54,7 +54,9 @@ func (t *turn) declareAbsent() error {
 	switch {
 	case p == nil || !leavesTrace(t.w, p):
 	case purges:
-		return t.purgeFound()
+		if err := t.purgeFound(); err != nil || !t.now.Installed() {
+			return err
+		}
 	default:
 		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}

@@ -47,6 +47,11 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 		}
 		return lead, err
 	}
+	for _, out := range turns {
+		if left := out.Work.(*turn).stayingPrograms; left != nil {
+			out.Remains = append(out.Remains, *left)
+		}
+	}
 	return -1, nil
 }
 

@@ -10,11 +10,14 @@ import (
 )
 
 // nameOrphans adds to t's reason the dependencies that only the removed package needs, and that stay because golem did not
-// install them. One of them may have the program that was meant, as inetutils-telnet has telnet.
+// install them. It sets t.stayingPrograms if one of them has the package's programs.
 func (t *turn) nameOrphans() error {
+	holders, err := t.programHolders()
+	if err != nil {
+		return err
+	}
 	reached := t.graph().Reach([]string{t.Resource}, scripts.Wants, func(_, other string, _ dpkg.Relation) bool {
-		is := t.state(other)
-		return is.Installed() && is.Auto && !isDeclared(t.w, other) && !journaledOf(t.w, other).isByProduct
+		return t.isUnmanaged(other) && (t.state(other).Auto || slices.Contains(holders, other))
 	})
 	delete(reached, t.Resource)
 	if len(reached) == 0 {
@@ -22,8 +25,19 @@ func (t *turn) nameOrphans() error {
 	}
 	names := slices.Sorted(maps.Keys(reached))
 	unneeded, err := t.unneededWithout(map[string]bool{t.Resource: true}, names...)
-	if names = slices.DeleteFunc(names, func(name string) bool { return !unneeded[name] }); len(names) > 0 {
+	if err != nil {
+		return err
+	}
+	isNeeded := func(name string) bool { return !unneeded[name] }
+	if names = slices.DeleteFunc(names, isNeeded); len(names) > 0 {
 		t.reason += "; leaves " + port.SomeNames(names) + " installed, which nothing else needs"
 	}
-	return err
+	t.stayingPrograms = t.adviseRemoval(slices.DeleteFunc(holders, isNeeded))
+	return nil
+}
+
+// isUnmanaged reports whether a package is installed, and neither has a glyph nor came with one.
+func (t *turn) isUnmanaged(resource string) bool {
+	hasGlyph := isDeclared(t.w, resource) || t.w.Declares(port.PackageSort, resource) != nil
+	return t.state(resource).Installed() && !hasGlyph && !journaledOf(t.w, resource).isByProduct
 }

@@ -89,6 +89,7 @@ func (t *turn) build(out *port.Turn) {
 	}
 	t.addSideEffects(out)
 	t.warnOfSudo(out)
+	t.warnOfStayingPrograms(out)
 	out.Step.After = t.after(out)
 	t.encode(out)
 }

@@ -46,6 +46,8 @@ type turn struct {
 	// verboseReason is extra detail for a verbose plan. keptData lists the data directories that a removal leaves in place.
 	verboseReason string
 	keptData      []port.Remain
+	// stayingPrograms names the dependencies that keep the programs of an absent package on the host, or is nil.
+	stayingPrograms *port.Remain
 	// becomes is set if other packages prevent undoing this package's change for now. It is the journal entry from which
 	// a later end-of-run cleanup finishes the undo.
 	becomes *byProduct
