@@ -42,6 +42,11 @@ scroll "identity" {
   link "/etc/localtime" {
     target = "/usr/share/zoneinfo/${var.timezone}"
   }
+  # Up to Debian 12, some programs read the zone's name here.
+  file "/etc/timezone" {
+    content = "${var.timezone}\n"
+    mode    = "0644"
+  }
 }
 
 scroll "disks" {

@@ -37,6 +37,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	warnOfMaskedACL(w, t)
 	warnOfUnwritableInHome(w, t)
 	warnOfMissingCron(w, t)
+	warnOfStaleZoneName(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
