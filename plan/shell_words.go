@@ -15,7 +15,8 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// This file warns of a command that is written as a list, but has words that only a shell understands.
+// This file warns of a command that is written as a list, but has words that only a shell understands, and of a shell line
+// that is written for another interpreter.
 
 var (
 	shellOperators = []string{">", ">>", "|", "&&", "||"}
@@ -34,19 +35,26 @@ var (
 	}
 
 	plainWord = pattern.Of(`^[\w@%+=:,./-]+$`)
+
+	// interpreterLine captures the name of the program in a #! line.
+	interpreterLine = pattern.Of(`^\s*#! *(?:/[\w/]*/env +(?:-S +)?|/(?:[\w.-]+/)*)([\w.-]+)`)
 )
 
-// shellWordDoubts returns a warning for each list of the scroll that has a shell's word.
+// shellWordDoubts returns a warning for each list of the scroll that has a shell's word, and for each #! line without effect.
 func shellWordDoubts(s *scrolls.Scroll) (all []Doubt) {
 	add := func(about, g *scrolls.Glyph, attrs []scrolls.Attr) {
 		for i := range attrs {
 			if !attrs[i].Argv {
 				continue
 			}
-			if detail := describeShellWord(g, &attrs[i]); detail != "" {
+			summary, detail := "List has a shell's word", describeShellWord(g, &attrs[i])
+			if detail == "" {
+				summary, detail = "Shell line has a #! line", describeInterpreterLine(g, attrs[i].Name)
+			}
+			if detail != "" {
 				d := Doubt{Glyph: about}
 				d.At, _ = g.Where(attrs[i].Name)
-				d.Attr, d.Summary, d.Detail = attrs[i].Name, "List has a shell's word", detail
+				d.Attr, d.Summary, d.Detail = attrs[i].Name, summary, detail
 				all = append(all, d)
 			}
 		}
@@ -92,6 +100,23 @@ func describeShellWord(g *scrolls.Glyph, attr *scrolls.Attr) string {
 		line = `["sh", "-c", ` + line + "]"
 	}
 	return fmt.Sprintf("No shell reads a list, so the program gets %q as it is. For a shell, write %s = %s.", literal[at], attr.Name, line)
+}
+
+// describeInterpreterLine returns the warning for a text that sh runs although its #! line names another program, or "".
+func describeInterpreterLine(g *scrolls.Glyph, attr string) string {
+	text := port.Str(g.Attrs, attr)
+	if argv := port.Strings(g.Attrs, attr); len(argv) == 3 && argv[0] == "sh" {
+		text = argv[2]
+	}
+	found := interpreterLine().FindStringSubmatch(text)
+	if found == nil || found[1] == "sh" || found[1] == "dash" {
+		return ""
+	}
+	const problem = "sh runs this text, and takes its #! line for a comment."
+	if slices.Contains([]string{"bash", "ksh", "zsh"}, found[1]) {
+		return fmt.Sprintf(`%s For %s, write %s = [%[2]q, "-ec", TEXT].`, problem, found[1], attr)
+	}
+	return problem + ` Put the program into a file with mode = "0755", and run that file.`
 }
 
 func isShellWord(word string) bool {

@@ -65,7 +65,7 @@ scroll "site" {
 // firstBlock matches the first block of HCL in a module's README.
 var firstBlock = regexp.MustCompile("(?s)```hcl\n(.*?)```")
 
-var valueWarning = regexp.MustCompile(`Comparison cannot hold|Sensitive variable is empty|List has a shell's word`)
+var valueWarning = regexp.MustCompile(`Comparison cannot hold|Sensitive variable is empty|List has a shell's word|Shell line has a #! line`)
 
 func TestNoReleasedModuleOrScrollGetsAWarningAboutItsValues(t *testing.T) {
 	t.Parallel()
