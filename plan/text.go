@@ -102,11 +102,27 @@ func (out *Printer) writeLeaf(b *layout.TextBuffer, v *View, leaf LeafView, unli
 	}
 	unlisted.files += own.files
 	unlisted.recorded += own.recorded
-	width := layout.ColumnWidth(listed, func(c port.Change) scrolls.Key { return c.Key })
+	width := out.keyColumn(listed)
 	for _, c := range listed {
 		out.writeChange(&b.Builder, c, width)
 		b.FlushIfFull()
 	}
+}
+
+// The columns of a change: its key begins at keyAt, and its reason verbColumn after its verb.
+const keyAt, verbColumn = 4, 9
+
+// keyColumn returns the width of the keys' column in a leaf.
+func (out *Printer) keyColumn(changes []port.Change) int {
+	width := layout.ColumnWidth(changes, func(c port.Change) scrolls.Key { return c.Key })
+	if out.width == 0 || out.style.Brief {
+		return width
+	}
+	rows := make([]layout.Row, len(changes))
+	for i, c := range changes {
+		rows[i] = layout.Row{Cell: runewidth.StringWidth(Printable(string(c.Key))), Rest: runewidth.StringWidth(Printable(shownReason(c)))}
+	}
+	return layout.Widen(rows, width, int(out.width)-keyAt-2-verbColumn)
 }
 
 // shownReason returns the text after a change's verb.
@@ -115,17 +131,22 @@ func shownReason(c port.Change) string {
 }
 
 // writeChange writes the symbol, key, verb and reason of a change, followed by its diff. Text that does not fit beside
-// the key moves to the next line.
+// the key moves to the next line. On a terminal, a key that is wider than its column gets a line of its own.
 func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	verb := VerbOf(c)
 	if out.style.Verbose {
 		c.Reason = port.JoinReasons(c.Reason, c.VerboseReason, c.Detail)
 	}
 	key, reason := Printable(string(c.Key)), Printable(shownReason(c))
-	const verbColumn, indent = 9, 6
+	const indent = 6
 	colorize := func(text string) string { return out.colorize(verb.symbol(), text) }
 	head := "  " + colorize(verb.symbol()) + " "
-	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
+	hasOwnLine := out.width != 0 && !out.style.Brief && runewidth.StringWidth(key) > width
+	if hasOwnLine && out.width.Fits(keyAt+width+2, string(verb)) {
+		b.WriteString(head + out.width.HangingIndent(key, keyAt, indent) + "\n")
+		head, key = strings.Repeat(" ", keyAt), ""
+	}
+	verbAt := keyAt + max(width, runewidth.StringWidth(key)) + 2
 	verbText := layout.Pad(string(verb), verbColumn-1) + " "
 	comesOrGoes := verb == "create" || c.Effect == port.EffectDelete
 	isBriefFile := c.Brief && comesOrGoes && !out.style.Verbose
@@ -318,7 +339,7 @@ func (out *Printer) KeptData(all []port.Remain) string {
 }
 
 func (out *Printer) writeUnits(b *strings.Builder, effects []port.UnitEffect) {
-	const verbColumn, indent = 9, 11
+	const indent = 2 + verbColumn
 	width := layout.ColumnWidth(effects, func(e port.UnitEffect) string { return e.Unit })
 	var lines []string
 	for _, e := range effects {

@@ -153,6 +153,28 @@ func TestANarrowPlanKeepsEveryWordOfItsReasons(t *testing.T) {
 	}
 }
 
+func TestALongKeyLeavesTheVerbsInOneColumn(t *testing.T) {
+	var changes []port.Change
+	for _, length := range []int{5, 38, 46, 64, 100} {
+		c := creates
+		c.Key, c.Reason = scrolls.Key("file:/"+strings.Repeat("x", length-1)), "mode 0600"
+		changes = append(changes, c)
+	}
+	for _, width := range []int{80, 120} {
+		text := printed(t, plan.Style{Width: width}, viewOf(changes...).Text)
+		wantWidth(t, text, width)
+		rowsByColumn := map[int]int{}
+		for line := range strings.Lines(text) {
+			if at := strings.Index(line, "  create"); at >= 0 {
+				rowsByColumn[at]++
+			}
+		}
+		if len(rowsByColumn) != 1 || strings.Count(text, "  create") != len(changes) {
+			t.Errorf("at %d columns:\n%s", width, text)
+		}
+	}
+}
+
 func TestNamesFromTheHostCannotForgeALine(t *testing.T) {
 	const forged = "x\x1b[2K\nPlan: forged"
 	v := viewOf(port.Change{Key: forged, Op: state.Install, Effect: port.EffectWrite, Reason: forged, Irreversible: []string{forged}})

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -20,6 +21,34 @@ func ColumnWidth[T any, S ~string](rows []T, text func(T) S) int {
 		width = max(width, runewidth.StringWidth(Printable(string(text(row)))))
 	}
 	return min(width, 40)
+}
+
+// A Row has the widths of a row's first cell, and of the text after that cell.
+type Row struct{ Cell, Rest int }
+
+// Widen returns the width, from least to room, at which the first column needs the fewest lines. A cell that is wider than
+// its column gets a line of its own, and so does a rest that would end beyond room.
+func Widen(rows []Row, least, room int) int {
+	best, fewest, widest := least, math.MaxInt, least
+	for _, row := range rows {
+		widest = max(widest, row.Cell)
+	}
+	for width := least; width <= min(room, widest); width++ {
+		lines, isUsed := 0, width == least
+		for _, row := range rows {
+			isUsed = isUsed || row.Cell == width
+			if row.Cell > width {
+				lines++
+			}
+			if width+row.Rest > room {
+				lines++
+			}
+		}
+		if isUsed && lines <= fewest {
+			best, fewest = width, lines
+		}
+	}
+	return best
 }
 
 func sum(widths []int) int {
