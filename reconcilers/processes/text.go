@@ -52,13 +52,13 @@ func (t *turn) units(which func(was, is bool) bool) []string {
 	})
 }
 
-// does returns a suffix for the plan's reason, like "; golem restarts it", or "".
+// does returns a suffix for the plan's reason, like "; golem starts it", or "".
 func (t *turn) does() string {
 	switch {
 	case len(t.starts()) > 0:
 		return "; golem starts it"
 	case t.restart != "":
-		return "; golem restarts it"
+		return "" // the plan's section Units has the restart
 	case len(t.stops()) > 0:
 		return "; golem stops it"
 	case t.onlyMovesSettings():
