@@ -164,6 +164,8 @@ func (j *comparisonJudge) judge(c comparison, ctx *hcl.EvalContext) (detail stri
 	for inner := range loopContexts(loops, ctx) {
 		if s, ok := c.evaluate(inner); ok {
 			detail, isJudged = j.whyNeverHolds(c, s, loops, inner), true
+		} else if s.isCollection(c) {
+			detail, isJudged = j.whyCollectionDiffers(c, s), true
 		}
 		if tries++; (isJudged && detail == "") || tries == maxComparisonTries {
 			break

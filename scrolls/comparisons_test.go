@@ -16,6 +16,10 @@ variable "mode" {
   type    = any
   default = "auto"
 }
+variable "names" {
+  type    = list(string)
+  default = []
+}
 variable "pin" {
   default   = "hunter2"
   sensitive = true
@@ -41,6 +45,9 @@ func TestAComparisonThatCannotHoldGetsAWarningWithWhatToWrite(t *testing.T) {
 		`contains(["x86_64", "aarch64"], host.arch)`:             `Write contains(["amd64", "arm64"], host.arch).`,
 		`contains(toset(["Debian", "Ubuntu"]), host.os.id)`:      `Write "debian" instead.`,
 		`host.os.version_id == "12.5"`:                           `Write host.os.version_id == "12".`,
+		`var.names == []`:                                        `Write length(var.names) == 0.`,
+		`{} != tomap({ a = var.port })`:                          `Write length(…) != 0.`,
+		`toset(var.names) == ["a"]`:                              `Put toset(…) around the literal.`,
 		`var.pin == 1234`:                                        `Compare it with a string, or write tonumber(var.pin).`,
 		`host.os.version_id == "11" || host.os.version_id == 12`: `Write host.os.version_id == "12".`,
 	} {
@@ -54,6 +61,7 @@ func TestAComparisonThatCanHoldGetsNoWarning(t *testing.T) {
 		`contains([], host.arch)`, `contains(["x86_64", "amd64"], host.arch)`, `host.arch == "x86_64" || host.arch == "amd64"`,
 		`var.port == 80 || var.port == "80"`, `var.port == tostring(var.port)`, `var.mode == false`, `contains([80, "auto"], var.port)`,
 		`[for v in ["a", true] : v == true]`, `[for v in [var.mode] : v == true]`, `tonumber(host.os.version_id) == 12`,
+		`[var.port] == []`, `var.names == tolist(["a"])`, `var.names == null`, `var.mode == []`, `[for v in [var.names, []] : v == []]`,
 	} {
 		wantMessage(t, withCondition(condition), "", onDebian)
 	}
@@ -110,4 +118,16 @@ func TestARequiredSensitiveVariableThatIsEmptyGetsAWarning(t *testing.T) {
 	wantMessage(t, required, "", environment("GOLEM_VAR_t=hunter2"))
 	wantMessage(t, map[string]string{"main.hcl": "variable \"t\" {\nsensitive = true\ndefault = \"\"\n}"}, "", environment("GOLEM_VAR_t="))
 	wantMessage(t, map[string]string{"main.hcl": `variable "t" {}`}, "", environment("GOLEM_VAR_t="))
+}
+
+func TestCountGetsTheLineToWriteAndHidesNoErrorInItsValue(t *testing.T) {
+	for text, want := range map[string]string{
+		`directory "/x" { count = host.os.version == "12" ? 1 : 0 }`: `Error…when = host.os.version == "12"…Error…Write host.os.version_id.`,
+		`directory "/x" { count = (host.booted ? 0 : 1) }`:           `Error…when = !(host.booted)`,
+		`directory "/x" { count = length(["a"]) }`:                   `Error…for_each = toset(["a"])`,
+		`directory "/x" { wehn = host.os.version == "12" }`:          `Error…Did you mean "when"…Error…Write host.os.version_id.`,
+		`scroll "x" { count = host.os.version == "12" ? 1 : 0 }`:     `Error…when = host.os.version == "12"…Error…Write host.os.version_id.`,
+	} {
+		wantMessage(t, map[string]string{"main.hcl": text}, want, onDebian)
+	}
 }
