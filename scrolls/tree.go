@@ -181,9 +181,17 @@ func (t *treeReader) checkScrollBlock(block *hclsyntax.Block) {
 		return
 	}
 	for _, name := range sortedAttrs(block.Body) {
-		if !slices.Contains(callArguments, name) {
-			t.log.fail("Unsupported argument", fmt.Sprintf("A scroll block has no argument %q; it holds glyphs or scrolls, and inputs only beside the source of a module.%s",
-				name, suggestArgument(name, callArguments)), block.Body.Attributes[name].NameRange)
+		if slices.Contains(callArguments, name) {
+			continue
+		}
+		attr, hint := block.Body.Attributes[name], suggestArgument(name, callArguments)
+		if name == "count" {
+			hint += t.exprs.files.inPlaceOfCount(attr.Expr)
+		}
+		t.log.fail("Unsupported argument", fmt.Sprintf("A scroll block has no argument %q; it holds glyphs or scrolls, and inputs only beside the source of a module.%s",
+			name, hint), attr.NameRange)
+		if name == "count" {
+			t.exprs.eval(attr.Expr, t.exprs.ctx)
 		}
 	}
 }

@@ -38,9 +38,15 @@ func (r *glyphReader) readUnknownAttribute(g *Glyph, kind *kindInfo, block *hcls
 		}
 		hint += " Write:\n  " + cmp.Or(line, own+" = "+value)
 	}
+	if attr.Name == "count" && !kind.isData {
+		hint += r.files.inPlaceOfCount(attr.Expr)
+	}
 	r.log.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, hint), attr.NameRange)
 	if own == "" && argumentHints[attr.Name] == "" {
 		own = Likeliest(attr.Name, known)
+	}
+	if attr.Name == "count" || slices.Contains(metaArguments, own) { // the value moves to when, for_each or the like
+		r.exprs.eval(attr.Expr, ctx)
 	}
 	if _, isRead := g.Where(own); kind.attrs[own] == nil || isRead || block.Body.Attributes[own] != nil {
 		return
@@ -52,6 +58,26 @@ func (r *glyphReader) readUnknownAttribute(g *Glyph, kind *kindInfo, block *hcls
 	renamed := *attr
 	renamed.Name = own
 	r.evalAttribute(g, kind, &renamed, ctx)
+}
+
+// inPlaceOfCount returns a sentence with the line that replaces terraform's count, or "" if the count has no common form.
+func (s *sourceFiles) inPlaceOfCount(count hcl.Expression) string {
+	switch e := count.(type) {
+	case *hclsyntax.ParenthesesExpr:
+		return s.inPlaceOfCount(e.Expression)
+	case *hclsyntax.FunctionCallExpr:
+		if e.Name == "length" && len(e.Args) == 1 {
+			return " Write:\n  for_each = toset(" + s.shownSource(e.Args[0]) + ")"
+		}
+	case *hclsyntax.ConditionalExpr:
+		switch s.shownSource(e.TrueResult) + ":" + s.shownSource(e.FalseResult) {
+		case "1:0":
+			return " Write:\n  when = " + s.shownSource(e.Condition)
+		case "0:1":
+			return " Write:\n  when = !(" + s.shownSource(e.Condition) + ")"
+		}
+	}
+	return ""
 }
 
 // shownSource returns the text of an expression for a hint, or "…" if it is long or may be sensitive.

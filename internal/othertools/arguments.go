@@ -11,10 +11,21 @@ func Argument(given string, known []string) string {
 	if (given == "source" || given == "src") && slices.Contains(known, "file_mode") {
 		return copyHint
 	}
+	for _, n := range needless {
+		if slices.Contains(strings.Fields(n.others), given) && slices.Contains(known, n.beside) {
+			return n.hint
+		}
+	}
 	if own := OwnArgument(given, known); own != "" {
 		return fmt.Sprintf("golem calls it %q.", own)
 	}
 	return ""
+}
+
+// needless has the arguments of other tools whose work golem does unasked, in a block that has the argument beside.
+var needless = [...]struct{ others, beside, hint string }{
+	{"create_home createhome managehome", "home", "Remove it: golem creates the home of each new user, except with system = true."},
+	{"daemon_reload", "restart_on", "Remove it: golem runs systemctl daemon-reload by itself after it changes a unit's file."},
 }
 
 // OwnArgument returns golem's name for another tool's argument, or "". known has the block's arguments.

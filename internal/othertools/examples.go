@@ -2,14 +2,20 @@ package othertools
 
 import "strings"
 
-// Example returns an indented block to copy, or "" if the hint shows one itself.
+// Example returns indented blocks to copy, or "" if the hint shows one itself.
 func (e Equivalent) Example() string {
 	first, _, _ := strings.Cut(e.Names, " ")
 	lines := examples[first]
 	if lines == nil {
-		return ""
+		return shortExamples[first]
 	}
 	return "  " + lines[0] + " {\n    " + strings.Join(lines[1:], "\n    ") + "\n  }"
+}
+
+// shortExamples has the examples that consist of several one-line blocks.
+var shortExamples = map[string]string{
+	"timezone": `  link "/etc/localtime" { target = "/usr/share/zoneinfo/Europe/Berlin" }
+  file "/etc/timezone" { content = "Europe/Berlin\n" }`,
 }
 
 // examples has the header and the arguments of a block, by the first name of an Equivalent.
@@ -20,6 +26,7 @@ var examples = map[string][]string{
 	"blockinfile":  {`region "/etc/app.conf"`, `name    = "limits"`, `content = "workers 4\n"`},
 	"replace":      {`line "/etc/app.conf"`, `match = "^port "`, `line  = "port 8080"`},
 	"ini":          {`entry "/etc/app.ini"`, `key   = ["main", "port"]`, `value = 8080`},
+	"json":         {`entry "/etc/app/config.json"`, `key   = ["log", "level"]`, `value = "info"`},
 	"unarchive":    {`archive "/opt/app"`, `source = "https://example.com/app.tar.gz"`, `sha256 = "…"`},
 	"acl":          {`access "/srv/app"`, `user  = "ada"`, `perms = "rx"`},
 	"vcsrepo":      {`git "/srv/app"`, `source  = "https://example.com/app.git"`, `version = "v1.0"`},
@@ -31,7 +38,7 @@ var examples = map[string][]string{
 		`repository "vendor"`, `url        = "https://example.com/apt"`, `suites     = ["stable"]`, `components = ["main"]`, `key        = "…"`,
 	},
 	"supervisorctl":  {`process "app"`, `command = ["/opt/app/bin/serve"]`},
-	"cron":           {`process "report"`, `command  = ["/usr/local/bin/report"]`, `schedule = "daily"`},
+	"cron":           {`process "report"`, `command  = ["sh", "-c", "df >/var/log/disk.log"]`, `schedule = "*-*-* 02:30" # or "Mon 02:30", "hourly"`},
 	"sudoers":        {`file "/etc/sudoers.d/ada"`, `content = "ada ALL=(ALL) ALL\n"`, `mode    = "0440"`},
 	"pam_limits":     {`file "/etc/security/limits.d/app.conf"`, `content = "app - nofile 65536\n"`},
 	"apache2_module": {`command "rewrite"`, `run     = ["a2enmod", "rewrite"]`, `capture = true`},

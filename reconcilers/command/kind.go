@@ -246,6 +246,8 @@ func checkArgv(attr string, argv []string) []scrolls.Problem {
 		return one("Command holds a NUL byte", "No argument can hold one.")
 	case path.IsAbs(program) && path.Clean(program) != program:
 		return one("Path is not clean", "%q holds \"..\", \".\" or a double slash.", program)
+	case !path.IsAbs(program) && strings.ContainsAny(program, "<>|&;$*~'\"`"):
+		return one("Not a program", "%q is a shell line, and no shell reads a list. Write it as a string, without the brackets.", program)
 	case !path.IsAbs(program) && !port.ProgramName().MatchString(program):
 		return one("Not a program", "%q must be an absolute path, or a program's plain name. Write its words apart, as in [\"%s\"], or write a shell line without the brackets.",
 			program, strings.Join(strings.Fields(program), "\", \""))

@@ -223,14 +223,16 @@ func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.M
 	return members, nil
 }
 
+// NoInventoryHint says how to begin an inventory.
+const NoInventoryHint = "list the hosts in " + scrolls.InventoryFile + ", or name another file with --inventory. A host looks like this:\n" + exampleHost
+
 const exampleHost = `host "web1" {
   address = "ssh://root@web1.example"
   groups  = ["web"]
 }`
 
 func noInventoryError(word string) error {
-	return port.WithHint(fmt.Sprintf("--on %s: there is no inventory", word),
-		"list the hosts in "+scrolls.InventoryFile+", or name another file with --inventory. A host looks like this:\n"+exampleHost)
+	return port.WithHint(fmt.Sprintf("--on %s: there is no inventory", word), NoInventoryHint)
 }
 
 func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {

@@ -45,6 +45,12 @@ func TestAnArgumentOfAnotherToolLeadsToGolemsArgument(t *testing.T) {
 		`file "/a" { checksum = "sha256:ab" }`: "Write:\n  sha256 = \"ab\"",
 		`command "a" { run_on = "/etc/a" }`:    "Write:\n  triggered_by = [\"/etc/a\"]",
 		`process "a" { run = ["/bin/a"] }`:     "Write:\n  command = [\"/bin/a\"]",
+		`user "a" { create_home = true }`:      "Remove it: golem creates the home",
+		`service "a" { daemon_reload = true }`: "Remove it: golem runs systemctl daemon-reload",
+		`command "a" { run = ["echo a >/a"] }`: "is a shell line, and no shell reads a list",
+		`cron "a" {}`:                          `schedule = "*-*-* 02:30"`,
+		`json "/a.json" {}`:                    `key   = ["log", "level"]`,
+		`timezone "UTC" {}`:                    `file "/etc/timezone"`,
 		`group "a" { regexp = "^a" }`:          "The arguments are",
 	} {
 		if _, err := scrolls.LoadText("name = \"a\"\n"+block+"\n", scrolls.Options{Kinds: reconcilers.Kinds()}); err == nil || !strings.Contains(err.Error(), want) {

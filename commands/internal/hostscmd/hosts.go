@@ -96,7 +96,7 @@ func selectMembers(ctx context.Context, env *command.Env, loader *load.Loader) (
 	case err != nil:
 		return nil, err
 	case inventory == nil:
-		return nil, port.WithHint("hosts: there is no inventory", "list the hosts in "+scrolls.InventoryFile+", or name another file with --inventory")
+		return nil, port.WithHint("hosts: there is no inventory", fleet.NoInventoryHint)
 	case len(words) == 0:
 		return inventory.Hosts, nil
 	}
