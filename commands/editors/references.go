@@ -110,7 +110,8 @@ func (e *server) completeName(c cursor) (found []lang.Candidate, ok bool) {
 			names = parent.members
 		}
 	}
-	if hasEqualSign := typed != "" && c.repaired() == c.text; len(words) > 1 || hasEqualSign {
+	hasEqualSign := typed != "" && c.repaired() == c.text
+	if len(words) > 1 || hasEqualSign {
 		suffix = ""
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {

@@ -173,7 +173,8 @@ func (e *server) validateScroll(ctx context.Context, path string) error {
 	}
 	file, syntaxErrors := scrolls.Parse(text, path)
 	isValues := strings.HasSuffix(path, ".vars.hcl") || filepath.Base(path) == scrolls.InventoryFile // a load reads these from the disk
-	if file == nil || (isValues && syntaxErrors.HasErrors()) || e.isOutsideScrolls(path, file.Body.(*hclsyntax.Body)) {
+	hasBrokenValues := isValues && syntaxErrors.HasErrors()
+	if file == nil || hasBrokenValues || e.isOutsideScrolls(path, file.Body.(*hclsyntax.Body)) {
 		return e.publishSyntaxErrors(ctx, path, syntaxErrors)
 	}
 	dir := filepath.Dir(path)

@@ -153,7 +153,8 @@ func literalString(block *hclsyntax.Block, name string) string {
 		return ""
 	}
 	value, diags := attr.Expr.Value(nil)
-	if diags.HasErrors() || value.Type() != cty.String || value.IsNull() || !value.IsKnown() {
+	isText := value.Type() == cty.String && value.IsKnown() && !value.IsNull()
+	if diags.HasErrors() || !isText {
 		return ""
 	}
 	return value.AsString()

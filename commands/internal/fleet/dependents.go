@@ -71,7 +71,8 @@ func (r *hostRunner) CompareChecks(ctx context.Context, h *hostRun, isAfterUndo 
 			continue
 		}
 		health.worse = withoutChecks(health.worse, own.Run.Worse)
-		if isUndo := own == t.rollbackOutcome || command.IsUndo; isUndo && own.isMendedBy(result.Comparison) {
+		isUndo := own == t.rollbackOutcome || command.IsUndo
+		if isUndo && own.isMendedBy(result.Comparison) {
 			own.Code, own.Run.Outcome, own.Run.Worse, own.Run.Failures = exitOK, apply.Settled, nil, nil
 			isMended = true
 		}

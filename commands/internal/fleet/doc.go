@@ -10,7 +10,7 @@
 //   - hosts.go resolves --on against the inventory (inventory.go).
 //   - dialer.go connects: login.go starts the binary that program.go selected, with sudo.go if necessary. login_error.go
 //     explains a failed login. conn.go sends requests in the format of wire.go.
-//   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
+//   - fleet.go works on many hosts concurrently, and remote_run.go runs a command on one. load.go loads and sends each host's scroll.
 //   - host_run.go has a host's part of a run, with a target for each of its scrolls. scroll_runner.go plans and applies one
 //     scroll, when package rollout says so. show_scrolls.go explains the scrolls that wait or are skipped.
 //   - rollout.go plans, and asks for approval once. rollback.go chooses the release that a rollback undoes.

@@ -106,7 +106,8 @@ func (f *Fleet) mayDrainLast(h *hostRun) bool {
 }
 
 func (t *target) isDestroy() bool {
-	return t.firstOutcome != nil && (t.firstOutcome.IsDestroy || (t.isWaiting() && t.command.Words[0] == "destroy"))
+	isWaitingDestroy := t.isWaiting() && t.command.Words[0] == "destroy"
+	return isWaitingDestroy || (t.firstOutcome != nil && t.firstOutcome.IsDestroy)
 }
 
 // Inspect implements rollout.DrainHosts.
@@ -201,7 +202,8 @@ func (f *Fleet) assignedScrolls(h *hostRun) (names []string) {
 // findNewScrolls returns the names of the scrolls that no host has yet.
 func findNewScrolls(targets []*target) (names []string) {
 	isOld := func(t *target) bool {
-		return t.firstOutcome != nil && !t.firstOutcome.IsNew && !t.isWaiting() && !t.hasFailed()
+		isPlanned := t.firstOutcome != nil && !t.isWaiting() && !t.hasFailed()
+		return isPlanned && !t.firstOutcome.IsNew
 	}
 	for _, g := range groupBy(targets, (*target).name) {
 		if !slices.ContainsFunc(g.targets, isOld) {

@@ -115,7 +115,8 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.SavedPlanName)
 		}
 	}
-	if j.SavePlan && j.Outcome.WaitsBecause == "" && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
+	hasPlan := j.Outcome.WaitsBecause == "" && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges)
+	if j.SavePlan && hasPlan {
 		return j.sendPlanFile()
 	}
 	return nil

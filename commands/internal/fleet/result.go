@@ -64,7 +64,8 @@ func (t *target) wasSkipped() bool {
 	o := t.lastOutcome()
 	isUnsaved := t.isWaiting() && t.saved != nil
 	wasInterruptedEarly := o != nil && o.Code == exitInterrupted && !o.Ran
-	return t.hasPendingPlan() || (o == nil && !t.isUnaffected) || wasInterruptedEarly || isUnsaved
+	hasNotRun := t.hasPendingPlan() || (o == nil && !t.isUnaffected)
+	return hasNotRun || wasInterruptedEarly || isUnsaved
 }
 
 func (t *target) hasFailed() bool {

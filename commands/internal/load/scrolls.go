@@ -86,7 +86,8 @@ func selectByName(hosts []*fleet.Host, name string, isOnHost bool, optionsFor fu
 		all, err := listScrolls(h.InventoryEntry, optionsFor)
 		at := slices.IndexFunc(all, func(s fleet.Scroll) bool { return s.Name == name })
 		// A scroll whose name is hidden may be the one that is meant, unless another has that name.
-		if isHarmless := isOnHost || (at >= 0 && isMistakeInScroll(err)); err != nil && !isHarmless {
+		isHarmless := isOnHost || (at >= 0 && isMistakeInScroll(err))
+		if err != nil && !isHarmless {
 			return nil, err
 		}
 		if at >= 0 {

@@ -188,7 +188,8 @@ func (opts *planOptions) writePlan(pl *planner, p *plan.Plan) error {
 	}
 	err := p.Text(env.UI.Printer())
 	isOnlyPlan := env.Job == nil && opts.step == nil
-	if wasSaved := opts.out.IsSet && len(p.Unplanned) == 0; err == nil && wasSaved && isOnlyPlan {
+	wasSaved := opts.out.IsSet && len(p.Unplanned) == 0
+	if err == nil && wasSaved && isOnlyPlan {
 		err = env.UI.Printer().Printf("Saved. To apply this plan, run: golem apply %s\n", plan.Printable(opts.out.Value))
 	}
 	return err

@@ -142,7 +142,8 @@ func (run *severalRun) preview(ctx context.Context, r *runner, g goal, goalErr e
 	if err != nil {
 		return err
 	}
-	if s.hasChanges = !p.Empty() || len(p.Unplanned) > 0; !s.hasChanges && run.env.UI.Quiet {
+	s.hasChanges = !p.Empty() || len(p.Unplanned) > 0
+	if !s.hasChanges && run.env.UI.Quiet {
 		return nil
 	}
 	if s.shown, err = newShownPlan(p); err != nil {
