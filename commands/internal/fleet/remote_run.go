@@ -44,6 +44,7 @@ func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o JobOption
 	isSelected := t.hasListedScrolls() && c.Name != ""
 	o.Clone, o.IsScrollAssigned = t.clone, len(t.InventoryEntry.AllScrolls()) > 0 && !c.NamesScroll && !isSelected
 	o.Siblings, o.MayWait = t.siblings(), len(t.earlier) > 0 && t.saved == nil && o.OutcomeID == ""
+	o.HasLaterScroll, o.FollowsReboot = t.hasLaterScroll(), t.followsReboot()
 	o.CanAsk, o.IsAttended = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.IsAttended = o.IsAttended || o.LoadError != "" // load errors are reported locally, so skip the on_failure hook
 	o.Pins, o.SharedMigrations = f.pins.forHost(t, o.Pins), f.migrations.sharedRecords(t)

@@ -72,6 +72,22 @@ func (t *target) siblings() []string {
 	return convertEach(filter(t.targets(), func(other *target) bool { return other != t }), (*target).name)
 }
 
+// hasLaterScroll reports whether the run takes another scroll of the host after this one.
+func (t *target) hasLaterScroll() bool {
+	later := t.targets()[slices.Index(t.targets(), t)+1:]
+	return slices.ContainsFunc(later, func(other *target) bool { return !other.isUnaffected })
+}
+
+// followsReboot reports whether an earlier scroll of the host, which has not run yet, is certain to end with a reboot.
+func (t *target) followsReboot() bool {
+	first := slices.IndexFunc(t.targets(), (*target).plansReboot)
+	return first >= 0 && first < slices.Index(t.targets(), t)
+}
+
+func (t *target) plansReboot() bool {
+	return t.hasPendingPlan() && t.firstOutcome.Reboots != nil && t.firstOutcome.Reboots.Certain
+}
+
 // previewScroll runs golem plan for one scroll.
 func (f *Fleet) previewScroll(ctx context.Context, t *target) {
 	t.forgetSentScroll()

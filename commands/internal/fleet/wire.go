@@ -149,6 +149,10 @@ type JobOptions struct {
 	// Siblings names the host's other scrolls in this run. MayWait is true if one of them is about to change the host first.
 	Siblings []string `json:",omitempty"`
 	MayWait  bool     `json:",omitempty"`
+	// HasLaterScroll is true if one of the siblings runs after this scroll. FollowsReboot is true if the plan of an earlier one
+	// announces a reboot.
+	HasLaterScroll bool `json:",omitempty"`
+	FollowsReboot  bool `json:",omitempty"`
 	// Blocked lists the leaves that --no-repeat excludes on other hosts, to be skipped here too. IsPlainRollback is true
 	// for a rollback in which the user gave no --to. ChosenAt is then the host's newest revision when golem chose the release.
 	Blocked         apply.Blocks `json:",omitempty"`

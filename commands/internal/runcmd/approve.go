@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"golem/apply"
 	"golem/commands/internal/command"
 	"golem/commands/internal/display"
 	"golem/commands/internal/fleet"
@@ -180,14 +179,8 @@ func (a *approval) checkTerminal(ctx context.Context) error {
 	if err := a.env.WithReader(func(r *state.Reader) error { return a.planner.annotate(ctx, r, a.goal, p) }); err != nil {
 		return err
 	}
-	if a.reboot.enabled {
-		why, err := apply.RebootReasons(a.env.Host)
-		if err != nil {
-			return err
-		}
-		if _, err := addRebootToPlan(a.env.Host, p, why); err != nil {
-			return err
-		}
+	if err := a.reboot.announceInPreview(p); err != nil {
+		return err
 	}
 	if a.env.Job != nil {
 		a.env.Job.RecordPlanSummary(p)

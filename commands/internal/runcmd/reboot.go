@@ -19,7 +19,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
-	"golem/reconcilers/host"
 	"golem/state"
 )
 
@@ -57,17 +56,20 @@ func (opts *runOptions) checkRebootFlags(env *command.Env) error {
 type reboot struct {
 	env            *command.Env
 	enabled        bool
+	hasLaterScroll bool          // a later scroll of the run gets the reboot that needs no change
+	followsReboot  bool          // an earlier scroll's reboot will end the host's present reasons for one
 	applyOptions   apply.Options // set by runApply
 	plannedReasons []string      // the reasons for a reboot that the plan showed
 	reasons        []string      // the reasons after the run; empty if no reboot is due
 }
 
-func newReboot(env *command.Env, enabled bool) (*reboot, error) {
-	r := &reboot{env: env, enabled: enabled}
-	if !enabled {
-		return r, nil
+func (r *runner) newReboot() (*reboot, error) {
+	re := &reboot{env: r.env, enabled: r.opts.reboot.enabled, hasLaterScroll: r.planner.hasLaterScroll()}
+	if !re.enabled {
+		return re, nil
 	}
-	return r, checks.CanReboot(env.Host)
+	re.followsReboot = r.env.Job != nil && r.env.Job.FollowsReboot
+	return re, checks.CanReboot(r.env.Host)
 }
 
 // runApply wraps apply.Run. First it prints any unreported check failures from an earlier reboot. With --reboot, it
@@ -116,7 +118,7 @@ func (r *reboot) announce(p *plan.Plan) error {
 	if err != nil {
 		return err
 	}
-	if r.plannedReasons, err = addRebootToPlan(r.env.Host, p, why); err != nil || p.Reboots == nil || !p.Empty() {
+	if r.plannedReasons, err = r.addToPlan(p, why); err != nil || p.Reboots == nil || !p.Empty() {
 		return err
 	}
 	upgrade, err := rebooter.UnbootedUpgrade()
@@ -127,14 +129,32 @@ func (r *reboot) announce(p *plan.Plan) error {
 	return err
 }
 
-// addRebootToPlan returns hostReasons plus p's own reasons for a reboot, and sets p.Reboots: certain if there is a
-// reason, and otherwise just possible. An empty plan with no reason to reboot is left unchanged.
-func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string, error) {
+// announceInPreview is like announce, for a plan that no run has made. It does not read the journal.
+func (r *reboot) announceInPreview(p *plan.Plan) error {
+	if !r.enabled {
+		return nil
+	}
+	why, err := apply.RebootReasons(r.env.Host)
+	if err == nil {
+		_, err = r.addToPlan(p, why)
+	}
+	return err
+}
+
+// addToPlan returns hostReasons plus p's own reasons for a reboot, and sets p.Reboots: certain if there is a reason,
+// and otherwise just possible. An empty plan announces only a certain reboot, and only in the host's last scroll.
+func (r *reboot) addToPlan(p *plan.Plan, hostReasons []string) ([]string, error) {
+	if r.followsReboot {
+		hostReasons = nil
+	}
 	why := slices.Concat(hostReasons, apply.RebootsFor(p))
-	if len(why) == 0 && p.Empty() {
+	if p.Empty() && (len(why) == 0 || r.hasLaterScroll) {
 		return nil, nil
 	}
-	notes, err := apply.KernelNotes(h, p)
+	notes, err := apply.KernelNotes(r.env.Host, p)
+	if r.hasLaterScroll && r.env.Job == nil {
+		notes = slices.Insert(notes, 0, "The reboot waits for the host's last scroll. A failed check then rolls back only the last scroll that has changed the host.")
+	}
 	p.Reboots = &plan.Reboots{Certain: len(why) > 0, Why: append([]string{}, why...), Notes: notes}
 	return why, err
 }
@@ -158,8 +178,9 @@ func (r *reboot) approveRebootOnly(ctx context.Context, o apply.Options, p *plan
 }
 
 // startIfDue reboots the host if the run found a reason to. Under --on it does nothing: the controller picks the time.
+// A reboot ends golem, so the host's last scroll starts the reboot that an earlier one has journaled.
 func (r *reboot) startIfDue(ctx context.Context) error {
-	if !r.enabled || r.env.Job != nil {
+	if !r.enabled || r.env.Job != nil || r.hasLaterScroll {
 		return nil
 	}
 	say := func(text string) {

@@ -58,7 +58,7 @@ func (r *runner) execute(ctx context.Context, g goal) error {
 	if err := cmp.Or(r.opts.checkJSONApproval(r.env), r.opts.checkRebootFlags(r.env)); err != nil {
 		return err
 	}
-	reboot, err := newReboot(r.env, r.opts.reboot.enabled)
+	reboot, err := r.newReboot()
 	if err != nil {
 		return err
 	}
@@ -254,8 +254,8 @@ func (r *runner) reportNoChanges(p *plan.Plan) error {
 // finish runs the last steps of a successful run, after the report is printed and the journal closed.
 func (r *runner) finish(ctx context.Context, reboot *reboot) error {
 	isIdle := r.report.Plan.Empty() && r.report.Plan.Pending == nil && r.report.Reboots == nil
-	printsText := !r.env.UI.Quiet && !r.env.UI.JSON
-	if r.opts.confirmWithin.IsSet && isIdle && printsText {
+	printsLastText := !r.env.UI.Quiet && !r.env.UI.JSON && !r.planner.hasLaterScroll()
+	if r.opts.confirmWithin.IsSet && isIdle && printsLastText {
 		return r.env.UI.Printer().Printf("There is nothing to confirm.\n")
 	}
 	if r.report.LacksOnlySources() {

@@ -25,6 +25,7 @@ type step struct {
 	destroysNew  bool   // a rollback destroys the scroll, since the undone release has brought it
 
 	run          *severalRun // set for golem plan
+	isLast       bool        // set for a command that changes the host
 	state        rollout.ScrollState
 	earlier      []string // the scrolls that change the host first, until those have run
 	waitsBecause string

@@ -40,7 +40,7 @@ func (opts *runOptions) applySeveral(ctx context.Context, run *severalRun) error
 // newRunner returns the runner of a step. It adjusts opts, which must be a copy.
 func (run *severalRun) newRunner(opts *runOptions, s *step) *runner {
 	opts.step, opts.planFile = s, s.planFile
-	opts.reboot.enabled = opts.reboot.enabled && s == run.steps[len(run.steps)-1] // a reboot would end golem
+	s.isLast = s == run.steps[len(run.steps)-1]
 	if s.destroysNew {
 		opts.rollback, opts.destroy = false, true
 	}
@@ -59,10 +59,7 @@ func (run *severalRun) separateRun(s *step) {
 // changeHost shows all plans and asks once, unless the run is unattended, and then applies the steps.
 func (run *severalRun) changeHost(ctx context.Context, opts *runOptions) error {
 	env, sequence := run.env, run.sequence(opts.planFile != "")
-	if opts.confirmWithin.IsSet && len(run.steps) > 1 {
-		return env.Usagef("--confirm-within takes one scroll, and this host has several; select one with --name, or use --on")
-	}
-	if err := cmp.Or(opts.checkJSONApproval(env), opts.checkRebootFlags(env)); err != nil {
+	if err := cmp.Or(opts.checkJSONApproval(env), opts.checkConfirmWithin(env), opts.checkRebootFlags(env)); err != nil {
 		return err
 	}
 	env.Origin = fleet.NewOrigin()
@@ -88,7 +85,8 @@ func (run *severalRun) changeHost(ctx context.Context, opts *runOptions) error {
 }
 
 func (run *severalRun) askOnce(ctx context.Context, opts *runOptions) error {
-	if err := run.say(run.notes(opts.appliesScroll())); err != nil || !run.has(func(s *step) bool { return s.hasChanges }) {
+	sentences := append(run.notes(opts.appliesScroll()), run.confirmNotes(opts)...)
+	if err := run.say(sentences); err != nil || !run.has(func(s *step) bool { return s.hasChanges }) {
 		return err
 	}
 	if !run.env.UI.CanAsk() {
@@ -99,6 +97,24 @@ func (run *severalRun) askOnce(ctx context.Context, opts *runOptions) error {
 		return apply.ErrDeclined
 	}
 	return err
+}
+
+// confirmNotes explains --confirm-within ahead of the question. Only one scroll's run can wait for its confirmation.
+func (run *severalRun) confirmNotes(opts *runOptions) (sentences []string) {
+	var changing []string
+	for _, s := range run.steps {
+		if s.hasChanges {
+			changing = append(changing, s.name())
+		}
+	}
+	if !opts.confirmWithin.IsSet || len(changing) == 0 {
+		return nil
+	}
+	sentences = append(sentences, "You must run golem confirm within "+plan.Lasting(opts.confirmWithin.Value)+" after "+changing[0]+" is done, or golem rolls it back.")
+	if len(changing) > 1 {
+		sentences = append(sentences, "Until then, golem changes no other scroll. Run this command again for "+port.AndList(changing[1:])+".")
+	}
+	return sentences
 }
 
 // warnOfSkipped names the steps that have not run, and reports whether there is none.
@@ -142,40 +158,56 @@ func (run *severalRun) preview(ctx context.Context, r *runner, g goal, goalErr e
 	if err != nil {
 		return err
 	}
-	s.hasChanges = !p.Empty() || len(p.Unplanned) > 0
-	if !s.hasChanges && run.env.UI.Quiet {
-		return nil
+	reboot, err := r.newReboot()
+	isRebootAnnounced := reboot.enabled && len(s.earlier) > 0 // by the plan of the first scroll with changes
+	if err == nil && !isRebootAnnounced {
+		err = reboot.announceInPreview(p)
 	}
+	if err != nil {
+		return err
+	}
+	s.hasChanges = !p.Empty() || len(p.Unplanned) > 0 || p.Reboots != nil
 	if s.shown, err = newShownPlan(p); err != nil {
 		return err
+	}
+	s.shown.mayReboot = s.shown.mayReboot || isRebootAnnounced
+	if !s.hasChanges && run.env.UI.Quiet {
+		return nil
 	}
 	return errors.Join(run.separate(), p.Text(run.env.UI.Printer()))
 }
 
 // A shownPlan identifies the plan that a person has seen. The zero value stands for a scroll without a plan.
 type shownPlan struct {
-	prints   []plan.Fingerprint
-	paused   *plan.Pause
-	warnings int
+	prints    []plan.Fingerprint
+	paused    *plan.Pause
+	warnings  int
+	mayReboot bool // this plan or an earlier one has announced a reboot
 }
 
 func newShownPlan(p *plan.Plan) (*shownPlan, error) {
 	prints, err := p.Prints()
-	return &shownPlan{prints, p.Paused, len(p.Warnings)}, err
+	return &shownPlan{prints, p.Paused, len(p.Warnings), p.Reboots != nil}, err
 }
 
 // covers reports whether p does and says nothing that the person has not seen.
 func (shown *shownPlan) covers(p *plan.Plan) (bool, error) {
 	now, err := newShownPlan(p)
-	saysNoMore := fleet.IsSamePause(shown.paused, now.paused) && now.warnings <= shown.warnings && p.Reboots == nil
+	hasNewReboot := now.mayReboot && !shown.mayReboot
+	saysNoMore := fleet.IsSamePause(shown.paused, now.paused) && now.warnings <= shown.warnings && !hasNewReboot
 	return saysNoMore && slices.Equal(shown.prints, now.prints), err
 }
 
 // finishStep records the result of a step's run, and returns its error unless the later steps may go on.
 func (run *severalRun) finishStep(r *runner, err error) error {
 	s := r.opts.step
-	if errors.Is(err, apply.ErrDeclined) && run.has(func(other *step) bool { return other.hasBegun }) {
+	hasBegun := run.has(func(other *step) bool { return other.hasBegun })
+	if errors.Is(err, apply.ErrDeclined) && hasBegun {
 		err = fleet.DeclinedError(s.name())
+	}
+	if waiting, ok := errors.AsType[*apply.PendingError](err); ok && hasBegun {
+		err = port.WithHint(s.name()+" is not changed, because the run of "+waiting.Pending.Lineage+" waits for its confirmation",
+			"run golem confirm, and then this command again")
 	}
 	if r.report == nil || r.report.Plan == nil {
 		_ = run.env.UI.WarnIfPrintFailed(run.printErrorLine(s, err))

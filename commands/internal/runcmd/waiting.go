@@ -26,6 +26,14 @@ func (pl *planner) hasSiblings() bool {
 	return pl.opts.step != nil || (pl.env.Job != nil && len(pl.env.Job.Siblings) > 0)
 }
 
+// hasLaterScroll reports whether the run takes another scroll of this host after this one.
+func (pl *planner) hasLaterScroll() bool {
+	if pl.env.Job != nil {
+		return pl.env.Job.HasLaterScroll
+	}
+	return pl.opts.step != nil && !pl.opts.step.isLast
+}
+
 // waits reports whether an earlier scroll may provide what the planning lacks, and records that. p and err are the results of
 // planner.plan. A refusal, as for a protected glyph, never waits.
 func (pl *planner) waits(g goal, p *plan.Plan, err error) bool {

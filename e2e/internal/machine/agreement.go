@@ -35,6 +35,9 @@ func Disagreements(output string) (all []string) {
 	if !strings.Contains(report, ": started") {
 		return nil
 	}
+	if own, laterScrolls, found := strings.Cut(report, "\ngolem plan · "); found && strings.Contains(own, ": started") {
+		report, all = own, Disagreements(laterScrolls)
+	}
 	unlisted := countUnlisted(plan)
 	plan, _, _ = strings.Cut(plan, "\nDependencies ")
 	done := map[string][]string{}
