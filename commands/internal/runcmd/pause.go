@@ -110,13 +110,8 @@ func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) 
 	} else {
 		err = r.runBetweenBackups(ctx, run)
 	}
-	paused, isPaused := errors.AsType[command.PausedError](err)
-	if isPaused && r.env.Job != nil {
+	if paused, ok := errors.AsType[command.PausedError](err); ok && r.env.Job != nil {
 		r.env.Job.Outcome.Paused = paused.Pause
-	} else if isPaused && r.env.UI.JSON {
-		line := newErrorLine(r.env, err)
-		line.Paused = paused.Pause
-		return errors.Join(err, plan.WriteJSONLine(r.env.UI.Stdout, line))
 	}
 	return err
 }

@@ -46,11 +46,31 @@ func newRunner(env *command.Env, opts *runOptions) *runner {
 // unattended failure to the on_failure hook. Both steps are skipped if a pause stopped the run.
 func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
 	err := r.runUnlessPaused(ctx, run)
+	_ = r.env.UI.WarnIfPrintFailed(r.printErrorLine(err))
 	if !errors.As(err, new(command.PausedError)) {
 		r.writeStamp(ctx, err)
 		r.notifyFailureHook(ctx, err)
 	}
 	return err
+}
+
+// printErrorLine ends the output of --json with an errorLine, if a pause has refused the run or it has failed without a report.
+// golem report would otherwise find nothing, or an earlier scroll's success.
+func (r *runner) printErrorLine(err error) error {
+	printsLines := r.env.UI.JSON && r.env.Job == nil
+	if err == nil || !printsLines || errors.As(err, new(*command.UsageError)) {
+		return nil
+	}
+	line := newErrorLine(r.env, err)
+	if paused, ok := errors.AsType[command.PausedError](err); ok {
+		line.Paused = paused.Pause
+	} else if r.report != nil && r.report.Plan != nil {
+		return nil
+	}
+	if r.opts.step != nil {
+		line.Name = r.opts.step.name()
+	}
+	return plan.WriteJSONLine(r.env.UI.Stdout, line)
 }
 
 // execute brings the host to a goal. apply.Run does the work: it plans, calls approval.approve, and makes the changes.

@@ -210,7 +210,6 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 			"run golem confirm, and then this command again")
 	}
 	if r.report == nil || r.report.Plan == nil {
-		_ = run.env.UI.WarnIfPrintFailed(run.printErrorLine(s, err))
 		return err
 	}
 	s.hasBegun, s.hasRevision = r.report.Ran(), r.hasRevision(err)
@@ -220,17 +219,6 @@ func (run *severalRun) finishStep(r *runner, err error) error {
 		return nil
 	}
 	return err
-}
-
-// printErrorLine adds a failure without a report to the JSON lines, which would otherwise end with an earlier scroll's success.
-func (run *severalRun) printErrorLine(s *step, err error) error {
-	hasOwnLine := errors.As(err, new(command.PausedError))
-	if err == nil || hasOwnLine || !run.env.UI.JSON {
-		return nil
-	}
-	line := newErrorLine(run.env, err)
-	line.Name = s.name()
-	return plan.WriteJSONLine(run.env.UI.Stdout, line)
 }
 
 // noteApply is noteLocalApply for the whole run.

@@ -65,6 +65,9 @@ func readHostRuns(env *command.Env, file string) []apply.HostRun {
 	if runs := parseFleetReport(data); len(runs) > 0 {
 		return runs
 	}
+	if runs := parseSeveralPlans(file, data); len(runs) > 0 {
+		return runs
+	}
 	var runs []apply.HostRun
 	for _, part := range splitByScroll(data) {
 		runs = append(runs, apply.ReadHostRun(file, bytes.NewReader(part)))
@@ -91,20 +94,25 @@ func readReport(env *command.Env, file string) ([]byte, error) {
 	return data, err
 }
 
-// parseFleetReport returns the per-host results in the output of golem --on … --json, or nil for any other text. It
-// skips messages before and after the JSON.
-func parseFleetReport(data []byte) []apply.HostRun {
+// decodeAmongMessages decodes the first JSON object in data into doc, and reports whether it could. It skips messages before
+// and after the JSON.
+func decodeAmongMessages(data []byte, doc any) bool {
 	data, err := scrolls.Decoded(data)
 	if !bytes.HasPrefix(data, []byte("{")) {
 		data = data[bytes.Index(data, []byte("\n{"))+1:]
 	}
+	return err == nil && json.NewDecoder(bytes.NewReader(data)).Decode(doc) == nil
+}
+
+// parseFleetReport returns the per-host results in the output of golem --on … --json, or nil for any other text.
+func parseFleetReport(data []byte) []apply.HostRun {
 	var doc struct {
 		Hosts []struct {
 			apply.HostRun
 			Scrolls []apply.HostRun
 		}
 	}
-	if err != nil || json.NewDecoder(bytes.NewReader(data)).Decode(&doc) != nil {
+	if !decodeAmongMessages(data, &doc) {
 		return nil
 	}
 	var runs []apply.HostRun
@@ -116,22 +124,41 @@ func parseFleetReport(data []byte) []apply.HostRun {
 	return slices.DeleteFunc(runs, func(run apply.HostRun) bool { return run.Outcome == "" })
 }
 
-// splitByScroll cuts the output of one host into a part for each of its several scrolls. The output of one scroll stays whole.
-func splitByScroll(data []byte) (parts [][]byte) {
-	var several struct {
-		Scrolls []struct{ Plan json.RawMessage }
-	}
-	if json.Unmarshal(data, &several) == nil && len(several.Scrolls) > 0 {
-		for _, s := range several.Scrolls {
-			parts = append(parts, s.Plan)
+// parseSeveralPlans returns the results in the output of plan --json for one host's several scrolls, or nil for any other text.
+func parseSeveralPlans(file string, data []byte) (runs []apply.HostRun) {
+	var doc struct {
+		Host    string
+		Scrolls []struct {
+			Name     string
+			Failures []apply.HostFailure
+			Plan     json.RawMessage
 		}
-		return parts
 	}
+	if !decodeAmongMessages(data, &doc) {
+		return nil
+	}
+	for _, s := range doc.Scrolls {
+		run := apply.HostRun{File: file, Host: doc.Host, Name: s.Name, Outcome: "planned", Failures: []apply.HostFailure{}} // it may be waiting
+		if s.Plan != nil {
+			run = apply.ReadHostRun(file, bytes.NewReader(s.Plan))
+		}
+		if len(s.Failures) > 0 {
+			run.Outcome, run.Failures = apply.Failed, s.Failures
+		}
+		runs = append(runs, run)
+	}
+	return runs
+}
+
+// splitByScroll cuts the JSON lines of one host into a part for each of its several scrolls. The output of one scroll stays whole.
+func splitByScroll(data []byte) (parts [][]byte) {
 	start, end, names := 0, 0, map[string]bool{}
 	for line := range bytes.Lines(data) {
 		end += len(line)
 		var message struct{ Type, Name string }
-		if json.Unmarshal(line, &message) == nil && message.Type == "report" {
+		isJSON := json.Unmarshal(line, &message) == nil
+		endsScroll := message.Type == "report" || (message.Type == "error" && message.Name != "")
+		if isJSON && endsScroll {
 			parts, start, names[message.Name] = append(parts, data[start:end]), end, true
 		}
 	}
