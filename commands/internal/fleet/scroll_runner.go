@@ -50,7 +50,7 @@ func (scrollRunner) HasBegun(t *target) bool { return t.hasStarted }
 
 // Plan implements rollout.Scrolls.
 func (r scrollRunner) Plan(ctx context.Context, t *target, earlier []*target) {
-	t.earlier = convertEach(earlier, (*target).name)
+	t.earlier = convertEach(earlier, func(other *target) string { return cmp.Or(other.name(), other.scrollPath) })
 	switch {
 	case t.err != nil, t.isUnaffected, t.cannotBePlanned():
 	case t.saved.isWaiting():

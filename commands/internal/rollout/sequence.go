@@ -48,7 +48,8 @@ func InOrder[S any](listed []S, isUndo bool) []S {
 	return ordered
 }
 
-// Plan plans the scrolls. A Stopped scroll ends the planning, unless isPreview: no run follows a preview.
+// Plan plans the scrolls. A Stopped scroll ends the planning, unless isPreview: no run follows a preview. The later scrolls may
+// then wait for the Stopped one, whose changes are unknown.
 func (q Sequence[S]) Plan(ctx context.Context, isPreview bool) {
 	var earlier []S
 	for _, s := range q.Scrolls {
@@ -57,10 +58,10 @@ func (q Sequence[S]) Plan(ctx context.Context, isPreview bool) {
 		}
 		q.Work.Plan(ctx, s, slices.Clip(earlier))
 		switch state := q.Work.State(s); {
-		case state == Planned, state == Waiting:
-			earlier = append(earlier, s)
 		case state == Stopped && !isPreview:
 			return
+		case state == Planned, state == Waiting, state == Stopped:
+			earlier = append(earlier, s)
 		}
 	}
 }

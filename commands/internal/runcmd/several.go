@@ -89,7 +89,7 @@ func (*severalRun) HasBegun(s *step) bool { return s.hasBegun }
 // Plan implements rollout.Scrolls. A scroll without changes counts as Planned, too, because its run records its commit.
 func (run *severalRun) Plan(ctx context.Context, s *step, earlier []*step) {
 	for _, other := range earlier {
-		if other.hasChanges {
+		if other.hasChanges || other.state == rollout.Stopped {
 			s.earlier = append(s.earlier, other.name())
 		}
 	}
