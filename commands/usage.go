@@ -47,6 +47,7 @@ func foreignCommandHints() map[string]string {
 		"golem get":          "a module is a directory beside the scroll; golem add copies one of golem's own",
 		"golem test":         "golem plan --root DIR tries a scroll on a file tree",
 		"golem undo":         "golem rollback restores the previous revision; golem destroy undoes everything",
+		"golem run":          "golem --on @all exec -- COMMAND runs a command on hosts; golem apply applies a scroll",
 		"golem diff":         "golem plan shows what would change, golem show what changed",
 		"golem disable":      "golem pause REASON stops unattended runs",
 		"golem unpause":      "golem resume ends a pause",
@@ -139,6 +140,9 @@ func rewordFlagError(c *cli.Command, parseErr error) error {
 			dashes = "-"
 		}
 		err := command.Usagef(c, "there is no flag %s%s", dashes, name)
+		if c.Name == "exec" && dashes == "-" {
+			return port.WithHint(err.Message, "write -- before the command: golem --on @all exec -- ls -l")
+		}
 		if hint := foreignFlagHints()[name]; hint != "" {
 			return port.WithHint(err.Message, hint)
 		}

@@ -98,6 +98,10 @@ func TestExecRefusesBadInputBeforeAnyLogin(t *testing.T) {
 		"exec --timeout 0s -- true": "--timeout must be more than 0",
 		"exec --timeout 5 -- true":  "write a duration",
 		"exec --parallel 0 -- true": "1 or more",
+		"exec ls -l":                "hint: write -- before the command",
+		"try -- uptime":             "hint: to run a command on all of them: golem --on web1,web2",
+		"console":                   "exec -- COMMAND",
+		"run uptime":                "exec -- COMMAND",
 	} {
 		harness.Says(t, o.want(1, "web1,web2", strings.Split(args, " ")...).Stderr, says)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/commands/internal/rollout"
+	"golem/internal/lists"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -240,7 +241,7 @@ func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member
 		return nil, noInventoryError("@" + group)
 	}
 	if group != "all" && !slices.Contains(inventory.Groups, group) {
-		hint := "it has " + strings.Join(append([]string{"@all"}, inventory.Groups...), ", @")
+		hint := "it has @" + strings.Join(lists.AppendMissing([]string{"all"}, inventory.Groups), ", @")
 		if like := scrolls.Likeliest(group, inventory.Groups); like != "" {
 			hint = "did you mean @" + like + "?"
 		}

@@ -62,7 +62,11 @@ func NewFleet(ctx context.Context, env *command.Env, loader *load.Loader, need S
 		return nil, err
 	}
 	if len(hosts) > 1 && env.Spec.SingleHost {
-		return nil, env.Usagef("it works on one host, and --on names %d", len(hosts))
+		err := env.Usagef("it works on one host, and --on names %d", len(hosts))
+		if env.Spec.Name == "try" || env.Spec.Name == "console" {
+			return nil, port.WrapWithHint(err, "to run a command on all of them: golem "+env.HostFlagsText()+" exec -- COMMAND")
+		}
+		return nil, err
 	}
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: env.RemoteCommand(), Version: env.Version, Screen: NewScreen(env.UI),
