@@ -58,7 +58,8 @@ func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts m
 		return err
 	}
 	o := loader.OfflineOptions(ctx, append(members, nil)[0])
-	if len(members) == 0 && env.Host != nil {
+	hasKey := scrolls.CheckKey(scroll, o) == nil // only an offline load goes on without the secrets
+	if len(members) == 0 && env.Host != nil && hasKey {
 		o = loader.LocalOptions(ctx)
 		o.Inventory = loader.Inventory
 	}

@@ -84,3 +84,13 @@ func TestTheLanguageServerTakesNoOtherFileForAScroll(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLanguageServerFindsMistakesBesideAFileThatItCannotDecrypt(t *testing.T) {
+	const text = "variable \"token\" {}\nfile \"/x\" {\n  content = var.token\n  ownr    = \"root\"\n}\n"
+	dir := writeScroll(t, map[string]string{"main.hcl": text, "secrets.auto.vars.hcl": "-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n"})
+	e := newEditor(t, dir+"/main.hcl")
+	e.tell("textDocument/didOpen", jsonObject{"textDocument": jsonObject{"uri": e.uri, "text": text}})
+	if told := <-e.told; !strings.Contains(told, `"ownr"`) || strings.Contains(told, "token") {
+		t.Errorf("golem says %q", told)
+	}
+}
