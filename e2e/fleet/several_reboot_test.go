@@ -40,6 +40,12 @@ file "/etc/nologin" {
 check "command" { run = ["sh", "-c", "test -e /run/reboot-required || ! grep -q bad /etc/%[1]s"] }
 `
 
+// slowCleanup is a systemctl that keeps the golem of the checks after a reboot, and its lock, beyond their result.
+const slowCleanup = `#!/bin/sh
+case "$*" in *daemon-reload*) if grep -q golem-reboot /proc/self/cgroup; then sleep 4; fi ;; esac
+exec /bin/systemctl "$@"
+`
+
 func bootLayeredHost(t *testing.T) layeredHost {
 	t.Helper()
 	t.Parallel()
@@ -95,6 +101,8 @@ func TestARolloutRebootsAndConfirmsAfterTheScrollThatNeedsIt(t *testing.T) {
 	h := bootLayeredHost(t)
 	f := h.fleet
 	f.on(0, "host1", "apply", yes)
+	h.Write("/usr/local/bin/systemctl", slowCleanup)
+	h.Must("chmod", "+x", "/usr/local/bin/systemctl")
 
 	for _, c := range []struct{ about, releases, reboot string }{
 		{"a scroll without changes leaves the reboot to a later one", "1 2 1", "app@2 passed"},

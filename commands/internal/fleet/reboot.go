@@ -10,6 +10,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // This file reboots a host after its run, and waits for the result of the checks there.
@@ -26,6 +27,8 @@ const (
 	minPollInterval, maxPollInterval = 500 * time.Millisecond, 5 * time.Second
 	// checksTimeout limits the wait for a host that is reachable, but still running its checks or its rollback.
 	checksTimeout = time.Hour
+	// unlockTimeout limits the wait for the golem of the checks to end, since another run may take the journal after it.
+	unlockTimeout = time.Minute
 )
 
 // rebootIfRequested reboots a host if the run's outcome asks for it, and waits for the result. It returns false if the
@@ -75,6 +78,7 @@ func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 		isAtWork := progress.Booted || reboot.result.Outcome == apply.RebootUndoing
 		switch {
 		case reboot.result.IsOver() || reboot.result.NotUndone != "":
+			r.awaitUnlock(ctx, t)
 			return nil
 		case progress.Booted && reboot.result.Outcome == apply.RebootDue:
 			return port.WithHint("the host rebooted before golem had set up its checks", "golem --on "+t.Name+" check runs them")
@@ -95,6 +99,31 @@ func (r scrollRunner) awaitReboot(ctx context.Context, t *target) error {
 		text += ": " + why.Error()
 	}
 	return port.WithHint(text, "look at its console; if it comes back, golem --on "+t.Name+" history shows the result of its checks")
+}
+
+// awaitUnlock waits for the golem that has run the checks to free the journal, which it does after it has recorded their result.
+// The host's next scroll or command would otherwise be refused. That command also reports any lasting error.
+func (r scrollRunner) awaitUnlock(ctx context.Context, t *target) {
+	for deadline := time.Now().Add(unlockTimeout); time.Now().Before(deadline); {
+		if a, err := r.fleet.query(ctx, t, request{QueryReboot: true}); err != nil || !a.IsLocked {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(minPollInterval):
+		}
+	}
+}
+
+// readReboot answers request.QueryReboot on the host.
+func readReboot(journal *state.Reader) (progress *apply.RebootProgress, isLocked bool, err error) {
+	progress, err = apply.ReadRebootProgress(journal)
+	if err != nil || progress.Last == nil || !progress.Last.IsOver() {
+		return progress, false, err
+	}
+	snap, err := journal.Snapshot()
+	return progress, err == nil && snap.Busy != nil, err
 }
 
 func ignoreTimeout(err error) error {

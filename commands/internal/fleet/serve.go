@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golem/apply"
 	"golem/commands/internal/notes"
 	"golem/commands/internal/status"
 	"golem/scrolls"
@@ -207,7 +206,7 @@ func handleQuery(here LocalHost, r request, a *response) (readErr, failed error)
 		})
 	case r.QueryReboot:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
-			a.Reboot, err = apply.ReadRebootProgress(journal)
+			a.Reboot, a.IsLocked, err = readReboot(journal)
 			return err
 		})
 	case r.QueryMissingFiles != nil:

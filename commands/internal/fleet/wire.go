@@ -137,6 +137,8 @@ type response struct {
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`
 
+	IsLocked bool `json:",omitempty"` // another golem holds the journal; sent with a Reboot that is over
+
 	MissedRollbacks []notes.MissedRollback `json:",omitempty"` // sent with Runs
 	Checkouts       []checkout             `json:",omitempty"` // sent with Runs, too
 }
