@@ -231,8 +231,12 @@ func (c Command) connectInput(cmd *exec.Cmd) (release func(), err error) {
 		cmd.Stdin = c.Source
 	case c.StdinIsFile:
 		f, err := linux.MemoryFile("stdin", c.Stdin)
+		if err != nil {
+			return nil, err
+		}
+		linux.LabelForChildren(f)
 		cmd.Stdin = f
-		return func() { f.Close() }, err
+		return func() { f.Close() }, nil
 	case c.Stdin != nil:
 		cmd.Stdin = bytes.NewReader(c.Stdin)
 	}

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"golem/reconcilers/internal/system/linux"
 )
 
 // runMarked runs a command so that, if golem is killed, the next run can wait for it (see AwaitCommands). It writes the
@@ -25,6 +27,7 @@ func (h *Host) runMarked(cmd *exec.Cmd) error {
 	if err := syscall.Flock(int(mark.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return fmt.Errorf("mark the command: %s: %w", h.Running, err)
 	}
+	linux.LabelForChildren(mark)
 	cmd.ExtraFiles = append(cmd.ExtraFiles, mark)
 	if err := cmd.Start(); err != nil {
 		return err
