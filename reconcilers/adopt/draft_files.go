@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/adopt/internal/edits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/linux"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -78,9 +79,14 @@ func (c *drafter) addFile(p, why string) *item {
 
 // remarkOnAttributes adds a remark about a path's extended attributes, which the scroll does not reproduce.
 func (c *drafter) remarkOnAttributes(p string, n host.Node) {
-	if names := slices.DeleteFunc(slices.Sorted(maps.Keys(n.Xattrs)), func(name string) bool { return name == "security.selinux" }); len(names) > 0 {
+	if names := attributeNames(n); len(names) > 0 {
 		c.remark("the ACL, capabilities or attributes of %s: %s", host.Quoted(p), port.AndList(names))
 	}
+}
+
+// attributeNames returns the names of a path's extended attributes, except the SELinux label, which every path has.
+func attributeNames(n host.Node) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.Xattrs)), func(name string) bool { return name == linux.SELinuxLabel })
 }
 
 // observe returns a regular file's metadata, and also its content unless the file is too large.

@@ -82,7 +82,7 @@ func (s *scanner) changedFiles() error {
 		}
 		if want := sums[owner][p]; want == "" || want == sum {
 			isAsInstalled := (merged(p) == movedByInstaller && isPlain(n)) || s.hasShippedMode(merged(p), owner, n)
-			if !isAsInstalled || len(n.Xattrs) > 0 {
+			if !isAsInstalled || len(attributeNames(n)) > 0 {
 				s.remarkOnMetadata(merged(p), owner, n)
 			}
 			continue
@@ -95,7 +95,7 @@ func (s *scanner) changedFiles() error {
 // remarkOnMetadata adds a remark that a packaged path's mode, owner or extended attributes changed.
 func (s *scanner) remarkOnMetadata(p, owner string, n host.Node) {
 	more := ""
-	if names := slices.Sorted(maps.Keys(n.Xattrs)); len(names) > 0 {
+	if names := attributeNames(n); len(names) > 0 {
 		more = ", with " + port.AndList(names)
 	}
 	s.remark("%s of %s: its mode, owner or attributes were changed, it is %04o %s:%s%s now",
@@ -134,7 +134,7 @@ func (s *scanner) changedDirectories() error {
 		switch {
 		case err != nil:
 			return err
-		case isPlain(n) && len(n.Xattrs) == 0: // almost certainly still the package's mode and owner
+		case isPlain(n) && len(attributeNames(n)) == 0: // almost certainly still the package's mode and owner
 		case host.Protected[p]:
 			s.remarkOnMetadata(p, s.owners[p], n)
 		default:
