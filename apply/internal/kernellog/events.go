@@ -49,12 +49,29 @@ func (e Events) Kills() (sentences []string) {
 }
 
 var (
-	// passingField matches the fields by which two reports of one denial differ, or that tell nothing of its cause.
+	// passingField matches the fields by which two reports of one of AppArmor's denials differ, or that tell nothing of its cause.
 	passingField = pattern.Of(` (pid|comm|fsuid|ouid|class|requested_mask)=("[^"]*"|\S+)|\x1d.*`)
-	deniedName   = pattern.Of(` name="([^"]+)"`)
+	// selinuxDenial matches a denial by the kernel or by a program like systemd, up to its last field. In permissive mode, none counts.
+	selinuxDenial = pattern.Of(`avc: +denied .* tclass=\w+( permissive=\d)?`)
+	// passingSELinuxField is passingField for SELinux.
+	passingSELinuxField = pattern.Of(` (pid|dev|ino|auid|uid|gid|permissive)=("[^"]*"|\S+)`)
+	deniedName          = pattern.Of(` (?:(?:name|path)="([^"]+)"|(?:src|dest)=(\d+))`)
 	// hexField matches a text that the kernel has encoded, because it has a space, a quote or a byte outside ASCII.
-	hexField = pattern.Of(` (name|name2|srcname|target|profile|peer)=((?:[0-9A-F]{2})+)\b`)
+	hexField = pattern.Of(` (name|name2|srcname|target|profile|peer|path|comm)=((?:[0-9A-F]{2})+)\b`)
 )
+
+// denialIn returns the denial of AppArmor or SELinux in a line of the log, or "".
+func denialIn(line string) string {
+	if at := strings.Index(line, `apparmor="DENIED"`); at >= 0 {
+		return decodeFields(passingField().ReplaceAllString(line[at:], ""))
+	}
+	denial := selinuxDenial().FindString(line)
+	if denial == "" || strings.HasSuffix(denial, "permissive=1") {
+		return ""
+	}
+	denial = strings.Replace(strings.Replace(denial, "avc:  denied  ", "avc: denied ", 1), "} for  ", "} for ", 1)
+	return "SELinux " + decodeFields(passingSELinuxField().ReplaceAllString(denial, ""))
+}
 
 // decodeFields makes the texts of a denial readable, for people and for the masking of secrets.
 func decodeFields(denial string) string {
@@ -67,20 +84,16 @@ func decodeFields(denial string) string {
 
 const maxDenials = 3
 
-// Denials quotes a few of AppArmor's denials. If some are about a path that a text mentions, it quotes only those.
+// Denials quotes a few denials. If some are about a path or a port that a text mentions, it quotes only those.
 func (e Events) Denials(text string) []string {
 	var all, mentioned []string
 	for _, line := range e.lines {
-		at := strings.Index(line, `apparmor="DENIED"`)
-		if at < 0 {
-			continue
-		}
-		quote := decodeFields(passingField().ReplaceAllString(line[at:], ""))
-		if slices.Contains(all, quote) {
+		quote := denialIn(line)
+		if quote == "" || slices.Contains(all, quote) {
 			continue
 		}
 		all = append(all, quote)
-		if name := deniedName().FindStringSubmatch(quote); name != nil && strings.Contains(text, name[1]) {
+		if name := deniedName().FindStringSubmatch(quote); name != nil && strings.Contains(text, name[1]+name[2]) {
 			mentioned = append(mentioned, quote)
 		}
 	}
