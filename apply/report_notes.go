@@ -4,11 +4,13 @@ import (
 	"strings"
 
 	"golem/internal/apparmor"
+	"golem/internal/runstate"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 )
 
-// addClosingNotes adds to the report the events that no leaf reports: kills for memory, AppArmor's denials, unloaded
-// profiles, and the questions that golem could not get answered.
+// addClosingNotes adds to the report the events that no leaf reports: kills for memory, denials, unloaded
+// profiles, missing SELinux labels, and the questions that golem could not get answered.
 func (e *engine) addClosingNotes() {
 	r, kernel := e.report, e.kernelLog.End()
 	if !r.Ran() { // such a report is not printed, so the command warns of open questions instead
@@ -26,6 +28,9 @@ func (e *engine) addClosingNotes() {
 	}
 	notes := e.Host.Unanswered.Take(append(failures, r.Notes...)...)
 	notes = append(append(notes, apparmor.Of(e.Host).Unloaded()...), kernel.Kills()...)
+	if err := runstate.Of(e.Host).Unlabelled; err != nil {
+		notes = append(notes, "golem could not "+err.Error()+". To correct that, "+port.HintOf(err)+".")
+	}
 	redactEach(&e.Host.Secrets, notes)
 	r.Notes = append(r.Notes, notes...)
 }

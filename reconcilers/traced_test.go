@@ -38,6 +38,8 @@ var pastTheHost = map[string]string{
 	"internal/system/stopped/stopped.go":   "it gives the trace up if a backup has stopped a unit",
 	"internal/system/proc/proc.go":         "it finds the processes of a backup, a lock or an account that goes",
 	"paths/visible.go":                     "it decides which lines of a change a plan shows",
+	"internal/system/selinux/label.go":     "only a change sets labels",
+	"internal/system/selinux/policy.go":    "only a change sets labels, or moves sshd to another port",
 	"internal/system/room/memory.go":       "only golem restic verify watches the memory",
 	"port/store.go":                        "it stores a source file for a change",
 	"internal/programs/programs.go":        "it looks for the programs that a change needs",

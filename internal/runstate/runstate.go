@@ -20,6 +20,8 @@ type State struct {
 	Pins *pins.Recorder
 	// SharedMigrations has the record keys of the approved migrations that other hosts of the run have, too.
 	SharedMigrations []string
+	// RebootProgram is the golem whose copy will run the checks after a reboot. It is "" without --reboot.
+	RebootProgram string
 
 	// Each plan sets this field, for itself and for its run.
 
@@ -36,6 +38,8 @@ type State struct {
 	PendingStops []Stop
 	// Profiles is for apparmor.Tracker.
 	Profiles Profiles
+	// Unlabelled names the paths that did not get their SELinux labels, although their leaves went on. It has a hint.
+	Unlabelled error
 }
 
 // A Stop is the stop of a unit that is declared stopped, and that must now stay down.

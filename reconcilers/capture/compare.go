@@ -343,6 +343,9 @@ func (c *comparison) finish() error {
 	for i, at := range c.order {
 		c.out.Paths[i] = *c.found[at]
 	}
+	if err := c.out.correctLabels(c.h, c.out.View()); err != nil {
+		return err
+	}
 	if c.out.Packages != nil {
 		if err := errors.Join(markPackages(c.out.Paths, c.out.Versions, c.h, c.out.View()), c.findLogLines()); err != nil {
 			return err

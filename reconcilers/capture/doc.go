@@ -13,6 +13,7 @@
 //   - compare.go lists the differences between the overlays and the host. hard_links.go finds hard links, and exempt.go
 //     decides which changes to ignore. packages.go finds the packages that changed, and apt_hooks.go the files that
 //     apt's hooks wrote.
+//   - selinux.go lets the command set SELinux labels, and corrects those that its files have only inherited.
 //   - trees.go moves new directories into place. Package changeset applies the other paths, and undoes them all.
 //
 // live.go produces the same Outcome for a command that runs on the real host, recorded by package watch. session.go

@@ -39,6 +39,8 @@ func (e *FailedError) Hint() string {
 		return "it asks somebody: find its option for no questions, or run it once with golem try, at a terminal"
 	case says("mount: ", "superuser", "modprobe: ", "sysctl: ", "cannot set date", "netlink", "iptables"):
 		return "a captured command cannot mount or unmount, load modules, or change the kernel, the packet filter or the clock; " + liveHint
+	case says("setenforce", "setsebool", "load_policy", "could not change active booleans"):
+		return "a captured command cannot change SELinux's mode, booleans or policy; run it without `capture`, and give it an `undo`"
 	case says("no such process"):
 		return "the copy cannot signal the host's processes; use systemctl reload, or " + liveHint
 	case says("chattr"):

@@ -20,6 +20,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/internal/undo/watch"
@@ -189,6 +190,7 @@ func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (
 	}
 	out.Paths, out.Began = withoutData(out.Paths), recorded.Began
 	changeset.Sort(Set(out.Paths))
+	selinux.Note(h, out.correctLabels(h, h)) // the changes must be recorded in any case
 	out.Held = out.Paths
 	return out, markPackages(out.Paths, out.Versions, h)
 }

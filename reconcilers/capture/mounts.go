@@ -73,6 +73,11 @@ func (m *mounter) mountAll() error {
 		switch {
 		case isMountedSeparately || one.kind == "autofs" || changeset.Within(filepath.Join(m.Root, one.at), m.Hidden):
 			continue
+		case one.writable && one.kind == "selinuxfs":
+			if err := m.bindSELinux(one); err != nil {
+				return err
+			}
+			continue
 		case one.writable && m.bindLayer(one, mounts):
 			continue
 		case supportsOverlay && len(m.report.Layers) < maxLayers && isDir(m.Root+one.at):

@@ -1,12 +1,14 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"path"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -31,7 +33,15 @@ func (e editor) outerTemp() string {
 
 // Enact clones, updates or removes a checkout. It first cleans up after any interrupted attempt.
 func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Checkout]) error {
-	ctx = context.WithoutCancel(ctx) // finish the step even after an interrupt
+	labels, err := selinux.ReadTree(w.Host, c.Resource)
+	if err != nil {
+		return err
+	}
+	err = changeCheckout(context.WithoutCancel(ctx), w, store, c) // finish the step even after an interrupt
+	return cmp.Or(err, labels.Relabel())
+}
+
+func changeCheckout(ctx context.Context, w *port.World, store port.Store, c single.Change[Checkout]) error {
 	w.Forget()
 	e, err := openEditor(ctx, w, journal{store, port.KeeperFor(store, c.Step)}, c.Resource)
 	if err != nil {

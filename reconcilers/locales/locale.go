@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/programs"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/internal/undo/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -148,7 +149,11 @@ func (locales) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 	if err := localedef(ctx, w, c.Resource, "--no-archive", "-i", nameOf(c.Resource).source(), "-f", "UTF-8", beside); err != nil {
 		return err
 	}
-	return rename(w, c.Resource, beside, place)
+	labels, err := selinux.ReadTree(w.Host, pathOf(c.Resource))
+	if err != nil {
+		return err
+	}
+	return errors.Join(rename(w, c.Resource, beside, place), labels.Relabel())
 }
 
 func localedef(ctx context.Context, w *port.World, name string, args ...string) error {

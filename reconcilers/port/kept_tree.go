@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/state"
 )
 
@@ -131,7 +132,7 @@ func RefillTree(h *host.Host, blobs host.Blobs, k *state.Kept) error {
 		}
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Join(h.Root, path.Dir(k.Path)), host.DefaultDirMode); err != nil {
+	if err := selinux.MkdirAll(h, path.Dir(k.Path), host.DefaultDirMode); err != nil {
 		return err
 	}
 	return unpack(h, blobs, k, k.Path, func(header *tar.Header) (int, int) { return header.Uid, header.Gid })
@@ -145,7 +146,7 @@ func RestoreTree(h *host.Host, blobs host.Blobs, k *state.Kept, to string) error
 	} else if len(names) > 0 {
 		return &OccupiedError{Path: to, ID: k.ID}
 	}
-	if err := os.MkdirAll(filepath.Join(h.Root, path.Dir(to)), host.DefaultDirMode); err != nil {
+	if err := selinux.MkdirAll(h, path.Dir(to), host.DefaultDirMode); err != nil {
 		return err
 	}
 	idOf := func(known map[string]int, name string, was int) int {
@@ -232,7 +233,8 @@ func (u unpacker) create(header *tar.Header, content io.Reader) error {
 			return err
 		}
 		uid, gid := u.owner(header)
-		return unix.Fchownat(fd, name, uid, gid, unix.AT_SYMLINK_NOFOLLOW)
+		link := host.LinkXattrs{Path: host.ProcPath(fd, name)}
+		return errors.Join(unix.Fchownat(fd, name, uid, gid, unix.AT_SYMLINK_NOFOLLOW), host.SetXattrs(link, xattrsOf(header)))
 	}
 	if unix.Fstatat(fd, name, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW) == nil {
 		return unix.EEXIST
@@ -265,11 +267,15 @@ func (u unpacker) setMeta(fd int, header *tar.Header) error {
 			return err
 		}
 	}
+	return errors.Join(unix.Fchmod(fd, uint32(header.Mode)), host.SetXattrs(host.FdXattrs(fd), xattrsOf(header)))
+}
+
+func xattrsOf(header *tar.Header) map[string][]byte {
 	attrs := map[string][]byte{}
 	for key, value := range header.PAXRecords {
 		if name, ok := strings.CutPrefix(key, xattrPrefix); ok {
 			attrs[name] = []byte(value)
 		}
 	}
-	return errors.Join(unix.Fchmod(fd, uint32(header.Mode)), host.SetXattrs(host.FdXattrs(fd), attrs))
+	return attrs
 }

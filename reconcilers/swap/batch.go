@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 // A Batch applies several replacements with shared disk syncs. Create it with NewBatch, and close it after use.
@@ -30,7 +31,7 @@ type Batch struct {
 	all    bool // something changed that only a sync of the whole file system covers
 	// objects lists the paths that need their own fsync after the rename.
 	objects []string
-	// unlabelled lists the new paths that need restorecon after the rename.
+	// unlabelled lists the new paths that need the policy's SELinux label after the rename.
 	unlabelled []string
 }
 
@@ -75,7 +76,7 @@ func (b *Batch) Run(ctx context.Context, all []*Replacement) (failed int, err er
 		}
 		delete(b.made, s.Path)
 	}
-	if err := b.restorecon(ctx, b.unlabelled...); err != nil {
+	if err := selinux.LabelNew(b.Host, b.unlabelled...); err != nil {
 		return len(all) - 1, err
 	}
 	if err := b.sync("names"); err != nil {

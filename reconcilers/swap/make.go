@@ -2,7 +2,6 @@ package swap
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 // MakeParent creates a parent directory, unless it already exists.
@@ -35,7 +35,7 @@ func (b *Batch) MakeParent(up PathNode) error {
 	if err := b.setMeta(fd, name, up.Path, up.Node); err != nil || !b.needsPolicyLabel(up.Node) {
 		return err
 	}
-	return b.restorecon(context.Background(), up.Path) // at once, so that the directory's contents inherit the label
+	return selinux.LabelNew(b.Host, up.Path) // at once, so that the directory's contents inherit the label
 }
 
 // beside runs the callback, which creates the new file, link or directory under its temporary name. If an earlier

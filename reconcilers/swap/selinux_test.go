@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
+	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
 )
@@ -33,24 +31,18 @@ func (x *tree) wantLabel(want string) {
 	}
 }
 
-// simulateSELinux enables SELinux with a restorecon that returns result. It returns the paths that restorecon gets.
-func (x *tree) simulateSELinux(result error) *[]string {
-	x.must(os.MkdirAll(x.h.Root+"/sys/fs/selinux", 0o755))
-	x.must(os.WriteFile(x.h.Root+"/sys/fs/selinux/enforce", []byte("1"), 0o644))
-	var labelled []string
+// simulateSELinux enables a policy that gives all of /etc the type policy_t. If result is not nil, its program fails with that error.
+func (x *tree) simulateSELinux(result error) fake.SELinux {
+	policy := fake.SELinux{Root: x.h.Root, Types: map[string]string{"/etc": "policy_t"}}
+	if err := policy.Enable(); err != nil {
+		x.Skipf("this user or file system cannot set an SELinux label: %v", err)
+	}
 	x.h.Booted = true
 	x.h.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
-		if filepath.Base(c.Argv[0]) != "restorecon" || !c.Changes {
-			x.Errorf("unexpected command %+v", c)
-		}
-		for path := range strings.SplitSeq(strings.TrimSuffix(string(c.Stdin), "\x00"), "\x00") {
-			_, err := os.Lstat(x.h.Root + path) // the path must have its final name
-			x.must(err)
-			labelled = append(labelled, path)
-		}
-		return host.Output{}, result
+		a, _ := policy.Run(c.Argv...)
+		return host.Output{Stdout: []byte(a.Out)}, result
 	}
-	return &labelled
+	return policy
 }
 
 func TestAnUndoKeepsANewerSELinuxLabel(t *testing.T) {
@@ -80,7 +72,7 @@ func TestAnUndoKeepsANewerSELinuxLabel(t *testing.T) {
 func TestARemovedFileComesBackWithItsSELinuxLabel(t *testing.T) {
 	x := treeWith(t, "file")
 	x.chcon(oldLabel)
-	x.simulateSELinux(errors.New("restorecon would overwrite the recorded label"))
+	x.simulateSELinux(errors.New("the policy would overwrite the recorded label"))
 	r := x.plan("/etc/it", host.Nothing())
 	x.mustRun(r)
 	x.must(x.undo(r))
@@ -112,7 +104,7 @@ func TestNewPathsAreLabelledOnlyIfSELinuxIsEnabled(t *testing.T) {
 	for name, want := range map[string][]string{"enabled": {"/etc/d", "/etc/d/new\nline", "/etc/link"}, "disabled": nil, "a tree": nil} {
 		t.Run(name, func(t *testing.T) {
 			x := treeWith(t, "file")
-			labelled := x.simulateSELinux(nil)
+			policy := x.simulateSELinux(nil)
 			x.h.Booted = name != "a tree"
 			if name == "disabled" {
 				x.must(os.RemoveAll(x.h.Root + "/sys"))
@@ -121,19 +113,20 @@ func TestNewPathsAreLabelledOnlyIfSELinuxIsEnabled(t *testing.T) {
 			file.Parents = []PathNode{{Path: "/etc/d", Node: wanted["drwx------ "]}}
 			_, err := x.run(file, x.plan("/etc/link", wanted["Lrwxrwxrwx new"]), x.plan("/etc/it", wanted["-rw------- the original"]))
 			x.must(err)
-			if !slices.Equal(*labelled, want) {
-				t.Errorf("restorecon got %q, want %q", *labelled, want)
+			labelled := slices.DeleteFunc([]string{"/etc/d", file.Path, "/etc/it", "/etc/link"}, func(at string) bool { return policy.TypeOf(at) == "" })
+			if !slices.Equal(labelled, want) {
+				t.Errorf("the labelled paths are %q, want %q", labelled, want)
 			}
 		})
 	}
 }
 
-func TestAFailedSELinuxRelabelFailsTheStepUnlessRestoreconIsMissing(t *testing.T) {
-	for result, want := range map[error]error{os.ErrPermission: os.ErrPermission, exec.ErrNotFound: nil} {
+func TestAFailedSELinuxRelabelFailsTheStepUnlessTheProgramIsMissing(t *testing.T) {
+	for result, want := range map[error]error{os.ErrPermission: os.ErrPermission, os.ErrNotExist: nil} {
 		x := treeWith(t, "nothing")
 		x.simulateSELinux(result)
 		if _, err := x.run(x.plan("/etc/it", newFile)); !errors.Is(err, want) {
-			t.Errorf("restorecon returns %v, and the batch %v; want %v", result, err, want)
+			t.Errorf("matchpathcon returns %v, and the batch %v; want %v", result, err, want)
 		}
 	}
 }

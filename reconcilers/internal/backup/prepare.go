@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/system/files"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 // A preparer creates the links and directories that lead to a job's data.
@@ -41,7 +42,8 @@ func (p *preparer) prepare(j *job) error {
 		dir, err := rule.Resolve(path.Dir(link.Path), true)
 		file := path.Join(dir.Real, path.Base(link.Path))
 		if err == nil && !exists(file) && !p.awaitsMount(j, file) {
-			err = errors.Join(p.createParents(j, file), files.With(p.host, file, func(e files.Entry) error { return unix.Symlinkat(link.Target, e.Dir, e.Name) }))
+			err = errors.Join(p.createParents(j, file), files.With(p.host, file, func(e files.Entry) error { return unix.Symlinkat(link.Target, e.Dir, e.Name) }),
+				selinux.LabelNew(p.host, file))
 		}
 		if err != nil {
 			return err
@@ -92,5 +94,5 @@ func (p *preparer) createDir(dir string, model savedPath) error {
 		return err
 	}
 	defer created.Close()
-	return errors.Join(created.Chown(uid, gid), unix.Fchmod(int(created.Fd()), model.Mode))
+	return errors.Join(created.Chown(uid, gid), unix.Fchmod(int(created.Fd()), model.Mode), selinux.LabelNew(p.host, dir))
 }

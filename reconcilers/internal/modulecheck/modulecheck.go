@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 // Run runs a module's command, like "sshd validate FILE". Users' copies of the modules have these command lines.
@@ -62,7 +63,7 @@ func makeRunDir(h *host.Host) error {
 	if _, err := os.Lstat(dir); err == nil || h.UID != 0 {
 		return nil
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := selinux.MkdirAll(h, dir, 0o755); err != nil {
 		return err
 	}
 	return os.Chmod(dir, 0o755)

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 const (
@@ -31,9 +32,13 @@ func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) {
 		return nil, wrong(err)
 	}
 	defer unix.Close(at)
+	isNew := unix.Fstatat(at, name, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW) != nil
 	fd, err := unix.Openat(at, name, unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
 	if err != nil {
 		return nil, wrong(err)
+	}
+	if isNew { // the confined tools must be able to open the file
+		selinux.Note(h, selinux.LabelNew(h, lockFile))
 	}
 	deadline := time.Now().Add(lockTime)
 	for {

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 )
 
 // WriteFile atomically and durably writes one of golem's own unit files.
@@ -23,7 +24,10 @@ func WriteFile(h *host.Host, p, text string) error {
 		if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
 			return err
 		}
-		return unix.Renameat(dirfd, fresh, dirfd, name)
+		if err := unix.Renameat(dirfd, fresh, dirfd, name); err != nil {
+			return err
+		}
+		return selinux.LabelNew(h, p)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/swap"
 )
 
@@ -71,6 +72,9 @@ func RestoreLink(h *host.Host, l Link, dirs []Link) error {
 			return fmt.Errorf("make link %s: %w", host.Quoted(l.Path), err)
 		}
 		h.UnitFilesChanged = true
+		if err := selinux.LabelNew(h, l.Path); err != nil {
+			return err
+		}
 	} else if now.Type != l.Node.Type || now.Target != l.Node.Target {
 		return nil
 	}
