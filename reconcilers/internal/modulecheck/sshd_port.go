@@ -34,12 +34,13 @@ func (d *dropIn) checkNewPort(ctx context.Context) error {
 	}
 	switch program, isSshd := d.holderOfPort(ctx); {
 	case isSshd:
+		return nil
 	case program != "":
 		return object("Another program listens on port %d, so sshd could not start: %s. Choose another port.", d.port(), host.Quoted(program))
 	case ufw.Read(d.root).Closes("tcp", d.port()):
 		return object("ufw closes port %d, so this would lock you out. First run: ufw allow %[1]d/tcp", d.port())
 	}
-	return nil
+	return d.checkPortLabel()
 }
 
 func (d *dropIn) changesPort() bool {
