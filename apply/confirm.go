@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
@@ -29,8 +30,11 @@ type Confirm struct {
 // change. For any run, it first cancels an earlier run's unfinished reboot, whose checks must not judge this run.
 func (e *engine) armRollback(ctx context.Context) error {
 	c := e.Confirm
-	if err := cancelAbandonedReboot(ctx, e.Options); err != nil || c == nil {
+	if err := cancelAbandonedReboot(ctx, e.Options); err != nil {
 		return err
+	}
+	if c == nil {
+		return e.testRebootCopy(ctx)
 	}
 	program, err := e.Journal.Pin(c.Program)
 	if err != nil {
@@ -50,6 +54,22 @@ func (e *engine) armRollback(ctx context.Context) error {
 	e.record.pendingRollback = armed
 	e.events.emit(Event{Type: "armed", Message: fmt.Sprintf("rolled back unless you confirm within %s", plan.Lasting(c.Within))})
 	return nil
+}
+
+// testRebootCopy refuses a run with --reboot, unless systemd can run the copy of golem that would roll it back after the boot.
+func (e *engine) testRebootCopy(ctx context.Context) error {
+	program := runstate.Of(e.Host).RebootProgram
+	if program == "" {
+		return nil
+	}
+	pinned, err := e.Journal.Pin(program)
+	if err == nil {
+		err = checks.PrepareCopy(ctx, e.Host, rebootUnitName(e.Journal.Path()), pinned)
+	}
+	if err != nil {
+		err = fmt.Errorf("set up the checks after the reboot: %w", err)
+	}
+	return errors.Join(err, e.Journal.Unpin())
 }
 
 // rollbackUnitName returns the name of the systemd units that roll back an unconfirmed run. Each journal has its own.

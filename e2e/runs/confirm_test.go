@@ -232,6 +232,37 @@ func TestConfirmWithinRefusesWhatItCannotKeep(t *testing.T) {
 	harness.SaysAll(t, m.Golem(1, "confirm").Stderr, "no run is waiting for confirmation")
 }
 
+func TestNoRollbackIsPromisedUnlessSystemdRunsTheCopy(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Declare(motd("old"))
+	m.Apply()
+	m.Declare(motd("new"))
+	for _, obstacle := range []struct{ add, remove string }{
+		{ // as under Enterprise Linux's SELinux policy, golem can run its copy, and a service cannot
+			add:    `cd /run/systemd/system; mkdir service.d; printf '[Service]\nInaccessiblePaths=/var/lib/golem\n' >service.d/deny.conf; systemctl daemon-reload`,
+			remove: "rm -r /run/systemd/system/service.d; systemctl daemon-reload",
+		},
+		{add: "mount --bind -o noexec /var/lib/golem /var/lib/golem", remove: "umount /var/lib/golem"},
+	} {
+		m.Sh(obstacle.add)
+		for _, flag := range []string{"--confirm-within=1h", "--reboot"} {
+			harness.SaysAll(t, m.Golem(1, "apply", "--auto-approve", flag, machine.Site).Stderr,
+				"systemd cannot run golem's copy /var/lib/golem/planroom.db.golem", "hint: let systemd run programs in /var/lib/golem")
+			m.Holds("/etc/motd", "old\n")
+			if left := returnUnits(m) + rebootUnits(m); left != "" {
+				t.Errorf("%s is refused, and leaves\n%s", flag, left)
+			}
+		}
+		m.Sh(obstacle.remove)
+	}
+	m.Golem(0, applyAndReboot...)
+	m.Holds("/etc/motd", "new\n")
+	if left := rebootUnits(m); left != "" {
+		t.Errorf("the host needs no reboot, and the run leaves\n%s", left)
+	}
+}
+
 // TestSSHDBrokenOrStoppedComesBackByItself: whoever cuts himself off waits, and is let in
 // again; also through a reboot, and cron does not break it once more.
 func TestSSHDBrokenOrStoppedComesBackByItself(t *testing.T) {

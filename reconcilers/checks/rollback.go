@@ -2,7 +2,9 @@ package checks
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -10,7 +12,9 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/linux"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/internal/system/systemd"
+	"golem/reconcilers/port"
 )
 
 // A Rollback undoes a run that nobody confirms (--confirm-within). It is a service that runs
@@ -54,14 +58,44 @@ func CanRollBack(h *host.Host) error {
 	return nil
 }
 
+// PrepareCopy gives a copy of golem a program's SELinux label, and returns an error unless systemd then runs the copy. golem
+// cannot test that by itself: systemd has other mounts, and another domain (ADR 0242). name is that of the Rollback.
+func PrepareCopy(ctx context.Context, h *host.Host, name, program string) error {
+	if err := selinux.LabelProgram(h, program); err != nil {
+		return err
+	}
+	unit := name + "-test.service"
+	// Without --wait, systemd-run needs no D-Bus. It still waits for the start of a oneshot service, which is all of its work.
+	_, err := h.Query(ctx, 2*callTime, "systemd-run", "--quiet", "--collect", "--unit="+unit, "--description=Test golem's copy for a rollback",
+		"--property=Type=oneshot", "--property=DefaultDependencies=no", "--property=TimeoutStartSec="+callTime.String(), "--", program, "version")
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return port.WrapWithHint(
+		fmt.Errorf("systemd cannot run golem's copy %s: %w", host.Quoted(program), causeOfFailedTest(unit, err)),
+		"let systemd run programs in "+host.Quoted(path.Dir(program))+": look for the mount option noexec, and for denials of SELinux or fapolicyd")
+}
+
+// causeOfFailedTest shortens an error of systemd-run. That program's own advice names a unit that is gone by now.
+func causeOfFailedTest(unit string, err error) error {
+	failed, ok := errors.AsType[*host.CommandError](err)
+	if !ok || failed.Code <= 0 || failed.Message == "" {
+		return err
+	}
+	if !strings.HasPrefix(failed.Message, "Job for ") {
+		return errors.New(failed.Message)
+	}
+	return fmt.Errorf("the test failed; see journalctl -u %s", unit)
+}
+
 // Arm installs a Rollback. From then on, systemd undoes the run after the delay or at the next boot, even if golem dies.
 func Arm(ctx context.Context, h *host.Host, r Rollback) error {
-	what := "arm the return"
+	what := "set up the rollback"
 	if r.AfterBoot {
 		what = "set up the checks after the reboot"
 	}
-	if _, err := h.Query(ctx, callTime, r.Argv[0], "version"); err != nil {
-		return fmt.Errorf("%s: the pinned golem does not run: %w", what, err)
+	if err := PrepareCopy(ctx, h, r.Name, r.Argv[0]); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
 	}
 	service, timer := r.Name+".service", r.Name+".timer"
 	err := systemd.WriteFile(h, systemd.Dir+"/"+service, r.serviceText())

@@ -150,7 +150,7 @@ func (s *undoStory) atCheck(check func() error) string {
 			if c.Argv[0] == "probe" && s.sorts != nil {
 				return theHost.Output{}, check()
 			}
-			if c.Argv[0] == "probe" || strings.HasSuffix(c.Argv[0], ".golem") {
+			if c.Argv[0] == "probe" || c.Argv[0] == "systemd-run" {
 				return theHost.Output{}, nil
 			}
 			return answer(ctx, c)

@@ -16,6 +16,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/command"
+	"golem/internal/runstate"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
@@ -69,6 +70,11 @@ func (r *runner) newReboot() (*reboot, error) {
 		return re, nil
 	}
 	re.followsReboot = r.env.Job != nil && r.env.Job.FollowsReboot
+	program, err := os.Executable()
+	if err != nil {
+		return re, fmt.Errorf("find golem itself: %w", err)
+	}
+	runstate.Of(r.env.Host).RebootProgram = program
 	return re, checks.CanReboot(r.env.Host)
 }
 

@@ -71,7 +71,8 @@ func UnitHostAt(l *TempHost) *UnitHost {
 // RunBySystemd routes a host's commands and sleeps to a fake systemd.
 func RunBySystemd(opened *host.Host, sd *fake.Systemd) {
 	suite.Programs(opened, func(c host.Command) (fake.Answer, bool, error) {
-		if strings.HasSuffix(c.Argv[0], ".golem") || c.Argv[0] == "test" { // golem's copy of itself, and the tests' "validate" command
+		testsCopy := c.Argv[0] == "systemd-run" && c.Argv[len(c.Argv)-1] == "version"
+		if testsCopy || c.Argv[0] == "test" { // the latter is the tests' "validate" command
 			return fake.Answer{}, true, nil
 		}
 		a, ok := sd.Run(c.Argv...)
