@@ -90,7 +90,7 @@ func (s *servedScroll) undo(f *servedFleet) bool {
 	if slices.ContainsFunc(s.host.scrolls[s.index+1:], (*servedScroll).keepsChanges) {
 		f.t.Fatalf("%s is undone beneath a later scroll", s)
 	}
-	s.isNew = false
+	s.isNew, s.host.changes = false, true // the next plan finds the change, even if a kill follows
 	return true
 }
 
