@@ -254,7 +254,8 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 			hostCount++
 		}
 		scroll, changes, took := "-", fmt.Sprint(run.Changes), "-"
-		if isOneOfSeveral := isLaterScroll || (i+1 < len(runs) && run.isBeside(runs[i+1])); isOneOfSeveral && run.Revision == 0 {
+		isOneOfSeveral := isLaterScroll || (i+1 < len(runs) && run.isBeside(runs[i+1]))
+		if isOneOfSeveral && run.Revision == 0 {
 			scroll = plan.Printable(run.Name) // golem may not have asked the host for this scroll's revision
 		} else if run.Name != "" {
 			scroll = fmt.Sprintf("%s@%d", plan.Printable(run.Name), run.Revision)

@@ -130,7 +130,8 @@ func literalWords(argv []string) int {
 		isRun := i == 0 || slices.Contains(wrappers, path.Base(argv[0])) // else it may be a name, as in systemctl restart ssh
 		hasScript := slices.Contains(shellByOption, name) && slices.ContainsFunc(rest, scriptOption().MatchString)
 		isSudoShell := name == "sudo" && slices.ContainsFunc(rest, func(option string) bool { return slices.Contains(sudoShell, option) })
-		if hasScript || (isRun && (isSudoShell || slices.Contains(alwaysShell, name))) {
+		startsShell := isRun && (isSudoShell || slices.Contains(alwaysShell, name))
+		if hasScript || startsShell {
 			return i
 		}
 	}

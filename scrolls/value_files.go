@@ -45,10 +45,11 @@ func (s *sourceFiles) isValueFile(name string, all []string) bool {
 // mayBeTopArgument reports whether attr could be valid at the top of a scroll.
 func mayBeTopArgument(attr *hclsyntax.Attribute) bool {
 	value, diags := attr.Expr.Value(nil)
+	isText := !diags.HasErrors() && !value.IsNull() && value.Type() == cty.String
 	switch {
 	case !slices.Contains(topArguments, attr.Name):
 		return false
-	case attr.Name == "name" && !diags.HasErrors() && !value.IsNull() && value.Type() == cty.String:
+	case attr.Name == "name" && isText:
 		return validName().MatchString(value.AsString())
 	}
 	return true

@@ -107,8 +107,9 @@ func (l *variableLister) readUnlessLocked(file string) []byte {
 func (l *variableLister) describe(v *variable, g *variableInput) (listed VariableValue, ok bool) {
 	listed.Name = v.name
 	var value cty.Value
+	hasDefault := v.block != nil && v.block.Body.Attributes["default"] != nil
 	switch {
-	case g == nil && (v.block == nil || v.block.Body.Attributes["default"] == nil), g != nil && g.whyUnusable != "":
+	case g == nil && !hasDefault, g != nil && g.whyUnusable != "":
 		return listed, false
 	case g == nil:
 		listed.Source, listed.File = "default", v.block.DefRange().Filename
@@ -144,7 +145,9 @@ func (l *variableLister) inventoryBlockOf(g *variableInput) string {
 
 // isSensitive reports whether a plan of this scroll, or of another one near the inventory, would hide a part of value.
 func (l *variableLister) isSensitive(v *variable, value cty.Value) (is bool) {
-	if uses := l.inventoryUsage(); v.secret || value.ContainsMarked() || (uses != nil && uses.IsSensitive(v.name)) {
+	uses := l.inventoryUsage()
+	isSensitiveElsewhere := uses != nil && uses.IsSensitive(v.name)
+	if v.secret || value.ContainsMarked() || isSensitiveElsewhere {
 		return true
 	}
 	walkScalars(value, false, func(text string, _ bool) {

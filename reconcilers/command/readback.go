@@ -42,7 +42,8 @@ func readBackUndone(w *port.World, r *readback.Reading, m change) error {
 	if m.To.Baseline != nil {
 		held = lastRun(r.Step)
 	}
-	if isFirstRun := m.To.Ran == "" && m.To.Asks != "" && m.From.Ran != ""; held == nil && isFirstRun {
+	isFirstRun := m.To.Ran == "" && m.To.Asks != "" && m.From.Ran != ""
+	if held == nil && isFirstRun {
 		return readBackCreates(w, r.Step, m.Glyph)
 	}
 	if held == nil {
@@ -62,7 +63,8 @@ func readBackUndone(w *port.World, r *readback.Reading, m change) error {
 // and the script may keep the path on purpose, so the step still counts as ended.
 func readBackCreates(w *port.World, s *state.Step, g *scrolls.Glyph) error {
 	creates := argumentsOf(g.Attrs).creates
-	if creates == "" || !hasUndo(g) || captures(g) || w.HasPathRecord(creates) {
+	hasOwnUndo := hasUndo(g) && !captures(g)
+	if creates == "" || !hasOwnUndo || w.HasPathRecord(creates) {
 		return nil
 	}
 	there, err := exists(w.Host, creates)

@@ -164,11 +164,12 @@ func startUnits(ctx context.Context, w *port.World, actions []capture.UnitAction
 	for _, a := range actions {
 		u, err := systemd.Find(ctx, w, a.Unit)
 		isStopped := err == nil && !u.Running() && u.Active != "failed"
+		refusesRestart := err == nil && a.Do == "restart" && !systemd.System.Refusal(a.Do, u).Allows()
 		switch {
 		case err != nil:
 		case undoing && (!u.Known() || u.Load == "masked"):
 		case undoing && a.Do != "start" && isStopped:
-		case undoing && a.Do == "restart" && u.Running() && !systemd.System.Refusal(a.Do, u).Allows():
+		case undoing && u.Running() && refusesRestart:
 		case a.Do == "start", undoing && u.Active == "failed":
 			err = systemd.Start(ctx, w, a.Unit)
 		default:

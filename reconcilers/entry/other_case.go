@@ -22,7 +22,8 @@ func OtherCase(format string, text []byte, w Wish) (steps []string, line int) {
 	for _, r := range s.rows {
 		section := s.blocks[r.block].name
 		isTwin := strings.EqualFold(section, t.block) && strings.EqualFold(r.key, t.key)
-		if r.kind == pairRow && isTwin && (section != t.block || r.key != t.key) {
+		isSame := section == t.block && r.key == t.key
+		if r.kind == pairRow && isTwin && !isSame {
 			return []string{section, r.key}, placeOf(text, r.keyStart, "").Line
 		}
 	}

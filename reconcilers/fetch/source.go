@@ -54,8 +54,9 @@ func Check(a scrolls.Attrs, sum string, given bool, noun string) []scrolls.Probl
 	}
 	if args := argumentsOf(a); args.IsURL {
 		u, err := url.Parse(args.URL)
+		isWebAddress := err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != ""
 		switch {
-		case err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "":
+		case !isWebAddress:
 			problems.Addf("source", "Not an https URL", "%s must begin with \"https://\" or \"http://\", and name a host.", Shown(a))
 		case !given:
 			problems.Addf("source", noun+" without a checksum", "What is downloaded must be known beforehand. Write sha256, as sha256sum prints it.")

@@ -242,7 +242,8 @@ func checkOwner(w *port.World, v view) error {
 	user := argumentsOf(v.Glyph.Attrs).user
 	isUnchanged := v.Old != nil && argumentsOf(v.Old.Attrs).user == user
 	isGiven := givenUser(w, v.Resource) != "" // to this user, or checkGivenUser would have failed
-	if !v.Now.observed || user == "" || isUnchanged || isGiven {
+	getsNewUser := user != "" && !isUnchanged && !isGiven
+	if !v.Now.observed || !getsNewUser {
 		return nil
 	}
 	n, err := w.Lstat(v.Resource)

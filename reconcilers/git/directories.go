@@ -177,7 +177,8 @@ func presentWriters(w *port.World, path string) (who, how string) {
 		n, err := w.Look(at) // checkouts.Look has reported any error
 		own := directoryAt(w, at)
 		isDeclared := own != nil && own.Attrs["mode"] != nil
-		if err != nil || isDeclared || (n.Type != host.Dir && n.Type != host.File) || n.Mode == host.Any {
+		hasMode := (n.Type == host.Dir || n.Type == host.File) && n.Mode != host.Any
+		if err != nil || isDeclared || !hasMode {
 			continue
 		}
 		group := w.Host.GroupName(n.GID)

@@ -40,7 +40,8 @@ func (t *turn) purgeFound() error {
 func (t *turn) planFoundFiles() {
 	hadFiles := t.record.found != nil && t.record.found.Status != dpkg.NotInstalled
 	staysPurged := t.now.Status == dpkg.NotInstalled && t.want.Status == dpkg.NotInstalled
-	if !hadFiles || !staysPurged || len(t.remaining()) > 0 || !scripts.HasSavedPurge(t.w, t.Resource) {
+	lostItsFiles := hadFiles && staysPurged
+	if !lostItsFiles || len(t.remaining()) > 0 || !scripts.HasSavedPurge(t.w, t.Resource) {
 		return
 	}
 	t.leftovers, t.restoresFound, t.effect = true, true, port.EffectRestore

@@ -75,11 +75,12 @@ func readBackRunning(ctx context.Context, w *port.World, r *readback.Reading, id
 		return nil
 	}
 	u, err := systemd.Find(ctx, w, id)
+	isStopped := err == nil && u.Known() && u.Active == "inactive" && u.Job == ""
 	switch {
 	case err != nil || len(u.TriggeredBy) > 0:
 	case shouldStop && u.Running() && systemd.System.Refusal("stop", u).Refusal == "":
 		r.Add(id, readback.StillRunning)
-	case shouldRun && u.Known() && u.Active == "inactive" && u.Job == "":
+	case shouldRun && isStopped:
 		r.Add(id, readback.StillStopped)
 	}
 	return err

@@ -153,7 +153,8 @@ func WentDown(ctx context.Context, w *port.World, note *due.Note) (down, left []
 		// systemd stops a bound unit with an ordinary job, so its log cannot tell that apart from a person's stop.
 		isBound := slices.ContainsFunc(u.Pulls, func(other string) bool { return found[other] != nil && slices.Contains(found[other].Parts, id) })
 		needsLeft := slices.ContainsFunc(left, func(o *Unit) bool { return o.ID == note.Unit || slices.Contains(o.RequiredBy, id) })
-		if needsLeft || !u.Startable() || (!isBound && wasStopped(ctx, w.Host, id)) {
+		cannotStart := needsLeft || !u.Startable()
+		if cannotStart || (!isBound && wasStopped(ctx, w.Host, id)) {
 			left = append(left, u)
 		} else {
 			down = append(down, u)

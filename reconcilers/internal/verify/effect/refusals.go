@@ -66,10 +66,11 @@ func (s knownServer) isRefusal(l logLine) bool {
 // its configuration at its start has refused no reload.
 func (u *watch) refusalIn(root rootfs.Root, l logLine) string {
 	s := knownServerOf(u.unit)
+	mayHaveSkipped := u.verb == reload && s.skips != nil
 	switch {
 	case u.verb != "start" && s.isRefusal(l) && !u.hasBoundSince(root, l):
 		return s.refuses().String()
-	case u.verb == reload && s.skips != nil && s.skips().MatchString(l.words()) && !u.hasPortOf(root, l):
+	case mayHaveSkipped && s.skips().MatchString(l.words()) && !u.hasPortOf(root, l):
 		return s.skips().String()
 	}
 	return ""

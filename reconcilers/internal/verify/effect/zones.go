@@ -117,7 +117,10 @@ func (z zone) loadAfter(writes []change, loaded string, lines []logLine) zoneLoa
 
 // addWrite records the new content of a file, which may be a zone's. Zones often lie outside /etc.
 func (m *Monitor) addWrite(t *port.Turn, at time.Duration) {
-	if r := t.Replacement; m.hasBind && t.Sort == port.PathSort && r != nil && !r.From.SameContent(r.To) {
+	if !m.hasBind || t.Sort != port.PathSort {
+		return
+	}
+	if r := t.Replacement; r != nil && !r.From.SameContent(r.To) {
 		m.writes = append(m.writes, change{path: t.Resource, key: changedKey(t), step: t.Step, at: at, from: version(r.From), to: version(r.To)})
 	}
 }

@@ -239,7 +239,8 @@ func (t *transaction) freshConfiguration(c *comeback) (fresh []changeset.Path, e
 	known := changeset.Index(slices.Concat(c.Deleted.Paths, c.absent))
 	for _, s := range spansOf(log.Changes) {
 		isCreated := s.Author == author && s.Before.Type == host.Absent && (s.After.Type == host.File || s.After.Type == host.Link)
-		if isCreated && host.Beneath(s.Path, "/etc") && known[s.Path] == nil && !changeset.IsAccounts(s.Path) {
+		isConfiguration := host.Beneath(s.Path, "/etc") && !changeset.IsAccounts(s.Path)
+		if isCreated && isConfiguration && known[s.Path] == nil {
 			fresh = append(fresh, changeset.Path{Path: host.Bytes(s.Path), Before: host.Nothing()})
 		}
 	}

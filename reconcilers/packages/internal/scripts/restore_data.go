@@ -149,7 +149,9 @@ func (s *survey) foreignData(changes []watch.Change, counts func(watch.Change) b
 // if it held a non-empty file, and was /var/lib/PACKAGE or not owned by root. In a purge, any other data counts too,
 // unless it went to the backups.
 func (t *transaction) deletedData(e txn.Effect, changes []watch.Change) (dirs []string) {
-	if _, judged := t.tx.Modes[e.Resource]; !e.PurgesFound && (judged || e.Purge || !e.Leaves()) {
+	_, judged := t.tx.Modes[e.Resource]
+	isPlainRemoval := !judged && !e.Purge && e.Leaves()
+	if !e.PurgesFound && !isPlainRemoval {
 		return nil
 	}
 	if e.PurgesFound {
