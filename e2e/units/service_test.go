@@ -172,9 +172,7 @@ func TestNoStateOnlyReloadsARunningUnit(t *testing.T) {
 	}
 	m.Declare(scroll("1"))
 	harness.Says(t, m.Plan(), "reload runs.service file:/etc/both.conf changes")
-	said := m.Apply().Stdout
-	harness.Says(t, said, "reloaded service:runs.service")
-	harness.Hides(t, "reloaded: file:/etc/both.conf changes", said) // the plan and the log have said that
+	harness.Says(t, m.Apply().Stdout, "runs.service reloaded: file:/etc/both.conf changes")
 	m.Declare(scroll("2"))
 	m.Apply()
 	if got := m.Read("/run/runs.reloads"); got != "reloaded\nreloaded\n" {

@@ -26,7 +26,6 @@ type Run struct {
 	hasLogged        bool            // log lines were written after the plan
 	live             *liveView       // nil unless the output is a terminal
 	startedLeaves    map[string]bool // the leaves whose start was logged
-	loggedTriggers   map[string]bool // the keys whose triggers were logged to Out
 	outputTitle      string          // the command whose output was shown last
 	logPrinter       *plan.Printer   // created on first use
 	logBuffer        []byte          // log lines that are not written yet
@@ -51,7 +50,7 @@ type Options struct {
 
 // New returns the display of one run.
 func New(o Options) *Run {
-	w := &Run{Options: o, startedLeaves: map[string]bool{}, loggedTriggers: map[string]bool{}}
+	w := &Run{Options: o, startedLeaves: map[string]bool{}}
 	if !o.Quiet && !o.JSON && os.Getenv("TERM") != "dumb" && isatty.IsTerminal(o.Out.Fd()) {
 		w.live = newLiveView(o.Out, o.Printer(), func() (int, int) { return TerminalSize(o.Out) })
 	}
@@ -130,9 +129,6 @@ func (w *Run) logEvent(ev apply.Event) {
 			return
 		}
 		w.logBuffer = append(append(w.logBuffer, text...), '\n')
-		if ev.Type == "triggered" {
-			w.loggedTriggers[ev.Key] = true
-		}
 	}
 	if len(w.logBuffer) == 0 || ev.More {
 		return
@@ -208,9 +204,6 @@ func (w *Run) ShowReport(r *apply.Report) error {
 	}
 	if w.planShown && !w.OmitPlan {
 		r = withoutRepeats(r)
-		if len(w.loggedTriggers) > 0 && onlyRepeats(r.UnitsDone, r.Plan.Effects(), w.loggedTriggers) {
-			r.UnitsDone = nil
-		}
 	}
 	return r.Text(w.Printer())
 }

@@ -6,7 +6,6 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers"
-	"golem/reconcilers/port"
 )
 
 // withoutRepeats returns a report for the output that already has its plan. Where the plan has warned that a change is not
@@ -28,16 +27,4 @@ func withoutRepeats(r *apply.Report) *apply.Report {
 		}
 	}
 	return &short
-}
-
-// onlyRepeats reports whether the report's units are all restarts and reloads that happened as planned, and that the log
-// has shown. logged holds the keys whose triggers are in the log.
-func onlyRepeats(done []apply.UnitReport, planned []port.UnitEffect, logged map[string]bool) bool {
-	return !slices.ContainsFunc(done, func(u apply.UnitReport) bool {
-		isAsPlanned := func(e port.UnitEffect) bool {
-			return e.Unit == u.Unit && u.Text == triggerPastTense[e.Do]+": "+e.Reason
-		}
-		isNamedInLog := logged[u.Key] && u.Key == "service:"+u.Unit
-		return !isNamedInLog || !slices.ContainsFunc(planned, isAsPlanned)
-	})
 }

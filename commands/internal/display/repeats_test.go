@@ -7,7 +7,6 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/port"
 )
 
 func TestAReportDoesNotRepeatTheAdviceOfItsPlan(t *testing.T) {
@@ -25,23 +24,5 @@ func TestAReportDoesNotRepeatTheAdviceOfItsPlan(t *testing.T) {
 	}
 	if got := withoutRepeats(r).NotInEffect; !slices.Equal(got, want) || r.NotInEffect[0] != ignored {
 		t.Errorf("got %+v from %+v", got, r.NotInEffect)
-	}
-}
-
-func TestAReportOmitsItsUnitsOnlyIfThePlanAndTheLogHaveShownThemAll(t *testing.T) {
-	planned := []port.UnitEffect{{Unit: "a", Do: "restart", Reason: "why"}, {Unit: "b", Do: "restart", Reason: "why"}}
-	logged := map[string]bool{"service:a": true}
-	a := apply.UnitReport{Unit: "a", Key: "service:a", Text: "restarted: why"}
-	if !onlyRepeats([]apply.UnitReport{a}, planned, logged) {
-		t.Error("a restart is shown a third time")
-	}
-	for name, news := range map[string]apply.UnitReport{
-		"a second restart":    {Unit: "a", Key: "service:a", Text: "restarted: why (2 times)"},
-		"a unit that follows": {Unit: "b", Key: "service:a", Text: "restarted: why"},
-		"an unlogged restart": {Unit: "b", Key: "service:b", Text: "restarted: why"},
-	} {
-		if onlyRepeats([]apply.UnitReport{a, news}, planned, logged) {
-			t.Errorf("%s is left out", name)
-		}
 	}
 }
