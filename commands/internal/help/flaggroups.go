@@ -28,7 +28,7 @@ var flagPurposes = []struct {
 	{"OPTIONS FOR THE OUTPUT", []string{"brief", "verbose", "quiet", "show-sensitive", "json", "markdown", "html", "detailed-exitcode", "no-color"}},
 	{"OPTIONS FOR THE SCROLL", []string{"var", "var-file", "identity", "name", "target", "exclude", "destroy"}},
 	{"OPTIONS FOR MANY HOSTS", []string{
-		"on", "sudo", "inventory", "parallel", "batch", "max-failures", "rollback-all", "drain-last", "no-hooks", "reboot-timeout",
+		"on", "inventory", "sudo", "parallel", "batch", "max-failures", "rollback-all", "drain-last", "no-hooks", "reboot-timeout",
 	}},
 	{"OPTIONS FOR UPDATES AND DATA", []string{
 		"upgrade", "security", "full", "autoremove-kernels", "pull", "reboot", "no-checkpoint", "data", "data-from",
