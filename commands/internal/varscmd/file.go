@@ -77,7 +77,7 @@ func (f *varFile) isEncrypted() bool { return agefile.IsEncrypted(f.content) }
 
 var errChangedMeanwhile = errors.New("somebody has changed it since golem read it")
 
-// save encrypts text in the file's present format, and replaces the file in one step. The file keeps its mode and owner.
+// save encrypts text in the file's present format, and replaces the file in one step. The file keeps its mode, ACL and owner.
 func (f *varFile) save(text []byte, r *agefile.Recipients) error {
 	content, err := r.Encrypt(text, agefile.IsBinary(f.content))
 	if err != nil {
@@ -108,7 +108,7 @@ func (f *varFile) save(text []byte, r *agefile.Recipients) error {
 	return nil
 }
 
-// copyAccess gives tmp the mode of f, and its owner if the user may. A new file is readable by all, since it is encrypted.
+// copyAccess gives tmp the mode and ACL of f, and its owner if the user may. A new file is readable by all, since it is encrypted.
 func (f *varFile) copyAccess(tmp *os.File) error {
 	if f.info == nil {
 		return tmp.Chmod(0o644)
@@ -117,7 +117,7 @@ func (f *varFile) copyAccess(tmp *os.File) error {
 	if err := tmp.Chown(int(old.Uid), int(old.Gid)); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return tmp.Chmod(f.info.Mode().Perm())
+	return errors.Join(copyACL(f.path, tmp), tmp.Chmod(f.info.Mode().Perm()))
 }
 
 // draftInfix follows the file's name in the name of a draft. So no scroll loads a draft.
