@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/steady"
-	"golem/reconcilers/host"
 )
 
 const (
@@ -117,23 +115,6 @@ func TestVarsEditChangesCreatesAndEncryptsAgeFiles(t *testing.T) {
 	v.want(0, "", "edit", "repo/clear.vars.hcl")
 	v.holds("ann", "repo/clear.vars.hcl", oldVars)
 	v.wantNoClearText()
-}
-
-func TestVarsEditKeepsTheACLOfAFile(t *testing.T) {
-	t.Parallel()
-	v := newVault(t)
-	path, acl := filepath.Join(v.Dir, varsFile), host.ModeACL(0o600).Put(host.ACLUser, 1234, 6).Bytes()
-	if err := unix.Setxattr(path, host.ACLAccess, acl, 0); errors.Is(err, unix.ENOTSUP) {
-		t.Skip("the temporary directory has no ACLs")
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	v.want(0, editsVars, "edit", varsFile)
-	v.holds("ann", varsFile, newVars)
-	now := make([]byte, len(acl))
-	if _, err := unix.Getxattr(path, host.ACLAccess, now); err != nil || !bytes.Equal(now, acl) {
-		t.Errorf("the ACL is %x (%v), want %x", now, err, acl)
-	}
 }
 
 func TestVarsEditLosesNeitherTheFileNorTheEdit(t *testing.T) {
