@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/internal/claims"
 	"golem/reconcilers/internal/system/files"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/port"
 )
 
@@ -77,7 +78,10 @@ func (s Store) stageFiles(ctx context.Context, t transfer) error {
 	}
 	if hasCopy {
 		copier := files.Copier{Skips: t.byPresentPath(skipperOf(t.present.Except)), OmitsIfEmpty: t.byPresentPath(memberOf(t.present.Dirs))}
-		return s.copyTree(ctx, t.source, t.staged, copier)
+		if err := s.copyTree(ctx, t.source, t.staged, copier); err != nil {
+			return err
+		}
+		return selinux.RestoreLabels(s.Host, t.staged)
 	}
 	return files.With(s.Host, t.present.Path, func(present files.Entry) error {
 		if !present.IsDir() {
@@ -133,6 +137,7 @@ func (s Store) keepDisplaced(ctx context.Context, m *Move) error {
 				return err
 			}
 		}
+		selinux.Note(s.Host, selinux.SaveLabels(s.Host, t.kept))
 		t.present.Bytes, err = s.sizeOf(t.kept)
 		return err
 	})

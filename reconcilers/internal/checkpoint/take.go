@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/internal/system/files"
 	"golem/reconcilers/internal/system/room"
+	"golem/reconcilers/internal/system/selinux"
 	"golem/reconcilers/port"
 )
 
@@ -68,6 +69,7 @@ func (s Store) copyPart(ctx context.Context, c *Checkpoint, i int) (notes []stri
 	if err := s.copyTree(ctx, p.Path, copyOf(c, i), files.Copier{Skips: skipperOf(p.Except), OmitsIfEmpty: memberOf(p.Dirs)}); err != nil {
 		return nil, err
 	}
+	selinux.Note(s.Host, selinux.SaveLabels(s.Host, copyOf(c, i)))
 	p.Bytes, err = s.sizeOf(copyOf(c, i)) // the stop may have changed the data, or deleted SQLite's journal
 	return nil, err
 }

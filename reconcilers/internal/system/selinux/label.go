@@ -24,6 +24,7 @@ type file struct {
 	path   string
 	format uint32 // like unix.S_IFDIR
 	label  label
+	saved  label // by SaveLabels
 	// isShared is true for a file with hard links, whose label belongs to its other names, too.
 	isShared bool
 }
@@ -82,7 +83,10 @@ func (l *labeller) read(at string) file {
 		return file{path: at}
 	}
 	format := uint32(st.Mode) & unix.S_IFMT
-	return file{path: at, format: format, label: labelIn(attrs[linux.SELinuxLabel]), isShared: format != unix.S_IFDIR && st.Nlink > 1}
+	return file{
+		path: at, format: format, label: labelIn(attrs[linux.SELinuxLabel]), saved: labelIn(attrs[savedLabel]),
+		isShared: format != unix.S_IFDIR && st.Nlink > 1,
+	}
 }
 
 // set gives a file a label, reads it back, and reports whether the label has changed.

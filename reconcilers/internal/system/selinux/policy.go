@@ -2,7 +2,7 @@
 // changes or runs anything.
 //
 // policy.go asks the policy, and label.go sets labels and reads them back. tree.go and command.go are for paths that
-// other programs wrote. port.go knows the ports that the administrator has labelled.
+// other programs wrote, and saved.go for checkpoints. port.go knows the ports that the administrator has labelled.
 package selinux
 
 import (

@@ -143,6 +143,19 @@ func TestATreeKeepsItsOldLabelsAndGetsThePolicysForNewPaths(t *testing.T) {
 	h.wantTypes(map[string]string{"/srv/replaced": "chosen_t", "/srv/cgi-bin": "script_t", "/srv/cgi-bin/run": "script_t"})
 }
 
+func TestASavedLabelSurvivesARelabelOfTheCopy(t *testing.T) {
+	h := newLabelledHost(t, map[string]string{"/var": "var_lib_t"})
+	h.create("/var/copy/", "www_t", "")
+	h.create("/var/copy/f", "chosen_t", "")
+	h.must(errors.Join(SaveLabels(h.host, "/var/copy"), SaveLabels(h.host, "/var/copy")))
+	h.wantTypes(map[string]string{"/var/copy": "var_lib_t", "/var/copy/f": "var_lib_t"})
+	h.must(RestoreLabels(h.host, "/var/copy"))
+	h.wantTypes(map[string]string{"/var/copy": "www_t", "/var/copy/f": "chosen_t"})
+	if attrs, err := host.ReadXattrs(host.LinkXattrs{Path: h.Root + "/var/copy/f"}); err != nil || len(attrs) != 1 {
+		t.Errorf("the restored file has the attributes %q (%v)", attrs, err)
+	}
+}
+
 func TestACommandsInheritedLabelsAreCorrectedAndItsChosenOnesStay(t *testing.T) {
 	h := newLabelledHost(t, map[string]string{"/etc": "etc_t", "/etc/shadow": "shadow_t", "/etc/ethers": "net_conf_t"})
 	h.create("/etc/", "etc_t", "")
