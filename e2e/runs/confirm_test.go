@@ -248,7 +248,7 @@ func TestNoRollbackIsPromisedUnlessSystemdRunsTheCopy(t *testing.T) {
 		m.Sh(obstacle.add)
 		for _, flag := range []string{"--confirm-within=1h", "--reboot"} {
 			harness.SaysAll(t, m.Golem(1, "apply", "--auto-approve", flag, machine.Site).Stderr,
-				"systemd cannot run golem's copy /var/lib/golem/planroom.db.golem", "hint: let systemd run programs in /var/lib/golem")
+				"systemd cannot run golem's copy /var/lib/golem/planroom.db.golem", "hint: let systemd run programs in /var/lib/golem", "journalctl -u golem-")
 			m.Holds("/etc/motd", "old\n")
 			if left := returnUnits(m) + rebootUnits(m); left != "" {
 				t.Errorf("%s is refused, and leaves\n%s", flag, left)

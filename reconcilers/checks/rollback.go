@@ -71,21 +71,12 @@ func PrepareCopy(ctx context.Context, h *host.Host, name, program string) error 
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return port.WrapWithHint(
-		fmt.Errorf("systemd cannot run golem's copy %s: %w", host.Quoted(program), causeOfFailedTest(unit, err)),
-		"let systemd run programs in "+host.Quoted(path.Dir(program))+": look for the mount option noexec, and for denials of SELinux or fapolicyd")
-}
-
-// causeOfFailedTest shortens an error of systemd-run. That program's own advice names a unit that is gone by now.
-func causeOfFailedTest(unit string, err error) error {
-	failed, ok := errors.AsType[*host.CommandError](err)
-	if !ok || failed.Code <= 0 || failed.Message == "" {
-		return err
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && failed.Code > 0 && failed.Message == "" {
+		err = fmt.Errorf("%s failed", unit)
 	}
-	if !strings.HasPrefix(failed.Message, "Job for ") {
-		return errors.New(failed.Message)
-	}
-	return fmt.Errorf("the test failed; see journalctl -u %s", unit)
+	return port.WrapWithHint(fmt.Errorf("systemd cannot run golem's copy %s: %w", host.Quoted(program), err),
+		"let systemd run programs in "+host.Quoted(path.Dir(program))+": look for the mount option noexec, and for denials of SELinux "+
+			"or fapolicyd; journalctl -u "+unit+" has the cause")
 }
 
 // Arm installs a Rollback. From then on, systemd undoes the run after the delay or at the next boot, even if golem dies.
