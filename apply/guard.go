@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/internal/boot"
+	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
@@ -305,7 +306,7 @@ func expectedEffects(r *Report) (expected checks.Expected) {
 			expected.Stopped = append(expected.Stopped, t.Resource)
 		case len(t.Set) > 0 && t.Set[0].Attrs["enabled"] == false: // a unit, or a process with its two units
 			expected.Stopped = append(expected.Stopped, t.Resource, t.Resource+".service", t.Resource+".timer")
-		case t.Sort == port.PackageSort && removesPackages(t):
+		case traits.OfSort(t.Sort).IsPackage && removesPackages(t):
 			expected.Removed = append(expected.Removed, t.Resource)
 		case t.Upgrade != nil:
 			expected.Successors, expected.Restarted = t.Upgrade.Successors, append(expected.Restarted, t.Upgrade.Restarted...)

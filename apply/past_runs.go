@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golem/internal/datahistory"
+	"golem/internal/traits"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -336,7 +337,7 @@ func resolvedVersion(g *scrolls.Glyph, record *state.Record) (string, error) {
 	if g == nil || record == nil || len(record.After) == 0 {
 		return "", nil
 	}
-	if isLatest := record.Sort == port.PackageSort && g.Attrs["version"] == "latest"; !isLatest && g.Kind != "git" {
+	if isLatest := traits.OfSort(record.Sort).IsPackage && g.Attrs["version"] == "latest"; !isLatest && g.Kind != "git" {
 		return "", nil
 	}
 	var resolved struct {

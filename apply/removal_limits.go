@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -70,10 +71,10 @@ func keepsResource(planned *port.Turn, c port.Change) bool {
 		return n.Type != host.Absent && c.Effect == port.EffectForget
 	}
 	before := port.Fields(c.Before)
-	switch planned.Sort {
-	case port.UnitSort:
+	switch {
+	case planned.Sort == port.UnitSort:
 		return before["active"] == "active"
-	case port.PackageSort:
+	case traits.OfSort(planned.Sort).IsPackage:
 		return before["version"] != nil
 	}
 	return before != nil

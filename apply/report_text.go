@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/internal/firstboot"
+	"golem/internal/traits"
 	"golem/plan"
 	"golem/reconcilers/port"
 )
@@ -103,7 +104,7 @@ func (r *Report) removedPackagesAgain() bool {
 			continue
 		}
 		for _, t := range leaf.Turns {
-			if t.Sort != port.PackageSort || len(t.Changes) == 0 || plan.VerbOf(t.Changes[0]) != "install" {
+			if !traits.OfSort(t.Sort).IsPackage || len(t.Changes) == 0 || plan.VerbOf(t.Changes[0]) != "install" {
 				continue
 			}
 			if g := r.glyph(leaf.Path, t.Changes[0].Key); g != nil && g.Outcome == RolledBack {

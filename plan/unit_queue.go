@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -52,7 +53,7 @@ func (pl *planner) warnOfQueuedActions() {
 	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for _, effect := range t.Units {
-				warnOf(leaf.Path, effect, t.Sort == port.PackageSort)
+				warnOf(leaf.Path, effect, traits.OfSort(t.Sort).IsPackage)
 			}
 		}
 	}

@@ -25,6 +25,8 @@ type Traits struct {
 	// InTest is the kind's treatment in the container of golem test.
 	InTest Treatment
 
+	// IsPackage is set for a kind whose resources are the host's packages, by their names.
+	IsPackage bool
 	// Images is set for a kind that runs the images of containers.
 	Images ImageReader
 	// Units is set for a kind that runs units of the system's systemd. It lists them for the name in a glyph's key, or for a

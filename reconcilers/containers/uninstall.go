@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 )
@@ -13,7 +14,7 @@ import (
 // isUninstalled reports whether the changes that are planned so far remove the engine's package.
 func (e engine) isUninstalled(ctx context.Context) (bool, error) {
 	for _, t := range e.w.Earlier {
-		if t.Sort == port.PackageSort && slices.Contains(enginePackages[e.name], t.Resource) && !e.willBeInstalled() {
+		if traits.OfSort(t.Sort).IsPackage && slices.Contains(enginePackages[e.name], t.Resource) && !e.willBeInstalled() {
 			stays, err := installed.Has(ctx, e.w, t.Resource)
 			return !stays && err == nil, err
 		}

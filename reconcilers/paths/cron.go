@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/programs"
@@ -19,7 +20,9 @@ func warnOfMissingCron(w *port.World, t *port.Turn) {
 	if w.Applying || !isJob || !writesFile {
 		return
 	}
-	isDeclared := slices.ContainsFunc(w.Glyphs, func(g *scrolls.Glyph) bool { return g.Kind == "apt" && strings.Contains(string(g.Key), "cron") })
+	isDeclared := slices.ContainsFunc(w.Glyphs, func(g *scrolls.Glyph) bool {
+		return traits.Of(g.Kind).IsPackage && strings.Contains(string(g.Key), "cron")
+	})
 	isPlanned := slices.ContainsFunc(installed.Pending(w), func(p installed.Package) bool { return strings.Contains(p.Name, "cron") })
 	isMissing := programs.Lacks(w, "cron") && programs.Lacks(w, "crond") && programs.Lacks(w, "crontab")
 	if isMissing && !isDeclared && !isPlanned {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/place"
@@ -136,7 +137,7 @@ func awaitPackage(w *port.World, t *port.Turn) error {
 	}
 	changesIt := func(earlier *port.Turn) bool {
 		name, _, _ := strings.Cut(earlier.Resource, ":")
-		return earlier.Sort == port.PackageSort && name == own.dependsOn
+		return traits.OfSort(earlier.Sort).IsPackage && name == own.dependsOn
 	}
 	if err := w.Defer(t, port.Unknown{Subject: "original", From: changesIt}); err != nil || t.Deferred == nil {
 		return err

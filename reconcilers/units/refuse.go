@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/systemd"
 	"golem/reconcilers/port"
@@ -129,7 +130,7 @@ func (t *turn) unknownUnit() error {
 	name, _, _ := strings.Cut(strings.TrimSuffix(id, path.Ext(id)), "@")
 	bringsUnit := func(g *scrolls.Glyph) bool {
 		first := g.Key.Parts()[0]
-		if g.Kind == "apt" {
+		if traits.Of(g.Kind).IsPackage {
 			return strings.HasPrefix(first, name) || strings.HasPrefix(name, first)
 		}
 		return g.Kind == "file" && host.HoldsUnits(first) && slices.Contains([]string{id, systemd.TemplateOf(id)}, path.Base(first))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/internal/traits"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
@@ -17,7 +18,7 @@ const commandKind = "command"
 // comesWithPackage reports whether the plan so far installs a package that ships the program, also as a dependency.
 func (e *MissingError) comesWithPackage(w *port.World) bool {
 	isDeclared := func(earlier *port.Turn) bool { // counts even if apt's simulation has failed, which is an error of its own
-		return earlier.Sort == port.PackageSort && slices.ContainsFunc(earlier.Set, isPresent) && e.isShippedBy(earlier.Resource)
+		return traits.OfSort(earlier.Sort).IsPackage && slices.ContainsFunc(earlier.Set, isPresent) && e.isShippedBy(earlier.Resource)
 	}
 	return slices.ContainsFunc(w.Earlier, isDeclared) ||
 		slices.ContainsFunc(installed.Pending(w), func(p installed.Package) bool { return e.isShippedBy(p.Name) })
@@ -73,7 +74,7 @@ func (e *MissingError) MayComeWith(earlier *port.Turn) bool {
 		return e.mayBeReachedThrough(earlier)
 	case len(e.Packages) == 0 && earlier.RunsPrograms:
 		return true
-	case earlier.Sort == port.PackageSort:
+	case traits.OfSort(earlier.Sort).IsPackage:
 		isVendorsFile := func(g *scrolls.Glyph) bool { return g.Attrs["source"] != nil }
 		lacksSimulation := earlier.Deferred != nil
 		return lacksSimulation || slices.ContainsFunc(earlier.Set, isVendorsFile)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/internal/traits"
 	"golem/reconcilers/internal/backup/pending"
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/undo/changeset"
@@ -292,7 +293,7 @@ func (t *turn) leaveToRun(cause error) error {
 		}
 		unknown.From = func(earlier *port.Turn) bool {
 			mayBring := slices.ContainsFunc(missing, func(program *programs.MissingError) bool { return program.MayComeWith(earlier) })
-			mayChangeEngine := earlier.Resource == dockerUnit || earlier.Sort == port.PackageSort
+			mayChangeEngine := earlier.Resource == dockerUnit || traits.OfSort(earlier.Sort).IsPackage
 			return mayBring || mayChangeEngine || mayWriteAnywhere(earlier)
 		}
 	case errors.As(cause, new(*refusedError)):
