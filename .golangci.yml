@@ -111,6 +111,7 @@ linters:
   exclusions:
     rules:
       - {path: 'state/conn\.go', linters: [sqlclosecheck]} # statements are prepared once and closed with the connection
+      - {path: '(system/rpm/reasons|fakednf/rpm)\.go', linters: [depguard], text: database/sql} # dnf's history is in SQLite
       - {path: 'backup/sqlitecopy/child\.go', linters: [depguard], text: database/sql} # it copies other programs' SQLite files
       - {path: '^(e2e/bench/|e2e/internal/runner/|e2e/internal/mutants/)?main\.go$', linters: [forbidigo]} # the one place that exits
       - {path: '^e2e/internal/harness/(main|lock)\.go$', linters: [forbidigo]} # TestMain exits

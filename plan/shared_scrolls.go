@@ -16,7 +16,7 @@ import (
 // of leaves that the run excludes: they are part of the merged glyph (shared.go), and never change.
 
 // kindsThatScrollsShare lists the kinds whose keys several scrolls may declare.
-var kindsThatScrollsShare = []string{"apt", "service", "file", "directory", "dataset"}
+var kindsThatScrollsShare = []string{"apt", "dnf", "service", "file", "directory", "dataset"}
 
 // viewSharedKeys lists each key that this scroll shares, or is about to share, only once in the snapshot: as an applied
 // glyph of this scroll. If the scroll newly declares the key, that glyph has only foreign shares.

@@ -22,6 +22,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"swap host internal/system/linux", strings.Join(destroys, " "), "the door and its tools"},
 
 	{"fetch adopt/scan_shipped.go containers/create.go archives/enact.go internal/kinds/databases/purge.go packages", scratchCalls, "golem's scratch files"},
+	{"internal/kinds/dnf/enact.go internal/system/libdnf internal/system/rpm/reasons.go", "os.RemoveAll os.Create", "scratch copies of RPMs and of dnf's history"},
 	{"internal/kinds/compose/stage.go", scratchCalls, "a private copy of files, for compose to read"},
 	{"internal/system/confine", "os.RemoveAll os.WriteFile", "scripts in golem's scratch directory, and a file in a private, empty /run"},
 	{"git/commits.go", "os.RemoveAll", "the temporary objects from which a plan lists commits"},
@@ -56,6 +57,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"archives/reconciler.go", "Known", "the journal has the archive"},
 	{"accounts/enact.go accounts/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
 	{"packages", "PutFiles", "a package ships the file, by dpkg's sum"},
+	{"internal/kinds/dnf/files.go", "PutFiles host.Remove", "edited files are backed up before the transaction; empty directories"},
 	{"internal/undo/changeset/put.go", "Known", "a pack, a tree or a log of the journal has the file; the step that is undone wrote it; a lock"},
 }
 

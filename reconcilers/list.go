@@ -28,6 +28,7 @@ import (
 	"golem/reconcilers/internal/kinds/compose"
 	"golem/reconcilers/internal/kinds/databases"
 	"golem/reconcilers/internal/kinds/dataset"
+	"golem/reconcilers/internal/kinds/dnf"
 	"golem/reconcilers/internal/kinds/trees"
 	"golem/reconcilers/internal/undo/changeset"
 	"golem/reconcilers/kernel"
@@ -50,6 +51,7 @@ var list = []port.Reconciler{
 	packages.Reconciler{},
 	packages.UpgradeReconciler.(checkpoint.StoreUser).WithStore(CheckpointsIn),
 	repository.Reconciler,
+	dnf.Reconciler{},
 	units.Reconciler{},
 	units.UserReconciler,
 	processes.Reconciler,

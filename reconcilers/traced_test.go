@@ -22,6 +22,7 @@ var pastTheHost = map[string]string{
 	"packages/deb.go":                      "package files are only needed for a change",
 	"internal/system/dpkg/deb.go":          "package files are only needed for a change",
 	"internal/system/dpkg/repack.go":       "a copy of a package is only needed for a change",
+	"internal/kinds/dnf/enact.go":          "package files are only needed for a change",
 	"packages/rescue.go":                   "a copy of a package is only needed for a change",
 	"internal/system/dpkg/shipment.go":     "it follows links for the scripts of a package that comes or goes, and for a command",
 	"packages/internal/apt/lock.go":        "it names the holder of a lock, for a change",

@@ -37,7 +37,11 @@ git config --system safe.directory '*' && git config --system url./srv/repo/app.
 		text := harness.ReadPage(t, page)
 		if scroll := pageScroll.FindStringSubmatch(text); scroll != nil && !pageFile.MatchString(text) { // those with files are tried on a tree
 			tried++
-			comesAndGoes(m, "/root/kinds/"+strings.TrimSuffix(filepath.Base(page), ".md"), scroll[1])
+			on := m
+			if filepath.Base(page) == "dnf.md" {
+				on = machine.RPMHost(t)
+			}
+			comesAndGoes(on, "/root/kinds/"+strings.TrimSuffix(filepath.Base(page), ".md"), scroll[1])
 		}
 	}
 	if tried < 14 {

@@ -19,7 +19,7 @@ var namedKinds = map[string]string{
 	"apply/past_runs.go":       "git",
 	"apply/report_undo.go":     "command",
 	"plan/doubts_unmatched.go": "directory",
-	"plan/shared_scrolls.go":   "apt service file directory dataset",
+	"plan/shared_scrolls.go":   "apt dnf service file directory dataset",
 	"plan/warnings.go":         "file process container",
 
 	// Package port imports links, which therefore cannot ask the traits.

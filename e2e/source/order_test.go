@@ -56,6 +56,7 @@ var order = []string{
 	"golem/reconcilers/internal/undo/original", "golem/reconcilers/internal/system/sshd", "golem/reconcilers/internal/system/room",
 	"golem/reconcilers/internal/system/passwd", "golem/reconcilers/internal/system/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/system/stopped", "golem/reconcilers/internal/backup/pending",
+	"golem/reconcilers/internal/system/libdnf",
 	"golem/reconcilers/internal/system/rpm",
 	"golem/reconcilers/internal/verify/configtest", "golem/reconcilers/internal/system/dpkg",
 	"golem/reconcilers/internal/system/sockets", "golem/reconcilers/internal/system/ufw",
@@ -117,6 +118,10 @@ var testPackages = map[string][]string{
 	"golem/e2e/steady/corpus": {"golem/e2e/steady"},
 	"golem/e2e/steady/lives":  {"golem/e2e/steady"},
 	"golem/reconcilers/fake":  nil,
+	"golem/reconcilers/fake/fakednf": {
+		"golem/reconcilers/fake", "golem/reconcilers/host", "golem/reconcilers/port",
+		"golem/reconcilers/internal/system/libdnf", "golem/reconcilers/internal/system/rpm",
+	},
 	"golem/reconcilers/suite": {
 		"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls",
 		"golem/reconcilers/internal/claims", "golem/internal/boot", "golem/internal/traits",
@@ -326,8 +331,8 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 		library  string
 		packages []string // that may import it directly
 	}{
-		{"modernc.org/sqlite", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy"}},
-		{"database/sql", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy"}},
+		{"modernc.org/sqlite", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/system/rpm"}},
+		{"database/sql", []string{"golem/state", "golem/reconcilers/internal/backup/sqlitecopy", "golem/reconcilers/internal/system/rpm", "golem/reconcilers/fake/fakednf"}},
 		{"github.com/urfave/cli/v3", []string{
 			"golem/commands", "golem/commands/internal/command", "golem/commands/internal/help",
 			"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd", "golem/commands/internal/resticcmd",

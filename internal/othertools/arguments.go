@@ -62,6 +62,7 @@ var arguments = [...]struct{ others, own string }{
 	{"run_on refreshonly triggers on_changes", "triggered_by"},
 	{"enable", "enabled"},
 	{"user", "owner"},
+	{"install_weak_deps", "recommends"},
 	{"names pkg package packages", "name"},
 }
 
@@ -94,6 +95,9 @@ var states = [...]struct{ kind, words, line string }{
 	{"apt", "latest", `version = "latest"`},
 	{"apt", "installed", `ensure = "present"`},
 	{"apt", "removed", `ensure = "absent"`},
+	{"dnf", "latest", `version = "latest"`},
+	{"dnf", "installed", `ensure = "present"`},
+	{"dnf", "removed", `ensure = "absent"`},
 	{"file", "directory", `directory "/path" {}`},
 	{"file", "link", `link "/path" { target = "…" }`},
 	{"file", "file", `ensure = "present"`},

@@ -49,8 +49,10 @@ var All = [...]Equivalent{
 	{"host", "Use a line in /etc/hosts. With a match, it also replaces another address of that name.", "line"},
 	{"known_hosts sshkey", `Use a line, with path = "/etc/ssh/ssh_known_hosts" and the host's key as the line.`, "line"},
 
-	{"package packages yum dnf", `Name the package manager: apt "nginx" {}, or apt "tools" { name = ["curl", "git"] }.`, "apt"},
-	{"apt_repository deb822_repository apt_key yumrepo yum_repository", "Use a repository, with its url, suites, components and key.", "repository"},
+	{"package packages", `Name the package manager: apt "nginx" {}, or apt "tools" { name = ["curl", "git"] }. For RPMs, write dnf.`, "apt"},
+	{"yum rpm", `Use the kind dnf: dnf "nginx" {}, or dnf "tools" { name = ["curl", "git"] }.`, "dnf"},
+	{"apt_repository deb822_repository apt_key", "Use a repository, with its url, suites, components and key.", "repository"},
+	{"yumrepo yum_repository rpm_key", "Use a file in /etc/yum.repos.d, above the packages. dnf imports the key that its gpgkey names.", "dnf"},
 	{"pip pipx npm gem", "Install it with a command that has capture = true, so that golem can undo the installation.", "pipx"},
 	{"alternatives", "Run update-alternatives in a command that has capture = true.", "alternatives"},
 

@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/internal/programs"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
@@ -36,6 +37,12 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 	if !w.Host.Booted && len(glyphs) > 0 {
 		for _, g := range glyphs {
 			l.addProblem(g, "name", "Needs a live Debian host", r.WhyNoTree())
+		}
+		return nil, l.problems, nil
+	}
+	if len(glyphs) > 0 && rpm.Manages(w.Host) {
+		for _, g := range glyphs {
+			l.addProblem(g, "name", "Needs a live Debian host", "This host's packages are RPMs, and not dpkg's. Declare the package with the kind dnf.")
 		}
 		return nil, l.problems, nil
 	}

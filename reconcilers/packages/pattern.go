@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/port"
@@ -52,7 +53,7 @@ func matches(db *dpkg.Database, pattern, resource string) bool {
 // Expand implements port.Expander. A pattern matches installed packages, and also those that the scroll has already
 // removed, which would otherwise be reinstalled. With purge = true, it also matches removed packages that left configuration.
 func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
-	if !isPattern(g.Attrs) || !w.Host.Booted { // Locate reports the error for --root
+	if !isPattern(g.Attrs) || !w.Host.Booted || rpm.Manages(w.Host) { // Locate refuses such a host
 		return nil, false, nil
 	}
 	db, err := apt.ReadDpkg(ctx, w.Host)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -18,7 +19,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 	isOther := func(g *scrolls.Glyph) bool { return g.Kind != KindName }
 	packages := withoutAbsent(slices.DeleteFunc(slices.Clone(declared), isOther))
 	usesApt := len(packages) > 0 || slices.ContainsFunc(applied, func(g *scrolls.Glyph) bool { return !isOther(g) })
-	if !w.Host.Booted || !usesApt {
+	if !w.Host.Booted || !usesApt || rpm.Manages(w.Host) { // Locate refuses such a host
 		return nil
 	}
 	v := view{ctx: ctx, w: w, cache: cacheOf(w)}

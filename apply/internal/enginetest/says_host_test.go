@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/fake"
+	"golem/reconcilers/fake/fakednf"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/suite"
 	"golem/reconcilers/suite/applytest"
@@ -22,6 +23,7 @@ type wholeHost struct {
 	*applytest.TempHost
 	sd       *fake.Systemd
 	apt      *fake.Machine
+	dnf      *fakednf.Host // nil unless the story has made this an rpm host
 	pods     *fake.Pods
 	compose  *fake.Compose
 	accounts *fake.Accounts
@@ -94,6 +96,14 @@ func (h *wholeHost) answer(argv []string, dir string, stdin []byte) (fake.Answer
 	case "docker", "docker-compose":
 		a, ok := h.compose.Run(stdin, argv...)
 		return a, ok, nil
+	case "become-rpm-host":
+		var err error
+		h.dnf, err = fakednf.New(h.RootDir)
+		return fake.Answer{}, true, errors.Join(err, os.RemoveAll(h.RootDir+"/var/lib/dpkg"))
+	case "rpm", "dnf", "python3", "publish":
+		if h.dnf != nil {
+			return h.dnf.Run(theHost.Command{Argv: argv, Stdin: stdin})
+		}
 	case "golem-restic":
 		return fake.Answer{}, true, os.RemoveAll(h.RootDir + "/var/lib/golem-restic/pending/" + argv[2])
 	case "mkdir":

@@ -20,7 +20,7 @@ func Triggers(g *scrolls.Glyph) []port.Trigger {
 	path := argumentsOf(g.Attrs).path
 	// Escaping turns the path into a pattern. Unlike a literal key, a pattern may match no glyph without causing an error.
 	exactly := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `/`, `\/`).Replace(path)
-	on := []string{"command:*", "apt:*"}
+	on := []string{"command:*", "apt:*", "dnf:*"}
 	for _, kind := range []string{"file", "directory", "link", "line", "region", "entry", "archive", "git"} {
 		on = append(on, kind+":"+exactly, kind+":"+path+"/**")
 	}

@@ -1,0 +1,129 @@
+package dnf
+
+import (
+	"maps"
+	"slices"
+
+	"golem/reconcilers/internal/system/libdnf"
+	"golem/reconcilers/port"
+)
+
+// wishes are changes to packages, of which golem makes as many as the dependencies allow, and nothing else.
+type wishes struct {
+	now database
+	// to has the wished versions of each name. settle removes the wishes that cannot be met.
+	to map[string]versions
+	// obstacles says why, for each of those.
+	obstacles map[string]obstacle
+}
+
+// An obstacle keeps a package from changing.
+type obstacle struct {
+	text string
+	// neededBy names the package that needs it, and rival the one that conflicts with it, if that is the obstacle.
+	neededBy, rival string
+	isWeak          bool
+}
+
+func newWishes(now database) *wishes {
+	return &wishes{now, map[string]versions{}, map[string]obstacle{}}
+}
+
+// request returns the question for dnf, or false if no version is to change.
+func (ws *wishes) request() (libdnf.Request, bool) {
+	r := libdnf.Request{Verb: libdnf.Relate}
+	for _, name := range slices.Sorted(maps.Keys(ws.to)) {
+		if now := ws.now.packages[name]; !ws.to[name].same(now) {
+			r.Subjects, r.Returning = append(r.Subjects, name), append(r.Returning, ws.to[name].without(now)...)
+		}
+	}
+	return r, len(r.Subjects) > 0
+}
+
+// settle gives up wishes until every dependency is met. holds says whether a weak dependency keeps a name.
+func (ws *wishes) settle(relations libdnf.Reply, holds func(by libdnf.Package, name string) bool) {
+	s := &settlement{ws, relations, holds, map[string]libdnf.Package{}}
+	for _, p := range ws.now.without(database{}) {
+		s.known[p.NEVRA()] = p
+	}
+	for _, to := range ws.to {
+		for _, p := range to {
+			s.known[p.NEVRA()] = p
+		}
+	}
+	for _, nevra := range relations.Protected {
+		if p := s.known[nevra]; len(ws.to[p.Name]) == 0 {
+			s.giveUp(p.Name, obstacle{text: "dnf protects it"})
+		}
+	}
+	for _, nevra := range relations.Excluded {
+		s.giveUp(s.known[nevra].Name, obstacle{text: "dnf's versionlock forbids version " + s.known[nevra].Version})
+	}
+	for hasChanged := true; hasChanged; {
+		hasChanged = s.resolveConflict() || s.meetNeed()
+	}
+}
+
+type settlement struct {
+	*wishes
+	relations libdnf.Reply
+	holds     func(by libdnf.Package, name string) bool
+	known     map[string]libdnf.Package // by NEVRA
+}
+
+// giveUp reports whether there was a wish for the name.
+func (s *settlement) giveUp(name string, why obstacle) bool {
+	_, isWished := s.to[name]
+	if isWished {
+		delete(s.to, name)
+		s.obstacles[name] = why
+	}
+	return isWished
+}
+
+// willExist reports whether a package is installed once the remaining wishes are met, and the later glyphs applied.
+func (s *settlement) willExist(nevra string) bool {
+	p, isKnown := s.known[nevra]
+	if to, isWished := s.to[p.Name]; isKnown && isWished {
+		return to.has(p)
+	}
+	return s.now.packages[p.Name].has(p) || slices.Contains(s.relations.Later, nevra)
+}
+
+func nameIn(nevra string) string {
+	withVersion, _, _ := port.CutLast(nevra, '-')
+	name, _, _ := port.CutLast(withVersion, '-')
+	return name
+}
+
+func (s *settlement) resolveConflict() bool {
+	return slices.ContainsFunc(s.relations.Conflicts, func(pair [2]string) bool {
+		rival := nameIn(pair[1])
+		return s.willExist(pair[0]) && s.willExist(pair[1]) && s.giveUp(nameIn(pair[0]), obstacle{text: "it conflicts with " + rival, rival: rival})
+	})
+}
+
+// meetNeed finds one unmet dependency. It keeps an installed package that meets it, or else gives up the package that has it.
+func (s *settlement) meetNeed() bool {
+	for _, need := range s.relations.Needs {
+		if !s.willExist(need.By) || slices.ContainsFunc(need.On, s.willExist) {
+			continue
+		}
+		by := nameIn(need.By)
+		for _, nevra := range need.On {
+			p := s.known[nevra]
+			why := obstacle{text: by + " needs it", neededBy: by, isWeak: need.IsWeak}
+			if need.IsWeak {
+				why.text = by + " recommends it"
+			}
+			counts := !need.IsWeak || slices.Contains(s.relations.Later, need.By) || s.holds(s.known[need.By], p.Name)
+			if counts && s.now.packages[p.Name].has(p) && s.giveUp(p.Name, why) {
+				return true
+			}
+		}
+		if isReturning := !s.now.packages[by].has(s.known[need.By]); isReturning && !need.IsWeak && s.giveUp(by, obstacle{text: "it needs " + need.Text}) {
+			return true
+		}
+	}
+	return false
+}
