@@ -37,6 +37,7 @@ func allParts(golem string) []part {
 		{"exec", hasNoWatch(execTable)},
 		{"lists", hasNoWatch(listsTable)},
 		{"purge", hasNoWatch(purgeTable)},
+		{"dnf", hasNoWatch(dnfTable)},
 		{"upgrade", upgradeTable},
 		{"health", healthTable},
 		{"release", releaseTable},
