@@ -61,7 +61,7 @@ func TestTheScrollsForAReleaseHaveEveryKind(t *testing.T) {
 	for _, file := range append(files, releases+"/make/host.hcl", machine.ReleaseServers+"/host.hcl") {
 		text += harness.ReadPage(t, file)
 	}
-	for _, kind := range samples.BuiltKinds(t) {
+	for _, kind := range samples.DebianKinds(t) {
 		if !regexp.MustCompile(`(?m)^ *` + kind + ` "`).MatchString(text) {
 			t.Errorf("no scroll in %s/make has a %s: add one", releases, kind)
 		}

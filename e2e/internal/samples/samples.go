@@ -81,16 +81,19 @@ func BuiltKinds(t testing.TB) []string {
 	return slices.Sorted(maps.Keys(schema.Kinds))
 }
 
-// rpmKind has no sample, because all samples must fit one Debian host. e2e/rpm tests that kind on a host of its own.
-const rpmKind = "dnf"
+// DebianKinds is BuiltKinds without dnf, which no Debian host can apply. e2e/rpm tests that kind on a host of its own.
+func DebianKinds(t testing.TB) []string {
+	t.Helper()
+	return slices.DeleteFunc(BuiltKinds(t), func(kind string) bool { return kind == "dnf" })
+}
 
 // All returns the samples with one of the given needs, or all samples if none is given. It fails the test if a
 // kind has no sample. GOLEM_ONLY_SAMPLES="compose swap" leaves out all others, to try a law on a new sample.
 func All(t testing.TB, needs ...sampleNeed) []Sample {
 	t.Helper()
 	all := slices.Concat(sampleTable, userUnitSamples, serverSamples())
-	for _, kind := range BuiltKinds(t) {
-		if kind != rpmKind && !slices.ContainsFunc(all, func(s Sample) bool { return s.Kind == kind }) {
+	for _, kind := range DebianKinds(t) {
+		if !slices.ContainsFunc(all, func(s Sample) bool { return s.Kind == kind }) {
 			t.Fatalf("the kind %s has no sample: add one to e2e/internal/samples/table.go", kind)
 		}
 	}
