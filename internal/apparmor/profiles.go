@@ -20,7 +20,7 @@ const (
 )
 
 // skippedName matches the names that apparmor_parser skips in Dir.
-var skippedName = pattern.Of(`^\.|^README$|(\.dpkg-\w+|\.ucf-\w+|\.orig|\.rej|~)$`)
+var skippedName = pattern.Of(`^\.|^README$|(\.dpkg-(new|old|dist|bak|remove)|\.(pac|rpm)(new|save)|\.orig|\.rej|~)$`)
 
 // IsProfileFile reports whether a boot would load a path as a file of profiles.
 func IsProfileFile(file string) bool {
@@ -30,11 +30,18 @@ func IsProfileFile(file string) bool {
 // profileHead matches "profile NAME … {" and "/PATH … {".
 var profileHead = pattern.Of(`(?m)^[ \t]*(?:profile[ \t]+("[^"\n]+"|\S+)|("/[^"\n]+"|/\S+))(?:[ \t][^\n#]*)?\s\{(?:\s|$)`)
 
-// namesIn returns the names of the profiles that a file defines.
+// comment matches a comment. A "#" inside a path begins none.
+var comment = pattern.Of(`(?m)(^|[\s,])#.*`)
+
+// namesIn returns the names of the top-level profiles that a file defines. The kernel calls a child profile PARENT//CHILD,
+// and unloads it with its parent.
 func namesIn(h *host.Host, file string) (names []string) {
-	text, _ := os.ReadFile(path.Join(h.Root, file)) // the kernel got no profile from a file that cannot be read
-	for _, match := range profileHead().FindAllSubmatch(text, -1) {
-		names = append(names, strings.Trim(string(match[1])+string(match[2]), `"`))
+	data, _ := os.ReadFile(path.Join(h.Root, file)) // the kernel got no profile from a file that cannot be read
+	text := comment().ReplaceAllString(string(data), "$1")
+	for _, at := range profileHead().FindAllStringSubmatchIndex(text, -1) {
+		if before := text[:at[0]]; strings.Count(before, "{") <= strings.Count(before, "}") {
+			names = append(names, strings.Trim(string(profileHead().ExpandString(nil, "$1$2", text, at)), `"`))
+		}
 	}
 	return names
 }
