@@ -35,20 +35,22 @@ func programOf(version int, script string) string {
 	return "#!/bin/sh\nset -e\n" + script
 }
 
-// withDbconfig returns a package whose database in PostgreSQL is migrated by dbconfig-common.
+// withDbconfig returns a package whose database in PostgreSQL is migrated by dbconfig-common. There, it has a name of its own,
+// as roundcube-core has the name roundcube.
 func withDbconfig(m *machine.Machine, name string) *application {
+	own := dbconfigName(name)
 	script := func(kind string) string {
-		return fmt.Sprintf(". /usr/share/debconf/confmodule\n. /usr/share/dbconfig-common/dpkg/%s.pgsql\ndbc_go %s \"$@\"\n", kind, name)
+		return fmt.Sprintf(". /usr/share/debconf/confmodule\n. /usr/share/dbconfig-common/dpkg/%s.pgsql\ndbc_go %s \"$@\"\n", kind, own)
 	}
-	return &application{m: m, name: name, data: "database:" + name, release: func(version int) machine.Package {
-		sql := "/usr/share/dbconfig-common/data/" + name
+	return &application{m: m, name: name, data: "database:" + own, release: func(version int) machine.Package {
+		sql := "/usr/share/dbconfig-common/data/" + own
 		p := machine.Package{
 			Name: name, Version: fmt.Sprint(version), Depends: "dbconfig-pgsql", Config: script("config"), Postinst: script("postinst"),
 			Files: map[string]string{
 				sql + "/install/pgsql": fmt.Sprintf("CREATE TABLE notes (v%d text);\n", version),
 				"/usr/bin/" + name: programOf(version, fmt.Sprintf(`cd /; sql="SELECT v%d FROM notes"
 [ "$1" != add ] || sql="INSERT INTO notes VALUES ('$2')"
-setpriv --reuid=postgres --regid=postgres --clear-groups %s -XqAt -d %s -c "$sql"`, version, m.Psql(), name)),
+setpriv --reuid=postgres --regid=postgres --clear-groups %s -XqAt -d %s -c "$sql"`, version, m.Psql(), own)),
 			},
 		}
 		for v := 2; v <= version; v++ {
@@ -57,6 +59,8 @@ setpriv --reuid=postgres --regid=postgres --clear-groups %s -XqAt -d %s -c "$sql
 		return p
 	}}
 }
+
+func dbconfigName(pkg string) string { return pkg + "db" }
 
 // withSQLite returns a package whose service migrates its file when it starts, and refuses a newer one.
 func withSQLite(m *machine.Machine, name string) *application {
@@ -146,7 +150,7 @@ func (a *application) is(version int, rows string) {
 }
 
 func (a *application) dumps() []string {
-	return strings.Fields(a.m.Sh("find " + dumpsDir + " -name '" + a.name + "_*' | sort"))
+	return strings.Fields(a.m.Sh("find " + dumpsDir + " -name '" + dbconfigName(a.name) + "_*' | sort"))
 }
 
 // goesBackWithItsData makes a good, a regretted and a failed update with a checkpoint. It ends on version 2, without one.
@@ -245,7 +249,7 @@ func TestAPackageWithDbconfigGoesBackWithItsRowsOrStays(t *testing.T) {
 		release := a.release
 		a.release = func(version int) machine.Package {
 			p := release(version)
-			p.Files["/usr/share/dbconfig-common/data/"+a.name+"/upgrade/pgsql/6"] = "SELECT missing;\n"
+			p.Files["/usr/share/dbconfig-common/data/"+dbconfigName(a.name)+"/upgrade/pgsql/6"] = "SELECT missing;\n"
 			return p
 		}
 		said := a.update(6, 3)

@@ -13,7 +13,9 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/passwd"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
 
 // dbconfig-common runs the migrations of all versions after the one that dpkg last set up. After a rollback that has left the
@@ -28,13 +30,35 @@ func usesDbconfig(p *dpkg.Package) bool {
 	return slices.ContainsFunc(slices.Concat(p.Depends...), func(r dpkg.Relation) bool { return Matches(r.Name, dbconfigPackages) })
 }
 
+// dbconfigNames returns the names under which a package has databases at dbconfig-common, like "roundcube" for roundcube-core,
+// or "redmine/instances/default". The package owns a debconf question for each. Without one, the name is the package's own.
+func dbconfigNames(h *host.Host, resource string) (names []string) {
+	name, _, _ := strings.Cut(resource, ":")
+	for _, question := range installQuestion().FindAllStringSubmatch(rootfs.Root(h.Root).Read(debconfAnswers), -1) {
+		if slices.ContainsFunc(strings.Split(question[2], ", "), func(owner string) bool { return Matches(owner, name) }) {
+			names = append(names, question[1])
+		}
+	}
+	if len(names) == 0 {
+		return []string{name}
+	}
+	return slices.Sorted(slices.Values(names))
+}
+
+const debconfAnswers = "/var/cache/debconf/config.dat"
+
+// installQuestion captures the database's name and the owners of a question in debconfAnswers.
+var installQuestion = pattern.Of(`(?m)^Name: (\S+)/dbconfig-install\n(?:.+\n)*?Owners: (.+)$`)
+
 // dumpsOf lists the dumps that dbconfig-common made of the older version's data. Their names are NAME_VERSION.TIME.
 func dumpsOf(h *host.Host, u Update) (dumps []string) {
-	files, _ := h.ReadDir(pathclass.DumpsDir) // only a hint depends on the names
-	name, _, _ := strings.Cut(u.Name, ":")
-	for _, file := range files {
-		if rest, isOwn := strings.CutPrefix(file, name+"_"+u.From+"."); isOwn && !strings.Contains(rest, "_") {
-			dumps = append(dumps, path.Join(pathclass.DumpsDir, file))
+	for _, name := range dbconfigNames(h, u.Name) {
+		dir, prefix := path.Split(path.Join(pathclass.DumpsDir, name+"_"+u.From+"."))
+		files, _ := h.ReadDir(path.Clean(dir)) // only a hint depends on the names
+		for _, file := range files {
+			if rest, isOwn := strings.CutPrefix(file, prefix); isOwn && !strings.Contains(rest, "_") {
+				dumps = append(dumps, dir+file)
+			}
 		}
 	}
 	return dumps
@@ -89,7 +113,7 @@ func (m *Migrated) Describe() string {
 	return "its database is migrated to " + m.Version + " already, so that migration does not run again"
 }
 
-// The queries for hashTables. A table's id, or its time of creation, also changes if a dump of the same columns is loaded.
+// The queries for listTables. A table's id, or its time of creation, also changes if a dump of the same columns is loaded.
 const (
 	postgresTables = `SELECT c.oid, c.relname, a.attname, a.atttypid FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
 WHERE c.relkind = 'r' AND c.relpersistence <> 't' AND c.oid >= 16384 AND a.attnum > 0 ORDER BY 1, 3`
@@ -97,13 +121,30 @@ WHERE c.relkind = 'r' AND c.relpersistence <> 't' AND c.oid >= 16384 AND a.attnu
 SELECT table_name, column_name, column_type FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY 1, 2`
 )
 
-// hashTables returns "" unless dbconfig-common manages a database on this host for the package, and that database answers.
+// hashTables returns "" unless dbconfig-common manages databases for the package, and each of them is on this host and answers.
 func hashTables(ctx context.Context, w *port.World, resource string) string {
-	name, _, _ := strings.Cut(resource, ":")
-	s := parseSettings(port.ReadSmall(w.Host, "/etc/dbconfig-common/"+name+".conf"))
-	isLocal := slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, s["dbserver"])
-	if s["install"] != "true" || !isLocal {
+	var all []byte
+	for _, name := range dbconfigNames(w.Host, resource) {
+		settings := parseSettings(port.ReadSmall(w.Host, "/etc/dbconfig-common/"+name+".conf"))
+		if settings["install"] != "true" {
+			continue
+		}
+		tables := listTables(ctx, w, settings)
+		if len(tables) == 0 {
+			return ""
+		}
+		all = append(all, tables...)
+	}
+	if all == nil {
 		return ""
+	}
+	return host.FileNode(all).Hash
+}
+
+// listTables returns the tables of the database with the settings s. It returns nil if that is on another host, or does not answer.
+func listTables(ctx context.Context, w *port.World, s map[string]string) []byte {
+	if !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, s["dbserver"]) {
+		return nil
 	}
 	var out host.Output
 	var err error
@@ -126,10 +167,10 @@ func hashTables(ctx context.Context, w *port.World, resource string) string {
 	case "sqlite3":
 		query(host.Command{Argv: []string{"sqlite3", "-readonly", path.Join("/", s["basepath"], s["dbname"]), ".schema"}})
 	}
-	if err != nil || len(out.Stdout) == 0 {
-		return ""
+	if err != nil {
+		return nil
 	}
-	return host.FileNode(out.Stdout).Hash
+	return out.Stdout
 }
 
 // parseSettings reads lines like dbc_dbname='shop'. The keys of the result lack the prefix.
