@@ -194,7 +194,7 @@ func testWayBackOfUnits(t *testing.T, m *machine.Machine) {
 	next.Conflicts = "old"
 	m.Repo(next, with(release("tool", "2"), func(p *machine.Package) { p.Depends = "next" }))
 	runsVersion(m, "old", "1")
-	patch(m, 0, "--full")
+	patch(m, 0, withRemovals("tool")...)
 	runsVersion(m, "next", "1")
 
 	// The way back fails after it has stopped a unit.

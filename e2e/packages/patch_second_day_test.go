@@ -117,7 +117,7 @@ func testServiceSuccessors(t *testing.T, m *machine.Machine) {
 	m.Repo(daemon("web", "1", serves("web", "1")))
 	byHand(m, "install web")
 	m.Repo(with(release("tool", "2"), func(p *machine.Package) { p.Conflicts = "web" }))
-	harness.SaysAll(t, patch(m, 3, "--full"), "stop web.service its package goes", "its changes were undone")
+	harness.SaysAll(t, patch(m, 3, withRemovals("tool")...), "stop web.service its package goes", "its changes were undone")
 	m.Is("web.service active")
 
 	renamed := daemon("httpd", "2", serves("httpd", "2"))

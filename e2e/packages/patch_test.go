@@ -119,7 +119,10 @@ func testUpgradeRemovesOnlyWithFull(t *testing.T, m *machine.Machine) {
 		t.Errorf("the automatic packages are %q", marks)
 	}
 	harness.SaysAll(t, patch(m, 1, "app"), "apt would have to remove old", "--full")
-	harness.Says(t, patch(m, 0, "--full"), "apt:old remove 1")
+	if machine.IsTesting {
+		harness.Says(t, patch(m, 0, "--full"), "a removal that apt makes only if you name app")
+	}
+	harness.Says(t, patch(m, 0, withRemovals("app")...), "apt:old remove 1")
 	m.Has("app=2", "old-")
 	unpatch(m, 0)
 	m.Has("app=1", "old=1", "tool=2")
@@ -149,12 +152,12 @@ func testUpgradeKeepsDeclared(t *testing.T, m *machine.Machine) {
 	m.Declare(`apt "tool" {}`)
 	m.Apply()
 	m.Repo(with(release("app", "2"), func(p *machine.Package) { p.Conflicts = "tool" }))
-	harness.Says(t, patch(m, 0, "--full"), "app stays 1, not 2: it would remove tool, which the scroll web declares")
+	harness.Says(t, patch(m, 0, withRemovals("app", "other")...), "app stays 1, not 2: it would remove tool, which the scroll web declares")
 	m.Has("app=1", "tool=1", "other=2")
 
 	next := with(release("tool-next", "1"), func(p *machine.Package) { p.Provides, p.Conflicts, p.Replaces = "tool", "tool", "tool" })
 	m.Repo(next, with(release("app", "3"), func(p *machine.Package) { p.Depends = "tool-next" }))
-	harness.Says(t, patch(m, 0, "--full"), "tool-next takes its place")
+	harness.Says(t, patch(m, 0, withRemovals("app")...), "tool-next takes its place")
 	m.Has("app=3", "tool-", "tool-next=1")
 	m.Apply()
 	m.Has("tool-", "tool-next=1")

@@ -221,6 +221,15 @@ func byHand(m *machine.Machine, commands ...string) {
 	}
 }
 
+// withRemovals returns the arguments for an upgrade of some packages that removes one that was installed by hand. Since 3.1,
+// apt does that only for packages that are named.
+func withRemovals(names ...string) []string {
+	if machine.IsTesting {
+		return append([]string{"--full"}, names...)
+	}
+	return []string{"--full"}
+}
+
 // probes are what a host in working order can do. Each is a script that fails if it cannot.
 var probes = [][2]string{
 	{"dpkg --audit", `found=$(dpkg --audit); echo "$found"; [ -z "$found" ]`},

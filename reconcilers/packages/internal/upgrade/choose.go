@@ -293,6 +293,8 @@ func (c *chooser) whyKept(name, version string) string {
 		return "it needs a version that is blocked"
 	case !c.Full:
 		return "it needs a removal, which --full allows, or a package that is kept back"
+	case c.asked == nil: // since 3.1, apt's dist-upgrade removes no package that was installed by hand
+		return "it needs a package that is kept back or unavailable, or a removal that apt makes only if you name " + name
 	}
-	return "it needs a package that is kept back, or not to be had"
+	return "it needs a package that is kept back or unavailable"
 }
