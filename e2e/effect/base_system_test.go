@@ -20,6 +20,7 @@ func TestTheBaseSystem(t *testing.T) {
 		machine.Rule{Name: "ALineThatPAMOrCronRejectsIsRolledBack", Test: testRejectedLines},
 		machine.Rule{Name: "ACronJobDoesNotKeepAnAbsentUser", Test: testJobOfAbsentUser},
 		machine.Rule{Name: "ASettingThatDoesNothingIsWarnedOf", Test: testIdleSettings},
+		machine.Rule{Name: "AHostsLineThatCloudInitWillDropIsWarnedOf", Test: testHostsOfCloudInit},
 		machine.Rule{Name: "AFileWaitsForItsCommand", Test: testFilesThatWait},
 		machine.Rule{Name: "TheKernelsValuesDecideAboutASysctlFile", Test: testSysctlValues},
 		machine.Rule{Name: "PAMAgreesWithItsCheck", Test: testPAMAgrees},
@@ -55,6 +56,30 @@ func testJobOfAbsentUser(t *testing.T, m *machine.Machine) {
 	declare(m, "", `user "leaver" { ensure = "absent" }`)
 	harness.Says(t, m.Apply().Stdout, "/etc/cron.d/leaver names it")
 	m.Sh("! id leaver")
+}
+
+func testHostsOfCloudInit(_ *testing.T, m *machine.Machine) {
+	const userData, template = "/var/lib/cloud/instances/one/cloud-config.txt", "/etc/cloud/templates/hosts.debian.tmpl"
+	defer m.Sh("rm -r /etc/cloud /var/lib/cloud /usr/bin/cloud-init")
+	m.Write("/usr/bin/cloud-init", "")
+	m.Write("/etc/cloud/cloud.cfg", "cloud_init_modules:\n - update_etc_hosts\n")
+	m.Write("/etc/cloud/cloud.cfg.d/01_image.cfg", "manage_etc_hosts: true\n")
+	m.Write(template, "127.0.0.1 localhost\n")
+	hosts, turnsOff := line("/etc/hosts", "10.0.0.5 db"), file("/etc/cloud/cloud.cfg.d/99_own.cfg", "manage_etc_hosts: false\n")
+	planOf := func(glyphs ...string) document {
+		declare(m, "", glyphs...)
+		return plan(m)
+	}
+	planOf(hosts).warns("01_image.cfg sets manage_etc_hosts")
+	planOf(hosts, turnsOff).warns()
+
+	m.Write(userData, "#cloud-config\nmanage_etc_hosts: localhost\n")
+	m.Must("ln", "-s", "/var/lib/cloud/instances/one", "/var/lib/cloud/instance")
+	planOf(hosts).warns()
+	m.Write(userData, "#cloud-config\nmanage_etc_hosts: true\n")
+	planOf(hosts, turnsOff).warns(userData + " sets manage_etc_hosts")
+	planOf(hosts, line(template, "10.0.0.5 db")).warns()
+	planOf(hosts, file("/etc/cloud/cloud-init.disabled", "")).warns()
 }
 
 func testIdleSettings(_ *testing.T, m *machine.Machine) {

@@ -46,6 +46,8 @@ func (l *timeline) mistakeIn(w *port.World, file written) string {
 		return percentMistake(file.text)
 	case limitsFile().MatchString(file.path):
 		return limitsMistake(file.text)
+	case file.path == "/etc/hosts":
+		return l.cloudInitMistake(w)
 	case file.path == zoneFile && w.Host.Booted:
 		return zoneMistake(w, file.target, l.mayGainFiles)
 	case file.path == hostnameFile && w.Host.Booted:

@@ -26,7 +26,7 @@ type written struct {
 
 // isExamined reports whether golem needs a file's text to find mistakes.
 func isExamined(file string) bool {
-	return isCrontab(file) || limitsFile().MatchString(file) || subsystemOf(file) != nil ||
+	return isCrontab(file) || limitsFile().MatchString(file) || subsystemOf(file) != nil || isCloudFile(file) ||
 		slices.Contains([]string{hostnameFile, zoneFile, postfixSettings, "/etc/hosts", "/etc/nsswitch.conf", "/etc/resolv.conf"}, file)
 }
 
