@@ -193,7 +193,7 @@ func foundContainerIsAdopted(m *machine.Machine) {
 	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "port 8080/tcp of the host is in use by conmon. See who listens there with: ss -lntup")
 	m.Sh("podman rm --force old >/dev/null; podman create --name boots --restart always " + machine.PodImage + " serve 80 boots >/dev/null")
 	m.Declare("container \"boots\" {\n  adopt   = true\n" + image + "  command = [\"serve\", \"80\", \"mine\"]\n}\n")
-	if machine.Suite == "trixie" {
+	if machine.IsDebian13OrNewer {
 		harness.Says(t, m.Plan(), "kept as boots.found")
 	} else {
 		harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "podman starts it with the host (restart = always)")

@@ -161,7 +161,7 @@ func testAMembershipOfAnotherGrantorStaysAndIsNamed(t *testing.T, h dbHost) {
 	said := h.shown(h.Apply().Stdout)
 	harness.SaysAll(t, said, "keeps all on shop", `It can do more than "read" on shop`, "golem_all_shop has a grant on")
 	h.may("lead", "pw", "shop", "DELETE FROM orders")
-	if machine.Suite == "trixie" { // before PostgreSQL 16, the second grant of a membership does nothing
+	if machine.IsDebian13OrNewer { // before PostgreSQL 16, the second grant of a membership does nothing
 		h.may("ann", "pw", "shop", "DELETE FROM orders")
 		h.admin("REVOKE golem_all_shop FROM ann GRANTED BY lead")
 		harness.Says(t, h.Apply().Stdout, "all → read on shop")
@@ -171,7 +171,7 @@ func testAMembershipOfAnotherGrantorStaysAndIsNamed(t *testing.T, h dbHost) {
 }
 
 func testAllMaintainsTables(t *testing.T, h dbHost) {
-	if machine.Suite != "trixie" {
+	if !machine.IsDebian13OrNewer {
 		t.Skip("PostgreSQL has MAINTAIN since 17")
 	}
 	h.foundShop()

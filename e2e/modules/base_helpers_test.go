@@ -101,7 +101,7 @@ func (d desk) isLockedOut(l login, message string) {
 // applies runs the scroll with sudo in a login, wants an exit code, and returns the report.
 func (d desk) applies(l login, code int) string {
 	d.m.T.Helper()
-	a := d.m.Run(d.ssh(l, "sudo golem "+strings.Join(machine.ApplySite, " "))...)
+	a := d.m.Run(d.ssh(l, "sudo /usr/local/bin/golem "+strings.Join(machine.ApplySite, " "))...)
 	if a.Code != code {
 		d.m.T.Fatalf("apply as %s: exit %d, want %d\n%s%s", l.user, a.Code, code, a.Stdout, a.Stderr)
 	}

@@ -122,7 +122,7 @@ func (h pastHost) testSshdDefaults() {
 	h.Settled()
 	awaitSshd(h.Machine, 22)
 	h.desk.isLockedOut(login{user: "root", key: "root"}, "Permission denied")
-	harness.SaysAll(h.T, h.Must("sshd", "-T"), "logingracetime 20", "passwordauthentication no")
+	harness.SaysAll(h.T, h.SshdSettings(), "logingracetime 20", "passwordauthentication no")
 
 	h.Declare(hurried + useModule("sshd", "root_login = true"))
 	h.Apply()
@@ -155,7 +155,7 @@ func (h pastHost) testOtherLogins() {
 
 	h.Sh("sed -Ei '/^AllowUsers/d; s/^(KbdInteractive|ChallengeResponse)Authentication no/AuthenticationMethods publickey,keyboard-interactive/' " + sshdConfig)
 	h.Apply()
-	harness.SaysAll(h.T, h.Must("sshd", "-T"), "kbdinteractiveauthentication yes", "passwordauthentication no")
+	harness.SaysAll(h.T, h.SshdSettings(), "kbdinteractiveauthentication yes", "passwordauthentication no")
 }
 
 func (h pastHost) testBrokenSshdAndDoubt() {

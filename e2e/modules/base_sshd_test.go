@@ -98,7 +98,7 @@ func TestSshdIsReloadedAndNeverStopped(t *testing.T) {
 	pid := m.Must("systemctl", "show", "-P", "MainPID", "ssh.service")
 	harness.Says(t, m.Plan(), "Units reload ssh.service")
 	m.Apply()
-	harness.Says(t, m.Must("sshd", "-T"), "passwordauthentication no")
+	harness.Says(t, m.SshdSettings(), "passwordauthentication no")
 	if log := m.AwaitLog("ssh.service", "Received SIGHUP", 1); strings.Count(log, "Received SIGHUP") != 1 {
 		t.Errorf("sshd was not reloaded once:\n%s", log)
 	}

@@ -27,7 +27,7 @@ func installDatabases(tree string, packages []string) error {
 	if err := os.WriteFile(policy, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
 		return err
 	}
-	if HasRustTools { // MariaDB's preinst would use mkdir -Z, which Debian's Rust coreutils lack
+	if HasRustTools && !IsTesting { // MariaDB's preinst would use mkdir -Z, which Debian 13's Rust coreutils lack
 		if err := InTree(tree)("mkdir", "-p", "/var/lib/mysql"); err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (m *Machine) SQL(engine, database, text string) string {
 
 // PostgreSQLVersion returns the major version of PostgreSQL in the hosts' suite.
 func PostgreSQLVersion() string {
-	versions := map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17", "jammy": "14", "noble": "16", "resolute": "18"}
+	versions := map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17", "testing": "18", "jammy": "14", "noble": "16", "resolute": "18"}
 	return versions[Suite]
 }
 

@@ -19,7 +19,7 @@
 // one, through [Machine.Rules].
 //
 // debootstrap makes each Debian tree once, from a mirror (GOLEM_MIRROR). The tree stays in the user's cache directory under the
-// hash of its recipe, and every machine is an overlay on it. GOLEM_SUITE=bullseye, trixie or ubuntu-like replaces bookworm.
+// hash of its recipe, and every machine is an overlay on it. GOLEM_SUITE=bullseye, trixie, testing or ubuntu-like replaces bookworm.
 //
 // [Machine.Print] and [Machine.Same] compare every path, package, mark, debconf answer, unit file and running unit.
 //
@@ -42,6 +42,7 @@
 //	tree*.go                     the cached Debian trees that hosts are overlays on
 //	ubuntu_*.sh                  Ubuntu's ways, for tree_ubuntu.go
 //	rpmhost/                     toy RPMs and Enterprise Linux's ways, for tree_rpm.go
+//	rust_tools.sh                Rust's coreutils and sudo-rs, for tree_ubuntu.go and tree_testing.go
 //	podman.go, databases.go      hosts with containers and database servers
 //	inuse*                       a host in use, with several file systems, real servers, and a probe of its own
 //	past*, proxy.go              a host for modules that was set up by hand, and a client that asks it from outside

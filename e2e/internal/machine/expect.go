@@ -67,3 +67,9 @@ func (m *Machine) Network() string {
 	moves := regexp.MustCompile(`(?m)^net\.(netfilter\.nf_conntrack_count|ipv4\.tcp_fastopen_key|.*\.stable_secret).*\n`)
 	return moves.ReplaceAllString(m.Must("sysctl", "-a", "-r", "^net"), "")
 }
+
+// SshdSettings returns the output of sshd -T in lower case. Its keywords have capitals since OpenSSH 10.5.
+func (m *Machine) SshdSettings() string {
+	m.T.Helper()
+	return strings.ToLower(m.Must("sshd", "-T"))
+}

@@ -72,6 +72,7 @@ var moving = []struct {
 	{"/var/lib/postgresql/*/main/**", nowhere, "a running server writes its files at any time"},
 	{"/run/postgresql/*.pg_stat_tmp/**", nowhere, "before version 15, the server writes its statistics here at any time"},
 	{"/var/lib/mysql/**", nowhere, "a running server writes its files at any time"},
+	{"/var/lib/mariadb/**", nowhere, "a running server writes its files at any time"},
 
 	// What programs write while they run.
 	{"/run/systemd/**", nowhere, "systemd's memory of the units; that is compared as units"},

@@ -199,9 +199,15 @@ func (m *Machine) start() {
 		"--register=no", "--keep-unit", "--console=pipe", "--private-network",
 		"--link-journal=no", "--resolv-conf=off", "--timezone=off",
 		"--setenv=SYSTEMD_SECCOMP=0") // nspawn's own filter is around them all
+	if IsTesting && slices.Contains(m.Args, AllowKeyrings) { // with cgroups v2, runc limits a container's devices by a BPF program
+		argv = append(argv, "--system-call-filter=bpf")
+	}
 	m.nspawn = exec.Command("/bin/sh", append(argv, m.Args...)...)
 	// /tmp is a directory on the disk, as Debian has it.
 	m.nspawn.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "SYSTEMD_NSPAWN_TMPFS_TMP=0"}
+	if IsTesting { // since 258, systemd boots only with cgroups v2
+		m.nspawn.Env = append(m.nspawn.Env, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
+	}
 	m.nspawn.Stdout, m.nspawn.Stderr = log, log
 	// As process 1 of a namespace of its own it takes every process of the machine with
 	// it when it dies, and it dies with the tests.

@@ -23,7 +23,8 @@ import (
 const answersDir = "../../reconcilers/fake/testdata/answers"
 
 // Recorded asks programs on the host, each in a line for the shell, and holds what they say to what lies in the tests'
-// data for this release. With -update it writes that anew.
+// data for this release. With -update it writes that anew. Debian testing changes daily and has no such data: its
+// differences from Debian 13 are only logged.
 func (m *Machine) Recorded(topic string, lines ...string) {
 	m.T.Helper()
 	room, err := os.Getwd()
@@ -43,6 +44,10 @@ func (m *Machine) Recorded(topic string, lines ...string) {
 		m.Check(os.WriteFile(file, text, 0o644))
 		return
 	}
+	report := m.T.Errorf
+	if IsTesting {
+		file, report = filepath.Join(answersDir, "trixie", topic+".txtar"), m.T.Logf
+	}
 	was, err := txtar.ParseFile(file)
 	m.Check(err)
 	asked := false
@@ -54,15 +59,15 @@ func (m *Machine) Recorded(topic string, lines ...string) {
 	})
 	is := txtar.Parse(text)
 	if len(was.Files) != len(is.Files) {
-		m.T.Errorf("%s has %d answers, and there are %d now; -update records them anew", file, len(was.Files), len(is.Files))
+		report("%s has %d answers, and there are %d now; -update records them anew", file, len(was.Files), len(is.Files))
 		return
 	}
 	for i, f := range was.Files {
 		if f.Name != is.Files[i].Name {
-			m.T.Errorf("%s has %q where there is %q now; -update records it anew", file, f.Name, is.Files[i].Name)
+			report("%s has %q where there is %q now; -update records it anew", file, f.Name, is.Files[i].Name)
 		}
 		if lost := harness.Without(shape(f.Data), shape(is.Files[i].Data)); len(lost) > 0 {
-			m.T.Errorf("%s: %s: what is said now lacks\n%s", file, f.Name, strings.Join(lost, "\n"))
+			report("%s: %s: what is said now lacks\n%s", file, f.Name, strings.Join(lost, "\n"))
 		}
 	}
 }

@@ -107,6 +107,9 @@ var BaseTree = sync.OnceValues(func() (string, error) {
 	if HasUbuntusWays {
 		return ubuntuTree(cache, tree)
 	}
+	if IsTesting {
+		return testingTree(cache, tree)
+	}
 	return tree, nil
 })
 
@@ -223,7 +226,7 @@ func finishTree(tree string, more []string) error {
 	in := InTree(tree)
 	// What debootstrap fetched stays: a host's archive has what the host has.
 	steps := []func() error{
-		func() error { return in("apt-get", "update") },
+		func() error { return updateFromMirror(tree) },
 		func() error {
 			return in(slices.Concat([]string{"apt-get", "install", "--yes", "--download-only", "--no-install-recommends"}, archivePackages(), more)...)
 		},

@@ -78,9 +78,7 @@ func WithSources(tree, sources string, fetch func() error) error {
 			return err
 		}
 	}
-	// Translations and the small hash table of LeanApt would double the time of this update.
-	err = in("apt-get", "-o", "Acquire::Check-Valid-Until=false", "-o", "Acquire::Check-Date=false",
-		"-o", "Acquire::Languages=none", "-o", "APT::Cache-HashTableSize=196613", "update")
+	err = updateFromMirror(tree)
 	if err == nil {
 		err = fetch()
 	}
@@ -92,4 +90,11 @@ func WithSources(tree, sources string, fetch func() error) error {
 		return err
 	}
 	return in("apt-get", "update")
+}
+
+// updateFromMirror fetches a tree's lists, also from a mirror that is a snapshot. Translations and the small hash table of LeanApt
+// would double the time.
+func updateFromMirror(tree string) error {
+	return InTree(tree)("apt-get", "-o", "Acquire::Check-Valid-Until=false", "-o", "Acquire::Check-Date=false",
+		"-o", "Acquire::Languages=none", "-o", "APT::Cache-HashTableSize=196613", "update")
 }

@@ -172,4 +172,4 @@ func AnsiblePackage() string {
 }
 
 // HasNewNeovim reports whether this release's Neovim is as new as the page about editors asks.
-func HasNewNeovim() bool { return Suite == "trixie" }
+func HasNewNeovim() bool { return IsDebian13OrNewer }

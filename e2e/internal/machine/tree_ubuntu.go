@@ -27,7 +27,7 @@ var (
 	HasUbuntusWays = IsUbuntu || askedSuite == ubuntuLike
 
 	// HasRustTools reports whether sudo and most of coreutils are the programs written in Rust, as in Ubuntu 26.04.
-	HasRustTools = askedSuite == ubuntuLike || askedSuite == "resolute"
+	HasRustTools = askedSuite == ubuntuLike || askedSuite == "resolute" || IsTesting
 )
 
 var (
@@ -63,8 +63,13 @@ func ubuntuTree(cache, bare string) (string, error) {
 		names = append(names, "sudo-rs", "rust-coreutils")
 	}
 	if !IsUbuntu {
-		script += ubuntuLikeScript
+		script += ubuntuLikeScript + rustToolsExcept("cp mv rm") // as in 26.04
 	}
+	return setUpTree(cache, "ubuntu", bare, names, script)
+}
+
+// setUpTree returns a cached copy of a bare tree, in which the packages are installed and the script has run.
+func setUpTree(cache, name, bare string, names []string, script string) (string, error) {
 	install := func(tree, mirror string) error {
 		in := InTree(tree)
 		err := WithSources(tree, Source(mirror), func() error {
@@ -79,7 +84,7 @@ func ubuntuTree(cache, bare string) (string, error) {
 		return in("sh", "-ec", script)
 	}
 	sum := sha256.Sum256(fmt.Append(nil, filepath.Base(bare), names, script, zstdScript))
-	return CachedTree(cache, fmt.Sprintf("ubuntu-%x", sum[:8]), func(tree string) error { return TreeOver(bare, tree, install) })
+	return CachedTree(cache, fmt.Sprintf("%s-%x", name, sum[:8]), func(tree string) error { return TreeOver(bare, tree, install) })
 }
 
 // repackLikeUbuntu compresses Debian's packages in a tree's own archive with zstd.

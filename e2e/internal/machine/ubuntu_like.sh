@@ -1,13 +1,5 @@
 # Runs in a tree of Debian 13, after ubuntu_server.sh, and imitates what Ubuntu's own packages do differently.
 
-# replace PATH PROGRAM moves a package's file aside, also for its upgrades, and links to another program.
-replace() {
-	dpkg-divert --quiet --local --no-rename --divert "$1.debian" --add "$1"
-	cp -a "$1" "$1.debian"
-	ln -s "$2" "$1.link"
-	mv "$1.link" "$1"
-}
-
 # Since 24.04, needrestart restarts services after apt without asking.
 echo "\$nrconf{restart} = 'a';" >/etc/needrestart/conf.d/ubuntu.conf
 
@@ -24,11 +16,3 @@ mkdir -p "$1/ssh.socket.d"
 printf '[Socket]\nListenStream=\n%s\n' "$addresses" >"$1/ssh.socket.d/addresses.conf"
 END
 chmod 755 /usr/lib/systemd/system-generators/sshd-socket-generator
-
-# 26.04 has sudo-rs, and the Rust coreutils except for cp, mv and rm.
-replace /usr/bin/sudo /usr/lib/cargo/bin/sudo
-replace /usr/sbin/visudo /usr/lib/cargo/bin/visudo
-for path in $(dpkg-query --listfiles coreutils | grep -E '^/usr/s?bin/' | grep -vE '/(cp|mv|rm)$'); do
-	rust=/usr/lib/cargo/bin/coreutils/${path##*/}
-	if [ -e "$rust" ]; then replace "$path" "$rust"; fi
-done
