@@ -79,15 +79,22 @@ tar -C /srv/repo/pod -cf - pod | docker import --message other - localhost/own:1
 	harness.Says(t, m.Golem(1, "plan", machine.Site).Stderr, "Is the docker daemon running?")
 }
 
+const newImageStore = `{"features": {"containerd-snapshotter": true}, "storage-driver": "native"}`
+
+func needNewImageStore(t *testing.T) {
+	t.Helper()
+	if !machine.IsDebian13OrNewer {
+		t.Skip("docker has this store since 24.0, and of Debian 11 to 13 only 13 has such a docker; GOLEM_SUITE=trixie runs this")
+	}
+}
+
 // TestContainersOfDockersNewImageStore has docker keep its images in containerd, as new installations of it do. An image's id
 // is another one then, and docker reads archives of both kinds.
 func TestContainersOfDockersNewImageStore(t *testing.T) {
 	t.Parallel()
-	if machine.Suite != "trixie" {
-		t.Skip("docker has this store since 24.0, and of Debian 11 to 13 only 13 has such a docker; GOLEM_SUITE=trixie runs this")
-	}
+	needNewImageStore(t)
 	m := machine.BootPodman(t, "--system-call-filter=@keyring")
-	m.Write("/etc/docker/daemon.json", `{"features": {"containerd-snapshotter": true}, "storage-driver": "native"}`)
+	m.Write("/etc/docker/daemon.json", newImageStore)
 	m.Sh("systemctl start docker; podman save --quiet --format docker-archive --output /srv/own.tar " + machine.PodImage + "; podman save --quiet --format oci-archive --output /srv/oci.tar " + machine.PodImage)
 	// docker has another image of the name that the archives give, and would remove one that loses its only name.
 	m.Sh("tar -C /srv/repo/pod -cf - pod | docker import --message other - " + machine.PodImage)
@@ -110,4 +117,44 @@ func TestContainersOfDockersNewImageStore(t *testing.T) {
 			t.Errorf("%s: after destroy, docker has not what it had:\n%s", archive, diff)
 		}
 	}
+}
+
+// The containerd image store gives every image a digest. The registry has another image under the local build's name.
+func TestAPullSkipsLocalBuildsInDockersNewImageStore(t *testing.T) {
+	t.Parallel()
+	needNewImageStore(t)
+	m := machine.BootRegistry(t)
+	m.Write("/etc/docker/daemon.json", newImageStore)
+	m.Must("systemctl", "restart", "docker")
+	declare := func(image string) {
+		m.Declare(standIn("docker", image, "") + project(`services: {web: {image: "`+image+`", ports: ["127.0.0.1:8081:80"]}}`))
+	}
+	bothServe := func(want string) {
+		t.Helper()
+		serves(m, 8080, want)
+		serves(m, 8081, want)
+	}
+
+	const built = machine.Registry + "/shop:1"
+	m.PushImage(built, "foreign")
+	m.Sh(`cd /srv/repo/standin; echo own >version; tar -cf - . | docker import --change 'CMD ["/start"]' --change 'ENV PATH=/bin' - ` + built)
+	declare(built)
+	m.Apply()
+	harness.Says(t, m.Apply("--pull").Stdout, "No changes.")
+	m.Must("systemctl", "stop", "docker-registry")
+	harness.Says(t, m.Apply("--pull").Stdout, "No changes.")
+	bothServe("own")
+
+	m.Sh("systemctl start docker-registry; until bash -c ': </dev/tcp/127.0.0.1/5000'; do sleep 0.1; done")
+	m.PushImage(latest, "one")
+	m.Must("docker", "pull", latest)
+	declare(latest)
+	m.Apply()
+	m.PushImage(latest, "two")
+	m.Apply("--pull")
+	bothServe("two")
+	rollBackOffline(m)
+	bothServe("one")
+	m.Apply("--pull")
+	bothServe("two")
 }

@@ -2,7 +2,9 @@ package fake
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -153,7 +155,7 @@ func (r *podRun) inspectImage(format, name string) (string, error) {
 	case format == "":
 		var digests []string
 		if r.e.Registry[name] != nil {
-			digests = []string{name + "@sha256:" + i.ID}
+			digests = []string{fmt.Sprintf("%s@sha256:%x", name, sha256.Sum256([]byte(i.ID)))}
 		}
 		return jsonText([]any{map[string]any{"Id": r.sha(i.ID), "RepoDigests": digests}}), nil
 	case format == "{{.Id}}":

@@ -34,28 +34,38 @@ func ShortID(id string) string { return id[:min(len(id), 12)] }
 
 // Inspect returns the image with a name or id, or the zero Image if the engine does not have it.
 func (s Store) Inspect(ctx context.Context, name string) (Image, error) {
+	id, digests, err := s.inspect(ctx, name)
+	if err != nil {
+		return Image{}, err
+	}
+	digest, err := s.registryDigest(ctx, id, digests)
+	return Image{ID: id, Digest: digest}, err
+}
+
+// inspect returns an image's id and its RepoDigests. The id is "" if the engine does not have the image.
+func (s Store) inspect(ctx context.Context, name string) (id string, digests []string, _ error) {
 	out, err := s.program().Query(ctx, "image", "inspect", "--", name)
 	if engines.Says(err, "no such image", "no such object", "image not known") {
-		return Image{}, nil
+		return "", nil, nil
 	}
 	var found [1]struct {
 		ID          string
-		RepoDigests [1]string
+		RepoDigests []string
 	}
 	if err == nil {
 		err = json.Unmarshal([]byte(out), &found)
 	}
 	if err != nil {
-		return Image{}, fmt.Errorf("inspect the image %s: %w", name, err)
+		return "", nil, fmt.Errorf("inspect the image %s: %w", name, err)
 	}
-	return Image{ID: strings.TrimPrefix(found[0].ID, "sha256:"), Digest: found[0].RepoDigests[0]}, nil
+	return strings.TrimPrefix(found[0].ID, "sha256:"), found[0].RepoDigests, nil
 }
 
 // SetTag makes a name refer to an image. An empty id removes the name, unless a container needs it.
 func (s Store) SetTag(ctx context.Context, name, id string) error {
-	now, err := s.Inspect(ctx, name)
+	now, _, err := s.inspect(ctx, name)
 	switch {
-	case err != nil || now.ID == id:
+	case err != nil || now == id:
 		return err
 	case id == "":
 		return s.untag(ctx, name)
