@@ -106,7 +106,7 @@ func (h dbHost) hasDatabases(want string) {
 
 // isProving reports whether a temporary server runs.
 func (h dbHost) isProving() bool {
-	return h.Run("pgrep", "-f", `^/usr/.*bin/(postgres|mariadbd) .*/run/data.*sock`).Code == 0
+	return h.Run("pgrep", "-f", `^/usr/.*bin/(postgres|mariadbd) .*/tmp/data.*sock`).Code == 0
 }
 
 func (h dbHost) rollBack(args ...string) string {

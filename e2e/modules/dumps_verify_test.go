@@ -52,7 +52,7 @@ func TestVerifyTriesEachDumpInATemporaryServer(t *testing.T) {
 			m.Until("the load pauses", func() bool { return m.Run("pgrep", "-f", "^postgres: .*golem_restoring.*COPY").Code == 0 })
 			server := strings.TrimSpace(m.Must("pgrep", "-f", "^postgres: .*golem_restoring.*COPY"))
 			wantOutput(m, "uid=$(stat -c %u /proc/"+server+"); getent passwd $uid || true; find /etc /var /home -xdev -uid $uid -prune", "/var/lib/golem-restic/verify/scratch/server\n")
-			m.Sh("cd /proc/" + server + "; test $(readlink ns/net) != $(readlink /proc/1/ns/net); test -d root/run/data; test ! -e root/run/postgresql")
+			m.Sh("cd /proc/" + server + "; test $(readlink ns/net) != $(readlink /proc/1/ns/net); test -d root/tmp/data; test ! -e root/run/postgresql")
 			harness.Says(t, status(0), "has been running since")
 			m.SQL("postgresql", "shop", "UPDATE orders SET id = id + 1")
 			m.Sh("kill -" + signal + " $(pgrep -xf '/usr/local/lib/golem-restic/golem restic verify'); rm /srv/pause")

@@ -254,11 +254,20 @@ func mariaServers(ctx context.Context, w *port.World) []Server {
 	login, err := readMariaLogin(ctx, w)
 	sockets := glob(w, mariaSockets)
 	if len(sockets) <= 1 {
-		return []Server{{Engine: mariadb, Port: defaultPorts[mariadb], DataDir: "/var/lib/mysql", Err: err, client: &mariaClient{w: w, login: login}}}
+		return []Server{{Engine: mariadb, Port: defaultPorts[mariadb], DataDir: usualMariaData(w), Err: err, client: &mariaClient{w: w, login: login}}}
 	}
 	var all []Server
 	for _, socket := range sockets {
 		all = append(all, Server{Engine: mariadb, Err: err, client: &mariaClient{w: w, path: socket, login: login}})
 	}
 	return all
+}
+
+// usualMariaData returns the data directory of Debian's package, for a server that does not answer. Installations since
+// 11.8.6-5 have /var/lib/mariadb.
+func usualMariaData(w *port.World) string {
+	if dirs := glob(w, "/var/lib/mariadb"); len(dirs) > 0 {
+		return dirs[0]
+	}
+	return "/var/lib/mysql"
 }

@@ -1,12 +1,15 @@
 package databases
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"golem/internal/lists"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 func TestEachDatabaseHasAnItemNameOfItsOwn(t *testing.T) {
@@ -49,6 +52,18 @@ DO 'BEGIN CREATE ROLE released; END';
 	for onlyMissing, want := range map[bool][]string{false: all, true: lists.Without(all, ofExisting)} {
 		if got := roleStatements(script, now, onlyMissing); !slices.Equal(got, want) {
 			t.Errorf("onlyMissing = %v:\n%q\nwant:\n%q", onlyMissing, got, want)
+		}
+	}
+}
+
+func TestAStoppedMariaDBHasTheDataDirectoryOfItsInstallation(t *testing.T) {
+	for _, dir := range []string{"/var/lib/mysql", "/var/lib/mariadb"} {
+		root := t.TempDir()
+		if err := os.MkdirAll(root+dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if got := usualMariaData(&port.World{Host: &host.Host{Root: root}}); got != dir {
+			t.Errorf("the data in %s is looked for in %s", dir, got)
 		}
 	}
 }

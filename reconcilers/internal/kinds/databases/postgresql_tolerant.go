@@ -136,12 +136,16 @@ const maxRestoreLog = 512 << 20
 
 // restore runs pg_restore for some entries, and returns those that failed.
 func (t tolerantLoad) restore(ctx context.Context, entries []tocEntry, args ...string) (failures []tocFailure, err error) {
-	list, err := t.writeList(entries)
+	dir, seenAs := "/run", "/run"
+	if box := t.client.box; box != nil {
+		dir, seenAs = box.dir, sandboxRoot
+	}
+	list, err := writeList(dir, entries)
 	if err != nil {
 		return nil, err
 	}
 	defer os.Remove(list)
-	args = slices.Concat(t.options, args, []string{"--verbose", "--use-list=/run/" + filepath.Base(list), "--dbname=" + connectionTo(t.database)})
+	args = slices.Concat(t.options, args, []string{"--verbose", "--use-list=" + filepath.Join(seenAs, filepath.Base(list)), "--dbname=" + connectionTo(t.database)})
 	cmd, err := t.client.program(ctx, t.database, "pg_restore", args...)
 	if err != nil {
 		return nil, err
@@ -157,12 +161,8 @@ func (t tolerantLoad) restore(ctx context.Context, entries []tocEntry, args ...s
 	return failures, err
 }
 
-// writeList writes entries to a file that pg_restore finds in /run. Its standard input is taken by the dump.
-func (t tolerantLoad) writeList(entries []tocEntry) (string, error) {
-	dir := "/run"
-	if box := t.client.box; box != nil {
-		dir = box.dir
-	}
+// writeList writes entries to a new file in dir, for pg_restore. Its standard input is taken by the dump.
+func writeList(dir string, entries []tocEntry) (string, error) {
 	f, err := os.CreateTemp(dir, "golem-entries-")
 	if err != nil {
 		return "", err

@@ -15,7 +15,7 @@ import (
 )
 
 // A sandbox isolates a temporary server and its clients from the host. Each command runs in its own namespaces: it has no
-// network, sees dir as /run, cannot gain privileges, and is killed with its children when golem exits.
+// network, sees dir as /tmp, cannot gain privileges, and is killed with its children when golem exits.
 type sandbox struct {
 	h   *host.Host
 	dir string
@@ -29,9 +29,10 @@ type sandbox struct {
 	passwd string
 }
 
-// The paths at which sandboxed commands see the scratch directory and the temporary server's data directory.
+// The paths at which sandboxed commands see the scratch directory and the temporary server's data directory. The AppArmor
+// profile of mariadbd also confines a temporary server, and lets it create and lock its own files in /tmp.
 const (
-	sandboxRoot = "/run"
+	sandboxRoot = "/tmp"
 	sandboxData = sandboxRoot + "/data"
 )
 
@@ -52,7 +53,7 @@ func newSandbox(h *host.Host, dir string, timeout time.Duration) (*sandbox, erro
 	if h.UID != 0 {
 		return nil, isolationError{errors.New("golem does not run as root")}
 	}
-	box := &sandbox{h: h, dir: dir, hidden: []string{"/tmp", "/var/tmp", "/dev/shm"}, timeout: timeout, passwd: dir + ".passwd"}
+	box := &sandbox{h: h, dir: dir, hidden: []string{"/run", "/var/tmp", "/dev/shm"}, timeout: timeout, passwd: dir + ".passwd"}
 	box.as = &host.Credentials{UID: unownedID, GID: unownedID}
 	err := writeWhole(box.passwd, func(f *os.File) error {
 		_, err := fmt.Fprintf(f, "golem-verify:x:%d:%[1]d::%s:/usr/sbin/nologin\n", unownedID, sandboxRoot)

@@ -50,17 +50,20 @@ func (b *sandbox) isolateThread() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make the mounts private: %w", err)
 	}
+	if err := unix.Mount(b.passwd, "/etc/passwd", "", unix.MS_BIND, ""); err != nil {
+		return fmt.Errorf("mount %s: %w", b.passwd, err)
+	}
 	if err := unix.Mount(b.dir, sandboxRoot, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("mount %s: %w", b.dir, err)
 	}
 	for _, dir := range b.hidden {
+		if dir == sandboxRoot || host.Beneath(dir, sandboxRoot) { // the scratch directory covers it already
+			continue
+		}
 		err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "")
 		if err != nil && !errors.Is(err, unix.ENOENT) { // an earlier mount may hide it already
 			return fmt.Errorf("hide %s: %w", dir, err)
 		}
-	}
-	if err := unix.Mount(b.passwd, "/etc/passwd", "", unix.MS_BIND, ""); err != nil {
-		return fmt.Errorf("mount %s: %w", b.passwd, err)
 	}
 	return failed(unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "forbid new privileges")
 }
