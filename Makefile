@@ -188,7 +188,7 @@ MUTANTS := 40
 mutants: ## draw MUTANTS small changes to MUTATED by GOLEM_SEED, and list those that make test does not notice; no gate
 	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 
-PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu debian11 debian13 debian12to13 ubuntu
+PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu debian11 debian13 debian12to13 ubuntu testing
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -236,6 +236,24 @@ release-test-ubuntu: build
 	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
 	$(RUNNER) -run '$(or $(value RUN),$(subst $() ,|,$(ON_UBUNTU)))' $(UBUNTU_ROOMS) -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
+
+TESTING_ROOMS := ./e2e/modules ./e2e/packages ./e2e/containers ./e2e/compose ./e2e/databases ./e2e/fleet
+# make test fails if one of these names is no test in those rooms.
+ON_TESTING := TestSshdDoesNotLockOutWhoAppliesIt TestSshdIsReloadedAndNeverStopped TestSshdMovesItsPortAndTheFirewallFollows
+ON_TESTING += TestSshdListensOnlyOnItsPort TestSshdsPortOpensNoFurtherAddressUnderItsSocket TestGolemAgreesWithSshdOnWhoCanLogIn
+ON_TESTING += TestAdminsHaveSudoAndALeaverIsLockedOut TestALeaversProgramsUnderSudoEnd TestAnAdminWhomSshdWouldRefuseIsNamed
+ON_TESTING += TestEachAccountThatAcceptsALeaversKeyIsNamed TestTheFirewallOpensOnlyItsPortsAndFlushesNobody TestRulesThatWouldCloseSshAreRefused
+ON_TESTING += TestFilesAndWritablePathsBelongToOneRelease TestAFleetOfRealHosts
+ON_TESTING += TestAptInstallsAndTakesBack TestPackagesComeAndGo TestPackageScriptsAreUndone TestPackagesThatAskAndFail TestAFirstPlan
+ON_TESTING += TestThePlanOfARemovalIsTrue TestAnArchiveAndItsPackagesComeInOneRun TestWhatAnUpgradeTakes TestTheWayBackOfAnUpgrade
+ON_TESTING += TestAnUpgradeAndItsWayBackEndAtTheTwin TestAPullSkipsLocalBuildsInDockersNewImageStore
+ON_TESTING += TestMariaDB
+# These rules apply examples/fleet, whose module postgresql needs server_version on a Debian that is not released.
+NOT_ON_TESTING := TestAFleetOfRealHosts/(TheExampleIsAppliedByAUserWithSudo|ABadReleaseStopsAtTheFirstHost)
+
+release-test-testing: build
+	@export GOLEM_SUITE=testing GOLEM_RELEASE=programs; .ci/tools && \
+	$(RUNNER) -run '$(or $(value RUN),^($(subst $() ,|,$(ON_TESTING)))$$)' $(TESTING_ROOMS) -- $(QUICK) -timeout 3h -skip '$(NOT_ON_TESTING)'
 
 check: test lint ## what has to pass before a commit
 

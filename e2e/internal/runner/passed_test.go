@@ -53,7 +53,17 @@ func TestTheSecondJobRunsAllThatTheFirstDidNotPassWhole(t *testing.T) {
 
 // go test says nothing of a name in -run that matches no test.
 func TestEveryTestThatTheMakefileNamesForUbuntuExists(t *testing.T) {
-	rooms := strings.Fields(makeVariable(t, "UBUNTU_ROOMS"))
+	wantNamedTests(t, "ON_UBUNTU", "UBUNTU_ROOMS")
+}
+
+func TestEveryTestThatTheMakefileNamesForDebianTestingExists(t *testing.T) {
+	wantNamedTests(t, "ON_TESTING", "TESTING_ROOMS")
+}
+
+// wantNamedTests takes the Makefile's variables for some tests, and for the packages that must have them.
+func wantNamedTests(t *testing.T, testsVariable, roomsVariable string) {
+	t.Helper()
+	rooms := strings.Fields(makeVariable(t, roomsVariable))
 	selected, err := job{dir: root, patterns: rooms, run: regexp.MustCompile("")}.selectTests(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -62,9 +72,9 @@ func TestEveryTestThatTheMakefileNamesForUbuntuExists(t *testing.T) {
 	for _, s := range selected {
 		tests.WriteString(anyOf(s.tests))
 	}
-	for name := range strings.FieldsSeq(makeVariable(t, "ON_UBUNTU")) {
+	for name := range strings.FieldsSeq(makeVariable(t, testsVariable)) {
 		if !regexp.MustCompile(`\b` + name + `\b`).MatchString(tests.String()) {
-			t.Errorf("ON_UBUNTU names %s, which is no test in %v", name, rooms)
+			t.Errorf("%s names %s, which is no test in %v", testsVariable, name, rooms)
 		}
 	}
 }
