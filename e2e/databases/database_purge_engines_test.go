@@ -194,8 +194,8 @@ func testADropThatWouldFailHalfWayIsNotPlanned(t *testing.T, h dbHost) {
 	h.fillShop("CREATE TABLE items (id int PRIMARY KEY);" + outsideKey)
 	h.staysBecause("the table outside.notes has a foreign key to it")
 	h.in("shop", "DROP DATABASE outside; SELECT * FROM orders INTO OUTFILE 'export.csv'")
-	defer h.Must("rm", "/var/lib/mysql/shop/export.csv")
-	h.staysBecause("a dump cannot hold /var/lib/mysql/shop/export.csv")
+	defer h.Must("rm", machine.MariaDBData()+"/shop/export.csv")
+	h.staysBecause("a dump cannot hold " + machine.MariaDBData() + "/shop/export.csv")
 	h.shown(h.Destroy().Stdout)
 	harness.Says(t, h.in("shop", "SELECT item FROM orders"), "tea")
 }

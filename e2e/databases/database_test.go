@@ -173,7 +173,7 @@ func testGrantsCoverLaterTablesAndNoMore(t *testing.T, h dbHost) {
 func testNamesAndPasswordsStayText(t *testing.T, h dbHost) {
 	const name, password = "-é'\"`; %_\\g :a b=c\\", "ª\u00ad'\"`;%_\\ é$1"
 	found := h.Catalogs()
-	h.admin(h.of("ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()", "SET GLOBAL general_log_file = '/var/lib/mysql/all.log', GLOBAL general_log = 1"))
+	h.admin(h.of("ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()", "SET GLOBAL general_log_file = 'all.log', GLOBAL general_log = 1"))
 	defer h.admin(h.of("ALTER SYSTEM RESET log_statement; SELECT pg_reload_conf()", "SET GLOBAL general_log = 0"))
 	h.scroll(fmt.Sprintf(`
 database_user "u" {
@@ -190,7 +190,7 @@ database "d" {
 	said := h.Apply("--verbose").Stdout
 	h.may(name, password, name, oneOrder)
 	harness.Says(t, h.Plan(), "No changes.")
-	log := h.Sh(h.of("cat /var/log/postgresql/*.log", "cat /var/lib/mysql/all.log"))
+	log := h.Sh(h.of("cat /var/log/postgresql/*.log", "cat "+machine.MariaDBData()+"/all.log"))
 	harness.Says(t, log, "CREATE DATABASE")
 	for _, secret := range []string{"é$1", "SCRAM-SHA-256$", "USING '*"} {
 		if strings.Contains(log+said, secret) {

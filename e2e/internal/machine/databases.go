@@ -94,6 +94,14 @@ func PostgreSQLVersion() string {
 	return versions[Suite]
 }
 
+// MariaDBData returns the data directory of a new MariaDB in the hosts' suite.
+func MariaDBData() string {
+	if IsTesting {
+		return "/var/lib/mariadb"
+	}
+	return "/var/lib/mysql"
+}
+
 // ServerUnit returns the unit of an engine's own process.
 func ServerUnit(engine string) string {
 	if engine == "postgresql" {
