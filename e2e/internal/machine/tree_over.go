@@ -89,7 +89,7 @@ func WithSources(tree, sources string, fetch func() error) error {
 	if err != nil {
 		return err
 	}
-	return in("apt-get", "update")
+	return in("apt-get", "-o", "Acquire::Check-Valid-Until=false", "update") // a bare tree's own source is the mirror
 }
 
 // updateFromMirror fetches a tree's lists, also from a mirror that is a snapshot. Translations and the small hash table of LeanApt
