@@ -152,7 +152,12 @@ func testUpgradeKeepsDeclared(t *testing.T, m *machine.Machine) {
 	m.Declare(`apt "tool" {}`)
 	m.Apply()
 	m.Repo(with(release("app", "2"), func(p *machine.Package) { p.Conflicts = "tool" }))
-	harness.Says(t, patch(m, 0, withRemovals("app", "other")...), "app stays 1, not 2: it would remove tool, which the scroll web declares")
+	kept := patch(m, 0, "--full")
+	if machine.IsTesting { // apt itself keeps app back, unless it is named
+		harness.Says(t, patch(m, 1, "--full", "app"), "apt would remove tool, which the scroll web declares")
+	} else {
+		harness.Says(t, kept, "app stays 1, not 2: it would remove tool, which the scroll web declares")
+	}
 	m.Has("app=1", "tool=1", "other=2")
 
 	next := with(release("tool-next", "1"), func(p *machine.Package) { p.Provides, p.Conflicts, p.Replaces = "tool", "tool", "tool" })

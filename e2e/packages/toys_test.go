@@ -221,11 +221,11 @@ func byHand(m *machine.Machine, commands ...string) {
 	}
 }
 
-// withRemovals returns the arguments for an upgrade of some packages that removes one that was installed by hand. Since 3.1,
+// withRemovals returns the arguments for a package's upgrade that removes one that was installed by hand. Since 3.1,
 // apt does that only for packages that are named.
-func withRemovals(names ...string) []string {
+func withRemovals(name string) []string {
 	if machine.IsTesting {
-		return append([]string{"--full"}, names...)
+		return []string{"--full", name}
 	}
 	return []string{"--full"}
 }
