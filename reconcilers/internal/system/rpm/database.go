@@ -1,7 +1,7 @@
 // Package rpm reads rpm's database. No other package parses it.
 //
 // database.go finds the database without running a program, also in a file tree. packages.go and files.go ask the host's rpm.
-// The package changes nothing on a host.
+// paths.go classifies the database's files. The package changes nothing on a host, except that Lock creates rpm's lock file.
 package rpm
 
 import (
@@ -69,7 +69,7 @@ func StampOf(h *host.Host) (s Stamp, err error) {
 		return s, nil
 	}
 	// SQLite's log has content while rpm works, and after a kill. Each query changes its ctime, so no trace may record it.
-	for i, file := range []string{database, database + "-wal"} {
+	for i, file := range []string{database, database + LogSuffix} {
 		var st unix.Stat_t
 		err := unix.Fstatat(h.Rootfd, host.Relative(file), &st, unix.AT_SYMLINK_NOFOLLOW)
 		if err != nil && !host.NoDir(err) {
