@@ -50,14 +50,16 @@ func (in *inquiry) unshipped() error {
 // mtime must be a whole second, as in package archives. dpkg's log must show the package's removal, and the file's
 // path or content must contain the package's name.
 func (in *inquiry) guessPackage() error {
-	if in.wasUnshipped || !looksUnpacked(in.Was) || in.Now.Type != host.Absent {
+	packages, isDpkg := in.catalog.(*dpkgCatalog)
+	mayHaveBeenShipped := !in.wasUnshipped && looksUnpacked(in.Was)
+	if !isDpkg || !mayHaveBeenShipped || in.Now.Type != host.Absent {
 		return nil
 	}
 	removed, err := dpkg.LoggedRemovals(in.w.Host)
 	if err != nil {
 		in.remark("golem cannot tell whether its package is gone: " + err.Error())
 	}
-	maps.DeleteFunc(removed, func(name, _ string) bool { return in.catalog.state(name).HasFiles() })
+	maps.DeleteFunc(removed, func(name, _ string) bool { return packages.state(name).HasFiles() })
 	if len(removed) == 0 {
 		return nil
 	}
@@ -108,11 +110,11 @@ func (in *inquiry) detectDroppedFile() error {
 	return nil
 }
 
-// nameLeftovers adds a remark about the copies that dpkg and ucf left next to the path, like .dpkg-old. It reports
+// nameLeftovers adds a remark about the copies that were left next to the path, like .dpkg-old or .rpmsave. It reports
 // whether one of them is golem's version.
 func (in *inquiry) nameLeftovers() (renamed bool, err error) {
 	var names []string
-	for _, suffix := range []string{".dpkg-bak", ".dpkg-old", ".dpkg-dist", ".ucf-old", ".ucf-dist"} {
+	for _, suffix := range in.catalog.habits().copySuffixes {
 		n, err := in.observe(in.Path + suffix)
 		if err != nil {
 			return false, err

@@ -34,11 +34,11 @@ func (in *inquiry) newerText(at string) string {
 }
 
 func (in *inquiry) outdatedText() string {
-	command := "apt-get reinstall " + in.origin.Package
+	advice := in.catalog.habits().reinstall
 	if in.origin.Conffile {
-		command = "apt-get reinstall -o Dpkg::Options::=--force-confask " + in.origin.Package
+		advice = in.catalog.habits().reinstallConffile
 	}
-	return in.shipper() + " ships another version, which is not on this host; to get it, run: " + command
+	return in.shipper() + " ships another version, which is not on this host; to get it, " + advice + " " + in.origin.Package
 }
 
 // goneText returns two messages about a file that its package no longer ships. The first explains why the saved copy

@@ -1,16 +1,12 @@
 package original
 
 import (
-	"crypto/md5"
-	"encoding/hex"
 	"errors"
-	"io"
 	"io/fs"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -20,15 +16,16 @@ import (
 type Note struct {
 	Package string `json:"package"`
 	Version string `json:"version"`
-	// MD5 is the sum of the shipped file. If the file that golem saved has another sum, somebody had edited it.
-	MD5 string `json:"md5,omitempty"`
+	// Sum is the checksum of the shipped file: MD5 for dpkg, and usually SHA-256 for rpm. If the file that golem saved has
+	// another sum, somebody had edited it.
+	Sum string `json:"md5,omitempty"`
 }
 
-func noteOf(o dpkg.Origin) *Note {
+func noteOf(o origin) *Note {
 	if o.Package == "" {
 		return nil
 	}
-	return &Note{Package: o.Package, Version: o.Version, MD5: o.MD5}
+	return &Note{Package: o.Package, Version: o.Version, Sum: o.Sum}
 }
 
 // Find identifies the package that ships a path, or returns nil. If the path does not exist, it only checks for a
@@ -42,11 +39,11 @@ func Find(w *port.World, path string, found host.Node) (*Note, error) {
 	if c == nil {
 		return nil, err
 	}
-	origin, err := c.origin(path, onlyConffiles)
-	if err == nil && origin.Package == "" && looksUnpacked(found) {
+	shipper, err := c.origin(path, onlyConffiles)
+	if err == nil && shipper.Package == "" && looksUnpacked(found) {
 		return &Note{}, nil
 	}
-	return noteOf(origin), unlessForbidden(err)
+	return noteOf(shipper), unlessForbidden(err)
 }
 
 // A Question is the history of one path, from which Today decides which version an undo restores. If one of its nodes
@@ -67,7 +64,7 @@ const (
 	Same Fate = iota
 	// Replaced means that the installed package has overwritten the path with its own file.
 	Replaced
-	// Updated means that an upgrade brought a new version of the file, which dpkg or ucf set aside (as .dpkg-dist, say)
+	// Updated means that an upgrade brought a new version of the file, which was set aside (as .dpkg-dist or .rpmnew, say)
 	// only because golem had changed the file.
 	Updated
 	// Gone means that the package has removed its file from the path.
@@ -107,8 +104,8 @@ func (a *Answer) Follows() bool { return a.Fate == Replaced || a.Fate == Updated
 type inquiry struct {
 	Question
 	w       *port.World
-	catalog *catalog
-	origin  dpkg.Origin // the package that ships the path today
+	catalog catalog
+	origin  origin // the package that ships the path today
 	// isPristine is true if the path currently holds the package's own file or link instead of golem's.
 	isPristine bool
 	// wasUnshipped is true if the record states that no package shipped the path.
@@ -117,7 +114,7 @@ type inquiry struct {
 }
 
 // Today decides which version of a file an undo should restore, given the packages that are installed now. It is cheap
-// for a path that golem created and nobody changed: it reads at most dpkg's status file.
+// for a path that golem created and nobody changed: it reads at most dpkg's status file, or rpm's list of files.
 func Today(w *port.World, q Question) (Answer, error) {
 	in := &inquiry{Question: q, w: w, answer: Answer{Node: q.Was, Note: q.Note}}
 	if q.Note != nil && q.Note.Package == "" {
@@ -157,7 +154,7 @@ func (in *inquiry) shipped() error {
 		return in.takeNow()
 	}
 	if in.wasUnpacked() { // record the new version, so that a later edit is not attributed to this upgrade
-		in.answer.Note = &Note{Package: in.origin.Package, Version: in.origin.Version, MD5: in.Note.MD5}
+		in.answer.Note = &Note{Package: in.origin.Package, Version: in.origin.Version, Sum: in.Note.Sum}
 	}
 	switch {
 	case in.isCurrent():
@@ -165,7 +162,7 @@ func (in *inquiry) shipped() error {
 	case in.origin.Obsolete && in.Note != nil:
 		in.remark(noLongerShips(in.origin.Package, in.origin.Version))
 		return nil
-	case in.origin.MD5 == "", in.origin.Obsolete:
+	case in.origin.Sum == "", in.origin.Obsolete:
 		return nil
 	}
 	return in.heldBack()
@@ -195,11 +192,11 @@ func (in *inquiry) isPackages() (bool, error) {
 		return false, nil
 	}
 	if in.Now.Type == host.Link {
-		isShippedLink := in.origin.MD5 == "" && !in.origin.Conffile
+		isShippedLink := in.origin.Sum == "" && !in.origin.Conffile
 		isFromDpkg := in.isUpgraded() || in.cameLater() || hasPackageTime(in.Now)
 		return isShippedLink && isFromDpkg, nil
 	}
-	return in.hasSum(in.Path, in.Now, in.origin.MD5)
+	return in.hasSum(in.Path, in.Now, in.origin.Sum)
 }
 
 // hasPackageTime reports whether a timestamp is a whole second, as those from package archives are. That identifies the
@@ -248,7 +245,7 @@ func (in *inquiry) takeNow() error {
 // heldBack picks the version to restore when a new package version did not overwrite golem's file, as with a conffile.
 // It prefers the package's new file, like PATH.dpkg-dist, unless the saved file had manual edits.
 func (in *inquiry) heldBack() error {
-	current, err := in.hasSum(in.Path, in.Was, in.origin.MD5)
+	current, err := in.hasSum(in.Path, in.Was, in.origin.Sum)
 	if err != nil {
 		return err
 	}
@@ -280,16 +277,16 @@ func (in *inquiry) heldBack() error {
 	return nil
 }
 
-// findNewer looks for the installed package's version of the file in .dpkg-dist, .ucf-dist, ucf's cache or golem's journal.
+// findNewer looks for the installed package's version of the file beside the file, in ucf's cache or in golem's journal.
 func (in *inquiry) findNewer() (swap.PathNode, error) {
 	if !in.origin.Conffile {
 		n, err := Stored(in.w, in.Path)
 		return swap.PathNode{Node: n}, err
 	}
-	places := []string{in.Path + ".dpkg-dist", in.Path + ".ucf-dist"}
+	places := in.newVersionsOf(in.Path)
 	if in.Now.Type == host.Link { // dpkg and ucf follow the link
 		if at, err := in.w.Resolve(in.Path, true); err == nil {
-			places = append(places, at.Real+".dpkg-dist", at.Real+".ucf-dist")
+			places = append(places, in.newVersionsOf(at.Real)...)
 		}
 	}
 	if in.isUpgraded() {
@@ -300,19 +297,27 @@ func (in *inquiry) findNewer() (swap.PathNode, error) {
 		if err != nil {
 			return swap.PathNode{}, err
 		}
-		if same, err := in.hasSum(at, n, in.origin.MD5); err != nil || (same && n.Data != nil) {
+		if same, err := in.hasSum(at, n, in.origin.Sum); err != nil || (same && n.Data != nil) {
 			return swap.PathNode{Path: at, Node: n}, err
 		}
 	}
 	return swap.PathNode{}, nil
 }
 
+// newVersionsOf returns the paths at which the package manager sets aside the new version of an edited file.
+func (in *inquiry) newVersionsOf(file string) (places []string) {
+	for _, suffix := range in.catalog.habits().newSuffixes {
+		places = append(places, file+suffix)
+	}
+	return places
+}
+
 func isBeside(path string) bool { return path != "" && !strings.HasPrefix(path, ucfCache) }
 
 // inherit gives a conffile's new version, like PATH.dpkg-dist, the mode and owner that the path had before golem
-// changed it. dpkg and ucf gave it those of golem's version.
+// changed it. dpkg and ucf gave it those of golem's version. rpm gives it the package's own.
 func (in *inquiry) inherit(n host.Node) host.Node {
-	if in.Was.Type == host.File {
+	if in.Was.Type == host.File && in.catalog.habits().keepsMetadata {
 		n.Mode, n.UID, n.GID = in.Was.Mode, in.Was.UID, in.Was.GID
 	}
 	return n
@@ -339,26 +344,7 @@ func (in *inquiry) wasAsShipped() (bool, error) {
 		return false, nil
 	}
 	if in.Was.Type == host.Link {
-		return in.Note.MD5 == "" && hasPackageTime(in.Was), nil
+		return in.Note.Sum == "" && hasPackageTime(in.Was), nil
 	}
-	return in.hasSum(in.Path, in.Was, in.Note.MD5)
-}
-
-// hasSum reports whether n is a file with the given MD5 sum.
-func (in *inquiry) hasSum(at string, n host.Node, want string) (bool, error) {
-	if n.Type != host.File || want == "" {
-		return false, nil
-	}
-	if n.Data == nil && n.Blob == "" {
-		sum, err := dpkg.MD5(in.w.Host, at)
-		return sum == want, err
-	}
-	src, err := swap.Open(n, in.w.Blobs)
-	if err != nil {
-		return false, host.Wrap(err, "read the original of", at)
-	}
-	defer src.Close()
-	sum := md5.New()
-	_, err = io.Copy(sum, src)
-	return hex.EncodeToString(sum.Sum(nil)) == want, host.Wrap(err, "read the original of", at)
+	return in.hasSum(in.Path, in.Was, in.Note.Sum)
 }
