@@ -96,6 +96,9 @@ func (x *executor) applyTurns(ctx context.Context, b *batch) (failed int, err er
 	if b.turns[0].Sort != port.PathSort {
 		defer x.beginHostWrite()()
 	}
+	for _, t := range b.turns[b.applied:] {
+		t.Warnings = nil // the report shows only the warnings that Enact adds
+	}
 	failed, err = b.reconciler.Enact(ctx, x.world, x.store, b.turns[b.applied:])
 	failed += b.applied
 	if partial, ok := errors.AsType[*batching.PartialError](err); ok {
@@ -166,6 +169,9 @@ func (x *executor) reportApplied(leaf string, turns []*port.Turn) {
 			x.report.Remains = append(x.report.Remains, *left)
 		}
 		x.report.addCommits(leaf, t)
+		for _, w := range t.Warnings {
+			x.report.addLateWarning(plan.Warning{Leaf: leaf, Key: string(w.Key), Argument: w.Argument, Message: x.plan.Redact(w.Message)})
+		}
 		for _, c := range t.Changes { // the plan may not have known a removal's final verb
 			if c.Op != state.Remove || c.Verb == "" {
 				continue

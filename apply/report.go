@@ -79,6 +79,8 @@ type Report struct {
 	lacksOnlySources bool
 	// substitutes maps planned turns to the turns that ran instead. See shared_keys.go.
 	substitutes map[*port.Turn]*port.Turn
+	// lateWarnings are the entries of Warnings that the plan has not shown.
+	lateWarnings []plan.Warning
 	// byProducts describes the entries of Remains that are by-products, and isData marks those that are data.
 	byProducts map[plan.Remaining]port.ByProduct
 	isData     map[plan.Remaining]bool
