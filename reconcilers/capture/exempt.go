@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/internal/undo/changeset"
 )
 
@@ -17,7 +18,7 @@ import (
 // The last argument is true if the command ran dpkg.
 func isIgnoredChange(at string, before, after host.Node, packages bool) bool {
 	switch {
-	case (pathclass.Scrap | pathclass.LibraryCache).Has(at), isAppendedLog(at, before, after):
+	case (pathclass.Scrap | pathclass.LibraryCache).Has(at), isAppendedLog(at, before, after), rpm.IsScratch(at, before, after):
 		return true
 	case pathclass.AccountBackup.Has(at):
 		after.Mtime = before.Mtime
@@ -52,6 +53,10 @@ func (c *comparison) counts(i int, rel, at string, before, after host.Node) (boo
 		return false, &RefusedError{fmt.Sprintf("it changes %s, golem's own journal", host.Quoted(at))}
 	case c.opts.Counts != nil && !c.opts.Counts(at, before):
 		return false, nil
+	case !c.opts.Packages && rpm.IsDatabase(c.h, at):
+		return false, &RefusedError{"it changes the packages of this host"}
+	case len(c.opts.Only) > 0 && rpm.IsDatabase(c.h, at):
+		return false, &RefusedError{packagesBeyondOnly}
 	case len(c.opts.Only) > 0 && !changeset.Within(at, c.opts.Only...):
 		if !changeset.Within(at, "/run") {
 			c.out.Outside++

@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/dpkg"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/internal/undo/changeset"
 )
 
@@ -21,6 +22,8 @@ type PackageChange = dpkg.Change
 
 // bootPackages lists name prefixes of packages whose scripts write to disks and firmware, which the sandbox cannot access.
 var bootPackages = []string{"linux-image-", "grub-pc", "grub-efi", "shim-signed", "systemd-boot", "flash-kernel", "raspi-firmware", "proxmox-kernel-"}
+
+const packagesBeyondOnly = "it changes the packages of this host, and `capture` lists only some directories"
 
 // findPackages records the packages that the command changed. It returns an error if golem cannot apply those changes.
 func (c *comparison) findPackages() error {
@@ -49,7 +52,7 @@ func (c *comparison) findPackages() error {
 		return &PackagesError{c.out.Packages}
 	}
 	if len(c.opts.Only) > 0 {
-		return &RefusedError{"it changes the packages of this host, and `capture` lists only some directories"}
+		return &RefusedError{packagesBeyondOnly}
 	}
 	return nil
 }
@@ -130,12 +133,15 @@ func (o *Outcome) WriteLogs(h *host.Host) error {
 	return nil
 }
 
-// holdPackages takes dpkg's locks, if the command changed its database.
+// holdPackages takes the locks of dpkg or rpm, if the command changed its database.
 func (o *Outcome) holdPackages(ctx context.Context, h *host.Host) error {
-	if !slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.Within(string(p.Path), dpkg.Dir) }) {
+	lock := dpkg.Lock
+	if changeset.ChangesRPM(h, Set(o.Paths)) {
+		lock = rpm.Lock
+	} else if !slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.Within(string(p.Path), dpkg.Dir) }) {
 		return nil
 	}
-	unlock, err := dpkg.Lock(ctx, h)
+	unlock, err := lock(ctx, h)
 	if err == nil {
 		o.unlocks = append(o.unlocks, unlock)
 	}

@@ -29,7 +29,7 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 	if !ok {
 		return nil
 	}
-	was, err := heldBy(w, t.Step.Before)
+	was, err := earlierChanges(w, t.Step.Before, work.Change.To)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 	if err == nil {
 		err = recordSet(w, store, t, was, all, step, nil)
 	}
-	c.To.out = out
+	c.To.out, c.To.turn = out, t
 	t.Touches = append(t.Touches, changeset.Names(set)...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
 		stopped, askErr := markRefusals(w, stopEffects(g.Key, step.Stopped))

@@ -52,6 +52,8 @@ type State struct {
 	back   *changeset.Return // the undo to carry out
 	found  *changeset.Return // the planned undo of the previous version, or only its directories with application data
 	undoes []*Held           // the changes of the runs that a rollback undoes
+	// givesUpEarlier is true if the changes of the earlier runs can no longer be undone, so that golem forgets them.
+	givesUpEarlier bool
 	// packages lists the packages for apt to remove. It is nil if the undo restores dpkg's files directly.
 	packages *packageUndo
 	// users maps a package that the undo removes to whatever still uses that package, like a cron job.
@@ -65,7 +67,7 @@ type State struct {
 	// actions are the systemctl calls that an undo makes, apart from stopping the units whose files it removes.
 	actions []capture.UnitAction
 	// The field step has the changes of this run or undo. The field was has the changes of all earlier runs.
-	// The fields turn and baseline are only set with `capture = "live"`.
+	// The field turn is set for a run with `capture`, and baseline only with `capture = "live"`.
 	step, was *Held
 	turn      *port.Turn
 	baseline  *capture.Baseline
@@ -143,6 +145,9 @@ func missingOf(w *port.World, v view) (string, error) {
 	held, err := heldBy(w, v.Record)
 	if err != nil || held == nil {
 		return "", err
+	}
+	if worked, err := changeset.RPMWorkedSince(w, held.paths()); err != nil || worked {
+		return "", err // a later transaction may have removed the files
 	}
 	rules, err := undoRules(w, v.Resource, held, changeset.Remove)
 	if err != nil {

@@ -18,6 +18,7 @@
 //   - try.go runs a captured command during planning, and listing.go formats its changes.
 //   - live.go runs a captured command on the real host.
 //   - packages.go, units.go and boot.go handle a captured command's effects on packages, units and the kernel.
+//   - rpm.go handles a captured command that changes rpm's database.
 //   - text.go formats commands for the plan.
 //
 // # Invariants

@@ -84,6 +84,7 @@ func putCaptured(ctx context.Context, w *port.World, store port.Store, m change)
 	if err != nil {
 		return &PutError{err}
 	}
+	m.To.turn.Warnings = append(m.To.turn.Warnings, rpmWarnings(w.Host, m.Glyph, out)...)
 	return checkGuards(ctx, w, m.Glyph)
 }
 
@@ -91,13 +92,17 @@ func putCaptured(ctx context.Context, w *port.World, store port.Store, m change)
 // command's own `undo` program has just run, so that the files may differ from the plan.
 func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, ran bool) error {
 	s := m.To
+	unlockRPM, err := holdRPM(ctx, w, m.Step, s.back.Paths)
+	if unlockRPM == nil {
+		return err
+	}
+	defer unlockRPM()
 	stops := s.allStops()
 	if err := stopUnits(ctx, w, stops); err != nil {
 		return err
 	}
 	var restored string
 	if s.packages != nil {
-		var err error
 		if restored, err = removePackages(ctx, w, store, m); err != nil {
 			return err
 		}
@@ -121,6 +126,7 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 		}
 	}
 	unlock()
+	unlockRPM()
 	if err != nil {
 		return err
 	}
@@ -159,6 +165,11 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	if err := held.Paths.Open(w.Blobs); err != nil {
 		return err
 	}
+	unlockRPM, err := holdRPM(ctx, w, m.Step, held.paths())
+	if unlockRPM == nil {
+		return err
+	}
+	defer unlockRPM()
 	if held.DpkgWorked {
 		if _, err := restoreDeleted(ctx, w, store, m.Step, func(string) bool { return true }); err != nil {
 			return err
@@ -188,6 +199,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	}
 	err = changeset.Undo(ctx, w, port.KeeperFor(store, m.Step), set, rules)
 	unlock()
+	unlockRPM()
 	if err != nil {
 		return err
 	}
@@ -208,7 +220,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 func stepRules(w *port.World, held *Held) (changeset.Rules, error) {
 	rules := changeset.Rules{Mode: changeset.Plain}
 	if held.Ran {
-		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), BacksUpKeys: true}
+		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w), BacksUpKeys: true}
 	}
 	err := held.leaveHookFiles(w.Host, &rules)
 	return rules, err

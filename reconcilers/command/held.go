@@ -147,7 +147,7 @@ func otherSets(w *port.World, resource string) ([]changeset.Other, error) {
 // commands or packages also changed.
 func rulesFor(w *port.World, resource string, held *Held, mode changeset.Mode) (changeset.Rules, error) {
 	others, err := otherSets(w, resource)
-	rules := changeset.Rules{Mode: mode, Others: others, Explains: shippedFiles(w.Host), BacksUpKeys: mode != changeset.Plain}
+	rules := changeset.Rules{Mode: mode, Others: others, Explains: shippedFiles(w), BacksUpKeys: mode != changeset.Plain}
 	if err != nil || held == nil {
 		return rules, err
 	}

@@ -149,6 +149,7 @@ func addLiveToRecord(w *port.World, store port.Store, m change, out *capture.Out
 	if err != nil {
 		return err
 	}
+	t.Warnings = append(t.Warnings, rpmWarnings(w.Host, m.Glyph, out)...)
 	if t.Planned != nil { // the final report is built from the plan's entries, so add the systemctl calls there
 		t.Planned.Units = askedEffects(m.Glyph, out.Actions)
 	}

@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/internal/system/dpkg"
 	"golem/reconcilers/internal/system/pathclass"
 	"golem/reconcilers/internal/undo/changeset"
+	"golem/reconcilers/internal/undo/original"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -23,13 +24,13 @@ import (
 // like any other file. If dpkg has run, or a package must stay, apt removes the unneeded packages (see packages_undo.go).
 // apt does not purge them: golem removes the leftover files itself, using the command's recorded changes.
 
-// shippedFiles returns a function that reports whether an installed package ships a path. The first call reads dpkg's file
+// shippedFiles returns a function that reports whether an installed package ships a path. The first call reads the packages'
 // lists. If that fails, the function always returns false. This is safe: an undo then keeps files that may be a user's data.
-func shippedFiles(h *host.Host) func(string) bool {
-	owners := sync.OnceValues(func() (map[string]string, error) { return dpkg.Owners(h, nil) })
+func shippedFiles(w *port.World) func(string) bool {
+	lists := sync.OnceValues(func() (func(string) bool, error) { return original.Shipped(w) })
 	return func(at string) bool {
-		all, err := owners()
-		return err == nil && all[at] != ""
+		isShipped, err := lists()
+		return err == nil && isShipped(at)
 	}
 }
 

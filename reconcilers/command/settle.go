@@ -39,6 +39,11 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	if err != nil || (held == nil && to.To.way != restoring) {
 		return to, err
 	}
+	if worked, err := changeset.RPMWorkedSince(w, held.paths()); err != nil {
+		return to, err
+	} else if worked && to.To.way != restoring {
+		return settleAfterRPM(v, to), nil
+	}
 	removes := !declared || (to.To.way == replacing && !captures(v.Glyph))
 	rulesOf := undoRules
 	if removes {

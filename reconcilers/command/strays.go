@@ -19,7 +19,7 @@ func withStrays(w *port.World, held *Held) ([]changeset.Path, error) {
 	if held.Since == 0 {
 		return set, nil
 	}
-	own, isShipped := changeset.Index(set), shippedFiles(w.Host)
+	own, isShipped := changeset.Index(set), shippedFiles(w)
 	files := map[string][]string{} // the created files, grouped by package: if the undo keeps a package, it keeps its services' files, too
 	for i := range set {
 		if p := &set[i]; p.Made() && p.After.Type == host.File {

@@ -121,6 +121,11 @@ func (reconciler) TriggerTurn(ctx context.Context, w *port.World, g *scrolls.Gly
 	if err != nil {
 		return nil, err
 	}
+	if to.givesUpEarlier, err = changeset.RPMWorkedSince(w, held.paths()); err != nil {
+		return nil, err
+	} else if to.givesUpEarlier {
+		held = nil
+	}
 	rules, err := rulesFor(w, resource, held, changeset.Remove)
 	if err == nil {
 		to.found, err = changeset.FindData(w, held.paths(), rules)

@@ -88,7 +88,7 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 	if !runsOnCopy(g) || len(argumentsOf(g.Attrs).reach) > 0 || tried(w.Host, g) != nil {
 		return false, nil
 	}
-	was, err := heldBy(w, t.Record)
+	was, err := earlierChanges(w, t.Record, work.Change.To)
 	if err != nil {
 		return false, err
 	}
@@ -166,6 +166,7 @@ func captured(w *port.World, v view, to target) (target, error) {
 	}
 	to.To.out, to.Diff, to.IsListing = t.out, t.listing, true
 	to.Reason += ": " + changedText(t.out, false)
+	to.Warnings = append(to.Warnings, rpmWarnings(w.Host, v.Glyph, t.out)...)
 	if len(t.out.Dropped) > 0 {
 		to.Reason += "; golem does not do what it also asked of systemd: " + port.SomeNames(slices.Clone(t.out.Dropped))
 	}

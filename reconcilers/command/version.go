@@ -132,10 +132,15 @@ func stepsToUndo(w *port.World, resource, last string, g *scrolls.Glyph) []*Held
 		all, ran = append(all, before.Held), after.Ran
 	}
 	keepsPackage := slices.ContainsFunc(all, func(step *Held) bool { return hasDeclaredPackage(w, step) })
-	if ran != last || keepsPackage || !ownDpkgStatus(w, all) {
+	if ran != last || keepsPackage || !ownPackages(w, all) {
 		return nil
 	}
 	return all
+}
+
+// ownPackages reports whether only the given runs of a command have changed packages, since the first of them did.
+func ownPackages(w *port.World, steps []*Held) bool {
+	return ownDpkgStatus(w, steps) && ownRPMDatabase(w, steps)
 }
 
 // ownDpkgStatus reports whether the given runs of a command account for every change to dpkg's status file, from their

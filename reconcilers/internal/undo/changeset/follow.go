@@ -46,7 +46,7 @@ func (p *Path) Today(w *port.World, now host.Node) (original.Answer, error) {
 func (pl *planner) followPackages() error {
 	status := pl.own[dpkg.StatusFile]
 	restoresDpkg := status != nil && pl.now[dpkg.StatusFile].SameContent(status.After)
-	if pl.rules.Mode != Remove || restoresDpkg {
+	if pl.rules.Mode != Remove || restoresDpkg || ChangesRPM(pl.h, pl.set) {
 		return nil
 	}
 	for i := range pl.set {

@@ -107,9 +107,15 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	pl := newPlanner(w, set, rules)
 	pl.searches = rules.Mode == Remove
 	defer pl.dirs.Close()
+	if worked, err := RPMWorkedSince(w, set); err != nil {
+		return nil, err
+	} else if worked {
+		pl.Stays = []Stay{{What: "what it changed", Why: RPMReason}}
+		return pl.Return, nil
+	}
 	for _, phase := range []func() error{
-		pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.keepRegenerable, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts,
-		pl.limitPrivileges,
+		pl.look, pl.leaveNewerHistory, pl.followPackages, pl.findData, pl.undoFiles, pl.keepRegenerable, pl.undoExtras, pl.undoUnitLinks,
+		pl.keepFullDirs, pl.undoAccounts, pl.limitPrivileges,
 	} {
 		if err := phase(); err != nil {
 			return nil, err
