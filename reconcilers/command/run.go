@@ -257,7 +257,7 @@ func missing(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) 
 	argv := args.argv(attr)
 	if _, err := swap.Program(argv[0]); err != nil {
 		if attr == "undo" { // the program of an undo may come back with any earlier change
-			return programs.NotFound(attr, argv[0]).Err
+			return programs.NotFound(attr, argv[0]).On(w.Host).Err
 		}
 		return programs.NotFound(attr, argv[0])
 	}

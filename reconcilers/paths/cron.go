@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/programs"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -26,7 +27,11 @@ func warnOfMissingCron(w *port.World, t *port.Turn) {
 	isPlanned := slices.ContainsFunc(installed.Pending(w), func(p installed.Package) bool { return strings.Contains(p.Name, "cron") })
 	isMissing := programs.Lacks(w, "cron") && programs.Lacks(w, "crond") && programs.Lacks(w, "crontab")
 	if isMissing && !isDeclared && !isPlanned {
+		block := `apt "cron"`
+		if rpm.Manages(w.Host) {
+			block = `dnf "cronie"`
+		}
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "path", Message: `This host has no cron, so the job never runs. ` +
-			`Declare apt "cron" {}, or write a process with a schedule instead.`})
+			"Declare " + block + " {}, or write a process with a schedule instead."})
 	}
 }

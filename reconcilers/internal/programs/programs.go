@@ -27,6 +27,8 @@ type MissingError struct {
 	Packages []string
 	// Err is the kind's own message, with its advice.
 	Err error
+
+	isForRPM bool // see On
 }
 
 func (e *MissingError) Error() string { return e.Err.Error() }
@@ -40,13 +42,19 @@ func Missing(program string, err error) *MissingError {
 
 // NotFound returns a MissingError with the usual message. attr is the argument that names the program, or "".
 func NotFound(attr, program string) *MissingError {
-	e := Missing(program, &port.AttrError{Attr: attr, Summary: "Program not found", Err: fmt.Errorf(
-		"nothing on this host is the program %s, and no earlier glyph of this run can bring it", host.CommandText([]string{program}))})
+	e := Missing(program, notFound(attr, program))
 	if len(e.Packages) > 0 {
-		e.Err = port.WrapWithHint(e.Err, fmt.Sprintf("declare apt %q {} above this glyph", e.Packages[0]))
+		e.Err = port.WrapWithHint(e.Err, e.advice())
 	}
 	return e
 }
+
+func notFound(attr, program string) error {
+	return &port.AttrError{Attr: attr, Summary: "Program not found", Err: fmt.Errorf(
+		"nothing on this host is the program %s, and no earlier glyph of this run can bring it", host.CommandText([]string{program}))}
+}
+
+func (e *MissingError) advice() string { return "declare " + e.block() + " {} above this glyph" }
 
 // Require looks for a program that t will run, and calls Await if the host lacks it. It does nothing during an apply,
 // where the attempt to run the program tells.
@@ -87,6 +95,7 @@ func placesOf(program string) []string {
 // Await returns nil if the run may bring a missing program before t, and adds a warning to t unless that is certain.
 // Otherwise it returns an error that stops only t's leaf. During an apply, it returns the kind's error.
 func Await(w *port.World, t *port.Turn, e *MissingError) error {
+	e = e.On(w.Host)
 	if w.Applying {
 		return e.Err
 	}
@@ -104,7 +113,7 @@ func Await(w *port.World, t *port.Turn, e *MissingError) error {
 	if id := [2]string{t.Leaf, e.Packages[0]}; !warned[id] {
 		warned[id] = true
 		t.Warnings = append(t.Warnings, port.Warning{Message: fmt.Sprintf(
-			"%s is not installed. Unless it comes with %s, declare apt %q {} above this glyph.", e.Program, port.SomeNames(sources), e.Packages[0])})
+			"%s is not installed. Unless it comes with %s, %s.", e.Program, port.SomeNames(sources), e.advice())})
 	}
 	return nil
 }
@@ -114,5 +123,5 @@ func (e *MissingError) withAdviceOnOrder(w *port.World) error {
 	if len(e.Packages) == 0 || !installed.Declared(w, e.Packages[0]) {
 		return e.Err
 	}
-	return port.WrapWithHint(e.Err, fmt.Sprintf("apt %q is declared, but this run does not install it before this glyph", e.Packages[0]))
+	return port.WrapWithHint(e.Err, e.block()+" is declared, but this run does not install it before this glyph")
 }

@@ -65,14 +65,14 @@ func mayRunAfterChanges(g *scrolls.Glyph) bool {
 }
 
 // MayComeWith reports whether an earlier change may bring the program in a way that the plan cannot see. If golem does
-// not know the program's packages, any change that runs programs may.
+// not know all of the program's packages, as on an rpm host, any change that runs programs may.
 func (e *MissingError) MayComeWith(earlier *port.Turn) bool {
 	switch {
 	case earlier.Sort == commandKind, earlier.Sort == port.ArchiveSort:
 		return true
 	case earlier.Sort == port.PathSort:
 		return e.mayBeReachedThrough(earlier)
-	case len(e.Packages) == 0 && earlier.RunsPrograms:
+	case (len(e.Packages) == 0 || e.isForRPM) && earlier.RunsPrograms:
 		return true
 	case traits.OfSort(earlier.Sort).IsPackage:
 		isVendorsFile := func(g *scrolls.Glyph) bool { return g.Attrs["source"] != nil }
