@@ -106,7 +106,11 @@ func (h *Host) DeriveProblems() {
 		h.AddProblem(Paused, "", h.Paused.Sentence(), "golem resume")
 	}
 	if len(h.Reboot) > 0 {
-		h.AddProblem(Reboot, "", strings.Join(h.Reboot, "; "), "golem upgrade --reboot")
+		next := "golem upgrade --reboot"
+		if h.LacksApt {
+			next = "systemctl reboot"
+		}
+		h.AddProblem(Reboot, "", strings.Join(h.Reboot, "; "), next)
 	}
 	if u := h.Upgrades; u != nil && u.Waiting > 0 {
 		h.AddProblem(Upgrade, "", u.describe(), "golem upgrade")

@@ -38,6 +38,8 @@ type Host struct {
 	NotInEffect []reconcilers.NotInEffect `json:"not_in_effect"`
 	// FailedFirstRun is a failed apply that matches no applied scroll (see NoScroll). JSON shows it only as a problem.
 	FailedFirstRun *Run `json:"-"`
+	// LacksApt is true if golem upgrade cannot run on the host.
+	LacksApt bool `json:"-"`
 }
 
 // A Scroll is the status of one applied scroll.

@@ -404,6 +404,7 @@ func (c *collector) addNotInEffect(ctx context.Context, applied []*scrolls.Scrol
 func (c *collector) addUpgrades(ctx context.Context) (err error) {
 	key, hasApt := reconcilers.UpgradesKey(c.world)
 	if !hasApt {
+		c.LacksApt = true
 		if c.LastUpgrade != nil && c.LastUpgrade.Outcome == status.Refused { // golem 1.5.0 noted such a refusal
 			c.LastUpgrade = nil
 		}

@@ -10,6 +10,7 @@ import (
 	"golem/internal/runstate"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/checkpoint"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -164,6 +165,9 @@ func (r Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls
 		return map[*scrolls.Glyph]port.Spot{}, nil, nil
 	}
 	spots := map[*scrolls.Glyph]port.Spot{glyphs[0]: {Resource: resource}}
+	if rpm.Manages(w.Host) {
+		return spots, nil, errRPMHost
+	}
 	wish, err := wishOf(glyphs[0])
 	if err != nil {
 		return spots, nil, err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
@@ -18,9 +19,23 @@ func failedUpdate(h *host.Host) *apt.SourcesError {
 	return host.Remember(&h.Cache, "the failed sources of an upgrade", func() *apt.SourcesError { return &apt.SourcesError{} })
 }
 
+// errRPMHost wraps exec.ErrNotFound, like the error for a missing apt, so that golem status counts no failed upgrade.
+var errRPMHost = port.WrapWithHint(rpmHostError{}, "golem upgrade needs apt; run dnf upgrade yourself")
+
+type rpmHostError struct{}
+
+func (rpmHostError) Error() string {
+	return "upgrade: dnf manages this host"
+}
+
+func (rpmHostError) Unwrap() error { return exec.ErrNotFound }
+
 // updateLists runs apt-get update, and tolerates failed sources. With --full it does not, because apt might remove
 // packages whose new version is missing.
 func updateLists(ctx context.Context, w *port.World, wish Wish) error {
+	if rpm.Manages(w.Host) {
+		return errRPMHost
+	}
 	*failedUpdate(w.Host) = apt.SourcesError{}
 	err := plainApt(ctx, w).Update()
 	if err == nil || port.HintOf(err) != "" || ctx.Err() != nil {
