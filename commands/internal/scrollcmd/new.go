@@ -199,6 +199,8 @@ func exampleGlyphs(env *command.Env) []string {
 	all := []string{"line \"db\" {\n  path = \"/etc/hosts\"\n  line = \"10.0.0.5 db.internal\"\n}"}
 	if port.ReadSmall(env.Host, "/etc/debian_version") != "" {
 		all = append(all, "apt \"curl\" {}")
+	} else if port.ReadSmall(env.Host, "/etc/dnf/dnf.conf") != "" {
+		all = append(all, "dnf \"rsync\" {}")
 	}
 	if env.Host.InitName() == "systemd" {
 		all = append(all, "process \"greeting\" {\n  command  = [\"/usr/bin/logger\", \"hello from golem\"]\n  schedule = \"daily\"\n}")
