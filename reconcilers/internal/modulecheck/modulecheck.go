@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/system/rootfs"
 	"golem/reconcilers/internal/system/selinux"
 )
 
@@ -57,14 +58,20 @@ func printLines(w io.Writer, lines []string) error {
 	return err
 }
 
-// makeRunDir creates the directory without which `sshd -T` fails. Under ssh.socket, it is missing until the first login.
+// runDir is the directory without which Debian's `sshd -T` fails. Under ssh.socket, it is missing until the first login.
+const runDir = "/run/sshd"
+
+// lacksRunDir reports whether sshd needs runDir, and the host lacks it. Enterprise Linux ships another directory for that.
+func lacksRunDir(root rootfs.Root) bool {
+	return root.Lacks(runDir) && root.Lacks("/usr/share/empty.sshd")
+}
+
 func makeRunDir(h *host.Host) error {
-	const dir = "/run/sshd"
-	if _, err := os.Lstat(dir); err == nil || h.UID != 0 {
+	if !lacksRunDir("/") || h.UID != 0 {
 		return nil
 	}
-	if err := selinux.MkdirAll(h, dir, 0o755); err != nil {
+	if err := selinux.MkdirAll(h, runDir, 0o755); err != nil {
 		return err
 	}
-	return os.Chmod(dir, 0o755)
+	return os.Chmod(runDir, 0o755)
 }

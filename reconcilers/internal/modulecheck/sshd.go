@@ -10,6 +10,7 @@ import (
 	"golem/internal/boot"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/internal/system/sshd"
 )
 
@@ -87,7 +88,7 @@ func (d *dropIn) foresee(ctx context.Context, isRootLoginUnset bool) (lines []st
 	if boot.IsAhead(d.host) { // nobody is logged in, and the drop-in's validate tests the settings
 		return lines, nil
 	}
-	if d.host.UID != 0 || d.root.Lacks("/run/sshd") {
+	if d.host.UID != 0 || lacksRunDir(d.root) {
 		return append(lines, warning("The plan cannot tell whether you can still log in, because sshd -T needs root and the directory /run/sshd. "+
 			"The apply asks before sshd reads the new file.")), nil
 	}
@@ -95,7 +96,7 @@ func (d *dropIn) foresee(ctx context.Context, isRootLoginUnset bool) (lines []st
 	if err != nil {
 		return nil, err
 	}
-	lines = append(lines, lost...)
+	lines = slices.Concat(lines, lost, d.warnOfFirewalld(ctx))
 	err = d.checkNew(ctx)
 	switch o, isObjection := errors.AsType[*objection](err); {
 	case isObjection && o.isOfInputs:
@@ -150,6 +151,8 @@ func (d *dropIn) checkInEffect(ctx context.Context) error {
 // checkSettings fails unless sshd accepts its configuration with the text, and takes each of its values.
 func (d *dropIn) checkSettings(ctx context.Context) error {
 	switch {
+	case !d.now.IsInstalled() && rpm.Manages(d.host):
+		return object(`sshd is not installed. Declare dnf "openssh-server" above this module.`)
 	case !d.now.IsInstalled():
 		return object(`sshd is not installed. Declare apt "openssh-server" above this module.`)
 	case !d.isRead:

@@ -88,7 +88,7 @@ func (d *dropIn) checkListens(ctx context.Context) error {
 	if err := d.checkOtherPorts(ctx, ""); err != nil {
 		return err
 	}
-	if _, isSshd := d.holderOfPort(ctx); !isSshd && d.systemctlAgrees(ctx, "is-active", "ssh.service", "ssh.socket") {
+	if _, isSshd := d.holderOfPort(ctx); !isSshd && d.systemctlAgrees(ctx, "is-active", "ssh.service", "sshd.service", "ssh.socket") {
 		return object("sshd does not listen on port %d. Look for ListenAddress in %s.", d.port(), sshd.ConfigFile)
 	}
 	return nil

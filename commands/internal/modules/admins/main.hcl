@@ -1,11 +1,19 @@
+locals {
+  # Such a server always has sudo and pkill.
+  is_like_fedora = contains(concat([host.os.id], host.os.like), "fedora")
+}
+
 # sudo refuses to be removed where root has no password, so it stays.
-apt "sudo" { on_undeclare = "leave" }
+apt "sudo" {
+  when         = !local.is_like_fedora
+  on_undeclare = "leave"
+}
 
 user "admin" {
   for_each        = var.admins
   name            = each.key
   shell           = "/bin/bash"
-  groups          = var.groups
+  groups          = var.groups != null ? var.groups : [local.is_like_fedora ? "wheel" : "sudo"]
   authorized_keys = each.value
 }
 
@@ -37,7 +45,7 @@ user "leaver" {
   exclusive = true
 }
 
-apt "procps" { when = length(local.leavers) > 0 }
+apt "procps" { when = length(local.leavers) > 0 && !local.is_like_fedora }
 
 file "end-sessions" {
   when   = length(local.leavers) > 0

@@ -11,10 +11,9 @@ variable "admins" {
 }
 
 variable "groups" {
-  description = "Existing groups that every admin joins."
+  description = "Existing groups that every admin joins; by default sudo, or wheel on Enterprise Linux."
   type        = list(string)
-  default     = ["sudo"]
-  nullable    = false
+  default     = null
 }
 
 variable "leavers" {

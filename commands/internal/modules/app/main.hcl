@@ -84,10 +84,19 @@ locals {
 claims = concat(["app:${var.name}"], [for port in [var.port, var.spare_port] : "tcp:${port}" if port != null])
 
 # This comes first: without it, a package that needs PHP would install Apache.
+locals {
+  packages = setunion(var.packages, var.repository != null ? ["git"] : [], local.has_key ? ["openssh-client"] : [])
+}
+
+precondition {
+  condition     = (!var.php && length(local.packages) == 0) || !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module app needs Debian's packages for these inputs, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 apt "php-fpm" { when = var.php }
 
 apt "packages" {
-  for_each = setunion(var.packages, var.repository != null ? ["git"] : [], local.has_key ? ["openssh-client"] : [])
+  for_each = local.packages
   name     = each.key
 }
 

@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module auto-updates needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 locals {
   after    = "/usr/local/sbin/golem-after-updates"
   switches = ["APT::Periodic::Enable", "APT::Periodic::Update-Package-Lists", "APT::Periodic::Unattended-Upgrade"]

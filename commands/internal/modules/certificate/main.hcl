@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module certificate needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 # A self-signed certificate comes first, so that a server can start whatever the ACME server does. The link "current" then
 # moves to the certificate that certbot got.
 

@@ -50,6 +50,22 @@ data "command" "ports" {
   default = ""
 }
 
+# A port would have to be open in both firewalls. A host that has the module's rules already keeps them.
+data "command" "firewalld" {
+  run     = ["sh", "-c", "! test -e /run/firewalld || test -e ${local.file} || ! systemctl is-active firewalld.service --quiet || echo running"]
+  default = ""
+}
+
+precondition {
+  condition     = !host.booted || data.command.firewalld.stdout == ""
+  error_message = "firewalld is running, and this module cannot open a port that firewalld closes. Use firewall-cmd instead of this module, or first run: systemctl disable --now firewalld"
+}
+
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module firewall needs Debian's packages, so it cannot run on ${host.os.id}. Use firewall-cmd."
+}
+
 precondition {
   condition     = length(concat(local.wrong_ports, local.wrong_sources)) > 0 || data.command.lockout.stdout == ""
   error_message = data.command.lockout.stdout

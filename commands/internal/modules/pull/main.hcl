@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module pull needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 locals {
   script   = "/usr/local/lib/golem-pull/pull.sh"
   keys     = [for key in var.keys : trimspace(key)]

@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module python-app needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 # The module restic marks a copy of a server, which must send no mail and charge no customer.
 data "command" "read-only" {
   run     = ["sh", "-c", "! test -e $0 || cat $0", "/var/lib/golem-restic/read-only"]

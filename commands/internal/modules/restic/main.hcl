@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module restic needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 # This secret shows whether a run was planned with the key that the data was written with.
 data "secret" "restic-fingerprint" {}
 

@@ -1,3 +1,8 @@
+precondition {
+  condition     = !contains(concat([host.os.id], host.os.like), "fedora")
+  error_message = "The module site needs Debian's packages, so it cannot run on ${host.os.id}. Use the kinds dnf, file and service."
+}
+
 # nginx gives unknown names to a port's first server. So the site's file goes behind a server that gets them today.
 data "nginx" "site" {
   name    = local.name

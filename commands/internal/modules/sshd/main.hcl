@@ -63,8 +63,9 @@ line "other-ports" {
 }
 
 # Without a state, golem neither starts nor stops sshd.
-service "ssh.service" {
+service "sshd" {
   when      = !local.socketed
+  unit      = contains(concat([host.os.id], host.os.like), "fedora") ? "sshd.service" : "ssh.service"
   reload_on = ["file:/etc/ssh/sshd_config.d/*", "line:/etc/ssh/sshd_config"]
 }
 

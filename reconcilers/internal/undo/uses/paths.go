@@ -253,7 +253,7 @@ func (f *finder) inProcesses() {
 	}
 	for _, p := range f.processes() {
 		u, file := Use{Way: Running, Who: processName(p)}, ""
-		if !slices.Contains([]string{"", "cron.service", "ssh.service"}, p.Unit) {
+		if !slices.Contains([]string{"", "cron.service", "crond.service", "ssh.service", "sshd.service"}, p.Unit) {
 			u.Who, u.Unit, file = host.Quoted(p.Unit), p.Unit, f.unitFile(p.Unit)
 		}
 		program, err := os.Readlink(f.procFile(p, "exe"))

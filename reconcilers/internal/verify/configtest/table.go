@@ -29,6 +29,8 @@ type row struct {
 	user    string // "" for root
 	unit    string // the server that reads the configuration
 	server  string // the unit's executable, if it differs from the one that runs the test
+	// unitOfRPM replaces unit on a host that rpm manages, if it is set.
+	unitOfRPM string
 	// options names the server's options that select its configuration, like "-c". They are copied, with their values,
 	// from the unit's command line to the test's.
 	options string
@@ -64,7 +66,8 @@ type row struct {
 
 var table = []row{
 	{
-		name: "sshd", command: "/usr/sbin/sshd -t", unit: "ssh.service", options: "-f -o -h", reads: "/etc/ssh /etc/default/ssh",
+		name: "sshd", command: "/usr/sbin/sshd -t", unit: "ssh.service", unitOfRPM: "sshd.service", options: "-f -o -h",
+		reads:    "/etc/ssh /etc/default/ssh /etc/sysconfig/sshd",
 		harmless: []string{"Missing privilege separation directory"}, // sshd tests this last; its unit creates the directory
 	},
 	// With a file's name, visudo tests only the syntax. Without one, it also tests owners and modes.

@@ -19,6 +19,7 @@ import (
 	"golem/internal/unanswered"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/system/rootfs"
+	"golem/reconcilers/internal/system/rpm"
 	"golem/reconcilers/internal/system/unitfiles"
 )
 
@@ -122,6 +123,9 @@ func Installed(h *host.Host) (all []Test) {
 			t := Test{
 				Check: "config:" + r.name, Unit: fill(r.unit), row: r,
 				command: strings.Fields(fill(r.command)), reads: strings.Fields(fill(r.reads)), creates: strings.Fields(fill(r.creates)),
+			}
+			if r.unitOfRPM != "" && rpm.Manages(h) {
+				t.Unit = r.unitOfRPM
 			}
 			if r.parse != nil {
 				t.file, t.reads = match, []string{match, root.Real(match)}
