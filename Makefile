@@ -20,7 +20,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false $(if $(DEBUG),,-gcflags=a
 ROOMY := -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 
 .DEFAULT_GOAL := build
-.PHONY: help build build-hosts cross try test test-hosts times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb release workflows shellcheck site pictures
+.PHONY: help build build-hosts cross try test test-hosts test-rhel times cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search mutants release-test check vuln tools clean install uninstall deb rpm release workflows shellcheck site pictures
 
 define VARIABLES
 
@@ -66,7 +66,10 @@ uninstall: ## remove what make install wrote to PREFIX; never a journal or /etc/
 	@.ci/package/uninstall "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
 
 deb: ## dist/golem_VERSION_ARCH.deb for amd64 and arm64
-	@GO="$(GO)" .ci/package/build dist
+	@GO="$(GO)" FORMAT=deb .ci/package/build dist
+
+rpm: ## dist/golem-VERSION-1.ARCH.rpm for x86_64 and aarch64
+	@GO="$(GO)" FORMAT=rpm .ci/package/build dist
 
 release: ## dist: an archive for each system, packages, static binaries, what is in them, and checksums; or only for SYSTEMS
 	@GO="$(GO)" .ci/package/release dist $(SYSTEMS)
@@ -111,6 +114,9 @@ test: build ## the tests that need only Go; or those of them in PKG that match R
 
 test-hosts: tools build ## the rest: all that make test has not passed on these sources
 	@$(STORIES) $(if $(WHOLE),-except $(PASSED)) -began '$(CI_BEGAN)' -run '$(value RUN)' $(PKG) -- $(QUICK)
+
+test-rhel: build ## the stories for rpm on THROW_AWAY=root@HOST, a real Enterprise Linux that they may ruin
+	@GO="$(GO)" .ci/rhel '$(THROW_AWAY)' $(if $(value RUN),'-test.run=$(value RUN)')
 
 times: tools test ## make test and make test-hosts, and write each story's seconds to e2e/times.txt; on an idle machine
 	@$(STORIES) -write-times -except $(PASSED) -run '$(value RUN)' $(PKG) -- $(QUICK)

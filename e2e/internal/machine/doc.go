@@ -41,7 +41,7 @@
 //	saboteur.go, ptrace.go       kills at a program's call, or at a system call
 //	tree*.go                     the cached Debian trees that hosts are overlays on
 //	ubuntu_*.sh                  Ubuntu's ways, for tree_ubuntu.go
-//	rpmhost/                     toy RPMs and Enterprise Linux's ways, for tree_rpm.go
+//	rpmhost/                     toy RPMs and Enterprise Linux's ways, for tree_rpm.go; throw_away.go: a real one
 //	rust_tools.sh                Rust's coreutils and sudo-rs, for tree_ubuntu.go and tree_testing.go
 //	podman.go, databases.go      hosts with containers and database servers
 //	inuse*                       a host in use, with several file systems, real servers, and a probe of its own

@@ -176,6 +176,9 @@ func comparison(name string) compared {
 // packet filter's rules or, on a host with podman, all that podman has.
 func (m *Machine) Print() []string {
 	m.T.Helper()
+	if m.isOwnHost {
+		return m.printOwnHost()
+	}
 	units := m.Units()
 	var pods []string
 	hasPodman := m.Exists("/usr/bin/podman")

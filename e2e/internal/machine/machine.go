@@ -35,6 +35,8 @@ type Machine struct {
 	Leader int           // its process 1, as seen from here
 	// builder runs the commands of a machine that is not booted, in a chroot. It is nil for a booted one.
 	builder *Machine
+	// isOwnHost is true for the machine that runs the tests (throw_away.go).
+	isOwnHost bool
 
 	// WantsEffect makes a test fail if a successful apply warns that a change is not in effect, or quotes a logged error.
 	WantsEffect bool

@@ -96,8 +96,12 @@ func makeRPMLikeness(tree, mirror string) error {
 //	unsigned 1.0                no signature
 //
 // Each has the release 1.el9 and the architecture noarch. Arguments go to systemd-nspawn.
+// Under make test-rhel, the host is a real Enterprise Linux, which has other packages, too.
 func RPMHost(t testing.TB, args ...string) *Machine {
 	t.Helper()
+	if isThrowAway {
+		return throwAwayHost(t)
+	}
 	return bootForServers(t, rpmTree, args)
 }
 
