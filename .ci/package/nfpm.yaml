@@ -25,6 +25,10 @@ contents:
     dst: /etc/golem/golem.hcl
     type: config|noreplace
     file_info: {mode: 0644}
+  - dst: /etc/golem
+    type: dir
+    packager: rpm
+    file_info: {mode: 0755}
   - dst: /etc/golem/host
     type: dir
     file_info: {mode: 0755}

@@ -21,6 +21,7 @@ func TestTheRPMInstallsTheTimerAndLeavesTheJournal(t *testing.T) {
 		m.Check(err)
 		m.Write(to, string(data))
 	}
+	m.Must("mkdir", "-p", "/usr/share/fish/vendor_completions.d", "/usr/share/zsh/site-functions") // they belong to the shells
 	found := m.Print()
 	timerIs := func(want string) {
 		t.Helper()
