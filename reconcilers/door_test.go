@@ -41,7 +41,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"capture internal/undo/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
 	{"internal/system/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},
 	{"port/kept_tree.go", "Unlinkat Renameat", "a restore renames its own temporary file to a free name"},
-	{"internal/system/dpkg internal/system/passwd/lock.go", "O_RDWR", "locks"},
+	{"internal/system/filelock internal/system/passwd/lock.go", "O_RDWR", "locks"},
 	{"accounts/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
 	{"internal/verify/configtest/files.go", "os.Remove", "empty files and directories that a configuration test has just created"},
 	{"internal/verify/configtest/test.go", "os.RemoveAll", "the temporary home that golem has just made for a configuration test"},
