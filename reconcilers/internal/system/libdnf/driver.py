@@ -15,11 +15,14 @@ import dnf.crypto
 import dnf.lock
 import dnf.rpm
 import dnf.selector
+import dnf.util
 import hawkey
 import libdnf.transaction as history
 import rpm
 
 REPOSITORY_DIR = "/etc/yum.repos.d"
+# The base64 of an armored key: after the headers' empty line, and before the checksum.
+ARMORED_PACKETS = re.compile(r"\n\n([A-Za-z0-9+/\n]+=*)\n(?:=....\n)?-----END")
 
 
 class Failure(Exception):
@@ -45,6 +48,11 @@ class Progress(dnf.callback.TransactionProgress):
     def scriptout(self, text):
         if text:
             self.reply.setdefault("output", []).extend(text.decode(errors="replace").splitlines())
+
+
+def text_of(value):
+    """Older versions of rpm give bytes."""
+    return value.decode() if isinstance(value, bytes) else value
 
 
 def describe(pkg, **more):
@@ -239,25 +247,32 @@ class Driver:
         self.reply["obtainable"] = sorted(str(p) for p in packages if self.find(describe(p), offered))
 
     def missing_keys(self, used):
-        known = [h["version"] for h in rpm.TransactionSet().dbMatch("name", "gpg-pubkey")]
-        known = {v.decode() if isinstance(v, bytes) else v for v in known} - set(self.list("dropped"))
+        imported = {text_of(h["version"]): "".join(text_of(h["pubkeys"][0]).split()) for h in rpm.TransactionSet().dbMatch("name", "gpg-pubkey")}
+        imported = {key_id: packets for key_id, packets in imported.items() if key_id not in self.list("dropped")}
         keys = {}
         for repo in (self.base.repos[name] for name in sorted(used)):
             for url in repo.gpgkey if repo.gpgcheck else []:
-                for key in self.retrieve_keys(url, repo):
-                    if key.rpm_id not in known:
+                for key in self.read_keys(url, repo, set(imported.values())):
+                    if key.rpm_id not in imported:
                         users = sorted(r.id for r in self.base.repos.iter_enabled() if url in list(r.gpgkey))
                         keys[key.fingerprint] = {"id": key.rpm_id, "fingerprint": key.fingerprint, "user": key.userid, "url": url,
                                                  "repositories": users, "armor": key.raw_key.decode()}
         return [keys[fingerprint] for fingerprint in sorted(keys)]
 
-    def retrieve_keys(self, url, repo):
-        planned = (self.request["repositories"].get("planned") or {}).get(re.sub("^file:(//)?", "", url))
+    def read_keys(self, url, repo, imported):
+        """Returns the keys at a URL; none if rpm has exactly those, because gpg would take a quarter of a small resolution's time."""
+        text = (self.request["repositories"].get("planned") or {}).get(re.sub("^file:(//)?", "", url))
         try:
-            if planned is None:
-                return dnf.crypto.retrieve(url, repo)
+            if text is None:
+                with dnf.util._urlopen(url, repo=repo) as f:
+                    data = f.read()
+            else:
+                data = text.encode()
+            blocks = ARMORED_PACKETS.findall(data.decode(errors="replace"))
+            if blocks and len(blocks) == data.count(b"-----BEGIN") and imported.issuperset("".join(block.split()) for block in blocks):
+                return []
             with tempfile.TemporaryFile(dir=self.scratch) as f:
-                f.write(planned.encode())
+                f.write(data)
                 f.seek(0)
                 return dnf.crypto.rawkey2infos(f)
         except (OSError, dnf.exceptions.Error) as e:
@@ -419,3 +434,5 @@ def main(request):
         reply = Driver(json.loads(request), scratch).serve()
     json.dump(reply, replies, sort_keys=True)
     replies.close()
+    sys.stderr.flush()
+    os._exit(0)  # dnf's databases are closed, and Python would take long to free its modules
