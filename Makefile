@@ -254,12 +254,10 @@ ON_TESTING += TestAptInstallsAndTakesBack TestPackagesComeAndGo TestPackageScrip
 ON_TESTING += TestThePlanOfARemovalIsTrue TestAnArchiveAndItsPackagesComeInOneRun TestWhatAnUpgradeTakes TestTheWayBackOfAnUpgrade
 ON_TESTING += TestAnUpgradeAndItsWayBackEndAtTheTwin TestAPullSkipsLocalBuildsInDockersNewImageStore
 ON_TESTING += TestMariaDB
-# These rules apply examples/fleet, whose module postgresql needs server_version on a Debian that is not released.
-NOT_ON_TESTING := TestAFleetOfRealHosts/(TheExampleIsAppliedByAUserWithSudo|ABadReleaseStopsAtTheFirstHost)
 
 release-test-testing: build
 	@export GOLEM_SUITE=testing GOLEM_RELEASE=programs; .ci/tools && \
-	$(RUNNER) -run '$(or $(value RUN),^($(subst $() ,|,$(ON_TESTING)))$$)' $(TESTING_ROOMS) -- $(QUICK) -timeout 3h -skip '$(NOT_ON_TESTING)'
+	$(RUNNER) -run '$(or $(value RUN),^($(subst $() ,|,$(ON_TESTING)))$$)' $(TESTING_ROOMS) -- $(QUICK) -timeout 3h
 
 check: test lint ## what has to pass before a commit
 

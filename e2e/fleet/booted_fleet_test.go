@@ -31,6 +31,11 @@ func bootFleet(t *testing.T) *bootedFleet {
 	inventory, _, _ := strings.Cut(harness.ReadPage(t, f.Dir+"/golem.hosts.hcl"), "\nhost \"lb1\"")
 	inventory = regexp.MustCompile(`(?m)^  (needs|before|after) .*\n`).ReplaceAllString(inventory, "")
 	harness.NoError(t, os.WriteFile(f.Dir+"/golem.hosts.hcl", []byte(inventory), 0o644))
+	if machine.IsTesting { // the module postgresql knows only the versions of releases
+		const module = "scroll \"postgresql\" {\n"
+		db := strings.Replace(harness.ReadPage(t, f.Dir+"/db/main.hcl"), module, module+"  server_version = "+machine.PostgreSQLVersion()+"\n", 1)
+		harness.NoError(t, os.WriteFile(f.Dir+"/db/main.hcl", []byte(db), 0o644))
+	}
 	for name, m := range f.hosts {
 		rights := map[bool]string{true: "ALL", false: "NOPASSWD: ALL"}[name == "db1"]
 		m.Sh(`rm /usr/local/bin/golem; apt-get install -y sudo; useradd -m -s /bin/bash deploy; echo "deploy:it's secret" | chpasswd
