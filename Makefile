@@ -243,7 +243,7 @@ release-test-ubuntu: build
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
 	$(RUNNER) -run '$(or $(value RUN),$(subst $() ,|,$(ON_UBUNTU)))' $(UBUNTU_ROOMS) -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
 
-TESTING_ROOMS := ./e2e/modules ./e2e/packages ./e2e/containers ./e2e/compose ./e2e/databases ./e2e/fleet
+TESTING_ROOMS := ./e2e/modules ./e2e/packages ./e2e/containers ./e2e/compose ./e2e/databases ./e2e/fleet ./e2e/kernel
 # make test fails if one of these names is no test in those rooms.
 ON_TESTING := TestSshdDoesNotLockOutWhoAppliesIt TestSshdIsReloadedAndNeverStopped TestSshdMovesItsPortAndTheFirewallFollows
 ON_TESTING += TestSshdListensOnlyOnItsPort TestSshdsPortOpensNoFurtherAddressUnderItsSocket TestGolemAgreesWithSshdOnWhoCanLogIn
@@ -253,10 +253,10 @@ ON_TESTING += TestFilesAndWritablePathsBelongToOneRelease TestAFleetOfRealHosts
 ON_TESTING += TestAptInstallsAndTakesBack TestPackagesComeAndGo TestPackageScriptsAreUndone TestPackagesThatAskAndFail TestAFirstPlan
 ON_TESTING += TestThePlanOfARemovalIsTrue TestAnArchiveAndItsPackagesComeInOneRun TestWhatAnUpgradeTakes TestTheWayBackOfAnUpgrade
 ON_TESTING += TestAnUpgradeAndItsWayBackEndAtTheTwin TestAPullSkipsLocalBuildsInDockersNewImageStore
-ON_TESTING += TestMariaDB
+ON_TESTING += TestMariaDB TestATemporaryMariaDBKeepsToItsAppArmorProfile
 
 release-test-testing: build
-	@export GOLEM_SUITE=testing GOLEM_RELEASE=programs; .ci/tools && \
+	@export GOLEM_SUITE=testing GOLEM_RELEASE='programs qemu'; .ci/tools && \
 	$(RUNNER) -run '$(or $(value RUN),^($(subst $() ,|,$(ON_TESTING)))$$)' $(TESTING_ROOMS) -- $(QUICK) -timeout 3h
 
 check: test lint ## what has to pass before a commit
