@@ -194,7 +194,7 @@ MUTANTS := 40
 mutants: ## draw MUTANTS small changes to MUTATED by GOLEM_SEED, and list those that make test does not notice; no gate
 	@GOLEM_HOSTS= GOLEM_SEED= $(GO) run ./e2e/internal/mutants -n $(MUTANTS) -seed $(or $(GOLEM_SEED),1) -only '$(ONLY)' -in '$(MUTATED)' $(PKG) -- -ldflags="$(STRIP)" $(PLAIN) $(ROOMY)
 
-PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu debian11 debian13 debian12to13 ubuntu testing
+PARTS := site large upgrades programs compose packages failures servers examples chores sandbox qemu selinux debian11 debian13 debian12to13 ubuntu testing
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -219,6 +219,7 @@ release-test-examples: build ; @export GOLEM_SUITE=trixie; $(call part,examples,
 release-test-chores:   build ; @$(call part,chores,Chores)
 release-test-sandbox:  build ; @$(call part,sandbox,Sandbox)
 release-test-qemu:     build ; @$(call part,qemu,Qemu)
+release-test-selinux:  build ; @$(call part,selinux,SELinux)
 release-test-debian11: build ; @$(call suite,bullseye)
 release-test-debian13: build ; @$(call suite,trixie)
 release-test-compose: build

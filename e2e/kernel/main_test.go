@@ -8,6 +8,8 @@
 // mode and power cuts, UEFI with a kernel that panics, and both with GRUB 2.06 to 2.12 and back. The setups without a trial are
 // tested on files alone.
 //
+// The part selinux boots Debian with its SELinux policy, enforcing (bootSELinux).
+//
 // Never run grub-install, or configure grub-pc, outside that machine: it would write to your own disk.
 package kernel
 

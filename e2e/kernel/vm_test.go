@@ -125,6 +125,7 @@ type vm struct {
 	t         *testing.T
 	dir       string
 	kernel    string // the directory with the kernel and the initrd to boot; "": the firmware boots from the disk
+	bootArgs  string // for that kernel, beside vmKernelArgs
 	hardware  string // qemu's arguments for the disks and the firmware
 	megabytes int    // of memory; 0 means 1024
 	qemu      *exec.Cmd
@@ -142,6 +143,11 @@ truncate -s 320M pool.img; mkfs.btrfs -q -L pool pool.img`
 func needVM(t *testing.T) {
 	t.Helper()
 	steady.Qemu.Only(t, "an emulated machine takes minutes")
+	needEmulator(t)
+}
+
+func needEmulator(t *testing.T) {
+	t.Helper()
 	if runtime.GOARCH != "amd64" {
 		t.Skip("the virtual machine is an amd64")
 	}
@@ -182,7 +188,7 @@ func (v *vm) start() {
 		v.hardware)
 	args = append(args, "-m", strconv.Itoa(cmp.Or(v.megabytes, 1024)))
 	if v.kernel != "" {
-		args = append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append", "root=LABEL=root ro "+vmKernelArgs)
+		args = append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append", "root=LABEL=root ro "+vmKernelArgs+" "+v.bootArgs)
 	}
 	v.qemu = exec.Command("qemu-system-x86_64", args...)
 	said, says, err := os.Pipe()

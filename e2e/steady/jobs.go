@@ -18,6 +18,7 @@ const (
 	Search Job = "search"
 
 	Qemu         Job = "qemu"         // a virtual machine with a kernel of its own
+	SELinux      Job = "selinux"      // such a machine with SELinux enforcing
 	Packages     Job = "packages"     // a hundred of Debian's packages
 	Servers      Job = "servers"      // mistakes on thirty of Debian's servers
 	Examples     Job = "examples"     // the examples mail, dns and monitoring, with real clients
@@ -36,7 +37,7 @@ const (
 // So tests cannot ask whether it runs: they can only skip, through Slow.
 const hosts Job = "test-hosts"
 
-var releaseParts = []Job{Qemu, Packages, Servers, Examples, Chores, Sandbox, Programs, Compose, Site, Upgrades, Debian12To13, Failures, Large}
+var releaseParts = []Job{Qemu, SELinux, Packages, Servers, Examples, Chores, Sandbox, Programs, Compose, Site, Upgrades, Debian12To13, Failures, Large}
 
 // running has the jobs that the environment asks for.
 var running = must(jobsIn(os.Getenv))
